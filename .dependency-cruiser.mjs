@@ -1,8 +1,8 @@
 // Who may import whom. `npm run check` holds the sources to it, also their imports of types.
 
 /**
- * A folder imports only the folders to its left. Folders that a comma joins do not import each other, and those that a plus joins do.
- * A new folder needs its place here.
+ * A folder imports only the folders to its left. Folders that a comma joins do not import each
+ * other, and those that a plus joins do. A new folder needs its place here.
  */
 const ORDER = {
   '': 'protocol < src < project < json, sim < web < cli < test < tools',
@@ -25,12 +25,18 @@ const SOCKETS = 'src/libraries/zeromq/sockets/'
 /** Updates build on the inner parts of `files/`, whose entry exports both. */
 const UPDATES = 'src/libraries/updates/'
 const FILES_ENTRY = 'src/libraries/files/index.ts'
-/** All libraries except `devices`, which needs more of a node than the kit has, and `zeromq`, which needs no node. */
+/**
+ * All libraries except `devices`, which needs more of a node than the kit has, and `zeromq`, which
+ * needs no node.
+ */
 const WITH_KIT = 'src/libraries/(?!devices/|zeromq/)'
 /** These give a node the real machine, or need Node.js. */
 const REAL = `src/index.ts src/create.ts src/host/system/ json/ ${ZEROMQ} ${LIBRARY_ENTRIES}`
 
-/** Gives the entries to programs that are files, with a simulated machine in place of the real one (docs/adr/0029). */
+/**
+ * Gives the entries to programs that are files, with a simulated machine in place of the real one
+ * (docs/adr/0029).
+ */
 const PROGRAM_ENTRIES = 'sim/scenarios/files/lyre-entry-points.ts'
 
 /** The options of a node with their flags and variables. */
@@ -77,7 +83,10 @@ const IMPORTED_ONLY_BY = {
   'src/host/system/': `src/index.ts src/create.ts ${ZEROMQ} ${LIBRARY_ENTRIES} web/server/ ${PROGRAM_ENTRIES}`,
 }
 
-/** The packages that a folder may import. Other folders of the source import none. docs/adr/0001 has the reasons. */
+/**
+ * The packages that a folder may import. Other folders of the source import none. docs/adr/0001 has
+ * the reasons.
+ */
 const PACKAGES = {
   'src/host/system/': 'node:* multicast-dns @noble/ciphers',
   'src/node/reporting/ src/node/lifecycle/ src/node/channels/ src/node/log/ src/node/status/ src/node/collector/ src/node/pairing/':

@@ -1,4 +1,5 @@
-// Bundles the package as CommonJS with shared chunks (docs/adr/0011). `npm run build` runs it after tsc has written the declarations.
+// Bundles the package as CommonJS with shared chunks (docs/adr/0011). `npm run build` runs it after
+// tsc has written the declarations.
 
 import { readFileSync } from 'node:fs'
 import { resolve } from 'node:path'
@@ -21,7 +22,10 @@ import {
 
 const { dependencies, peerDependencies, version } = JSON.parse(readFileSync('package.json', 'utf8'))
 
-/** The sources of the entries, by their paths in dist/. Programs may use these paths, so they stay when a source moves. */
+/**
+ * The sources of the entries, by their paths in dist/. Programs may use these paths, so they stay
+ * when a source moves.
+ */
 const LIBRARIES = {
   'src/index': 'src/index.ts',
   'src/services/index': 'src/libraries/services/index.ts',
@@ -40,12 +44,18 @@ const LIBRARIES = {
 }
 /** They stand in for a CommonJS package, so programs may also import them by default. */
 const STAND_INS = ['src/zeromq/index', 'src/zeromq/v5-compat/index']
-/** They import a package of the user, and have to get the copy that the user imports. So they are also built as ES modules. */
+/**
+ * They import a package of the user, and have to get the copy that the user imports. So they are
+ * also built as ES modules.
+ */
 const ADAPTERS = {
   'src/services/documents/yjs': 'src/libraries/documents/yjs.ts',
   'src/services/documents/automerge': 'src/libraries/documents/automerge.ts',
 }
-/** The command, and the file from which threads start. Other copies of Lyre look for it at this path. */
+/**
+ * The command, and the file from which threads start. Other copies of Lyre look for it at this
+ * path.
+ */
 const PROGRAMS = { 'src/cli/main': 'cli/main.ts', 'sim/thread': 'sim/sweeps/thread-main.ts' }
 
 /** All other packages are inlined. */
@@ -107,7 +117,10 @@ const commonJs = {
   },
 }
 
-/** The declarations of the entries and of `/lyre.js`, from those that tsc has written. They keep their comments, which editors show. */
+/**
+ * The declarations of the entries and of `/lyre.js`, from those that tsc has written. They keep
+ * their comments, which editors show.
+ */
 const declarations = {
   external: EXTERNAL,
   // Some types of the API are not exported on purpose.
@@ -129,7 +142,9 @@ const declarations = {
   },
 }
 
-/** Each adapter is one file. Its errors are those of the CommonJS build, so that `instanceof` works. */
+/**
+ * Each adapter is one file. Its errors are those of the CommonJS build, so that `instanceof` works.
+ */
 const esModules = Object.entries(ADAPTERS).map(([name, source]) => ({
   ...INPUT,
   input: { [name]: source },

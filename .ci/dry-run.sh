@@ -1,5 +1,6 @@
 # shellcheck shell=bash disable=SC2034
-# For `.ci/run --dry-run`: replaces the functions that run or install something, so that each step only prints its command.
+# For `.ci/run --dry-run`: replaces the functions that run or install something, so that each step
+# only prints its command.
 
 step() { echo "== ${*:2}"; }
 plain() { step "$@"; }

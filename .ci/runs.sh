@@ -1,14 +1,18 @@
 # shellcheck shell=bash disable=SC2034
-# Which stages each run has. A stage is a file in stages/ that installs what it needs, and relies on no other stage.
+# Which stages each run has. A stage is a file in stages/ that installs what it needs, and relies on
+# no other stage.
 
-# The supported versions of Node.js. 20.19.0 is the oldest that package.json allows, and 22.12.0 prints warnings that others do not.
+# The supported versions of Node.js. 20.19.0 is the oldest that package.json allows, and 22.12.0
+# prints warnings that others do not.
 declare -A node_of=([20]=20.19.0 [22]=22.12.0 [24]=24 [26]=26)
 
-# The checks that have found faults most often. Most run on the newest Node.js, which needs about half the time. The first three
-# need nothing from Debian. `seeds` and `contents` come early, so that their steps in the background use each idle core of the run.
+# The checks that have found faults most often. Most run on the newest Node.js, which needs about
+# half the time. The first three need nothing from Debian. `seeds` and `contents` come early, so
+# that their steps in the background use each idle core of the run.
 change_run=(seeds check protocol test@20 contents heavy@26 budgets simulations@26 docs@26 interop@20)
 
-# These have no version of their own: they name the versions that they need, or their result is the same on all.
+# These have no version of their own: they name the versions that they need, or their result is the
+# same on all.
 release_run=(check protocol budgets instructions contents seeds versions releases package windows systemd{,-install,-reinstall,-takeover})
 # These use the sockets, processes, files and memory of Node.js, which differ between its versions.
 release_run+=({test,slow,docs,network}@{20,22,24,26})

@@ -12,8 +12,9 @@ touch "$times" "$files" "$failures" "$passed" "$failed"
 priority=()
 background=()
 
-# step SECONDS COMMAND...: runs a command without counting it. The time limit ends a step that hangs, and all that it started.
-# Its output goes through a file, because a pipe would also wait for whatever a broken step left running.
+# step SECONDS COMMAND...: runs a command without counting it. The time limit ends a step that
+# hangs, and all that it started. Its output goes through a file, because a pipe would also wait for
+# whatever a broken step left running.
 step() {
   local seconds=$1 status=0 begun=$SECONDS
   shift
@@ -25,14 +26,15 @@ step() {
   return "$status"
 }
 
-# Ends the steps that run or wait. Ctrl-C does not reach them, because timeout gives each a process group of its own.
+# Ends the steps that run or wait. Ctrl-C does not reach them, because timeout gives each a process
+# group of its own.
 end_steps() {
   jobs -pr | xargs --no-run-if-empty kill 2>/dev/null
   wait
 }
 
-# in_turn QUEUE COMMAND...: runs a function of these scripts in the background, while no other one of that queue runs.
-# catch_up prints its output.
+# in_turn QUEUE COMMAND...: runs a function of these scripts in the background, while no other one
+# of that queue runs. catch_up prints its output.
 in_turn() {
   local queue=$temporary/$1.lock folder
   shift
@@ -48,8 +50,9 @@ in_turn() {
   ) 9>"$queue" >"$folder/output" 2>&1 &
 }
 
-# meanwhile plain|tests ...: runs that step beside the following ones, on the processor time that they leave. It may get none for
-# minutes, so it needs a long time limit and must not depend on real time. It must not write what other steps use.
+# meanwhile plain|tests ...: runs that step beside the following ones, on the processor time that
+# they leave. It may get none for minutes, so it needs a long time limit and must not depend on real
+# time. It must not write what other steps use.
 meanwhile() {
   # The limit of processor time ends an endless loop sooner.
   local priority=(.ci/idle prlimit --cpu=240)
@@ -75,7 +78,8 @@ note_time() {
   printf '%5d s  %s: %.120s\n' $((SECONDS - $1)) "$stage${priority:+, meanwhile}" "$2" >>"$times"
 }
 
-# fail COUNT COMMAND...: counts failures of the last step, and keeps tap's failed assertions, or else the end of the output.
+# fail COUNT COMMAND...: counts failures of the last step, and keeps tap's failed assertions, or
+# else the end of the output.
 fail() {
   echo "$1" >>"$failed"
   shift
@@ -91,15 +95,17 @@ plain() {
   if step "$@"; then echo 1 >>"$passed"; else fail 1 "${@:2}"; fi
 }
 
-# count NAME: the number after NAME in tap's closing line, `# { total: 9, pass: 7, fail: 1, skip: 1 }`.
+# count NAME: the number after NAME in tap's closing line,
+# `# { total: 9, pass: 7, fail: 1, skip: 1 }`.
 count() {
   local number
   number=$(grep -E '^# \{ total: ' "$log" | tail -n 1 | grep -oE "\b$1: [0-9]+" | grep -oE '[0-9]+')
   echo "${number:-0}"
 }
 
-# tests may-skip|no-skips SECONDS COMMAND...: a step that prints TAP. If it fails without a failed assertion (coverage, a crash),
-# or has no assertion, that counts as one failure. With no-skips, a skipped test is a failed one.
+# tests may-skip|no-skips SECONDS COMMAND...: a step that prints TAP. If it fails without a failed
+# assertion (coverage, a crash), or has no assertion, that counts as one failure. With no-skips, a
+# skipped test is a failed one.
 tests() {
   local skips=$1 wrong status=0
   shift
@@ -113,7 +119,8 @@ tests() {
   if [ "$wrong" -ne 0 ]; then fail "$wrong" "${@:2}"; fi
 }
 
-# only_results: fails if the last step printed a line that is neither TAP nor from npm, such as a warning.
+# only_results: fails if the last step printed a line that is neither TAP nor from npm, such as a
+# warning.
 only_results() {
   local stray
   stray=$(grep -vE '^( |$|> |#|(not )?ok |1\.\.|TAP version|FAILED )' "$log" | head -n 20)
@@ -131,7 +138,8 @@ succeeds() {
 # shellcheck disable=SC2034
 tap=(npx tap --disable-coverage --reporter=tap)
 
-# The command for one test file with `meanwhile`. Two runs of tap would remove each other's files in .tap/.
+# The command for one test file with `meanwhile`. Two runs of tap would remove each other's files in
+# .tap/.
 # shellcheck disable=SC2034
 one_file=(env TAP_TYPE_STRIP_ONLY=1 node --import=tsx)
 

@@ -1,11 +1,14 @@
 #!/usr/bin/env node
-// Entry point of the `lyre` command: connects the process's streams, environment and signals to program.ts, and sets the exit code. `lyre
-// sim` also starts this file in worker threads, which execute its runs.
+// Entry point of the `lyre` command: connects the process's streams, environment and signals to
+// program.ts, and sets the exit code. `lyre sim` also starts this file in worker threads, which
+// execute its runs.
 
 import { isMainThread } from 'node:worker_threads'
 import { call } from './program.ts'
 
-/** Time limit for shutting down after a signal. It is only reached if the output is not being read. */
+/**
+ * Time limit for shutting down after a signal. It is only reached if the output is not being read.
+ */
 const LEAVE_TIMEOUT_MS = 5_000
 
 async function main(): Promise<void> {
@@ -17,7 +20,8 @@ async function main(): Promise<void> {
   }
 
   const { argv, stdin: input, stdout: output, stderr: errors, env: variables } = process
-  // Both streams fail when the terminal is closed. Ignore that, so that the subcommand can still say goodbye to its peers.
+  // Both streams fail when the terminal is closed. Ignore that, so that the subcommand can still
+  // say goodbye to its peers.
   for (const stream of [output, errors]) stream.on('error', () => {})
 
   const leaving = new AbortController()

@@ -1,5 +1,5 @@
-// The command line: finds the subcommand, loads only its file, and converts its result into an exit code: 0 for success, 1 for a
-// failure, 2 for wrong use. `lyre sim` has more codes.
+// The command line: finds the subcommand, loads only its file, and converts its result into an exit
+// code: 0 for success, 1 for a failure, 2 for wrong use. `lyre sim` has more codes.
 
 import { CommanderError } from 'commander'
 import manifest from '../package.json' with { type: 'json' }
@@ -12,11 +12,20 @@ import { guard } from './terminal/control-characters.ts'
 const EXIT_USAGE = 2
 /** Longer error messages are truncated, because they can quote text from a file or a peer. */
 const ERROR_LENGTH_MAX = 10_000
-/** The minimum length of a `lyre web` token. Shorter values are not tokens, so they are not redacted. */
+/**
+ * The minimum length of a `lyre web` token. Shorter values are not tokens, so they are not
+ * redacted.
+ */
 const TOKEN_LENGTH_MIN = 16
-/** Shorter passwords are not redacted: they could match ordinary words of a message, and readers could guess them from the gaps. */
+/**
+ * Shorter passwords are not redacted: they could match ordinary words of a message, and readers
+ * could guess them from the gaps.
+ */
 const PASSWORD_LENGTH_MIN = 7
-/** The password in `mqtt://USER:PASSWORD@HOST`. Users may not escape its special characters, and may omit the scheme. */
+/**
+ * The password in `mqtt://USER:PASSWORD@HOST`. Users may not escape its special characters, and may
+ * omit the scheme.
+ */
 const URL_PASSWORD = /^(?:[^:]*:\/\/)?[^:]*(:.+@)/s
 
 /** The module that implements a subcommand. */
@@ -218,7 +227,10 @@ Each command has its own --help: lyre values --help.
 NO_COLOR turns colours off.
 Exit codes: 0 it worked, 1 it failed, 2 it was used wrongly. lyre sim has more.`
 
-/** Runs the command with these arguments. @returns the exit code. */
+/**
+ * Runs the command with these arguments.
+ * @returns the exit code.
+ */
 export async function call(args: readonly string[], io: ProcessIo): Promise<number> {
   const { output, errors } = io
   guard(output, { isData: !('isTTY' in output && output.isTTY === true) })
@@ -243,7 +255,8 @@ export async function call(args: readonly string[], io: ProcessIo): Promise<numb
     if (!(error instanceof CommanderError)) return await report(error, args, io)
     if (usageError !== '') errors.write(await withoutSecrets(usageError, args, io))
 
-    // Flush any help text that Commander wrote, to detect write errors. EPIPE is ignored: the reader may simply have read enough.
+    // Flush any help text that Commander wrote, to detect write errors. EPIPE is ignored: the
+    // reader may simply have read enough.
     await new Promise((resolve) => output.write('', () => setImmediate(resolve)))
     if (failure !== undefined && failure.code !== 'EPIPE') {
       const unwritten = new Error(`standard output cannot be written: ${failure.message}`)
@@ -255,7 +268,10 @@ export async function call(args: readonly string[], io: ProcessIo): Promise<numb
   }
 }
 
-/** Turns `lyre help send` into `lyre send --help`. For an unknown subcommand, Commander reports the error only if no --help follows. */
+/**
+ * Turns `lyre help send` into `lyre send --help`. For an unknown subcommand, Commander reports the
+ * error only if no --help follows.
+ */
 function withoutHelpSubcommand(args: readonly string[]): readonly string[] {
   const [subcommand = '', ...others] = args
   if (subcommand === 'help') return withoutHelpSubcommand([...others, '--help'])
@@ -325,7 +341,10 @@ function loadFormatters(): Promise<ErrorFormatters> {
   return formatters
 }
 
-/** Writes an error message. @returns the exit code. */
+/**
+ * Writes an error message.
+ * @returns the exit code.
+ */
 async function report(error: unknown, args: readonly string[], io: ProcessIo): Promise<number> {
   const { name = '', message = String(error), cause } = error instanceof Error ? error : {}
   const reason =
@@ -338,11 +357,15 @@ async function report(error: unknown, args: readonly string[], io: ProcessIo): P
     const line = { event: 'error', time: Date.now(), message: text, code }
     io.output.write(`${JSON.stringify(line)}\n`)
   }
-  // Compare the error's name instead of using instanceof, because importing UsageError would load all of Lyre.
+  // Compare the error's name instead of using instanceof, because importing UsageError would load
+  // all of Lyre.
   return name === 'UsageError' ? EXIT_USAGE : 1
 }
 
-/** Redacts keys, tokens and passwords in an error message. A token that the user chose has no pattern, so it is matched by value. */
+/**
+ * Redacts keys, tokens and passwords in an error message. A token that the user chose has no
+ * pattern, so it is matched by value.
+ */
 async function withoutSecrets(
   text: string,
   args: readonly string[],

@@ -1,6 +1,6 @@
-// Work for many: a queue of jobs, and workers that take from it. If a worker dies, another one gets its job.
-// Start the queue: npm run example -- jobs queue [interface] [port]
-// Start workers in other terminals: npm run example -- jobs worker [interface] [port]
+// Work for many: a queue of jobs, and workers that take from it. If a worker dies, another one gets
+// its job. Start the queue: npm run example -- jobs queue [interface] [port] Start workers in other
+// terminals: npm run example -- jobs worker [interface] [port]
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { createLyre, type Lyre } from 'lyre'

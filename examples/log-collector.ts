@@ -1,5 +1,6 @@
-// Collects the logs of all nodes and reports problems: a node that loses peers again and again, missing records, a wrong clock.
-// Start it: npm run example -- log-collector [interface] [port]. Press Ctrl-C for a summary.
+// Collects the logs of all nodes and reports problems: a node that loses peers again and again,
+// missing records, a wrong clock. Start it: npm run example -- log-collector [interface] [port].
+// Press Ctrl-C for a summary.
 // In another terminal, start a node that logs: npx lyre chat --log-level info --interface 127.0.0.1
 
 import { createCollector, type LogLine } from 'lyre'
@@ -13,7 +14,9 @@ const collector = createCollector({
   node: { name: 'log-collector', interface: address, beaconPort: Number(port) },
 })
 
-/** Removes colours and control characters, because a node could send some that change the terminal. */
+/**
+ * Removes colours and control characters, because a node could send some that change the terminal.
+ */
 function show(line: string): void {
   console.log(line.replaceAll(/\p{Cc}\[[\d;]*[A-Za-z]/gu, '').replaceAll(/\p{Cc}/gu, ' '))
 }

@@ -1,5 +1,5 @@
-// A shared text without a server. All who run this program edit the same lines, and edits made at the same time merge.
-// Start it in several terminals: npm run example -- notes [interface] [port]
+// A shared text without a server. All who run this program edit the same lines, and edits made at
+// the same time merge. Start it in several terminals: npm run example -- notes [interface] [port]
 // Type a line to add it, `2 bread` to replace line 2, or `2` to remove it.
 
 import { createInterface } from 'node:readline'

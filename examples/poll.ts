@@ -1,11 +1,13 @@
-// A protocol of your own: asks all others who run this program a question, and counts their answers.
-// Start it in several terminals: npm run example -- poll [interface]. Type `? Shall we have soup` to ask, and yes or no to answer.
+// A protocol of your own: asks all others who run this program a question, and counts their
+// answers. Start it in several terminals: npm run example -- poll [interface]. Type
+// `? Shall we have soup` to ask, and yes or no to answer.
 
 import { createInterface } from 'node:readline'
 import { createLyre, text } from 'lyre'
 
 const lyre = createLyre({ interface: process.argv[2] ?? '127.0.0.1' })
-// Only programs that open the same channel get its messages. Groups and whispers of other programs do not matter here.
+// Only programs that open the same channel get its messages. Groups and whispers of other programs
+// do not matter here.
 const polls = lyre.channel('example/polls')
 const votes = new Map<string, string>()
 let asker: string | undefined

@@ -6,7 +6,10 @@ import { parseJson } from './json-reader.ts'
 /** The parsed argument. */
 export interface TypedData {
   readonly value: unknown
-  /** Set if the value is a string that was probably meant as another type. A sentence without its subject: "is not JSON, ...". */
+  /**
+   * Set if the value is a string that was probably meant as another type. A sentence without its
+   * subject: "is not JSON, ...".
+   */
   readonly warning?: string
 }
 
@@ -30,7 +33,11 @@ const MISTAKES: readonly (readonly [RegExp, string])[] = [
   ],
 ]
 
-/** Reads a word or a line. @throws UsageError if it is JSON that exceeds a limit, or has a number inside that would lose digits. */
+/**
+ * Reads a word or a line.
+ * @throws UsageError if it is JSON that exceeds a limit, or has a number inside that would lose
+ *   digits.
+ */
 export function parseData(word: string, bytesMax: number): TypedData {
   // This also removes the byte order mark of a file.
   const plain = word.trim()

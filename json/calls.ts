@@ -15,7 +15,10 @@ export interface CallTarget {
   readonly method: string
 }
 
-/** Splits `lamp.set`. Names of services may contain dots. @throws UsageError if a part is missing. */
+/**
+ * Splits `lamp.set`. Names of services may contain dots.
+ * @throws UsageError if a part is missing.
+ */
 export function parseTarget(text: string): CallTarget {
   const dot = text.lastIndexOf('.')
   const service = text.slice(0, Math.max(0, dot))
@@ -24,7 +27,10 @@ export function parseTarget(text: string): CallTarget {
   throw new UsageError('name the method with its service, such as lamp.set')
 }
 
-/** Reads the arguments of a call, with bytes at any depth. @throws UsageError if they are no array. */
+/**
+ * Reads the arguments of a call, with bytes at any depth.
+ * @throws UsageError if they are no array.
+ */
 export function parseArguments(json: unknown): unknown[] {
   if (Array.isArray(json) && json.length <= ARGUMENTS_MAX) return json.map(dataFromJson)
   throw new UsageError(

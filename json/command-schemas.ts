@@ -1,10 +1,15 @@
-// Validates the keys and field types of a command once, on input, so that later code can rely on them.
+// Validates the keys and field types of a command once, on input, so that later code can rely on
+// them.
 
 import { isRecord } from '../protocol/base/plain-data.ts'
 import { UsageError } from '../src/index.ts'
 import type { JsonLine } from './event-lines.ts'
 
-/** Checks one field. @returns its value. @throws UsageError */
+/**
+ * Checks one field.
+ * @returns its value.
+ * @throws UsageError
+ */
 export type Field = (value: unknown, key: string) => unknown
 
 /** The fields of an object. */
@@ -23,7 +28,10 @@ export interface Command {
 
 const NAME_LENGTH_MAX = 255
 
-/** Creates a Field that accepts the values for which `fits` is true. @param what completes the error "has to be ...". */
+/**
+ * Creates a Field that accepts the values for which `fits` is true.
+ * @param what completes the error "has to be ...".
+ */
 export function field(what: string, fits: (value: unknown) => boolean): Field {
   return (value, key) => {
     if (fits(value)) return value
@@ -65,7 +73,10 @@ export function objectOf(shape: Shape): Field {
   return (value, key) => checkFields(check(value, key) as JsonLine, shape, `"${key}"`)
 }
 
-/** @param shapes the commands by their names. @throws UsageError if the value is none of them. */
+/**
+ * @param shapes the commands by their names.
+ * @throws UsageError if the value is none of them.
+ */
 export function checkCommand(json: unknown, shapes: Readonly<Record<string, Shape>>): Command {
   if (!isRecord(json)) throw new UsageError('a command is a JSON object, such as {"join":"CHAT"}')
   for (const type in shapes) {

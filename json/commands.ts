@@ -44,7 +44,10 @@ export const NODE_COMMANDS: Readonly<Record<string, Shape>> = {
   stop: { needed: { stop: TRUE } },
 }
 
-/** Executes one of NODE_COMMANDS. @throws UsageError if the node refuses it; TimeoutError if its peers do not come. */
+/**
+ * Executes one of NODE_COMMANDS.
+ * @throws UsageError if the node refuses it; TimeoutError if its peers do not come.
+ */
 export function runCommand(
   lyre: Lyre,
   command: Command,
@@ -103,7 +106,10 @@ export function runSet(target: Pick<Lyre, 'set'>, { set: key, value, ...rest }: 
   target.set(key as string, valueFromJson(value), { group, keepMs, ageMs })
 }
 
-/** Sends a whisper. If the peer is not here, the count is 0, as in the API. If several peers have the name, it is an error. */
+/**
+ * Sends a whisper. If the peer is not here, the count is 0, as in the API. If several peers have
+ * the name, it is an error.
+ */
 function whisper(lyre: Lyre, to: string, content: (string | Uint8Array)[]): JsonLine {
   const peers = peersOf(lyre, to)
   const [peer, ...others] = peers
@@ -115,7 +121,10 @@ function whisper(lyre: Lyre, to: string, content: (string | Uint8Array)[]): Json
   return { reply: 'whisper', to, uuid: peer.uuid, count: lyre.whisper(peer, content) }
 }
 
-/** The peer with this uuid or stable id, or all peers with this name. Stable ids are ignored while the list of devices is enforced. */
+/**
+ * The peer with this uuid or stable id, or all peers with this name. Stable ids are ignored while
+ * the list of devices is enforced.
+ */
 export function peersOf(lyre: Lyre, to: string): Peer[] {
   const claimant = lyre.peerByStableId(to)
   // Any device can claim any stable id, also one that equals the name of another node.

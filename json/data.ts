@@ -1,4 +1,5 @@
-// Converts the data of calls and live values to JSON and back. The forms are documented in docs/reference/pipe.md.
+// Converts the data of calls and live values to JSON and back. The forms are documented in
+// docs/reference/pipe.md.
 
 import { UsageError } from '../src/index.ts'
 import { asBuffer, fromStrictBase64 } from './json-reader.ts'
@@ -29,13 +30,19 @@ export function valueToJson(value: unknown): unknown {
   return withItems(value, valueToJson)
 }
 
-/** Converts bytes to `{"base64":...}`. @param isLong whether to encode them lazily, in pieces. */
+/**
+ * Converts bytes to `{"base64":...}`.
+ * @param isLong whether to encode them lazily, in pieces.
+ */
 export function bytesToJson(view: ArrayBufferView, isLong = view.byteLength > PIECE_BYTES): object {
   const bytes = asBuffer(view)
   return { base64: isLong ? longBase64(bytes) : bytes.toString('base64') }
 }
 
-/** The bytes of an object that has only the key `base64`, or undefined. @throws UsageError with `complaint` if it is no base64. */
+/**
+ * The bytes of an object that has only the key `base64`, or undefined.
+ * @throws UsageError with `complaint` if it is no base64.
+ */
 export function bytesFromJson(value: unknown, complaint: string): Uint8Array | undefined {
   if (value instanceof Uint8Array) return value
   if (typeof value !== 'object' || value === null || !('base64' in value)) return undefined
@@ -45,7 +52,10 @@ export function bytesFromJson(value: unknown, complaint: string): Uint8Array | u
   return bytes
 }
 
-/** Reads arguments or a result, with bytes at any depth. @throws UsageError if one of them is no base64. */
+/**
+ * Reads arguments or a result, with bytes at any depth.
+ * @throws UsageError if one of them is no base64.
+ */
 export function dataFromJson(value: unknown): unknown {
   if (typeof value !== 'object' || value === null) return value
   return (
@@ -70,14 +80,17 @@ export function bytesOfData(value: unknown): number {
   return bytes
 }
 
-/** Maps the items of an array or object through `convert`. Returns the original if no item changed. */
+/**
+ * Maps the items of an array or object through `convert`. Returns the original if no item changed.
+ */
 function withItems(whole: object, convert: (item: unknown) => unknown): object {
   const items = whole as Readonly<Record<string | number, unknown>>
   let copy: object | undefined
   for (const key of Array.isArray(whole) ? whole.keys() : Object.keys(whole)) {
     const item = convert(items[key])
     if (item === items[key]) continue
-    // Spreading keeps an own `__proto__` key as an own key, so the assignment below cannot change a prototype.
+    // Spreading keeps an own `__proto__` key as an own key, so the assignment below cannot change a
+    // prototype.
     copy ??= Array.isArray(whole) ? [...whole] : { ...whole }
     Reflect.set(copy, key, item)
   }

@@ -1,5 +1,5 @@
-// Events and messages as lines of JSON, for `lyre pipe` and the flag --json of other subcommands. The format is documented in
-// docs/reference/pipe.md.
+// Events and messages as lines of JSON, for `lyre pipe` and the flag --json of other subcommands.
+// The format is documented in docs/reference/pipe.md.
 
 import { isUtf8 } from 'node:buffer'
 import {
@@ -21,7 +21,10 @@ export type JsonLine = Readonly<Record<string, unknown>>
 
 const NO_CONTENT = 'content is a string, an array of strings, or {"base64":"..."} in place of one'
 
-/** An event at `time`, in milliseconds since the epoch. Write it with encodeLine(), because it may contain a LongJson. */
+/**
+ * An event at `time`, in milliseconds since the epoch. Write it with encodeLine(), because it may
+ * contain a LongJson.
+ */
 export function eventToJson(event: LyreEvent | OverrunEvent, time: number): JsonLine {
   const head = { event: event.type, time }
 
@@ -81,7 +84,10 @@ export function contentFromJson(content: unknown): (string | Uint8Array)[] {
   return Array.isArray(content) ? content.map(frameFromJson) : [frameFromJson(content)]
 }
 
-/** Decodes the live value given in a command. @throws UsageError if it is `{"base64":...}` with invalid base64. */
+/**
+ * Decodes the live value given in a command.
+ * @throws UsageError if it is `{"base64":...}` with invalid base64.
+ */
 export function valueFromJson(value: unknown): unknown {
   return bytesFromJson(value, NO_CONTENT) ?? value
 }

@@ -1,4 +1,5 @@
-// Collects bytes that arrive in chunks. A list of the chunks would take a hundred times the memory if each had one byte.
+// Collects bytes that arrive in chunks. A list of the chunks would take a hundred times the memory
+// if each had one byte.
 
 /** The bytes of one line or one HTTP request body. */
 export class GrowingBytes {

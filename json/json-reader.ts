@@ -1,5 +1,6 @@
-// Parses JSON from other programs. The input is measured first, because parsed JSON can use thirty times its size in memory. Message
-// content and base64 data are exempt from the JSON limit, because they become byte arrays outside the heap.
+// Parses JSON from other programs. The input is measured first, because parsed JSON can use thirty
+// times its size in memory. Message content and base64 data are exempt from the JSON limit, because
+// they become byte arrays outside the heap.
 
 import { randomUUID } from 'node:crypto'
 import { jsonExcess, measureJson } from '../protocol/base/json-size.ts'
@@ -24,13 +25,17 @@ const NEAR_BYTES = 300
 /** Stands in for bytes while the rest is parsed. It is random, so that no input can forge it. */
 const PLACEHOLDER = randomUUID()
 
-/** Receives the byte range of a number, or of a string including its quotes. @param depth how many arrays and objects enclose it. */
+/**
+ * Receives the byte range of a number, or of a string including its quotes.
+ * @param depth how many arrays and objects enclose it.
+ */
 type TokenHandler = (start: number, end: number, depth: number) => void
 
 /**
- * Parses JSON in UTF-8. If it has more than `bytesMax` bytes, each long `{"base64":...}` and each long text in the field `content`
- * is a Uint8Array in the result, and does not count.
- * @throws SyntaxError if it is no JSON. UsageError if it exceeds a limit, or has a number that would lose digits.
+ * Parses JSON in UTF-8. If it has more than `bytesMax` bytes, each long `{"base64":...}` and each
+ * long text in the field `content` is a Uint8Array in the result, and does not count.
+ * @throws SyntaxError if it is no JSON. UsageError if it exceeds a limit, or has a number that
+ *   would lose digits.
  */
 export function parseJson(given: Uint8Array, bytesMax: number): unknown {
   const whole = asBuffer(given)
@@ -51,7 +56,9 @@ export function parseJson(given: Uint8Array, bytesMax: number): unknown {
   return value
 }
 
-/** Reads these fields of an object that parseJson() has refused, if they are short texts or numbers. */
+/**
+ * Reads these fields of an object that parseJson() has refused, if they are short texts or numbers.
+ */
 export function salvageFields(given: Uint8Array, keys: readonly string[]): Record<string, unknown> {
   const json = asBuffer(given)
   const fields: Record<string, unknown> = {}
@@ -72,7 +79,10 @@ export function salvageFields(given: Uint8Array, keys: readonly string[]): Recor
   return fields
 }
 
-/** Whether a JSON object has a top-level key that is not in `keys`. Works on input that was refused by parseJson() or its caller. */
+/**
+ * Whether a JSON object has a top-level key that is not in `keys`. Works on input that was refused
+ * by parseJson() or its caller.
+ */
 export function hasOtherKey(given: Uint8Array, keys: readonly string[]): boolean {
   const json = asBuffer(given)
   let hasOther = false
@@ -84,11 +94,15 @@ export function hasOtherKey(given: Uint8Array, keys: readonly string[]): boolean
   return hasOther
 }
 
-/** Decodes base64, with or without padding. @returns undefined if it is none. */
+/**
+ * Decodes base64, with or without padding.
+ * @returns undefined if it is none.
+ */
 export function fromStrictBase64(text: string): Uint8Array | undefined {
   const end = text.search(/[^A-Za-z0-9+/]|$/)
   if (/[^=]/.test(text.slice(end))) return undefined
-  // Buffer silently ignores leftover bits in the last characters, so check that those characters survive a round trip.
+  // Buffer silently ignores leftover bits in the last characters, so check that those characters
+  // survive a round trip.
   const last = text.slice(end - (end % 4), end)
   const isWhole = Buffer.from(last, 'base64').toString('base64').replaceAll('=', '') === last
   return isWhole ? Buffer.from(text, 'base64') : undefined
@@ -107,7 +121,10 @@ function checkNumbers(json: Buffer): void {
   })
 }
 
-/** Moves content and base64 into `frames`. @returns the JSON with placeholders instead. */
+/**
+ * Moves content and base64 into `frames`.
+ * @returns the JSON with placeholders instead.
+ */
 function takeFrames(json: Buffer, frames: Uint8Array[]): Buffer {
   const parts: Uint8Array[] = []
   let copied = 0
@@ -142,13 +159,17 @@ function takeFrames(json: Buffer, frames: Uint8Array[]): Buffer {
   return frames.length === 0 ? json : Buffer.concat([...parts, json.subarray(copied)])
 }
 
-/** Unescapes a JSON string to UTF-8. It is parsed in pieces, because all of it may not fit into the heap. */
+/**
+ * Unescapes a JSON string to UTF-8. It is parsed in pieces, because all of it may not fit into the
+ * heap.
+ */
 function unescaped(literal: Buffer): Buffer {
   const text = Buffer.alloc(literal.length)
   let length = 0
   let surrogate = ''
   for (let start = 0, end = 0; start < literal.length; start = end) {
-    // A piece ends neither in an escape, nor in the UTF-8 of a character, nor between the halves of a surrogate pair.
+    // A piece ends neither in an escape, nor in the UTF-8 of a character, nor between the halves of
+    // a surrogate pair.
     while (end < literal.length && (end < start + PIECE_BYTES || literal[end]! >> 6 === 2)) {
       end += literal[end] !== BACKSLASH ? 1 : literal[end + 1] === 0x75 ? 6 : 2
     }

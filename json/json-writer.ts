@@ -1,10 +1,16 @@
-// Writes JSON. A 64 MiB message can expand to 400 million characters, so long values are serialized lazily, in pieces.
+// Writes JSON. A 64 MiB message can expand to 400 million characters, so long values are serialized
+// lazily, in pieces.
 
 import { randomUUID } from 'node:crypto'
 
-/** The size of each piece of a long value. Shorter values are converted at once. A multiple of 3, so that base64 pieces can be joined. */
+/**
+ * The size of each piece of a long value. Shorter values are converted at once. A multiple of 3, so
+ * that base64 pieces can be joined.
+ */
 export const PIECE_BYTES = 49_152
-/** Stands in for a LongJson while the rest is written. It is random, so that no peer can forge it. */
+/**
+ * Stands in for a LongJson while the rest is written. It is random, so that no peer can forge it.
+ */
 const PLACEHOLDER = randomUUID()
 /** JSON.stringify() leaves these control characters as they are. */
 const CONTROLS = /[\u007f-\u009f\u2028\u2029]/g
@@ -16,7 +22,10 @@ const ESCAPES: Readonly<Record<number, string>> = Object.fromEntries(
   ]),
 )
 
-/** JSON that is serialized lazily, in pieces. It can stand for a value in the argument of encodeJson(). */
+/**
+ * JSON that is serialized lazily, in pieces. It can stand for a value in the argument of
+ * encodeJson().
+ */
 export class LongJson {
   /** How many bytes of memory this object retains. */
   readonly bytes: number

@@ -18,7 +18,10 @@ export interface WriteCheck extends MapCheck {
   readonly unused: readonly string[]
 }
 
-/** Asks the holders about values and their keys. It writes nothing. @throws as `map.check()` */
+/**
+ * Asks the holders about values and their keys. It writes nothing.
+ * @throws as `map.check()`
+ */
 export async function checkWrites(
   lyre: Lyre,
   map: SharedMap,

@@ -1,5 +1,5 @@
-// The entries of maps and the commands that change them, as JSON, for `lyre map`, `lyre pipe` and browsers.
-// The format is documented in docs/reference/pipe.md.
+// The entries of maps and the commands that change them, as JSON, for `lyre map`, `lyre pipe` and
+// browsers. The format is documented in docs/reference/pipe.md.
 
 import { matches } from '../protocol/base/glob-patterns.ts'
 import { type Lyre, UsageError } from '../src/index.ts'
@@ -32,7 +32,10 @@ import type { JsonLine } from './event-lines.ts'
 
 const NAMES = field('an array of names', (value) => Array.isArray(value) && value.every(isName))
 
-/** The commands of changeMap(). The value of the command's key is the name of the map, as in `{"mapDelete":"settings",...}`. */
+/**
+ * The commands of changeMap(). The value of the command's key is the name of the map, as in
+ * `{"mapDelete":"settings",...}`.
+ */
 export const MAP_CHANGES: Readonly<Record<string, Shape>> = {
   mapSet: {
     needed: { mapSet: NAME, key: TEXT, value: ANY },
@@ -65,7 +68,8 @@ export interface ViewedMap {
 }
 
 /**
- * Opens a map in memory. Also fetches the entries whose signers lack the write right, because holders use those but do not forward them.
+ * Opens a map in memory. Also fetches the entries whose signers lack the write right, because
+ * holders use those but do not forward them.
  * @throws the errors of openMap() and review().
  */
 export async function viewMap(
@@ -83,7 +87,11 @@ export async function viewMap(
   }
 }
 
-/** The entries whose signers have no rule that lets them write these keys. Their `writer` names the device. @throws the errors of review(). */
+/**
+ * The entries whose signers have no rule that lets them write these keys. Their `writer` names the
+ * device.
+ * @throws the errors of review().
+ */
 export async function fetchUnruled(
   lyre: Lyre,
   map: SharedMap,
@@ -95,7 +103,10 @@ export async function fetchUnruled(
   return entries.map((entry) => ({ ...entry, writer: signerOf(list, entry) }))
 }
 
-/** Whether an entry was signed by a device that has since been replaced, and its successor (same name) may write the entry's key. */
+/**
+ * Whether an entry was signed by a device that has since been replaced, and its successor (same
+ * name) may write the entry's key.
+ */
 export function isInherited(
   list: DeviceListing,
   map: string,
@@ -112,7 +123,10 @@ export function isInherited(
   return !list.isEnforced || mayWrite
 }
 
-/** The entries that match a pattern and are stranded: nodes refuse them, because the signer lacks the right to write them. */
+/**
+ * The entries that match a pattern and are stranded: nodes refuse them, because the signer lacks
+ * the right to write them.
+ */
 export function strandedOf(entries: readonly ReviewedEntry[], pattern: string): ReviewedEntry[] {
   return entries.filter(({ key, isStranded }) => isStranded && matches(pattern, key))
 }
@@ -126,7 +140,8 @@ function signerOf(list: DeviceListing, { signer, writer }: ReviewedEntry): strin
 }
 
 /**
- * Like `map.watch()`, for a reader that may be slow. While the reader is busy, only the latest change of each key is queued.
+ * Like `map.watch()`, for a reader that may be slow. While the reader is busy, only the latest
+ * change of each key is queued.
  * @param write returns a promise if the next entry has to wait.
  */
 export function followMap(
@@ -158,20 +173,29 @@ export function followMap(
   }
 }
 
-/** A map entry as JSON. A deleted key has no `value`. An object value that could be mistaken for bytes gets `isBytes: false`. */
+/**
+ * A map entry as JSON. A deleted key has no `value`. An object value that could be mistaken for
+ * bytes gets `isBytes: false`.
+ */
 export function entryToJson<Entry extends MapEntry>(entry: Entry): Entry {
   const { value } = entry
   const looksLikeBytes = !(value instanceof Uint8Array) && 'base64' in Object(value)
   return { ...entry, value: valueToJson(value), ...(looksLikeBytes && { isBytes: false }) }
 }
 
-/** The value of a command, or of a result of entryToJson(). @throws UsageError if it has bytes that are no base64. */
+/**
+ * The value of a command, or of a result of entryToJson().
+ * @throws UsageError if it has bytes that are no base64.
+ */
 export function valueOfEntry({ value, isBytes }: Pick<ChangeFields, 'value' | 'isBytes'>): unknown {
   if (isBytes === false) return value
   return bytesFromJson(value, 'the value of "base64" is no base64') ?? value
 }
 
-/** The event `conflict` of a map. @param time milliseconds since the epoch. */
+/**
+ * The event `conflict` of a map.
+ * @param time milliseconds since the epoch.
+ */
 export function conflictToJson(map: string, conflict: MapConflict, time: number): JsonLine {
   const { key, kept, lost } = conflict
   return { event: 'conflict', time, map, key, kept: entryToJson(kept), lost: entryToJson(lost) }

@@ -33,7 +33,10 @@ export class MemoryLimit {
     for (const wake of this.#waiters) wake()
   }
 
-  /** Resolves when the budget is no longer full, or after STALL_MS if `clock` is given. Returns undefined if it is not full now. */
+  /**
+   * Resolves when the budget is no longer full, or after STALL_MS if `clock` is given. Returns
+   * undefined if it is not full now.
+   */
   ready(clock?: Lyre['clock']): Promise<void> | undefined {
     if (!this.isFull) return undefined
     return new Promise((resolve) => {

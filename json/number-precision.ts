@@ -4,7 +4,10 @@
 const LENGTH_MAX = 400
 /** The limit of toPrecision(). */
 const PRECISION_MAX = 100
-/** A fraction as `date +%s.%N` and `bc -l` print it. Two long numbers with a dot between them are more likely an id. */
+/**
+ * A fraction as `date +%s.%N` and `bc -l` print it. Two long numbers with a dot between them are
+ * more likely an id.
+ */
 const MEASUREMENT = /^-?(\d{1,12}\.\d{1,9}|\d{1,6}\.\d+)$/
 
 /** Whether JSON.parse() keeps the digits of this number, except the last ones of a measurement. */
@@ -15,7 +18,8 @@ export function keepsDigits(literal: string): boolean {
   if (MEASUREMENT.test(literal) && number !== 0) return true
   const digits = digitsOf(literal)
   if (digits === digitsOf(String(number))) return true
-  // Accept extra digits that match the double, because C prints 0.1 as 0.10000000000000001. Plain integers must round-trip exactly.
+  // Accept extra digits that match the double, because C prints 0.1 as 0.10000000000000001. Plain
+  // integers must round-trip exactly.
   if (Number.isInteger(number) && !/e/i.test(literal)) return false
   return digits === digitsOf(number.toPrecision(Math.min(digits.length, PRECISION_MAX)))
 }

@@ -4,7 +4,10 @@ import { parseForeignJson } from '../protocol/base/untrusted-json.ts'
 
 export { heapBytesOf, parseForeignJson } from '../protocol/base/untrusted-json.ts'
 
-/** Parses the object in a line. @returns undefined if there is none, or if it exceeds the limits of parseForeignJson(). */
+/**
+ * Parses the object in a line.
+ * @returns undefined if there is none, or if it exceeds the limits of parseForeignJson().
+ */
 export function parseSavedObject(text: string, bytesMax: number): unknown {
   // Exceptions are slow, and a file of another kind can have millions of lines.
   if (!text.trimStart().startsWith('{')) return undefined

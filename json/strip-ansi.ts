@@ -1,9 +1,13 @@
-// Removes the escape sequences of terminals from data, such as the colours in the output of a child process. Single control
-// characters stay, so the result is readable, but not yet safe for a terminal.
+// Removes the escape sequences of terminals from data, such as the colours in the output of a child
+// process. Single control characters stay, so the result is readable, but not yet safe for a
+// terminal.
 
 /** Colours and movements of the cursor. The end may have been cut off. */
 const CONTROL = '(?:\\x1b\\[|\\x9b)[0-?]*(?:[ -/]*[@-~])?'
-/** String sequences: window titles and link targets. An unterminated one is left to SHORT, so that it does not swallow the rest. */
+/**
+ * String sequences: window titles and link targets. An unterminated one is left to SHORT, so that
+ * it does not swallow the rest.
+ */
 const STRING = '\\x1b[\\]PX^_][^\\x07\\x1b\\x9c\\n]*(?:\\x07|\\x1b\\\\|\\x9c)'
 const SHORT = '\\x1b[!-/]*[0-~]'
 const SEQUENCE = new RegExp(`${CONTROL}|${STRING}|${SHORT}`, 'g')

@@ -13,14 +13,20 @@ export interface CompilerOptions {
   readonly noEmit?: boolean
 }
 
-/** Reads the configuration that the command `build` uses. @returns undefined if there is none. */
+/**
+ * Reads the configuration that the command `build` uses.
+ * @returns undefined if there is none.
+ */
 export function readCompilerOptions(root: string, build: string): CompilerOptions | undefined {
   const usual = /\bnest build\b/.test(build) ? 'tsconfig.build.json' : 'tsconfig.json'
   const path = NAMED_CONFIG.exec(build)?.[1] ?? usual
   return readConfig(root, path) ?? readConfig(root, 'tsconfig.json')
 }
 
-/** Follows `extends` to files, but not to packages. @param visited ends a cycle. */
+/**
+ * Follows `extends` to files, but not to packages.
+ * @param visited ends a cycle.
+ */
 function readConfig(
   root: string,
   path: string,

@@ -10,7 +10,10 @@ const ROOT_MARKS = ['.git', 'package-lock.json', 'pnpm-lock.yaml', 'yarn.lock']
 /** Marks folders such as /tmp, where another user could leave a file with a `build`. */
 const STICKY_BIT = 0o1000
 
-/** Looks in a folder and its parents, up to the project's root. @returns an absolute path. */
+/**
+ * Looks in a folder and its parents, up to the project's root.
+ * @returns an absolute path.
+ */
 export function findProjectFile(folder: string): string | undefined {
   const path = resolve(folder)
   const has = (name: string): boolean => existsSync(join(path, name))

@@ -27,7 +27,10 @@ const CAPABILITIES = `
   .trim()
   .split(/\s+/)
 
-/** Parses `CAP_NET_RAW` or `net_raw`. `none` gives no name. @throws UsageError */
+/**
+ * Parses `CAP_NET_RAW` or `net_raw`. `none` gives no name.
+ * @throws UsageError
+ */
 export function parseCapability(text: string): string[] {
   const name = text.toUpperCase().replace(/^CAP_/, '')
   if (name === 'NONE') return []
@@ -38,14 +41,20 @@ export function parseCapability(text: string): string[] {
   )
 }
 
-/** Parses a timeout. The upper limit is that of JavaScript timers. @throws UsageError */
+/**
+ * Parses a timeout. The upper limit is that of JavaScript timers.
+ * @throws UsageError
+ */
 export function parseTimeoutMs(text: string): number {
   const ms = parseDuration(text)
   if (ms <= TIMEOUT_MAX_MS) return ms
   throw new UsageError('The longest time is 24 days: 576h.')
 }
 
-/** @returns milliseconds, or 0 for `off`. @throws UsageError */
+/**
+ * @returns milliseconds, or 0 for `off`.
+ * @throws UsageError
+ */
 export function parseRestartBlocked(text: string): number {
   if (text === 'off') return 0
   const ms = parseTimeoutMs(text)
@@ -53,7 +62,10 @@ export function parseRestartBlocked(text: string): number {
   throw new UsageError('It has to be at least 5s, or off.')
 }
 
-/** @returns bytes, or 0 for `off`. @throws UsageError */
+/**
+ * @returns bytes, or 0 for `off`.
+ * @throws UsageError
+ */
 export function parseMemoryMax(text: string): number {
   if (text === 'off') return 0
   const [, digits = text, unit = ''] = /^(\d+)([kMG])$/.exec(text) ?? []
@@ -62,7 +74,10 @@ export function parseMemoryMax(text: string): number {
   throw new UsageError('It has to be a size of at least 16M, such as 200M or 1G, or off.')
 }
 
-/** A line break would start another setting in a unit file. @throws UsageError */
+/**
+ * A line break would start another setting in a unit file.
+ * @throws UsageError
+ */
 export function parseLine(text: string): string {
   if (!/\p{Cc}/u.test(text)) return text
   throw new UsageError('It must not have line breaks or other control characters.')

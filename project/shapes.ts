@@ -36,7 +36,10 @@ export function described<Value>(description: string, shape: Shape<Value>): Shap
   return { ...shape, schema: { description, ...shape.schema } }
 }
 
-/** Passes a value through a parser that throws UsageError. @param schema further keywords. */
+/**
+ * Passes a value through a parser that throws UsageError.
+ * @param schema further keywords.
+ */
 export function parsed<Raw, Value>(
   shape: Shape<Raw>,
   parse: (raw: Raw) => Value,

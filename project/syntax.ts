@@ -57,7 +57,10 @@ const READ_ERRORS: ReadonlyMap<unknown, string> = new Map([
   ['ERR_ENCODING_INVALID_ENCODED_DATA', 'is not UTF-8 text: save it as UTF-8'],
 ])
 
-/** @param interpret may throw a Mistake. @throws UsageError that begins with `FILE:LINE:COLUMN`. */
+/**
+ * @param interpret may throw a Mistake.
+ * @throws UsageError that begins with `FILE:LINE:COLUMN`.
+ */
 export function readJsonc<Result>(file: string, interpret: (tree: Node) => Result): Result {
   const nearby = relative('.', file)
   const name = nearby !== '' && nearby.length < file.length ? nearby : file

@@ -1,4 +1,5 @@
-// Sets up a simulated network with a key for each device. It writes the files directly to the virtual disks, instead of pairing.
+// Sets up a simulated network with a key for each device. It writes the files directly to the
+// virtual disks, instead of pairing.
 
 import { toHex } from '../protocol/base/bytes.ts'
 import { signEntry } from '../protocol/devices/list-entries.ts'
@@ -37,26 +38,40 @@ export interface SimulatedDevice {
 }
 
 /**
- * Sets up the device list of a simulated network before its nodes start. Each device is the machine with the same name. To change the list
- * later, for example to revoke a device, pass an owner's node to devices() of `lyre/devices`.
+ * Sets up the device list of a simulated network before its nodes start. Each device is the machine
+ * with the same name. To change the list later, for example to revoke a device, pass an owner's
+ * node to devices() of `lyre/devices`.
  */
 export interface SimulatedDevices {
-  /** The path of the network key on each admitted machine. Pass it as the option `networkKey` of their nodes. */
+  /**
+   * The path of the network key on each admitted machine. Pass it as the option `networkKey` of
+   * their nodes.
+   */
   readonly networkKey: string
   /**
    * Gives a machine its keys, and the list as it is now. A second call changes its roles and names.
-   * @returns the id of the device. @throws UsageError if a name is wrong.
+   * @returns the id of the device.
+   * @throws UsageError if a name is wrong.
    */
   admit(machine: string, device?: SimulatedDevice): string
-  /** Adds a rule, as `lyre allow` does. @throws UsageError if it is wrong. */
+  /**
+   * Adds a rule, as `lyre allow` does.
+   * @throws UsageError if it is wrong.
+   */
   allow(role: string, right: Right, pattern?: string): void
-  /** Removes a rule, such as `set *` of the role `everyone`. @throws UsageError if there is none. */
+  /**
+   * Removes a rule, such as `set *` of the role `everyone`.
+   * @throws UsageError if there is none.
+   */
   disallow(role: string, right: Right, pattern?: string): void
 }
 
 const KEY_PATH = '/etc/lyre/network.key'
 
-/** Implements `simulation.createDevices()`. @param diskOf creates the machine if it is new. */
+/**
+ * Implements `simulation.createDevices()`.
+ * @param diskOf creates the machine if it is new.
+ */
 export async function createDevices(
   diskOf: (machine: string) => SimulatedDisk,
   random: Random,
@@ -72,7 +87,8 @@ export async function createDevices(
   })
   const ownerMachine = machineOf(name)
 
-  // A partial host: a real one would count as a process, and keep its machine powered on after the last node crashes.
+  // A partial host: a real one would count as a process, and keep its machine powered on after the
+  // last node crashes.
   const host = { ...ownerMachine, ciphers: async (): Promise<Ciphers> => ciphers } as Host
   const { recoveryKey } = await initDevicesAt(host, { networkKey: KEY_PATH, name, enforce })
   writeKeyFile(ownerMachine.storage, KEY_PATH, networkKey)
@@ -107,7 +123,10 @@ export async function createDevices(
   }
 }
 
-/** The roles that a grant gives. @throws UsageError if one is wrong. */
+/**
+ * The roles that a grant gives.
+ * @throws UsageError if one is wrong.
+ */
 export function grantedRoles(roles: readonly string[]): string[] {
   return checkRoles(Array.isArray(roles) ? roles.filter((role) => role !== OWNER) : roles)
 }

@@ -55,7 +55,10 @@ export class NodeCreator {
     creators.set(network, this)
   }
 
-  /** Creates a node. @param uuid its uuid. Default: a random one. */
+  /**
+   * Creates a node.
+   * @param uuid its uuid. Default: a random one.
+   */
   createLyre(options: LyreOptions, machine: SimulatedMachine, uuid?: Uuid): Lyre {
     const process = this.#createProcess(machine)
     try {
@@ -66,7 +69,10 @@ export class NodeCreator {
     }
   }
 
-  /** Creates another node in an existing process. It is not listed in `nodes`, because faults reach it through the first node. */
+  /**
+   * Creates another node in an existing process. It is not listed in `nodes`, because faults reach
+   * it through the first node.
+   */
   createIn(process: Process, options: LyreOptions, uuid?: Uuid): SimulatedNodeRecord {
     const record = this.#createNode(process, options, uuid)
     this.nodes.delete(record.lyre as Lyre)
@@ -167,7 +173,10 @@ function portOf(lyre: Lyre): number | undefined {
   return lyre.endpoint === undefined ? undefined : parseEndpoint(lyre.endpoint)?.port
 }
 
-/** A random source that makes a restarted node keep `uuid`. A node draws its uuid first, so the first call returns the old uuid. */
+/**
+ * A random source that makes a restarted node keep `uuid`. A node draws its uuid first, so the
+ * first call returns the old uuid.
+ */
 function randomWithUuid({ random }: Host, uuid: Uuid): Host['random'] {
   let hasDrawnUuid = false
   return (count) => {

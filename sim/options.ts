@@ -12,33 +12,48 @@ import type { WifiOption } from './world/wifi/settings.ts'
 
 /** The options of a simulation. Only `seed` is required. */
 export interface SimulationOptions {
-  /** An integer from 0 to 2^53 - 1. All random numbers come from it, so the same seed repeats the run. */
+  /**
+   * An integer from 0 to 2^53 - 1. All random numbers come from it, so the same seed repeats the
+   * run.
+   */
   readonly seed: number
   /**
-   * The data that connections carry. `wire`: bytes, as on a real network, for up to about a hundred nodes. `message`: whole messages,
-   * for a thousand nodes and more. Default: `wire`.
+   * The data that connections carry. `wire`: bytes, as on a real network, for up to about a hundred
+   * nodes. `message`: whole messages, for a thousand nodes and more. Default: `wire`.
    */
   readonly fidelity?: 'wire' | 'message'
-  /** Latency, loss and so on between all machines. setLink() changes them for two machines. Default: 0.5 ms and no faults. */
+  /**
+   * Latency, loss and so on between all machines. setLink() changes them for two machines. Default:
+   * 0.5 ms and no faults.
+   */
   readonly links?: Partial<LinkSettings>
-  /** Whether connections, and datagrams to a single machine, can go from one subnet to another. Default: true. */
+  /**
+   * Whether connections, and datagrams to a single machine, can go from one subnet to another.
+   * Default: true.
+   */
   readonly routed?: boolean
   /**
-   * Gives each subnet a WiFi access point, whose airtime all its machines share: `'g'`, `'n'`, or settings. Links then have no latency of
-   * their own by default. Default: wired links.
+   * Gives each subnet a WiFi access point, whose airtime all its machines share: `'g'`, `'n'`, or
+   * settings. Links then have no latency of their own by default. Default: wired links.
    */
   readonly wifi?: WifiOption | undefined
-  /** What the wall clocks show at the beginning, in milliseconds since 1970. Default: 1 January 2026, 00:00 UTC. */
+  /**
+   * What the wall clocks show at the beginning, in milliseconds since 1970. Default: 1 January
+   * 2026, 00:00 UTC.
+   */
   readonly startMs?: number | undefined
 }
 
 /** The machine and subnet of a node. */
 export interface NodePlace {
-  /** The name of the machine, which is created if needed. Nodes on one machine share its address. Default: a new machine. */
+  /**
+   * The name of the machine, which is created if needed. Nodes on one machine share its address.
+   * Default: a new machine.
+   */
   readonly machine?: string
   /**
-   * The subnet of a new machine, or several: it then has an interface on each. Subnets are created if needed. Broadcasts stay
-   * within a subnet. Default: `lan`.
+   * The subnet of a new machine, or several: it then has an interface on each. Subnets are created
+   * if needed. Broadcasts stay within a subnet. Default: `lan`.
    */
   readonly subnet?: string | readonly string[]
 }
@@ -65,7 +80,10 @@ export function checkOptions(options: SimulationOptions): void {
   checkType('routed', routed, 'boolean')
 }
 
-/** Warns of misspelt callbacks. It skips fields that are not functions, and class instances, which may have other functions too. */
+/**
+ * Warns of misspelt callbacks. It skips fields that are not functions, and class instances, which
+ * may have other functions too.
+ */
 export function warnOfUnknownCallbacks<Callbacks extends object>(
   call: string,
   given: Callbacks,

@@ -1,4 +1,5 @@
-// Runs the clock of a simulation step by step, and lets the promises of applications resolve in between.
+// Runs the clock of a simulation step by step, and lets the promises of applications resolve in
+// between.
 
 import { UsageError } from '../src/errors.ts'
 import type { VirtualClock } from './world/clock.ts'
@@ -22,7 +23,10 @@ export class SimulationLoop {
     this.#clock = clock
   }
 
-  /** Call this when a promise of the application may have resolved, so that the application continues before time passes. */
+  /**
+   * Call this when a promise of the application may have resolved, so that the application
+   * continues before time passes.
+   */
   readonly wake = (): void => {
     this.#isWoken = true
   }
@@ -32,7 +36,10 @@ export class SimulationLoop {
     this.#failures.push({ error })
   }
 
-  /** Lets virtual time pass until `done` returns true, or until `endUs`. @returns whether `done` returned true. */
+  /**
+   * Lets virtual time pass until `done` returns true, or until `endUs`.
+   * @returns whether `done` returned true.
+   */
   async run(endUs: number, done?: () => boolean): Promise<boolean> {
     if (this.#isRunning) throw new UsageError('run() is already running: await sleep() instead')
     this.#isRunning = true

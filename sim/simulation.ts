@@ -1,5 +1,6 @@
-// A simulated network: real nodes on virtual machines, with a virtual clock and random numbers from a seed. Applications use their nodes
-// as on a real network, but time passes only in run() and runUntil().
+// A simulated network: real nodes on virtual machines, with a virtual clock and random numbers from
+// a seed. Applications use their nodes as on a real network, but time passes only in run() and
+// runUntil().
 
 import { checkInteger } from '../src/base/argument-checks.ts'
 import { isOn } from '../src/base/boolean-settings.ts'
@@ -58,13 +59,16 @@ const STOP_TIMEOUT_MS = 60_000
 const LAST_RECORDS_MS = 1_000
 
 /**
- * A simulated network with virtual time. Create nodes with createLyre(), let time pass with run() or runUntil(), and cause faults
- * in between. The same seed, options, program and version of Lyre repeat the run exactly.
+ * A simulated network with virtual time. Create nodes with createLyre(), let time pass with run()
+ * or runUntil(), and cause faults in between. The same seed, options, program and version of Lyre
+ * repeat the run exactly.
  */
 export class Simulation {
   readonly seed: number
   readonly fidelity: 'wire' | 'message'
-  /** Random numbers for your own program, from the same seed: `simulation.random.fork('my-test')`. */
+  /**
+   * Random numbers for your own program, from the same seed: `simulation.random.fork('my-test')`.
+   */
   readonly random: Random
   readonly #clock = new VirtualClock()
   readonly #history = new HistoryRecorder(this.#clock)
@@ -99,7 +103,10 @@ export class Simulation {
     })
   }
 
-  /** The virtual time since the simulation was created, in milliseconds with microseconds as decimals. */
+  /**
+   * The virtual time since the simulation was created, in milliseconds with microseconds as
+   * decimals.
+   */
   get now(): number {
     return this.#clock.now
   }
@@ -109,7 +116,10 @@ export class Simulation {
     return [...this.#creator.nodes.values()].filter(({ state }) => state !== 'crashed')
   }
 
-  /** The machine, addresses and state of a node. @throws UsageError if another simulation created it. */
+  /**
+   * The machine, addresses and state of a node.
+   * @throws UsageError if another simulation created it.
+   */
   node(lyre: Lyre): SimulatedNode {
     return this.#record(lyre)
   }
@@ -126,8 +136,8 @@ export class Simulation {
 
   /**
    * How much WiFi airtime was used since the subnet was created, or since the last reset.
-   * @param options `subnet`: default: the one with the highest mean. `reset`: whether a new measurement begins now, on that subnet
-   * or else on all.
+   * @param options `subnet`: default: the one with the highest mean. `reset`: whether a new
+   *   measurement begins now, on that subnet or else on all.
    * @throws UsageError without the option `wifi`, or if there is no such subnet.
    */
   airtime(options: { readonly subnet?: string; readonly reset?: boolean } = {}): Airtime {
@@ -145,13 +155,17 @@ export class Simulation {
   }
 
   /**
-   * A SHA-256 hash of the history so far, as 64 hexadecimal digits. Two runs with the same digest were identical.
+   * A SHA-256 hash of the history so far, as 64 hexadecimal digits. Two runs with the same digest
+   * were identical.
    */
   digest(): string {
     return this.#history.trace.digest()
   }
 
-  /** Passes the history from now on to an observer. @returns a function that removes the observer. */
+  /**
+   * Passes the history from now on to an observer.
+   * @returns a function that removes the observer.
+   */
   observe(observer: HistoryObserver): () => void {
     warnOfUnknownCallbacks('observe()', observer, {
       action: true,
@@ -168,8 +182,8 @@ export class Simulation {
   }
 
   /**
-   * Calls `program` after each event of any node, after the handlers of `lyre.on()`. This is much faster than such handlers. Use
-   * it for programs that do not await anything.
+   * Calls `program` after each event of any node, after the handlers of `lyre.on()`. This is much
+   * faster than such handlers. Use it for programs that do not await anything.
    * @returns a function that removes `program`.
    */
   react(program: (node: SimulatedNode, event: LyreEvent) => void): () => void {
@@ -182,23 +196,26 @@ export class Simulation {
   // Nodes.
 
   /**
-   * Creates a node, like createLyre() of `lyre`. Its start() takes no virtual time, so you can await it without run().
-   * @throws UsageError if an option is wrong, if the machine exists on another subnet, or after stop().
+   * Creates a node, like createLyre() of `lyre`. Its start() takes no virtual time, so you can
+   * await it without run().
+   * @throws UsageError if an option is wrong, if the machine exists on another subnet, or after
+   *   stop().
    */
   createLyre(options: LyreOptions = {}, place: NodePlace = {}): Lyre {
     return this.#creator.createLyre(options, this.#machineAt(place))
   }
 
   /**
-   * Derives the key of an encrypted network from the seed, like createNetworkKey() of `lyre`. Use it only in simulations, because anyone
-   * can compute it.
+   * Derives the key of an encrypted network from the seed, like createNetworkKey() of `lyre`. Use
+   * it only in simulations, because anyone can compute it.
    */
   async createNetworkKey(): Promise<NetworkKey> {
     return drawSimulatedKey(this.#keys)
   }
 
   /**
-   * Begins a list of devices, like `lyre devices init`. Its keys come from the seed, so use them only in simulations.
+   * Begins a list of devices, like `lyre devices init`. Its keys come from the seed, so use them
+   * only in simulations.
    * @throws UsageError if an option is wrong, or if the machine of the owner is a device already.
    */
   createDevices(options: SimulatedDevicesOptions = {}): Promise<SimulatedDevices> {
@@ -206,17 +223,18 @@ export class Simulation {
   }
 
   /**
-   * Creates a collector of logs, like createCollector() of `lyre`. A crashed collector cannot be restarted: create another one on
-   * its machine.
-   * @throws UsageError if an option is wrong, if the machine exists on another subnet, or after stop().
+   * Creates a collector of logs, like createCollector() of `lyre`. A crashed collector cannot be
+   * restarted: create another one on its machine.
+   * @throws UsageError if an option is wrong, if the machine exists on another subnet, or after
+   *   stop().
    */
   createCollector(options: CollectorOptions = {}, place: NodePlace = {}): Collector {
     return this.#creator.createCollector(options, this.#machineAt(place))
   }
 
   /**
-   * Gives a test direct access to the network and the disk of a machine, to simulate a program that does not use Lyre. In the history, it is a
-   * node without a `lyre`.
+   * Gives a test direct access to the network and the disk of a machine, to simulate a program that
+   * does not use Lyre. In the history, it is a node without a `lyre`.
    * @throws UsageError if the machine exists on another subnet, or after stop().
    */
   createHost(place: NodePlace = {}): CompleteHost {
@@ -225,9 +243,10 @@ export class Simulation {
 
   /**
    * Ends a node without a goodbye. Its pending promises never settle.
-   * @param options `by`: `power` (the default): the machine loses power, so its connections end without FIN or RST, and its disk may lose
-   * what was not synced. If other nodes run on the machine, it stays on for them; cutPower() ends all. `kill`: only the process ends, the
-   * system closes its connections, and the disk keeps all writes.
+   * @param options `by`: `power` (the default): the machine loses power, so its connections end
+   *   without FIN or RST, and its disk may lose what was not synced. If other nodes run on the
+   *   machine, it stays on for them; cutPower() ends all. `kill`: only the process ends, the system
+   *   closes its connections, and the disk keeps all writes.
    */
   crash(lyre: Lyre, options: { readonly by?: 'power' | 'kill' } = {}): void {
     warnOfUnknownOptions(undefined, 'crash()', options, { by: true })
@@ -245,7 +264,10 @@ export class Simulation {
     record.isStarted = false
   }
 
-  /** Cuts the power of a machine: all its nodes and hosts crash, if it has any, and its disk may lose what was not synced. */
+  /**
+   * Cuts the power of a machine: all its nodes and hosts crash, if it has any, and its disk may
+   * lose what was not synced.
+   */
   cutPower(place: MachineOrNode): void {
     const machine = this.#machine(place)
     for (const process of [...machine.processes]) {
@@ -259,8 +281,8 @@ export class Simulation {
   }
 
   /**
-   * The disk of a machine, to look at its files, prepare them, and cause faults. A new name creates the machine, as in createLyre().
-   * Programs use `lyre.disk`.
+   * The disk of a machine, to look at its files, prepare them, and cause faults. A new name creates
+   * the machine, as in createLyre(). Programs use `lyre.disk`.
    */
   disk(place: MachineOrNode): SimulatedDisk {
     const machine =
@@ -270,8 +292,10 @@ export class Simulation {
   }
 
   /**
-   * Creates a new node with the options and the machine of one that has crashed or stopped. Call start() on the new one.
-   * @param options `keepUuid`: with the same uuid. `keepPort`: with the same mailbox port. Default: neither.
+   * Creates a new node with the options and the machine of one that has crashed or stopped. Call
+   * start() on the new one.
+   * @param options `keepUuid`: with the same uuid. `keepPort`: with the same mailbox port. Default:
+   *   neither.
    */
   restart(
     lyre: Lyre,
@@ -300,9 +324,9 @@ export class Simulation {
 
   /**
    * Pauses a node until resume().
-   * @param options `by`: `stop` (the default): only the process pauses, as with SIGSTOP. Arriving data waits in the buffers of the
-   * system. `suspend`: the whole machine sleeps, like a closed laptop. Arriving datagrams are lost, connections wait, and only
-   * the wall clock goes on.
+   * @param options `by`: `stop` (the default): only the process pauses, as with SIGSTOP. Arriving
+   *   data waits in the buffers of the system. `suspend`: the whole machine sleeps, like a closed
+   *   laptop. Arriving datagrams are lost, connections wait, and only the wall clock goes on.
    */
   pause(lyre: Lyre, options: { readonly by?: 'stop' | 'suspend' } = {}): void {
     warnOfUnknownOptions(undefined, 'pause()', options, { by: true })
@@ -339,7 +363,9 @@ export class Simulation {
     }
   }
 
-  /** Sets the wall clock of a machine forward by `byMs` milliseconds, or back if `byMs` is below 0. */
+  /**
+   * Sets the wall clock of a machine forward by `byMs` milliseconds, or back if `byMs` is below 0.
+   */
   setWallClock(place: MachineOrNode, byMs: number): void {
     const machine = this.#machine(place)
     if (!Number.isFinite(byMs)) throw new UsageError(`byMs has to be a number, not ${byMs}`)
@@ -348,10 +374,12 @@ export class Simulation {
   }
 
   /**
-   * Changes the address of a node's machine, as DHCP or another network does. The node notices it within some seconds.
+   * Changes the address of a node's machine, as DHCP or another network does. The node notices it
+   * within some seconds.
    * @param address an address on one of the subnets. Default: a free one on the same subnet.
-   * @param options `from`: the address to replace, if the machine has several. Default: the first. `reset`: whether both sides of existing
-   * connections get an error. Default: false: these connections just go silent.
+   * @param options `from`: the address to replace, if the machine has several. Default: the first.
+   *   `reset`: whether both sides of existing connections get an error. Default: false: these
+   *   connections just go silent.
    * @returns the new address.
    */
   moveTo(
@@ -377,7 +405,8 @@ export class Simulation {
   }
 
   /**
-   * Unplugs the cable between a machine and a subnet. The machine loses its address there until plug(), and its connections wait.
+   * Unplugs the cable between a machine and a subnet. The machine loses its address there until
+   * plug(), and its connections wait.
    * @param subnet default: the first one of the machine.
    * @throws UsageError if the machine is not on that subnet.
    */
@@ -391,7 +420,8 @@ export class Simulation {
   }
 
   /**
-   * Creates a subnet that is smaller than the usual /16, as the option `scan` needs. Call it before creating nodes on that subnet.
+   * Creates a subnet that is smaller than the usual /16, as the option `scan` needs. Call it before
+   * creating nodes on that subnet.
    * @param options `bits`: the length of its prefix, 16 to 30.
    * @throws UsageError if `bits` is wrong, or if the subnet exists.
    */
@@ -400,7 +430,10 @@ export class Simulation {
     this.#network.createSubnet(name, checkInteger('bits', options.bits, { min: 16, max: 30 }))
   }
 
-  /** Turns the switch of a subnet off or on. While it is off, nothing gets through, but all machines keep their addresses. */
+  /**
+   * Turns the switch of a subnet off or on. While it is off, nothing gets through, but all machines
+   * keep their addresses.
+   */
   switch(subnet: string, isUp: boolean): void {
     const known = this.#network.subnets.get(subnet)
     if (known === undefined) throw new UsageError(`there is no subnet ${subnet}`)
@@ -409,8 +442,8 @@ export class Simulation {
   }
 
   /**
-   * Changes the settings of a machine. Settings that you leave out return to their defaults. Timers that are already set do not
-   * change.
+   * Changes the settings of a machine. Settings that you leave out return to their defaults. Timers
+   * that are already set do not change.
    * @throws UsageError if a setting is wrong.
    */
   setMachine(place: MachineOrNode, settings: Partial<MachineSettings>): void {
@@ -424,9 +457,9 @@ export class Simulation {
   // The network.
 
   /**
-   * Splits the network: machines on different sides cannot reach each other. Datagrams are lost, and connections wait. Machines
-   * on no side reach all others. If you pass one side, it is cut off from all other machines. Several partitions can exist at
-   * the same time.
+   * Splits the network: machines on different sides cannot reach each other. Datagrams are lost,
+   * and connections wait. Machines on no side reach all others. If you pass one side, it is cut off
+   * from all other machines. Several partitions can exist at the same time.
    * @param options `oneWay`: only data from an earlier side to a later one is lost. Default: false.
    * @returns a function that ends this partition. heal() ends all.
    */
@@ -455,13 +488,19 @@ export class Simulation {
     }
   }
 
-  /** Ends all partitions. Connections continue at the next TCP retransmission, so the longer the partition, the later. */
+  /**
+   * Ends all partitions. Connections continue at the next TCP retransmission, so the longer the
+   * partition, the later.
+   */
   heal(): void {
     this.#fault({ type: 'heal' })
     this.#network.heal()
   }
 
-  /** Changes the links between all machines, except those of setLink(). Settings that you leave out return to their defaults. */
+  /**
+   * Changes the links between all machines, except those of setLink(). Settings that you leave out
+   * return to their defaults.
+   */
   setLinks(settings: Partial<LinkSettings>): void {
     this.#network.setLink(resolveLink(settings, this.#network.wifi && WIFI_LINK))
     this.#fault({ type: 'links', from: '', to: '', settings })
@@ -487,7 +526,8 @@ export class Simulation {
   }
 
   /**
-   * Delays all data of connections between two machines. It arrives in order after `ms` milliseconds. Datagrams are not delayed.
+   * Delays all data of connections between two machines. It arrives in order after `ms`
+   * milliseconds. Datagrams are not delayed.
    * @param options `oneWay`: only from the first machine to the second. Default: false.
    */
   stall(
@@ -509,9 +549,10 @@ export class Simulation {
   }
 
   /**
-   * Breaks all connections between two machines. Both sides get an error, and data on its way is lost.
-   * @param options `afterBytes`: each connection breaks only after this many more bytes from the first machine to the second.
-   * Default: 0.
+   * Breaks all connections between two machines. Both sides get an error, and data on its way is
+   * lost.
+   * @param options `afterBytes`: each connection breaks only after this many more bytes from the
+   *   first machine to the second. Default: 0.
    */
   reset(
     from: MachineOrNode,
@@ -533,7 +574,8 @@ export class Simulation {
   // Time.
 
   /**
-   * Lets `ms` milliseconds of virtual time pass. Handlers, `await` and `for await` of your program run in between.
+   * Lets `ms` milliseconds of virtual time pass. Handlers, `await` and `for await` of your program
+   * run in between.
    * @throws any error that a handler throws; UsageError if run() or runUntil() is already running.
    */
   async run(ms: number): Promise<void> {
@@ -543,15 +585,18 @@ export class Simulation {
   /**
    * Lets virtual time pass until a promise settles.
    * @returns the value of the promise.
-   * @throws TimeoutError after `timeoutMs` of virtual time, by default 60,000; the error of the promise; and the errors of run().
+   * @throws TimeoutError after `timeoutMs` of virtual time, by default 60,000; the error of the
+   *   promise; and the errors of run().
    */
   async runUntil<Result>(
     promise: PromiseLike<Result>,
     options?: { readonly timeoutMs?: number },
   ): Promise<Result>
   /**
-   * Lets virtual time pass until a condition is true. The simulation checks it each time before the clock advances.
-   * @throws TimeoutError after `timeoutMs` of virtual time, by default 60,000; and the errors of run().
+   * Lets virtual time pass until a condition is true. The simulation checks it each time before the
+   * clock advances.
+   * @throws TimeoutError after `timeoutMs` of virtual time, by default 60,000; and the errors of
+   *   run().
    */
   async runUntil(
     condition: () => boolean,
@@ -592,7 +637,9 @@ export class Simulation {
     return condition
   }
 
-  /** Resolves after `ms` milliseconds of virtual time, which pass only during run() or runUntil(). */
+  /**
+   * Resolves after `ms` milliseconds of virtual time, which pass only during run() or runUntil().
+   */
   sleep(ms: number): Promise<void> {
     const delayUs = microseconds('ms', ms)
     return new Promise((resolve) => {
@@ -604,7 +651,8 @@ export class Simulation {
   }
 
   /**
-   * Calls `callback` after `ms` milliseconds of virtual time. You can also pass the arguments in the order of `setTimeout`.
+   * Calls `callback` after `ms` milliseconds of virtual time. You can also pass the arguments in
+   * the order of `setTimeout`.
    * @returns a function that cancels the call.
    * @throws UsageError if an argument is wrong.
    */
@@ -621,7 +669,8 @@ export class Simulation {
   }
 
   /**
-   * Stops all nodes and collectors, and lets the virtual time pass that this takes. The simulation cannot be used again.
+   * Stops all nodes and collectors, and lets the virtual time pass that this takes. The simulation
+   * cannot be used again.
    */
   async stop(): Promise<void> {
     if (this.#creator.isStopped) return

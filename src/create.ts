@@ -1,4 +1,5 @@
-// Creates nodes on this machine. Separate from index.ts, so that a bundler can omit the other exports if a program needs only a node.
+// Creates nodes on this machine. Separate from index.ts, so that a bundler can omit the other
+// exports if a program needs only a node.
 
 import { systemHost } from './host/system/index.ts'
 import { startAsProgram } from './host/system/signal-handling.ts'
@@ -20,13 +21,16 @@ export function createLyre(options: LyreOptions = {}): Lyre {
 }
 
 /**
- * Creates and starts the node of a program. Unlike createLyre(), it behaves as the command `lyre` does:
- * - Variables such as `LYRE_NAME`, `LYRE_INTERFACE`, `LYRE_PORT`, `LYRE_STATE` and `LYRE_KEY_FILE` replace the options.
- * - If no variable or option gives a key, it uses the key saved by `lyre secure`, if any. With `LYRE_OPEN=1`, only the option gives a key.
+ * Creates and starts the node of a program. Unlike createLyre(), it behaves as the command `lyre`
+ * does:
+ * - Variables such as `LYRE_NAME`, `LYRE_INTERFACE`, `LYRE_PORT`, `LYRE_STATE` and `LYRE_KEY_FILE`
+ *   replace the options.
+ * - If no variable or option gives a key, it uses the key saved by `lyre secure`, if any. With
+ *   `LYRE_OPEN=1`, only the option gives a key.
  * - It prints warnings to standard error, unless the program has a handler for `warning`.
- * - SIGINT, SIGTERM and SIGHUP stop the node. The process then ends, after two more seconds at the latest. If the stop takes
- *   more than a second, another signal ends the process at once.
- *   With `handleSignals: false`, the program owns the shutdown instead.
+ * - SIGINT, SIGTERM and SIGHUP stop the node. The process then ends, after two more seconds at the
+ *   latest. If the stop takes more than a second, another signal ends the process at once. With
+ *   `handleSignals: false`, the program owns the shutdown instead.
  *
  * Add handlers before the next `await`, so that they get all events after the first `start`.
  * @throws UsageError if an option or a variable is wrong; the errors of start().
@@ -42,7 +46,8 @@ export async function startLyre(options: LyreOptions = {}): Promise<Lyre> {
 }
 
 /**
- * Reads a key file, or CZMQ's pair of files. A former key that is no longer accepted is removed from the file.
+ * Reads a key file, or CZMQ's pair of files. A former key that is no longer accepted is removed
+ * from the file.
  * @returns undefined if the file is absent.
  * @throws UsageError if the file has no key or cannot be reached, as behind a dangling link.
  */

@@ -1,8 +1,12 @@
-// The errors that an application can get. Mistakes of peers are WireErrors, which the node handles itself.
+// The errors that an application can get. Mistakes of peers are WireErrors, which the node handles
+// itself.
 
 import { hideSecrets } from './base/secret-redaction.ts'
 
-/** The base class of all Lyre errors. They never contain a key or a token, not even in their `cause`. */
+/**
+ * The base class of all Lyre errors. They never contain a key or a token, not even in their
+ * `cause`.
+ */
 export abstract class LyreError extends Error {
   /** The kind of error, for programs. The message may change, but the code does not. */
   abstract readonly code: string
@@ -13,7 +17,10 @@ export abstract class LyreError extends Error {
   }
 }
 
-/** Redacts a system error, which repeats the failed call's argument in `message`, `stack`, `path`, `dest` or `hostname`. */
+/**
+ * Redacts a system error, which repeats the failed call's argument in `message`, `stack`, `path`,
+ * `dest` or `hostname`.
+ */
 function hideSecretsIn(cause: unknown): void {
   if (typeof cause !== 'object' || cause === null) return
   for (const name of Object.getOwnPropertyNames(cause)) {
@@ -41,9 +48,10 @@ export class TimeoutError extends LyreError {
 }
 
 /**
- * Why two machines did not pair. `wrong-code`: ask for the new code that the other machine shows. `several`: choose one of `names`
- * with the option `from`. `ended`: the other machine closed its pairing. `guesses`: there were ten wrong codes. `failed`: the
- * other machine could not admit this one as a device, or could not become one; the message has its reason.
+ * Why two machines did not pair. `wrong-code`: ask for the new code that the other machine shows.
+ * `several`: choose one of `names` with the option `from`. `ended`: the other machine closed its
+ * pairing. `guesses`: there were ten wrong codes. `failed`: the other machine could not admit this
+ * one as a device, or could not become one; the message has its reason.
  */
 export type PairingFailure = 'wrong-code' | 'several' | 'ended' | 'guesses' | 'failed'
 

@@ -1,5 +1,6 @@
 /**
- * Nodes, and all that they have built in. They use this machine's real network, not a simulated one.
+ * Nodes, and all that they have built in. They use this machine's real network, not a simulated
+ * one.
  * @module lyre
  */
 
@@ -212,15 +213,20 @@ export { Collector, Lyre }
 /** The files of this machine. A node has them as `lyre.disk`, which is virtual in a simulation. */
 export const disk: Disk = systemHost.disk
 
-/** Generates the key for a new sealed (encrypted) network. All its nodes need the same key: `createLyre({ networkKey })`. */
+/**
+ * Generates the key for a new sealed (encrypted) network. All its nodes need the same key:
+ * `createLyre({ networkKey })`.
+ */
 export async function createNetworkKey(): Promise<NetworkKey> {
   return drawNetworkKey(await systemHost.ciphers())
 }
 
 /**
- * Generates a replacement key for a sealed network. All members that are to stay in the network need the new key.
- * @param options `acceptFormerMs`: how long nodes with the new key still talk with nodes that have the former one, in
- * milliseconds. With 0, the new key does not include the former key. Default: 604,800,000 (7 days).
+ * Generates a replacement key for a sealed network. All members that are to stay in the network
+ * need the new key.
+ * @param options `acceptFormerMs`: how long nodes with the new key still talk with nodes that have
+ *   the former one, in milliseconds. With 0, the new key does not include the former key. Default:
+ *   604,800,000 (7 days).
  */
 export async function replaceNetworkKey(
   key: NetworkKey,
@@ -246,8 +252,9 @@ export function createCollector(options: CollectorOptions = {}): Collector {
 }
 
 /**
- * Gets the latest records of all nodes that log, including this one, and then each new one. It saves nothing, so nodes still keep their
- * unsaved records for a collector. Zyre nodes and older versions of Lyre send their logs only to createCollector().
+ * Gets the latest records of all nodes that log, including this one, and then each new one. It
+ * saves nothing, so nodes still keep their unsaved records for a collector. Zyre nodes and older
+ * versions of Lyre send their logs only to createCollector().
  * @param options `level`: this level and more severe ones. Default: `info`.
  * @throws UsageError if an option is wrong, or the node is in too many groups.
  */
@@ -260,12 +267,14 @@ export function watchLogs(
 }
 
 /**
- * Sends the lines of a JSON logger to `lyre.log()`: `pino(logStream(lyre))`. The level, under a key such as `level` or `severity`,
- * and `msg` or `message` become the level and the text; all other keys except the logger's timestamp in `time` become fields. A line with
- * an unknown level keeps it as a field. A line that is not a JSON object becomes a text. Writing never throws.
- * A stream that is piped into it waits for the collectors that are reading.
- * @param options `messageKey`: the key of the text. Default: `msg`, or else `message`. `level`: the level of lines that have no known
- * one. Default: `info`, or the level of the node if that is more severe.
+ * Sends the lines of a JSON logger to `lyre.log()`: `pino(logStream(lyre))`. The level, under a key
+ * such as `level` or `severity`, and `msg` or `message` become the level and the text; all other
+ * keys except the logger's timestamp in `time` become fields. A line with an unknown level keeps it
+ * as a field. A line that is not a JSON object becomes a text. Writing never throws. A stream that
+ * is piped into it waits for the collectors that are reading.
+ * @param options `messageKey`: the key of the text. Default: `msg`, or else `message`. `level`: the
+ *   level of lines that have no known one. Default: `info`, or the level of the node if that is
+ *   more severe.
  * @throws UsageError if `level` is no level.
  */
 export function logStream(
@@ -276,8 +285,9 @@ export function logStream(
 }
 
 /**
- * The key that the command `lyre` uses: that of the variable `LYRE_KEY_FILE`, or else the one that `lyre secure` or `lyre pair --join`
- * saved for this user. `createLyre({ networkKey: savedNetworkKey() })`.
+ * The key that the command `lyre` uses: that of the variable `LYRE_KEY_FILE`, or else the one that
+ * `lyre secure` or `lyre pair --join` saved for this user.
+ * `createLyre({ networkKey: savedNetworkKey() })`.
  * @throws UsageError if there is none, so that the program never talks in the clear by mistake.
  */
 export function savedNetworkKey(): NetworkKey {
@@ -286,14 +296,17 @@ export function savedNetworkKey(): NetworkKey {
   throw new UsageError('this user has no home folder: name the file of the key in LYRE_KEY_FILE')
 }
 
-/** Saves a key as savePrivateFile() does. @throws UsageError if the file cannot be written. */
+/**
+ * Saves a key as savePrivateFile() does.
+ * @throws UsageError if the file cannot be written.
+ */
 export function saveNetworkKey(path: string, key: NetworkKey): void {
   writeKeyFile(systemHost.storage, path, key)
 }
 
 /**
- * Replaces a small file, and returns when it is on the disk. Only this user can read a new file. An existing file keeps its links, its
- * owner and its mode, but is never left readable for everybody.
+ * Replaces a small file, and returns when it is on the disk. Only this user can read a new file. An
+ * existing file keeps its links, its owner and its mode, but is never left readable for everybody.
  * @throws UsageError if the file cannot be written. The file then keeps its old text.
  */
 export function savePrivateFile(path: string, text: string): void {
@@ -302,8 +315,9 @@ export function savePrivateFile(path: string, text: string): void {
 }
 
 /**
- * Lets another machine join a sealed network. Show `code` to the person there, who types it into `lyre pair --join` or passes it to
- * pairWith(). A wrong code makes a new one, which the event `code` reports; after ten the pairing ends.
+ * Lets another machine join a sealed network. Show `code` to the person there, who types it into
+ * `lyre pair --join` or passes it to pairWith(). A wrong code makes a new one, which the event
+ * `code` reports; after ten the pairing ends.
  * @throws UsageError if an option is wrong or there is no key, NetworkError if a port is in use.
  */
 export function openPairing(options: PairingOptions): Promise<Pairing> {
@@ -313,8 +327,8 @@ export function openPairing(options: PairingOptions): Promise<Pairing> {
 /**
  * Gets the key of a sealed network from a machine that is pairing.
  * @param code the six digits that the other machine shows. Spaces and hyphens do not matter.
- * @throws PairingError if the code is wrong or several machines are pairing, TimeoutError if none answers in time, UsageError if an
- * argument is wrong; the signal's reason if it is aborted.
+ * @throws PairingError if the code is wrong or several machines are pairing, TimeoutError if none
+ *   answers in time, UsageError if an argument is wrong; the signal's reason if it is aborted.
  */
 export function pairWith(code: string, options: PairWithOptions = {}): Promise<NetworkKey> {
   return pairAt({ host: systemHost, createLyre }, code, options)

@@ -1,5 +1,6 @@
 # shellcheck shell=bash disable=SC2154
-# Lyre's speed beside bare sockets, and one short round of each rival, so that the figures of the README can be repeated.
+# Lyre's speed beside bare sockets, and one short round of each rival, so that the figures of the
+# README can be repeated.
 
 # The published figures come from this version.
 if [[ $stage != *@* ]]; then PATH=$(path_with_node "${node_of[24]}"); fi

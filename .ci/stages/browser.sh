@@ -1,5 +1,6 @@
 # shellcheck shell=bash disable=SC2154
-# The page and /lyre.js in Chromium, Firefox and WebKit. zbarimg reads the QR code. nginx is the proxy, and openssl makes its certificates.
+# The page and /lyre.js in Chromium, Firefox and WebKit. zbarimg reads the QR code. nginx is the
+# proxy, and openssl makes its certificates.
 
 debian chromium firefox-esr webkit2gtk-driver xvfb fonts-dejavu-core zbar-tools nginx-light openssl
 npm_packages test/browser/vite

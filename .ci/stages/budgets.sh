@@ -1,5 +1,6 @@
 # shellcheck shell=bash disable=SC2154
-# What operations cost and how nodes behave in simulated situations, beside the budgets in tools/budgets/figures/.
+# What operations cost and how nodes behave in simulated situations, beside the budgets in
+# tools/budgets/figures/.
 
 debian git iproute2
 # This also compiles the tool.

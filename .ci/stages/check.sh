@@ -1,5 +1,6 @@
 # shellcheck shell=bash disable=SC2154
-# Types, the linter, the report of the API, the site with its links, and the workflow with the scripts that it calls.
+# Types, the linter, the report of the API, the site with its links, and the workflow with the
+# scripts that it calls.
 
 on_newest plain 300 npm run check
 on_newest meanwhile plain 1200 npm run api -- --check

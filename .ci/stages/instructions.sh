@@ -1,5 +1,6 @@
 # shellcheck shell=bash disable=SC2154
-# The instructions that operations take, beside their budgets. They show what the other counts cannot, such as slow kinds of objects.
+# The instructions that operations take, beside their budgets. They show what the other counts
+# cannot, such as slow kinds of objects.
 
 debian iproute2 valgrind
 counting=(npm run budgets -- instructions)

@@ -1,5 +1,6 @@
 # shellcheck shell=bash disable=SC2154
-# Fresh seeds of the random scenarios of shared data: documents, maps, the list of devices, live values and feeds.
+# Fresh seeds of the random scenarios of shared data: documents, maps, the list of devices, live
+# values and feeds.
 
 on_newest tests no-skips 1700 env "LYRE_SEEDS=$fresh_seeds" "${tap[@]}" --jobs=2 --timeout=1500 \
   test/src/libraries/documents/yjs.slow.test.ts \

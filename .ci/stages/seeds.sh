@@ -1,7 +1,8 @@
 # shellcheck shell=bash disable=SC2154
 # The simulator with fixed seeds for each workload at each fidelity.
 
-# The newest Node.js is faster. The stage `versions` proves that a seed is the same run on all versions.
+# The newest Node.js is faster. The stage `versions` proves that a seed is the same run on all
+# versions.
 newest=$(PATH=$(path_with_node "$newest_node") command -v node)
 sim=("$newest" dist/src/cli/main.js sim --repro "$temporary")
 for workload in "${workloads[@]}"; do

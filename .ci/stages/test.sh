@@ -1,7 +1,8 @@
 # shellcheck shell=bash disable=SC2154
 # The commands of the README: `npm test` and `npm start`.
 
-# The command has completions for zsh and fish. The promtool of Prometheus reads our metrics and alert rules.
+# The command has completions for zsh and fish. The promtool of Prometheus reads our metrics and
+# alert rules.
 debian zsh fish prometheus
 
 as_user_on_oldest

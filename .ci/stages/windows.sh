@@ -1,5 +1,6 @@
 # shellcheck shell=bash disable=SC2154
-# The packed package on Node.js for Windows, under Wine, beside a Linux node. Node.js 24 crashes at start on Wine 8.
+# The packed package on Node.js for Windows, under Wine, beside a Linux node. Node.js 24 crashes at
+# start on Wine 8.
 
 if [ "$(uname -m)" = x86_64 ]; then
   debian wine wine64

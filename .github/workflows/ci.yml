@@ -1,5 +1,5 @@
-# Runs `.ci/run` for each change and `.ci/run release` each night, with each stage in a job of its own.
-# Further jobs audit the shipped packages, and run `npm test` on systems that `.ci/run` lacks.
+# Runs `.ci/run` for each change and `.ci/run release` each night, with each stage in a job of its
+# own. Further jobs audit the shipped packages, and run `npm test` on systems that `.ci/run` lacks.
 name: CI
 
 on:
@@ -48,7 +48,8 @@ jobs:
     steps:
       - uses: actions/checkout@v4
         with:
-          # The whole history: test/interop builds the released commits, and the budgets read the commit messages.
+          # The whole history: test/interop builds the released commits, and the budgets read the
+          # commit messages.
           fetch-depth: 0
           persist-credentials: false
       # git refuses a checkout that belongs to another user.

@@ -1,4 +1,5 @@
-# Publishes the site on GitHub Pages, for each release or by hand. Pages has to be set to the source "GitHub Actions".
+# Publishes the site on GitHub Pages, for each release or by hand. Pages has to be set to the source
+# "GitHub Actions".
 name: Site
 
 on:

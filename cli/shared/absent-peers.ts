@@ -1,4 +1,5 @@
-// Remembers which peers are quiet, have left or are ignored, and recognizes a person who comes back under another name.
+// Remembers which peers are quiet, have left or are ignored, and recognizes a person who comes back
+// under another name.
 
 import type { ExitCause, Lyre, LyreEvent, OverrunEvent, Peer } from '../../src/index.ts'
 import { dropOldest } from './bounded-cache.ts'
@@ -10,8 +11,9 @@ const GROUPS_MAX = 100
 /** How many people can be ignored. */
 const IGNORED_MAX = 1_000
 /**
- * How long the report of a goodbye is delayed, in case the person is only changing their name. That restarts their node, and peers find the
- * new node within about a second. There is no delay if the peer left its groups first, as a chat does when it really ends.
+ * How long the report of a goodbye is delayed, in case the person is only changing their name. That
+ * restarts their node, and peers find the new node within about a second. There is no delay if the
+ * peer left its groups first, as a chat does when it really ends.
  */
 const RETURN_MS = 2_000
 const STABLE_ID = /^[0-9a-f]{32}$/
@@ -22,7 +24,10 @@ export interface Gone {
   readonly cause: ExitCause
 }
 
-/** The part of a peer that is kept after it has left. Its headers and groups can take hundreds of kilobytes. */
+/**
+ * The part of a peer that is kept after it has left. Its headers and groups can take hundreds of
+ * kilobytes.
+ */
 type FormerPeer = Pick<Peer, 'uuid' | 'name' | 'groups'>
 
 interface Departure extends Gone {
@@ -33,8 +38,8 @@ interface Departure extends Gone {
 }
 
 /**
- * The stable id of a peer, or its uuid if it has none. A person who takes another name keeps the stable id.
- * Every node can claim any id, so this is for display and not for trust.
+ * The stable id of a peer, or its uuid if it has none. A person who takes another name keeps the
+ * stable id. Every node can claim any id, so this is for display and not for trust.
  */
 export function personOf({ uuid, headers }: Pick<Peer, 'uuid' | 'headers'>): string {
   return stableIdOf(headers) ?? uuid
@@ -75,7 +80,9 @@ export class AbsentPeers {
     return this.#quiet.get(uuid)
   }
 
-  /** Returns the peers that were quiet and are responding again, and forgets that they were quiet. */
+  /**
+   * Returns the peers that were quiet and are responding again, and forgets that they were quiet.
+   */
   takeReturned(lyre: Lyre): Peer[] {
     const returned: Peer[] = []
     for (const uuid of this.#quiet.keys()) {
@@ -86,7 +93,10 @@ export class AbsentPeers {
     return returned
   }
 
-  /** Finds the departed peer whose name starts `line`. Names can contain spaces, so the longest match wins. */
+  /**
+   * Finds the departed peer whose name starts `line`. Names can contain spaces, so the longest
+   * match wins.
+   */
   gone(line: string): (Gone & { readonly name: string }) | undefined {
     const names = [...this.#gone.keys()].filter((name) => `${line} `.startsWith(`${name} `))
     const name = names.sort((one, other) => other.length - one.length)[0]
@@ -103,7 +113,8 @@ export class AbsentPeers {
     const id = stableIdOf(peer.headers)
     if (id === undefined || peer.groups.length === 0) return false
     if (cause !== 'goodbye' && cause !== 'restart') return false
-    // A node with the same stable id already has a pending report. Report this one now, so that the pending report is not overwritten.
+    // A node with the same stable id already has a pending report. Report this one now, so that the
+    // pending report is not overwritten.
     if (this.#departures.get(id)?.reported === false) return false
     this.#departures.delete(id)
     const [oldest] = this.#departures.values()
@@ -123,7 +134,10 @@ export class AbsentPeers {
     return due
   }
 
-  /** Finds the former node of a person who comes back, perhaps under another name. An ignored person stays ignored. */
+  /**
+   * Finds the former node of a person who comes back, perhaps under another name. An ignored person
+   * stays ignored.
+   */
   takeFormer(peer: Peer): { readonly peer: FormerPeer; readonly reported: boolean } | undefined {
     const id = stableIdOf(peer.headers)
     const former = id === undefined ? undefined : this.#departures.get(id)
@@ -134,7 +148,10 @@ export class AbsentPeers {
     return former
   }
 
-  /** Ignores a peer, or stops ignoring it. @returns whether it is ignored now. */
+  /**
+   * Ignores a peer, or stops ignoring it.
+   * @returns whether it is ignored now.
+   */
   toggleIgnored(peer: Peer): boolean {
     if (this.#ignored.delete(peer.uuid)) return false
     this.#ignored.add(peer.uuid)

@@ -1,4 +1,5 @@
-// Finds the programs in the folder of an application, and those among them that other machines would not see, or that would run unencrypted.
+// Finds the programs in the folder of an application, and those among them that other machines
+// would not see, or that would run unencrypted.
 
 import { readdirSync, readFileSync, statSync } from 'node:fs'
 import { join, relative, sep } from 'node:path'
@@ -30,14 +31,19 @@ function declaredMainsIn(folder: string): string[] {
     .filter((name) => !name.startsWith('../'))
 }
 
-/** Guesses the files that the machines run: the main file, or else each script in the folder itself. */
+/**
+ * Guesses the files that the machines run: the main file, or else each script in the folder itself.
+ */
 export function guessPrograms(folder: string): string[] {
   const main = findMain(folder)
   if (main.length > 0) return main
   return unlessUnreadable(() => readdirSync(folder))?.filter((name) => SCRIPT.test(name)) ?? []
 }
 
-/** The files that keep their node on its machine. The examples do that, and people install them as they are. */
+/**
+ * The files that keep their node on its machine. The examples do that, and people install them as
+ * they are.
+ */
 export function filesOnLoopback(folder: string, files: readonly string[]): string[] {
   return filesWhere(folder, files, (code) => LOOPBACK_OPTION.test(code.replace(LINE_COMMENT, '')))
 }
@@ -47,7 +53,10 @@ export function filesWithNode(folder: string, files: readonly string[]): string[
   return filesWhere(folder, files, (code) => STARTS_NODE.test(code))
 }
 
-/** Warns of each file that would ignore the key of its machine, because only startLyre() looks for one. */
+/**
+ * Warns of each file that would ignore the key of its machine, because only startLyre() looks for
+ * one.
+ */
 export function keylessWarnings(folder: string, files: readonly string[]): string[] {
   const isKeyless = (code: string): boolean => CREATES_NODE.test(code) && !KEY_OPTION.test(code)
   return filesWhere(folder, files, isKeyless).map(

@@ -1,5 +1,6 @@
-// A bounded cache for keys that peers and files can produce without limit. It keeps two generations of entries and drops the older one as a
-// whole, because repeatedly deleting the first entry of a large Map takes quadratic time.
+// A bounded cache for keys that peers and files can produce without limit. It keeps two generations
+// of entries and drops the older one as a whole, because repeatedly deleting the first entry of a
+// large Map takes quadratic time.
 
 /** Keeps at least the `count` entries that were set last, and at most twice as many. */
 export class BoundedCache<Key, Value> {
@@ -35,7 +36,10 @@ export class BoundedCache<Key, Value> {
   }
 }
 
-/** Deletes the first entry if there are more than `countMax`. For small collections that need an exact limit or their order. */
+/**
+ * Deletes the first entry if there are more than `countMax`. For small collections that need an
+ * exact limit or their order.
+ */
 export function dropOldest<Key>(entries: Map<Key, unknown> | Set<Key>, countMax: number): void {
   const [oldest] = entries.keys()
   if (entries.size > countMax && oldest !== undefined) entries.delete(oldest)

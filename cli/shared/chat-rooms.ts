@@ -1,5 +1,5 @@
-// Each group that we are in is a room. One of them is the current room; messages in the others are kept and counted as unread.
-// Every room keeps its newest lines, including those that were shown.
+// Each group that we are in is a room. One of them is the current room; messages in the others are
+// kept and counted as unread. Every room keeps its newest lines, including those that were shown.
 
 /** A room keeps at most this many lines, and at most ROOM_LENGTH_MAX characters in total. */
 export const ROOM_LINES_MAX = 1_000
@@ -75,7 +75,10 @@ export class Rooms {
     this.#current ??= group
   }
 
-  /** Deletes a room. If it was the current one, the room before it becomes the current one, or the next if it was the first. */
+  /**
+   * Deletes a room. If it was the current one, the room before it becomes the current one, or the
+   * next if it was the first.
+   */
   remove(group: string): void {
     const groups = [...this.#rooms.keys()]
     const index = groups.indexOf(group)
@@ -96,8 +99,8 @@ export class Rooms {
 
   /**
    * Adds a line to a room, if the room exists.
-   * @param options `message`: the line is a message; `named`: it mentions our name; `shown`: show it even if the room is not the current
-   * one.
+   * @param options `message`: the line is a message; `named`: it mentions our name; `shown`: show
+   *   it even if the room is not the current one.
    * @returns whether to show the line now.
    */
   keep(group: string, line: RoomLine, options: KeepOptions = {}): boolean {

@@ -1,9 +1,13 @@
-// The environment variables that a user's command inherits when a subcommand runs it as a child process.
+// The environment variables that a user's command inherits when a subcommand runs it as a child
+// process.
 
 import { resolve } from 'node:path'
 import { type Environment, readVariable } from '../../src/node/flag-options.ts'
 
-/** The variables that name a folder or port which only one process can use. LYRE_NAME is not listed, because nodes may share a name. */
+/**
+ * The variables that name a folder or port which only one process can use. LYRE_NAME is not listed,
+ * because nodes may share a name.
+ */
 const PER_NODE_VARIABLES = [
   'LYRE_STATE',
   'LYRE_REMEMBER',
@@ -14,7 +18,8 @@ const PER_NODE_VARIABLES = [
 ]
 
 /**
- * The child may start a node of its own, so it inherits the network settings, but not the folders and ports of the parent's node.
+ * The child may start a node of its own, so it inherits the network settings, but not the folders
+ * and ports of the parent's node.
  * @param stateFolder the state folder of the parent's node, as it was typed.
  */
 export function childVariablesOf(

@@ -3,20 +3,25 @@
 import type { Diagnostics, Peer } from '../../src/index.ts'
 import type { Visit } from './subcommand-runner.ts'
 
-/** How long to wait for a peer that is silent, or that has received everything but never sends confirmations. */
+/**
+ * How long to wait for a peer that is silent, or that has received everything but never sends
+ * confirmations.
+ */
 const GIVE_UP_MS = 10_000
 const POLL_MS = 20
 
 /**
- * Waits until each message is confirmed or lost, or no more confirmations can come. There is no time limit for a peer that still responds,
- * because its link may just be slow.
- * @returns `missing`: whether a message is still unsent, or unconfirmed by a peer that has left or normally sends confirmations.
+ * Waits until each message is confirmed or lost, or no more confirmations can come. There is no
+ * time limit for a peer that still responds, because its link may just be slow.
+ * @returns `missing`: whether a message is still unsent, or unconfirmed by a peer that has left or
+ *   normally sends confirmations.
  */
 export async function waitForDelivery(
   { lyre, pause }: Pick<Visit, 'lyre' | 'pause'>,
   recipients: readonly Peer[],
 ): Promise<{ readonly confirmed: number; readonly lost: number; readonly missing: boolean }> {
-  // Track only the recipients, because the node also sends to other peers, such as replies to `lyre status`.
+  // Track only the recipients, because the node also sends to other peers, such as replies to
+  // `lyre status`.
   const awaited = new Set(recipients.map(({ uuid }) => uuid))
   let confirmed = 0
   let lost = 0

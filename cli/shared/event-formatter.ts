@@ -1,5 +1,5 @@
-// Describes events for people. Control characters from peers are removed, so that no name or message can move the cursor, change
-// colours or imitate a line of somebody else.
+// Describes events for people. Control characters from peers are removed, so that no name or
+// message can move the cursor, change colours or imitate a line of somebody else.
 
 import {
   causesOf,
@@ -25,7 +25,10 @@ import { compareTexts } from './sort-order.ts'
 /** Longer names and messages are cut. */
 const NAME_LENGTH_MAX = 40
 const CUT = '… (the rest is too long to show)'
-/** The prompt lists at most this many rooms with unread messages, and truncates their names to PROMPT_NAME_LENGTH_MAX. */
+/**
+ * The prompt lists at most this many rooms with unread messages, and truncates their names to
+ * PROMPT_NAME_LENGTH_MAX.
+ */
 const PROMPT_ROOMS_MAX = 3
 const PROMPT_NAME_LENGTH_MAX = 20
 /** How many names one line lists. */
@@ -148,7 +151,8 @@ export class EventFormatter {
     const shown = sanitize(name, NAME_LENGTH_MAX)
     const appearance = this.#appearanceOf(name)
     const isLike = (other: string) => other === name || this.#appearanceOf(other) === appearance
-    // A name that already ends in `#` and six digits also gets a suffix, so that a peer cannot imitate another one.
+    // A name that already ends in `#` and six digits also gets a suffix, so that a peer cannot
+    // imitate another one.
     const unique =
       appearance !== '' &&
       !/#[0-9a-f]{6}$/.test(appearance) &&
@@ -157,7 +161,10 @@ export class EventFormatter {
     return unique ? shown : `${shown}#${uuid.slice(0, 6)}`
   }
 
-  /** Prefixes each line with its arrival time `at`, and with the day unless that is today. Times are in milliseconds since the epoch. */
+  /**
+   * Prefixes each line with its arrival time `at`, and with the day unless that is today. Times are
+   * in milliseconds since the epoch.
+   */
   timed(shown: string, { at, now }: { readonly at: number; readonly now: number }): string {
     const time = this.#dim(formatTime({ at, now }))
     return lines(shown)
@@ -220,9 +227,13 @@ export class EventFormatter {
   }
 }
 
-/** Decodes only the part of a message that is shown, because the whole message may not fit into the heap. */
+/**
+ * Decodes only the part of a message that is shown, because the whole message may not fit into the
+ * heap.
+ */
 export function beginningOf(content: readonly Uint8Array[]): string {
-  // A UTF-16 code unit takes at most three bytes of UTF-8. Two more units allow for a character that is cut in half.
+  // A UTF-16 code unit takes at most three bytes of UTF-8. Two more units allow for a character
+  // that is cut in half.
   let left = 3 * (MESSAGE_LENGTH_MAX + 2)
   const frames = content.map((frame) => {
     const part = frame.subarray(0, left)
@@ -239,8 +250,8 @@ export function shortened(body: string): string {
 }
 
 /**
- * Every line of a message begins with the group and the name, so that a peer cannot imitate others. A message that begins with
- * `/me` describes what its sender does.
+ * Every line of a message begins with the group and the name, so that a peer cannot imitate others.
+ * A message that begins with `/me` describes what its sender does.
  */
 function messageLines(
   body: string,
@@ -258,7 +269,10 @@ function messageLines(
     .join('\n')
 }
 
-/** Formats `at` as hours and minutes, plus the day unless that is today. Times are in milliseconds since the epoch. */
+/**
+ * Formats `at` as hours and minutes, plus the day unless that is today. Times are in milliseconds
+ * since the epoch.
+ */
 export function formatTime({ at, now }: { readonly at: number; readonly now: number }): string {
   const date = new Date(at)
   const two = (number: number) => String(number).padStart(2, '0')
@@ -277,7 +291,10 @@ export function hintsOf(evidence: Evidence): string[] {
     .flatMap((cause) => [sanitize(cause.seen), remedyOf(cause)])
 }
 
-/** Formats a warning with its causes and their remedies. The likeliest cause is not repeated, because the warning's text names it. */
+/**
+ * Formats a warning with its causes and their remedies. The likeliest cause is not repeated,
+ * because the warning's text names it.
+ */
 export function warningLines({ text, causes }: WarningEvent): string[] {
   const [likeliest, ...others] = causes
   const result = [sanitize(text)]
@@ -294,7 +311,10 @@ function lines(text: string): string[] {
   return text.split(/\r?\n/)
 }
 
-/** Removes a trailing newline, as sent by `uptime | lyre send -`, so that it is not shown as an empty line. */
+/**
+ * Removes a trailing newline, as sent by `uptime | lyre send -`, so that it is not shown as an
+ * empty line.
+ */
 export function withoutLineEnd(text: string): string {
   return text.replace(/\r?\n$/, '')
 }

@@ -1,4 +1,5 @@
-// The flags that subcommands share, the options of a node that they set, and the name by which this command is called.
+// The flags that subcommands share, the options of a node that they set, and the name by which this
+// command is called.
 
 import { basename, relative } from 'node:path'
 import { type Command, InvalidArgumentError } from 'commander'
@@ -47,7 +48,10 @@ const FLAGS: ReadonlyMap<string, string> = new Map([
   ['want', '--want'],
 ])
 
-/** Changes the name of an option at the beginning of an error message into that of its flag: `seeds` into `--connect`. */
+/**
+ * Changes the name of an option at the beginning of an error message into that of its flag: `seeds`
+ * into `--connect`.
+ */
 export function nameFlag(message: string): string {
   return message.replace(/^\w+(?= has to be )/, (option) => FLAGS.get(option) ?? option)
 }
@@ -63,10 +67,16 @@ export const USER_NAME = 'public name (default user@host)'
 /** The heading of the network's flags in --help. */
 const NETWORK = 'Network:'
 
-/** How long subcommands look for peers with --scan, unless --wait is given. One scan of a /24 subnet takes 13 s. */
+/**
+ * How long subcommands look for peers with --scan, unless --wait is given. One scan of a /24 subnet
+ * takes 13 s.
+ */
 export const SCAN_WAIT_MS = 15_000
 
-/** Adds --wait, the time to look for peers. @param options `prefix`: as for createFlag(). */
+/**
+ * Adds --wait, the time to look for peers.
+ * @param options `prefix`: as for createFlag().
+ */
 export function withWait(
   command: Command,
   what: string,
@@ -86,7 +96,10 @@ export interface WaitSettings {
   readonly wait: number
 }
 
-/** Adds --wait to a subcommand that prints a list as soon as all nodes have answered. @param prefix as for createFlag(). */
+/**
+ * Adds --wait to a subcommand that prints a list as soon as all nodes have answered.
+ * @param prefix as for createFlag().
+ */
 export function withMinimumWait(command: Command, prefix?: readonly string[]): Command {
   const text = 'look for at least this long (default: until all nodes have answered)'
   return command.addOption(createFlag('--wait <duration>', text, prefix).argParser(parseTimeoutMs))
@@ -123,7 +136,10 @@ export function withHeaders(command: Command): Command {
   )
 }
 
-/** Adds --metrics and --in-the-clear. @param inTheClear the help text of --in-the-clear. */
+/**
+ * Adds --metrics and --in-the-clear.
+ * @param inTheClear the help text of --in-the-clear.
+ */
 export function withMetrics(
   command: Command,
   inTheClear = 'serve metrics of a sealed network to other machines',
@@ -179,7 +195,10 @@ export function integer(min: number, max = Number.MAX_SAFE_INTEGER): (text: stri
   }
 }
 
-/** The command that the user can type to run `lyre` again. `npx lyre` works only where the package is installed, not in a checkout. */
+/**
+ * The command that the user can type to run `lyre` again. `npx lyre` works only where the package
+ * is installed, not in a checkout.
+ */
 export function ownCommand(): string {
   const [, main = ''] = process.argv
   if (/[\\/]node_modules[\\/]/.test(main)) return 'npx lyre'

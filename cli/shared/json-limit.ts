@@ -5,7 +5,10 @@ import { JSON_BYTES_MAX } from '../../json/json-reader.ts'
 import type { LyreOptions } from '../../src/index.ts'
 import { integer } from './flags.ts'
 
-/** The largest value of --json-bytes-max. Longer strings would exceed the limits of JavaScript engines. */
+/**
+ * The largest value of --json-bytes-max. Longer strings would exceed the limits of JavaScript
+ * engines.
+ */
 const LIMIT_MAX = 268_435_456
 
 /** The value of --json-bytes-max. */
@@ -13,7 +16,10 @@ export interface JsonLimitSettings {
   readonly jsonBytesMax?: number
 }
 
-/** Adds --json-bytes-max. @param what names the limited JSON in the help text. */
+/**
+ * Adds --json-bytes-max.
+ * @param what names the limited JSON in the help text.
+ */
 export function withJsonLimit(command: Command, what: string): Command {
   return command.option(
     '--json-bytes-max <n>',

@@ -1,4 +1,5 @@
-// Locates the key file that `lyre secure` and `lyre pair` write, and builds the advice on how to use that key in a program.
+// Locates the key file that `lyre secure` and `lyre pair` write, and builds the advice on how to
+// use that key in a program.
 
 import { resolve } from 'node:path'
 import { hideSecrets, looksLikeKey, UsageError, userKeyFile } from '../../src/index.ts'
@@ -6,7 +7,10 @@ import { readVariable } from '../../src/node/flag-options.ts'
 import type { KeySettings } from './key-flags.ts'
 import type { ProcessIo } from './process-io.ts'
 
-/** The file in which a subcommand saves a key. @throws UsageError if neither --key nor the home folder provides a path. */
+/**
+ * The file in which a subcommand saves a key.
+ * @throws UsageError if neither --key nor the home folder provides a path.
+ */
 export function keyFileOf({ key }: KeySettings, { variables }: ProcessIo): string {
   const file = key ?? userKeyFile(variables)
   if (file === undefined)

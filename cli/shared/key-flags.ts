@@ -22,7 +22,10 @@ export function withKeyFile(command: Command, what?: string): Command {
   return beforeAction(command, refuseKeysAsPaths)
 }
 
-/** Adds --key and --open. Without them, the subcommand uses the user's key file, and prints a notice about that. */
+/**
+ * Adds --key and --open. Without them, the subcommand uses the user's key file, and prints a notice
+ * about that.
+ */
 export function withKey(command: Command): Command {
   withKeyFile(command)
   command.addOption(new SharedFlag('--open', 'talk in the clear, even if there is a key'))
@@ -35,7 +38,10 @@ function beforeAction(command: Command, act: (subcommand: Subcommand) => void): 
   )
 }
 
-/** Rejects a key given in place of a path: other users could read it in the process list, or in the name of the created file. */
+/**
+ * Rejects a key given in place of a path: other users could read it in the process list, or in the
+ * name of the created file.
+ */
 function refuseKeysAsPaths(subcommand: Subcommand): void {
   for (const option of subcommand.options.filter(({ flags }) =>
     /<(file|folder|path)>$/.test(flags),

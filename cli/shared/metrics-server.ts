@@ -1,5 +1,5 @@
-// `--metrics [HOST:]PORT`: serves the metrics of a subcommand's node to Prometheus, over HTTP. The package prom-client is loaded only
-// if the flag is given, so it need not be installed.
+// `--metrics [HOST:]PORT`: serves the metrics of a subcommand's node to Prometheus, over HTTP. The
+// package prom-client is loaded only if the flag is given, so it need not be installed.
 
 import { once } from 'node:events'
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
@@ -25,10 +25,11 @@ type PromClient = typeof import('prom-client')
 const PATH = '/metrics'
 
 /**
- * Serves the metrics of a node if --metrics is given, and writes the address to `errors`. The server does not keep the process alive.
+ * Serves the metrics of a node if --metrics is given, and writes the address to `errors`. The
+ * server does not keep the process alive.
  * @param node returns the node, which may change.
- * @throws UsageError if prom-client is not installed or other machines could read the metrics of a sealed network, NetworkError if the port
- *   is not available.
+ * @throws UsageError if prom-client is not installed or other machines could read the metrics of a
+ *   sealed network, NetworkError if the port is not available.
  */
 export async function serveMetrics(
   { metrics: listenAt, inTheClear = false }: MetricsSettings,

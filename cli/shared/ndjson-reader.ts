@@ -1,5 +1,6 @@
-// Reads NDJSON files, and tolerates the damage of a crash or a power cut: a truncated line, or zero bytes in place of lines. A restarted
-// writer appends its next entry to the damaged line, and that entry is recovered too.
+// Reads NDJSON files, and tolerates the damage of a crash or a power cut: a truncated line, or zero
+// bytes in place of lines. A restarted writer appends its next entry to the damaged line, and that
+// entry is recovered too.
 
 import { type BadLine, isBlank, readLines } from '../terminal/line-reader.ts'
 import { decodeStream } from '../terminal/text-decoding.ts'
@@ -7,7 +8,9 @@ import { decodeStream } from '../terminal/text-decoding.ts'
 /** A placeholder line that replaces a run of zero bytes. JSON cannot contain this character. */
 const HOLE = '\x1a'
 const HOLE_LINE = Buffer.from(`\n${HOLE}\n`)
-/** The shortest run of zero bytes that counts as a hole. Binary files have millions of shorter ones. */
+/**
+ * The shortest run of zero bytes that counts as a hole. Binary files have millions of shorter ones.
+ */
 const ZEROS = Buffer.alloc(32)
 /** How many possible starts of an entry are tried in a damaged line. */
 const BEGINNINGS_MAX = 4
@@ -32,7 +35,10 @@ export interface Damage {
   readonly reason: string | undefined
 }
 
-/** Reads the entries of a file in batches. @throws UsageError if the file is not text. */
+/**
+ * Reads the entries of a file in batches.
+ * @throws UsageError if the file is not text.
+ */
 export async function* readEntries<Entry>(
   input: AsyncIterable<Uint8Array>,
   format: LineFormat<Entry>,
@@ -67,7 +73,10 @@ export async function* readEntries<Entry>(
   if (pending !== undefined) damaged({ ...pending, isLast: true })
 }
 
-/** The message about skipped lines. @param count the number of damaged lines. */
+/**
+ * The message about skipped lines.
+ * @param count the number of damaged lines.
+ */
 export function describeDamage({ file, number, isLast }: Damage, count: number): string {
   const line = isLast ? `the last line of ${file} (${number})` : `line ${number} of ${file}`
   const others = count === 1 ? '' : `; ${count} lines are damaged in all`
@@ -78,7 +87,10 @@ function reasonOf(line: string | BadLine): string | undefined {
   return typeof line === 'string' ? undefined : line.message
 }
 
-/** Recovers the complete entries from a line in which a restarted writer appended to a truncated entry. */
+/**
+ * Recovers the complete entries from a line in which a restarted writer appended to a truncated
+ * entry.
+ */
 function salvage<Entry>(line: string, { beginning, parse }: LineFormat<Entry>): Entry[] {
   let start = 0
   for (let count = 0; count < BEGINNINGS_MAX; count++) {
@@ -91,7 +103,10 @@ function salvage<Entry>(line: string, { beginning, parse }: LineFormat<Entry>): 
   return []
 }
 
-/** Replaces each long run of zero bytes with a HOLE line, because the run can exceed the limit for the length of a line. */
+/**
+ * Replaces each long run of zero bytes with a HOLE line, because the run can exceed the limit for
+ * the length of a line.
+ */
 async function* withHoles(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
   let isInHole = false
   for await (const { buffer, byteOffset, byteLength } of chunks) {

@@ -39,7 +39,10 @@ export function withPeer(
   return withAlias(subcommand, parseText, options)
 }
 
-/** Adds --peer as a filter for a list. @param what names the filtered items in the help text, such as `values of`. */
+/**
+ * Adds --peer as a filter for a list.
+ * @param what names the filtered items in the help text, such as `values of`.
+ */
 export function withPeerFilter(
   subcommand: Command,
   what: string,
@@ -51,7 +54,10 @@ export function withPeerFilter(
   return withAlias(subcommand, parsePeers, options)
 }
 
-/** Adds the alias, and copies its value to `peer`, which the subcommand reads. A typed --peer clears the alias. */
+/**
+ * Adds the alias, and copies its value to `peer`, which the subcommand reads. A typed --peer clears
+ * the alias.
+ */
 function withAlias(
   subcommand: Command,
   parse: (text: string) => unknown,
@@ -78,7 +84,10 @@ type KnownPeer = Pick<Peer, 'name'> & {
   readonly headers?: Peer['headers']
 }
 
-/** Whether `word` is the peer's name, its stable id, its uuid, or a prefix of the uuid with at least six digits. */
+/**
+ * Whether `word` is the peer's name, its stable id, its uuid, or a prefix of the uuid with at least
+ * six digits.
+ */
 export function matchesPeer({ name, uuid = '', headers = {} }: KnownPeer, word: string): boolean {
   if (word === name || word === stableIdOf(headers)) return true
   const [, before = name, digits] = SHORT_UUID.exec(word) ?? []
@@ -90,12 +99,17 @@ export function isChosen(peer: KnownPeer, { peer: words }: PeerFilterSettings): 
   return words?.some((word) => matchesPeer(peer, word)) ?? true
 }
 
-/** Like isChosen(), for a voter or a feed reader, which is known only by name and may be offline. */
+/**
+ * Like isChosen(), for a voter or a feed reader, which is known only by name and may be offline.
+ */
 export function isNameChosen(lyre: Lyre, name: string, settings: PeerFilterSettings): boolean {
   return [{ name }, ...lyre.peersByName(name)].some((peer) => isChosen(peer, settings))
 }
 
-/** The peers that match `word`. An exact name or id wins over a uuid prefix, and a program over a browser tab with the same name. */
+/**
+ * The peers that match `word`. An exact name or id wins over a uuid prefix, and a program over a
+ * browser tab with the same name.
+ */
 export function peersMatching(lyre: Lyre, word: string): Peer[] {
   const exact = peersOf(lyre, word)
   const hasDigits = ({ name, uuid }: Peer) => matchesPeer({ name, uuid }, word)
@@ -103,7 +117,10 @@ export function peersMatching(lyre: Lyre, word: string): Peer[] {
   return (peers.every(isTab) ? peers : peers.filter((peer) => !isTab(peer))).toSorted(comparePeers)
 }
 
-/** Waits for the peer that matches `word`. @throws TimeoutError if it is not here, UsageError if there are several. */
+/**
+ * Waits for the peer that matches `word`.
+ * @throws TimeoutError if it is not here, UsageError if there are several.
+ */
 export async function findPeer(
   { lyre, search, warn }: Visit,
   word: string,
@@ -128,7 +145,10 @@ export async function findPeer(
   )
 }
 
-/** Resolves `word` to a name, because feeds and offers identify nodes only by name. If it may be a uuid, this starts the node to search. */
+/**
+ * Resolves `word` to a name, because feeds and offers identify nodes only by name. If it may be a
+ * uuid, this starts the node to search.
+ */
 export async function findName(visit: Visit, word: string): Promise<string> {
   const { lyre, signal, warn } = visit
   if (!SHORT_UUID.test(word)) return word
@@ -145,7 +165,10 @@ export async function findName(visit: Visit, word: string): Promise<string> {
   return word
 }
 
-/** Explains why a list is empty. @param lack completes the sentence "none of 3 peers ...", such as `serves anything`. */
+/**
+ * Explains why a list is empty.
+ * @param lack completes the sentence "none of 3 peers ...", such as `serves anything`.
+ */
 export function reportEmpty(
   { lyre, printError }: Visit,
   settings: PeerFilterSettings,
@@ -161,7 +184,10 @@ export function reportEmpty(
   printError(what + describeHere(lyre), hintsOfSearch(lyre))
 }
 
-/** Troubleshooting hints for a search that found too little. A node without peers gets general advice if no cause is known. */
+/**
+ * Troubleshooting hints for a search that found too little. A node without peers gets general
+ * advice if no cause is known.
+ */
 export function hintsOfSearch(lyre: Lyre): string[] {
   const hints = hintsOf(lyre.diagnostics())
   const hasNoHint = hints.length === 0 && lyre.peers().length === 0
@@ -172,7 +198,10 @@ function describeAbsent(words: readonly string[]): string {
   return `${sanitize(words.join(', '))} ${words.length === 1 ? 'is' : 'are'} not here`
 }
 
-/** A suffix for error messages that lists the peers, such as `. Here: ada, bob`. Empty if there are none. */
+/**
+ * A suffix for error messages that lists the peers, such as `. Here: ada, bob`. Empty if there are
+ * none.
+ */
 function describeHere(lyre: Lyre): string {
   const names = sorted(lyre.peers().map(({ name }) => sanitize(name)))
   return names.length === 0 ? '' : `. Here: ${listNames(names)}`

@@ -1,4 +1,5 @@
-// Finds the nodes of the programs on a machine. A program that hangs before it starts its node looks healthy to systemd.
+// Finds the nodes of the programs on a machine. A program that hangs before it starts its node
+// looks healthy to systemd.
 
 import type { Peer } from '../../src/index.ts'
 import { isTab, isVisitor } from './visitor-headers.ts'
@@ -15,7 +16,10 @@ export function programsAt(peers: readonly Peer[], addresses: readonly string[])
   )
 }
 
-/** The nodes on the machine of `updater` that have not returned. Counts decide, because a node without a name gets a new one at each start. */
+/**
+ * The nodes on the machine of `updater` that have not returned. Counts decide, because a node
+ * without a name gets a new one at each start.
+ */
 export function vanishedBeside(
   updater: Peer,
   before: readonly Peer[],

@@ -19,7 +19,10 @@ export function withProject(command: Command): Command {
   return command.addOption(new SharedFlag('--project <file>', what))
 }
 
-/** Reads the command's project file, if it has one. @throws UsageError for a mistake in it. */
+/**
+ * Reads the command's project file, if it has one.
+ * @throws UsageError for a mistake in it.
+ */
 export function projectOf(flags: ProjectSettings, io: ProcessIo): Project | undefined {
   const file = projectFileOf(flags, io)
   return file === undefined ? undefined : io.readProject?.(file)

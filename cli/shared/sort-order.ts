@@ -1,4 +1,5 @@
-// The sort order of all lists that the command prints. It matches the dashboard, and does not depend on the locale.
+// The sort order of all lists that the command prints. It matches the dashboard, and does not
+// depend on the locale.
 
 import type { Peer } from '../../src/index.ts'
 

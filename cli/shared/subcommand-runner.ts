@@ -1,5 +1,5 @@
-// Runs a subcommand with its node and its output, and closes both afterwards. A "visit" is such a run with a short-lived node, as in `lyre
-// peers`, `send`, `watch`, `trace`, `doctor` and `bench`.
+// Runs a subcommand with its node and its output, and closes both afterwards. A "visit" is such a
+// run with a short-lived node, as in `lyre peers`, `send`, `watch`, `trace`, `doctor` and `bench`.
 
 import type { Writable } from 'node:stream'
 import type { JsonLine } from '../../json/event-lines.ts'
@@ -28,13 +28,19 @@ import { asVisitor } from './visitor-headers.ts'
 export interface VisitHooks {
   readonly network: Network
   readonly output: Output
-  /** Aborted by a process signal, with the exit code as its reason, or when the reader closes the output. */
+  /**
+   * Aborted by a process signal, with the exit code as its reason, or when the reader closes the
+   * output.
+   */
   readonly signal: AbortSignal
   /** Prints a line of text, unless `--json` was given. */
   print(line: string): void
   /** Prints a line of JSON, if `--json` was given. */
   printJson(line: JsonLine): void
-  /** Writes the reason of a failure to standard error, with hints. @param fields are added to its line of JSON. */
+  /**
+   * Writes the reason of a failure to standard error, with hints.
+   * @param fields are added to its line of JSON.
+   */
   printError(why: string, hints?: readonly string[], fields?: JsonLine): void
   /** Writes a warning to standard error. */
   warn(what: string): void
@@ -47,12 +53,16 @@ export interface Visit extends VisitHooks {
   /** The node has joined its groups, and is not started yet. */
   readonly lyre: Lyre
   /**
-   * Calls `poll` whenever a peer enters or joins a group, until `poll` returns a result. Then waits for the remaining nodes until the
-   * timeout at most.
-   * @returns the last result of `poll`. @throws TimeoutError after `timeoutMs`; the signal's reason on abort.
+   * Calls `poll` whenever a peer enters or joins a group, until `poll` returns a result. Then waits
+   * for the remaining nodes until the timeout at most.
+   * @returns the last result of `poll`.
+   * @throws TimeoutError after `timeoutMs`; the signal's reason on abort.
    */
   find<Found>(options: Search<Found>): Promise<Found>
-  /** Like find(), but finding nothing is not an error, and the result also lists the nodes that have not answered. */
+  /**
+   * Like find(), but finding nothing is not an error, and the result also lists the nodes that have
+   * not answered.
+   */
   search<Found>(options: Search<Found>): Promise<Searched<Found>>
   /**
    * Waits for a complete answer, and names the missing nodes on standard error.
@@ -164,7 +174,8 @@ function defaultHints(lyre: Lyre): string[] {
 
 /**
  * Runs a subcommand, and provides its output helpers.
- * @returns the exit code of the subcommand or of the signal that ended it, or 1 if the reader closed the output.
+ * @returns the exit code of the subcommand or of the signal that ended it, or 1 if the reader
+ *   closed the output.
  */
 export async function perform(
   settings: { readonly json?: true },
@@ -196,7 +207,8 @@ export async function perform(
       pause: (ms) => pauseOrThrow(ms, leaving.signal, network),
     })
 
-    // Check for a broken pipe before the flush, because a reader that closes the pipe later has read everything.
+    // Check for a broken pipe before the flush, because a reader that closes the pipe later has
+    // read everything.
     if (output.broken) return 1
     await output.ready()
     return code
@@ -210,10 +222,14 @@ export async function perform(
   }
 }
 
-/** Prints OWN_WARNINGS. Call it before the node starts, because most of them are emitted during the start. */
+/**
+ * Prints OWN_WARNINGS. Call it before the node starts, because most of them are emitted during the
+ * start.
+ */
 export function showOwnWarnings(lyre: Lyre, { warn }: VisitHooks): void {
   lyre.on('warning', (warning) => {
-    // Only this warning contains names from peers, which have to be sanitized, and needs its remedy printed.
+    // Only this warning contains names from peers, which have to be sanitized, and needs its remedy
+    // printed.
     if (warning.code === 'state-copied') warn(warningLines(warning).join('\n'))
     else if (OWN_WARNINGS.includes(warning.code)) warn(warning.text)
   })
@@ -314,7 +330,10 @@ export function tryJoin(lyre: Lyre, group: string): void {
   }
 }
 
-/** Resolves like `promise`, or with undefined on abort. Avoids Promise.race(), which leaks every result if one promise is long-lived. */
+/**
+ * Resolves like `promise`, or with undefined on abort. Avoids Promise.race(), which leaks every
+ * result if one promise is long-lived.
+ */
 export function unlessAborted<Result>(
   promise: Promise<Result>,
   signal: AbortSignal,

@@ -1,5 +1,6 @@
-// A subcommand of the command line, and the environment variables for its flags. A flag on the command line overrides its variable. Shared
-// flags have variables such as LYRE_INTERFACE. For other flags, the variable's name includes the subcommand: LYRE_SIM_NODES.
+// A subcommand of the command line, and the environment variables for its flags. A flag on the
+// command line overrides its variable. Shared flags have variables such as LYRE_INTERFACE. For
+// other flags, the variable's name includes the subcommand: LYRE_SIM_NODES.
 
 import {
   Command,
@@ -22,9 +23,15 @@ import {
 import type { ProcessIo } from './process-io.ts'
 
 const HELP_WIDTH = 80
-/** Matches flags. Anything else that begins with a dash is an argument, such as the text `- two eggs`. */
+/**
+ * Matches flags. Anything else that begins with a dash is an argument, such as the text
+ * `- two eggs`.
+ */
 const FLAG = /^--?[a-z][\w-]*(=|$)/i
-/** Matches flags that name a peer or a group. Repeating one is an error, because the earlier target would be dropped silently. */
+/**
+ * Matches flags that name a peer or a group. Repeating one is an error, because the earlier target
+ * would be dropped silently.
+ */
 const TARGET = /<(peer|node|group)>$/
 
 /** A flag whose environment variable is shared between subcommands, such as LYRE_JSON. */
@@ -52,7 +59,10 @@ export class NodeFlag extends SharedFlag {
   }
 }
 
-/** @param prefix the words between LYRE_ and the flag's name in its environment variable. The default is the subcommand. */
+/**
+ * @param prefix the words between LYRE_ and the flag's name in its environment variable. The
+ *   default is the subcommand.
+ */
 export function createFlag(flags: string, what: string, prefix?: readonly string[]): Option {
   return prefix === undefined ? new Option(flags, what) : new SharedFlag(flags, what, prefix)
 }
@@ -63,13 +73,19 @@ export interface ListParser<Value> {
   readonly parseVariable: (text: string) => readonly Value[]
 }
 
-/** The parser of a repeatable flag that takes one value each time. Its environment variable holds a list. */
+/**
+ * The parser of a repeatable flag that takes one value each time. Its environment variable holds a
+ * list.
+ */
 export function repeated<Value>(parse: (text: string) => Value): ListParser<Value> {
   const collect = (text: string, others: readonly Value[] = []) => [...others, parse(text)]
   return Object.assign(collect, { parseVariable: (text: string) => parseList(text, parse) })
 }
 
-/** The parser of a repeatable flag that takes a comma-separated list. Empty items go to `parse` too: `$A,$B` may have an unset variable. */
+/**
+ * The parser of a repeatable flag that takes a comma-separated list. Empty items go to `parse` too:
+ * `$A,$B` may have an unset variable.
+ */
 export function commaSeparated<Value>(parse: (text: string) => Value): ListParser<Value> {
   const parseVariable = (text: string) => splitList(text).map((value) => parse(value))
   const collect = (text: string, others: readonly Value[] = []) => [
@@ -86,7 +102,10 @@ export interface Call {
   exitCode: number
 }
 
-/** A Commander command whose flags also have environment variables, and whose action returns an exit code. */
+/**
+ * A Commander command whose flags also have environment variables, and whose action returns an exit
+ * code.
+ */
 export class Subcommand extends Command {
   readonly #call: Call
   /** The subcommand as users type it: `lyre log stats`. */
@@ -108,7 +127,10 @@ export class Subcommand extends Command {
     return new Subcommand(name, this.#call, `${this.#path} ${name}`)
   }
 
-  /** Wraps the flag's parser: strips a carriage return from the value, and turns any error into a usage error. */
+  /**
+   * Wraps the flag's parser: strips a carriage return from the value, and turns any error into a
+   * usage error.
+   */
   override addOption(option: Option): this {
     if (option.isBoolean()) return super.addOption(option)
     const parse: (text: string, previous: unknown) => unknown = option.parseArg ?? String
@@ -139,7 +161,10 @@ export class Subcommand extends Command {
     return help
   }
 
-  /** Sets the action of the subcommand. It gets the flags, the ProcessIo and the arguments, and returns an exit code. */
+  /**
+   * Sets the action of the subcommand. It gets the flags, the ProcessIo and the arguments, and
+   * returns an exit code.
+   */
   setAction<Settings, Arguments extends unknown[]>(
     act: (settings: Settings, io: ProcessIo, ...words: Arguments) => number | Promise<number>,
   ): this {
@@ -167,7 +192,8 @@ export class Subcommand extends Command {
       const key = option.attributeName()
       if (text === undefined || this.getOptionValueSource(key) === 'cli') continue
       const value = this.#parseVariable(option, text)
-      // `false` is stored only for node options, whose default may be true: a node uses IPv6 by default if it has no IPv4 address.
+      // `false` is stored only for node options, whose default may be true: a node uses IPv6 by
+      // default if it has no IPv4 address.
       if (value === false && !(option instanceof NodeFlag)) continue
       this.setOptionValueWithSource(key, value, 'env')
     }
@@ -179,7 +205,10 @@ export class Subcommand extends Command {
     return text ?? readVariable(this.io.variables, DEFAULT_NAME_VARIABLE)
   }
 
-  /** Inherits the flags of the parent command, so that `lyre trace --peer ada show FILE` means `lyre trace show --peer ada FILE`. */
+  /**
+   * Inherits the flags of the parent command, so that `lyre trace --peer ada show FILE` means
+   * `lyre trace show --peer ada FILE`.
+   */
   #takeFlagsBeforeName(): void {
     const { parent } = this
     for (const option of parent?.options ?? []) {
@@ -207,7 +236,10 @@ export class Subcommand extends Command {
     return { operands: [...operands, ...words], unknown: unknown.filter(isFlag) }
   }
 
-  /** In `--name $NAME --key=FILE` with an empty variable, Commander would take the second flag as the name. */
+  /**
+   * In `--name $NAME --key=FILE` with an empty variable, Commander would take the second flag as
+   * the name.
+   */
   #refuseMissingValues(args: readonly string[]): void {
     const find = (word: string): Option | undefined =>
       this.options.find(({ long, short }) => word === long || word === short)
@@ -282,7 +314,10 @@ function isOtherTarget({ flags }: Option, earlier: unknown, later: unknown): boo
 /** Represents the positional arguments in the sets of withChoice(). */
 export const ARGUMENTS = 'arguments'
 
-/** Declares mutually exclusive sets of flags. If a flag of one set is typed, the environment variables of the other sets are ignored. */
+/**
+ * Declares mutually exclusive sets of flags. If a flag of one set is typed, the environment
+ * variables of the other sets are ignored.
+ */
 export function withChoice(subcommand: Command, ...sets: readonly (readonly string[])[]): Command {
   const isFrom = (set: readonly string[], source: 'cli' | 'env') =>
     set.some((flag) => subcommand.getOptionValueSource(flag) === source)

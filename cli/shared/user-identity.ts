@@ -6,7 +6,10 @@ import { join } from 'node:path'
 import { sanitize } from '../terminal/control-characters.ts'
 import type { NodeSettings } from './flags.ts'
 
-/** Length limit for the user part and for the host part of the default name, because a node name has at most 255 bytes. */
+/**
+ * Length limit for the user part and for the host part of the default name, because a node name has
+ * at most 255 bytes.
+ */
 const PART_LENGTH_MAX = 31
 
 /** `ada@laptop`: the user and the first label of the host name. */
@@ -30,8 +33,9 @@ function userName(): string | undefined {
 }
 
 /**
- * Gives a node without a state folder a temporary one, which is deleted at exit. The folder provides a stable id, by which peers recognize
- * the person after a change of name. If no folder can be created, peers see one person leave and another one enter.
+ * Gives a node without a state folder a temporary one, which is deleted at exit. The folder
+ * provides a stable id, by which peers recognize the person after a change of name. If no folder
+ * can be created, peers see one person leave and another one enter.
  */
 export function withIdentity(settings: NodeSettings): NodeSettings {
   if (settings.state !== undefined) return settings

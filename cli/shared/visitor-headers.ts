@@ -1,5 +1,5 @@
-// Some subcommands, such as `lyre peers`, join the network only to look around or to do one thing. Their nodes are visitors, and a
-// header says so, so that chats do not announce or count them.
+// Some subcommands, such as `lyre peers`, join the network only to look around or to do one thing.
+// Their nodes are visitors, and a header says so, so that chats do not announce or count them.
 
 import type { LyreOptions, Peer } from '../../src/index.ts'
 
@@ -8,7 +8,11 @@ const OBSERVER_HEADER = 'lyre-observer'
 const TAB_HEADER = 'lyre-browser'
 const PUBLISHER_HEADER = 'lyre-publisher'
 
-/** Marks a node as a visitor. @param isObserver whether it joins groups only to display them, so that others need not wait for it. */
+/**
+ * Marks a node as a visitor.
+ * @param isObserver whether it joins groups only to display them, so that others need not wait for
+ *   it.
+ */
 export function asVisitor(options: LyreOptions, isObserver = false): LyreOptions {
   const added = { [HEADER]: 'yes', ...(isObserver && { [OBSERVER_HEADER]: 'yes' }) }
   return { ...options, headers: { ...options.headers, ...added } }
@@ -27,7 +31,10 @@ export function isVisitor({ headers }: Pick<Peer, 'headers'>): boolean {
   return headers[HEADER] === 'yes'
 }
 
-/** Whether a peer is named just by the first six digits of its uuid, ignoring any `prefix/` from the device list. */
+/**
+ * Whether a peer is named just by the first six digits of its uuid, ignoring any `prefix/` from the
+ * device list.
+ */
 export function isNameless({ uuid, name }: Pick<Peer, 'uuid' | 'name'>): boolean {
   return name.slice(name.lastIndexOf('/') + 1) === uuid.slice(0, 6)
 }

@@ -7,7 +7,8 @@ import { UsageError } from '../../src/index.ts'
 const WILDCARD = /[*?]/
 
 /**
- * Expands a pattern into the matching paths, in order. An existing path is taken literally, because a shell may have expanded it already.
+ * Expands a pattern into the matching paths, in order. An existing path is taken literally, because
+ * a shell may have expanded it already.
  * @throws UsageError if nothing matches.
  */
 export function expandWildcards(pattern: string): string[] {
@@ -16,7 +17,10 @@ export function expandWildcards(pattern: string): string[] {
   return paths
 }
 
-/** Whether a file or a folder matches the pattern. @throws UsageError if a folder cannot be read. */
+/**
+ * Whether a file or a folder matches the pattern.
+ * @throws UsageError if a folder cannot be read.
+ */
 export function hasMatch(pattern: string): boolean {
   return expand(pattern).some((path) => existsSync(path))
 }
@@ -31,7 +35,10 @@ function expand(pattern: string): string[] {
   })
 }
 
-/** The names in `folder` that match `pattern`. As in a shell, a wildcard does not match the leading dot of a hidden file. */
+/**
+ * The names in `folder` that match `pattern`. As in a shell, a wildcard does not match the leading
+ * dot of a hidden file.
+ */
 function namesIn(folder: string, pattern: string): string[] {
   try {
     return readdirSync(folder)
@@ -46,7 +53,10 @@ function namesIn(folder: string, pattern: string): string[] {
   }
 }
 
-/** Glob matching that backtracks only to the last star. A regular expression could take exponential time for many stars. */
+/**
+ * Glob matching that backtracks only to the last star. A regular expression could take exponential
+ * time for many stars.
+ */
 function matches(name: string, pattern: string): boolean {
   const split = (text: string) => [...(process.platform === 'win32' ? text.toLowerCase() : text)]
   const text = split(name)

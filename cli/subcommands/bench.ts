@@ -1,5 +1,5 @@
-// `lyre bench`: measures round-trip latency and one-way throughput to another node that runs `lyre bench --serve`. Both send whispers of
-// two frames: a one-letter command and a payload.
+// `lyre bench`: measures round-trip latency and one-way throughput to another node that runs
+// `lyre bench --serve`. Both send whispers of two frames: a one-letter command and a payload.
 
 import { type Lyre, type Peer, TimeoutError, text, UsageError } from '../../src/index.ts'
 import { splitList } from '../../src/node/flag-options.ts'

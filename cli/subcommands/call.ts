@@ -158,7 +158,10 @@ async function callMethod(
   })
 }
 
-/** Tries the servers in turn until one accepts the call. The command picks the peer itself, because a result does not name its sender. */
+/**
+ * Tries the servers in turn until one accepts the call. The command picks the peer itself, because
+ * a result does not name its sender.
+ */
 async function callAny(visit: Visit, request: Request, printResult: Print): Promise<void> {
   const { network } = visit
   const { findMs, timeoutMs } = request.options
@@ -180,7 +183,10 @@ async function callAny(visit: Visit, request: Request, printResult: Print): Prom
   }
 }
 
-/** Whether a peer has not run the call. The error of a handler may have the same code, but does not begin with the peer's name. */
+/**
+ * Whether a peer has not run the call. The error of a handler may have the same code, but does not
+ * begin with the peer's name.
+ */
 function isRefusal(error: unknown, { name }: Peer): error is CallError {
   return (
     error instanceof CallError &&
@@ -226,7 +232,10 @@ async function findServer(
   return peer
 }
 
-/** Creates the function that prints results. @param isTerminal whether standard error is a terminal. */
+/**
+ * Creates the function that prints results.
+ * @param isTerminal whether standard error is a terminal.
+ */
 function printer(
   { print, printJson, warn }: Visit,
   settings: CallSettings,
@@ -315,7 +324,11 @@ function parseWords(
   })
 }
 
-/** Reads the JSON array of --args. @returns undefined after a signal. @throws UsageError if the file is unreadable or not an array. */
+/**
+ * Reads the JSON array of --args.
+ * @returns undefined after a signal.
+ * @throws UsageError if the file is unreadable or not an array.
+ */
 async function readArguments(
   file: string,
   jsonBytesMax: number,
@@ -332,14 +345,18 @@ async function readArguments(
     return parseArguments(parseJson(asText(json.bytes), jsonBytesMax))
   } catch (error) {
     if (signal.aborted) return undefined
-    // Print only the error code: the system's message repeats the path, which may be a secret passed by mistake.
+    // Print only the error code: the system's message repeats the path, which may be a secret
+    // passed by mistake.
     const { message, syscall, code } = error as NodeJS.ErrnoException
     const why = error instanceof SyntaxError ? `it is not JSON: ${message}` : message
     throw new UsageError(`the file of --args cannot be read: ${syscall ? code : sanitize(why)}`)
   }
 }
 
-/** Validates UTF-8, and strips a byte-order mark. @throws UsageError if the bytes are not UTF-8. */
+/**
+ * Validates UTF-8, and strips a byte-order mark.
+ * @throws UsageError if the bytes are not UTF-8.
+ */
 function asText(bytes: Uint8Array): Uint8Array {
   if (!isUtf8(bytes)) throw new UsageError('it is not UTF-8: save it as UTF-8')
   return withoutBom(bytes)

@@ -1,5 +1,6 @@
-// `lyre completion`: prints a script with which bash, zsh or fish completes subcommands, flags and some values. The scripts are made from
-// the declarations of the subcommands, so that none can be forgotten.
+// `lyre completion`: prints a script with which bash, zsh or fish completes subcommands, flags and
+// some values. The scripts are made from the declarations of the subcommands, so that none can be
+// forgotten.
 
 import { Argument, type Option } from 'commander'
 import type { Subcommand as Command } from '../shared/subcommand.ts'

@@ -1,4 +1,5 @@
-// `lyre mqtt`: bridges the network to an MQTT broker until a signal arrives, or deletes what the broker keeps of a node.
+// `lyre mqtt`: bridges the network to an MQTT broker until a signal arrives, or deletes what the
+// broker keeps of a node.
 
 import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
@@ -53,7 +54,9 @@ interface MqttSettings extends NodeSettings {
   readonly discoveryPrefix?: string
 }
 
-/** Maps the library's option names, with which its error messages start, to the corresponding flags. */
+/**
+ * Maps the library's option names, with which its error messages start, to the corresponding flags.
+ */
 const FLAGS: ReadonlyMap<string, string> = new Map([
   ['url', 'the URL'],
   ['site', '--site'],
@@ -98,7 +101,8 @@ export function declare(subcommand: Subcommand): void {
     .option('--proxies-max <n>', 'limit for such peers (default 128)', integer(1))
     .option('--forget <node>', 'delete a node from the broker, and end', parseText)
     .option('--user <name>', 'user at the broker')
-    // Declare --password as a hidden flag, because Commander would echo an unknown --password=SECRET in its error.
+    // Declare --password as a hidden flag, because Commander would echo an unknown
+    // --password=SECRET in its error.
     .addOption(new Option('--password <secret>').hideHelp())
     .option('--ca <file>', 'certificate of your own authority, as PEM', parsePath)
     .option('--cert <file>', 'certificate of this client, as PEM', parsePath)

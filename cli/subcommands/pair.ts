@@ -1,5 +1,5 @@
-// `lyre pair`: shows a code on a machine that has the key of a sealed network. `lyre pair --join` gets the key with that code on
-// another machine.
+// `lyre pair`: shows a code on a machine that has the key of a sealed network. `lyre pair --join`
+// gets the key with that code on another machine.
 
 import { existsSync } from 'node:fs'
 import type { WriteStream } from 'node:tty'
@@ -136,7 +136,8 @@ Examples:
 
 async function pair(settings: PairSettings, io: ProcessIo): Promise<number> {
   const { join, peer, from, replace, invitation, as } = settings
-  // Without --join the key is only read, so it may be the key's text from a variable instead of a path.
+  // Without --join the key is only read, so it may be the key's text from a variable instead of a
+  // path.
   const key = (join ? undefined : settings.key) ?? keyFileOf(settings, io)
 
   if (!join && peer !== undefined) {
@@ -189,7 +190,8 @@ type Found = PairSettings & { readonly key: string }
 /** The flags for a node in the network of the devices. */
 function visitorOf(settings: Found, io: ProcessIo): ListSettings {
   const { key, deviceKey, interface: wanted, scan } = settings
-  // Take the network's port from the environment only, because in this subcommand --port is the pairing port.
+  // Take the network's port from the environment only, because in this subcommand --port is the
+  // pairing port.
   const text = readVariable(io.variables ?? {}, TEXT_OPTIONS.port.variable)
   const port = text === undefined ? undefined : parsePort(text)
   return { key, deviceKey, interface: wanted, scan, port, wait: CATCH_UP_MS } as ListSettings
@@ -337,7 +339,10 @@ function inspectKeyFile(file: string): {
   }
 }
 
-/** Runs the pairing. On a terminal, the user can retry a wrong code, and choose between several machines. */
+/**
+ * Runs the pairing. On a terminal, the user can retry a wrong code, and choose between several
+ * machines.
+ */
 async function getKey(
   settings: Found & Pick<PairWithOptions, 'formerKey' | 'onAdmitted'>,
   prompts: Prompts,

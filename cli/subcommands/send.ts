@@ -1,4 +1,5 @@
-// `lyre send`: sends one whisper or one shout, and leaves. Its exit code says whether the message arrived.
+// `lyre send`: sends one whisper or one shout, and leaves. Its exit code says whether the message
+// arrived.
 
 import type { JsonLine } from '../../json/event-lines.ts'
 import { type Lyre, type Peer, type Synced, TimeoutError, UsageError } from '../../src/index.ts'
@@ -123,7 +124,10 @@ async function send(
   })
 }
 
-/** Reports the members that could not be reached. @returns 1 if there are any, otherwise `code`. */
+/**
+ * Reports the members that could not be reached.
+ * @returns 1 if there are any, otherwise `code`.
+ */
 function leftOut({ printError }: Visit, { missing }: Synced, code: number): number {
   if (missing.length === 0) return code
   const names = sanitize(listNames(sorted(missing.map(({ name }) => name))))
@@ -131,7 +135,10 @@ function leftOut({ printError }: Visit, { missing }: Synced, code: number): numb
   return 1
 }
 
-/** Finds the recipients, and the members that cannot be reached. If there are too few, it reports that and returns none. */
+/**
+ * Finds the recipients, and the members that cannot be reached. If there are too few, it reports
+ * that and returns none.
+ */
 async function recipients(
   visit: Visit,
   { peer, group = [], count = 1, wait }: SendSettings,
@@ -150,7 +157,8 @@ async function recipients(
   }
 
   const [groupName = ''] = group
-  // With --count 1, any member counts. A larger --count means that specific nodes are expected, so visitors are excluded.
+  // With --count 1, any member counts. A larger --count means that specific nodes are expected, so
+  // visitors are excluded.
   const fitting = () =>
     lyre.peersInGroup(groupName).filter((peer) => count === 1 || !isVisitor(peer))
   const poll = () => (fitting().length >= count ? fitting() : undefined)
@@ -170,7 +178,8 @@ async function recipients(
     return { peers: [], ...synced }
   }
 
-  // A slow but connected member is not missing: it gets the message, and its confirmation decides the result.
+  // A slow but connected member is not missing: it gets the message, and its confirmation decides
+  // the result.
   const members = new Set(lyre.peersInGroup(groupName).map(({ uuid }) => uuid))
   const missing = synced.missing.filter(({ uuid }) => !members.has(uuid))
   const isComplete = synced.missing.length > 0 ? missing.length === 0 : synced.isComplete

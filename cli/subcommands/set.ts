@@ -1,4 +1,5 @@
-// `lyre set`: publishes a live value to all peers. The value lives as long as its node, so the command runs until a signal arrives.
+// `lyre set`: publishes a live value to all peers. The value lives as long as its node, so the
+// command runs until a signal arrives.
 
 import { parseData } from '../../json/argument-parser.ts'
 import { UsageError } from '../../src/index.ts'
@@ -77,7 +78,8 @@ function setValue(
       printJson({ reply: 'set', key, value })
     }
 
-    // For standard input, first set the key to undefined, so that an invalid key or flag fails before any line is read.
+    // For standard input, first set the key to undefined, so that an invalid key or flag fails
+    // before any line is read.
     if (argument === '-') lyre.set(key, undefined, { group, keepMs })
     else set(argument)
 
@@ -89,7 +91,10 @@ function setValue(
   })
 }
 
-/** Sets each line of standard input, until it ends or a signal arrives. After a bad line, the last value stays. */
+/**
+ * Sets each line of standard input, until it ends or a signal arrives. After a bad line, the last
+ * value stays.
+ */
 async function readValues(
   { input, errors }: ProcessIo,
   { signal, output, printError }: Visit,
@@ -106,7 +111,8 @@ async function readValues(
           set(line)
         } catch (error) {
           if (!(error instanceof UsageError)) throw error
-          // Skip the message while standard error is blocked, because unread messages would fill the memory.
+          // Skip the message while standard error is blocked, because unread messages would fill
+          // the memory.
           if (!errors.writableNeedDrain) printError(sanitize(error.message), [])
         }
         await output.ready()

@@ -1,5 +1,5 @@
-// `lyre watch`: shows each event of the network in a line. Only members of a group get its messages, so it joins every group that a
-// peer is in, or only those of --group.
+// `lyre watch`: shows each event of the network in a line. Only members of a group get its
+// messages, so it joins every group that a peer is in, or only those of --group.
 
 import { eventToJson } from '../../json/event-lines.ts'
 import { type Lyre, type LyreEvent, type OverrunEvent, type Trace, text } from '../../src/index.ts'

@@ -142,7 +142,10 @@ function web(settings: WebSettings, io: ProcessIo): Promise<number> {
   })
 }
 
-/** Joins a peer's group. If the node is at its group limit, it makes room by leaving the groups that contain only passive visitors. */
+/**
+ * Joins a peer's group. If the node is at its group limit, it makes room by leaving the groups that
+ * contain only passive visitors.
+ */
 export function joinOrEvict(lyre: Lyre, peer: Peer, group: string): void {
   // Two observers that followed each other would join and leave groups forever.
   if (isPassiveVisitor(peer)) return
@@ -171,7 +174,10 @@ function describe({ url, joinUrl, code }: WebServer, { app, lan, alias }: WebSet
   return [...drawCode(code), ...links, 'scan the code with a phone to join. Ctrl-C ends this']
 }
 
-/** Draws the QR code with half blocks, two rows per line. Without colours, it assumes a dark terminal. */
+/**
+ * Draws the QR code with half blocks, two rows per line. Without colours, it assumes a dark
+ * terminal.
+ */
 function drawCode(rows: readonly string[]): string[] {
   return rows.flatMap((row, index) => {
     if (index % 2 === 1) return []

@@ -1,9 +1,12 @@
-// Assigns each person a stable colour, which is unique while there are enough colours. All colours are readable on black and on white:
-// their contrast to both is at least 3.3.
+// Assigns each person a stable colour, which is unique while there are enough colours. All colours
+// are readable on black and on white: their contrast to both is at least 3.3.
 
 import { styled } from './control-characters.ts'
 
-/** From the 256-colour palette: red, azure, green, ochre, magenta, teal, violet, orange, olive, pink, sea green, indigo, brown, mauve. */
+/**
+ * From the 256-colour palette: red, azure, green, ochre, magenta, teal, violet, orange, olive,
+ * pink, sea green, indigo, brown, mauve.
+ */
 export const PALETTE = [160, 33, 28, 136, 164, 31, 99, 166, 64, 198, 29, 62, 94, 132] as const
 /** The colours of terminals with 16 colours. */
 const BASIC = [31, 32, 33, 34, 35, 36] as const

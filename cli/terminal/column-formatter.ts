@@ -1,4 +1,5 @@
-// Lines with a time, a name and a text in columns. Each name has a colour, and the column of names grows with them.
+// Lines with a time, a name and a text in columns. Each name has a colour, and the column of names
+// grows with them.
 
 import { Colours } from './colours.ts'
 import { sanitize, styled } from './control-characters.ts'
@@ -21,7 +22,10 @@ export class ColumnFormatter {
     this.#dated = dated
   }
 
-  /** A line about a node. `id` begins with hexadecimal digits, which choose the colour. Times are in milliseconds since 1970. */
+  /**
+   * A line about a node. `id` begins with hexadecimal digits, which choose the colour. Times are in
+   * milliseconds since 1970.
+   */
   row({ id, name }: { readonly id: string; readonly name: string }, what: string, at: number) {
     const shown = sanitize(name, NAME_WIDTH.max)
     this.#nameWidth = Math.min(NAME_WIDTH.max, Math.max(this.#nameWidth, textWidth(shown)))

@@ -1,12 +1,13 @@
-// Prevents terminal escape injection. Standard output and standard error escape every control character, except those that the command has
-// marked as its own. So a subcommand is safe by default, but needs control() to move the cursor.
+// Prevents terminal escape injection. Standard output and standard error escape every control
+// character, except those that the command has marked as its own. So a subcommand is safe by
+// default, but needs control() to move the cursor.
 
 import { randomBytes } from 'node:crypto'
 import type { Writable } from 'node:stream'
 
 /**
- * The prefix that marks a control character as our own. It is random and never leaves the process, so no peer or file can contain it. It
- * consists of control characters, which take no columns.
+ * The prefix that marks a control character as our own. It is random and never leaves the process,
+ * so no peer or file can contain it. It consists of control characters, which take no columns.
  */
 const OWN_PREFIX = String.fromCharCode(...randomBytes(12).map((byte) => 0x80 + (byte % 32)))
 /** C0, DEL and C1, without tab and line feed. */
@@ -23,7 +24,10 @@ export const MESSAGE_LENGTH_MAX = 10_000
 /** Matches the escape sequences that styled() adds. */
 export const STYLE = new RegExp(`((?:${OWN_PREFIX})?\\x1b\\[[\\d;]*m)`, 'g')
 
-/** Lets control characters pass to the terminal. @param sequence must not contain foreign text. */
+/**
+ * Lets control characters pass to the terminal.
+ * @param sequence must not contain foreign text.
+ */
 export function control(sequence: string): string {
   return sequence.replaceAll(UNSAFE, `${OWN_PREFIX}$&`)
 }
@@ -33,12 +37,18 @@ export function styled(text: string, on: number | string, off: number): string {
   return `${OWN_PREFIX}\x1b[${on}m${text}${OWN_PREFIX}\x1b[${off}m`
 }
 
-/** Replaces each control character with one visible character, so that positions in the text stay the same. */
+/**
+ * Replaces each control character with one visible character, so that positions in the text stay
+ * the same.
+ */
 export function visible(text: string): string {
   return text.replaceAll('\n', '⏎').replaceAll('\t', '⇥').replaceAll(UNSAFE, '\ufffd')
 }
 
-/** Removes control characters and those that change the direction of writing, and cuts a text that is too long. */
+/**
+ * Removes control characters and those that change the direction of writing, and cuts a text that
+ * is too long.
+ */
 export function sanitize(text: string, lengthMax = MESSAGE_LENGTH_MAX): string {
   const printable = text
     .slice(0, lengthMax + 1)
@@ -48,7 +58,8 @@ export function sanitize(text: string, lengthMax = MESSAGE_LENGTH_MAX): string {
 }
 
 /**
- * Makes a stream escape control characters, as in `\u001b`. Lines of JSON keep their meaning, because JSON has the same escapes.
+ * Makes a stream escape control characters, as in `\u001b`. Lines of JSON keep their meaning,
+ * because JSON has the same escapes.
  * @param options `isData`: a program reads the stream, so bidirectional marks pass unchanged.
  */
 export function guard(stream: Writable, { isData }: { readonly isData: boolean }): void {

@@ -1,4 +1,5 @@
-// Reverse history search with Ctrl-R. Typing extends the query, and another Ctrl-R finds the next older match.
+// Reverse history search with Ctrl-R. Typing extends the query, and another Ctrl-R finds the next
+// older match.
 
 const WANTED_LENGTH_MAX = 200
 
@@ -20,7 +21,9 @@ export class HistorySearch {
     return this.#wanted
   }
 
-  /** The line that was found; undefined if no line contains the wanted text, or there is none yet. */
+  /**
+   * The line that was found; undefined if no line contains the wanted text, or there is none yet.
+   */
   get found(): string | undefined {
     return this.#history[this.#index]
   }

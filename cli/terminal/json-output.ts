@@ -1,4 +1,5 @@
-// An Output that also writes JSON lines of any length. Long lines are written in pieces, with backpressure.
+// An Output that also writes JSON lines of any length. Long lines are written in pieces, with
+// backpressure.
 
 import { setImmediate } from 'node:timers/promises'
 import { encodeLine, type JsonLine } from '../../json/event-lines.ts'
@@ -8,7 +9,10 @@ import { Output } from './output.ts'
 
 /** The approximate memory overhead of a queued line. */
 const LINE_COST_BYTES = 1_024
-/** Yield to the event loop after this many pieces, or peers would time this node out: writes to a file never signal backpressure. */
+/**
+ * Yield to the event loop after this many pieces, or peers would time this node out: writes to a
+ * file never signal backpressure.
+ */
 const PIECES_PER_YIELD = 256
 
 /** A queued line. Short lines are stored as Buffers, outside the heap. */
@@ -23,7 +27,10 @@ export class JsonOutput extends Output {
   #queue: WaitingLine[] = []
   #flushed: Promise<void> | undefined
 
-  /** Writes a line at once, or queues it. @param limit is charged for the line while it is queued. */
+  /**
+   * Writes a line at once, or queues it.
+   * @param limit is charged for the line while it is queued.
+   */
   writeLine(line: JsonLine, limit?: MemoryLimit): void {
     this.write(encodeLine(line), limit)
   }

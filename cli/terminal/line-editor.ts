@@ -1,5 +1,6 @@
-// A line editor with Emacs key bindings, as in bash. It does no I/O: keys go in, and a text with a cursor comes out. Line feeds in the text
-// come from a paste or Alt-Enter, and do not end the message.
+// A line editor with Emacs key bindings, as in bash. It does no I/O: keys go in, and a text with a
+// cursor comes out. Line feeds in the text come from a paste or Alt-Enter, and do not end the
+// message.
 
 import { HistorySearch } from './history-search.ts'
 import { graphemes } from './text-width.ts'
@@ -72,7 +73,10 @@ export class Editor {
   #typing = false
   #search: HistorySearch | undefined
 
-  /** @param options `complete` finds candidates for the text before the cursor; `history` is oldest first. */
+  /**
+   * @param options `complete` finds candidates for the text before the cursor; `history` is oldest
+   *   first.
+   */
   constructor(
     options: {
       readonly complete?: (before: string) => Completion

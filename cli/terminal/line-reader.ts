@@ -1,5 +1,5 @@
-// Splits an input into lines, with backpressure: unlike readline, it reads the next chunk only after the lines of the previous chunk are
-// handled.
+// Splits an input into lines, with backpressure: unlike readline, it reads the next chunk only
+// after the lines of the previous chunk are handled.
 
 import { isUtf8 } from 'node:buffer'
 import { GrowingBytes } from '../../json/growing-bytes.ts'
@@ -10,7 +10,10 @@ const CARRIAGE_RETURN = 0x0d
 /** How many bytes of a bad line are kept: at least 256 characters. */
 const BEGINNING_BYTES_MAX = 1_024
 
-/** A line that cannot be read, with the reason and its beginning. Invalid UTF-8 in it is replaced by U+FFFD. */
+/**
+ * A line that cannot be read, with the reason and its beginning. Invalid UTF-8 in it is replaced by
+ * U+FFFD.
+ */
 export interface BadLine {
   readonly message: string
   readonly beginning: string
@@ -22,14 +25,18 @@ export interface BadBytes {
   readonly bytes: Uint8Array
 }
 
-/** Whether a line is empty or has only spaces. Editors and shells leave such lines at the end of a file. */
+/**
+ * Whether a line is empty or has only spaces. Editors and shells leave such lines at the end of a
+ * file.
+ */
 export function isBlank(line: string | BadLine): boolean {
   return typeof line === 'string' && line.trim() === ''
 }
 
 /**
- * Reads the lines of an input as soon as they end: with a line feed, a carriage return or both. The last line needs no end. A
- * line is a bad line if it is longer than `lineBytesMax` bytes or not valid UTF-8.
+ * Reads the lines of an input as soon as they end: with a line feed, a carriage return or both. The
+ * last line needs no end. A line is a bad line if it is longer than `lineBytesMax` bytes or not
+ * valid UTF-8.
  * @param name the input in error messages.
  * @throws UsageError if the input is not text (decodeStream).
  */
@@ -50,7 +57,9 @@ export async function* readLines(
   }
 }
 
-/** Like readLines(), but the lines stay UTF-8 bytes, which are stored outside the JavaScript heap. */
+/**
+ * Like readLines(), but the lines stay UTF-8 bytes, which are stored outside the JavaScript heap.
+ */
 export async function* readByteLines(
   input: AsyncIterable<Uint8Array>,
   lineBytesMax: number,
@@ -85,7 +94,8 @@ export async function* readByteLines(
     let carriageReturn = -1
 
     for (;;) {
-      // Search for the next LF or CR only after passing the previous match, so that no byte is scanned twice.
+      // Search for the next LF or CR only after passing the previous match, so that no byte is
+      // scanned twice.
       if (feed < start) feed = find(chunk, LINE_FEED, start)
       if (carriageReturn < start) carriageReturn = find(chunk, CARRIAGE_RETURN, start)
       const end = Math.min(feed, carriageReturn)
@@ -111,7 +121,10 @@ function find(chunk: Uint8Array, byte: number, start: number): number {
 
 const decoder = new TextDecoder('utf-8')
 
-/** Removes a byte-order mark at the beginning of a line, because concatenated files can have one in the middle. */
+/**
+ * Removes a byte-order mark at the beginning of a line, because concatenated files can have one in
+ * the middle.
+ */
 export function withoutBom(line: Uint8Array): Uint8Array {
   return line[0] === 0xef && line[1] === 0xbb && line[2] === 0xbf ? line.subarray(3) : line
 }

@@ -1,5 +1,5 @@
-// An output stream with backpressure: while it is full, the subcommand waits, so that unread lines do not fill the memory. If the reader
-// closes it, the subcommand ends.
+// An output stream with backpressure: while it is full, the subcommand waits, so that unread lines
+// do not fill the memory. If the reader closes it, the subcommand ends.
 
 import type { Writable } from 'node:stream'
 
@@ -17,8 +17,8 @@ export class Output {
   #hasFailed = false
 
   /**
-   * @param broken called once when the stream fails. The error is written to `errors`, unless the reader merely closed the pipe, as in
-   * `lyre pipe | head -1`.
+   * @param broken called once when the stream fails. The error is written to `errors`, unless the
+   *   reader merely closed the pipe, as in `lyre pipe | head -1`.
    */
   constructor(stream: Writable, broken: () => void, errors: Writable = process.stderr) {
     this.#stream = stream
@@ -67,7 +67,10 @@ export class Output {
     })
   }
 
-  /** Resolves when the queue is empty, or the reader has gone. Returns undefined if there is nothing to wait for. */
+  /**
+   * Resolves when the queue is empty, or the reader has gone. Returns undefined if there is nothing
+   * to wait for.
+   */
   ready(): Promise<void> | undefined {
     return this.#broken ? undefined : this.#blocked
   }

@@ -1,4 +1,5 @@
-// A progress bar at the bottom of a terminal. It goes to standard error, so that a pipe from standard output only has the result.
+// A progress bar at the bottom of a terminal. It goes to standard error, so that a pipe from
+// standard output only has the result.
 
 import type { WriteStream } from 'node:tty'
 import { control } from './control-characters.ts'
@@ -25,7 +26,11 @@ export class ProgressLine {
     return this.#stream !== undefined
   }
 
-  /** Draws the bar. @param share the progress, from 0 to 1. @param facts labels after the bar, as many as fit. */
+  /**
+   * Draws the bar.
+   * @param share the progress, from 0 to 1.
+   * @param facts labels after the bar, as many as fit.
+   */
   draw(share: number, facts: readonly string[]): void {
     if (this.#stream === undefined) return
     this.#isDrawn = true

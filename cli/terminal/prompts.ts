@@ -9,7 +9,10 @@ import { type BadLine, readLines } from './line-reader.ts'
 /** Length limit for an answer. Valid answers are short codes and names. */
 const ANSWER_BYTES_MAX = 4_096
 
-/** Questions with answers of one line. They go to standard error, because standard output is for results. */
+/**
+ * Questions with answers of one line. They go to standard error, because standard output is for
+ * results.
+ */
 export class Prompts {
   /** Whether the input is a terminal, so that a question can be repeated. */
   readonly isPerson: boolean
@@ -32,7 +35,10 @@ export class Prompts {
     signal.addEventListener('abort', this.#close)
   }
 
-  /** Asks a question, and returns the answer. @throws UsageError if the input ends or is not text; the signal's reason on abort. */
+  /**
+   * Asks a question, and returns the answer.
+   * @throws UsageError if the input ends or is not text; the signal's reason on abort.
+   */
   async ask(question: string): Promise<string> {
     this.#signal.throwIfAborted()
     if (this.isPerson) this.#errors.write(question)
@@ -55,7 +61,8 @@ export class Prompts {
 
 /**
  * Asks for yes or no, and releases the terminal afterwards, because ssh or sudo may ask next.
- * @returns undefined if the input is no terminal. @throws the signal's reason on abort.
+ * @returns undefined if the input is no terminal.
+ * @throws the signal's reason on abort.
  */
 export async function askYesOrNo(
   { input, errors }: { readonly input: Readable; readonly errors: Writable },

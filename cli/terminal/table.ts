@@ -5,8 +5,8 @@ import { textWidth } from './text-width.ts'
 const GAP = '  '
 
 /**
- * Formats a table with column headings. If it is wider than `widthMax`, the columns that do not fit form further tables below, each of
- * which repeats the first column.
+ * Formats a table with column headings. If it is wider than `widthMax`, the columns that do not fit
+ * form further tables below, each of which repeats the first column.
  */
 export function tableOf(
   heads: readonly string[],
@@ -38,7 +38,9 @@ export interface TableOptions {
   readonly widthMax?: number
 }
 
-/** Divides the columns into parts that fit. Each part has the first column and at least one more. */
+/**
+ * Divides the columns into parts that fit. Each part has the first column and at least one more.
+ */
 function partsOf(widths: readonly number[], widthMax: number): number[][] {
   const [first = 0, ...others] = widths
   let part = [0]

@@ -1,4 +1,5 @@
-// Line-based standard input and output. On a terminal, the prompt and the text being typed stay below the printed lines.
+// Line-based standard input and output. On a terminal, the prompt and the text being typed stay
+// below the printed lines.
 
 import { emitKeypressEvents } from 'node:readline'
 import type { ReadStream, WriteStream } from 'node:tty'
@@ -24,7 +25,10 @@ export interface TerminalHandlers {
   typing?(): void
   /** A line of piped input could not be read. */
   unreadable?(why: string): void
-  /** There are no further lines: the input ended, Ctrl-C or Ctrl-D was pressed, or the terminal or the reader has gone away. */
+  /**
+   * There are no further lines: the input ended, Ctrl-C or Ctrl-D was pressed, or the terminal or
+   * the reader has gone away.
+   */
   end(): void
   /** Finds candidates for Tab. */
   complete?(before: string): Completion
@@ -43,9 +47,15 @@ export interface Prompt {
 const CLEAR_DOWN = '\x1b[J'
 const PASTE_ON = control('\x1b[?2004h')
 const PASTE_OFF = control('\x1b[?2004l')
-/** The input area takes at most this many rows, and at most half the screen. For longer text, it shows the part around the cursor. */
+/**
+ * The input area takes at most this many rows, and at most half the screen. For longer text, it
+ * shows the part around the cursor.
+ */
 const INPUT_ROWS_MAX = 8
-/** Printed lines are batched until the next event loop iteration, or until they have this many characters. */
+/**
+ * Printed lines are batched until the next event loop iteration, or until they have this many
+ * characters.
+ */
 const PENDING_LENGTH_MAX = 65_536
 /** Limit for a line of piped input. Several copies of such a line still fit into a small heap. */
 const LINE_BYTES_MAX = 16_777_216
@@ -53,7 +63,10 @@ const LINE_BYTES_MAX = 16_777_216
 const PASTE_PAUSE_MS = 500
 /** How many candidates are listed; the others are counted. */
 const CANDIDATES_MAX = 60
-/** Wrapped rows are indented past the timestamp, so that no part of a message can look like a new line. */
+/**
+ * Wrapped rows are indented past the timestamp, so that no part of a message can look like a new
+ * line.
+ */
 const INDENT = 6
 
 /** Whether input and output are terminals that can move the cursor. A `dumb` terminal cannot. */
@@ -76,12 +89,18 @@ export function colourDepth(): ColourDepth {
   return depth >= 8 ? 8 : depth >= 4 ? 4 : 1
 }
 
-/** Line-based standard input and output. Create only one instance, because these streams belong to the whole process. */
+/**
+ * Line-based standard input and output. Create only one instance, because these streams belong to
+ * the whole process.
+ */
 export class Terminal {
   readonly #output: JsonOutput
   readonly #screen: Screen | undefined
 
-  /** @param options `interactive` needs a terminal at both ends; `history` is what was typed before, oldest first. */
+  /**
+   * @param options `interactive` needs a terminal at both ends; `history` is what was typed before,
+   *   oldest first.
+   */
   constructor(
     handlers: TerminalHandlers,
     options: { readonly interactive?: boolean; readonly history?: readonly string[] } = {},
@@ -168,7 +187,10 @@ interface Drawn {
   readonly column: number
 }
 
-/** Keeps the prompt and the typed text in the last rows, and prints above them. It redraws at most once per event loop iteration. */
+/**
+ * Keeps the prompt and the typed text in the last rows, and prints above them. It redraws at most
+ * once per event loop iteration.
+ */
 class Screen {
   readonly #input: ReadStream = process.stdin
   readonly #stdout: WriteStream = process.stdout
@@ -182,7 +204,10 @@ class Screen {
   #prompt: Prompt | undefined
   #drawn: Drawn | undefined
   #pending = ''
-  /** Counts characters rejected by a full line. They are reported together, because without bracketed paste each arrives as its own key. */
+  /**
+   * Counts characters rejected by a full line. They are reported together, because without
+   * bracketed paste each arrives as its own key.
+   */
   #leftOutCount = 0
   #leftOutTimer: NodeJS.Timeout | undefined
   #keyAt = 0
@@ -243,7 +268,8 @@ class Screen {
     this.#keyAt = now
     if (this.#editor.text === '') this.#handlers.typing?.()
     const action = this.#editor.handleKey(text, key)
-    // Skip the redraw for a key that was rejected because the line is full. The end of a paste still needs one.
+    // Skip the redraw for a key that was rejected because the line is full. The end of a paste
+    // still needs one.
     if (action?.type !== 'full' || text === undefined) this.#schedule()
     if (action !== undefined) this.#handleAction(action)
   }
@@ -304,7 +330,8 @@ class Screen {
     this.#drawn = undefined
     this.#input.setRawMode(false)
     try {
-      // Stop the whole process group, which includes npm and npx: the shell gets the terminal back only when all of it has stopped.
+      // Stop the whole process group, which includes npm and npx: the shell gets the terminal back
+      // only when all of it has stopped.
       process.kill(0, 'SIGTSTP')
     } catch {
       // Windows has no such signal.
@@ -381,7 +408,10 @@ function searchPrompt({ wanted, found }: NonNullable<Editor['search']>): Prompt 
   return { plain, styled: plain }
 }
 
-/** Whether a row that is wider than the window continues in the next one. xterm and GNU screen cut it instead. */
+/**
+ * Whether a row that is wider than the window continues in the next one. xterm and GNU screen cut
+ * it instead.
+ */
 function reflows(): boolean {
   const { TMUX, XTERM_VERSION, STY } = process.env
   return TMUX !== undefined || (XTERM_VERSION === undefined && STY === undefined)

@@ -1,5 +1,5 @@
-// Decodes text input. Besides UTF-8, it accepts UTF-16, which PowerShell writes, and gzip, as used for archived logs. For other formats,
-// the error message names the format.
+// Decodes text input. Besides UTF-8, it accepts UTF-16, which PowerShell writes, and gzip, as used
+// for archived logs. For other formats, the error message names the format.
 
 import { pipeline, Readable } from 'node:stream'
 import { TextDecoder } from 'node:util'
@@ -47,7 +47,8 @@ export function decodeText(bytes: Uint8Array, name: string): string {
 }
 
 /**
- * Converts a stream to UTF-8. Chunks are yielded as they arrive; only the first two bytes are buffered, to detect the encoding.
+ * Converts a stream to UTF-8. Chunks are yielded as they arrive; only the first two bytes are
+ * buffered, to detect the encoding.
  * @param name the input's name for error messages.
  * @throws UsageError as decodeText() does.
  */
@@ -79,7 +80,8 @@ async function* decodeFrom(
 
     const all = resume(beginning, chunks)
     if (isPacked && isGzip(beginning)) {
-      // The callback can ignore errors, because pipeline() also passes them to the reader of `unpacked`.
+      // The callback can ignore errors, because pipeline() also passes them to the reader of
+      // `unpacked`.
       const unpacked = pipeline(Readable.from(all), createGunzip(UNPACKING), () => {})
       yield* decodeFrom(unpacked, name, false)
       return
@@ -103,7 +105,10 @@ async function* resume(
   for (let next = await chunks.next(); !next.done; next = await chunks.next()) yield next.value
 }
 
-/** Normalizes line ends in a buffer, because replaceAll() would take dozens of bytes of heap for each line. */
+/**
+ * Normalizes line ends in a buffer, because replaceAll() would take dozens of bytes of heap for
+ * each line.
+ */
 function withLineFeeds(text: string): string {
   if (!text.includes('\r')) return text
   const bytes = Buffer.from(text)
@@ -120,7 +125,10 @@ function isGzip([first, second]: Uint8Array): boolean {
   return first === 0x1f && second === 0x8b
 }
 
-/** The encoding of a text. UTF-16 without a byte-order mark is recognized by the zero byte of its first character. */
+/**
+ * The encoding of a text. UTF-16 without a byte-order mark is recognized by the zero byte of its
+ * first character.
+ */
 function encodingOf(beginning: Uint8Array, name: string): Encoding {
   const latin = Buffer.from(beginning.subarray(0, 512)).toString('latin1')
   const foreign = FOREIGN.find(({ magic, offset = 0 }) => latin.startsWith(magic, offset))

@@ -1,12 +1,16 @@
-// How many columns of a terminal a text takes, and where it breaks into rows: before words, if possible. East Asian characters
-// and emoji take two columns; marks that combine with the character before them take none.
+// How many columns of a terminal a text takes, and where it breaks into rows: before words, if
+// possible. East Asian characters and emoji take two columns; marks that combine with the character
+// before them take none.
 
 import { eastAsianWidth } from 'get-east-asian-width'
 import { STYLE } from './control-characters.ts'
 
 const segmenter = new Intl.Segmenter(undefined, { granularity: 'grapheme' })
 
-/** Text is segmented in windows of this length, because Intl.Segmenter takes quadratic time in Node.js 20. */
+/**
+ * Text is segmented in windows of this length, because Intl.Segmenter takes quadratic time in
+ * Node.js 20.
+ */
 const WINDOW_LENGTH = 256
 const ASCII = /^[\x20-\x7e]*$/
 
@@ -59,8 +63,8 @@ export interface Rows {
 }
 
 /**
- * Breaks a text into rows of at most `columns`, before words where that is possible. If the last row is full, the cursor
- * stands in a new one.
+ * Breaks a text into rows of at most `columns`, before words where that is possible. If the last
+ * row is full, the cursor stands in a new one.
  */
 export function breakRows(
   text: string,
@@ -120,7 +124,10 @@ export function wrapLine(
   return wrapped
 }
 
-/** The start index of each row after the first. Rows break at spaces and next to wide characters, and inside words wider than a row. */
+/**
+ * The start index of each row after the first. Rows break at spaces and next to wide characters,
+ * and inside words wider than a row.
+ */
 function rowStarts(
   text: string,
   { columns, indent = 0 }: { readonly columns: number; readonly indent?: number },

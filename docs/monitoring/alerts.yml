@@ -1,4 +1,5 @@
-# Alert rules for nodes of Lyre, for the `rule_files` of Prometheus. What each means, and what to do: docs/guide/observability.md.
+# Alert rules for nodes of Lyre, for the `rule_files` of Prometheus. What each means, and what to
+# do: docs/guide/observability.md.
 groups:
   - name: lyre
     rules:

@@ -1,4 +1,5 @@
-// Starts watering when the moisture is below `dry`, and stops at `wet`. Two controllers run, and only the leader acts.
+// Starts watering when the moisture is below `dry`, and stops at `wet`. Two controllers run, and
+// only the leader acts.
 import { startLyre, typedValues } from 'lyre'
 import { type Leadership, whileLeader } from 'lyre/leaders'
 import { openMap } from 'lyre/maps'

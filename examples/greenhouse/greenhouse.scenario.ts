@@ -28,7 +28,8 @@ export default scenario(
 
 /** @returns the mock of the hardware that its checks watch. */
 function testWatering({ program, allow, always, eventually, sometimes, now }: ScenarioTools) {
-  // The truth, which no crash touches. The soil is always dry, and all probes fail for 25 s of each minute.
+  // The truth, which no crash touches. The soil is always dry, and all probes fail for 25 s of each
+  // minute.
   const truth = { isOn: false, switchedAt: 0, readAt: 0, callers: new Set<string>() }
   const hardware: Hardware = {
     async readMoisture() {

@@ -1,4 +1,5 @@
-// Each call of water() runs the pump for three seconds. So it stops by itself if its controller dies.
+// Each call of water() runs the pump for three seconds. So it stops by itself if its controller
+// dies.
 import { startLyre, typedValues } from 'lyre'
 import { fence } from 'lyre/leaders'
 import { serve } from 'lyre/services'

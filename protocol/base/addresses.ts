@@ -35,7 +35,10 @@ export function isLinkLocal(address: string): boolean {
   return address.includes(':') && LINK_LOCAL.test(address)
 }
 
-/** The zone after the `%`, or an empty string. Each machine has its own names for links (RFC 4007, 6). */
+/**
+ * The zone after the `%`, or an empty string. Each machine has its own names for links (RFC 4007,
+ * 6).
+ */
 export function zoneOf(address: string): string {
   const percent = address.indexOf('%')
   return percent < 0 ? '' : address.slice(percent + 1)
@@ -60,7 +63,9 @@ export function canonicalIpv6(text: string): string | undefined {
   return zone !== undefined && isLinkLocal(canonical) ? `${canonical}%${zone}` : canonical
 }
 
-/** Whether the first `bits` bits are equal. Link-local addresses also have to be on the same link. */
+/**
+ * Whether the first `bits` bits are equal. Link-local addresses also have to be on the same link.
+ */
 export function isNear(one: string, other: string, bits: number): boolean {
   if (isLinkLocal(one) && zoneOf(one) !== zoneOf(other)) return false
   const groups = groupsOf(one)
@@ -72,7 +77,10 @@ export function isNear(one: string, other: string, bits: number): boolean {
   })
 }
 
-/** The network of an address: `10.1.0.0/20`, `fd00:7::/64`, `fe80::%eth0/64`. @param bits how many bits identify the network. */
+/**
+ * The network of an address: `10.1.0.0/20`, `fd00:7::/64`, `fe80::%eth0/64`.
+ * @param bits how many bits identify the network.
+ */
 export function formatNetwork(address: string, bits: number): string {
   const groups = groupsOf(address).map((group, index) => {
     const shift = 16 - Math.max(0, Math.min(16, bits - 16 * index))
@@ -92,8 +100,9 @@ export function bitsOf(netmask: string): number {
 }
 
 /**
- * The key under which an address counts toward per-address limits (harmony.md 7.10): the address itself or, for IPv6, its first 64 bits,
- * because the owner of a network can use all 2^64 addresses in it.
+ * The key under which an address counts toward per-address limits (harmony.md 7.10): the address
+ * itself or, for IPv6, its first 64 bits, because the owner of a network can use all 2^64 addresses
+ * in it.
  */
 export function quotaKeyOf(address: string): string {
   if (!address.includes(':') || isLoopback(address)) return address
@@ -132,7 +141,10 @@ function ipv6Groups(given: string): readonly number[] | undefined {
   return groups.map((group) => Number.parseInt(group, 16))
 }
 
-/** Writes lower case without leading zeros. `::` replaces the longest run of two or more zeros, or the first of several. */
+/**
+ * Writes lower case without leading zeros. `::` replaces the longest run of two or more zeros, or
+ * the first of several.
+ */
 function formatIpv6(groups: readonly number[]): string {
   const text = groups.map((group) => group.toString(16))
   if (groups.slice(0, 5).every((group) => group === 0) && groups[5] === 0xffff) {

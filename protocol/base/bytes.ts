@@ -1,5 +1,6 @@
-// Reader and Writer for one Uint8Array, and the text form of a uuid. Integers are big-endian in all protocols of Lyre. Reader
-// checks all lengths: a read past the end is a WireError and never a short result.
+// Reader and Writer for one Uint8Array, and the text form of a uuid. Integers are big-endian in all
+// protocols of Lyre. Reader checks all lengths: a read past the end is a WireError and never a
+// short result.
 
 import { WireError } from './errors.ts'
 
@@ -16,9 +17,15 @@ const HEX_DIGITS = '0123456789abcdef'
 const UUID_TEXT = /^[0-9a-f]{32}$/
 /** The first size of a Writer's memory. V8 keeps arrays up to this size in its own heap. */
 const START_BYTES = 64
-/** Texts up to this length are converted character by character, which is faster than TextEncoder and TextDecoder. */
+/**
+ * Texts up to this length are converted character by character, which is faster than TextEncoder
+ * and TextDecoder.
+ */
 const SHORT_TEXT = 32
-/** Above this length, V8 stores a string that is built by appending as a rope, which takes 32 bytes for each part. */
+/**
+ * Above this length, V8 stores a string that is built by appending as a rope, which takes 32 bytes
+ * for each part.
+ */
 const FLAT_TEXT = 12
 
 /** Whether `text` is a uuid in the form that Lyre uses. */
@@ -39,7 +46,8 @@ export function bytesToUuid(bytes: Uint8Array): Uuid {
     units[2 * index] = HEX_DIGITS.charCodeAt(octet >> 4)
     units[2 * index + 1] = HEX_DIGITS.charCodeAt(octet & 0xf)
   }
-  // Build a flat string. V8 would flatten a concatenated one at map lookups, which happen for each beacon.
+  // Build a flat string. V8 would flatten a concatenated one at map lookups, which happen for each
+  // beacon.
   return String.fromCharCode(...units)
 }
 
@@ -62,7 +70,10 @@ export function fromHex(text: string): Uint8Array {
   return bytes
 }
 
-/** Makes a uuid of version 4 (RFC 9562, section 5.4). @param random 16 random bytes. */
+/**
+ * Makes a uuid of version 4 (RFC 9562, section 5.4).
+ * @param random 16 random bytes.
+ */
 export function createUuid(random: Uint8Array): Uuid {
   const bytes = Uint8Array.from(random)
   bytes[6] = ((bytes[6] as number) & 0x0f) | 0x40
@@ -94,7 +105,8 @@ export function utf8(text: string): Uint8Array {
 
 /** Decodes UTF-8. Invalid bytes become U+FFFD, because some peers cut a character in two. */
 export function fromUtf8(bytes: Uint8Array): string {
-  // Most names are short ASCII. For them, a TextDecoder would cost more than the rest of the message.
+  // Most names are short ASCII. For them, a TextDecoder would cost more than the rest of the
+  // message.
   if (bytes.length > FLAT_TEXT) return decoder.decode(bytes)
   let text = ''
   for (const octet of bytes) {
@@ -114,8 +126,9 @@ export function cut(text: string, bytesMax: number): string {
   return fromUtf8(bytes.subarray(0, end))
 }
 
-// A cache that interns short strings, because messages repeat group names. A new string has to be hashed for each map lookup, while the
-// cached one already has its hash. This saves half a microsecond and 300 bytes of garbage for each JOIN.
+// A cache that interns short strings, because messages repeat group names. A new string has to be
+// hashed for each map lookup, while the cached one already has its hash. This saves half a
+// microsecond and 300 bytes of garbage for each JOIN.
 const TEXTS = 256
 const texts: string[] = new Array(TEXTS).fill('')
 
@@ -235,7 +248,10 @@ export class Reader {
     )
   }
 
-  /** A text with a 4-byte length. @throws WireError that cites `rule`, also if the text is longer than `bytesMax`. */
+  /**
+   * A text with a 4-byte length.
+   * @throws WireError that cites `rule`, also if the text is longer than `bytesMax`.
+   */
   text4({ bytesMax, rule }: { readonly bytesMax: number; readonly rule: string }): string {
     const size = this.u32()
     if (size > bytesMax) throw new WireError(rule, `a text of ${size} bytes, limit ${bytesMax}`)
@@ -350,7 +366,8 @@ export class Writer {
   /** Returns what was written. After clear() the writer can be used again. */
   finish(): Uint8Array {
     const size = this.#size
-    // A view of such a small array costs several times as much as a copy, because V8 first moves the array out of its heap.
+    // A view of such a small array costs several times as much as a copy, because V8 first moves
+    // the array out of its heap.
     if (this.#bytes.length === START_BYTES) return this.#bytes.slice(0, size)
     const bytes = this.#bytes.subarray(0, size)
     this.#bytes = new Uint8Array(START_BYTES)

@@ -1,4 +1,5 @@
-// The records in the files of feeds and maps: a marker, a length, a checksum and a body. storage.md of feeds, section 2.
+// The records in the files of feeds and maps: a marker, a length, a checksum and a body. storage.md
+// of feeds, section 2.
 
 import { Reader, utf8, Writer } from './bytes.ts'
 
@@ -18,7 +19,10 @@ export interface StoredRecord {
   readonly body: Uint8Array
 }
 
-/** The CRC-32 of zlib. @param before the CRC of the bytes before these. */
+/**
+ * The CRC-32 of zlib.
+ * @param before the CRC of the bytes before these.
+ */
 export function crc32(bytes: Uint8Array, before = 0): number {
   table ??= Int32Array.from({ length: 256 }, (_, value) => {
     for (let bit = 0; bit < 8; bit++) value = (value >>> 1) ^ (value & 1 ? 0xedb88320 : 0)
@@ -32,18 +36,27 @@ export function crc32(bytes: Uint8Array, before = 0): number {
   return ~crc >>> 0
 }
 
-/** The checksum covers file name and offset, so a record is invalid elsewhere: inside an entry, or in a reused disk block. */
+/**
+ * The checksum covers file name and offset, so a record is invalid elsewhere: inside an entry, or
+ * in a reused disk block.
+ */
 function checksumOf(file: string, offset: number, body: Uint8Array): number {
   return crc32(body, crc32(utf8(`${file}@${offset}`)))
 }
 
-/** Adds a record to the bytes in `into`. @param offset where the record will begin in the file with this name. */
+/**
+ * Adds a record to the bytes in `into`.
+ * @param offset where the record will begin in the file with this name.
+ */
 export function writeRecord(into: Writer, file: string, offset: number, body: Uint8Array): Writer {
   into.bytes(MARKER).u32(body.length)
   return into.u32(checksumOf(file, offset, body)).bytes(body)
 }
 
-/** Yields the intact records in `bytes`, and skips all other bytes. @param offset where `bytes` begins in the file. */
+/**
+ * Yields the intact records in `bytes`, and skips all other bytes.
+ * @param offset where `bytes` begins in the file.
+ */
 export function* recordsIn(
   file: string,
   offset: number,
@@ -68,7 +81,10 @@ function bodyAt(file: string, offset: number, bytes: Uint8Array): Uint8Array | u
   return checksumOf(file, offset, body) === checksum ? body : undefined
 }
 
-/** Encodes a journal's state file as one record. @param count how many states were saved before. */
+/**
+ * Encodes a journal's state file as one record.
+ * @param count how many states were saved before.
+ */
 export function encodeState(file: string, count: number, state: Uint8Array): Uint8Array {
   return writeRecord(new Writer(), file, 0, new Writer().u64(count).bytes(state).finish()).finish()
 }

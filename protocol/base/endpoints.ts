@@ -11,16 +11,20 @@ import {
   zoneOf,
 } from './addresses.ts'
 
-/** IPv6 addresses have brackets; C Zyre writes them without, and then the port follows the last colon. */
+/**
+ * IPv6 addresses have brackets; C Zyre writes them without, and then the port follows the last
+ * colon.
+ */
 const ENDPOINT = /^tcp:\/\/(?:\[([^\s/[\]]+)\]|([^\s/[\]]+)):([0-9]{1,5})$/
 
 /** Not the address of one machine: empty or zero, broadcast, multicast. */
 const NOWHERE = /^([0.:]*|255\.255\.255\.255|(22[4-9]|23\d)\..*|ff[0-9a-f]{2}:.*)$/i
 
 /**
- * Corrects the endpoint of a HELLO. A host name, or an address that only its own machine can use, is replaced by the address that
- * the connection came from, so that we do not dial ourselves (harmony.md 2.5). A link-local address gets the zone of the
- * connection, because the peer's own name for the link has no meaning here (harmony.md 2.12).
+ * Corrects the endpoint of a HELLO. A host name, or an address that only its own machine can use,
+ * is replaced by the address that the connection came from, so that we do not dial ourselves
+ * (harmony.md 2.5). A link-local address gets the zone of the connection, because the peer's own
+ * name for the link has no meaning here (harmony.md 2.12).
  */
 export function reachable(endpoint: string, address: string): string {
   const { host, port } = parseEndpoint(endpoint) as { host: string; port: number }
@@ -48,15 +52,16 @@ export function publicEndpoint(endpoint: string): string {
 }
 
 /**
- * An endpoint as a HELLO has it: no zone, and no brackets, because C Zyre cannot dial a link-local address in brackets
- * (harmony.md 2.12).
+ * An endpoint as a HELLO has it: no zone, and no brackets, because C Zyre cannot dial a link-local
+ * address in brackets (harmony.md 2.12).
  */
 export function helloEndpoint(endpoint: string): string {
   return publicEndpoint(endpoint).replace(/[[\]]/g, '')
 }
 
 /**
- * Parses an endpoint. The port is 1 to 65535. An IPv6 address is in canonical form; a link-local one keeps its zone.
+ * Parses an endpoint. The port is 1 to 65535. An IPv6 address is in canonical form; a link-local
+ * one keeps its zone.
  * @returns undefined if the text is not an endpoint.
  */
 export function parseEndpoint(endpoint: string): { host: string; port: number } | undefined {
@@ -69,7 +74,10 @@ export function parseEndpoint(endpoint: string): { host: string; port: number } 
   return host === undefined ? undefined : { host, port }
 }
 
-/** The canonical text of an endpoint, so that equal endpoints have equal texts. Undefined if the text is not an endpoint. */
+/**
+ * The canonical text of an endpoint, so that equal endpoints have equal texts. Undefined if the
+ * text is not an endpoint.
+ */
 export function canonicalEndpoint(endpoint: string): string | undefined {
   const place = parseEndpoint(endpoint)
   return place === undefined ? undefined : formatEndpoint(place.host, place.port)
@@ -83,9 +91,10 @@ export interface OwnEndpoint {
 }
 
 /**
- * Chooses which of our endpoints a peer gets. The best is the address from which we reached it, because only the routes of
- * this machine say which network leads there. The second choice is on the smallest network that both are on. The third is the
- * first endpoint of the same kind as the peer's address: IPv4, or IPv6 beyond one link (harmony.md 2.11).
+ * Chooses which of our endpoints a peer gets. The best is the address from which we reached it,
+ * because only the routes of this machine say which network leads there. The second choice is on
+ * the smallest network that both are on. The third is the first endpoint of the same kind as the
+ * peer's address: IPv4, or IPv6 beyond one link (harmony.md 2.11).
  * @param localAddress our end of a connection to the peer, if there is one.
  * @returns undefined if there is no such endpoint.
  */

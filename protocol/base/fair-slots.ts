@@ -1,6 +1,6 @@
-// A limited number of slots, shared fairly between addresses: for connections of strangers, or for nodes that others reported.
-// When all slots are taken, an address with more than its share loses one, so that thousands of connections from one address
-// cannot keep others out.
+// A limited number of slots, shared fairly between addresses: for connections of strangers, or for
+// nodes that others reported. When all slots are taken, an address with more than its share loses
+// one, so that thousands of connections from one address cannot keep others out.
 // Spec: harmony.md 7.1, 7.4 and 7.10.
 
 import { quotaKeyOf } from './addresses.ts'
@@ -23,8 +23,9 @@ export class FairSlots<Key> {
 
   /**
    * Takes a slot.
-   * @returns the key that is evicted: undefined if a slot was free. Otherwise it is the oldest key of the address with the most slots, or
-   * the newcomer itself if no address has more slots than the newcomer's would have.
+   * @returns the key that is evicted: undefined if a slot was free. Otherwise it is the oldest key
+   *   of the address with the most slots, or the newcomer itself if no address has more slots than
+   *   the newcomer's would have.
    */
   take(newcomer: Key, address: string): Key | undefined {
     let evicted: Key | undefined
@@ -54,7 +55,10 @@ export class FairSlots<Key> {
     this.#counts.clear()
   }
 
-  /** The key that has held its slot longest, among the keys for which `isOne` is true (default: all). */
+  /**
+   * The key that has held its slot longest, among the keys for which `isOne` is true (default:
+   * all).
+   */
   oldest(isOne: (key: Key) => boolean = () => true): Key | undefined {
     for (const key of this.#quotaKeys.keys()) if (isOne(key)) return key
     return undefined
@@ -65,7 +69,8 @@ export class FairSlots<Key> {
     // If each address has one slot, none has more than its share.
     if (this.#counts.size === this.count) return undefined
     const ownCount = this.#counts.get(quotaKeyOf(address)) ?? 0
-    // A shortcut for the usual flood from one address: without it, each connection would search all slots.
+    // A shortcut for the usual flood from one address: without it, each connection would search all
+    // slots.
     if (ownCount * this.#counts.size >= this.count) return undefined
     let most = ''
     let mostCount = ownCount + 1

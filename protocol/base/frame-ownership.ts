@@ -37,7 +37,10 @@ export function ownFrame(frame: Uint8Array): void {
   lookupCount = 0
 }
 
-/** Frees an owned frame, now or after its last confirmation. @returns false if it is not owned. */
+/**
+ * Frees an owned frame, now or after its last confirmation.
+ * @returns false if it is not owned.
+ */
 export function giveUpFrame(frame: Uint8Array): boolean {
   if (frame.length < OWNED_BYTES_MIN) return false
   const ownership = owned.get(frame.buffer)

@@ -1,5 +1,5 @@
-// A priority queue. Adding and removing take logarithmic time. The comparison must be a strict order, and an item's priority must not
-// change while it is in the heap.
+// A priority queue. Adding and removing take logarithmic time. The comparison must be a strict
+// order, and an item's priority must not change while it is in the heap.
 
 /** An item that can be in one heap at a time. The heap sets `place`; it is -1 outside. */
 export interface Heaped {

@@ -1,6 +1,10 @@
-// Measures JSON without parsing it. Parsed JSON can take thirty times its bytes, so foreign JSON is measured first.
+// Measures JSON without parsing it. Parsed JSON can take thirty times its bytes, so foreign JSON is
+// measured first.
 
-/** The limit for JSON that is parsed outside of a node. It equals the default of `limits.jsonBytesMax`. */
+/**
+ * The limit for JSON that is parsed outside of a node. It equals the default of
+ * `limits.jsonBytesMax`.
+ */
 export const JSON_BYTES_MAX = 16_777_216
 /** Deeper JSON would exceed the stack of programs that walk through it. */
 export const JSON_DEPTH_MAX = 1_000
@@ -12,7 +16,10 @@ const OBJECT_VALUES = 4
 /** What parsing a text of JSON would create. */
 export interface JsonSize {
   readonly bytes: number
-  /** The number of items in all arrays and objects. An empty array or object counts as 1, and each object adds 3 more. */
+  /**
+   * The number of items in all arrays and objects. An empty array or object counts as 1, and each
+   * object adds 3 more.
+   */
   readonly values: number
   readonly depth: number
 }
@@ -37,7 +44,10 @@ export function measureJson(json: Uint8Array): JsonSize {
   return { bytes, values, depth }
 }
 
-/** Describes the limit that JSON of this size exceeds, as a phrase to follow "it has". Undefined if the JSON may be parsed. */
+/**
+ * Describes the limit that JSON of this size exceeds, as a phrase to follow "it has". Undefined if
+ * the JSON may be parsed.
+ */
 export function jsonExcess(
   { bytes, values, depth }: JsonSize,
   bytesMax: number,

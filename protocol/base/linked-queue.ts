@@ -1,4 +1,5 @@
-// A doubly linked queue, from which any item can be removed in O(1). In a Set, finding the first item gets slower with each removal.
+// A doubly linked queue, from which any item can be removed in O(1). In a Set, finding the first
+// item gets slower with each removal.
 
 interface Link<Item> {
   readonly item: Item

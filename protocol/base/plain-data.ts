@@ -1,4 +1,5 @@
-// Turns data of the application into what JSON can hold. JSON.stringify() alone would silently change some of it.
+// Turns data of the application into what JSON can hold. JSON.stringify() alone would silently
+// change some of it.
 
 import { JSON_DEPTH_MAX } from './json-size.ts'
 
@@ -10,7 +11,9 @@ export type PlaceBytes = (bytes: Uint8Array, path: Path) => unknown
 
 /** Objects that JSON writes as the primitive in them. */
 const BOXES: ReadonlySet<string> = new Set(['String', 'Number', 'Boolean', 'BigInt'])
-/** For each built-in type with a toJSON(), a member that identifies its prototype in any vm context. */
+/**
+ * For each built-in type with a toJSON(), a member that identifies its prototype in any vm context.
+ */
 const BUILT_IN_MEMBERS: ReadonlyMap<string, string> = new Map([
   ['Date', 'getTime'],
   ['Uint8Array', 'readUInt8'],
@@ -20,8 +23,9 @@ const BUILT_IN_MEMBERS: ReadonlyMap<string, string> = new Map([
 const PATH_LENGTH_MAX = 120
 
 /**
- * A copy of data for JSON.stringify(). As in JSON, toJSON() is used, so a Date becomes a text, and fields that are undefined or
- * functions are left out. An Error becomes an object with its name, its message and its fields.
+ * A copy of data for JSON.stringify(). As in JSON, toJSON() is used, so a Date becomes a text, and
+ * fields that are undefined or functions are left out. An Error becomes an object with its name,
+ * its message and its fields.
  * @throws TypeError that names what JSON would lose, and its place.
  */
 export function toPlainData(data: unknown, placeBytes: PlaceBytes): unknown {
@@ -62,7 +66,10 @@ function isLostInJson(value: object): boolean {
   return Object.keys(value).length === 0 && (tagOf(value) !== 'Object' || hasMembers(value))
 }
 
-/** Whether it is a Uint8Array, also one of another vm context, which `instanceof` does not recognize. */
+/**
+ * Whether it is a Uint8Array, also one of another vm context, which `instanceof` does not
+ * recognize.
+ */
 export function isBytes(value: object): value is Uint8Array {
   return ArrayBuffer.isView(value) && tagOf(value) === 'Uint8Array'
 }
@@ -72,7 +79,9 @@ export function isPlainBytes(value: object): value is Uint8Array {
   return isBytes(value) && !hasCustomToJson(value)
 }
 
-/** Whether an object has a custom toJSON(). The built-in ones of Date, Buffer and URL do not count. */
+/**
+ * Whether an object has a custom toJSON(). The built-in ones of Date, Buffer and URL do not count.
+ */
 export function hasCustomToJson(value: object): boolean {
   if (typeof (value as { readonly toJSON?: unknown }).toJSON !== 'function') return false
   let owner: object | null = value
@@ -106,7 +115,9 @@ export function isError(value: object): value is Error {
   return value instanceof Error || tagOf(value) === 'Error'
 }
 
-/** The built-in type of an object, such as `Date`. It is `Object` for instances of ordinary classes. */
+/**
+ * The built-in type of an object, such as `Date`. It is `Object` for instances of ordinary classes.
+ */
 export function tagOf(value: object): string {
   const text = Object.prototype.toString.call(value)
   return text === '[object Object]' ? 'Object' : text.slice(8, -1)
@@ -148,14 +159,19 @@ export function formatPath(path: Path): string {
   return text.length > PATH_LENGTH_MAX ? `${text.slice(0, PATH_LENGTH_MAX)}…` : text
 }
 
-/** Adds a key to a path. @throws TypeError if the data is nested too deeply. */
+/**
+ * Adds a key to a path.
+ * @throws TypeError if the data is nested too deeply.
+ */
 export function enter(path: (string | number)[], key: string | number): void {
   if (path.push(key) <= JSON_DEPTH_MAX) return
   const problem = `refers to itself, or has more than ${JSON_DEPTH_MAX} levels of nesting`
   throw new TypeError(`the data${placeOf(path.slice(0, 4))} ${problem}`)
 }
 
-/** Like Array.prototype.map(), but holes count as undefined, and the result is an ordinary array. */
+/**
+ * Like Array.prototype.map(), but holes count as undefined, and the result is an ordinary array.
+ */
 export function mapItems(
   items: readonly unknown[],
   convert: (index: number, item: unknown) => unknown,

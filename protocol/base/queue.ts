@@ -1,7 +1,8 @@
-// A queue in one array that is never truncated while small. Setting an array's length to 0 frees its memory, and the next push() allocates
-// room for 17 items. A state machine usually queues one item at a time, so that would be more garbage than the items themselves. If the
-// queue never empties, the consumed slots at its front are removed once they are as many as the waiting items, so that each item is moved
-// at most once on average.
+// A queue in one array that is never truncated while small. Setting an array's length to 0 frees
+// its memory, and the next push() allocates room for 17 items. A state machine usually queues one
+// item at a time, so that would be more garbage than the items themselves. If the queue never
+// empties, the consumed slots at its front are removed once they are as many as the waiting items,
+// so that each item is moved at most once on average.
 
 /** An empty queue keeps memory for at most this many items. */
 const KEPT_MAX = 1_024

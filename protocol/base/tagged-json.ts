@@ -1,4 +1,5 @@
-// Encodes values that JSON has no type for as tagged objects, so that they arrive with their type. A Date becomes `{"~Date":0}`.
+// Encodes values that JSON has no type for as tagged objects, so that they arrive with their type.
+// A Date becomes `{"~Date":0}`.
 // Spec: calls.md 5.
 
 import {
@@ -17,7 +18,10 @@ import {
   tagOf,
 } from './plain-data.ts'
 
-/** Node.js has this class, and browsers do not. A Buffer has to arrive as one, because its toString() differs. */
+/**
+ * Node.js has this class, and browsers do not. A Buffer has to arrive as one, because its
+ * toString() differs.
+ */
 declare const Buffer: { from(buffer: ArrayBufferLike, at: number, length: number): Uint8Array }
 
 /** The prefix of a tag's key. Application keys that begin with it are escaped by doubling it. */
@@ -25,7 +29,10 @@ const TAG_PREFIX = '~'
 /** Longer integers take too long to read and to print. */
 const DIGITS_MAX = 10_000
 const INTEGER = new RegExp(`^-?\\d{1,${DIGITS_MAX}}$`)
-/** Limits items that are slow to decode: errors, and numeric keys, which can be chosen to collide in a Map or Set (calls.md 5.3). */
+/**
+ * Limits items that are slow to decode: errors, and numeric keys, which can be chosen to collide in
+ * a Map or Set (calls.md 5.3).
+ */
 const SLOW_ITEMS_MAX = 10_000
 
 /** Built-in types whose subclasses would arrive without their members. */
@@ -46,7 +53,9 @@ const ERRORS: ReadonlyMap<unknown, ErrorConstructor> = new Map(
 /** Data for JSON.stringify(), with tags. */
 export interface ExactData {
   readonly tree: unknown
-  /** Describes the first value that plain JSON would lose, and its path. Undefined if there is none. */
+  /**
+   * Describes the first value that plain JSON would lose, and its path. Undefined if there is none.
+   */
   readonly beyondJson: string | undefined
 }
 
@@ -163,7 +172,10 @@ class Encoder {
   }
 }
 
-/** Whether the prototype chain is longer than a built-in instance's three links: itself, the type's prototype, and Object.prototype. */
+/**
+ * Whether the prototype chain is longer than a built-in instance's three links: itself, the type's
+ * prototype, and Object.prototype.
+ */
 function isOfSubclass(value: object): boolean {
   let count = 0
   for (let at: object | null = value; at !== null; at = Object.getPrototypeOf(at)) count++

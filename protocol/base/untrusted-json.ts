@@ -1,4 +1,5 @@
-// Parses JSON whose writer cannot be told about errors, such as log records. Large integers are not rounded, and memory is limited.
+// Parses JSON whose writer cannot be told about errors, such as log records. Large integers are not
+// rounded, and memory is limited.
 
 import { utf8 } from './bytes.ts'
 import { JSON_DEPTH_MAX, jsonExcess, measureJson } from './json-size.ts'

@@ -1,4 +1,5 @@
-// Remembers which peers opened which channels, and finds out for each whisper whether it belongs to a channel or to the application.
+// Remembers which peers opened which channels, and finds out for each whisper whether it belongs to
+// a channel or to the application.
 // Spec: channels.md.
 
 import type { Uuid } from '../base/bytes.ts'
@@ -29,14 +30,23 @@ export interface ChannelBookHandlers {
 
 /** The channels between this node and one peer. */
 interface PeerChannels {
-  /** Channels that we opened to the peer. While there is one, plain whispers that look like channel messages have to be escaped. */
+  /**
+   * Channels that we opened to the peer. While there is one, plain whispers that look like channel
+   * messages have to be escaped.
+   */
   readonly ours: Set<string>
-  /** Channels that the peer opened to us. Its whispers with their marks are not delivered to the application. */
+  /**
+   * Channels that the peer opened to us. Its whispers with their marks are not delivered to the
+   * application.
+   */
   readonly theirs: Set<string>
 }
 
 const NOTHING: Frames = []
-/** The most channels per peer. Each channel is a group, and a peer cannot be in more groups than this. */
+/**
+ * The most channels per peer. Each channel is a group, and a peer cannot be in more groups than
+ * this.
+ */
 const CHANNELS_MAX = 1_024
 
 /** The channels of one node. */
@@ -51,7 +61,10 @@ export class ChannelBook {
     this.#handlers = handlers
   }
 
-  /** This node has joined the group of a channel. @param members the peers in that group. */
+  /**
+   * This node has joined the group of a channel.
+   * @param members the peers in that group.
+   */
   open(name: string, members: Iterable<Uuid>): void {
     this.#open.add(name)
     for (const uuid of members) this.#greet(uuid, name)
@@ -78,7 +91,10 @@ export class ChannelBook {
     return this.#open.has(name) && this.#byPeer.get(uuid)?.theirs.has(name) === true
   }
 
-  /** Opens a channel to one peer in the channel's group, without joining the group (channels.md 2.6). */
+  /**
+   * Opens a channel to one peer in the channel's group, without joining the group
+   * (channels.md 2.6).
+   */
   openTo(uuid: Uuid, name: string): void {
     this.#greet(uuid, name)
   }
@@ -90,7 +106,10 @@ export class ChannelBook {
     return [encodeMark({ type: 'plain' }), ...content]
   }
 
-  /** A peer joined a group. @returns whether it is the group of a channel. */
+  /**
+   * A peer joined a group.
+   * @returns whether it is the group of a channel.
+   */
   handleJoin(uuid: Uuid, group: string): boolean {
     const name = channelOfGroup(group)
     if (name === undefined) return false
@@ -98,7 +117,10 @@ export class ChannelBook {
     return true
   }
 
-  /** A peer left a group. @returns whether it is the group of a channel. */
+  /**
+   * A peer left a group.
+   * @returns whether it is the group of a channel.
+   */
   handleLeave(uuid: Uuid, group: string): boolean {
     const name = channelOfGroup(group)
     if (name === undefined) return false
@@ -114,7 +136,10 @@ export class ChannelBook {
     for (const name of channels.theirs) if (this.#open.has(name)) this.#emit('exit', name, uuid)
   }
 
-  /** A whisper arrived. @returns the content for the application, or undefined if it belongs to a channel. */
+  /**
+   * A whisper arrived.
+   * @returns the content for the application, or undefined if it belongs to a channel.
+   */
   handleWhisper(uuid: Uuid, content: Frames): Frames | undefined {
     const mark = decodeMark(content)
     if (mark === undefined) return content
@@ -126,7 +151,8 @@ export class ChannelBook {
       if (theirs !== undefined && theirs.size >= CHANNELS_MAX) return undefined
       this.#channelsOf(uuid).theirs.add(name)
       if (!this.#open.has(name)) return undefined
-      // Answer with our own `open`, which the peer has not been sent yet if it is not in the group (channels.md 2.7).
+      // Answer with our own `open`, which the peer has not been sent yet if it is not in the group
+      // (channels.md 2.7).
       this.#greet(uuid, name)
       this.#emit('enter', name, uuid)
       return undefined
@@ -137,7 +163,10 @@ export class ChannelBook {
     return undefined
   }
 
-  /** A shout arrived. @returns whether it belongs to a channel. */
+  /**
+   * A shout arrived.
+   * @returns whether it belongs to a channel.
+   */
   handleShout(uuid: Uuid, group: string, content: Frames): boolean {
     const name = channelOfGroup(group)
     if (name === undefined) return false

@@ -1,4 +1,5 @@
-// The "mark", a first frame that assigns a whisper to a channel, and the names of the groups behind channels.
+// The "mark", a first frame that assigns a whisper to a channel, and the names of the groups behind
+// channels.
 // Spec: channels.md.
 
 import { fromUtf8, type Uuid, utf8 } from '../base/bytes.ts'
@@ -8,7 +9,10 @@ import type { Frames } from '../zre/zre.ts'
 const PREFIX = '~lyre/'
 /** The first byte of PREFIX. */
 const TILDE = 0x7e
-/** The longest name of a channel, in bytes. An `open` mark has to fit the name, the group prefix and a uuid into one frame. */
+/**
+ * The longest name of a channel, in bytes. An `open` mark has to fit the name, the group prefix and
+ * a uuid into one frame.
+ */
 export const CHANNEL_BYTES_MAX = 200
 /** The size of the longest mark, which opens a channel and has the uuid of its receiver. */
 const MARK_BYTES_MAX = PREFIX.length + CHANNEL_BYTES_MAX + 2 + 32
@@ -17,10 +21,15 @@ const MARK_BYTES_MAX = PREFIX.length + CHANNEL_BYTES_MAX + 2 + 32
 export const LOG_CHANNEL = 'lyre/log'
 const LOG_MARK = utf8(PREFIX + LOG_CHANNEL)
 
-/** The group to which member-list requests and replies are sent (members.md). No node can join it: its name is not a valid channel name. */
+/**
+ * The group to which member-list requests and replies are sent (members.md). No node can join it:
+ * its name is not a valid channel name.
+ */
 export const MEMBERS_GROUP = '~lyre/lyre/members\n'
 
-/** What the first frame of a whisper says. `plain`: the rest is a whisper of the application itself. */
+/**
+ * What the first frame of a whisper says. `plain`: the rest is a whisper of the application itself.
+ */
 export type ChannelMark =
   | { readonly type: 'open'; readonly name: string; readonly uuid: string }
   | { readonly type: 'close' | 'message'; readonly name: string }
@@ -31,7 +40,10 @@ export function groupOfChannel(name: string): string {
   return PREFIX + name
 }
 
-/** The companion group for members of `group` that only send requests there, and answer none (members.md 2.6). */
+/**
+ * The companion group for members of `group` that only send requests there, and answer none
+ * (members.md 2.6).
+ */
 export function idleGroupOf(group: string): string {
   return `${PREFIX}lyre/idle/${group}`
 }
@@ -51,15 +63,24 @@ export function hasChannelPrefix([first]: Frames): boolean {
   return first?.[0] === TILDE && fromUtf8(first.subarray(0, PREFIX.length)) === PREFIX
 }
 
-/** Whether the first frame of a whisper says that it carries logs. It is then no message of the application (channels.md 3.5). */
+/**
+ * Whether the first frame of a whisper says that it carries logs. It is then no message of the
+ * application (channels.md 3.5).
+ */
 export function isOfLog(first: Uint8Array | undefined): boolean {
   return first?.[0] === TILDE && isSame(first, LOG_MARK)
 }
 
-/** Caches the mark of the last message. Most messages repeat it, and decoding it would be the slowest part of handling them. */
+/**
+ * Caches the mark of the last message. Most messages repeat it, and decoding it would be the
+ * slowest part of handling them.
+ */
 let last: { readonly bytes: Uint8Array; readonly mark: ChannelMark } | undefined
 
-/** Reads the mark of a whisper. @returns undefined if it has none. */
+/**
+ * Reads the mark of a whisper.
+ * @returns undefined if it has none.
+ */
 export function decodeMark(content: Frames): ChannelMark | undefined {
   const [first] = content
   if (first?.[0] !== TILDE) return undefined
@@ -102,7 +123,10 @@ export function isChannelName(name: unknown): name is string {
   return !/[\u0000-\u001f]/.test(name)
 }
 
-/** Encodes the mark that opens a channel to a peer. It contains the receiver's uuid, so that other content is not mistaken for it. */
+/**
+ * Encodes the mark that opens a channel to a peer. It contains the receiver's uuid, so that other
+ * content is not mistaken for it.
+ */
 export function encodeOpening(name: string, receiver: Uuid): Uint8Array {
   return encodeMark({ type: 'open', name, uuid: receiver })
 }

@@ -237,7 +237,10 @@ function numberFieldOf(schema: Schema): NumberField {
   })
 }
 
-/** The tighter of two limits, moved to a valid step. @param inward 1 for a lower limit. */
+/**
+ * The tighter of two limits, moved to a valid step.
+ * @param inward 1 for a lower limit.
+ */
 function limitOf(
   inclusive: unknown,
   exclusive: unknown,

@@ -13,7 +13,10 @@ import {
   type ValueDescription,
 } from './descriptions.ts'
 
-/** The schemas stay unchecked: fields.ts reads them. @throws WireError */
+/**
+ * The schemas stay unchecked: fields.ts reads them.
+ * @throws WireError
+ */
 export function decodeDescription([frame]: readonly Uint8Array[]): Description {
   if (frame === undefined || frame.length > DESCRIPTION_BYTES_MAX) throw wrong('has a wrong size')
   if (measureJson(frame).depth > DESCRIPTION_DEPTH_MAX) throw wrong('is nested too deeply')

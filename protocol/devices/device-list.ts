@@ -8,10 +8,16 @@ import { EffectiveRights } from './effective-rights.ts'
 import { type Base, decodeEntry, type Entry, isGenuine } from './list-entries.ts'
 import type { NetworkSignatures } from './signatures.ts'
 
-/** The most entries that one owner may sign, not counting those that the base keeps. CHANGES_MAX is the limit without revocations. */
+/**
+ * The most entries that one owner may sign, not counting those that the base keeps. CHANGES_MAX is
+ * the limit without revocations.
+ */
 const SIGNED_MAX = 4_096
 const CHANGES_MAX = 3_072
-/** The byte limit per owner for entries other than revocations. A whole list has to fit into the send queue of a peer. */
+/**
+ * The byte limit per owner for entries other than revocations. A whole list has to fit into the
+ * send queue of a peer.
+ */
 const CHANGE_BYTES_MAX = 4_194_304
 
 /** Decides which entries are valid under a base. */
@@ -22,7 +28,10 @@ class EntryFilter {
   /** By signer. */
   readonly #counts = new Map<string, { all: number; changes: number; bytes: number }>()
 
-  /** @param entries are searched for revocations signed by the recovery key. An owner revoked in that way no longer counts as an owner. */
+  /**
+   * @param entries are searched for revocations signed by the recovery key. An owner revoked in
+   *   that way no longer counts as an owner.
+   */
   constructor(base: Entry<Base> | undefined, entries: Iterable<Entry> = []) {
     this.base = base
     const owners = new Set(base?.content.owners)
@@ -93,7 +102,10 @@ export class DeviceList {
     return decodeEntry(this.#prove, this.network, bytes)
   }
 
-  /** Adds entries whose signatures were checked, all at once. @returns whether the list has changed. */
+  /**
+   * Adds entries whose signatures were checked, all at once.
+   * @returns whether the list has changed.
+   */
   add(given: Iterable<Entry>): boolean {
     const fresh = [...given].filter(({ id }) => !this.#entries.has(id))
     if (fresh.length === 0) return false
@@ -101,7 +113,8 @@ export class DeviceList {
       (best, entry) => (this.outranks(entry, best) ? entry : best),
       this.#base,
     )
-    // Put the existing entries first, so that new entries cannot use up a signer's limits and evict them.
+    // Put the existing entries first, so that new entries cannot use up a signer's limits and evict
+    // them.
     const all = [...this.#entries.values(), ...fresh]
     const filter = new EntryFilter(base, all)
     const entries = new Map<string, Entry>(base && [[base.id, base]])
@@ -144,8 +157,8 @@ export class DeviceList {
 }
 
 /**
- * Collects the entries that another node sends, the base first. Keeps only new, valid entries, so that an untrusted node cannot fill our
- * memory.
+ * Collects the entries that another node sends, the base first. Keeps only new, valid entries, so
+ * that an untrusted node cannot fill our memory.
  */
 export class IncomingEntries {
   readonly #list: DeviceList

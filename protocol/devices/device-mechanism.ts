@@ -1,5 +1,5 @@
-// The part of a handshake in which both sides prove their device keys and compare their lists. It runs inside CURVE, around the
-// mechanism that an open network uses.
+// The part of a handshake in which both sides prove their device keys and compare their lists. It
+// runs inside CURVE, around the mechanism that an open network uses.
 // Spec: device.md 4 and 5.
 
 import { assert } from '../base/assert.ts'
@@ -47,7 +47,10 @@ export interface DeviceMechanismOptions {
   readonly inner: Mechanism
   readonly side: Side
   readonly prover: Prover
-  /** Whether the connection is between two nodes, so that the ZMTP property Identity holds a node's uuid. */
+  /**
+   * Whether the connection is between two nodes, so that the ZMTP property Identity holds a node's
+   * uuid.
+   */
   readonly isContact: boolean
   /**
    * Called once, after the lists were compared.
@@ -62,14 +65,20 @@ const LIST = commandName('LIST')
 const RULE = 'device.md 4.2'
 export const SALT_BYTES = 16
 export const BOOT_BYTES = 8
-/** The most LIST commands in a handshake. Limited because each one extends the deadline. Even the largest lists need fewer. */
+/**
+ * The most LIST commands in a handshake. Limited because each one extends the deadline. Even the
+ * largest lists need fewer.
+ */
 const COMMANDS_MAX = 32_768
 
 /** One side of a handshake. */
 export class DeviceMechanism implements Mechanism {
   readonly name = 'NULL'
   readonly #options: DeviceMechanismOptions
-  /** The hash of our device list when the handshake began. Both sides compare the hashes in their proofs to decide whether to sync. */
+  /**
+   * The hash of our device list when the handshake began. Both sides compare the hashes in their
+   * proofs to decide whether to sync.
+   */
   readonly #hash: string
   #transientKeys: Uint8Array | undefined
   #hasSentReady = false
@@ -99,7 +108,8 @@ export class DeviceMechanism implements Mechanism {
     if (!this.#hasReadReady) {
       this.#hasReadReady = true
       this.#readProof(decodeMetadata(command.data))
-      // If no lists are exchanged, decide now, so that a refusal is sent instead of READY and every kind of peer understands it.
+      // If no lists are exchanged, decide now, so that a refusal is sent instead of READY and every
+      // kind of peer understands it.
       if (this.#exchange === undefined) this.#authorize()
       inner.handleCommand(command)
     } else if (command.name === 'LIST' && this.#exchange && ++this.#commandCount < COMMANDS_MAX) {

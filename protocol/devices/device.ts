@@ -4,7 +4,10 @@
 import { toHex, type Uuid } from '../base/bytes.ts'
 import type { Prove } from '../zmtp/session-mechanism.ts'
 
-/** What a proxy node represents: a browser tab, or something behind an MQTT bridge. It has fewer rights than its machine. */
+/**
+ * What a proxy node represents: a browser tab, or something behind an MQTT bridge. It has fewer
+ * rights than its machine.
+ */
 export type Via = 'tab' | 'bridge'
 
 /** In the order of their numbers on the wire, from 1. */
@@ -15,7 +18,9 @@ export interface Device {
   /** Its public key: 64 hexadecimal digits. */
   readonly id: string
   readonly name: string
-  /** The device's roles. Owners have the role `owner`. If `via` is set, its value is the only role. */
+  /**
+   * The device's roles. Owners have the role `owner`. If `via` is set, its value is the only role.
+   */
   readonly roles: readonly string[]
   /** Set if the node is a proxy for something else, and has only some rights of the machine. */
   readonly via: Via | undefined
@@ -54,7 +59,10 @@ export function numberOfVia(via: Via | undefined): number {
   return via === undefined ? 0 : VIAS.indexOf(via) + 1
 }
 
-/** Derives a node's uuid from its device key and a salt. Another device cannot find a salt that yields the same uuid. */
+/**
+ * Derives a node's uuid from its device key and a salt. Another device cannot find a salt that
+ * yields the same uuid.
+ */
 export function uuidOfDevice(
   prove: Prove,
   publicKey: Uint8Array,

@@ -1,4 +1,5 @@
-// Evaluates a set of entries to the effective devices, names and rights. The same set always gives the same result.
+// Evaluates a set of entries to the effective devices, names and rights. The same set always gives
+// the same result.
 // Spec: device.md 3.4 to 3.6, 6 and 7.
 
 import { cut } from '../base/bytes.ts'
@@ -20,7 +21,10 @@ export type KeyHolder = Pick<Device, 'id' | 'via'> | undefined
 export interface Granted extends Omit<Grant, 'type' | 'device' | 'replaces'> {
   readonly id: string
   readonly isOwner: boolean
-  /** The ids of the device's grants that no other grant replaces. If there are several, the device gets only what all of them give. */
+  /**
+   * The ids of the device's grants that no other grant replaces. If there are several, the device
+   * gets only what all of them give.
+   */
   readonly heads: readonly string[]
   /** Whether these grants differ, and no owner has merged them yet. */
   readonly isContested: boolean
@@ -28,7 +32,10 @@ export interface Granted extends Omit<Grant, 'type' | 'device' | 'replaces'> {
 
 /** A revoked device, as it was last listed. */
 export interface Former extends Pick<Granted, 'id' | 'name' | 'nodes'> {
-  /** Whether the device was revoked only because a new key replaced it. False once an owner has revoked it in the ordinary way. */
+  /**
+   * Whether the device was revoked only because a new key replaced it. False once an owner has
+   * revoked it in the ordinary way.
+   */
   readonly isReplaced: boolean
 }
 
@@ -128,7 +135,10 @@ export class EffectiveRights {
     return rules !== undefined && covers(rules, right, name)
   }
 
-  /** A node's name under an enforced list: `given` if its device may use that name, otherwise `given` prefixed with the device name. */
+  /**
+   * A node's name under an enforced list: `given` if its device may use that name, otherwise
+   * `given` prefixed with the device name.
+   */
   nameOf(holder: KeyHolder, given: string): string {
     const granted = holder && this.devices.get(holder.id)
     const isListed = given === granted?.name || granted?.nodes.includes(given)
@@ -177,7 +187,10 @@ function roleOf(heads: readonly Entry<RoleRules>[]): Role {
   return { rules, heads: heads.map(({ id }) => id), isContested: differ(heads) }
 }
 
-/** Whether the heads differ in content. Owners that merge concurrently sign equal entries, which need no further merge. */
+/**
+ * Whether the heads differ in content. Owners that merge concurrently sign equal entries, which
+ * need no further merge.
+ */
 function differ(heads: readonly Entry<Grant | RoleRules>[]): boolean {
   if (heads.length < 2) return false
   return new Set(heads.map(({ content }) => itemsOf(content).sort().join('\n'))).size > 1

@@ -7,7 +7,10 @@ import { ID_BYTES, SIGNATURE_BYTES } from './signatures.ts'
 
 /** A message of an admission. */
 export type AdmissionMessage =
-  /** From the owner: asks for a device key. With `isRenewal`, the previous key is unusable and the newcomer must generate a new one. */
+  /**
+   * From the owner: asks for a device key. With `isRenewal`, the previous key is unusable and the
+   * newcomer must generate a new one.
+   */
   | { readonly type: 'ask'; readonly network: string; readonly isRenewal: boolean }
   | {
       readonly type: 'device'

@@ -44,7 +44,9 @@ export interface RoleRules {
   readonly replaces: readonly string[]
 }
 
-/** What an entry says. Keys and ids are hexadecimal digits. Entries of later versions are `unknown`. */
+/**
+ * What an entry says. Keys and ids are hexadecimal digits. Entries of later versions are `unknown`.
+ */
 export type Statement =
   | Base
   | Grant
@@ -61,7 +63,9 @@ export interface Entry<Content extends Statement = Statement> {
   readonly bytes: Uint8Array
 }
 
-/** The size limit for all entries except a base. Such an entry fits into one command of a handshake. */
+/**
+ * The size limit for all entries except a base. Such an entry fits into one command of a handshake.
+ */
 export const ENTRY_BYTES_MAX = 15_000
 /** The most entries that a base keeps. */
 export const KEPT_MAX = 15_000
@@ -70,7 +74,10 @@ export const KEPT_BYTES_MAX = 12_582_912
 /** The largest base. */
 export const BASE_BYTES_MAX = ENTRY_BYTES_MAX + KEPT_MAX * ID_BYTES
 
-/** A suffix for the name in a revocation: the device was broken, not stolen. Device names have no spaces, so it is unambiguous. */
+/**
+ * A suffix for the name in a revocation: the device was broken, not stolen. Device names have no
+ * spaces, so it is unambiguous.
+ */
 export const REPLACED = ' (replaced)'
 
 const LABEL = 'ENTRY'
@@ -115,7 +122,10 @@ export function signEntry(
   return concatenate([signed, networkSignatures.sign(pair, LABEL, signed)])
 }
 
-/** Decodes an entry from a copy of the bytes, without checking its signature. @throws WireError */
+/**
+ * Decodes an entry from a copy of the bytes, without checking its signature.
+ * @throws WireError
+ */
 export function decodeEntry(prove: Prove, network: string, given: Uint8Array): Entry {
   const bytes = Uint8Array.from(given)
   const signed = signedPartOf(bytes)
@@ -159,7 +169,10 @@ export function packEntries(entries: Iterable<Pick<Entry, 'bytes'>>): Uint8Array
   return writer.finish()
 }
 
-/** Reads the result of packEntries(). @throws WireError */
+/**
+ * Reads the result of packEntries().
+ * @throws WireError
+ */
 export function unpackEntries(packed: Uint8Array): Uint8Array[] {
   const reader = new Reader(packed, RULE)
   const entries: Uint8Array[] = []
@@ -167,7 +180,10 @@ export function unpackEntries(packed: Uint8Array): Uint8Array[] {
   return entries
 }
 
-/** Splits entries into groups of at most `bytesMax` when they are packed. A larger entry is alone in its group. */
+/**
+ * Splits entries into groups of at most `bytesMax` when they are packed. A larger entry is alone in
+ * its group.
+ */
 export function groupEntries(entries: Iterable<Entry>, bytesMax: number): Entry[][] {
   const groups: Entry[][] = []
   let size = Number.POSITIVE_INFINITY
@@ -234,7 +250,10 @@ function readKey(reader: Reader): string {
   return key
 }
 
-/** Reads a name. Rejects slashes, which would let the name impersonate a node of another device (`DEVICE/NODE`). */
+/**
+ * Reads a name. Rejects slashes, which would let the name impersonate a node of another device
+ * (`DEVICE/NODE`).
+ */
 function readName(reader: Reader): string {
   const name = reader.text1()
   if (/^[^/\p{Cc}]+$/u.test(name)) return name

@@ -1,4 +1,5 @@
-// Syncs the device lists of two nodes: one sends the ids of its entries, and the other answers with the entries that are missing.
+// Syncs the device lists of two nodes: one sends the ids of its entries, and the other answers with
+// the entries that are missing.
 // Spec: device.md 5.
 
 import { concatenate, fromHex, NO_BYTES, Reader, toHex, Writer } from '../base/bytes.ts'
@@ -22,7 +23,10 @@ const ASK = 5
 const RULE = 'device.md 5.2'
 /** With the overhead of CURVE, a message fits into a command of the handshake. */
 const CONTENT_BYTES_MAX = 16_000
-/** How many exchanges per list may buffer a partly received entry. Limited because its signature cannot be checked yet. */
+/**
+ * How many exchanges per list may buffer a partly received entry. Limited because its signature
+ * cannot be checked yet.
+ */
 const UNFINISHED_MAX = 16
 
 const unfinished = new WeakMap<DeviceList, RecentMap<ListExchange, Uint8Array>>()
@@ -44,7 +48,10 @@ export function encodeListNews(news: ListNews): Uint8Array {
     : messageOf(HASH, news.isFinal, Uint8Array.of(...fromHex(news.hash), Number(news.isSaved)))
 }
 
-/** @returns undefined for other messages. @throws WireError */
+/**
+ * @returns undefined for other messages.
+ * @throws WireError
+ */
 export function decodeListNews(message: Uint8Array): ListNews | undefined {
   const reader = new Reader(message, RULE)
   const kind = reader.u8()
@@ -86,7 +93,10 @@ export class ListExchange {
     this.#sendInParts(IDS, concatenate([...this.#list.entries.keys()].map(fromHex)))
   }
 
-  /** Ignores kinds of messages that it does not know. @throws WireError; the exchange cannot be used after that. */
+  /**
+   * Ignores kinds of messages that it does not know.
+   * @throws WireError; the exchange cannot be used after that.
+   */
   handleMessage(message: Uint8Array): void {
     const reader = new Reader(message, RULE)
     const kind = reader.u8()

@@ -6,7 +6,10 @@ import { type Entry, type Grant, itemsOf, type RoleRules } from './list-entries.
 
 type Change = Entry<Grant | RoleRules>
 
-/** The statements that resolve a list's conflicts. Deterministic, so all owners derive the same statements from the same entries. */
+/**
+ * The statements that resolve a list's conflicts. Deterministic, so all owners derive the same
+ * statements from the same entries.
+ */
 export function mergesOf({ entries, effectiveRights }: DeviceList): (Grant | RoleRules)[] {
   const historyOf = (isAbout: (content: Entry['content']) => boolean): Change[] =>
     [...entries.values()].filter((entry): entry is Change => isAbout(entry.content))
@@ -78,7 +81,8 @@ class EntryHistory {
       for (const parent of content.replaces) children.get(parent)?.push(id)
       if (content.replaces.some((parent) => !children.has(parent))) this.#orphans.add(id)
     }
-    // An orphan's ancestry is unknown. So it adds nothing, and all entries except its descendants count as its ancestors.
+    // An orphan's ancestry is unknown. So it adds nothing, and all entries except its descendants
+    // count as its ancestors.
     for (const id of this.#orphans) {
       const later = reach([id], children)
       this.#parents.set(
@@ -88,7 +92,10 @@ class EntryHistory {
     }
   }
 
-  /** Whether an item survives the merge: some entry has added it, and no descendant of that entry lacks it. */
+  /**
+   * Whether an item survives the merge: some entry has added it, and no descendant of that entry
+   * lacks it.
+   */
   holds(item: string): boolean {
     const has = (id: string): boolean => this.#items.get(id)?.has(item) ?? false
     if (this.#heads.every(has)) return true

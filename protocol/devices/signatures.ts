@@ -1,4 +1,5 @@
-// Signatures of devices. Each covers a label and the network, so that it is valid for one purpose in one network.
+// Signatures of devices. Each covers a label and the network, so that it is valid for one purpose
+// in one network.
 // Spec: device.md 2.
 
 import { fromHex, toHex, Writer } from '../base/bytes.ts'
@@ -22,7 +23,10 @@ export interface Signatures {
   verify(publicKey: Uint8Array, message: Uint8Array, signature: Uint8Array): boolean
 }
 
-/** The Ed25519 points of small order, without the sign bit. For these keys, some libraries accept one fixed signature for any message. */
+/**
+ * The Ed25519 points of small order, without the sign bit. For these keys, some libraries accept
+ * one fixed signature for any message.
+ */
 const WEAK_KEYS: ReadonlySet<string> = new Set([
   '00'.repeat(32),
   `01${'00'.repeat(31)}`,

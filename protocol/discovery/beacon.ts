@@ -1,5 +1,5 @@
-// The UDP beacon: a datagram with which a node announces itself and the port of its inbox. The address of the node is the source
-// address of the datagram.
+// The UDP beacon: a datagram with which a node announces itself and the port of its inbox. The
+// address of the node is the source address of the datagram.
 // Spec: beacon.md, after 36/ZRE "Discovery" and what C Zyre sends.
 
 import {
@@ -14,9 +14,15 @@ import {
 } from '../base/bytes.ts'
 import { WireError } from '../base/errors.ts'
 
-/** The UDP port that is registered for ZRE discovery. Nodes with different ports are in different networks. */
+/**
+ * The UDP port that is registered for ZRE discovery. Nodes with different ports are in different
+ * networks.
+ */
 export const BEACON_PORT = 5670
-/** The target of beacons on loopback interfaces without broadcast, as on macOS and the BSDs (beacon.md 2.7). */
+/**
+ * The target of beacons on loopback interfaces without broadcast, as on macOS and the BSDs
+ * (beacon.md 2.7).
+ */
 export const BEACON_MULTICAST = '239.255.22.38'
 /** The target of IPv6 beacons: all nodes of a link, as in C Zyre (beacon.md 2.8). */
 export const BEACON_MULTICAST_IPV6 = 'ff02::1'
@@ -26,8 +32,8 @@ export const BEACON_BYTES = 22
 export const SECURE_BEACON_BYTES = 54
 
 /**
- * One beacon. `port` is the port of the inbox, 1 to 65535; 0 says goodbye. Version 3 also has the node's long-term CURVE key of
- * 32 bytes.
+ * One beacon. `port` is the port of the inbox, 1 to 65535; 0 says goodbye. Version 3 also has the
+ * node's long-term CURVE key of 32 bytes.
  */
 export type Beacon =
   | { readonly version: 1; readonly uuid: Uuid; readonly port: number }
@@ -39,8 +45,8 @@ export type Beacon =
     }
 
 /**
- * Reads one datagram. The size has to be exact, because a datagram with one more byte belongs to another protocol. The
- * `publicKey` in the result is a view of `datagram`, not a copy.
+ * Reads one datagram. The size has to be exact, because a datagram with one more byte belongs to
+ * another protocol. The `publicKey` in the result is a view of `datagram`, not a copy.
  * @throws WireError if the signature, version or size is wrong (beacon.md 2.1, 2.2).
  */
 export function decodeBeacon(datagram: Uint8Array): Beacon {
@@ -81,7 +87,10 @@ export function isBeaconOf(datagram: Uint8Array, { uuid, port, publicKey }: Beac
   return publicKey === undefined || isEqual(datagram.subarray(BEACON_BYTES), publicKey)
 }
 
-/** A beacon of version 1, or of version 3 with a public key. `port` is 0 to 65535; 0 says goodbye (beacon.md 2.4). */
+/**
+ * A beacon of version 1, or of version 3 with a public key. `port` is 0 to 65535; 0 says goodbye
+ * (beacon.md 2.4).
+ */
 export function encodeBeacon({ uuid, port, publicKey }: BeaconNode): Uint8Array {
   const version = publicKey === undefined ? 1 : 3
   const writer = new Writer()

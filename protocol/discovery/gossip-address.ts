@@ -1,5 +1,5 @@
-// Chooses the addresses that a node publishes by gossip in place of the host name that it advertises, because other nodes do not resolve
-// host names from gossip.
+// Chooses the addresses that a node publishes by gossip in place of the host name that it
+// advertises, because other nodes do not resolve host names from gossip.
 // Spec: gossip.md 3.13.
 
 import { isIpv4, isLinkLocal, isLoopback } from '../base/addresses.ts'
@@ -16,7 +16,8 @@ export function chooseAddresses(
   const usable = found.filter((address) => !isLoopback(address) && !isLinkLocal(address))
   const here = own.filter((address) => usable.includes(address))
   if (here.length > 0) return here
-  // The name points to a router or host that forwards our port. Sort its addresses, because DNS may return them in any order.
+  // The name points to a router or host that forwards our port. Sort its addresses, because DNS may
+  // return them in any order.
   const isAlike = (address: string) => own.some((one) => isIpv4(one) === isIpv4(address))
   const [forwarder] = usable.filter(isAlike).sort()
   return forwarder === undefined ? own : [forwarder]

@@ -1,5 +1,6 @@
-// Decides which gossip entries a node accepts, to which nodes it forwards them, and for how long. Between Lyre nodes each entry is a lease,
-// so that crashed nodes are forgotten. The table does no I/O: its owner manages the connections.
+// Decides which gossip entries a node accepts, to which nodes it forwards them, and for how long.
+// Between Lyre nodes each entry is a lease, so that crashed nodes are forgotten. The table does no
+// I/O: its owner manages the connections.
 // Spec: gossip.md 3 to 6.
 
 import { isAddress, isLinkLocal, isLoopback } from '../base/addresses.ts'
@@ -17,7 +18,10 @@ import {
   parseLocation,
 } from './gossip.ts'
 
-/** How the node classified a gossip entry: a uuid with an endpoint. Only `told` (accepted) leads to a peer. */
+/**
+ * How the node classified a gossip entry: a uuid with an endpoint. Only `told` (accepted) leads to
+ * a peer.
+ */
 export type GossipKind =
   /** It is new, or renews a lease. */
   | 'told'
@@ -31,7 +35,10 @@ export type GossipKind =
   | 'gone'
   /** It has a host name, or an address that this node cannot connect to. */
   | 'unreachable'
-  /** Its node is in a sealed network with another key, or only one of the two nodes is in a sealed network. */
+  /**
+   * Its node is in a sealed network with another key, or only one of the two nodes is in a sealed
+   * network.
+   */
   | 'secure'
   /** The table is full. */
   | 'full'
@@ -75,7 +82,9 @@ export interface HeardTuple {
   readonly reason: string | null
 }
 
-/** A gossip entry. Entries that are `gone` stay for a while, so that they are not accepted again. */
+/**
+ * A gossip entry. Entries that are `gone` stay for a while, so that they are not accepted again.
+ */
 export interface TupleDiagnostics {
   readonly uuid: Uuid
   readonly endpoint: string
@@ -84,25 +93,33 @@ export interface TupleDiagnostics {
   readonly msLeft: number
 }
 
-/** The state of a gossip entry. `hearsay`: nobody confirms it. `leased`: its node renews it. `gone`: its node has left. */
+/**
+ * The state of a gossip entry. `hearsay`: nobody confirms it. `leased`: its node renews it. `gone`:
+ * its node has left.
+ */
 export type TupleState = 'hearsay' | 'leased' | 'gone'
 
 /** Why a connection to our own hub is closed. */
 export const OWN_HUB = 'it is this node itself'
-/** How long to wait before redialling a hub that turned out to be this node itself (gossip.md 3.10). */
+/**
+ * How long to wait before redialling a hub that turned out to be this node itself (gossip.md 3.10).
+ */
 const OWN_HUB_REST_MS = 30_000
 /** Hubs behind one host name that a node connects to (gossip.md 3.12). */
 const NAME_HUBS_MAX = 16
 
 /**
- * Which of the addresses of a host name to connect to. All nodes choose the same ones, so that if every node is a hub, all learn of each
- * other without a full mesh of connections (gossip.md 3.12).
+ * Which of the addresses of a host name to connect to. All nodes choose the same ones, so that if
+ * every node is a hub, all learn of each other without a full mesh of connections (gossip.md 3.12).
  */
 export function chooseHubs(addresses: readonly string[]): string[] {
   return [...addresses].sort().slice(0, NAME_HUBS_MAX)
 }
 
-/** A task for the owner. Do all tasks in order. Harmony gets `alive`. After `ask` and `alive`, call handleSeen() if that node has entered at that endpoint. */
+/**
+ * A task for the owner. Do all tasks in order. Harmony gets `alive`. After `ask` and `alive`, call
+ * handleSeen() if that node has entered at that endpoint.
+ */
 export type GossipEffect =
   | { readonly type: 'send'; readonly connection: number; readonly message: GossipMessage }
   | {
@@ -117,7 +134,10 @@ export type GossipEffect =
       readonly uuid: Uuid
       readonly endpoint: string
       readonly isNews: boolean
-      /** Set once, if the entry is not dialled because it has a host name, and its node has not dialled us in time (gossip.md 3.14). */
+      /**
+       * Set once, if the entry is not dialled because it has a host name, and its node has not
+       * dialled us in time (gossip.md 3.14).
+       */
       readonly isOverdue?: true
       /** Set once, if a hub or client has reported that the node said goodbye (gossip.md 4.9). */
       readonly hasLeft?: true
@@ -144,9 +164,15 @@ interface Tuple extends Location {
   /** Whether this node can dial the entry's endpoint. */
   readonly dialable: boolean
   state: TupleState
-  /** When to report that the entry is not dialled because it has a host name. Infinity without a host name, or once reported. */
+  /**
+   * When to report that the entry is not dialled because it has a host name. Infinity without a
+   * host name, or once reported.
+   */
   overdueAt: number
-  /** When the entry expires. For an entry that is gone without a goodbye: when its node is dialled again. */
+  /**
+   * When the entry expires. For an entry that is gone without a goodbye: when its node is dialled
+   * again.
+   */
   until: number
   goneAt: number
   /** For an entry in the state `gone`: whether its node said goodbye. */
@@ -157,7 +183,10 @@ interface Tuple extends Location {
 interface Published {
   readonly endpoint: string
   readonly homes: readonly OwnEndpoint[]
-  /** The endpoint with a host name that is published instead to nodes without lease support, if there is one. */
+  /**
+   * The endpoint with a host name that is published instead to nodes without lease support, if
+   * there is one.
+   */
   readonly named: string | undefined
 }
 
@@ -188,21 +217,38 @@ interface GossipLink extends Contact {
   correctedAt: number
 }
 
-/** How often leases are checked, and peers that have not entered are reported again (gossip.md 5.1). */
+/**
+ * How often leases are checked, and peers that have not entered are reported again (gossip.md 5.1).
+ */
 const SWEEP_MS = 1_000
-/** How often a hub gets a PING. A hub of czmq forgets clients that are quiet for a second (gossip.md 3.4). */
+/**
+ * How often a hub gets a PING. A hub of czmq forgets clients that are quiet for a second
+ * (gossip.md 3.4).
+ */
 const PING_CZMQ_MS = 300
 const PING_LYRE_MS = 2_000
 const PROBE_EACH = 4
 const ANSWER_MS = 5_000
 const CORRECT_MS = 1_000
-/** A lease that loops back over other connections seems longer by its transit time. This is the tolerance for that. */
+/**
+ * A lease that loops back over other connections seems longer by its transit time. This is the
+ * tolerance for that.
+ */
 const ECHO_MS = 1_000
-/** How many HELLOs in a row a client may send. Each is answered with the whole table, so it costs as much credit as many entries. */
+/**
+ * How many HELLOs in a row a client may send. Each is answered with the whole table, so it costs as
+ * much credit as many entries.
+ */
 const HELLOS_MAX = 16
-/** The longest pause between two dials to a node that is gone, until its entry is forgotten (gossip.md 4.7). */
+/**
+ * The longest pause between two dials to a node that is gone, until its entry is forgotten
+ * (gossip.md 4.7).
+ */
 const RETRY_MAX_MS = 600_000
-/** The pause before a gone node is dialled again, as a fraction of the time for which it has been gone. */
+/**
+ * The pause before a gone node is dialled again, as a fraction of the time for which it has been
+ * gone.
+ */
 const RETRY_SHARE = 1 / 4
 const GONE_MAX_MS = 3_600_000
 /** How long a node with a host name has to dial us (gossip.md 3.14). */
@@ -243,8 +289,10 @@ export class GossipTable {
   // Inputs and commands.
 
   /**
-   * Publishes our inbox. Each connection gets the endpoint in `homes` (one per network) that matches its local address, or else `endpoint`.
-   * @param named an endpoint with a host name, which is sent instead to nodes without lease support (gossip.md 3.13).
+   * Publishes our inbox. Each connection gets the endpoint in `homes` (one per network) that
+   * matches its local address, or else `endpoint`.
+   * @param named an endpoint with a host name, which is sent instead to nodes without lease support
+   *   (gossip.md 3.13).
    */
   publish(endpoint: string, now: number, homes: readonly OwnEndpoint[] = [], named?: string): void {
     const isNews = endpoint !== this.#own?.endpoint || named !== this.#own.named
@@ -259,7 +307,8 @@ export class GossipTable {
   /** A connection was opened. The caller chooses the number and never uses it again. */
   handleOpen(connection: number, contact: Contact, now: number): void {
     if (contact.uuid === this.#options.uuid) {
-      // This node has connected to itself. Only the dialling side closes the connection, so that both sides learn why.
+      // This node has connected to itself. Only the dialling side closes the connection, so that
+      // both sides learn why.
       const restMs = OWN_HUB_REST_MS
       if (contact.role === 'hub') {
         this.#effects.push({ type: 'close', connection, reason: OWN_HUB, restMs })
@@ -309,7 +358,10 @@ export class GossipTable {
     }
   }
 
-  /** Renews the lease of a peer that was heard `quietMs` ago at the endpoint of its entry (gossip.md 4.3). */
+  /**
+   * Renews the lease of a peer that was heard `quietMs` ago at the endpoint of its entry
+   * (gossip.md 4.3).
+   */
   handleSeen(
     { uuid, quietMs }: { readonly uuid: Uuid; readonly quietMs: number },
     now: number,
@@ -324,7 +376,8 @@ export class GossipTable {
     if (until - (wasGone ? now : tuple.until) < ttlMs / 4) return
     tuple.state = 'leased'
     tuple.until = until
-    // Forward to nodes without lease support only if the entry was gone. Otherwise they have it already.
+    // Forward to nodes without lease support only if the entry was gone. Otherwise they have it
+    // already.
     this.#forward(tuple, { now, toAll: wasGone })
   }
 
@@ -334,7 +387,10 @@ export class GossipTable {
     if (tuple !== undefined) this.#dismiss(tuple, { now })
   }
 
-  /** This node stops. Nodes that it has not met get no GOODBYE, so they hear it from the hubs (gossip.md 4.9). */
+  /**
+   * This node stops. Nodes that it has not met get no GOODBYE, so they hear it from the hubs
+   * (gossip.md 4.9).
+   */
   leave(): void {
     for (const link of this.#links.values()) {
       if (link.greeted && link.goodbyes) this.#sendOwn(link, GOODBYE_TTL)
@@ -409,7 +465,8 @@ export class GossipTable {
 
     if (uuid === this.#options.uuid) {
       if (this.#isOwn(value)) return 'known'
-      // Our correction has to outlast the false entry's lease, or others would keep believing the false entry.
+      // Our correction has to outlast the false entry's lease, or others would keep believing the
+      // false entry.
       const leaseMs = Math.min(
         LEASE_MAX_MS,
         Math.max(this.#options.ttlMs, entry.ttlMs + CORRECT_MS),
@@ -424,7 +481,8 @@ export class GossipTable {
       // A lease from before the goodbye may still be on its way (gossip.md 4.8).
       const isRenewed = link.uuid === uuid || now + leaseMs > known.until + ECHO_MS
       if (hasLeft(known) && !(leaseMs > 0 && isRenewed)) return 'gone'
-      // On a new connection, retry a gone node at once, because it may have been this node that was offline (gossip.md 4.7).
+      // On a new connection, retry a gone node at once, because it may have been this node that was
+      // offline (gossip.md 4.7).
       const isFresh = now - link.openedAt < ANSWER_MS
       if (known.state === 'gone' && isFresh) known.until = Math.min(known.until, now)
       if (leaseMs === 0) return known.state === 'gone' ? 'gone' : 'known'
@@ -432,7 +490,8 @@ export class GossipTable {
       return 'known'
     }
 
-    // The value whose lease ends later wins. An entry without a lease replaces only another one without a lease (gossip.md 4.5).
+    // The value whose lease ends later wins. An entry without a lease replaces only another one
+    // without a lease (gossip.md 4.5).
     if (known?.state === 'leased' && known.until >= now + leaseMs) {
       if (!link.leases && this.#mayCorrect(link, now)) this.#sendEntry(link, known, now)
       return 'outdated'
@@ -507,7 +566,8 @@ export class GossipTable {
     }
 
     const isRemembered = this.#takeSlot(uuid, link.address)
-    // Forward an entry only if it is stored. Otherwise it would look new each time, and circulate for ever.
+    // Forward an entry only if it is stored. Otherwise it would look new each time, and circulate
+    // for ever.
     if (isRemembered) {
       this.#tuples.set(uuid, tuple)
       this.#forward(tuple, { now, toAll: true, except: link })
@@ -535,7 +595,10 @@ export class GossipTable {
     return true
   }
 
-  /** @returns false if the peer sent too many new entries and its connection was closed (gossip.md 6.2). */
+  /**
+   * @returns false if the peer sent too many new entries and its connection was closed
+   *   (gossip.md 6.2).
+   */
   #spend(
     link: GossipLink,
     { cost, now }: { readonly cost: number; readonly now: number },
@@ -580,7 +643,10 @@ export class GossipTable {
     tuple.hasLeft = false
   }
 
-  /** Marks a node as gone after its goodbye, and forwards the goodbye. @returns false if it was already known. */
+  /**
+   * Marks a node as gone after its goodbye, and forwards the goodbye.
+   * @returns false if it was already known.
+   */
   #dismiss(
     tuple: Tuple,
     { now, except }: { readonly now: number; readonly except?: GossipLink },
@@ -640,7 +706,9 @@ export class GossipTable {
     }
   }
 
-  /** @param scope `toAll`: includes peers without leases; `except`: the peer that sent the entry. */
+  /**
+   * @param scope `toAll`: includes peers without leases; `except`: the peer that sent the entry.
+   */
   #forward(
     tuple: Tuple,
     {
@@ -702,8 +770,9 @@ export class GossipTable {
 }
 
 /**
- * The endpoint that we publish over a connection: our own address on it, because the other side can reach that (gossip.md 3.11).
- * An address that works only on this machine or link is not published, because hubs pass it on.
+ * The endpoint that we publish over a connection: our own address on it, because the other side can
+ * reach that (gossip.md 3.11). An address that works only on this machine or link is not published,
+ * because hubs pass it on.
  */
 function ownEndpointFor(
   { address, localAddress = '', leases }: Contact,

@@ -1,5 +1,6 @@
-// The messages of gossip. Nodes connect to hubs over TCP, and the hubs tell them the endpoints of all nodes, for networks without
-// broadcast. The format is that of czmq's zgossip. gossip-table.ts decides which messages to believe.
+// The messages of gossip. Nodes connect to hubs over TCP, and the hubs tell them the endpoints of
+// all nodes, for networks without broadcast. The format is that of czmq's zgossip. gossip-table.ts
+// decides which messages to believe.
 // Spec: gossip.md, after czmq's zgossip and what C Zyre says by it.
 
 import { Reader, Writer } from '../base/bytes.ts'
@@ -7,7 +8,10 @@ import { formatEndpoint, parseEndpoint, publicEndpoint } from '../base/endpoints
 import { WireError } from '../base/errors.ts'
 import { fits, TEXT_BYTES_MAX } from '../zre/zre.ts'
 
-/** A message between a node and a hub. `ttlMs` has a meaning only if both sides understand leases (gossip.md 4.1). */
+/**
+ * A message between a node and a hub. `ttlMs` has a meaning only if both sides understand leases
+ * (gossip.md 4.1).
+ */
 export type GossipMessage =
   | { readonly type: 'hello' | 'ping' | 'pong' | 'invalid' }
   | {
@@ -17,13 +21,19 @@ export type GossipMessage =
       readonly ttlMs: number
     }
 
-/** The READY property with which a node sends its uuid and announces support for leases (gossip.md 4.1 and 3.10). */
+/**
+ * The READY property with which a node sends its uuid and announces support for leases
+ * (gossip.md 4.1 and 3.10).
+ */
 export const LEASE_PROPERTY = 'X-Gossip-Lease'
 /** The READY property with which a node announces support for goodbyes (gossip.md 4.9). */
 export const GOODBYE_PROPERTY = 'X-Gossip-Goodbye'
 /** If both sides support goodbyes, this value of `ttlMs` means that the node has left. */
 export const GOODBYE_TTL = 0xffff_ffff
-/** The longest value that is read, in bytes of UTF-8. A valid location has at most 296 (gossip.md 2.2). */
+/**
+ * The longest value that is read, in bytes of UTF-8. A valid location has at most 296
+ * (gossip.md 2.2).
+ */
 export const GOSSIP_VALUE_BYTES_MAX = 65_536
 /** The longest lease (gossip.md 4.6). */
 export const LEASE_MAX_MS = 600_000
@@ -59,7 +69,10 @@ export function decodeGossip(frames: readonly Uint8Array[]): GossipMessage {
   return { ...message, ttlMs }
 }
 
-/** Encodes a message as one frame. Limits: 255 bytes for a key, GOSSIP_VALUE_BYTES_MAX for a value, 32 bits for `ttlMs`. */
+/**
+ * Encodes a message as one frame. Limits: 255 bytes for a key, GOSSIP_VALUE_BYTES_MAX for a value,
+ * 32 bits for `ttlMs`.
+ */
 export function encodeGossip(message: GossipMessage): Uint8Array {
   const writer = new Writer().u16(SIGNATURE).u8(IDS[message.type]).u8(VERSION)
   if (message.type === 'publish') {
@@ -77,7 +90,10 @@ export interface Location {
 
 const Z85_KEY = /^[0-9a-zA-Z.\-:+=^!/*?&<>()[\]{}@%$#]{40}$/
 
-/** Formats the value of a gossip entry: the endpoint, followed by `|` and the public key if there is one. */
+/**
+ * Formats the value of a gossip entry: the endpoint, followed by `|` and the public key if there is
+ * one.
+ */
 export function formatLocation(endpoint: string, publicKey: string | undefined): string {
   return publicKey === undefined ? endpoint : `${endpoint}|${publicKey}`
 }

@@ -1,5 +1,5 @@
-// Decides when host names are looked up, and keeps their addresses. A name can stand for several machines that come and go, as in Kubernetes, so
-// each name is looked up again while it is in use.
+// Decides when host names are looked up, and keeps their addresses. A name can stand for several
+// machines that come and go, as in Kubernetes, so each name is looked up again while it is in use.
 // Spec: harmony.md 8.6; seeds.md 3.
 
 import { canonicalIpv6 } from '../base/addresses.ts'
@@ -69,12 +69,18 @@ export class Names {
     return this.#names.get(host)?.addresses ?? []
   }
 
-  /** How often a name was looked up, why the last lookup found nothing, and when the next one is: Infinity during a lookup. */
+  /**
+   * How often a name was looked up, why the last lookup found nothing, and when the next one is:
+   * Infinity during a lookup.
+   */
   status(host: string): NameStatus | undefined {
     return this.#names.get(host)
   }
 
-  /** Looks up all names soon, because the addresses of their machines may have changed, or our own network. */
+  /**
+   * Looks up all names soon, because the addresses of their machines may have changed, or our own
+   * network.
+   */
   hurry(now: number): void {
     for (const name of this.#names.values()) {
       name.recentCount = 0
@@ -83,8 +89,8 @@ export class Names {
   }
 
   /**
-   * Takes the result of a lookup. After a failure the earlier addresses stay in use, because a DNS server that is down says
-   * nothing about them.
+   * Takes the result of a lookup. After a failure the earlier addresses stay in use, because a DNS
+   * server that is down says nothing about them.
    * @returns false if no lookup of that name was running.
    */
   handleResolved(host: string, { addresses, reason }: Lookup, now: number): boolean {
@@ -127,8 +133,9 @@ export class Names {
 }
 
 /**
- * How long to wait before the next attempt, in milliseconds. The pause doubles after each failure. It is jittered per node and attempt, so
- * that not all nodes dial a machine at once when it comes back.
+ * How long to wait before the next attempt, in milliseconds. The pause doubles after each failure.
+ * It is jittered per node and attempt, so that not all nodes dial a machine at once when it comes
+ * back.
  */
 export function retryMs(
   uuid: Uuid,

@@ -1,10 +1,13 @@
-// Deterministic pseudo-random numbers for state machines, which have no source of randomness. They keep nodes that start together from
-// sending together.
+// Deterministic pseudo-random numbers for state machines, which have no source of randomness. They
+// keep nodes that start together from sending together.
 
 /** Returns a random number from `min` to `max`. */
 export type Jitter = (min: number, max: number) => number
 
-/** @param digits hexadecimal digits that differ from node to node, such as the uuid. The last eight are the seed. */
+/**
+ * @param digits hexadecimal digits that differ from node to node, such as the uuid. The last eight
+ *   are the seed.
+ */
 export function createJitter(digits: string): Jitter {
   let state = Number.parseInt(digits.slice(-8), 16)
   return (min, max) => {

@@ -1,5 +1,5 @@
-// Elects the node ("keeper") that multicasts a periodic heartbeat ("pulse") on its link. No machine is notified when a switch begins to
-// forward, so one node has to send at short intervals for all.
+// Elects the node ("keeper") that multicasts a periodic heartbeat ("pulse") on its link. No machine
+// is notified when a switch begins to forward, so one node has to send at short intervals for all.
 // Spec: mdns.md 8.
 
 import type { Uuid } from '../base/bytes.ts'

@@ -1,5 +1,6 @@
-// Decides whether to dial a node whose records arrive from an address other than its own, as behind a router that repeats multicast DNS.
-// Anybody can send such records, so one packet must not make all nodes dial the address in it.
+// Decides whether to dial a node whose records arrive from an address other than its own, as behind
+// a router that repeats multicast DNS. Anybody can send such records, so one packet must not make
+// all nodes dial the address in it.
 // Spec: mdns.md 9.
 
 import { isIpv4, isNear } from '../base/addresses.ts'
@@ -22,8 +23,9 @@ export interface Repeated {
 }
 
 /**
- * Why a node behind a repeater is not dialled. `own-subnet`: it is on our subnet, so it could announce itself directly. `not-private`: its
- * address may be anywhere on the internet. `unproven`: it is another node's job to dial it first.
+ * Why a node behind a repeater is not dialled. `own-subnet`: it is on our subnet, so it could
+ * announce itself directly. `not-private`: its address may be anywhere on the internet. `unproven`:
+ * it is another node's job to dial it first.
  */
 export type MdnsObstacle = 'own-subnet' | 'not-private' | 'unproven'
 
@@ -36,7 +38,10 @@ const PRIVATE: readonly (readonly [string, number])[] = [
 ]
 /** Sites with public addresses, such as universities, have their subnets within this prefix. */
 const SITE_BITS = 16
-/** After its first peer behind a repeater has entered, a node may dial the other nodes behind that repeater for this long. */
+/**
+ * After its first peer behind a repeater has entered, a node may dial the other nodes behind that
+ * repeater for this long.
+ */
 const JOIN_MS = 30_000
 const MET_MAX = 1_024
 
@@ -66,7 +71,10 @@ export class MdnsRepeaters {
     }
   }
 
-  /** Why a node must not be dialled now. Undefined if it may be. @param isKeeper whether this node keeps the pulse. */
+  /**
+   * Why a node must not be dialled now. Undefined if it may be.
+   * @param isKeeper whether this node keeps the pulse.
+   */
   obstacleTo(
     { uuid, address, repeater }: Repeated,
     { isKeeper, now }: { readonly isKeeper: boolean; readonly now: number },

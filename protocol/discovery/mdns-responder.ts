@@ -1,4 +1,5 @@
-// Announces the records of one node by multicast DNS on one interface, and answers questions about them.
+// Announces the records of one node by multicast DNS on one interface, and answers questions about
+// them.
 // Spec: mdns.md 4, after RFC 6762.
 
 import type { Uuid } from '../base/bytes.ts'
@@ -38,7 +39,10 @@ export type MdnsEffect =
     }
   /** A node said goodbye. */
   | { readonly type: 'goodbye'; readonly uuid: Uuid }
-  /** A repeater reports a node that must not be dialled (mdns.md 9.4). Only a table with `surroundings` emits this. */
+  /**
+   * A repeater reports a node that must not be dialled (mdns.md 9.4). Only a table with
+   * `surroundings` emits this.
+   */
   | {
       readonly type: 'withheld'
       readonly uuid: Uuid
@@ -54,7 +58,9 @@ type RecordKind = keyof AllRecords
 const KINDS: readonly RecordKind[] = ['services', 'pointer', 'srv', 'txt', 'address']
 const KEEPER_KINDS: readonly RecordKind[] = [...KINDS, 'pulse']
 
-/** Records that are added to an answer, because the receiver would ask for them next (mdns.md 4.2). */
+/**
+ * Records that are added to an answer, because the receiver would ask for them next (mdns.md 4.2).
+ */
 const ADDITIONALS: Readonly<Record<RecordKind, readonly RecordKind[]>> = {
   services: [],
   pointer: ['srv', 'txt', 'address'],
@@ -63,11 +69,16 @@ const ADDITIONALS: Readonly<Record<RecordKind, readonly RecordKind[]>> = {
   address: [],
   pulse: ['srv', 'txt', 'address'],
 }
-/** How many digits of the uuid are in our instance name. Each conflict adds some; with all of them the name is unique. */
+/**
+ * How many digits of the uuid are in our instance name. Each conflict adds some; with all of them
+ * the name is unique.
+ */
 const DIGITS = [8, 16, 32]
 const ANNOUNCE_COUNT = 3
 const SECOND_MS = 1_000
-/** Resolvers that know only plain DNS must not cache records for long, because they hear no updates. */
+/**
+ * Resolvers that know only plain DNS must not cache records for long, because they hear no updates.
+ */
 const LEGACY_TTL_S = 10
 
 /** An answer that waits. */
@@ -95,7 +106,10 @@ export class MdnsResponder {
   /** How many announcements and answers were sent. */
   readonly sent = { announcements: 0, answers: 0 }
 
-  /** @param options `port`: the UDP port of multicast DNS. `isKeeper`: whether this node keeps the pulse now. */
+  /**
+   * @param options `port`: the UDP port of multicast DNS. `isKeeper`: whether this node keeps the
+   *   pulse now.
+   */
   constructor(
     node: MdnsNode,
     {
@@ -131,7 +145,9 @@ export class MdnsResponder {
     return this.#announceAt !== NEVER || this.#announcedAt >= at
   }
 
-  /** Another node has our instance name, so we choose a longer one, if there is one (mdns.md 2.7). */
+  /**
+   * Another node has our instance name, so we choose a longer one, if there is one (mdns.md 2.7).
+   */
   rename(now: number): void {
     const digits = DIGITS[this.#renameCount + 1]
     if (digits === undefined) return
@@ -155,7 +171,8 @@ export class MdnsResponder {
       this.#answerLegacy(query, { asked, from })
       return true
     }
-    // Several nodes may answer a question for the service, so the answers are spread over time (mdns.md 4.3).
+    // Several nodes may answer a question for the service, so the answers are spread over time
+    // (mdns.md 4.3).
     const isShared = asked.some((kind) => !this.#records[kind].flush)
     const delayMs = truncated ? this.#jitter(400, 500) : isShared ? this.#jitter(20, 120) : 0
     for (const kind of asked) this.#plan(kind, { at: now + delayMs, askedBy: from.address })
@@ -174,7 +191,10 @@ export class MdnsResponder {
     return wakeAt
   }
 
-  /** Withdraws all our records except the `services` record, which other nodes announce too (mdns.md 4.7). */
+  /**
+   * Withdraws all our records except the `services` record, which other nodes announce too
+   * (mdns.md 4.7).
+   */
   stop(): void {
     const { pointer, srv, txt, address } = this.#records
     this.#multicast([pointer, srv, txt, address].map((record) => ({ ...record, ttl: 0 })))
@@ -203,7 +223,8 @@ export class MdnsResponder {
   #plan(kind: RecordKind, { at, askedBy }: Planned): void {
     const before = this.#planned.get(kind)
     const isSameAsker = before === undefined || before.askedBy === askedBy
-    // Delay a PTR record until its SRV record may be sent too, or all nodes would query for the SRV (mdns.md 4.3).
+    // Delay a PTR record until its SRV record may be sent too, or all nodes would query for the SRV
+    // (mdns.md 4.3).
     const wholeAt = kind === 'pointer' ? this.#quietUntil('srv') : -NEVER
     this.#planned.set(kind, {
       at: Math.max(Math.min(at, before?.at ?? at), this.#quietUntil(kind), wholeAt),
@@ -211,7 +232,10 @@ export class MdnsResponder {
     })
   }
 
-  /** After a truncated question, more known answers arrived. Drops planned answers that the sender already has (mdns.md 4.8). */
+  /**
+   * After a truncated question, more known answers arrived. Drops planned answers that the sender
+   * already has (mdns.md 4.8).
+   */
   #withdraw({ address }: MdnsSource, isKnown: (kind: RecordKind) => boolean): void {
     for (const [kind, { askedBy }] of this.#planned) {
       if (askedBy === address && isKnown(kind)) this.#planned.delete(kind)
@@ -244,7 +268,10 @@ export class MdnsResponder {
     return (this.#sentAt.get(kind) ?? -NEVER) + SECOND_MS
   }
 
-  /** Answers a resolver that knows only plain DNS. Only it gets the answer, with its own number and question (mdns.md 4.6). */
+  /**
+   * Answers a resolver that knows only plain DNS. Only it gets the answer, with its own number and
+   * question (mdns.md 4.6).
+   */
   #answerLegacy(
     { id, questions }: MdnsPacket,
     { asked, from }: { readonly asked: readonly RecordKind[]; readonly from: MdnsSource },
@@ -274,8 +301,8 @@ export class MdnsResponder {
 }
 
 /**
- * Whether the sender of a question still has this record for at least half of its time to live, so that we need not send it
- * (mdns.md 4.4).
+ * Whether the sender of a question still has this record for at least half of its time to live, so
+ * that we need not send it (mdns.md 4.4).
  */
 function isKnownIn(answers: readonly MdnsRecord[], record: MdnsRecord): boolean {
   return answers.some((known) => known.ttl >= record.ttl / 2 && isSame(known, record))

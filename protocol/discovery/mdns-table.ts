@@ -1,5 +1,5 @@
-// Multicast DNS of one node on one interface: asks for other nodes, and remembers them until their records expire. MdnsResponder
-// answers for the node itself. Packets go in and out as data.
+// Multicast DNS of one node on one interface: asks for other nodes, and remembers them until their
+// records expire. MdnsResponder answers for the node itself. Packets go in and out as data.
 // Spec: mdns.md, after RFC 6762.
 
 import { type Uuid, utf8 } from '../base/bytes.ts'
@@ -38,7 +38,9 @@ import { type MdnsEffect, MdnsResponder, type MdnsSource } from './mdns-responde
 export type { MdnsObstacle, MdnsSurroundings } from './mdns-repeaters.ts'
 export type { MdnsEffect, MdnsSource } from './mdns-responder.ts'
 
-/** How a received multicast DNS packet was classified. A packet is counted once for each node in it. */
+/**
+ * How a received multicast DNS packet was classified. A packet is counted once for each node in it.
+ */
 export type MdnsKind =
   /** It was a question, and this node answered. */
   | 'asked'
@@ -64,7 +66,10 @@ export interface MdnsInstance {
   readonly uuid: Uuid | null
   /** Its address. While that is unknown, the address from which its packets come. */
   readonly address: string
-  /** The address from which its packets come, if that is not its own: a router that repeats multicast DNS. */
+  /**
+   * The address from which its packets come, if that is not its own: a router that repeats
+   * multicast DNS.
+   */
   readonly repeater?: string
   /** Its TCP port; null while unknown. */
   readonly port: number | null
@@ -141,7 +146,10 @@ interface Origin {
 const INSTANCES_MAX = 1_024
 /** The most questions and records of one packet that are read (mdns.md 6.2). */
 const RECORDS_MAX = 256
-/** The limit for known answers in one packet. With the question and all headers, the packet stays below the MTU (mdns.md 5.6). */
+/**
+ * The limit for known answers in one packet. With the question and all headers, the packet stays
+ * below the MTU (mdns.md 5.6).
+ */
 const KNOWN_BYTES_MAX = 1_300
 /** The most questions in one packet. Even the longest names fit. */
 const QUESTIONS_MAX = 12
@@ -158,15 +166,26 @@ const LOOKUP_MS = 10_000
 const LOOKUPS_MAX = 4
 /** When records are refreshed, as fractions of their TTL. */
 const REFRESHES = [0.8, 0.85, 0.9, 0.95]
-/** How many browse queries a node sends after its start. Only the keeper of the pulse sends more (mdns.md 5.1). */
+/**
+ * How many browse queries a node sends after its start. Only the keeper of the pulse sends more
+ * (mdns.md 5.1).
+ */
 const FIRST_QUESTIONS = 3
 /** A node that has lost more instances than this asks for none of them (mdns.md 5.5). */
 const LOST_MAX = 12
-/** The announcements of all nodes are spread over this time when two networks join (mdns.md 8.4). */
+/**
+ * The announcements of all nodes are spread over this time when two networks join (mdns.md 8.4).
+ */
 const JOIN_SPREAD_MS = 1_500
-/** A node that has not entered keeps being reported for this long after its SRV record arrived (mdns.md 3.7). */
+/**
+ * A node that has not entered keeps being reported for this long after its SRV record arrived
+ * (mdns.md 3.7).
+ */
 const REPORT_MS = 120_000
-/** How long a node behind a repeater has to dial us before the effect `withheld` is emitted (mdns.md 9.4). */
+/**
+ * How long a node behind a repeater has to dial us before the effect `withheld` is emitted
+ * (mdns.md 9.4).
+ */
 const WITHHELD_MS = 15_000
 
 /** The DNS-SD of one node on one interface, from start() to stop(). */
@@ -201,9 +220,12 @@ export class MdnsTable {
   #wakeAt = NEVER
 
   /**
-   * @param port the UDP port of multicast DNS. Tests use another port, so that other programs do not hear them.
-   * @param accepts whether a node with this public key is in our network. Default: only nodes that do not encrypt.
-   * @param surroundings without them, records from a repeater count as malformed, and no node is reported again (mdns.md 3.7, 9).
+   * @param port the UDP port of multicast DNS. Tests use another port, so that other programs do
+   *   not hear them.
+   * @param accepts whether a node with this public key is in our network. Default: only nodes that
+   *   do not encrypt.
+   * @param surroundings without them, records from a repeater count as malformed, and no node is
+   *   reported again (mdns.md 3.7, 9).
    */
   constructor(
     node: MdnsNode,
@@ -249,7 +271,10 @@ export class MdnsTable {
     }
   }
 
-  /** If multicast DNS missed a peer that has entered, it may have missed others too, so the keeper queries again (mdns.md 8.5). */
+  /**
+   * If multicast DNS missed a peer that has entered, it may have missed others too, so the keeper
+   * queries again (mdns.md 8.5).
+   */
   handleEnter(uuid: Uuid, now: number): void {
     if (!this.#running || !this.#pulse.isKeeper) return
     if (this.#instancesOf(uuid).every(({ isLost }) => isLost)) this.#askSoon(now)
@@ -341,7 +366,8 @@ export class MdnsTable {
     if (this.#firstQuestionsLeft > 0) this.#firstQuestionsLeft--
     else if (!this.#pulse.isKeeper) return
     this.#askedAt = now
-    // We receive our own query too, so list our own PTR record as a known answer to avoid answering it.
+    // We receive our own query too, so list our own PTR record as a known answer to avoid answering
+    // it.
     const packets: MdnsRecord[][] = [[this.#responder.records.pointer]]
     let bytes = sizeOf(this.#responder.records.srv.name)
     for (const pointer of this.#knownInstances(now)) {
@@ -358,14 +384,20 @@ export class MdnsTable {
     }
   }
 
-  /** The responder gets the question directly, because a firewall may drop the copy that comes back (mdns.md 8.2). */
+  /**
+   * The responder gets the question directly, because a firewall may drop the copy that comes back
+   * (mdns.md 8.2).
+   */
   #askForPulse(now: number): void {
     const { network, address } = this.#node
     const query = this.#ask([{ name: pulseNameOf(network), type: 'PTR' }])
     this.#responder.handleQuery(query, { address, port: this.#port }, now)
   }
 
-  /** The known-answer list: PTR records with more than half of their TTL left, which others need not send again (mdns.md 5.2). */
+  /**
+   * The known-answer list: PTR records with more than half of their TTL left, which others need not
+   * send again (mdns.md 5.2).
+   */
   #knownInstances(now: number): Pointer[] {
     const known: Pointer[] = []
     for (const { name, pointerAt, pointerUntil, isLost } of this.#instances.values()) {
@@ -427,8 +459,8 @@ export class MdnsTable {
   }
 
   /**
-   * Plans the next question: a few for an instance with missing records, and one before the records expire for a complete one
-   * (mdns.md 5.3 and 5.4).
+   * Plans the next question: a few for an instance with missing records, and one before the records
+   * expire for a complete one (mdns.md 5.3 and 5.4).
    */
   #planQuestion(instance: Instance, now: number): void {
     const { heardAt, expiresAt } = instance
@@ -462,7 +494,10 @@ export class MdnsTable {
     }
   }
 
-  /** Reports a node as alive, unless it must not be dialled. @returns the obstacle in that case. */
+  /**
+   * Reports a node as alive, unless it must not be dialled.
+   * @returns the obstacle in that case.
+   */
   #report(
     node: Complete,
     moment: { readonly isKeeper: boolean; readonly now: number },
@@ -547,7 +582,9 @@ export class MdnsTable {
     this.#wake(this.#responder.pollTimeout())
   }
 
-  /** A record of our instance name arrived: our own, or a conflict with another node (mdns.md 2.7). */
+  /**
+   * A record of our instance name arrived: our own, or a conflict with another node (mdns.md 2.7).
+   */
   #handleOwn(srv: InstanceRecords['srv'], now: number): void {
     if (srv === undefined || srv.ttl === 0 || isName(srv.target, hostOf(this.#node.uuid))) {
       this.#heard.own++
@@ -562,7 +599,10 @@ export class MdnsTable {
     return network === this.#node.network && this.#accepts(publicKey)
   }
 
-  /** Handles the withdrawal of an instance's records. Ignored unless it comes from the address that sent them (mdns.md 3.5). */
+  /**
+   * Handles the withdrawal of an instance's records. Ignored unless it comes from the address that
+   * sent them (mdns.md 3.5).
+   */
   #handleGone(key: string, from: string, now: number): void {
     const instance = this.#instances.get(key)
     if (instance === undefined || instance.source !== from) return
@@ -623,7 +663,10 @@ export class MdnsTable {
     this.#conclude(instance, { isNews: srv !== undefined || !wasComplete, now })
   }
 
-  /** Chooses an instance's address among its A records: the sender's address, or else the current one, or else the first (mdns.md 3.3). */
+  /**
+   * Chooses an instance's address among its A records: the sender's address, or else the current
+   * one, or else the first (mdns.md 3.3).
+   */
   #chooseAddress(
     { host, source, address }: Instance,
     records: readonly MdnsRecord[],
@@ -634,7 +677,9 @@ export class MdnsTable {
     return received.find((one) => one === address) ?? received[0]
   }
 
-  /** Reports an instance if its records are complete, and otherwise queries for the missing ones. */
+  /**
+   * Reports an instance if its records are complete, and otherwise queries for the missing ones.
+   */
   #conclude(
     instance: Instance,
     { isNews, now }: { readonly isNews: boolean; readonly now: number },
@@ -649,7 +694,8 @@ export class MdnsTable {
       instance.askCount = 0
       this.#planQuestion(instance, now)
       if (!isAskable(instance.name)) instance.askAt = NEVER
-      // Report as a non-keeper, because right after an outage every node is a keeper. A real keeper dials later, in #review().
+      // Report as a non-keeper, because right after an outage every node is a keeper. A real keeper
+      // dials later, in #review().
       this.#report(instance, { isKeeper: false, now })
     }
     this.#wake(Math.min(instance.askAt, instance.expiresAt))
@@ -693,7 +739,10 @@ export class MdnsTable {
     return instance
   }
 
-  /** Evicts the instance that expires first, among those from the source address with the most instances (mdns.md 6.1). */
+  /**
+   * Evicts the instance that expires first, among those from the source address with the most
+   * instances (mdns.md 6.1).
+   */
   #evictOne(): void {
     const counts = new Map<string, number>()
     for (const { source } of this.#instances.values()) {
@@ -731,7 +780,9 @@ function lifeOf({ ttl }: MdnsRecord): number {
   return SECOND_MS * Math.min(ttl, TTL_MAX_S)
 }
 
-/** The size of a pointer to an instance without compression: two names and ten bytes between them. */
+/**
+ * The size of a pointer to an instance without compression: two names and ten bytes between them.
+ */
 function sizeOf(instance: string): number {
   return utf8(instance).length + MDNS_SERVICE.length + 14
 }

@@ -1,5 +1,5 @@
-// The DNS-SD records of a node, as plain data. A DNS codec encodes them; mdns-table.ts decides when they are sent, and which ones are
-// believed.
+// The DNS-SD records of a node, as plain data. A DNS codec encodes them; mdns-table.ts decides when
+// they are sent, and which ones are believed.
 // Spec: mdns.md, after RFC 6762 and RFC 6763.
 
 import { fromUtf8, isUuid, type Uuid, utf8 } from '../base/bytes.ts'
@@ -18,7 +18,10 @@ export const MDNS_SERVICES = '_services._dns-sd._udp.local'
 const LABEL_BYTES_MAX = 63
 const NAME_BYTES_MAX = 255
 const TXT_BYTES_MAX = 255
-/** TTLs in seconds: HOST_TTL for records with a host's address or port, OTHER_TTL for the rest (mdns.md 2.6). */
+/**
+ * TTLs in seconds: HOST_TTL for records with a host's address or port, OTHER_TTL for the rest
+ * (mdns.md 2.6).
+ */
 const HOST_TTL = 120
 const OTHER_TTL = 4_500
 /** How many seconds others may cache a pulse (mdns.md 8.2). */
@@ -26,13 +29,19 @@ export const PULSE_TTL = 5
 
 /** Asks for all records of one type and name. */
 export interface MdnsQuestion {
-  /** Labels with dots between them, and no dot at the end. A dot within a label cannot be distinguished from the others. */
+  /**
+   * Labels with dots between them, and no dot at the end. A dot within a label cannot be
+   * distinguished from the others.
+   */
   readonly name: string
   /** `PTR`, `SRV`, `TXT`, `A` or `ANY`. Other types are not answered. */
   readonly type: string
 }
 
-/** One record. `ttl` is in seconds; 0 withdraws the record. `flush` says that it replaces all others of its name and type. */
+/**
+ * One record. `ttl` is in seconds; 0 withdraws the record. `flush` says that it replaces all others
+ * of its name and type.
+ */
 export type MdnsRecord = {
   readonly name: string
   readonly ttl: number
@@ -49,7 +58,10 @@ export interface MdnsPacket {
   readonly type: 'query' | 'response'
   /** In a query: more known answers follow in the next packet (RFC 6762, 7.2). */
   readonly truncated?: boolean
-  /** 0, except for a resolver that knows only plain DNS: the answer repeats its number (mdns.md 4.6). */
+  /**
+   * 0, except for a resolver that knows only plain DNS: the answer repeats its number
+   * (mdns.md 4.6).
+   */
   readonly id: number
   readonly questions: readonly MdnsQuestion[]
   /** In a query: the records that the sender already has. */
@@ -89,8 +101,8 @@ export interface MdnsText {
 }
 
 /**
- * The name of a node's instance: the node's name, shortened to fit into a label, and some digits of its uuid, which make it
- * unique (mdns.md 2.2).
+ * The name of a node's instance: the node's name, shortened to fit into a label, and some digits of
+ * its uuid, which make it unique (mdns.md 2.2).
  */
 export function instanceOf(
   { uuid, name }: { readonly uuid: Uuid; readonly name: string },
@@ -143,7 +155,8 @@ export function readTexts(texts: readonly Uint8Array[]): MdnsText {
     const text = fromUtf8(octets)
     const at = text.indexOf('=')
     const key = text.slice(0, Math.max(0, at)).toLowerCase()
-    // Only the first of several equal keys counts, and texts without a key are ignored (RFC 6763, 6.4).
+    // Only the first of several equal keys counts, and texts without a key are ignored (RFC 6763,
+    // 6.4).
     if (at > 0 && !values.has(key)) values.set(key, text.slice(at + 1))
   }
   const uuid = values.get('uuid')?.toLowerCase()
@@ -155,7 +168,9 @@ export function readTexts(texts: readonly Uint8Array[]): MdnsText {
   return { uuid, network: Number(network), publicKey: values.get('publickey') }
 }
 
-/** Whether this is the name of an instance of our service, and short enough for DNS (mdns.md 3.2). */
+/**
+ * Whether this is the name of an instance of our service, and short enough for DNS (mdns.md 3.2).
+ */
 export function isInstance(name: string): boolean {
   const end = name.length - MDNS_SERVICE.length - 1
   if (end < 1 || name[end] !== '.' || !isName(name.slice(end + 1), MDNS_SERVICE)) return false
@@ -184,8 +199,8 @@ export function isAsked({ name, type }: MdnsQuestion, record: MdnsRecord): boole
 }
 
 /**
- * Whether a packet came from the node that it describes. If the packet has A records for the node's host, one of them must be the sender's
- * address (mdns.md 3.3).
+ * Whether a packet came from the node that it describes. If the packet has A records for the node's
+ * host, one of them must be the sender's address (mdns.md 3.3).
  */
 export function isAt(
   from: string,
@@ -219,7 +234,10 @@ export function labelOf(name: string): string {
   return name.slice(0, -MDNS_SERVICE.length - 1)
 }
 
-/** Whether a question for this name can be encoded. The codec cannot write a label that contains a dot. */
+/**
+ * Whether a question for this name can be encoded. The codec cannot write a label that contains a
+ * dot.
+ */
 export function isAskable(name: string): boolean {
   return !labelOf(name).includes('.')
 }

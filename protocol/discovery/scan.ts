@@ -6,23 +6,37 @@ import { NEVER } from '../base/time.ts'
 import { createJitter, type Jitter } from './jitter.ts'
 
 const GAP_MS = 50
-/** Each datagram from another node's scan delays our scan by this time, multiplied by the number of addresses in the subnet. */
+/**
+ * Each datagram from another node's scan delays our scan by this time, multiplied by the number of
+ * addresses in the subnet.
+ */
 const YIELD_MS = 10
 const YIELD_MAX_MS = 30_000
-/** The pause between two rounds is this time multiplied by the number of addresses in the subnet. */
+/**
+ * The pause between two rounds is this time multiplied by the number of addresses in the subnet.
+ */
 const PAUSE_MS = 100
 const PAUSE_MIN_MS = 10_000
 const RETRY_MIN_MS = 2_000
 const RETRY_MAX_MS = 256_000
 /** The shortest time between the beginnings of two rounds of a node without peers. */
 const LONE_ROUND_MS = 4_000
-/** The mean time between two probes of lost addresses, multiplied by the number of nodes that share the probing. */
+/**
+ * The mean time between two probes of lost addresses, multiplied by the number of nodes that share
+ * the probing.
+ */
 const PROBE_MS = 1_000
 /** If a peer returns sooner than this, its absence does not count as a network outage. */
 const OUTAGE_MS = 4_000
-/** Minimum time between two immediate ("hurried") beacons to one address. Many nodes on WiFi may need that long to connect. */
+/**
+ * Minimum time between two immediate ("hurried") beacons to one address. Many nodes on WiFi may
+ * need that long to connect.
+ */
 const HURRY_REST_MS = 60_000
-/** The gap between two hurried beacons is this time per lost address, so that all nodes together send about 500 a second. */
+/**
+ * The gap between two hurried beacons is this time per lost address, so that all nodes together
+ * send about 500 a second.
+ */
 const HURRY_GAP_MS = 2
 const LOST_MAX_MS = 86_400_000
 
@@ -76,7 +90,10 @@ export class Scan {
   /** Other scans delay the round until this time. */
   #freeAt: number
   #probedAt = -NEVER
-  /** A random factor from 0 to 2 for the probe interval, so that nodes that lost the same peer do not probe together. */
+  /**
+   * A random factor from 0 to 2 for the probe interval, so that nodes that lost the same peer do
+   * not probe together.
+   */
   #probeShare = 1
 
   constructor(options: ScanOptions, now: number) {
@@ -90,7 +107,10 @@ export class Scan {
     return { addresses: this.#addresses.length, reached: this.#reached, rounds: this.#rounds }
   }
 
-  /** When the next datagram is due. Infinity: never. @param peerCount how many peers the node has. */
+  /**
+   * When the next datagram is due. Infinity: never.
+   * @param peerCount how many peers the node has.
+   */
   pollTimeout(peerCount: number): number {
     let dueAt = this.#roundAt(peerCount)
     for (const { retryAt } of this.#lost.values()) dueAt = Math.min(dueAt, retryAt)
@@ -121,7 +141,10 @@ export class Scan {
     this.#freeAt = Math.min(freeAt, now + YIELD_MAX_MS)
   }
 
-  /** A peer at this address has entered. @param peerCount how many peers the node has, including this one. */
+  /**
+   * A peer at this address has entered.
+   * @param peerCount how many peers the node has, including this one.
+   */
   handleEnter(address: string, now: number, peerCount: number): void {
     const lost = this.#lost.get(address)
     this.#forget(address)
@@ -131,7 +154,8 @@ export class Scan {
 
   /** The network is back, so the lost addresses may be too (scan.md 2.9). */
   hurry(now: number): void {
-    // Start just above our own address. One beacon per pair of nodes is enough, so all pairs have then met in half the time.
+    // Start just above our own address. One beacon per pair of nodes is enough, so all pairs have
+    // then met in half the time.
     const own = numberOf(this.#options.address)
     const rankOf = (address: string) => (numberOf(address) - own) >>> 0
     const all = [...this.#lost].sort(([one], [other]) => rankOf(one) - rankOf(other))
@@ -155,7 +179,10 @@ export class Scan {
     this.#hurried.delete(address)
   }
 
-  /** When to probe the next lost address. Other nodes' scans do not delay these probes (scan.md 2.8 to 2.10). */
+  /**
+   * When to probe the next lost address. Other nodes' scans do not delay these probes (scan.md 2.8
+   * to 2.10).
+   */
   #probeAt(peerCount: number): number {
     if (this.#hurried.size > 0) return this.#probedAt + HURRY_GAP_MS * this.#lost.size
     if (this.#lost.size === 0) return NEVER
@@ -223,7 +250,9 @@ function numberOf(address: string): number {
   return address.split('.').reduce((sum, byte) => 256 * sum + Number(byte), 0)
 }
 
-/** The addresses of a round. An odd step reaches each once, because their number is a power of two. */
+/**
+ * The addresses of a round. An odd step reaches each once, because their number is a power of two.
+ */
 function addressesOf({ address, bits, shuffleKey }: ScanOptions): string[] {
   const size = 2 ** (32 - bits)
   const own = numberOf(address)

@@ -1,5 +1,5 @@
-// Decides when to dial the addresses that the application names. harmony.ts finds out which node is there, and reports the outcome of
-// each dial.
+// Decides when to dial the addresses that the application names. harmony.ts finds out which node is
+// there, and reports the outcome of each dial.
 // Spec: seeds.md; harmony.md 8.
 
 import { isAddress } from '../base/addresses.ts'
@@ -21,9 +21,15 @@ import {
 
 /** An address or host name at which a node may be. */
 export interface Seed {
-  /** `tcp://host:port`. A host name can stand for several nodes, one at each of its addresses, and is looked up repeatedly. */
+  /**
+   * `tcp://host:port`. A host name can stand for several nodes, one at each of its addresses, and
+   * is looked up repeatedly.
+   */
   readonly endpoint: string
-  /** Whether the seed was saved by an earlier run. After a few failures, such a seed is dialled less and less often. */
+  /**
+   * Whether the seed was saved by an earlier run. After a few failures, such a seed is dialled less
+   * and less often.
+   */
   readonly remembered: boolean
 }
 
@@ -37,8 +43,9 @@ export interface SeedAddressDiagnostics {
   /** `tcp://ADDRESS:PORT`. */
   readonly endpoint: string
   /**
-   * `waiting`: for the next attempt. `resolving`: looking up its name. `found`: connected, but the peer has not entered yet.
-   * `entered`: the peer is here. `self`: the address is that of this node. `given-up`: a remembered seed that has failed, and is dialled seldom.
+   * `waiting`: for the next attempt. `resolving`: looking up its name. `found`: connected, but the
+   * peer has not entered yet. `entered`: the peer is here. `self`: the address is that of this
+   * node. `given-up`: a remembered seed that has failed, and is dialled seldom.
    */
   readonly state: SeedStage['type'] | 'resolving'
   /** The node that answered there last, or null. */
@@ -74,7 +81,10 @@ interface SeedAddress {
   dialledAt: number
   /** Whether its peer has exited without a goodbye. */
   isLost: boolean
-  /** Whether the next dial waits longer than usual, because another HELLO may make the node there restart its session. */
+  /**
+   * Whether the next dial waits longer than usual, because another HELLO may make the node there
+   * restart its session.
+   */
   isResting: boolean
   /** How many of these longer waits (`isResting`) there have been since the peer last entered. */
   restCount: number
@@ -88,13 +98,19 @@ interface SeedRecord extends Seed {
 
 /** How long a node may take to enter after it was found. */
 const ENTER_TIMEOUT_MS = 10_000
-/** The pause for a seed that is this node itself, and the longest one for a seed that does not answer our HELLO. */
+/**
+ * The pause for a seed that is this node itself, and the longest one for a seed that does not
+ * answer our HELLO.
+ */
 const REST_MS = 300_000
 /** Each absent seed adds this to the longest pause (seeds.md 2.2). */
 const PAUSE_MS_PER_SEED = 1_000
 /** Attempts for a seed that was saved by an earlier run. */
 const REMEMBERED_ATTEMPTS = 3
-/** Backoff factor for a remembered seed that keeps failing. The pause is then about a quarter of the time since it began to fail. */
+/**
+ * Backoff factor for a remembered seed that keeps failing. The pause is then about a quarter of the
+ * time since it began to fail.
+ */
 const SELDOM_FACTOR = 1.25
 /** The states that may change when this node gets another address. */
 const MOVABLE: ReadonlySet<SeedStage['type']> = new Set(['waiting', 'self', 'given-up'])
@@ -177,14 +193,18 @@ export class Seeds {
       else address.stage = { type: 'found', until: now + ENTER_TIMEOUT_MS }
     } else {
       address.lastReason = reason
-      // C Zyre may restart its session after each HELLO if it knows us at another address, so wait longer.
+      // C Zyre may restart its session after each HELLO if it knows us at another address, so wait
+      // longer.
       address.isResting = greeted
       this.#fail(address, now)
     }
     this.#settle()
   }
 
-  /** A peer entered, no matter how it was found. @param now without it, the other seeds are not dialled sooner (seeds.md 2.3). */
+  /**
+   * A peer entered, no matter how it was found.
+   * @param now without it, the other seeds are not dialled sooner (seeds.md 2.3).
+   */
   handleEnter(uuid: Uuid, now = -NEVER): void {
     for (const address of this.#addresses.values()) {
       if (address.uuid === uuid && address.stage.type !== 'dialling') this.#enter(address, now)
@@ -206,7 +226,10 @@ export class Seeds {
     this.#settle()
   }
 
-  /** A peer has moved to another address, so another node may appear at the seed's address (seeds.md 2.5). */
+  /**
+   * A peer has moved to another address, so another node may appear at the seed's address
+   * (seeds.md 2.5).
+   */
   handleMove(uuid: Uuid, now: number): void {
     for (const address of this.#addresses.values()) {
       if (address.uuid !== uuid || address.stage.type !== 'entered') continue
@@ -277,7 +300,10 @@ export class Seeds {
     return addresses.map((address) => formatEndpoint(address, port))
   }
 
-  /** Syncs the address table with the seeds: adds new addresses, and removes those that no seed resolves to, unless they are in use. */
+  /**
+   * Syncs the address table with the seeds: adds new addresses, and removes those that no seed
+   * resolves to, unless they are in use.
+   */
   #follow(now: number): void {
     const wanted = new Set<string>()
     for (const seed of this.#seeds) {
@@ -338,7 +364,10 @@ export class Seeds {
     address.stage = { type: 'waiting', until: now + this.#pauseMs(address) }
   }
 
-  /** The pause before an address is dialled again. It grows with the number of absent seeds (seeds.md 2.2). */
+  /**
+   * The pause before an address is dialled again. It grows with the number of absent seeds
+   * (seeds.md 2.2).
+   */
   #pauseMs(address: SeedAddress): number {
     let absentCount = 0
     for (const { stage, isLost } of this.#addresses.values()) {

@@ -1,4 +1,5 @@
-// Tracks the other nodes on this machine that share the beacon port. A scan reaches only one of the nodes, so that node answers for all.
+// Tracks the other nodes on this machine that share the beacon port. A scan reaches only one of the
+// nodes, so that node answers for all.
 // Spec: scan.md 3.
 
 import type { Uuid } from '../base/bytes.ts'

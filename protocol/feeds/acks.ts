@@ -1,4 +1,5 @@
-// Stores the acknowledgements that show how far each reader has read, including readers that are absent.
+// Stores the acknowledgements that show how far each reader has read, including readers that are
+// absent.
 // Spec: feeds.md.
 
 import type { EpochRange } from './epoch-ranges.ts'
@@ -19,12 +20,18 @@ interface LogEntries {
   readonly ranges: readonly Range[]
 }
 
-/** The latest acknowledgement of each reader for each origin. A transient one replaces only its own kind (feeds.md 7.5). */
+/**
+ * The latest acknowledgement of each reader for each origin. A transient one replaces only its own
+ * kind (feeds.md 7.5).
+ */
 export class Acks {
   readonly #acks = new Map<string, Ack>()
   /** The acknowledgements by origin and reader name, oldest first. */
   readonly #named = new Map<string, Set<Ack>>()
-  /** The keys of the acknowledgements that protect no entry from deletion, oldest first. They are evicted first (feeds.md 7.1). */
+  /**
+   * The keys of the acknowledgements that protect no entry from deletion, oldest first. They are
+   * evicted first (feeds.md 7.1).
+   */
   readonly #evictFirst = new Set<string>()
   readonly #dropped: ((ack: Ack) => void) | undefined
   readonly #ownerOf: ((ack: Ack) => string) | undefined
@@ -33,7 +40,8 @@ export class Acks {
 
   /**
    * @param dropped called when the acknowledgement of an expected reader is evicted.
-   * @param ownerOf returns the device of an acknowledgement. Eviction starts with the device that takes the most space (feeds.md 9.6).
+   * @param ownerOf returns the device of an acknowledgement. Eviction starts with the device that
+   *   takes the most space (feeds.md 9.6).
    */
   constructor(dropped?: (ack: Ack) => void, ownerOf?: (ack: Ack) => string) {
     this.#dropped = dropped
@@ -45,13 +53,17 @@ export class Acks {
     return this.#acks.values()
   }
 
-  /** Calls back whenever an acknowledgement is added or removed. A new watcher replaces the previous one. */
+  /**
+   * Calls back whenever an acknowledgement is added or removed. A new watcher replaces the previous
+   * one.
+   */
   watch(watcher: (ack: Ack) => void): void {
     this.#watcher = watcher
   }
 
   /**
-   * Stores an acknowledgement. If a keeper relayed it, it may be stale, so it must show more progress than the stored one (feeds.md 7.2).
+   * Stores an acknowledgement. If a keeper relayed it, it may be stale, so it must show more
+   * progress than the stored one (feeds.md 7.2).
    * @returns whether it was stored.
    */
   put(ack: Ack, isRelayed: boolean): boolean {
@@ -70,7 +82,10 @@ export class Acks {
     return true
   }
 
-  /** The acknowledgements for an origin. If `to` is given, only those from the reader with that name. */
+  /**
+   * The acknowledgements for an origin. If `to` is given, only those from the reader with that
+   * name.
+   */
   of(origin: string, to?: string): Ack[] {
     if (to !== undefined) return [...(this.#named.get(`${origin} ${to}`) ?? [])]
     return [...this.all].filter((it) => it.origin === origin)
@@ -78,7 +93,8 @@ export class Acks {
 
   /**
    * For each reader, its name and how many entries of these logs it has not finished.
-   * @param present the keys of the connected readers. A transient reader is included only while connected (feeds.md 7.4).
+   * @param present the keys of the connected readers. A transient reader is included only while
+   *   connected (feeds.md 7.4).
    */
   backlogs(
     logs: readonly LogEntries[],
@@ -98,7 +114,10 @@ export class Acks {
     return backlogs
   }
 
-  /** Evicts acknowledgements until they fit the limit. @param newest is spared, because delivered() may wait for it. */
+  /**
+   * Evicts acknowledgements until they fit the limit.
+   * @param newest is spared, because delivered() may wait for it.
+   */
   #evict(newest: string): void {
     for (const key of this.#evictFirst) {
       if (this.#weight <= ACKS_WEIGHT_MAX) return
@@ -138,8 +157,9 @@ export class Acks {
 }
 
 /**
- * What became of an entry. `handled`: a handler received it. `passed`: all readers finished it without calling their handlers. `unknown`:
- * all finished it, but a reader no longer knows whether it called its handler (feeds.md 7.3).
+ * What became of an entry. `handled`: a handler received it. `passed`: all readers finished it
+ * without calling their handlers. `unknown`: all finished it, but a reader no longer knows whether
+ * it called its handler (feeds.md 7.3).
  */
 export function outcomeOf(
   acks: readonly Ack[],
@@ -179,7 +199,10 @@ function latestOf(acks: readonly Ack[]): Ack[] {
   return [...new Map(acks.map((it) => [`${it.origin} ${it.reader}`, it])).values()]
 }
 
-/** The acknowledgements that decide an outcome: those of expected readers or, if there are none, those of forgotten ones. */
+/**
+ * The acknowledgements that decide an outcome: those of expected readers or, if there are none,
+ * those of forgotten ones.
+ */
 function decidingAcksOf(acks: readonly Ack[]): Ack[] {
   const expected = acks.filter(({ isForgotten }) => !isForgotten)
   return latestOf(expected.length > 0 ? expected : acks)

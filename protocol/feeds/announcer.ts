@@ -1,5 +1,6 @@
-// Schedules HAVE (logs) and DONE (acknowledgements) messages. Updates between writers and readers are sent at once. The rest shares one
-// rate limit, and a keeper does not relay an acknowledgement to the reader's audience: the peers that get it from the reader directly.
+// Schedules HAVE (logs) and DONE (acknowledgements) messages. Updates between writers and readers
+// are sent at once. The rest shares one rate limit, and a keeper does not relay an acknowledgement
+// to the reader's audience: the peers that get it from the reader directly.
 // Spec: feeds.md.
 
 import type { Uuid } from '../base/bytes.ts'
@@ -14,10 +15,16 @@ import {
 } from './feeds.ts'
 import { tipOf, weightOf } from './history-comparison.ts'
 
-/** Peers are served round-robin. This is the pause after each peer, and each item sent adds ITEM_MS to it. */
+/**
+ * Peers are served round-robin. This is the pause after each peer, and each item sent adds ITEM_MS
+ * to it.
+ */
 export const SEND_PAUSE_MS = 100
 const ITEM_MS = 0.25
-/** Limits the size of the acknowledgements sent to a peer at a time, so that they do not hold up log announcements. */
+/**
+ * Limits the size of the acknowledgements sent to a peer at a time, so that they do not hold up log
+ * announcements.
+ */
 const SEND_WEIGHT_MAX = 512
 
 /** What an announcer needs of its node. */
@@ -35,7 +42,10 @@ export interface AnnouncerOptions {
 }
 
 interface PeerRecord {
-  /** The logs as last announced to the peer. Undefined unless the peer fetches entries (is a reader or keeper). */
+  /**
+   * The logs as last announced to the peer. Undefined unless the peer fetches entries (is a reader
+   * or keeper).
+   */
   announcedLogs: Map<string, HeldLog> | undefined
   /** Whether the peer is still waiting for its first HAVE. */
   isNew: boolean
@@ -43,7 +53,8 @@ interface PeerRecord {
   /** The audience of this node as the peer knows it. */
   announcedAudience: readonly Uuid[]
   /**
-   * Whether a node of `announcedAudience` has left. The peer needs the new audience, or it would not relay acknowledgements to that node.
+   * Whether a node of `announcedAudience` has left. The peer needs the new audience, or it would
+   * not relay acknowledgements to that node.
    */
   isAudienceStale: boolean
 }
@@ -108,7 +119,10 @@ export class Announcer {
     }
   }
 
-  /** Announces changes of own logs. @param peers those that may need an update. */
+  /**
+   * Announces changes of own logs.
+   * @param peers those that may need an update.
+   */
   announceLogs(peers: Iterable<Uuid> = this.#peers.keys()): void {
     let logs: readonly HeldLog[] | undefined
     for (const peer of peers) {
@@ -120,7 +134,10 @@ export class Announcer {
     }
   }
 
-  /** Sends a peer the current state of one log. Call it before sending a batch that stops short of the log's last entry. */
+  /**
+   * Sends a peer the current state of one log. Call it before sending a batch that stops short of
+   * the log's last entry.
+   */
   announceLog(peer: Uuid, id: string): void {
     const record = this.#peers.get(peer)
     if (record?.announcedLogs === undefined) return
@@ -145,7 +162,10 @@ export class Announcer {
     }
   }
 
-  /** Serves the next peer in the queue (feeds.md 6.2). A peer under backpressure is skipped until a later call queues it again. */
+  /**
+   * Serves the next peer in the queue (feeds.md 6.2). A peer under backpressure is skipped until a
+   * later call queues it again.
+   */
   handleTimeout(now: number): void {
     for (const peer of this.#queue) {
       if (now < this.#nextSendAt) return
@@ -189,13 +209,19 @@ export class Announcer {
     return reader !== undefined && this.#audiences.get(reader)?.has(peer) === true
   }
 
-  /** Drops a reader's audience and queues all peers, because some may have missed its acknowledgements. */
+  /**
+   * Drops a reader's audience and queues all peers, because some may have missed its
+   * acknowledgements.
+   */
   #endAudience(reader: Uuid): void {
     if (!this.#audiences.delete(reader)) return
     for (const peer of this.#peers.keys()) this.#queue.add(peer)
   }
 
-  /** The audience to announce to a peer. Undefined if the peer already knows it or cannot be a keeper. */
+  /**
+   * The audience to announce to a peer. Undefined if the peer already knows it or cannot be a
+   * keeper.
+   */
   #audienceFor(record: PeerRecord): readonly Uuid[] | undefined {
     this.#audience ??= [...this.#peers.keys()].slice(0, AUDIENCE_MAX)
     record.isAudienceStale = false

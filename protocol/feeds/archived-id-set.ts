@@ -5,7 +5,10 @@ import { type Range, rangeAt } from './ranges.ts'
 
 /** The number of ranges per block. A range takes 28 bytes once its block is full. */
 const BLOCK_RANGES = 16_384
-/** This many blocks take 28 MiB of memory. They index at least 64 MiB of lines, even if each is minimal and has its own epoch. */
+/**
+ * This many blocks take 28 MiB of memory. They index at least 64 MiB of lines, even if each is
+ * minimal and has its own epoch.
+ */
 const BLOCKS_MAX = 64
 
 /** A range of entry numbers that were saved to the same file. */
@@ -25,7 +28,9 @@ interface Block {
 export class SavedIds {
   readonly #blockRanges: number
   readonly #blocks: Block[] = []
-  /** The keys are bigints, because a sliced string would keep the text of the whole file in memory. */
+  /**
+   * The keys are bigints, because a sliced string would keep the text of the whole file in memory.
+   */
   readonly #recent = new Map<bigint, SavedRange[]>()
   #recentCount = 0
   #deletedUpTo = 0
@@ -92,7 +97,10 @@ export class SavedIds {
   }
 }
 
-/** The number of the file that contains an entry, found by binary search. 0 if the entry is not in this block. */
+/**
+ * The number of the file that contains an entry, found by binary search. 0 if the entry is not in
+ * this block.
+ */
 function fileIn({ epochs, firsts, lasts, files }: Block, key: bigint, number: number): number {
   for (let low = 0, high = epochs.length; low < high; ) {
     const middle = (low + high) >>> 1

@@ -35,10 +35,16 @@ export interface Batch {
   readonly first: number
   /** At least one. */
   readonly entries: readonly Entry[]
-  /** The writer's wall clock, in whole milliseconds since 1970. Informational: ordering and expiry do not use it. */
+  /**
+   * The writer's wall clock, in whole milliseconds since 1970. Informational: ordering and expiry
+   * do not use it.
+   */
   readonly writtenAt: number
   readonly age: Age
-  /** The writer's name at that moment. Undefined if the holder did not send it; the log's `writer` then applies. */
+  /**
+   * The writer's name at that moment. Undefined if the holder did not send it; the log's `writer`
+   * then applies.
+   */
   readonly writer?: string | undefined
 }
 
@@ -58,7 +64,10 @@ export function batchFrom(batch: Batch, from: number): Batch {
   return { ...batch, first: from, entries: batch.entries.slice(from - batch.first) }
 }
 
-/** Whether the age of a batch proves that it was appended before an instant (feeds.md 4.9). Ages are whole milliseconds. */
+/**
+ * Whether the age of a batch proves that it was appended before an instant (feeds.md 4.9). Ages are
+ * whole milliseconds.
+ */
 export function isOlder({ age }: Batch, arrivedAt: number, instant: number): boolean {
   return arrivedAt - age.ms + 1 < instant
 }

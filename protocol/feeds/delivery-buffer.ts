@@ -45,7 +45,10 @@ export function* runsOf({ remote, batches }: Delivery): Generator<Run> {
   }
 }
 
-/** A puller's queue of deliveries, in arrival order. The head stays in the queue until it is finished. */
+/**
+ * A puller's queue of deliveries, in arrival order. The head stays in the queue until it is
+ * finished.
+ */
 export class DeliveryBuffer {
   readonly #bytesOf = new Map<Delivery, number>()
   #bytes = 0

@@ -7,7 +7,9 @@ export interface Stamp {
   /** The first 16 digits of the id of the boot. */
   readonly boot: string
   readonly uptime: number
-  /** The folder's own monotonic clock: the time that is known to have passed, summed over all boots. */
+  /**
+   * The folder's own monotonic clock: the time that is known to have passed, summed over all boots.
+   */
   readonly time: number
 }
 
@@ -22,9 +24,13 @@ function isSameBoot(stamp: Stamp, now: Omit<Stamp, 'time'>): boolean {
   return stamp.boot === now.boot && stamp.uptime <= now.uptime
 }
 
-/** The offset from the uptime to the folder's clock (`Stamp.time`), given the stamps found in the folder. */
+/**
+ * The offset from the uptime to the folder's clock (`Stamp.time`), given the stamps found in the
+ * folder.
+ */
 export function timeOffsetOf(stamps: readonly Stamp[], now: Omit<Stamp, 'time'>): number {
-  // After a reboot, do not add the uptime so far: the folder may have been moved here from another machine during that time.
+  // After a reboot, do not add the uptime so far: the folder may have been moved here from another
+  // machine during that time.
   const offsetOf = (stamp: Stamp) => stamp.time - (isSameBoot(stamp, now) ? stamp : now).uptime
   return stamps.reduce((offset, stamp) => Math.max(offset, offsetOf(stamp)), -now.uptime)
 }

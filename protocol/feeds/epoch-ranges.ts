@@ -1,16 +1,22 @@
-// An epoch range maps consecutive entry numbers to their epoch. A writer begins an epoch each time it opens the feed, so a log can have any
-// number of epochs, and keeps the ranges of only some ("thinning").
+// An epoch range maps consecutive entry numbers to their epoch. A writer begins an epoch each time
+// it opens the feed, so a log can have any number of epochs, and keeps the ranges of only some
+// ("thinning").
 
 import type { Range } from './ranges.ts'
 
-/** The bytes of the random name of an epoch, an origin or a log. As text, a name has 16 lower-case hexadecimal digits. */
+/**
+ * The bytes of the random name of an epoch, an origin or a log. As text, a name has 16 lower-case
+ * hexadecimal digits.
+ */
 export const NAME_BYTES = 8
 /** The most epoch ranges in a list. */
 export const EPOCH_RANGES_MAX = 96
 /** Thinning always keeps this many of the newest epoch ranges. */
 const RECENT_EPOCH_RANGES = 32
 
-/** The numbers from `first` to `last` of a log belong to this epoch. The epoch begins at `first`. */
+/**
+ * The numbers from `first` to `last` of a log belong to this epoch. The epoch begins at `first`.
+ */
 export interface EpochRange extends Range {
   readonly epoch: string
 }
@@ -40,8 +46,8 @@ export function extendEpochRanges(
 }
 
 /**
- * Thins ascending ranges down to `countMax`. The oldest and the 32 newest stay. Between them, the kept ones get
- * sparser with their distance from the tip.
+ * Thins ascending ranges down to `countMax`. The oldest and the 32 newest stay. Between them, the
+ * kept ones get sparser with their distance from the tip.
  * @param countMax more than 33.
  */
 export function thin<Kind extends Range>(

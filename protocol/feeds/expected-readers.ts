@@ -13,7 +13,10 @@ const NO_FOLDER = '0'.repeat(16)
 /** The origin of an acknowledgement by which a reader announces itself (feeds.md 7.11). */
 export const NO_ORIGIN = '0'.repeat(16)
 
-/** The persistent readers that are expected to return. This is a snapshot: it ignores later changes of the acknowledgements. */
+/**
+ * The persistent readers that are expected to return. This is a snapshot: it ignores later changes
+ * of the acknowledgements.
+ */
 export class ExpectedReaders {
   /** For each reader, its branch positions by origin. */
   readonly #readers = new Map<string, Map<string, readonly BranchPosition[]>>()
@@ -25,7 +28,8 @@ export class ExpectedReaders {
     const expected = new Set(counted.filter((it) => !it.isForgotten).map(({ reader }) => reader))
     for (const { reader } of all) {
       const { node, folder = NO_FOLDER } = splitReaderKey(reader)
-      // Drop this reader's key without a folder id: it is a duplicate, sent or relayed by an older Lyre (feeds.md 7.6).
+      // Drop this reader's key without a folder id: it is a duplicate, sent or relayed by an older
+      // Lyre (feeds.md 7.6).
       if (folder !== NO_FOLDER) expected.delete(node)
     }
     for (const { reader, origin, branchPositions } of all) {
@@ -41,7 +45,10 @@ export class ExpectedReaders {
     return this.#readers.has(reader)
   }
 
-  /** The entry numbers of a log that all expected readers have finished. Empty if no reader is expected. */
+  /**
+   * The entry numbers of a log that all expected readers have finished. Empty if no reader is
+   * expected.
+   */
   readOf({
     origin,
     epochRanges,

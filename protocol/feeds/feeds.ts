@@ -64,7 +64,8 @@ export interface Ack {
   /** Whether the position of the reader is in memory, and ends when it closes the feed. */
   readonly isTransient?: boolean
   /**
-   * Whether the reader is not expected to return. If `branchPositions` is empty, this asks to forget the reader whose name or id is `name`.
+   * Whether the reader is not expected to return. If `branchPositions` is empty, this asks to
+   * forget the reader whose name or id is `name`.
    */
   readonly isForgotten?: boolean
 }
@@ -89,7 +90,10 @@ export interface Have {
   readonly removed: readonly string[]
 }
 
-/** Asks for entries from a number on. With `credit` 0, it asks only for the epoch range that contains the number. */
+/**
+ * Asks for entries from a number on. With `credit` 0, it asks only for the epoch range that
+ * contains the number.
+ */
 export interface Want {
   readonly type: 'want'
   readonly id: number
@@ -97,7 +101,10 @@ export interface Want {
   readonly log: string
   readonly from: number
   readonly credit: number
-  /** The numbers that the puller has received and, if it is a keeper, still stores. Sent only to the writer (feeds.md 7.9). */
+  /**
+   * The numbers that the puller has received and, if it is a keeper, still stores. Sent only to the
+   * writer (feeds.md 7.9).
+   */
   readonly held?: readonly Range[] | undefined
 }
 
@@ -117,7 +124,10 @@ export interface Done {
   readonly type: 'done'
   readonly isRelayed: boolean
   readonly ack: Ack
-  /** The peers to which the reader sends its acknowledgements directly. Valid until it sends another list (feeds.md 6.3). */
+  /**
+   * The peers to which the reader sends its acknowledgements directly. Valid until it sends another
+   * list (feeds.md 6.3).
+   */
   readonly audience?: readonly Uuid[] | undefined
 }
 
@@ -332,7 +342,10 @@ export function readAck(source: Reader): Ack {
   return { reader, name, origin: readName(source), branchPositions: readBranchPositions(source) }
 }
 
-/** Writes the flags of acknowledgements, and then their folders. They come last, so that earlier versions ignore them. */
+/**
+ * Writes the flags of acknowledgements, and then their folders. They come last, so that earlier
+ * versions ignore them.
+ */
 export function writeAckTails(writer: Writer, acks: readonly Ack[]): void {
   const folders = acks.map(({ reader }) => splitReaderKey(reader).folder)
   for (const [index, { isTransient, isForgotten }] of acks.entries()) {
@@ -342,7 +355,10 @@ export function writeAckTails(writer: Writer, acks: readonly Ack[]): void {
   for (const folder of folders) if (folder !== undefined) writeName(writer, folder)
 }
 
-/** Reads what writeAckTails() wrote, and adds the flags and folder ids to `acks`. Earlier versions write neither. */
+/**
+ * Reads what writeAckTails() wrote, and adds the flags and folder ids to `acks`. Earlier versions
+ * write neither.
+ */
 export function readAckTails(source: Reader, acks: readonly Ack[]): Ack[] {
   const flagged = acks.map((ack) => ({ ack, flags: source.left > 0 ? source.u8() : 0 }))
   return flagged.map(({ ack, flags }) => ({
@@ -401,7 +417,10 @@ function readBatches(reader: Reader): Batch[] {
   })
 }
 
-/** Writes the writer's name for each batch at which it changes. This comes last, so that earlier versions ignore it (feeds.md 3.4). */
+/**
+ * Writes the writer's name for each batch at which it changes. This comes last, so that earlier
+ * versions ignore it (feeds.md 3.4).
+ */
 function writeWriters(writer: Writer, batches: readonly Batch[]): void {
   const changes = batches.flatMap(({ writer: name }, index) =>
     name === undefined || name === batches[index - 1]?.writer ? [] : { index, name },

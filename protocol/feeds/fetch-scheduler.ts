@@ -1,4 +1,5 @@
-// Schedules the fetches of a reader or a keeper (a "puller"): which entries to request, and from which holder.
+// Schedules the fetches of a reader or a keeper (a "puller"): which entries to request, and from
+// which holder.
 // Spec: feeds.md.
 
 import type { Uuid } from '../base/bytes.ts'
@@ -21,10 +22,16 @@ export const MISSING_MS = 10_000
 /** If an answer spent longer than this in transit, the batch ages in it are unreliable. */
 const LATE_MS = 1_000
 const RETRY_MS = 1_000
-/** After this many useless answers in a row, a holder's claim to have entries no longer delays reporting a gap. */
+/**
+ * After this many useless answers in a row, a holder's claim to have entries no longer delays
+ * reporting a gap.
+ */
 const FAILURES_MAX = 3
 const FETCHES_MAX = 8
-/** A request unanswered for this long no longer counts in isBusy(). A dead holder has expired by then. */
+/**
+ * A request unanswered for this long no longer counts in isBusy(). A dead holder has expired by
+ * then.
+ */
 const PAUSE_MS = 60_000
 const LEFT_MAX = 256
 
@@ -39,11 +46,17 @@ export interface FetchSchedulerOptions {
   readonly heldOf?: (remote: RemoteLog) => readonly Range[]
   /** See `Position.anchor()`. */
   readonly anchor?: (origin: string, tip: EpochRange, finished: readonly Range[]) => boolean
-  /** How long a reader waits for missing entries before it takes later ones (feeds.md 5.5). Default: for ever. */
+  /**
+   * How long a reader waits for missing entries before it takes later ones (feeds.md 5.5). Default:
+   * for ever.
+   */
   readonly orderWaitMs?: number | undefined
   /** An entry that the puller has to find before it fetches anything (feeds.md 4.8). */
   readonly sought?: Sought | undefined
-  /** The reader skips entries appended before this instant, and all numbers below them (feeds.md 4.9). */
+  /**
+   * The reader skips entries appended before this instant, and all numbers below them
+   * (feeds.md 4.9).
+   */
   readonly startAt?: number
 }
 
@@ -51,11 +64,16 @@ export interface FetchSchedulerOptions {
 export interface Sought {
   readonly epoch: string
   readonly number: number
-  /** Called once, with a log that contains the entry. The callback may change the branch positions. */
+  /**
+   * Called once, with a log that contains the entry. The callback may change the branch positions.
+   */
   readonly found: (remote: RemoteLog, epochRange: EpochRange) => void
 }
 
-/** A delivery, and when it arrived. The holder measured the ages of its batches between `measuredAt` and `arrivedAt`. */
+/**
+ * A delivery, and when it arrived. The holder measured the ages of its batches between `measuredAt`
+ * and `arrivedAt`.
+ */
 export interface ReceivedDelivery extends Delivery {
   readonly arrivedAt: number
 }
@@ -71,13 +89,19 @@ export class FetchScheduler {
   readonly #sources = new FetchSources()
   readonly #deliveries = new DeliveryBuffer()
   readonly #asked = new Map<number, Source>()
-  /** Origins to plan again: now (`#due`), when capacity frees up (`#starved`), or at a deadline (`#wakeAt`). */
+  /**
+   * Origins to plan again: now (`#due`), when capacity frees up (`#starved`), or at a deadline
+   * (`#wakeAt`).
+   */
   readonly #due = new Set<string>()
   readonly #starved = new Set<string>()
   readonly #wakeAt = new Map<string, number>()
   /** When to warn of the missing entries of an origin. NEVER after the warning. */
   readonly #warnAt = new Map<string, number>()
-  /** For an origin with missing entries: when the reader stops waiting for them and reads out of order. */
+  /**
+   * For an origin with missing entries: when the reader stops waiting for them and reads out of
+   * order.
+   */
   readonly #orderedUntil = new Map<string, number>()
   /** The present origins from which an entry newer than `startAt` has arrived. */
   readonly #begun = new Set<string>()
@@ -206,7 +230,10 @@ export class FetchScheduler {
     })
   }
 
-  /** Makes the next pollEffects() warn of all known entries that have not arrived, without the usual delay. */
+  /**
+   * Makes the next pollEffects() warn of all known entries that have not arrived, without the usual
+   * delay.
+   */
   warnNow(now: number): void {
     for (const origin of new Set([...this.#sources.origins, ...this.#left.keys()])) {
       if (this.#warnAt.has(origin)) continue
@@ -234,7 +261,10 @@ export class FetchScheduler {
     )
   }
 
-  /** Transit time counts as age. If it was long, as in a paused process, the puller asks again to get exact ages (feeds.md 5.4). */
+  /**
+   * Transit time counts as age. If it was long, as in a paused process, the puller asks again to
+   * get exact ages (feeds.md 5.4).
+   */
   #accept(source: Source, request: PendingRequest, { batches, heldMs }: Answer, now: number): void {
     const measuredAt = Math.min(now, request.askedAt + heldMs)
     const isUrgent = ({ entries }: Batch) => entries.some((entry) => entry.expiresMs !== undefined)
@@ -247,14 +277,18 @@ export class FetchScheduler {
     const batch = batches[0] as Batch
     const { origin } = remote.log
     if (this.#isPassing(origin) && !isOlder(batch, now, this.#options.startAt as number)) {
-      // Earlier entries may also be newer than `startAt`, so stop fetching past holes and read in order.
+      // Earlier entries may also be newer than `startAt`, so stop fetching past holes and read in
+      // order.
       this.#begun.add(origin)
       if (rangeAt(remote.unread, batch.first - 1)) return
     }
     this.#add({ remote, batches, measuredAt, arrivedAt: now })
   }
 
-  /** Whether the reader may fetch past holes. If it finds an entry older than `startAt` there, it can skip the hole too. */
+  /**
+   * Whether the reader may fetch past holes. If it finds an entry older than `startAt` there, it
+   * can skip the hole too.
+   */
   #isPassing(origin: string): boolean {
     return Number.isFinite(this.#options.startAt) && !this.#begun.has(origin)
   }
@@ -344,7 +378,10 @@ export class FetchScheduler {
     else this.#starved.add(origin)
   }
 
-  /** A holder gets two fetches at a time, so that one that never answers cannot use up all request slots. */
+  /**
+   * A holder gets two fetches at a time, so that one that never answers cannot use up all request
+   * slots.
+   */
   #hasCapacity(peer: Uuid, now: number): boolean {
     if (this.#deliveries.isFull) return false
     let all = 0

@@ -6,7 +6,10 @@ import { RecentMap } from '../base/recent-map.ts'
 import type { HeldLog } from './feeds.ts'
 import { type Grace, RemoteLog, type Step } from './remote-log.ts'
 
-/** The memory limit, in items, for the logs that one holder announces. WEIGHT_MAX is the limit for all holders together. */
+/**
+ * The memory limit, in items, for the logs that one holder announces. WEIGHT_MAX is the limit for
+ * all holders together.
+ */
 export const HOLDER_WEIGHT_MAX = 65_536
 const WEIGHT_MAX = 4 * HOLDER_WEIGHT_MAX
 /** The size of a log without its epoch ranges and ranges, in items. */
@@ -43,7 +46,10 @@ interface HolderSources {
 export class FetchSources {
   readonly #holders = new Map<Uuid, HolderSources>()
   readonly #origins = new Map<string, Set<Source>>()
-  /** By origin, a grace period whose holder left. It resumes when the holder returns, or a short cron job would never outlast it. */
+  /**
+   * By origin, a grace period whose holder left. It resumes when the holder returns, or a short
+   * cron job would never outlast it.
+   */
   readonly #graces = new RecentMap<string, Grace>(GRACES_MAX)
   #weight = 0
 
@@ -63,7 +69,10 @@ export class FetchSources {
     return this.#holders.get(peer)?.sources.get(id)
   }
 
-  /** Adds a log, or updates it. @returns false if that exceeds a limit, or if the log has changed its origin (feeds.md 6.1). */
+  /**
+   * Adds a log, or updates it.
+   * @returns false if that exceeds a limit, or if the log has changed its origin (feeds.md 6.1).
+   */
   put(peer: Uuid, log: HeldLog, now: number): boolean {
     const holder = this.#holders.get(peer) ?? { sources: new Map<string, Source>(), weight: 0 }
     const known = holder.sources.get(log.id)

@@ -1,4 +1,5 @@
-// The fields that messages and saved state share: numbers, names, ranges, epoch ranges and branch positions.
+// The fields that messages and saved state share: numbers, names, ranges, epoch ranges and branch
+// positions.
 // Spec: feeds.md.
 
 import type { Reader, Writer } from '../base/bytes.ts'
@@ -29,7 +30,10 @@ export function writeNumber(writer: Writer, value: number): void {
   writer.u8(rest)
 }
 
-/** Reads a varint. @throws WireError if it exceeds `max`. The other read functions also throw WireError. */
+/**
+ * Reads a varint.
+ * @throws WireError if it exceeds `max`. The other read functions also throw WireError.
+ */
 export function readNumber(reader: Reader, max = NUMBER_MAX): number {
   let value = 0
   for (let unit = 1; unit <= NUMBER_MAX; unit *= 0x80) {
@@ -51,7 +55,10 @@ export function readName(reader: Reader): string {
   return bytesToName(reader.bytes(NAME_BYTES))
 }
 
-/** Reads the name of a node. Refuses a long one with invalid UTF-8, because U+FFFD takes 3 bytes and could overflow on re-encoding. */
+/**
+ * Reads the name of a node. Refuses a long one with invalid UTF-8, because U+FFFD takes 3 bytes and
+ * could overflow on re-encoding.
+ */
 export function readText(reader: Reader): string {
   const text = reader.text1()
   if (text.length > 85 && text.includes('\ufffd')) throw new WireError(GRAMMAR, 'invalid UTF-8')

@@ -1,4 +1,5 @@
-// Finds the entries of an origin that a reader cannot get, either permanently (gaps) or for now (missing entries).
+// Finds the entries of an origin that a reader cannot get, either permanently (gaps) or for now
+// (missing entries).
 // Spec: feeds.md.
 
 import { undisputedUpTo, upTo } from './history-comparison.ts'
@@ -37,7 +38,10 @@ export function missingOf(remote: RemoteLog, all: readonly RemoteLog[]): number 
   return countOf(unavailable(remote, subtract(remote.unread, remote.gone), all))
 }
 
-/** Whether a gap at `number` may be reported now: the entry before it is read, or it begins an epoch. Reading resumes after the gap. */
+/**
+ * Whether a gap at `number` may be reported now: the entry before it is read, or it begins an
+ * epoch. Reading resumes after the gap.
+ */
 function isNextInOrder({ epochRanges, unread }: RemoteLog, number: number): boolean {
   return rangeAt(unread, number - 1) === undefined || rangeAt(epochRanges, number)?.first === number
 }

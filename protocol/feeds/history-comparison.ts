@@ -1,5 +1,6 @@
-// Compares the histories of one origin (one writer's folder), which branch after a clone, a restore or a power cut. If two histories have
-// the same epoch at an entry number, they are identical up to that number.
+// Compares the histories of one origin (one writer's folder), which branch after a clone, a restore
+// or a power cut. If two histories have the same epoch at an entry number, they are identical up to
+// that number.
 // Spec: feeds.md.
 
 import type { EpochRange } from './epoch-ranges.ts'
@@ -49,7 +50,10 @@ export function undisputedUpTo(one: readonly EpochRange[], other: readonly Epoch
   return Number.POSITIVE_INFINITY
 }
 
-/** The entry numbers of a history that are certainly finished according to these read positions (feeds.md 4.1). */
+/**
+ * The entry numbers of a history that are certainly finished according to these read positions
+ * (feeds.md 4.1).
+ */
 export function finishedIn(
   branchPositions: readonly BranchPosition[],
   epochRanges: readonly EpochRange[],
@@ -73,7 +77,10 @@ export function handledIn(
   return finishedIn(handled, epochRanges)
 }
 
-/** Like finishedIn(), but optimistic: it assumes that the histories agree wherever their epoch ranges were thinned out. */
+/**
+ * Like finishedIn(), but optimistic: it assumes that the histories agree wherever their epoch
+ * ranges were thinned out.
+ */
 export function presumedIn(
   branchPositions: readonly BranchPosition[],
   epochRanges: readonly EpochRange[],
@@ -88,7 +95,10 @@ export function presumedIn(
   )
 }
 
-/** Merges `more` into the epoch ranges of a history. A new epoch range replaces those of other epochs that it overlaps. */
+/**
+ * Merges `more` into the epoch ranges of a history. A new epoch range replaces those of other
+ * epochs that it overlaps.
+ */
 export function withEpochRanges(
   epochRanges: readonly EpochRange[],
   more: Iterable<EpochRange>,

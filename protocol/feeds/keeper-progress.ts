@@ -9,10 +9,16 @@ import { countOf, type Range, subtract } from './ranges.ts'
 
 const ENDED_MAX = 1_024
 
-/** A keeper's copies of logs. Entries deleted by retention count as finished. Damaged entries are fetched again (feeds.md 4.5). */
+/**
+ * A keeper's copies of logs. Entries deleted by retention count as finished. Damaged entries are
+ * fetched again (feeds.md 4.5).
+ */
 export class KeeperProgress {
   #logs: readonly StoredLog[]
-  /** Tombstones of logs that were evicted entirely. Without them, the keeper would fetch and delete their entries forever. */
+  /**
+   * Tombstones of logs that were evicted entirely. Without them, the keeper would fetch and delete
+   * their entries forever.
+   */
   readonly #ended = new RecentMap<string, StoredLog>(ENDED_MAX)
 
   constructor(logs: readonly StoredLog[]) {

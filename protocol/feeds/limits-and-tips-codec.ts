@@ -1,4 +1,5 @@
-// The two states that a store saves for itself: its limits, and where its logs end. storage.md, sections 8 and 9.
+// The two states that a store saves for itself: its limits, and where its logs end. storage.md,
+// sections 8 and 9.
 
 import { Writer } from '../base/bytes.ts'
 import type { EpochRange } from './epoch-ranges.ts'

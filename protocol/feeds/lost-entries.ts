@@ -1,4 +1,5 @@
-// Decides which entries a holder declares gone. A gap is final, so only the writer declares one, and keepers relay that declaration.
+// Decides which entries a holder declares gone. A gap is final, so only the writer declares one,
+// and keepers relay that declaration.
 // Spec: feeds.md.
 
 import type { Uuid } from '../base/bytes.ts'
@@ -25,7 +26,10 @@ export class LostEntries {
   readonly #present = new Map<Uuid, string>()
   readonly #declarations = new RecentMap<string, HeldLog>(REMEMBERED_MAX)
   #copies = new WeakMap<StoredLog, HeldLog>()
-  /** The damaged ranges of own logs that were declared lost. They stay declared when a keeper leaves. */
+  /**
+   * The damaged ranges of own logs that were declared lost. They stay declared when a keeper
+   * leaves.
+   */
   #lost = new Map<string, readonly Range[]>()
   #isWithholding = false
   #waitEndsAt: number
@@ -40,7 +44,10 @@ export class LostEntries {
     this.#changed = changed
   }
 
-  /** When the writer stops waiting for absent keepers. It has to be saved, because a writer may run for only seconds at a time. */
+  /**
+   * When the writer stops waiting for absent keepers. It has to be saved, because a writer may run
+   * for only seconds at a time.
+   */
   get waitEndsAt(): number {
     return this.#waitEndsAt
   }
@@ -55,7 +62,10 @@ export class LostEntries {
     return [...this.#declarations.values()]
   }
 
-  /** @param peer undefined for a keeper from saved state. @returns whether it is new. */
+  /**
+   * @param peer undefined for a keeper from saved state.
+   * @returns whether it is new.
+   */
   handleKeeper(keeper: string, peer?: Uuid): boolean {
     const isNew = !this.#known.has(keeper)
     this.#known.set(keeper, true)
@@ -69,7 +79,10 @@ export class LostEntries {
     this.#present.delete(peer)
   }
 
-  /** Records the deleted and lost entries of a log that a peer announced to this keeper. @returns whether there is something to save. */
+  /**
+   * Records the deleted and lost entries of a log that a peer announced to this keeper.
+   * @returns whether there is something to save.
+   */
   handleLog(log: HeldLog): boolean {
     if (log.deleted.length + log.lost.length === 0) return false
     const key = `${log.origin} ${log.writer}`
@@ -79,7 +92,10 @@ export class LostEntries {
     return true
   }
 
-  /** The logs to announce in HAVE. For a copied log, the same object is returned until the log changes. */
+  /**
+   * The logs to announce in HAVE. For a copied log, the same object is returned until the log
+   * changes.
+   */
   describe(logs: readonly StoredLog[], now: number): HeldLog[] {
     const own = logs.filter(({ isOwn }) => isOwn)
     this.#declareDamage(own, now)
@@ -101,7 +117,10 @@ export class LostEntries {
     return this.keepers.filter((keeper) => !present.has(keeper))
   }
 
-  /** Declares damaged entries lost, but first waits for absent keepers, which may have copies (feeds.md 5.3). */
+  /**
+   * Declares damaged entries lost, but first waits for absent keepers, which may have copies
+   * (feeds.md 5.3).
+   */
   #declareDamage(own: readonly StoredLog[], now: number): void {
     this.#isWithholding = false
     if (own.every((log) => this.withheldIn(log).length === 0)) return

@@ -1,4 +1,5 @@
-// Access control: filters the messages of a peer by the rights of its device, and verifies the names in them.
+// Access control: filters the messages of a peer by the rights of its device, and verifies the
+// names in them.
 // Spec: feeds.md.
 
 import { cut } from '../base/bytes.ts'
@@ -16,7 +17,10 @@ export interface Sender {
   allows(right: FeedRight): boolean
   /** Like allows(), but it also reports a refusal. */
   tries(right: FeedRight): boolean
-  /** Returns `name` if the node may use it, and otherwise `name` prefixed with the node's device name. */
+  /**
+   * Returns `name` if the node may use it, and otherwise `name` prefixed with the node's device
+   * name.
+   */
   nameOf(name: string): string
   /** Whether an origin belongs to another device. */
   isForeign(origin: string): boolean
@@ -46,7 +50,10 @@ export function admitMessage(sender: Sender, message: FeedMessage): FeedMessage 
   return { ...message, batches }
 }
 
-/** Whether a node may offer a log: its own with `append`, and that of another with `keep` (feeds.md 9.2). */
+/**
+ * Whether a node may offer a log: its own with `append`, and that of another with `keep`
+ * (feeds.md 9.2).
+ */
 export function mayOffer(
   sender: Sender,
   { origin, isOwn, ranges }: Pick<HeldLog, 'origin' | 'isOwn' | 'ranges'>,
@@ -63,7 +70,10 @@ export function stillCounts(sender: Sender, log: HeldLog): boolean {
   return mayOffer(sender, log) && writerOf(sender, log.writer) === log.writer
 }
 
-/** Adds the device prefix where needed, because a stored name may be forged or older than the list (feeds.md 9.3). */
+/**
+ * Adds the device prefix where needed, because a stored name may be forged or older than the list
+ * (feeds.md 9.3).
+ */
 function writerOf(sender: Sender, name: string): string {
   return sender.allows('keep') ? name : sender.nameOf(name)
 }
@@ -76,13 +86,16 @@ function admitAck(sender: Sender, done: Done): Done | undefined {
   const { node, folder } = splitReaderKey(ack.reader)
   if ([node, ack.name].every((name) => sender.nameOf(name) === name)) return done
   if (!sender.hasDevice) {
-    // Mark the name, so that the ack confirms no entry addressed to the prefixed name: the reader does not know that name and skips them.
+    // Mark the name, so that the ack confirms no entry addressed to the prefixed name: the reader
+    // does not know that name and skips them.
     const name = cut(`${sender.nameOf(ack.name)} (unverified)`, TEXT_BYTES_MAX)
     const reader = readerKeyOf(sender.nameOf(node), folder)
     return { ...done, ack: { ...ack, reader, name } }
   }
-  // Treat a name with a line feed like a taken name, because it could spell out the whole key of another reader.
+  // Treat a name with a line feed like a taken name, because it could spell out the whole key of
+  // another reader.
   if (!sender.isVacant(node) || node.includes('\n')) return asKeeper()
-  // Under a vacant name, accept only the request to forget it. A renamed reader resends all its acknowledgements under its new name.
+  // Under a vacant name, accept only the request to forget it. A renamed reader resends all its
+  // acknowledgements under its new name.
   return ack.isForgotten ? { ...done, ack: { ...ack, branchPositions: [] } } : undefined
 }

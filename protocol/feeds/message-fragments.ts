@@ -1,4 +1,5 @@
-// Fragments and reassembles messages, so that any entry can reach a node with a small message size limit.
+// Fragments and reassembles messages, so that any entry can reach a node with a small message size
+// limit.
 // Spec: feeds.md.
 
 import { concatenate, Writer } from '../base/bytes.ts'

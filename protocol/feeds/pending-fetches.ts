@@ -1,4 +1,5 @@
-// The fetch requests (WANTs) that a holder has yet to answer, and what they reveal about each requester's progress.
+// The fetch requests (WANTs) that a holder has yet to answer, and what they reveal about each
+// requester's progress.
 // Spec: feeds.md.
 
 import type { Uuid } from '../base/bytes.ts'
@@ -33,7 +34,10 @@ export class PendingWants {
     return this.#pending.keys()
   }
 
-  /** Queues a WANT in place of the previous one. Ignores it if the log is unknown: HAVE tells the peer that it is gone (feeds.md 3.2). */
+  /**
+   * Queues a WANT in place of the previous one. Ignores it if the log is unknown: HAVE tells the
+   * peer that it is gone (feeds.md 3.2).
+   */
   handleWant(peer: Uuid, want: Want, now: number): void {
     if (this.#tipOf(want.log) === undefined) return
     const pending = this.#pending.get(peer) ?? new Map<string, PendingWant>()
@@ -45,7 +49,10 @@ export class PendingWants {
     this.#pending.delete(peer)
   }
 
-  /** Dequeues a peer's oldest WANT that can be answered now. A WANT for entries beyond the tip stays queued until they exist. */
+  /**
+   * Dequeues a peer's oldest WANT that can be answered now. A WANT for entries beyond the tip stays
+   * queued until they exist.
+   */
   take(peer: Uuid): PendingWant | undefined {
     const pending = this.#pending.get(peer) ?? new Map<string, PendingWant>()
     for (const [key, want] of pending) {
@@ -60,17 +67,26 @@ export class PendingWants {
 
 /** The progress of readers or keepers in one log. */
 interface Share {
-  /** The highest entry number that these readers or keepers have finished, even if they skipped or deleted that entry. */
+  /**
+   * The highest entry number that these readers or keepers have finished, even if they skipped or
+   * deleted that entry.
+   */
   readonly reached: number
   readonly held: readonly Range[]
 }
 
-/** Tracks how far other nodes have fetched this node's logs. A WANT implies that its sender has finished all earlier entries. */
+/**
+ * Tracks how far other nodes have fetched this node's logs. A WANT implies that its sender has
+ * finished all earlier entries.
+ */
 export class FetchProgress {
   readonly #asked = new RecentMap<string, number>(PROGRESS_MAX)
   /** The readers' progress in each log, both for all readers together and for each reader name. */
   readonly #read = new RecentMap<string, Share>(PROGRESS_MAX)
-  /** Each keeper's progress in each log. Only its latest WANT is used, because a keeper may delete entries that it once had. */
+  /**
+   * Each keeper's progress in each log. Only its latest WANT is used, because a keeper may delete
+   * entries that it once had.
+   */
   readonly #kept = new RecentMap<string, Share & { log: string; name: string }>(KEEPERS_MAX)
 
   /** For each log: the entries that any reader or keeper has ever fetched. */
@@ -101,8 +117,10 @@ export class FetchProgress {
   }
 
   /**
-   * The entry number up to which keepers and readers have fetched a log. If `to` is given, other readers are ignored (feeds.md 7.10).
-   * @param needed the entries that some keeper or reader must really have received. Other entries may have been skipped or deleted.
+   * The entry number up to which keepers and readers have fetched a log. If `to` is given, other
+   * readers are ignored (feeds.md 7.10).
+   * @param needed the entries that some keeper or reader must really have received. Other entries
+   *   may have been skipped or deleted.
    * @param acks the acknowledgements of the same readers.
    */
   reachedIn(
@@ -127,7 +145,10 @@ export class FetchProgress {
     return missing === undefined ? reached : Math.min(reached, missing.first - 1)
   }
 
-  /** The subset of `numbers` that no reader or keeper has ever fetched (feeds.md 7.12). @param acks those of other nodes. */
+  /**
+   * The subset of `numbers` that no reader or keeper has ever fetched (feeds.md 7.12).
+   * @param acks those of other nodes.
+   */
   untakenIn(
     { id, epochRanges }: Pick<HeldLog, 'id' | 'epochRanges'>,
     numbers: readonly Range[],

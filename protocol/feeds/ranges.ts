@@ -1,4 +1,5 @@
-// Sets of the numbers of entries. A set is a list of ranges in ascending order that neither overlap nor touch.
+// Sets of the numbers of entries. A set is a list of ranges in ascending order that neither overlap
+// nor touch.
 
 /** The numbers from `first` to `last`, both included. */
 export interface Range {
@@ -50,7 +51,10 @@ export function countOf(ranges: readonly Range[]): number {
   return ranges.reduce((sum, { first, last }) => sum + last - first + 1, 0)
 }
 
-/** A superset with at most `countMax` ranges (at least 1), made by merging the lowest ranges and the holes between them. */
+/**
+ * A superset with at most `countMax` ranges (at least 1), made by merging the lowest ranges and the
+ * holes between them.
+ */
 export function coarsen(ranges: readonly Range[], countMax: number): readonly Range[] {
   const excess = ranges.length - countMax
   if (excess <= 0) return ranges

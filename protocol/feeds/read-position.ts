@@ -1,5 +1,6 @@
-// The read position of a reader. It has one branch position for each branch of a history, so it grows with restores and power cuts, not
-// with restarts. "Passed" entries are finished, but never reached the handler.
+// The read position of a reader. It has one branch position for each branch of a history, so it
+// grows with restores and power cuts, not with restarts. "Passed" entries are finished, but never
+// reached the handler.
 // Spec: feeds.md.
 
 import { type EpochRange, thin } from './epoch-ranges.ts'
@@ -18,12 +19,18 @@ import { coarsen, intersect, type Range, rangeAt, subtract, unite } from './rang
 
 /** The most items of all branch positions together. */
 export const POSITION_WEIGHT_MAX = 32_768
-/** This many branch positions per origin keep all their epoch ranges. The others are mostly dead branches, and keep only a few. */
+/**
+ * This many branch positions per origin keep all their epoch ranges. The others are mostly dead
+ * branches, and keep only a few.
+ */
 const WHOLE_BRANCH_POSITIONS = 4
 const SHORT_EPOCH_RANGES = 8
 /** Only this many newest epoch ranges count as safe from thinning. */
 const SAFE_EPOCH_RANGES = 16
-/** Once a position has this many passed ranges, the lowest may be a merged range that includes handled entries (feeds.md 4.7). */
+/**
+ * Once a position has this many passed ranges, the lowest may be a merged range that includes
+ * handled entries (feeds.md 4.7).
+ */
 const PASSED_MAX = 64
 /** How many passed ranges are split off into an extra branch position at once. */
 const SLICE = PASSED_MAX - 1
@@ -32,26 +39,37 @@ const SLICES_MAX = 16
 
 type OpenBranchPosition = { -readonly [Field in keyof BranchPosition]: BranchPosition[Field] }
 
-/** Records numbers as finished. @param isPassed whether they were skipped without the handler. */
+/**
+ * Records numbers as finished.
+ * @param isPassed whether they were skipped without the handler.
+ */
 export type Finish = (range: Range, isPassed: boolean) => void
 
 /** The callbacks with which a read position evicts origins when it exceeds its size limit. */
 export interface PositionWatcher {
   /** Whether a present node holds entries of the origin. */
   readonly isPresent: (origin: string) => boolean
-  /** Returns the device of an origin. Eviction starts with the device that takes the most space (feeds.md 9.6). */
+  /**
+   * Returns the device of an origin. Eviction starts with the device that takes the most space
+   * (feeds.md 9.6).
+   */
   readonly authorOf?: ((origin: string) => string) | undefined
   /** Called when an origin was evicted whose entries may be delivered again. */
   readonly onDrop: (origin: string) => void
 }
 
-/** A reader's branch positions. Evicting a position can cause entries to be delivered twice, but never to be lost. */
+/**
+ * A reader's branch positions. Evicting a position can cause entries to be delivered twice, but
+ * never to be lost.
+ */
 export class Position {
   watcher: PositionWatcher | undefined
   /** Origins and their branch positions are in LRU order. */
   readonly #branchPositions = new Map<string, OpenBranchPosition[]>()
   readonly #weights = new Map<string, number>()
-  /** Caches authorOf(), which is expensive, because each eviction needs the authors of all origins. */
+  /**
+   * Caches authorOf(), which is expensive, because each eviction needs the authors of all origins.
+   */
   readonly #authors = new Map<string, string>()
   readonly #changed = new Set<string>()
   readonly #transient: Set<string>
@@ -70,7 +88,10 @@ export class Position {
     return [...this.#transient]
   }
 
-  /** Marks an open origin as transient: its writer has no disk, so the origin ends when the writer closes the feed. */
+  /**
+   * Marks an open origin as transient: its writer has no disk, so the origin ends when the writer
+   * closes the feed.
+   */
   handleTransient(origin: string): void {
     this.#transient.delete(origin)
     this.#transient.add(origin)
@@ -154,8 +175,8 @@ export class Position {
   }
 
   /**
-   * Remembers the tip of a finished copy that has fallen behind. Otherwise its epoch range is thinned away, and the copy looks like a
-   * branch (feeds.md 4.4).
+   * Remembers the tip of a finished copy that has fallen behind. Otherwise its epoch range is
+   * thinned away, and the copy looks like a branch (feeds.md 4.4).
    * @returns whether the tip was added, and so is safe from thinning.
    */
   anchor(origin: string, tip: EpochRange, finished: readonly Range[]): boolean {
@@ -168,7 +189,10 @@ export class Position {
     return true
   }
 
-  /** Merges the oldest passed ranges of a branch position. An extra branch position records which entries between them were handled. */
+  /**
+   * Merges the oldest passed ranges of a branch position. An extra branch position records which
+   * entries between them were handled.
+   */
   #slice(origin: string, branchPosition: OpenBranchPosition): void {
     const passed = branchPosition.passed.slice(1, 1 + SLICE)
     const span = {
@@ -244,7 +268,8 @@ export function isSurelyPassed({ passed }: BranchPosition, number: number): bool
 }
 
 /**
- * Copies the entries up to `last` that `others` have finished in this history into `branchPosition`, so that it no longer depends on them.
+ * Copies the entries up to `last` that `others` have finished in this history into
+ * `branchPosition`, so that it no longer depends on them.
  */
 function inherit(
   branchPosition: OpenBranchPosition,

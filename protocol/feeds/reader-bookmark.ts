@@ -1,5 +1,6 @@
-// The read position of a state folder, with one part for each name that its node has had. An entry for all readers is finished once
-// across all names. An entry addressed to one node is finished only under that name.
+// The read position of a state folder, with one part for each name that its node has had. An entry
+// for all readers is finished once across all names. An entry addressed to one node is finished
+// only under that name.
 // Spec: feeds.md.
 
 import type { BranchPosition } from './history-comparison.ts'
@@ -43,7 +44,10 @@ export class Bookmark {
       : { parts: this.#parts.map(savedOf), start, isForgotten }
   }
 
-  /** Switches to this name. A new name inherits the latest position, unless entries for the new name were skipped (feeds.md 4.6). */
+  /**
+   * Switches to this name. A new name inherits the latest position, unless entries for the new name
+   * were skipped (feeds.md 4.6).
+   */
   use(name: string): Position {
     const [latest] = this.#parts
     const inherits = latest?.skipped?.has(name) === false
@@ -62,11 +66,15 @@ export class Bookmark {
     if ((part.skipped?.size ?? 0) > SKIPPED_MAX) part.skipped = undefined
   }
 
-  /** How many entries for its current name the node has skipped under former names. An unknown number counts as one. */
+  /**
+   * How many entries for its current name the node has skipped under former names. An unknown
+   * number counts as one.
+   */
   get skippedOwnCount(): number {
     const [latest, ...former] = this.#parts
     const { name } = latest as Part
-    // Each name has inherited the counts or has read from the beginning, so a sum would count entries twice.
+    // Each name has inherited the counts or has read from the beginning, so a sum would count
+    // entries twice.
     return Math.max(0, ...former.map(({ skipped }) => (skipped ? (skipped.get(name) ?? 0) : 1)))
   }
 

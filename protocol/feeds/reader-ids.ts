@@ -1,4 +1,5 @@
-// The key of a reader combines its name and its folder id, because two folders can share a name, and clones of a folder can have two.
+// The key of a reader combines its name and its folder id, because two folders can share a name,
+// and clones of a folder can have two.
 // Spec: feeds.md.
 
 const FOLDER = /^[\da-f]{16}/
@@ -7,7 +8,8 @@ const KEY = /^(.*)\n([\da-f]{16})$/s
 /**
  * The key of a reader.
  * @param node the name of its node, or its stable id if it has no name of its own.
- * @param stableId the id of its state folder. Transient readers, and the acknowledgements of earlier versions, have none.
+ * @param stableId the id of its state folder. Transient readers, and the acknowledgements of
+ *   earlier versions, have none.
  */
 export function readerKeyOf(node: string, stableId: string | undefined): string {
   const [folder] = FOLDER.exec(stableId?.toLowerCase() ?? '') ?? []

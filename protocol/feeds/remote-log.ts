@@ -15,21 +15,32 @@ import {
 } from './history-comparison.ts'
 import { coarsen, intersect, type Range, rangeAt, subtract, unite } from './ranges.ts'
 
-/** The grace period: how long a reader waits for keepers to connect before it reports a gap or reads past a hole. */
+/**
+ * The grace period: how long a reader waits for keepers to connect before it reports a gap or reads
+ * past a hole.
+ */
 export const GRACE_MS = 3_000
-/** How long a puller waits for a copy to catch up when it cannot tell whether the copy is just behind or has branched. */
+/**
+ * How long a puller waits for a copy to catch up when it cannot tell whether the copy is just
+ * behind or has branched.
+ */
 export const DOUBT_MS = 90_000
 
 const LEARNT_EPOCH_RANGES_MAX = 32
 const PROBED_MAX = 256
 
-/** What to ask the holder for: the epoch range at a number, entries from a number on, or the entries that the writer appends next. */
+/**
+ * What to ask the holder for: the epoch range at a number, entries from a number on, or the entries
+ * that the writer appends next.
+ */
 export interface Step {
   readonly kind: 'probe' | 'fetch' | 'follow'
   readonly from: number
 }
 
-/** A grace period: when it ends, and the lost entries that have already triggered a grace period. */
+/**
+ * A grace period: when it ends, and the lost entries that have already triggered a grace period.
+ */
 export interface Grace {
   readonly endsAt: number
   readonly lost: readonly Range[]
@@ -40,9 +51,15 @@ export class RemoteLog {
   #log: HeldLog
   #epochRanges: readonly EpochRange[]
   readonly #learnt = new RecentMap<string, EpochRange>(LEARNT_EPOCH_RANGES_MAX)
-  /** The entry numbers already probed. Never shrinks, or a long series of probes could restart before it finishes. */
+  /**
+   * The entry numbers already probed. Never shrinks, or a long series of probes could restart
+   * before it finishes.
+   */
   #probed: readonly Range[] = []
-  /** The finished entry numbers. Never shrinks, so that an available log is read only once, even if the read position evicts it. */
+  /**
+   * The finished entry numbers. Never shrinks, so that an available log is read only once, even if
+   * the read position evicts it.
+   */
   #finished: readonly Range[] = []
   #presumed: readonly Range[] = []
   #grace: Grace
@@ -102,7 +119,8 @@ export class RemoteLog {
   }
 
   handleHave(log: HeldLog, now: number): void {
-    // A writer rediscovers its damage after each start, so only new losses restart the grace period.
+    // A writer rediscovers its damage after each start, so only new losses restart the grace
+    // period.
     const lost = unite([...this.#grace.lost, ...log.lost]).slice(-RANGES_MAX)
     const hasNewLosses = subtract(subtract(log.lost, this.#log.lost), this.#grace.lost).length > 0
     if (hasNewLosses) this.#grace = { endsAt: now + GRACE_MS, lost }
@@ -140,7 +158,10 @@ export class RemoteLog {
     this.#finished = []
   }
 
-  /** What to ask for next. Call compare() first. @param isOrdered whether the puller keeps the order. */
+  /**
+   * What to ask for next. Call compare() first.
+   * @param isOrdered whether the puller keeps the order.
+   */
   next(
     branchPositions: readonly BranchPosition[],
     isOrdered: boolean,
@@ -170,7 +191,10 @@ export class RemoteLog {
     this.#epochRanges = withEpochRanges(log.epochRanges, learnt)
   }
 
-  /** The highest entry number to probe: its epoch range could reveal that some of `wanted` is already finished (feeds.md 4.2). */
+  /**
+   * The highest entry number to probe: its epoch range could reveal that some of `wanted` is
+   * already finished (feeds.md 4.2).
+   */
   #probeFor(
     branchPositions: readonly BranchPosition[],
     wanted: readonly Range[],
@@ -202,7 +226,10 @@ export class RemoteLog {
     )
   }
 
-  /** The next step of an in-order read: from the lowest due entry that follows a finished entry or begins an epoch (feeds.md 5.1). */
+  /**
+   * The next step of an in-order read: from the lowest due entry that follows a finished entry or
+   * begins an epoch (feeds.md 5.1).
+   */
   #inOrder(due: readonly Range[], now: number): Step | undefined {
     for (const { first, last } of due) {
       if (first === 1 || rangeAt(this.#presumed, first - 1)) return { kind: 'fetch', from: first }

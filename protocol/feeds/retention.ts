@@ -1,6 +1,8 @@
 // The retention policy: what a store deletes to stay within its limits. storage.md, section 7.
 
-/** Each file counts as at least one disk block of this size. That also bounds the number of files. */
+/**
+ * Each file counts as at least one disk block of this size. That also bounds the number of files.
+ */
 export const BLOCK_BYTES = 4_096
 /** The most logs in a store. A reader or keeper cannot track many more per peer. */
 export const LOGS_MAX = 1_900
@@ -8,10 +10,16 @@ export const LOGS_MAX = 1_900
 export const BYTES_DEFAULT = 64 * 1_024 * 1_024
 /** The byte limit is split into this many segments, and retention deletes one segment at a time. */
 export const SEGMENTS_PER_LIMIT = 8
-/** Segments are sized for this many per log, because deleting a log's only segment would also delete its newest entries. */
+/**
+ * Segments are sized for this many per log, because deleting a log's only segment would also delete
+ * its newest entries.
+ */
 const SEGMENTS_PER_LOG = 4
 const SEGMENT_BYTES_MAX = 1_024 * 1_024
-/** The segment size of a small log. Small, so that retention can delete part of the log on a small disk. */
+/**
+ * The segment size of a small log. Small, so that retention can delete part of the log on a small
+ * disk.
+ */
 const FIRST_SEGMENT_BYTES = 64 * 1_024
 
 /** What retention knows of a log. */
@@ -35,19 +43,28 @@ export interface Permits<Log> {
   readonly isRead: (log: Log) => boolean
 }
 
-/** The default byte limit, doubled until the store fits, because a larger store must once have had a higher limit (storage.md 8.2). */
+/**
+ * The default byte limit, doubled until the store fits, because a larger store must once have had a
+ * higher limit (storage.md 8.2).
+ */
 export function defaultBytesFor(charge: number): number {
   let bytesMax = BYTES_DEFAULT
   while (charge > bytesMax + SEGMENT_BYTES_MAX) bytesMax *= 2
   return bytesMax
 }
 
-/** The segment size for a log that takes `charge` bytes, so that segments grow with the log. segmentBytesOf() is the upper limit. */
+/**
+ * The segment size for a log that takes `charge` bytes, so that segments grow with the log.
+ * segmentBytesOf() is the upper limit.
+ */
 export function grownSegmentBytesOf(charge: number): number {
   return Math.max(FIRST_SEGMENT_BYTES, charge / 3)
 }
 
-/** The size to which a store shrinks after a write of `refused` bytes failed on a full disk (storage.md 7.4). */
+/**
+ * The size to which a store shrinks after a write of `refused` bytes failed on a full disk
+ * (storage.md 7.4).
+ */
 export function bytesOnFullDisk(charge: number, refused: number): number {
   return Math.max(FIRST_SEGMENT_BYTES, charge - Math.max(refused, charge / SEGMENTS_PER_LIMIT))
 }
@@ -58,7 +75,10 @@ export function segmentBytesOf(bytesMax: number, logCount: number): number {
   return Math.min(SEGMENT_BYTES_MAX, Math.max(BLOCK_BYTES, share))
 }
 
-/** The log that loses its oldest segment, or is deleted entirely. Undefined if the logs are within the limits, or cannot shrink. */
+/**
+ * The log that loses its oldest segment, or is deleted entirely. Undefined if the logs are within
+ * the limits, or cannot shrink.
+ */
 export function chooseVictim<Log extends Usage>(
   logs: readonly Log[],
   bytesMax: number,

@@ -1,4 +1,5 @@
-// The states that a feed saves beside its logs: the position of its reader, and what it remembers of other nodes.
+// The states that a feed saves beside its logs: the position of its reader, and what it remembers
+// of other nodes.
 // Spec: feeds.md.
 
 import { Reader, Writer } from '../base/bytes.ts'
@@ -43,7 +44,10 @@ const HAS_AGE = 16
 export interface SavedPart {
   /** The name of the node, or its stable id if it has no name of its own. */
   readonly name: string
-  /** How many addressed entries the reader has skipped for each recipient name. Undefined if unknown. */
+  /**
+   * How many addressed entries the reader has skipped for each recipient name. Undefined if
+   * unknown.
+   */
   readonly skipped: readonly (readonly [name: string, count: number])[] | undefined
   readonly origins: readonly (readonly [string, readonly BranchPosition[]])[]
   /** The origins whose writers have no disk. */
@@ -152,7 +156,8 @@ function readPart(reader: Reader): SavedPart {
 }
 
 /**
- * Encodes peer state. Drops the oldest `declarations` and transient acknowledgements until those fit into `spareBytesMax` (feeds.md 8.2).
+ * Encodes peer state. Drops the oldest `declarations` and transient acknowledgements until those
+ * fit into `spareBytesMax` (feeds.md 8.2).
  */
 export function encodePeers(peers: SavedPeers, spareBytesMax: number): Uint8Array {
   let { declarations } = peers
@@ -211,7 +216,10 @@ export function decodeReplaced(bytes: Uint8Array): SavedReplaced {
   return { ids, folders: reader.left > 0 ? readList(reader, ITEMS_MAX, readName) : [] }
 }
 
-/** Begins to read a saved state. @throws WireError if it is of a later version. */
+/**
+ * Begins to read a saved state.
+ * @throws WireError if it is of a later version.
+ */
 export function readerOfState(bytes: Uint8Array): Reader {
   const reader = new Reader(bytes, RULE)
   const version = reader.u8()

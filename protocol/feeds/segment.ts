@@ -77,7 +77,10 @@ function writeBatch(body: Writer, batch: Batch): Writer {
   return body
 }
 
-/** Values are views of the body. @returns undefined if it is neither a header nor a batch. */
+/**
+ * Values are views of the body.
+ * @returns undefined if it is neither a header nor a batch.
+ */
 export function decodeBody(body: Uint8Array): Header | StoredBatch | undefined {
   const reader = new Reader(body, RULE)
   try {
@@ -139,7 +142,10 @@ export function countFitting(entries: readonly Entry[], start: number, bytesMax:
   return Math.max(1, end - start)
 }
 
-/** Splits a batch into batches whose entries fit into `bytesMax`. A larger entry gets a batch of its own. */
+/**
+ * Splits a batch into batches whose entries fit into `bytesMax`. A larger entry gets a batch of its
+ * own.
+ */
 export function splitBatch(batch: Batch, bytesMax: number): Batch[] {
   const parts: Batch[] = []
   for (let start = 0; start < batch.entries.length; ) {
@@ -150,7 +156,9 @@ export function splitBatch(batch: Batch, bytesMax: number): Batch[] {
   return parts
 }
 
-/** Whether a batch can follow this tip in the same log, possibly with missing entries in between. */
+/**
+ * Whether a batch can follow this tip in the same log, possibly with missing entries in between.
+ */
 export function isAfter(batch: Batch, tip: EpochRange): boolean {
   if (batch.first <= tip.last) return false
   if (batch.epoch === tip.epoch) return batch.epochFirst === tip.first
@@ -164,7 +172,10 @@ export function isNext(batch: Batch, tip: EpochRange): boolean {
   return batch.first === tip.last + 1 && predecessorOf(batch) === tip.epoch && isAfter(batch, tip)
 }
 
-/** The epoch ranges that a batch after this tip implies. There are two if damage destroyed the end of its parent epoch. */
+/**
+ * The epoch ranges that a batch after this tip implies. There are two if damage destroyed the end
+ * of its parent epoch.
+ */
 export function epochRangesAfter(batch: Batch, tip: EpochRange | undefined): EpochRange[] {
   const { parent, epochFirst } = batch
   const last = epochFirst - 1

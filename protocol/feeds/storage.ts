@@ -2,7 +2,10 @@
 
 import { utf8 } from '../base/bytes.ts'
 
-/** The format version. It is in the file names, so that a corrupt byte in a file cannot look like a later version. */
+/**
+ * The format version. It is in the file names, so that a corrupt byte in a file cannot look like a
+ * later version.
+ */
 export const STORE_VERSION = 1
 
 const SEGMENT = /^(own|copy)-([\da-f]{16})-(\d{16})\.v1$/
@@ -34,7 +37,9 @@ export function parseSegmentFile(file: string): SegmentName | undefined {
   return id === undefined ? undefined : { isOwn: kind === 'own', id, first: Number(first) }
 }
 
-/** A journal alternates between two files. Returns the one for the state with this sequence number. */
+/**
+ * A journal alternates between two files. Returns the one for the state with this sequence number.
+ */
 export function journalFileOf(name: string, count: number): string {
   return `${name}-${count % 2}.v${STORE_VERSION}`
 }

@@ -3,7 +3,10 @@
 
 import { countOf, type Range, rangeAt, subtract } from './ranges.ts'
 
-/** The pending waits for entries of one log. The caller must check that a wait is still undecided before it adds it. */
+/**
+ * The pending waits for entries of one log. The caller must check that a wait is still undecided
+ * before it adds it.
+ */
 export class WaitIndex<Wait> {
   readonly #waits = new Map<number, Set<Wait>>()
   #decided: readonly Range[] = []

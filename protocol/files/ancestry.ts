@@ -1,4 +1,5 @@
-// Orders the versions of an offer without trusting clocks: each version lists its ancestors, and `at` is a logical timestamp.
+// Orders the versions of an offer without trusting clocks: each version lists its ancestors, and
+// `at` is a logical timestamp.
 // Spec: releases.md.
 
 const DIGITS = 8
@@ -6,8 +7,8 @@ const ANCESTORS_MAX = 8
 const ID_PREFIX = /^(?:[\da-f]{8})?$/
 
 /**
- * The ancestors of a version. Each key is the prefix of a plain id, and covers the versions with that id up to the given `at`.
- * The empty key covers the versions that no longer fit into the list.
+ * The ancestors of a version. Each key is the prefix of a plain id, and covers the versions with
+ * that id up to the given `at`. The empty key covers the versions that no longer fit into the list.
  */
 export type Ancestry = Readonly<Record<string, number>>
 
@@ -30,7 +31,10 @@ export function readAncestry(value: unknown): Ancestry | undefined {
   return isRight ? joinAncestries([value as Ancestry]) : undefined
 }
 
-/** The `at` that a version's ancestry lists for the id of `other`. Undefined if that id is not listed. */
+/**
+ * The `at` that a version's ancestry lists for the id of `other`. Undefined if that id is not
+ * listed.
+ */
 export function coveredAt(
   { replaces }: VersionMetadata,
   other: VersionMetadata,
@@ -46,7 +50,10 @@ export function replaces(one: VersionMetadata, other: VersionMetadata): boolean 
   return other.at <= Math.max(coveredAt(one, other) ?? -1, one.replaces[''] ?? -1)
 }
 
-/** Raises `at` and extends the ancestry of `own`, so that it also replaces `others` and all their ancestors (releases.md 2.4). */
+/**
+ * Raises `at` and extends the ancestry of `own`, so that it also replaces `others` and all their
+ * ancestors (releases.md 2.4).
+ */
 export function supersede<Own extends VersionMetadata>(
   own: Own,
   others: readonly VersionMetadata[],

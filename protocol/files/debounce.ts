@@ -1,4 +1,5 @@
-// Debounces file changes. A file is offered once it has stayed unchanged for a while. One that keeps changing is "unstable".
+// Debounces file changes. A file is offered once it has stayed unchanged for a while. One that
+// keeps changing is "unstable".
 // Spec: files.md.
 
 /** How long an entry has to stay unchanged before it is offered. */
@@ -7,9 +8,15 @@ export const DEBOUNCE_MS = 2_000
 const UNSTABLE_MS = 8_000
 /** A version is offered after this time, also if other entries change all the time. */
 const WAIT_MS_MAX = 60_000
-/** A file that grows faster than this counts as a copy in progress. At this rate, a log file would reach 1.4 GB in a day. */
+/**
+ * A file that grows faster than this counts as a copy in progress. At this rate, a log file would
+ * reach 1.4 GB in a day.
+ */
 const COPY_BYTES_PER_MS = 16
-/** The longest time that files are treated as copies in progress. Limited because a recording looks like a copy that never ends. */
+/**
+ * The longest time that files are treated as copies in progress. Limited because a recording looks
+ * like a copy that never ends.
+ */
 const COPY_MS_MAX = 1_800_000
 
 /** The reason for leaving out a file that has no version to offer, such as a log. */

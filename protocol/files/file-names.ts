@@ -13,12 +13,18 @@ const FORBIDDEN = /[\u0000-\u001f\u007f-\u009f<>:"\\|?*\ufffd]/
 const DEVICE = /^(con|prn|aux|nul|conin\$|conout\$|(com|lpt)[0-9¹²³]) *(\.|$)/i
 const UNSAFE = /(^|\/)\.{0,2}(\/|$)|\0/
 
-/** Whether a name is relative, and has no NUL and no segment that is empty, `.` or `..` (files.md 2.3). */
+/**
+ * Whether a name is relative, and has no NUL and no segment that is empty, `.` or `..`
+ * (files.md 2.3).
+ */
 export function isSafeName(name: string): boolean {
   return !UNSAFE.test(name)
 }
 
-/** Whether a plain manifest can have a name: it is safe and short, and Windows allows it (files.md 2.3). */
+/**
+ * Whether a plain manifest can have a name: it is safe and short, and Windows allows it
+ * (files.md 2.3).
+ */
 export function isFileName(name: string): boolean {
   const segments = name.split('/')
   if (segments.length > DEPTH_MAX || !fits(name, PLAIN_BYTES_MAX)) return false
@@ -34,8 +40,8 @@ export function fits(text: string, bytesMax: number): boolean {
 }
 
 /**
- * Separates the files that a plain manifest can have from the others. If two paths collide on a case-insensitive disk, it
- * takes the first (files.md 2.4).
+ * Separates the files that a plain manifest can have from the others. If two paths collide on a
+ * case-insensitive disk, it takes the first (files.md 2.4).
  */
 export function sortOutPlain<File extends { readonly name: string }>(
   files: readonly File[],

@@ -1,5 +1,6 @@
-// The wire formats of file sharing: manifests, offers and messages. A "whole" manifest contains a "plain" one, which lists only
-// the files that every system can write, and is the only kind that earlier versions of Lyre read.
+// The wire formats of file sharing: manifests, offers and messages. A "whole" manifest contains a
+// "plain" one, which lists only the files that every system can write, and is the only kind that
+// earlier versions of Lyre read.
 // Spec: files.md.
 
 import { bytesToUuid, concatenate, cut, Reader, uuidToBytes, Writer } from '../base/bytes.ts'
@@ -21,7 +22,10 @@ export const PART_BYTES = 65_536
 export const MANIFEST_PIECE = 0xffffffff
 /** The largest manifest. */
 export const MANIFEST_BYTES_MAX = 16_777_216
-/** How many files an offer can have. The same limit holds for its folders, its links, and what it leaves out. */
+/**
+ * How many files an offer can have. The same limit holds for its folders, its links, and what it
+ * leaves out.
+ */
 export const FILES_MAX = 100_000
 /** The longest name, and the longest target of a link. */
 export const NAME_BYTES_MAX = 4_096
@@ -44,7 +48,10 @@ const KEY_START = 'lyre/files/'
 export const OFFERS_SUBSCRIPTION = `${KEY_START}*`
 const ID = /^[0-9a-f]{64}$/
 const KEY = /^lyre\/files\/([0-9a-f]{32})\/(.+)$/s
-/** The longest `name` or `from`. A node's live values share a size limit, and it copies the offers of peers into its own. */
+/**
+ * The longest `name` or `from`. A node's live values share a size limit, and it copies the offers
+ * of peers into its own.
+ */
 export const TITLE_LENGTH_MAX = 100
 
 const TYPES = ['ask', 'pieces', 'request', 'part', 'refusal', 'cancel', 'taken', 'problem'] as const
@@ -59,7 +66,9 @@ export type OfferId = string
 /** The id that all versions of one offer share: 32 lower-case hexadecimal digits. */
 export type SeriesId = string
 
-/** What an entry has besides its name and content. Earlier versions of Lyre publish neither field. */
+/**
+ * What an entry has besides its name and content. Earlier versions of Lyre publish neither field.
+ */
 export interface Attributes {
   /** The permissions, at most 0o777. Windows publishes none. */
   readonly mode?: number
@@ -104,13 +113,18 @@ export interface Manifest {
   readonly links: readonly LinkEntry[]
   /** What the publisher could not offer. These names are only for comparing and showing. */
   readonly leftOut: readonly LeftOutEntry[]
-  /** Set in a plain manifest, which cannot list links, empty folders, or files whose names fail isFileName(). */
+  /**
+   * Set in a plain manifest, which cannot list links, empty folders, or files whose names fail
+   * isFileName().
+   */
   readonly isPlain?: true
 }
 
 type Content = Pick<Manifest, 'files' | 'hashes'>
 
-/** The files of a version that earlier versions of Lyre can fetch. Their pieces are the first ones. */
+/**
+ * The files of a version that earlier versions of Lyre can fetch. Their pieces are the first ones.
+ */
 export interface PlainVersion {
   readonly id: OfferId
   readonly files: number
@@ -122,8 +136,8 @@ export interface PlainVersion {
 export interface OfferValue {
   readonly id: OfferId
   /**
-   * A logical timestamp: at least the time of publishing in milliseconds since 1970, and higher than in each version that this one
-   * replaces.
+   * A logical timestamp: at least the time of publishing in milliseconds since 1970, and higher
+   * than in each version that this one replaces.
    */
   readonly at: number
   /** Whether the node is the publisher. */
@@ -139,7 +153,10 @@ export interface OfferValue {
   readonly held: number
   /** Whether the node waits for free disk space. */
   readonly full: boolean
-  /** The subset that earlier versions of Lyre can fetch. Absent if the version is plain itself. Fetching nodes announce it too. */
+  /**
+   * The subset that earlier versions of Lyre can fetch. Absent if the version is plain itself.
+   * Fetching nodes announce it too.
+   */
   readonly plain?: PlainVersion | undefined
   /** Absent if a node with an older release of Lyre has published or relayed the version. */
   readonly replaces?: Ancestry | undefined
@@ -208,7 +225,10 @@ export function plainManifestIn(encoded: Uint8Array): Uint8Array {
   return reader.u8() === PLAIN ? encoded : reader.bytes(reader.u32())
 }
 
-/** Decodes a manifest of either kind. @throws WireError if it is wrong or unsafe (files.md 2.2, 2.3 and 2.4). */
+/**
+ * Decodes a manifest of either kind.
+ * @throws WireError if it is wrong or unsafe (files.md 2.2, 2.3 and 2.4).
+ */
 export function decodeManifest(bytes: Uint8Array): Manifest {
   if (bytes.length > MANIFEST_BYTES_MAX) throw new WireError(GRAMMAR, 'the manifest is too large')
   if (bytes[0] !== WHOLE) return decodePlainManifest(bytes)
@@ -300,7 +320,10 @@ function writeAttributes(writer: Writer, { mode, modifiedAt }: Attributes): void
   if (hasDate) writer.u64(Math.abs(modifiedAt))
 }
 
-/** Reads the attributes into `entry` in place, because an extended copy would take several times the memory. */
+/**
+ * Reads the attributes into `entry` in place, because an extended copy would take several times the
+ * memory.
+ */
 function readAttributes<Entry extends object>(reader: Reader, entry: Entry): Entry & Attributes {
   const whole: Entry & { mode?: number; modifiedAt?: number } = entry
   const flags = reader.u16()
@@ -322,7 +345,10 @@ export function sizeOf(files: readonly FileEntry[]): Omit<PlainVersion, 'id'> {
   return size
 }
 
-/** Checks the manifest against the offer's file count and size, which the user accepted. @throws WireError on a mismatch (files.md 2.7). */
+/**
+ * Checks the manifest against the offer's file count and size, which the user accepted.
+ * @throws WireError on a mismatch (files.md 2.7).
+ */
 export function checkSizes(
   { files }: Pick<Manifest, 'files'>,
   offer: Pick<OfferValue, 'files' | 'bytes'>,
@@ -346,7 +372,10 @@ export function seriesOf(key: string): SeriesId {
   return KEY.exec(key)?.[1] ?? ''
 }
 
-/** Reads the live value of an offer. @returns undefined if it is not a valid offer (files.md 2.5). */
+/**
+ * Reads the live value of an offer.
+ * @returns undefined if it is not a valid offer (files.md 2.5).
+ */
 export function readOffer(announced: unknown): OfferValue | undefined {
   const value: unknown = Object(announced).hidden ?? announced
   const offer = readOpenOffer(value)
@@ -354,7 +383,8 @@ export function readOffer(announced: unknown): OfferValue | undefined {
   const given: Partial<Record<'replaces' | 'release' | 'turn' | 'signed', unknown>> = Object(value)
   const replaces = readAncestry(given.replaces)
   const release = readRelease(given.release)
-  // Ignore a hidden offer without a valid release: it may be in a stage that only a later Lyre knows.
+  // Ignore a hidden offer without a valid release: it may be in a stage that only a later Lyre
+  // knows.
   if (release === undefined && value !== announced) return undefined
   const isTurn = offer.source && release !== undefined && Array.isArray(given.turn)
   const turn = isTurn && (given.turn as unknown[]).filter(isTitle).slice(0, TURN_MAX)
@@ -380,7 +410,10 @@ function readOpenOffer(value: unknown): OfferValue | undefined {
   return inner && plain.pieces <= inner.pieces ? { ...common, ...inner, plain } : undefined
 }
 
-/** The live value of an offer. A release that is not `open` is hidden, so that earlier versions of Lyre ignore it (releases.md 3.2). */
+/**
+ * The live value of an offer. A release that is not `open` is hidden, so that earlier versions of
+ * Lyre ignore it (releases.md 3.2).
+ */
 export function writeOffer(value: OfferValue, pieceSet: PieceSet): object {
   const written = writeOpenOffer(value, pieceSet)
   return (value.release?.stage ?? 'open') === 'open' ? written : { hidden: written }
@@ -405,7 +438,10 @@ function readVersion(value: unknown): (PlainVersion & { readonly held: number })
   return { id, files, bytes, pieces, held }
 }
 
-/** Whether `one` replaces `other`. A plain version never replaces the whole version that contains it (files.md 2.6 and 2.9). */
+/**
+ * Whether `one` replaces `other`. A plain version never replaces the whole version that contains it
+ * (files.md 2.6 and 2.9).
+ */
 export function isNewer(one: OfferValue, other: OfferValue): boolean {
   if (one.id === other.plain?.id) return false
   return one.plain?.id === other.id || isLater(one, other)
@@ -438,7 +474,10 @@ export function encodeFilesMessage(message: FilesMessage): Frames {
   return message.type === 'pieces' ? [writer.finish(), message.bits] : [writer.finish()]
 }
 
-/** Decodes a message. Its content is a view. @throws WireError unless it matches the grammar (files.md 3.1). */
+/**
+ * Decodes a message. Its content is a view.
+ * @throws WireError unless it matches the grammar (files.md 3.1).
+ */
 export function decodeFilesMessage([head, content, ...others]: Frames): FilesMessage {
   const rule = 'files.md 3.1'
   const reader = new Reader(head ?? new Uint8Array(), rule)

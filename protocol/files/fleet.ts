@@ -10,7 +10,9 @@ const KEY_START = 'lyre/fleet/'
 export const FLEET_SUBSCRIPTION = `${KEY_START}*`
 const STATES: readonly FleetState[] = ['fetching', 'trying', 'done', 'failed']
 const ID = /^[0-9a-f]{64}$/
-/** The most failed entries in a status. Few, because all live values of a node share one size limit. */
+/**
+ * The most failed entries in a status. Few, because all live values of a node share one size limit.
+ */
 const ENTRIES_MAX = 5
 const REASON_LENGTH_MAX = 300
 const ENTRY_LENGTH_MAX = 150
@@ -31,7 +33,9 @@ export interface FleetStatus {
   readonly id: OfferId
   /** The version of which the node has a complete copy. It may be an earlier one. */
   readonly has?: OfferId | undefined
-  /** A hash of the path of the folder into which the node writes. It is the same after a restart. */
+  /**
+   * A hash of the path of the folder into which the node writes. It is the same after a restart.
+   */
   readonly place?: number | undefined
   /** Whether the node will not try the failed version again. */
   readonly isFinal?: boolean | undefined
@@ -48,12 +52,18 @@ export function statusKey(offerKey: string): string {
   return `${KEY_START}${seriesOf(offerKey)}/${groupOfOffer(offerKey)}`
 }
 
-/** Identifies a folder by the FNV-1a hash of its path, so that the publisher does not get the path itself. */
+/**
+ * Identifies a folder by the FNV-1a hash of its path, so that the publisher does not get the path
+ * itself.
+ */
 export function placeOf(folder: string): number {
   return utf8(folder).reduce((hash, byte) => Math.imul(hash ^ byte, 0x01000193) >>> 0, 0x811c9dc5)
 }
 
-/** Reads a status, and shortens it to the limits (fleet.md 2.2). @returns undefined if it is invalid (fleet.md 2.1). */
+/**
+ * Reads a status, and shortens it to the limits (fleet.md 2.2).
+ * @returns undefined if it is invalid (fleet.md 2.1).
+ */
 export function readStatus(value: unknown): FleetStatus | undefined {
   const { state, id, has, place, isFinal, reason, entries, more }: Record<string, unknown> =
     Object(value)

@@ -1,11 +1,15 @@
-// The live value in which a machine (a node that updates atomically) announces the state of one of its folders.
+// The live value in which a machine (a node that updates atomically) announces the state of one of
+// its folders.
 // Spec: releases.md.
 
 import { type OfferId, type OfferValue, readOffer, type SeriesId } from './files.ts'
 import { isData, isDeployId, readReason, readStage, type Stage } from './releases.ts'
 import { type Proof, readProof } from './signatures.ts'
 
-/** A machine's key. It starts like an offer key, so all nodes that use files receive the value. Earlier versions of Lyre ignore it. */
+/**
+ * A machine's key. It starts like an offer key, so all nodes that use files receive the value.
+ * Earlier versions of Lyre ignore it.
+ */
 const KEY = /^lyre\/files\/machine-[\da-f]{8}\/(.+)$/s
 const PACKAGES_KEY = /^lyre\/files\/packages-[\da-f]{8}\/(.+)$/s
 const SERIES = /^[\da-f]{32}$/
@@ -22,7 +26,10 @@ const KEPT_FILES_MAX = 16
 /** Large enough for the last output lines of two failed commands. */
 const ANSWER_LENGTH_MAX = 2_000
 
-/** How far a machine is with a release. `refused`: its program does not accept the offer. `waiting`: the rollout has not reached it yet. */
+/**
+ * How far a machine is with a release. `refused`: its program does not accept the offer. `waiting`:
+ * the rollout has not reached it yet.
+ */
 export type MachineState = 'refused' | 'waiting' | 'fetching' | 'trying' | 'done' | 'failed'
 
 /** A version that a machine has on its disk. */
@@ -93,7 +100,10 @@ export function groupOfMachine(key: string): string | undefined {
   return KEY.exec(key)?.[1]
 }
 
-/** The key of the live value with which a machine asks for packages. @param place as for machineKey(). */
+/**
+ * The key of the live value with which a machine asks for packages.
+ * @param place as for machineKey().
+ */
 export function packagesKey(place: number, group: string): string {
   return machineKey(place, group).replace('machine', 'packages')
 }
@@ -108,7 +118,10 @@ export function asksForPackages(
   return value === true || (Array.isArray(value) && value.includes(name))
 }
 
-/** Reads the live value, and cuts it to its limits. @returns undefined if it is invalid (releases.md 4.1). */
+/**
+ * Reads the live value, and cuts it to its limits.
+ * @returns undefined if it is invalid (releases.md 4.1).
+ */
 export function readMachine(value: unknown): MachineValue | undefined {
   const {
     series,

@@ -1,4 +1,5 @@
-// Batches several messages about small pieces into one, because the overhead of a message each would exceed the content.
+// Batches several messages about small pieces into one, because the overhead of a message each
+// would exceed the content.
 // Spec: files.md.
 
 import { Reader, Writer } from '../base/bytes.ts'
@@ -46,7 +47,8 @@ export class Bundle {
 
 /**
  * The messages in a bundle. Their content is a view.
- * @returns undefined if this is no bundle. @throws WireError unless it matches the grammar (files.md 3.1).
+ * @returns undefined if this is no bundle.
+ * @throws WireError unless it matches the grammar (files.md 3.1).
  */
 export function decodeBundle([frame, ...others]: Frames): BundledMessage[] | undefined {
   if (frame?.[0] !== BUNDLE) return undefined

@@ -1,4 +1,5 @@
-// Decides which piece to request from which holder (a peer that has pieces), and puts the parts together.
+// Decides which piece to request from which holder (a peer that has pieces), and puts the parts
+// together.
 // Spec: files.md.
 
 import { isEqual, type Uuid } from '../base/bytes.ts'
@@ -12,7 +13,10 @@ import { WantedPieces } from './wanted-pieces.ts'
 
 const HOLDER_BYTES_MAX = 2_097_152
 const OPEN_BYTES_MAX = 16_777_216
-/** The most open requests per holder. Caps requests for small pieces, because each request costs the holder memory. */
+/**
+ * The most open requests per holder. Caps requests for small pieces, because each request costs the
+ * holder memory.
+ */
 const HOLDER_REQUESTS_MAX = 64
 /** The most pieces that are requested or being written, because each write needs an open file. */
 const OPEN_MAX = 256
@@ -26,7 +30,10 @@ const SLOW_FACTOR = 4
 const SLOW_MS = 1_000
 /** How many pieces are compared to find a rare one. */
 const SAMPLES = 8
-/** A run of consecutive pieces ends at each multiple of this, so that nodes that fetch the same run diverge again. */
+/**
+ * A run of consecutive pieces ends at each multiple of this, so that nodes that fetch the same run
+ * diverge again.
+ */
 const RUN_PIECES = 256
 
 /** What the caller has to do. */
@@ -110,7 +117,10 @@ export class PieceFetcher {
   /** The total size of the pieces that were requested, or wait for the disk. */
   #openBytes = 0
   #openCount = 0
-  /** The buffers being written, and a pool of free ones. A new buffer for each piece would pile up until garbage collection. */
+  /**
+   * The buffers being written, and a pool of free ones. A new buffer for each piece would pile up
+   * until garbage collection.
+   */
   readonly #writing = new Map<number, Uint8Array>()
   readonly #spare: Uint8Array[] = []
 
@@ -291,7 +301,10 @@ export class PieceFetcher {
     this.#effects.push({ type: 'request', uuid: holder.uuid, piece })
   }
 
-  /** Endgame: once all pieces are requested, the oldest request that an idle holder would fulfil sooner (files.md 4.7). */
+  /**
+   * Endgame: once all pieces are requested, the oldest request that an idle holder would fulfil
+   * sooner (files.md 4.7).
+   */
   #slowest(): SlowRequest | undefined {
     if (this.#wanted.size > 0) return undefined
     let slowest: SlowRequest | undefined
@@ -322,8 +335,9 @@ export class PieceFetcher {
   }
 
   /**
-   * The piece after the holder's last one, preferred because sequential disk access is faster: small files share a folder, and large
-   * pieces are contiguous. With several holders, large pieces are chosen rarest first instead.
+   * The piece after the holder's last one, preferred because sequential disk access is faster:
+   * small files share a folder, and large pieces are contiguous. With several holders, large pieces
+   * are chosen rarest first instead.
    */
   #nextInRun(holder: PieceSource): number | undefined {
     const { lastPiece } = holder
@@ -336,7 +350,10 @@ export class PieceFetcher {
     return this.#holdersOf(piece) <= this.#holdersOf(lastPiece) ? piece : undefined
   }
 
-  /** Rarest first: of a random sample of wanted pieces, the one that this holder has and the fewest others do. */
+  /**
+   * Rarest first: of a random sample of wanted pieces, the one that this holder has and the fewest
+   * others do.
+   */
   #choose(holder: PieceSource): number | undefined {
     let rarest: number | undefined
     let fewest = NEVER
@@ -373,7 +390,10 @@ export class PieceFetcher {
     }
   }
 
-  /** Puts a requested piece back among the wanted ones. Exhausted holders may have it, so they are tried again. */
+  /**
+   * Puts a requested piece back among the wanted ones. Exhausted holders may have it, so they are
+   * tried again.
+   */
   #release(holder: PieceSource, piece: number): void {
     const size = this.#pieces.bytesOf(piece)
     holder.requests.delete(piece)

@@ -19,7 +19,10 @@ export class PieceSet {
     return PieceSet.from(new Uint8Array(Math.ceil(total / 8)).fill(0xff), total)
   }
 
-  /** Reads the bits that another node sent. Missing ones are 0, and those beyond the last piece are ignored. */
+  /**
+   * Reads the bits that another node sent. Missing ones are 0, and those beyond the last piece are
+   * ignored.
+   */
   static from(bits: Uint8Array, total: number): PieceSet {
     const set = new PieceSet(total)
     for (let piece = 0; piece < total; piece++) {

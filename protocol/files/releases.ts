@@ -4,7 +4,10 @@
 import { isSafeName } from './file-names.ts'
 import { shorten } from './shortened-text.ts'
 
-/** The most data paths in a release, and their maximum total length. Limited because each holder repeats them in a live value. */
+/**
+ * The most data paths in a release, and their maximum total length. Limited because each holder
+ * repeats them in a live value.
+ */
 export const DATA_MAX = { paths: 32, length: 2_048 }
 /** How many machines a rollout can let update at the same time. */
 export const TURN_MAX = 64
@@ -19,16 +22,25 @@ const DEPLOY_ID = /^[\da-f]{16}$/
 /** In the order in which they follow each other. */
 const STAGES: readonly Stage[] = ['staged', 'open', 'stopped']
 
-/** `staged`: only machines whose turn it is take the version. `open`: all do. `stopped`: it has failed somewhere, and none does. */
+/**
+ * `staged`: only machines whose turn it is take the version. `open`: all do. `stopped`: it has
+ * failed somewhere, and none does.
+ */
 export type Stage = 'staged' | 'open' | 'stopped'
 
 /** One deploy of a version. */
 export interface Release {
   /** The id of the deploy, which distinguishes deploys of the same files. */
   readonly mark: string
-  /** The application's data paths, in the form of manifest names. The manifest need not list them. A folder ends with `/`. */
+  /**
+   * The application's data paths, in the form of manifest names. The manifest need not list them. A
+   * folder ends with `/`.
+   */
   readonly data: readonly string[]
-  /** Paths that were declared as data by mistake. A machine keeps all its other data paths, even if `data` lacks them. */
+  /**
+   * Paths that were declared as data by mistake. A machine keeps all its other data paths, even if
+   * `data` lacks them.
+   */
   readonly notData?: readonly string[] | undefined
   /** How long the check has to succeed after the trial. */
   readonly probationMs: number
@@ -74,7 +86,10 @@ export function laterOf(one: Release, other: Release | undefined): Release {
   return other && isLaterStage(other.stage, one.stage) ? other : one
 }
 
-/** Whether a value is a list of data paths within the limits. Each path must be inside a top-level folder. */
+/**
+ * Whether a value is a list of data paths within the limits. Each path must be inside a top-level
+ * folder.
+ */
 export function isData(value: unknown): value is string[] {
   const isPath = (path: unknown): boolean =>
     typeof path === 'string' && /\/./.test(path) && isSafeName(path.replace(/\/$/, ''))

@@ -1,4 +1,5 @@
-// Delay-based congestion control: limits the file bytes in flight to one peer, so that they hardly delay other messages.
+// Delay-based congestion control: limits the file bytes in flight to one peer, so that they hardly
+// delay other messages.
 // Spec: files.md.
 
 import { Queue } from '../base/queue.ts'
@@ -6,14 +7,20 @@ import { PART_BYTES } from './files.ts'
 
 /** The largest window. Beyond it, the receiver's limits on open requests are the bottleneck. */
 const BYTES_MAX = 4_194_304
-/** The window grows while fewer than WAITING_MIN bytes are queued on the path, and shrinks while more than WAITING_MAX are. */
+/**
+ * The window grows while fewer than WAITING_MIN bytes are queued on the path, and shrinks while
+ * more than WAITING_MAX are.
+ */
 const WAITING_MIN = 0.6 * PART_BYTES
 const WAITING_MAX = 1.25 * PART_BYTES
 /** Round-trip times vary this much without any queue, because both sides also hash pieces. */
 const NOISE_MS = 1.4
 /** The fraction of a part by which each acknowledgement changes the window. */
 const STEP = 1 / 2
-/** How often the minimum round-trip time is measured again, because a peer may move to a slower network. */
+/**
+ * How often the minimum round-trip time is measured again, because a peer may move to a slower
+ * network.
+ */
 const MEMORY_MS = 4_000
 
 interface SentPart {
@@ -58,7 +65,10 @@ export class SendWindow {
     }
   }
 
-  /** Starts a new measurement of the minimum round-trip time. Shrinks the window to one part, as queued parts inflate that time. */
+  /**
+   * Starts a new measurement of the minimum round-trip time. Shrinks the window to one part, as
+   * queued parts inflate that time.
+   */
   #measureAgain(now: number): void {
     this.#formerMs = this.#shortestMs
     this.#shortestMs = Number.POSITIVE_INFINITY

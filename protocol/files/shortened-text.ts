@@ -1,6 +1,9 @@
 // Shortens the texts that machines report about files and updates.
 
-/** Cuts out the middle, so that a path keeps its file name, and the output of a command its error. @param lengthMax an even number. */
+/**
+ * Cuts out the middle, so that a path keeps its file name, and the output of a command its error.
+ * @param lengthMax an even number.
+ */
 export function shorten(text: string, lengthMax: number): string {
   if (text.length <= lengthMax) return text
   const half = lengthMax / 2

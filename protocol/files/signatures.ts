@@ -1,4 +1,5 @@
-// The publisher's signature on an offer. A fetcher saves it as a "proof", so that an old version cannot be replayed.
+// The publisher's signature on an offer. A fetcher saves it as a "proof", so that an old version
+// cannot be replayed.
 // Spec: signatures.md.
 
 import { utf8 } from '../base/bytes.ts'
@@ -123,7 +124,10 @@ export function laterSigned(one: SignedFacts, other: SignedFacts | undefined): S
   return namesAll ? one : other
 }
 
-/** Adds the proof of a newly fetched version. Keeps only the proof with the highest `at` per signer (signatures.md 3.1). */
+/**
+ * Adds the proof of a newly fetched version. Keeps only the proof with the highest `at` per signer
+ * (signatures.md 3.1).
+ */
 export function withProof(proofs: readonly Proof[], taken: Proof | undefined): readonly Proof[] {
   const proof = readProof(taken)
   if (proof === undefined) return proofs
@@ -140,9 +144,10 @@ export function floorOf(
 }
 
 /**
- * Whether another device's `at` is low enough that a publisher may exceed it. Without a limit, a stolen device could drive `at` to the
- * largest safe integer, which no version could exceed after the revocation. The limit grows with the clock, so that two publishers can
- * still replace each other's versions above AT_FREE (signatures.md 3.2).
+ * Whether another device's `at` is low enough that a publisher may exceed it. Without a limit, a
+ * stolen device could drive `at` to the largest safe integer, which no version could exceed after
+ * the revocation. The limit grows with the clock, so that two publishers can still replace each
+ * other's versions above AT_FREE (signatures.md 3.2).
  */
 export function isWithinReach(at: number, wallMs: number): boolean {
   return at <= AT_FREE + Math.max(0, wallMs)

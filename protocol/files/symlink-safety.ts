@@ -14,8 +14,9 @@ const UNKNOWN = 'the link goes up from a folder that is not shared'
 const ENDLESS = 'the link leads in a circle, or through too many names'
 
 /**
- * The links that must not be created, because they leave the top folder that they are in, directly or through other links
- * (files.md 2.8). Only `/` separates names here, so Windows also has to refuse targets with `\` or `:`.
+ * The links that must not be created, because they leave the top folder that they are in, directly
+ * or through other links (files.md 2.8). Only `/` separates names here, so Windows also has to
+ * refuse targets with `\` or `:`.
  */
 export function leavingLinks({
   folders,
@@ -29,7 +30,10 @@ export function leavingLinks({
   })
 }
 
-/** Resolves a link as a system does. @returns why it is unsafe, if it is. */
+/**
+ * Resolves a link as a system does.
+ * @returns why it is unsafe, if it is.
+ */
 function follow(
   { name }: LinkEntry,
   folders: ReadonlySet<string>,
@@ -53,7 +57,8 @@ function follow(
     const next = ahead.pop()
     if (next === undefined) return undefined
     if (next === '..') {
-      // Refuse `..` below a folder that the offer lacks, because the receiver may have its own symlink there.
+      // Refuse `..` below a folder that the offer lacks, because the receiver may have its own
+      // symlink there.
       if (!folders.has(place)) return UNKNOWN
       place = parentOf(place)
     } else if (next !== '' && next !== '.') place = `${place}/${next}`

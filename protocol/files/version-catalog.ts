@@ -1,4 +1,5 @@
-// Merges the version metadata that holders announce. Ancestry and stage only grow, so the order of arrival is irrelevant.
+// Merges the version metadata that holders announce. Ancestry and stage only grow, so the order of
+// arrival is irrelevant.
 // Spec: releases.md.
 
 import { RecentMap } from '../base/recent-map.ts'
@@ -25,7 +26,10 @@ export class VersionCatalog {
   readonly #stops = new RecentMap<string, Stop>(KNOWN_MAX)
   readonly #isEnforced: () => boolean
 
-  /** @param isEnforced whether only the signer of a signed version is trusted for its metadata (signatures.md 2.3). */
+  /**
+   * @param isEnforced whether only the signer of a signed version is trusted for its metadata
+   *   (signatures.md 2.3).
+   */
   constructor(isEnforced = (): boolean => false) {
     this.#isEnforced = isEnforced
   }
@@ -56,7 +60,10 @@ export class VersionCatalog {
     })
   }
 
-  /** Adds known metadata to peers' offers. Drops offers without ancestry whose version is known with more metadata (releases.md 3.5). */
+  /**
+   * Adds known metadata to peers' offers. Drops offers without ancestry whose version is known with
+   * more metadata (releases.md 3.5).
+   */
   versionsIn(key: string, announced: readonly OfferValue[]): OfferValue[] {
     const all = announced.map((value) => this.complete(key, value))
     if (all.every(({ replaces }) => replaces !== undefined)) return all

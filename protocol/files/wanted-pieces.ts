@@ -1,4 +1,5 @@
-// The pieces that a node still has to request. Adding, removing and picking a random one take constant time.
+// The pieces that a node still has to request. Adding, removing and picking a random one take
+// constant time.
 
 /** An unordered set of piece numbers, with access by index. */
 export class WantedPieces {
@@ -8,7 +9,10 @@ export class WantedPieces {
   #size = 0
   #random: number
 
-  /** @param seed any number. Nodes with different seeds draw different pieces, and can exchange them. */
+  /**
+   * @param seed any number. Nodes with different seeds draw different pieces, and can exchange
+   *   them.
+   */
   constructor(total: number, seed: number) {
     this.#pieces = new Uint32Array(total)
     this.#places = new Uint32Array(total)

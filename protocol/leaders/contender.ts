@@ -18,7 +18,10 @@ export interface ContenderEffect {
   readonly message: LeaderMessage
 }
 
-/** The state machine of a contender. All times are on a clock that keeps running during system sleep. */
+/**
+ * The state machine of a contender. All times are on a clock that keeps running during system
+ * sleep.
+ */
 export abstract class Contender {
   protected constraints: ElectionConstraints = { term: 0, isBarred: false, hasRival: false }
   protected readonly config: ElectionConfig
@@ -102,7 +105,9 @@ export abstract class Contender {
     return this.random() * PAUSE_MAX_MS
   }
 
-  /** Ends the lease. The contender then stays idle until resign(), because its work may still run. */
+  /**
+   * Ends the lease. The contender then stays idle until resign(), because its work may still run.
+   */
   protected endLease(): void {
     this.leaseEndsAt = undefined
     this.actAt = NEVER

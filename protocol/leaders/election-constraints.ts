@@ -1,5 +1,5 @@
-// Derives the constraints on a contender from the other members: the highest known term, and whether nodes with other options have
-// priority.
+// Derives the constraints on a contender from the other members: the highest known term, and
+// whether nodes with other options have priority.
 // Spec: leaders.md.
 
 import { NEVER } from '../base/time.ts'
@@ -13,11 +13,17 @@ import {
 } from './leaders.ts'
 import { type Member, takeCensus, vouchedTerm } from './members.ts'
 
-/** The constraints on a contender that come from the members' live values, not from election messages. */
+/**
+ * The constraints on a contender that come from the members' live values, not from election
+ * messages.
+ */
 export interface ElectionConstraints {
   /** The highest term that this node has seen. */
   readonly term: number
-  /** Whether the contender must not begin a term, because nodes with another configuration have priority. */
+  /**
+   * Whether the contender must not begin a term, because nodes with another configuration have
+   * priority.
+   */
   readonly isBarred: boolean
   /** Whether a node with another election configuration leads. */
   readonly hasRival: boolean
@@ -28,7 +34,10 @@ export class ConstraintTracker {
   readonly #config: ElectionConfig
   #term = 0
   #isOutranked = false
-  /** How long a leader with another configuration may need to stop its work. Undefined if there is no such leader. */
+  /**
+   * How long a leader with another configuration may need to stop its work. Undefined if there is
+   * no such leader.
+   */
   #rivalGraceMs: number | undefined
   #graceEndsAt = -NEVER
 
@@ -67,7 +76,10 @@ export class ConstraintTracker {
   }
 }
 
-/** Whether two nodes accept each other's messages. Nodes without voters always do, because yielding is better than having two leaders. */
+/**
+ * Whether two nodes accept each other's messages. Nodes without voters always do, because yielding
+ * is better than having two leaders.
+ */
 export function canShareRole(one: ElectionConfig, other: ElectionConfig): boolean {
   return (one.voters.length === 0 && other.voters.length === 0) || isSameConfig(one, other)
 }

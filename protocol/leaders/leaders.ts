@@ -1,4 +1,5 @@
-// The messages with which nodes elect the leader of a role, and the timing constants that they share.
+// The messages with which nodes elect the leader of a role, and the timing constants that they
+// share.
 // Spec: leaders.md.
 
 import { Reader, Writer } from '../base/bytes.ts'
@@ -13,8 +14,8 @@ export const VOTERS_MAX = 7
 /** The range of `leaseMs`. */
 export const LEASE_MS = { min: 1_000, max: 3_600_000 } as const
 /**
- * The leader uses only this fraction of the time that the voters promise it. The rest covers clocks that drift, and work that takes a
- * moment to end.
+ * The leader uses only this fraction of the time that the voters promise it. The rest covers clocks
+ * that drift, and work that takes a moment to end.
  */
 export const LEASE_SHARE = 0.8
 /** How often a leader renews within `leaseMs`. */
@@ -23,7 +24,10 @@ export const RENEWALS = 5
 export const PAUSE_MAX_MS = 300
 /** The highest valid term. It leaves headroom below 2^53, so that terms stay safe integers. */
 export const TERM_MAX = 9e15
-/** The most that one message or value can raise the known term. Real elections would take decades to raise it this far. */
+/**
+ * The most that one message or value can raise the known term. Real elections would take decades to
+ * raise it this far.
+ */
 export const TERM_STEP_MAX = 2 ** 32
 
 /** What all nodes of a role have to agree on. */
@@ -35,7 +39,10 @@ export interface ElectionConfig {
 
 /** One attempt to lead, and the term that may follow from it. */
 export interface Claim {
-  /** A random id, so that promises do not carry over to a restarted or cloned node with the same uuid. */
+  /**
+   * A random id, so that promises do not carry over to a restarted or cloned node with the same
+   * uuid.
+   */
   readonly id: number
   readonly term: number
 }
@@ -70,12 +77,18 @@ export function isTerm(value: unknown): value is number {
   return Number.isInteger(value) && (value as number) >= 0 && (value as number) <= TERM_MAX
 }
 
-/** Whether a term that a single node reports is plausible: at most TERM_STEP_MAX above the known one. */
+/**
+ * Whether a term that a single node reports is plausible: at most TERM_STEP_MAX above the known
+ * one.
+ */
 export function isInReach(term: number, knownTerm: number): boolean {
   return term <= knownTerm + TERM_STEP_MAX
 }
 
-/** A new claim. @param random returns a number from 0 to below 1. */
+/**
+ * A new claim.
+ * @param random returns a number from 0 to below 1.
+ */
 export function drawClaim(term: number, random: () => number): Claim {
   return { id: Math.floor(random() * 2 ** 48), term }
 }
@@ -96,7 +109,10 @@ export function encodeLeaderMessage(config: ElectionConfig, message: LeaderMessa
   return writer.finish()
 }
 
-/** Reads a frame. Later versions may add bytes at its end. @throws WireError if it is no message. */
+/**
+ * Reads a frame. Later versions may add bytes at its end.
+ * @throws WireError if it is no message.
+ */
 export function decodeLeaderMessage(frame: Uint8Array): {
   readonly config: ElectionConfig
   readonly message: LeaderMessage

@@ -22,7 +22,10 @@ const PATIENCE_LEASES = 2
 /** A claim, from its ASK until its RELEASE. */
 interface Attempt {
   readonly claim: Claim
-  /** By round: when the lease would end if a majority granted that round. Expired rounds are removed. */
+  /**
+   * By round: when the lease would end if a majority granted that round. Expired rounds are
+   * removed.
+   */
   readonly requests: Map<number, number>
   /** By voter: when the lease of the last round that the voter has granted ends. */
   readonly grants: Map<string, number>
@@ -44,7 +47,10 @@ export class MajorityContender extends Contender {
   /** Whether the answers to the last PROBE are recent enough for an ASK. */
   #isProbing = false
   #attempt: Attempt | undefined
-  /** How many attempts since the last victory have timed out waiting for the voters' disks. Each doubles the timeout. */
+  /**
+   * How many attempts since the last victory have timed out waiting for the voters' disks. Each
+   * doubles the timeout.
+   */
   #timeoutCount = 0
 
   constructor(config: ElectionConfig, random: () => number, now: number) {
@@ -123,7 +129,10 @@ export class MajorityContender extends Contender {
     this.send('voters', { type: 'ask', claim })
   }
 
-  /** Keeps renewing a claim, to hold off rivals while the voters save it. Saving may take longer than a lease. */
+  /**
+   * Keeps renewing a claim, to hold off rivals while the voters save it. Saving may take longer
+   * than a lease.
+   */
   #keepAsking(attempt: Attempt, now: number): void {
     const patienceMs = PATIENCE_LEASES * this.config.leaseMs * 2 ** this.#timeoutCount
     if (this.#isHopeless(attempt, now)) this.begin(now)
@@ -169,7 +178,10 @@ export class MajorityContender extends Contender {
     this.#renew(attempt, now)
   }
 
-  /** Starts over if the voters that answered the PROBE can no longer form a majority. Silent voters may be powered off. */
+  /**
+   * Starts over if the voters that answered the PROBE can no longer form a majority. Silent voters
+   * may be powered off.
+   */
   #handleRefusal({ refusers }: Attempt, name: string, now: number): void {
     refusers.add(name)
     const remaining = [...this.#freeAt.keys()].filter((voter) => !refusers.has(voter))

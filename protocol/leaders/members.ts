@@ -1,10 +1,14 @@
-// The status that each node of a role publishes as a live value, and what is derived from it: leader, term and missing voters.
+// The status that each node of a role publishes as a live value, and what is derived from it:
+// leader, term and missing voters.
 // Spec: leaders.md.
 
 import type { Uuid } from '../base/bytes.ts'
 import { type ElectionConfig, isSameConfig, isTerm, majorityOf, VOTERS_MAX } from './leaders.ts'
 
-/** The highest term that voters can vouch for. It leaves headroom for a million steps of TERM_STEP_MAX. */
+/**
+ * The highest term that voters can vouch for. It leaves headroom for a million steps of
+ * TERM_STEP_MAX.
+ */
 const VOUCHED_TERM_MAX = 2 ** 52
 
 /** Who has sent a message. */
@@ -49,7 +53,9 @@ export function readMemberStatus(value: unknown): MemberStatus | undefined {
   return { voters, leaseMs, votes: votes === true, contends: contends === true, leads }
 }
 
-/** The highest term that a live value names, or 0. The terms of a role without voters do not count. */
+/**
+ * The highest term that a live value names, or 0. The terms of a role without voters do not count.
+ */
 export function termIn(value: unknown): number {
   const { term } = Object(value)
   const status = readMemberStatus(value)
@@ -57,8 +63,9 @@ export function termIn(value: unknown): number {
 }
 
 /**
- * The highest term reached by more than half of the voters that have a term, or 0. A node that is far behind jumps to this term. Requires a
- * majority of the voters to be connected, so that the first voter to connect does not decide alone.
+ * The highest term reached by more than half of the voters that have a term, or 0. A node that is
+ * far behind jumps to this term. Requires a majority of the voters to be connected, so that the
+ * first voter to connect does not decide alone.
  */
 export function vouchedTerm(config: ElectionConfig, members: readonly Member[]): number {
   const voters = config.voters.flatMap((voter) => {
@@ -80,7 +87,10 @@ export function leaderAmong(members: readonly Member[]): Member | undefined {
     .sort((one, other) => other.leads - one.leads || (one.uuid < other.uuid ? -1 : 1))[0]
 }
 
-/** The election configuration that most members have. @param members at least one. */
+/**
+ * The election configuration that most members have.
+ * @param members at least one.
+ */
 export function commonConfig(members: readonly Member[]): ElectionConfig {
   const countOf = (one: Member) => members.filter((other) => isSameConfig(one, other)).length
   const counts = members.map(countOf)

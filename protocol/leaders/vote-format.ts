@@ -5,7 +5,10 @@ import { fromUtf8, isEqual, utf8 } from '../base/bytes.ts'
 import { type Claim, isTerm } from './leaders.ts'
 
 const VERSION = 1
-/** Lines are padded to this size, so that a vote file never grows and can be overwritten even on a full disk. */
+/**
+ * Lines are padded to this size, so that a vote file never grows and can be overwritten even on a
+ * full disk.
+ */
 const LINE_BYTES = 128
 
 /** What a voter has to know after a restart. */
@@ -16,7 +19,10 @@ export interface Vote {
   readonly leaseMs: number
 }
 
-/** The names of a role's two vote files. The role is escaped, so that names are also unique on FAT and Windows. */
+/**
+ * The names of a role's two vote files. The role is escaped, so that names are also unique on FAT
+ * and Windows.
+ */
 export function voteFilesOf(role: string): [string, string] {
   const spell = (byte: number) => {
     const letter = String.fromCharCode(byte)

@@ -5,12 +5,18 @@ import type { Uuid } from '../base/bytes.ts'
 import { type Claim, isInReach, isSameClaim, type LeaderMessage, RENEWALS } from './leaders.ts'
 import type { Vote } from './vote-format.ts'
 
-/** What the caller has to do. After `save`, it calls handleSaved(); if the disk refuses, it discards the voter. */
+/**
+ * What the caller has to do. After `save`, it calls handleSaved(); if the disk refuses, it discards
+ * the voter.
+ */
 export type VoterEffect =
   | { readonly type: 'send'; readonly to: Uuid; readonly message: LeaderMessage }
   | { readonly type: 'save'; readonly vote: Vote }
 
-/** The state machine of a voter. It needs no timer, because it checks the time whenever a message arrives. */
+/**
+ * The state machine of a voter. It needs no timer, because it checks the time whenever a message
+ * arrives.
+ */
 export class Voter {
   readonly #leaseMs: number
   readonly #effects: VoterEffect[] = []
@@ -25,7 +31,10 @@ export class Voter {
   /** The grant that waits for the disk. */
   #unsaved: VoterEffect | undefined
 
-  /** @param saved the last vote on the disk. Its `leaseMs` is the longest that an earlier promise can have. */
+  /**
+   * @param saved the last vote on the disk. Its `leaseMs` is the longest that an earlier promise
+   *   can have.
+   */
   constructor(leaseMs: number, saved: Vote, now: number) {
     this.#leaseMs = leaseMs
     this.#savedAtStart = saved.claim
@@ -39,7 +48,10 @@ export class Voter {
     return this.#knownTerm
   }
 
-  /** The voter casts no new vote before this time, because promises made before it started may still be in force. */
+  /**
+   * The voter casts no new vote before this time, because promises made before it started may still
+   * be in force.
+   */
   get waitEndsAt(): number {
     return this.#waitEndsAt
   }
@@ -95,7 +107,10 @@ export class Voter {
     return claim.term >= this.#knownTerm
   }
 
-  /** Promises to back a claim. Saves a new term even if this voter missed its election, so that it survives another voter's disk loss. */
+  /**
+   * Promises to back a claim. Saves a new term even if this voter missed its election, so that it
+   * survives another voter's disk loss.
+   */
   #back(from: Uuid, claim: Claim, now: number): void {
     this.#promise = { claim, endsAt: now + this.#leaseMs }
     this.handleTerm(claim.term)

@@ -1,4 +1,5 @@
-// A contender for a role without voters: it leads after one lease without hearing a leader, and gives way to a later leader.
+// A contender for a role without voters: it leads after one lease without hearing a leader, and
+// gives way to a later leader.
 // Spec: leaders.md.
 
 import type { Uuid } from '../base/bytes.ts'
@@ -22,7 +23,10 @@ export class VoterlessContender extends Contender {
   /** The claim of the last LEAD. */
   #followed: Claim | undefined
   #leadAt = 0
-  /** Whether it has yielded to another leader. It then sends no RELEASE, which would make the role look free. */
+  /**
+   * Whether it has yielded to another leader. It then sends no RELEASE, which would make the role
+   * look free.
+   */
   #hasGivenWay = false
 
   /** @param uuid of this node. */

@@ -26,7 +26,10 @@ export class ClockOffset {
     return Math.min(this.#lowestMs, this.#formerMs)
   }
 
-  /** Adds a sample. The lowest sample is the most accurate, because each one includes the transit time of its message. */
+  /**
+   * Adds a sample. The lowest sample is the most accurate, because each one includes the transit
+   * time of its message.
+   */
   sample(offsetMs: number, now: number): void {
     if (now - this.#windowAt >= WINDOW_MS) {
       this.#formerMs = this.#lowestMs

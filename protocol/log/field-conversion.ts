@@ -1,5 +1,6 @@
-// Converts any value of a program to a tree that JSON can hold: literals, strings, and branches with more parts. It reads lazily, so a huge
-// value costs little. It never throws, whatever the getters and proxies of the program do.
+// Converts any value of a program to a tree that JSON can hold: literals, strings, and branches
+// with more parts. It reads lazily, so a huge value costs little. It never throws, whatever the
+// getters and proxies of the program do.
 // Spec: log.md 4.4.
 
 /** Limits for fields: bytes of JSON, number of values, and depth (log.md 4.3). */
@@ -78,7 +79,10 @@ function convert(value: unknown, source: unknown, { parents, known }: Path): Par
   return new Branch(contents, { parents: [...parents, source as object], known })
 }
 
-/** Whether to use a value's toJSON(). Not for a Buffer, where it copies all bytes, nor for an error, where it may omit the stack. */
+/**
+ * Whether to use a value's toJSON(). Not for a Buffer, where it copies all bytes, nor for an error,
+ * where it may omit the stack.
+ */
 function hasOwnJson(value: unknown): value is { toJSON(): unknown } {
   return hasToJson(value) && !ArrayBuffer.isView(value) && !isError(value)
 }
@@ -91,7 +95,10 @@ function isError(value: unknown): value is Error {
   return value instanceof Error || tagOf(value) === 'Error'
 }
 
-/** Unlike instanceof, the tag also fits objects of another realm, such as the sandbox of a test runner. */
+/**
+ * Unlike instanceof, the tag also fits objects of another realm, such as the sandbox of a test
+ * runner.
+ */
 function tagOf(value: unknown): string {
   return Object.prototype.toString.call(value).slice('[object '.length, -1)
 }
@@ -131,7 +138,10 @@ function contentsOf(value: object): Contents | string {
   return text.startsWith('[object ') ? `[${name}]` : text
 }
 
-/** The fields of an error. If it has a toJSON(), that selects the extra fields, because it may hide a secret. */
+/**
+ * The fields of an error. If it has a toJSON(), that selects the extra fields, because it may hide
+ * a secret.
+ */
 function contentsOfError(error: Error): Contents {
   const own: object = Object(hasToJson(error) ? attempt(() => error.toJSON()) : error)
   const isList = Array.isArray(own) || own instanceof String

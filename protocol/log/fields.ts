@@ -1,5 +1,6 @@
-// Writes the fields of a record as JSON within the limits that collectors enforce. Fields that are too large share the size budget equally:
-// the small ones stay whole, and the large ones are truncated and marked with an ellipsis.
+// Writes the fields of a record as JSON within the limits that collectors enforce. Fields that are
+// too large share the size budget equally: the small ones stay whole, and the large ones are
+// truncated and marked with an ellipsis.
 // Spec: log.md 4.3 and 4.4.
 
 import { utf8 } from '../base/bytes.ts'
@@ -25,7 +26,10 @@ interface Size {
 const BUDGET: Size = { values: FIELDS_VALUES_MAX + 1, bytes: LOG_FIELDS_BYTES_MAX }
 /** Enough for any number, and for a truncation marker. */
 const MARKER_BYTES = 32
-/** Up to this many leading items of a list are kept by truncating them. Later items are omitted unless they fit whole. */
+/**
+ * Up to this many leading items of a list are kept by truncating them. Later items are omitted
+ * unless they fit whole.
+ */
 const ITEMS_MIN = 8
 
 /** Converts fields to JSON. It never throws, and shortens only what is too large (log.md 4.4). */
@@ -38,7 +42,10 @@ export function jsonFor(fields: LogFields | undefined): string {
   return fit(isObject ? part : partOf({ value: fields }), BUDGET)
 }
 
-/** The fast path for fields that are few, short and flat, as nearly all are. Undefined for other fields. */
+/**
+ * The fast path for fields that are few, short and flat, as nearly all are. Undefined for other
+ * fields.
+ */
 function plainJsonOf(fields: LogFields): string | undefined {
   try {
     if (Object.getPrototypeOf(fields) !== Object.prototype) return undefined
@@ -113,7 +120,9 @@ function bytesOf(value: Exclude<Part, Branch>): number {
   return /^[ -~]*$/.test(json) ? json.length : utf8(json).length
 }
 
-/** The overhead of an entry in addition to its value: the key, and a comma or the closing bracket. */
+/**
+ * The overhead of an entry in addition to its value: the key, and a comma or the closing bracket.
+ */
 function frameBytesOf({ contents }: Branch, index: number): number {
   return contents.isList ? 1 : bytesOf(contents.entries[index]?.[0] ?? '') + 2
 }
@@ -143,7 +152,8 @@ function fitBranch(branch: Branch, budget: Size): string {
   )
   const fitAt = (index: number, bytes: number) =>
     fit(branch.at(index), { values: values[index] as number, bytes })
-  // A part with too many values gets truncated, so its size in bytes is known only after serializing it.
+  // A part with too many values gets truncated, so its size in bytes is known only after
+  // serializing it.
   const wanted = sizes.map((size, index) =>
     values[index] === size.values ? undefined : fitAt(index, budget.bytes),
   )
@@ -155,7 +165,10 @@ function fitBranch(branch: Branch, budget: Size): string {
   return join(branch, jsons)
 }
 
-/** The sizes of the entries that stay. An object keeps as many keys as it can, and a list prefers whole items. */
+/**
+ * The sizes of the entries that stay. An object keeps as many keys as it can, and a list prefers
+ * whole items.
+ */
 function chooseEntries(branch: Branch, budget: Size): Size[] {
   const { isList, entries, count } = branch.contents
   const sizes: Size[] = []
@@ -178,7 +191,10 @@ function chooseEntries(branch: Branch, budget: Size): Size[] {
   return sizes
 }
 
-/** Max-min fair sharing: divides `total` equally, and redistributes what small needs do not use among the larger needs. */
+/**
+ * Max-min fair sharing: divides `total` equally, and redistributes what small needs do not use
+ * among the larger needs.
+ */
 function share(needs: readonly number[], total: number): number[] {
   const shares: number[] = []
   let rest = total

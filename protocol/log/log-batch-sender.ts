@@ -1,5 +1,6 @@
-// Sends the log of a node to the collectors among its peers. Each has a sliding window of unconfirmed batches, so logs neither fill a
-// peer's queue nor delay other messages for long. Each collector has only read positions, not a copy of the records. Spec: log.md 7.
+// Sends the log of a node to the collectors among its peers. Each has a sliding window of
+// unconfirmed batches, so logs neither fill a peer's queue nor delay other messages for long. Each
+// collector has only read positions, not a copy of the records. Spec: log.md 7.
 
 import type { Uuid } from '../base/bytes.ts'
 import { RecentMap } from '../base/recent-map.ts'
@@ -72,26 +73,36 @@ interface Reader {
   dropped: number
 }
 
-/** After a batch, further records are coalesced for this long, unless they are errors or the batch was full. */
+/**
+ * After a batch, further records are coalesced for this long, unless they are errors or the batch
+ * was full.
+ */
 const PAUSE_MS = 50
 /**
- * A confirmation takes as much WiFi airtime as a small batch, so a small batch asks for one only after ASK_MS. If no batch follows, an
- * empty one asks after ASK_MS_MAX.
+ * A confirmation takes as much WiFi airtime as a small batch, so a small batch asks for one only
+ * after ASK_MS. If no batch follows, an empty one asks after ASK_MS_MAX.
  */
 const ASK_MS = 500
 const ASK_MS_MAX = 750
 /** Batches with errors bypass the window until this many bytes of them are in flight. */
 const RUSHED_BYTES_MAX = 114_688
-/** Other pending records are sent along with an error, until the window is exceeded by this much. */
+/**
+ * Other pending records are sent along with an error, until the window is exceeded by this much.
+ */
 const EXCESS_BYTES_MAX = 16_384
 const UNSAVED_MAX = 64
 /** A collector counts as unresponsive once a batch has been unconfirmed for this long. */
 const READING_MS = 1_000
-/** The limits of flush(), which cannot wait. A new connection accepts this much without blocking. */
+/**
+ * The limits of flush(), which cannot wait. A new connection accepts this much without blocking.
+ */
 const FLUSHED = { recordsMax: NEVER, bytesMax: 65_536 }
 /** The maximum number of collectors on one peer. */
 const READERS_MAX = 8
-/** How many departed collectors are remembered, so that one that returns resumes at its read position. */
+/**
+ * How many departed collectors are remembered, so that one that returns resumes at its read
+ * position.
+ */
 const FORMER_MAX = 16
 
 /** Sends the log of one node to collectors over its sessions with peers. */
@@ -140,7 +151,10 @@ export class LogCourier {
     return this.isSent && [...this.#readers.values()].every(({ window }) => !window.inFlight.length)
   }
 
-  /** Whether a collector has received errors, or warnings of the application, and is about to save them. */
+  /**
+   * Whether a collector has received errors, or warnings of the application, and is about to save
+   * them.
+   */
   get isSaving(): boolean {
     const urgent = this.runs.flatMap((run) => urgentOf(run))
     return [...this.#readers.values()].some(({ unsaved }) =>
@@ -151,8 +165,9 @@ export class LogCourier {
   }
 
   /**
-   * Whether some records have reached no collector that saves records, although the last such collector wanted their level. Records that
-   * the node logs about its own shutdown, after flush(), do not count.
+   * Whether some records have reached no collector that saves records, although the last such
+   * collector wanted their level. Records that the node logs about its own shutdown, after flush(),
+   * do not count.
    */
   get hasUndelivered(): boolean {
     return [...this.#own.levelBuffers].some(([level, levelBuffer]) => {
@@ -170,8 +185,10 @@ export class LogCourier {
   }
 
   /**
-   * Whether any error or application record has reached no collector. Info and debug records count only if collectors want their level.
-   * @param flushedAt when flush() sent the records to the connected collectors. Undefined if it has not.
+   * Whether any error or application record has reached no collector. Info and debug records count
+   * only if collectors want their level.
+   * @param flushedAt when flush() sent the records to the connected collectors. Undefined if it has
+   *   not.
    */
   hasUnseen(flushedAt: number | undefined): boolean {
     const readers = [...this.#readers.values()]
@@ -186,7 +203,10 @@ export class LogCourier {
     return urgentOf(this.#own, positionOf, Math.max(wanted, LOG_LEVELS.warning)).length > 0
   }
 
-  /** Sets the earlier runs, restored from the state folder, whose records are sent before those of the current run. */
+  /**
+   * Sets the earlier runs, restored from the state folder, whose records are sent before those of
+   * the current run.
+   */
   setEarlierRuns(earlier: readonly LogRun[]): void {
     this.#earlier = earlier
     for (const reader of this.#readers.values()) reader.doneCount = -1
@@ -216,7 +236,8 @@ export class LogCourier {
     const sent = reader.window.confirm(subscription.confirmed, now)
     if (sent !== undefined) {
       reader.positions = sent.positions
-      // If the list is too long, drop a batch from the middle. That is safe, because later read positions include earlier ones.
+      // If the list is too long, drop a batch from the middle. That is safe, because later read
+      // positions include earlier ones.
       if (reader.unsaved.push(sent) > UNSAVED_MAX) reader.unsaved.splice(UNSAVED_MAX / 2, 1)
     }
 
@@ -258,7 +279,8 @@ export class LogCourier {
     return [...this.#readers.values()].flatMap((reader) => {
       const { inFlight, freeBytes } = reader.window
       const rushedBytes = bytesOf(inFlight.filter(({ isRushed }) => isRushed))
-      // Earlier runs must be sent first, so that the collector reports the restart after their records.
+      // Earlier runs must be sent first, so that the collector reports the restart after their
+      // records.
       if (!reader.hasMet || rushedBytes >= RUSHED_BYTES_MAX) return []
       const options = this.#packOptionsOf(reader, run, instant)
       const all = freeBytes > -EXCESS_BYTES_MAX ? pack(run, options) : undefined
@@ -269,7 +291,10 @@ export class LogCourier {
     })
   }
 
-  /** The messages to send if there is no time to wait: the latest records, and gaps for the others. They ask for no confirmation. */
+  /**
+   * The messages to send if there is no time to wait: the latest records, and gaps for the others.
+   * They ask for no confirmation.
+   */
   flush(instant: LogInstant): PeerMessage[] {
     const messages: PeerMessage[] = []
     const run = this.#own
@@ -411,14 +436,17 @@ export class LogCourier {
   }
 }
 
-/** Whether the window has room for a batch. A full window always has a confirmation pending, since unnumbered batches cannot fill it. */
+/**
+ * Whether the window has room for a batch. A full window always has a confirmation pending, since
+ * unnumbered batches cannot fill it.
+ */
 function hasCapacity({ window }: Reader): boolean {
   return window.freeBytes >= STEP_BYTES / 2
 }
 
 /**
- * Skips records that a collector received before this start, or a cron job would resend them to a viewer at every start. Runs with unsaved
- * errors are still resent (log.md 8.4).
+ * Skips records that a collector received before this start, or a cron job would resend them to a
+ * viewer at every start. Runs with unsaved errors are still resent (log.md 8.4).
  */
 function withoutSeen(run: LogRun, positions: ReadPositions): ReadPositions {
   const seen = [...run.levelBuffers.values()].filter(
@@ -459,8 +487,8 @@ function messageOf(
 }
 
 /**
- * The current time, on the uptime scale of a run. Only a wall clock can say how long the machine was off, but the run must have ended
- * before this boot (log.md 7.7).
+ * The current time, on the uptime scale of a run. Only a wall clock can say how long the machine
+ * was off, but the run must have ended before this boot (log.md 7.7).
  */
 function presentOf({ boot }: LogRun, { bootMs }: Reader, { at }: LogInstant): number {
   if (boot === undefined) return at

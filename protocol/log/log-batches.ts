@@ -6,9 +6,15 @@ import { WireError } from '../base/errors.ts'
 import { TEXT_BYTES_MAX } from '../zre/zre.ts'
 import { LOG_LEVELS } from './log.ts'
 
-/** The header by which a node announces that its collector (see X-ZRELOG) also accepts records over the log channel. */
+/**
+ * The header by which a node announces that its collector (see X-ZRELOG) also accepts records over
+ * the log channel.
+ */
 export const LOG_CHANNEL_HEADER = 'lyre-collector'
-/** The maximum overhead of a message in addition to its entries: its own header, that of a WHISPER, and the channel prefix. */
+/**
+ * The maximum overhead of a message in addition to its entries: its own header, that of a WHISPER,
+ * and the channel prefix.
+ */
 export const BATCH_HEAD_BYTES = 400
 /** The maximum overhead of an entry in addition to its record. */
 export const ENTRY_HEAD_BYTES = 26
@@ -26,13 +32,19 @@ export interface LogSubscription {
   readonly bytesMax: number
   /** The collector's wall clock, in milliseconds since 1970. */
   readonly timeMs: number
-  /** A cumulative acknowledgement: the collector has received all batches up to this number. 0 acknowledges none. */
+  /**
+   * A cumulative acknowledgement: the collector has received all batches up to this number. 0
+   * acknowledges none.
+   */
   readonly confirmed: number
   /** Like `confirmed`, but for the batches that the collector has saved. */
   readonly kept: number
 }
 
-/** A record, or a gap for records that the node no longer has. `ageMs` is the age of the record, or a gap's last record, when sent. */
+/**
+ * A record, or a gap for records that the node no longer has. `ageMs` is the age of the record, or
+ * a gap's last record, when sent.
+ */
 export type BatchEntry =
   | { readonly type: 'record'; readonly ageMs: number; readonly octets: Uint8Array }
   | {
@@ -47,7 +59,10 @@ export type BatchEntry =
 export interface LogBatch {
   readonly type: 'batch'
   readonly reader: number
-  /** 0 if the node wants no acknowledgement of this batch. Acknowledging a later batch covers this one too. */
+  /**
+   * 0 if the node wants no acknowledgement of this batch. Acknowledging a later batch covers this
+   * one too.
+   */
   readonly number: number
   /** When it was sent, by the uptime of the node. */
   readonly sentAt: number
@@ -100,7 +115,10 @@ export function encodeLogMessage(message: LogMessage): Uint8Array {
   return writer.finish()
 }
 
-/** @returns undefined for an unknown message type, which comes from a later version. @throws WireError */
+/**
+ * @returns undefined for an unknown message type, which comes from a later version.
+ * @throws WireError
+ */
 export function decodeLogMessage(bytes: Uint8Array): LogMessage | undefined {
   const from = new Reader(bytes, RULE)
   const kind = from.u8()

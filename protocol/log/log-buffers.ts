@@ -1,5 +1,6 @@
-// The records of one run of a node. Each level has its own ring buffer, so routine records never evict an error. Records are encoded once
-// for all collectors, in one batch per event loop turn, which halves the cost of a few records among thousands of messages.
+// The records of one run of a node. Each level has its own ring buffer, so routine records never
+// evict an error. Records are encoded once for all collectors, in one batch per event loop turn,
+// which halves the cost of a few records among thousands of messages.
 // Spec: log.md 4.1 and 5.3.
 
 import { cut, type Uuid } from '../base/bytes.ts'
@@ -72,7 +73,10 @@ export class LevelBuffer<Kept extends KeptRecord = KeptRecord> {
   #lastNonStatus = 0
   #bytes = 0
 
-  /** `count` is the sequence before the first record that will be added. A restored buffer starts from its saved counters. */
+  /**
+   * `count` is the sequence before the first record that will be added. A restored buffer starts
+   * from its saved counters.
+   */
   constructor({ count = 0, safe = 0, given = 0, seen = 0, droppedAt = 0 } = {}) {
     this.#last = count
     this.safe = safe
@@ -142,7 +146,9 @@ export interface LogRun {
   readonly beganAt: number
   /** By level. */
   readonly levelBuffers: ReadonlyMap<number, LevelBuffer>
-  /** Set if the machine has rebooted since this run, so that its uptimes refer to an earlier boot. */
+  /**
+   * Set if the machine has rebooted since this run, so that its uptimes refer to an earlier boot.
+   */
   readonly boot?: {
     /** The last uptime that is known of that boot. */
     readonly endedAt: number
@@ -152,7 +158,8 @@ export interface LogRun {
 }
 
 /**
- * Returns the buffers that hold unsaved urgent records: any error, or a warning from the application.
+ * Returns the buffers that hold unsaved urgent records: any error, or a warning from the
+ * application.
  * @param positionOf returns the last sequence number of a buffer that counts as saved.
  * @param levelMax the least severe level at which records of the application are included.
  */
@@ -168,7 +175,8 @@ export function urgentOf(
 }
 
 /**
- * Chooses which records to keep within the limits: the most severe level first, and within a level the latest records of each run.
+ * Chooses which records to keep within the limits: the most severe level first, and within a level
+ * the latest records of each run.
  * @param positionOf the sequence after which records are wanted.
  * @returns the first sequence of each level buffer that has a chosen record.
  */
@@ -213,7 +221,10 @@ interface Fresh {
   readonly json: string
 }
 
-/** A slab for the next records of a level. Allocating memory for each record would take longer than everything else. */
+/**
+ * A slab for the next records of a level. Allocating memory for each record would take longer than
+ * everything else.
+ */
 interface Memory {
   readonly octets: Uint8Array
   bytes: number
@@ -259,7 +270,10 @@ export class OwnRun implements LogRun {
     return this.#levelBuffers
   }
 
-  /** @param timeMs when it happened, in milliseconds since 1970. @param at the same by the uptime. */
+  /**
+   * @param timeMs when it happened, in milliseconds since 1970.
+   * @param at the same by the uptime.
+   */
   add(entry: LogEntry, timeMs: number, at: number): void {
     const { text = '', fields } = entry
     this.#fresh.push({ entry, timeMs, at, text: textFor(text), json: jsonFor(fields) })
@@ -276,7 +290,9 @@ export class OwnRun implements LogRun {
     return oldest
   }
 
-  /** Encodes the pending records and adds them to their ring buffers, which may evict older records. */
+  /**
+   * Encodes the pending records and adds them to their ring buffers, which may evict older records.
+   */
   settle(): void {
     if (this.#fresh.length === 0) return
     const fresh = this.#fresh

@@ -1,5 +1,5 @@
-// Collects the log records of many nodes and puts them in order of time. It counts missing records, notices restarts, and estimates the error of each
-// clock.
+// Collects the log records of many nodes and puts them in order of time. It counts missing records,
+// notices restarts, and estimates the error of each clock.
 // Spec: log.md 6.
 
 import { isUuid, type Uuid } from '../base/bytes.ts'
@@ -29,9 +29,14 @@ export interface LogCollectorOptions {
   readonly level: LogLevel
   /** How long a record waits for others that are older and come later. */
   readonly holdMs: number
-  /** How many records may wait; a large one counts as several. With more, the oldest is returned at once. */
+  /**
+   * How many records may wait; a large one counts as several. With more, the oldest is returned at
+   * once.
+   */
   readonly heldMax: number
-  /** How many nodes are remembered. With more, the node that was silent for longest is forgotten. */
+  /**
+   * How many nodes are remembered. With more, the node that was silent for longest is forgotten.
+   */
   readonly nodesMax: number
 }
 
@@ -49,17 +54,26 @@ export interface LoggingNode {
   readonly stableId?: string
 }
 
-/** An event of a collector, in the order of `timeMs`: milliseconds since 1970, by the clock of the collector. */
+/**
+ * An event of a collector, in the order of `timeMs`: milliseconds since 1970, by the clock of the
+ * collector.
+ */
 export type CollectedEvent =
   | {
       readonly type: 'record'
       readonly node: LoggingNode
       readonly timeMs: number
       readonly record: LogRecord
-      /** The difference between `timeMs` and the time of the record: about how far the clock of the node is behind. */
+      /**
+       * The difference between `timeMs` and the time of the record: about how far the clock of the
+       * node is behind.
+       */
       readonly offsetMs: number
     }
-  /** `count` records of one level are missing, from `sequence` on. Those that arrive later still become records. */
+  /**
+   * `count` records of one level are missing, from `sequence` on. Those that arrive later still
+   * become records.
+   */
   | {
       readonly type: 'gap'
       readonly node: LoggingNode
@@ -69,7 +83,10 @@ export type CollectedEvent =
       readonly count: number
       readonly epoch: number
     }
-  /** The node, or one with its stable id, has restarted its sequence numbers. Records from the end of its previous run may be missing. */
+  /**
+   * The node, or one with its stable id, has restarted its sequence numbers. Records from the end
+   * of its previous run may be missing.
+   */
   | {
       readonly type: 'restart'
       readonly node: LoggingNode
@@ -77,7 +94,9 @@ export type CollectedEvent =
       readonly epoch: number
     }
 
-/** A task for the owner: subscribe, cancel, send a PING, or close a connection that does not answer. */
+/**
+ * A task for the owner: subscribe, cancel, send a PING, or close a connection that does not answer.
+ */
 export type LogCollectorEffect =
   | {
       readonly type: 'subscribe' | 'cancel'
@@ -86,7 +105,10 @@ export type LogCollectorEffect =
     }
   | { readonly type: 'ping' | 'close'; readonly connection: number }
 
-/** A node whose logs are collected. Counts begin when the collector first heard the node, or again after it forgot the node. */
+/**
+ * A node whose logs are collected. Counts begin when the collector first heard the node, or again
+ * after it forgot the node.
+ */
 export interface LoggingNodeDiagnostics extends LoggingNode {
   /** Received records, without duplicates. */
   readonly records: number
@@ -94,15 +116,19 @@ export interface LoggingNodeDiagnostics extends LoggingNode {
   readonly lost: number
   /** Restarts of the node; always 0 in version 1 of the format. */
   readonly restarts: number
-  /** About how far the clock of the node is behind that of the collector, in milliseconds. Below 0, it is ahead (log.md 6.7). */
+  /**
+   * About how far the clock of the node is behind that of the collector, in milliseconds. Below 0,
+   * it is ahead (log.md 6.7).
+   */
   readonly offsetMs: number
   /** Time since the node connected or sent its last record, in whole milliseconds. */
   readonly msAgo: number
 }
 
 /**
- * Why a collector refused a message. `malformed`: it breaks the format. `later`: it is of a later version. `doubled`: it repeats a
- * record of version 2 in version 1. `foreign`: its record is of another node. `duplicate`: it arrived before.
+ * Why a collector refused a message. `malformed`: it breaks the format. `later`: it is of a later
+ * version. `doubled`: it repeats a record of version 2 in version 1. `foreign`: its record is of
+ * another node. `duplicate`: it arrived before.
  */
 export type LogRefusal = 'malformed' | 'later' | 'doubled' | 'foreign' | 'duplicate'
 
@@ -110,11 +136,14 @@ export type LogRefusal = 'malformed' | 'later' | 'doubled' | 'foreign' | 'duplic
 const JUMP_MS = 1_000
 /** How many gaps of one level are remembered, so that late records are not taken for duplicates. */
 const GAPS_MAX = 64
-/** How many runs of a node are always remembered, because records of the former run may still arrive. */
+/**
+ * How many runs of a node are always remembered, because records of the former run may still
+ * arrive.
+ */
 const RUNS_MIN = 2
 /**
- * How many epochs are remembered per node, so that each restart is reported once. An epoch at or below the highest evicted epoch is treated
- * as already seen.
+ * How many epochs are remembered per node, so that each restart is reported once. An epoch at or
+ * below the highest evicted epoch is treated as already seen.
  */
 const EPOCHS_MAX = 64
 /** A PUB that is quiet for this long gets a PING, and has the same time to answer (log.md 6.10). */
@@ -146,7 +175,10 @@ interface Gap {
 /** The received records of one level in one run of a node. */
 interface Track {
   last: number
-  /** The time of the last record. Later records get at least this time, so that sorting never reorders those of one level. */
+  /**
+   * The time of the last record. Later records get at least this time, so that sorting never
+   * reorders those of one level.
+   */
   timeMs: number
   /** The time of the last record, by the sending node's clock. */
   sentMs: number
@@ -158,7 +190,10 @@ interface Run {
   readonly levels: Map<number, Track>
 }
 
-/** The epochs of a node that were seen. A new epoch can be lower than an older one, because a clock may be set back. */
+/**
+ * The epochs of a node that were seen. A new epoch can be lower than an older one, because a clock
+ * may be set back.
+ */
 interface Epochs {
   known: number[]
   forgotten: number
@@ -172,7 +207,10 @@ interface NodeRecord {
   lost: number
   restarts: number
   heardAt: number
-  /** The offset from the node's clock to ours. For a node that sends batches, the offset from its uptime. */
+  /**
+   * The offset from the node's clock to ours. For a node that sends batches, the offset from its
+   * uptime.
+   */
   clock: ClockOffset
   /** For a node that sends batches, the boot time of its machine by its own clock. Otherwise 0. */
   bootMs: number
@@ -196,7 +234,10 @@ interface Destination {
 interface Held extends Heaped {
   /** Undefined once it was returned. */
   event: CollectedEvent | undefined
-  /** The steps of our wall clock before it arrived. Times from before and after a step cannot be compared. */
+  /**
+   * The steps of our wall clock before it arrived. Times from before and after a step cannot be
+   * compared.
+   */
   readonly jumpCount: number
   readonly timeMs: number
   readonly order: number
@@ -236,7 +277,9 @@ export class LogCollector {
   /** How often our wall clock was stepped. */
   #jumpCount = 0
   readonly #held = new Heap<Held>(isBefore)
-  /** The events of `#held` in arrival order. May still contain events that were already returned. */
+  /**
+   * The events of `#held` in arrival order. May still contain events that were already returned.
+   */
   #arrivals = new Queue<Held>()
   /** The length of `#arrivals` after its last cleanup, plus the events added since. */
   #arrivedCount = 0
@@ -262,7 +305,10 @@ export class LogCollector {
 
   // Inputs and commands.
 
-  /** A PUB is connected. `source` is set if it identified its node; `answers` says whether it knows PING (log.md 6.10). */
+  /**
+   * A PUB is connected. `source` is set if it identified its node; `answers` says whether it knows
+   * PING (log.md 6.10).
+   */
   handleOpen(
     connection: number,
     {
@@ -286,7 +332,8 @@ export class LogCollector {
 
     if (source !== undefined) {
       const node = this.#node(source.node, originOf(to), now)
-      // The time in the handshake is current. Records from the ring of a publisher are old and say little about its clock.
+      // The time in the handshake is current. Records from the ring of a publisher are old and say
+      // little about its clock.
       node.clock.sample(timeMs - source.timeMs, now)
     }
 
@@ -330,7 +377,10 @@ export class LogCollector {
     this.#level = level
   }
 
-  /** A message arrived. @returns why it was refused, or undefined (log.md 2.1, 2.2, 6.2, 6.3, 6.5). */
+  /**
+   * A message arrived.
+   * @returns why it was refused, or undefined (log.md 2.1, 2.2, 6.2, 6.3, 6.5).
+   */
   handleMessage(
     connection: number,
     frames: readonly Uint8Array[],
@@ -345,7 +395,10 @@ export class LogCollector {
     return refusal
   }
 
-  /** A batch arrived over the session with a peer (log.md 7). @internal */
+  /**
+   * A batch arrived over the session with a peer (log.md 7).
+   * @internal
+   */
   handleBatch(peer: LoggingPeer, batch: LogBatch, instant: Instant): void {
     const { now } = instant
     const { uuid, address, stableId } = peer
@@ -375,7 +428,10 @@ export class LogCollector {
     }
   }
 
-  /** Resets duplicate detection, so that records that are sent again are emitted again. @internal */
+  /**
+   * Resets duplicate detection, so that records that are sent again are emitted again.
+   * @internal
+   */
   forgetRecords(): void {
     for (const { runs } of this.#nodes.values()) for (const { levels } of runs) levels.clear()
   }
@@ -390,7 +446,8 @@ export class LogCollector {
   pollEvent(now: number): CollectedEvent | undefined {
     if (this.#heldWeight > this.#options.heldMax) return this.#release()
     const arrival = this.#oldest()
-    // Once the first arrival is due, return the event with the earliest time, even if that event arrived later.
+    // Once the first arrival is due, return the event with the earliest time, even if that event
+    // arrived later.
     return arrival !== undefined && arrival.dueAt <= now ? this.#release() : undefined
   }
 
@@ -420,7 +477,10 @@ export class LogCollector {
     this.#effects.push({ type, connection, topic: topicOf(2, level) })
   }
 
-  /** Our wall clock may be stepped at any time. The estimated offsets of other clocks shift with it (log.md 6.11). */
+  /**
+   * Our wall clock may be stepped at any time. The estimated offsets of other clocks shift with it
+   * (log.md 6.11).
+   */
   #followClock({ now, timeMs }: Instant): void {
     const jumpMs = Math.round(timeMs - now - (this.#skewMs ?? timeMs - now))
     this.#skewMs = timeMs - now
@@ -482,7 +542,10 @@ export class LogCollector {
     return this.#count(to, record, undefined)
   }
 
-  /** Finds or creates a run of a node, and queues a `restart` event if the node has restarted (log.md 6.6). */
+  /**
+   * Finds or creates a run of a node, and queues a `restart` event if the node has restarted
+   * (log.md 6.6).
+   */
   #runOf(
     node: NodeRecord,
     {
@@ -508,8 +571,8 @@ export class LogCollector {
   }
 
   /**
-   * Earlier runs stay while all nodes together have room for them, because a node that keeps its uuid sends its saved runs again after
-   * each crash (log.md 6.5).
+   * Earlier runs stay while all nodes together have room for them, because a node that keeps its
+   * uuid sends its saved runs again after each crash (log.md 6.5).
    */
   #addRun({ runs }: NodeRecord, epoch: number): Run {
     const run = { epoch, levels: new Map() }
@@ -520,7 +583,10 @@ export class LogCollector {
     return run
   }
 
-  /** @param offsetMs the offset of the node's wall clock, if the record's time was derived from that clock. */
+  /**
+   * @param offsetMs the offset of the node's wall clock, if the record's time was derived from that
+   *   clock.
+   */
   #count(
     to: Destination,
     record: LogRecordV2,
@@ -565,8 +631,8 @@ export class LogCollector {
   }
 
   /**
-   * Finds or creates the record of a node. Version 1 identifies a node by its hash and address; its name is remembered if it was
-   * sent.
+   * Finds or creates the record of a node. Version 1 identifies a node by its hash and address; its
+   * name is remembered if it was sent.
    */
   #node(who: Uuid | number, { address, name: given }: Origin, now: number): NodeRecord {
     const isV2 = typeof who === 'string'
@@ -619,7 +685,8 @@ export class LogCollector {
     this.#heldWeight += weight
     this.#held.push(held)
     this.#arrivals.push(held)
-    // Purge returned events from `#arrivals` now and then, because they pile up behind an event that is still waiting.
+    // Purge returned events from `#arrivals` now and then, because they pile up behind an event
+    // that is still waiting.
     if (++this.#arrivedCount <= 2 * Math.max(this.#options.heldMax, this.#held.items.length)) return
     const former = this.#arrivals
     this.#arrivals = new Queue()
@@ -698,7 +765,10 @@ function open({ gaps }: Track, gap: Gap): void {
   if (gaps.push(gap) > GAPS_MAX) gaps.shift()
 }
 
-/** A late record arrived. @returns false if it was not missing. */
+/**
+ * A late record arrived.
+ * @returns false if it was not missing.
+ */
 function fill({ gaps }: Track, sequence: number): boolean {
   const index = gaps.findIndex(({ from, to }) => from <= sequence && sequence <= to)
   const gap = gaps[index]
@@ -712,7 +782,10 @@ function fill({ gaps }: Track, sequence: number): boolean {
   return true
 }
 
-/** Converts the time of a record to our clock, and uses it as a sample of the node's clock offset (log.md 6.7). */
+/**
+ * Converts the time of a record to our clock, and uses it as a sample of the node's clock offset
+ * (log.md 6.7).
+ */
 function place(node: NodeRecord, record: LogRecord, { now, timeMs }: Instant): number {
   const sentMs = timeMsOf(record)
   node.clock.sample(timeMs - sentMs, now)

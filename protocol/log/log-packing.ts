@@ -4,7 +4,10 @@
 import { BATCH_HEAD_BYTES, type BatchEntry, ENTRY_HEAD_BYTES } from './log-batches.ts'
 import type { KeptRecord, LevelBuffer, LogRun } from './log-buffers.ts'
 
-/** A collector's read positions: for each level buffer, the last sequence number that it has, or knows to be lost. */
+/**
+ * A collector's read positions: for each level buffer, the last sequence number that it has, or
+ * knows to be lost.
+ */
 export type ReadPositions = ReadonlyMap<LevelBuffer, number>
 
 /** The parameters for packing one batch. */
@@ -18,9 +21,14 @@ export interface PackOptions {
   readonly fillBytes?: number
   /** The current time, on the uptime scale of the run. */
   readonly at: number
-  /** Gaps and the most severe records come first, because time may run out. Otherwise the oldest do. */
+  /**
+   * Gaps and the most severe records come first, because time may run out. Otherwise the oldest do.
+   */
   readonly isHurried: boolean
-  /** If set, the first sequence number to send from each level buffer. Earlier records, and buffers that are not listed, become gaps. */
+  /**
+   * If set, the first sequence number to send from each level buffer. Earlier records, and buffers
+   * that are not listed, become gaps.
+   */
   readonly firsts?: ReadPositions | undefined
 }
 
@@ -45,12 +53,18 @@ interface Choice {
 
 const FILL_BYTES = 16_384
 
-/** A collector's read position in a buffer. A new collector skips evicted records that another one has saved, and gets no gap for them. */
+/**
+ * A collector's read position in a buffer. A new collector skips evicted records that another one
+ * has saved, and gets no gap for them.
+ */
 export function positionOf(positions: ReadPositions, levelBuffer: LevelBuffer): number {
   return positions.get(levelBuffer) ?? Math.min(levelBuffer.safe, levelBuffer.first - 1)
 }
 
-/** Packs the next records of a run into a batch. A record that is too large for the collector becomes a gap. */
+/**
+ * Packs the next records of a run into a batch. A record that is too large for the collector
+ * becomes a gap.
+ */
 export function pack(run: LogRun, options: PackOptions): Packed {
   const entries: BatchEntry[] = []
   const positions = new Map(options.positions)

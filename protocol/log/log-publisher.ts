@@ -1,5 +1,6 @@
-// The PUB side of a node's log: gives each collector the records that it has subscribed to. Each collector has only a read position, so one
-// that does not read loses the oldest records and costs no memory.
+// The PUB side of a node's log: gives each collector the records that it has subscribed to. Each
+// collector has only a read position, so one that does not read loses the oldest records and costs
+// no memory.
 // Spec: log.md 4 and 5, zmtp.md 7.
 
 import type { Uuid } from '../base/bytes.ts'
@@ -29,8 +30,8 @@ export interface LogPublisherOptions {
 }
 
 /**
- * A task for the owner: connect to a collector, disconnect from it, write to a connection until poll() returns nothing, or
- * close a connection that broke a rule.
+ * A task for the owner: connect to a collector, disconnect from it, write to a connection until
+ * poll() returns nothing, or close a connection that broke a rule.
  */
 export type LogPublisherEffect =
   | { readonly type: 'dial' | 'hangup'; readonly endpoint: string }
@@ -67,7 +68,10 @@ interface Subscription {
 interface Connection {
   readonly connection: number
   readonly subscriptions: Map<string, Subscription>
-  /** The version 1 form of the record just sent, still to be sent if the connection subscribes to both versions. */
+  /**
+   * The version 1 form of the record just sent, still to be sent if the connection subscribes to
+   * both versions.
+   */
   second: Uint8Array | undefined
   /** Whether a 'write' effect was queued and poll() has not returned undefined since. */
   isNotified: boolean
@@ -87,7 +91,10 @@ export class LogPublisher {
   /** The hash of our endpoint, which identifies us in version 1. */
   #hash = 0
   readonly #connections = new Map<number, Connection>()
-  /** The collector endpoint of each peer that wants records. If there are too many, the earliest are served. */
+  /**
+   * The collector endpoint of each peer that wants records. If there are too many, the earliest are
+   * served.
+   */
   readonly #announced = new Map<Uuid, string>()
   readonly #served = new Set<string>()
   readonly #effects = new Queue<LogPublisherEffect>()
@@ -99,8 +106,8 @@ export class LogPublisher {
   }
 
   /**
-   * The least severe level that is recorded. It may be changed at any time (log.md 5.5). At 0, no collector is served (log.md
-   * 5.8).
+   * The least severe level that is recorded. It may be changed at any time (log.md 5.5). At 0, no
+   * collector is served (log.md 5.8).
    */
   get level(): number {
     return this.#level
@@ -121,7 +128,11 @@ export class LogPublisher {
     this.#hash = hashOf(endpoint)
   }
 
-  /** Records an event. @param timeMs when it happened, in milliseconds since 1970. @param at the same by the uptime. */
+  /**
+   * Records an event.
+   * @param timeMs when it happened, in milliseconds since 1970.
+   * @param at the same by the uptime.
+   */
   log(entry: LogEntry, timeMs: number, at = 0): void {
     if (entry.level > this.#level) return
     this.run.add(entry, timeMs, at)
@@ -129,7 +140,8 @@ export class LogPublisher {
   }
 
   /**
-   * Adds the collector in the header X-ZRELOG of a peer, or of this node. `addresses` are the verified addresses of that node.
+   * Adds the collector in the header X-ZRELOG of a peer, or of this node. `addresses` are the
+   * verified addresses of that node.
    * @returns whether records may be sent there (log.md 5.7).
    */
   announce(uuid: Uuid, header: string, addresses: readonly string[]): boolean {
@@ -154,8 +166,8 @@ export class LogPublisher {
   }
 
   /**
-   * The node stops: forgets all peers. The caller closes the connections. The records stay, so that collectors get them after a
-   * restart.
+   * The node stops: forgets all peers. The caller closes the connections. The records stay, so that
+   * collectors get them after a restart.
    */
   handleStop(): void {
     this.#announced.clear()
@@ -219,7 +231,10 @@ export class LogPublisher {
     return octets
   }
 
-  /** The value of the property X-ZRELOG for a handshake now (log.md 5.2). @param timeMs now, in milliseconds since 1970. */
+  /**
+   * The value of the property X-ZRELOG for a handshake now (log.md 5.2).
+   * @param timeMs now, in milliseconds since 1970.
+   */
   source(timeMs: number): Uint8Array {
     const { node, name } = this.#options
     return encodeSource({ node, name, timeMs })

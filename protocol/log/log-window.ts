@@ -1,5 +1,5 @@
-// Flow control for one collector: a sliding window of unconfirmed batches. Its size adapts to the speed of the link, because other messages
-// of the node queue behind these batches.
+// Flow control for one collector: a sliding window of unconfirmed batches. Its size adapts to the
+// speed of the link, because other messages of the node queue behind these batches.
 // Spec: log.md 7.3.
 
 import { NEVER } from '../base/time.ts'
@@ -7,7 +7,10 @@ import type { ReadPositions } from './log-packing.ts'
 
 /** A batch that was sent. */
 export interface Sent {
-  /** The batch number whose confirmation covers this batch: its own, or that of the next numbered batch. */
+  /**
+   * The batch number whose confirmation covers this batch: its own, or that of the next numbered
+   * batch.
+   */
   readonly number: number
   /** The collector's read positions after this batch. */
   readonly positions: ReadPositions
@@ -61,7 +64,10 @@ export class LogWindow {
     this.inFlight.push({ ...sent, flightBytes: this.#bytes, isFirst: this.#isClear })
   }
 
-  /** Confirms the batches up to `number`, and resizes the window. @returns the last newly confirmed batch. */
+  /**
+   * Confirms the batches up to `number`, and resizes the window.
+   * @returns the last newly confirmed batch.
+   */
   confirm(number: number, now: number): Sent | undefined {
     const batches = takeUpTo(this.inFlight, number)
     const last = batches.at(-1)

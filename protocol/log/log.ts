@@ -1,5 +1,5 @@
-// Log records of a node and its application. Version 1 is the format of the ZeroMQ guide. Version 2 has uuids, exact times, and sequence
-// numbers that reveal missing records.
+// Log records of a node and its application. Version 1 is the format of the ZeroMQ guide. Version 2
+// has uuids, exact times, and sequence numbers that reveal missing records.
 // Spec: log.md, after zguide chapter 8 and 20/ZRELOG.
 
 import { isAddress, withoutZone } from '../base/addresses.ts'
@@ -20,7 +20,10 @@ import type { LogFields } from './fields.ts'
 export { LOG_FIELDS_BYTES_MAX } from './field-conversion.ts'
 export { jsonFor, type LogFields } from './fields.ts'
 
-/** The levels and their numbers on the wire. A collector of one level also gets the more severe ones. */
+/**
+ * The levels and their numbers on the wire. A collector of one level also gets the more severe
+ * ones.
+ */
 export const LOG_LEVELS = { error: 1, warning: 2, info: 3, debug: 4 } as const
 /** The name of a level. */
 export type LogLevel = keyof typeof LOG_LEVELS
@@ -75,7 +78,9 @@ export interface LogRecordV2 {
   readonly level: number
   /** LOG_EVENTS has the names. */
   readonly event: number
-  /** When the node began to count, in milliseconds since 1970. It changes when the node restarts. */
+  /**
+   * When the node began to count, in milliseconds since 1970. It changes when the node restarts.
+   */
   readonly epoch: number
   /** Counts from 1, for each level separately. */
   readonly sequence: number
@@ -94,7 +99,10 @@ export interface LogRecordV2 {
 /** A log record of either version. */
 export type LogRecord = LogRecordV1 | LogRecordV2
 
-/** The node that a PUB socket logs for, and the time by its clock, as sent in the READY command of the ZMTP handshake. */
+/**
+ * The node that a PUB socket logs for, and the time by its clock, as sent in the READY command of
+ * the ZMTP handshake.
+ */
 export interface LogSource {
   readonly node: Uuid
   readonly name: string
@@ -102,8 +110,8 @@ export interface LogSource {
 }
 
 /**
- * The header with which a collector publishes its endpoint, and the property with which a PUB identifies its node (log.md 5.2,
- * 5.7).
+ * The header with which a collector publishes its endpoint, and the property with which a PUB
+ * identifies its node (log.md 5.2, 5.7).
  */
 export const LOG_HEADER = 'X-ZRELOG'
 /** The longest text in version 2, in bytes of UTF-8 (log.md 4.3). */
@@ -242,7 +250,10 @@ function faultOf(fields: unknown): string | undefined {
   return undefined
 }
 
-/** Encodes a record that keeps to the limits, as one frame. @param json its fields, if they were converted before. */
+/**
+ * Encodes a record that keeps to the limits, as one frame.
+ * @param json its fields, if they were converted before.
+ */
 export function encodeLog(
   record: LogRecord,
   json = record.version === 2 && record.fields !== undefined ? JSON.stringify(record.fields) : '',
@@ -272,7 +283,10 @@ export function encodeSource({ node, name, timeMs }: LogSource): Uint8Array {
   return writer.text1(cut(name, TEXT_BYTES_MAX)).finish()
 }
 
-/** Decodes that value. @returns undefined if there is none, or if its format is unknown. */
+/**
+ * Decodes that value.
+ * @returns undefined if there is none, or if its format is unknown.
+ */
 export function decodeSource(value: Uint8Array | undefined): LogSource | undefined {
   if (value === undefined || (value[0] as number) < 2) return undefined
   const reader = new Reader(value, 'log.md 5.2')
@@ -287,8 +301,8 @@ export function decodeSource(value: Uint8Array | undefined): LogSource | undefin
 }
 
 /**
- * The endpoint at which a peer with this header receives records. Undefined if the header is no endpoint, or has an address that is not
- * the peer's own (log.md 5.7).
+ * The endpoint at which a peer with this header receives records. Undefined if the header is no
+ * endpoint, or has an address that is not the peer's own (log.md 5.7).
  * @param addresses addresses at which we are certainly connected to the peer, the best one first.
  * @param isOwn whether the header is our own: then any address is accepted (log.md 5.9).
  */
@@ -302,7 +316,8 @@ export function collectorOf(
   if (at === undefined || best === undefined) return undefined
   if (at.host === '*') return formatEndpoint(best, at.port)
   if (isOwn) return isAddress(at.host) ? formatEndpoint(at.host, at.port) : undefined
-  // Ignore the zone in the header, which names an interface of the other machine (harmony.md 2.12). Our connection has our zone.
+  // Ignore the zone in the header, which names an interface of the other machine (harmony.md 2.12).
+  // Our connection has our zone.
   const announced = withoutZone(at.host)
   const own = addresses.find((address) => withoutZone(address) === announced)
   return own === undefined ? undefined : formatEndpoint(own, at.port)

@@ -1,4 +1,5 @@
-// The file format in which a node keeps, for its next start, the records that no collector has saved.
+// The file format in which a node keeps, for its next start, the records that no collector has
+// saved.
 // Spec: log.md 8.
 
 import { isUuid, type Uuid } from '../base/bytes.ts'
@@ -42,13 +43,20 @@ interface SavedRecord extends Pick<LogRecordV2, 'event' | 'timeMs' | 'group' | '
 
 /** The file stays small, because a program in a crash loop writes it at each start. */
 const LIMITS = { recordsMax: 512, bytesMax: 131_072 }
-/** The first runs are kept as well as the last, because the first crash of a crash loop often has a different cause. */
+/**
+ * The first runs are kept as well as the last, because the first crash of a crash loop often has a
+ * different cause.
+ */
 const FIRST_RUNS_MAX = 8
 const LAST_RUNS_MAX = 24
 /** Runs without errors or warnings have a separate quota, so that they never evict a crash. */
 const HEALTHY_RUNS_MAX = 8
 
-/** Selects the records to store, of those that no collector has saved: by severity, then the latest per run. @param all oldest first. */
+/**
+ * Selects the records to store, of those that no collector has saved: by severity, then the latest
+ * per run.
+ * @param all oldest first.
+ */
 export function saveRuns(all: readonly DatedRun[]): SavedRuns {
   const urgent = all.filter((run) => urgentOf(run).length > 0)
   const healthy = all.filter((run) => !urgent.includes(run))
@@ -58,7 +66,8 @@ export function saveRuns(all: readonly DatedRun[]): SavedRuns {
   ]
   const runs = counted.reduce(withCountsOf, all)
 
-  // chooseLatest() serves the last run first, so the first run with errors goes last to get priority.
+  // chooseLatest() serves the last run first, so the first run with errors goes last to get
+  // priority.
   const order = [...runs.filter((run) => run !== urgent[0]), ...urgent.slice(0, 1)]
   const firsts = chooseLatest(order, ({ safe }) => safe, LIMITS)
 
@@ -84,11 +93,15 @@ function withCountsOf(all: readonly DatedRun[], some: readonly DatedRun[]): read
   )
 }
 
-/** Merges runs into one with the identity of `first`, their summed counts and no records. A collector receives the counts as gaps. */
+/**
+ * Merges runs into one with the identity of `first`, their summed counts and no records. A
+ * collector receives the counts as gaps.
+ */
 function countsOf(first: DatedRun, runs: readonly DatedRun[]): DatedRun {
   const levelBuffers = new Map<number, LevelBuffer>()
   for (const [level, levelBuffer] of runs.flatMap((run) => [...run.levelBuffers])) {
-    // Merging loses the sequence numbers by which a collector detects duplicates, so leave out records that it has received.
+    // Merging loses the sequence numbers by which a collector detects duplicates, so leave out
+    // records that it has received.
     const last = levelBuffer.last
     const safe = Math.max(levelBuffer.safe, levelBuffer.given)
     const before = levelBuffers.get(level)
@@ -114,7 +127,10 @@ function saveLevelBuffer(
   return { level, safe, given, seen, count: first - 1, droppedAt, records }
 }
 
-/** @param bootId the current boot id of this machine. @throws an error of any kind if the content is damaged. */
+/**
+ * @param bootId the current boot id of this machine.
+ * @throws an error of any kind if the content is damaged.
+ */
 export function restoreRuns(saved: SavedRuns, bootId: string): DatedRun[] {
   return saved.runs.map(({ levels, ...run }): DatedRun => {
     const { node, name, epoch, beganAt, dates } = run

@@ -1,4 +1,5 @@
-// Anti-entropy: when a holder sends its root hash, and to whom. The time between two rounds doubles while nothing differs.
+// Anti-entropy: when a holder sends its root hash, and to whom. The time between two rounds doubles
+// while nothing differs.
 // Spec: maps.md 4.4.
 
 import { NEVER } from '../base/time.ts'
@@ -9,7 +10,10 @@ export const ROUND_MIN_MS = 1_000
 const ROUND_MAX_MS = 30_000
 /** Without jitter, holders that got the same change would stay in lockstep. */
 const JITTER = 0.2
-/** Nodes without a disk never send their root, so each of them gets the root from about this many holders per round. */
+/**
+ * Nodes without a disk never send their root, so each of them gets the root from about this many
+ * holders per round.
+ */
 const SENDERS_COUNT = 3
 
 /** The rounds of one holder. */
@@ -28,14 +32,19 @@ export class AntiEntropy {
     return this.#dueAt
   }
 
-  /** Resets the backoff, so that the next round comes soon. Call it when the map has changed or a peer has found a difference. */
+  /**
+   * Resets the backoff, so that the next round comes soon. Call it when the map has changed or a
+   * peer has found a difference.
+   */
   hurry(now: number): void {
     this.#chosen.clear()
     this.#intervalMs = ROUND_MIN_MS
     this.#dueAt = Math.min(this.#dueAt, now + ROUND_MIN_MS)
   }
 
-  /** Picks the peers that get our root hash in the round that is due, and schedules the next round. */
+  /**
+   * Picks the peers that get our root hash in the round that is due, and schedules the next round.
+   */
   take(peers: readonly PeerSyncState[], now: number): PeerSyncState[] {
     const random = this.#random
     this.#intervalMs = Math.min(2 * this.#intervalMs, ROUND_MAX_MS)

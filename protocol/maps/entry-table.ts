@@ -1,4 +1,5 @@
-// The entries of a map at one node: which entry of each key stays, what conflicts, what expires, and what the limits refuse.
+// The entries of a map at one node: which entry of each key stays, what conflicts, what expires,
+// and what the limits refuse.
 // Spec: maps.md 2, 7 and 8.
 
 import { RecentMap } from '../base/recent-map.ts'
@@ -61,9 +62,15 @@ export class EntryTable {
   readonly hash: Hash
   /** The entries that this node passes on. */
   readonly allowed: MerkleTree
-  /** The quarantined entries: their signers lack the right to write them, so this node does not pass them on. */
+  /**
+   * The quarantined entries: their signers lack the right to write them, so this node does not pass
+   * them on.
+   */
   readonly stranded: MerkleTree
-  /** The keys for which this node shows an old value, because a peer has a newer entry that is stranded. */
+  /**
+   * The keys for which this node shows an old value, because a peer has a newer entry that is
+   * stranded.
+   */
   readonly overtaken = new Set<string>()
   readonly #checker: EntryChecker
   readonly #entries = new Map<string, Entry>()
@@ -119,7 +126,10 @@ export class EntryTable {
     return this.#floors.get(key)
   }
 
-  /** Records the counters of an entry that is stranded at a peer. They are untrusted, so huge ones are ignored to prevent overflow. */
+  /**
+   * Records the counters of an entry that is stranded at a peer. They are untrusted, so huge ones
+   * are ignored to prevent overflow.
+   */
   noteFloor(entry: Entry): void {
     const present = this.#entries.get(entry.key)
     const isShown = present !== undefined && hasValue(present) && this.allowed.has(present.id)
@@ -162,7 +172,8 @@ export class EntryTable {
     if (!isReview && !this.#checker.admits(entry)) return this.#refuse(entry, 'forbidden')
     if (isBlocked) {
       this.#refuse(entry, 'blocked')
-      // Return `blocked` if the write lost without a conflict report, so that it is not confirmed to its writer.
+      // Return `blocked` if the write lost without a conflict report, so that it is not confirmed
+      // to its writer.
       return hasSeen(present, entry) ? 'known' : 'blocked'
     }
     if (!isWinner) {
@@ -215,14 +226,20 @@ export class EntryTable {
     return events
   }
 
-  /** Whether `entry` replaces `present`. A stranded entry still blocks the values it overwrote, so a restored node cannot revive them. */
+  /**
+   * Whether `entry` replaces `present`. A stranded entry still blocks the values it overwrote, so a
+   * restored node cannot revive them.
+   */
   #replaces(entry: Entry, present: Entry): boolean {
     if (outranks(entry, present)) return true
     if (this.#checker.allows(present) || !this.#checker.allows(entry)) return false
     return !hasValue(entry) || (hasValue(present) && hasSeen(present, entry) === false)
   }
 
-  /** Whether two writes have an unreported conflict: they differ, and the winner's writer may not have seen the loser. */
+  /**
+   * Whether two writes have an unreported conflict: they differ, and the winner's writer may not
+   * have seen the loser.
+   */
   #isConflict(kept: Entry, lost: Entry): boolean {
     const isSame = hasValue(lost)
       ? hasValue(kept) &&
@@ -233,7 +250,8 @@ export class EntryTable {
   }
 
   #compare(kept: Entry, lost: Entry): void {
-    // Report the conflict even if the losing entry is stranded (unauthorized), because a review may have re-signed an older value.
+    // Report the conflict even if the losing entry is stranded (unauthorized), because a review may
+    // have re-signed an older value.
     if (
       !this.#isConflict(kept, lost) ||
       !(this.#checker.allows(lost) || this.#checker.allows(kept))
@@ -275,7 +293,10 @@ export class EntryTable {
   }
 }
 
-/** The id of a write, which is the same for a value and for the tombstone that replaces it on expiry. */
+/**
+ * The id of a write, which is the same for a value and for the tombstone that replaces it on
+ * expiry.
+ */
 function writeIdOf({ id }: Entry): Packed {
   return id.slice(0, -1)
 }

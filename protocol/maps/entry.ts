@@ -11,7 +11,9 @@ import { decodeValue } from '../values/values.ts'
 /** SHA-256. */
 export type Hash = (bytes: Uint8Array) => Uint8Array
 
-/** A binary string, with one character per byte. It takes 200 bytes less memory than a Uint8Array. */
+/**
+ * A binary string, with one character per byte. It takes 200 bytes less memory than a Uint8Array.
+ */
 export type Packed = string
 
 export const KEY_BYTES_MAX = 255
@@ -127,7 +129,10 @@ export function createEntry(
   return { key, id, head: pack(writer.finish()), form, data, expiresAt, isChecked: true }
 }
 
-/** The tombstone that replaces an expired entry. It keeps the signature, and has the same rank against other writes. */
+/**
+ * The tombstone that replaces an expired entry. It keeps the signature, and has the same rank
+ * against other writes.
+ */
 export function expiredFormOf(hash: Hash, { key, id, head, data, isChecked }: Entry): Entry {
   const bytes = unpack(id)
   bytes[ENTRY_ID_BYTES - 1] = EXPIRED
@@ -143,7 +148,10 @@ export function signedOf(hash: Hash, entry: Entry): { digest: Uint8Array; signat
   return { digest, signature: head.subarray(-SIGNATURE_BYTES) }
 }
 
-/** Encodes an entry. @param since the expiry time is written relative to this instant. */
+/**
+ * Encodes an entry.
+ * @param since the expiry time is written relative to this instant.
+ */
 export function writeEntry(writer: Writer, entry: Entry, since: number): Writer {
   writer.text1(entry.key).bytes(unpack(entry.head)).u8(entry.form)
   if (entry.form === VALUE) writer.u32(entry.data.length)
@@ -159,7 +167,10 @@ export function sizeOf({ key, head, data }: Entry): number {
   return 24 + key.length + head.length + data.length
 }
 
-/** Decodes an entry. `reader` must read `bytes` or a suffix of it. @throws WireError unless the entry matches the grammar. */
+/**
+ * Decodes an entry. `reader` must read `bytes` or a suffix of it.
+ * @throws WireError unless the entry matches the grammar.
+ */
 export function readEntry(hash: Hash, bytes: Uint8Array, reader: Reader, since: number): Entry {
   const keyBytes = reader.bytes(reader.u8())
   const key = fromUtf8(keyBytes)
@@ -192,7 +203,10 @@ export function outranks(entry: Entry, other: Entry): boolean {
   return lead === 0 ? entry.id > other.id : lead > 0
 }
 
-/** Whether the writer of `entry` had seen `other`. Undefined if its `seen` list is too short to show that. */
+/**
+ * Whether the writer of `entry` had seen `other`. Undefined if its `seen` list is too short to show
+ * that.
+ */
 export function hasSeen(entry: Entry, other: Entry): boolean | undefined {
   const { run, writes, seen } = headOf(entry)
   const earlier = headOf(other)

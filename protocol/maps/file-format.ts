@@ -1,4 +1,5 @@
-// The file format of a map: an append-only log of entries, clock readings, and a commit marker ("seal") after each fsync.
+// The file format of a map: an append-only log of entries, clock readings, and a commit marker
+// ("seal") after each fsync.
 // Spec: maps.md 9.
 
 import { fromHex, Reader, toHex, Writer } from '../base/bytes.ts'
@@ -28,7 +29,10 @@ export class ParsedMapFile {
   readonly entries: Entry[] = []
   /** The last clock reading in the file. */
   reading: Reading | undefined
-  /** The number of places where fsynced data is missing. It starts at 1, because a file without any seal is damaged. */
+  /**
+   * The number of places where fsynced data is missing. It starts at 1, because a file without any
+   * seal is damaged.
+   */
   damageCount = 1
   readonly #hash: Hash
   readonly #records: Iterator<StoredRecord>
@@ -52,7 +56,10 @@ export class ParsedMapFile {
     return this.#bytes - this.#end
   }
 
-  /** Reads the next whole record, and skips other bytes. @returns false at the end of the file. */
+  /**
+   * Reads the next whole record, and skips other bytes.
+   * @returns false at the end of the file.
+   */
   advance(): boolean {
     const { done, value: record } = this.#records.next()
     if (done) return false
@@ -67,7 +74,9 @@ export class ParsedMapFile {
   }
 }
 
-/** The format version is in the file name, so that a corrupt byte cannot look like a later version. */
+/**
+ * The format version is in the file name, so that a corrupt byte cannot look like a later version.
+ */
 export function fileNameOf(map: string): string {
   return `${folderNameOf(map)}.v${VERSION}`
 }
@@ -78,13 +87,19 @@ export function isLaterFileOf(map: string, file: string): boolean {
   return stem === folderNameOf(map) && Number(version) > VERSION
 }
 
-/** The map's clock after a restart. After a reboot, no time is added, because the file may come from another machine. */
+/**
+ * The map's clock after a restart. After a reboot, no time is added, because the file may come from
+ * another machine.
+ */
 export function resume(last: Reading | undefined, bootId: string, uptimeMs: number): number {
   if (last === undefined) return 0
   return last.now + (last.bootId === bootId ? Math.max(0, uptimeMs - last.uptimeMs) : 0)
 }
 
-/** The records of one sync. @param offset where they begin in the file. */
+/**
+ * The records of one sync.
+ * @param offset where they begin in the file.
+ */
 export function encodeBatch(
   file: string,
   offset: number,

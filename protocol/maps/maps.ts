@@ -25,7 +25,10 @@ export const NAME_BYTES_MAX = 128
 /** The limits for local writes. Tombstones count as keys. */
 export const KEYS_MAX = 50_000
 export const TOTAL_BYTES_MAX = 8 * 2 ** 20
-/** Entries from peers may exceed those limits by this factor, because both sides of a partition may have filled the map. */
+/**
+ * Entries from peers may exceed those limits by this factor, because both sides of a partition may
+ * have filled the map.
+ */
 export const MERGE_FACTOR = 2
 /** Once a message reaches this size, no further entry or leaf is added to it. */
 export const PIECE_BYTES = 65_536
@@ -67,7 +70,10 @@ interface Numbered {
 
 /** Asks for a part of a peer's Merkle tree. */
 export type Request = Numbered & {
-  /** Whether it asks for the tree of stranded entries: those whose signers lack the right to write them. */
+  /**
+   * Whether it asks for the tree of stranded entries: those whose signers lack the right to write
+   * them.
+   */
   readonly isStranded: boolean
 } & (
     | { readonly type: 'compare'; readonly level: number; readonly indexes: readonly number[] }
@@ -175,7 +181,10 @@ export function encodeMapMessage(message: MapMessage, now: number): Uint8Array {
   return writer.finish()
 }
 
-/** @returns undefined for a type of a later version. @throws WireError unless it matches the grammar. */
+/**
+ * @returns undefined for a type of a later version.
+ * @throws WireError unless it matches the grammar.
+ */
 export function decodeMapMessage(
   hash: Hash,
   [frame, ...others]: Frames,

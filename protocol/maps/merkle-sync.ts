@@ -1,4 +1,5 @@
-// Merkle sync: walks down a peer's hash tree and fetches the entries that differ. Also answers the requests of peers.
+// Merkle sync: walks down a peer's hash tree and fetches the entries that differ. Also answers the
+// requests of peers.
 // Spec: maps.md 5.
 
 import { WireError } from '../base/errors.ts'
@@ -45,7 +46,10 @@ export class MerkleSync {
     return this.#request
   }
 
-  /** @returns whether it answers the request under way. @throws WireError if it does not fit that request. */
+  /**
+   * @returns whether it answers the request under way.
+   * @throws WireError if it does not fit that request.
+   */
   handleAnswer(answer: Answer): boolean {
     const request = this.#request
     if (request?.number !== answer.number) return false

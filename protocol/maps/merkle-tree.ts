@@ -1,4 +1,5 @@
-// A Merkle tree over the ids of entries, with which two nodes find what differs. All entries of a key have the same leaf.
+// A Merkle tree over the ids of entries, with which two nodes find what differs. All entries of a
+// key have the same leaf.
 // Spec: maps.md 3.
 
 import { type Entry, type Hash, type Packed, pack, SLOT_BYTES, unpack } from './entry.ts'
@@ -14,7 +15,10 @@ export const EMPTY: Packed = '\0'.repeat(TREE_HASH_BYTES)
 export class MerkleTree {
   readonly #hash: Hash
   readonly #leaves = new Map<number, Entry[]>()
-  /** The cached branch hashes of each level, by index. Undefined marks a stale hash. Branches that never had an entry are absent. */
+  /**
+   * The cached branch hashes of each level, by index. Undefined marks a stale hash. Branches that
+   * never had an entry are absent.
+   */
   readonly #hashes = Array.from(
     { length: LEAF_LEVEL + 1 },
     () => new Map<number, Packed | undefined>(),

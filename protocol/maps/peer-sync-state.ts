@@ -4,7 +4,10 @@ import type { Uuid } from '../base/bytes.ts'
 import type { Packed } from './entry.ts'
 import type { Objection } from './maps.ts'
 
-/** The latest state that a peer has reported. A Merkle sync takes a snapshot of it, and applies that when it completes. */
+/**
+ * The latest state that a peer has reported. A Merkle sync takes a snapshot of it, and applies that
+ * when it completes.
+ */
 export interface Reported {
   readonly root: Packed | undefined
   /** The number of the peer's last CONFIRM that is waiting for a Merkle sync, or 0. */
@@ -19,7 +22,10 @@ export interface PendingConfirmation {
   readonly changeCount: number
 }
 
-/** The initial timeout of a Merkle sync that stalls or keeps others waiting. It doubles after each timeout. */
+/**
+ * The initial timeout of a Merkle sync that stalls or keeps others waiting. It doubles after each
+ * timeout.
+ */
 export const PATIENCE_MS = 10_000
 const PATIENCE_MAX_MS = 640_000
 
@@ -43,9 +49,15 @@ export class PeerSyncState {
   /** The root hash of its stranded (unauthorized) entries, while this node lacks their counters. */
   strandedRoot: Packed | undefined
   patienceMs = PATIENCE_MS
-  /** Whether the sender of a change did not list this peer, so that it may learn of the change only from this node. */
+  /**
+   * Whether the sender of a change did not list this peer, so that it may learn of the change only
+   * from this node.
+   */
   isMissed = false
-  /** Whether the peer has sent a STATE (other than a reply) that this node has not caught up with yet. */
+  /**
+   * Whether the peer has sent a STATE (other than a reply) that this node has not caught up with
+   * yet.
+   */
   awaitsReply = false
   /** Whether the peer answers CHECK messages. */
   canCheck = false
@@ -55,7 +67,10 @@ export class PeerSyncState {
   checkNumber = 0
   /** The number of the last CONFIRM sent to the peer. */
   askedNumber = 0
-  /** The number of our last CONFIRM that the peer has answered. Set only once this node has caught up after the answer. */
+  /**
+   * The number of our last CONFIRM that the peer has answered. Set only once this node has caught
+   * up after the answer.
+   */
   confirmed = 0
   pendingConfirmations: PendingConfirmation[] = []
 
@@ -63,7 +78,10 @@ export class PeerSyncState {
     this.uuid = uuid
   }
 
-  /** Keeps the oldest and the newest request, so that a peer that keeps asking is not starved by a slow disk. */
+  /**
+   * Keeps the oldest and the newest request, so that a peer that keeps asking is not starved by a
+   * slow disk.
+   */
   queueConfirmation(pending: PendingConfirmation): void {
     this.pendingConfirmations = [...this.pendingConfirmations.slice(0, 1), pending]
   }
@@ -89,7 +107,10 @@ export class PeerSyncState {
     this.patienceMs = PATIENCE_MS
   }
 
-  /** Doubles the timeout after a Merkle sync has timed out. @param stillMs the time since the peer's last answer. */
+  /**
+   * Doubles the timeout after a Merkle sync has timed out.
+   * @param stillMs the time since the peer's last answer.
+   */
   giveUp(stillMs: number): void {
     this.isSilent ||= stillMs >= PATIENCE_MS
     this.patienceMs = Math.min(2 * this.patienceMs, PATIENCE_MAX_MS)

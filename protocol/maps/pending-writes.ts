@@ -1,4 +1,5 @@
-// The writes of this node that are not on its disk yet. Later writes build on them, and they count towards the limits.
+// The writes of this node that are not on its disk yet. Later writes build on them, and they count
+// towards the limits.
 // Spec: maps.md 2 and 8.
 
 import {
@@ -34,7 +35,10 @@ export class PendingWrites {
   readonly #latest = new Map<string, Entry>()
   /** How much each pending write adds to the size of the map. */
   readonly #growth = new Map<Entry, { readonly keys: number; readonly bytes: number }>()
-  /** By key, the `writes` counter of the last entry. It never decreases within a run, because `seen` relies on that. */
+  /**
+   * By key, the `writes` counter of the last entry. It never decreases within a run, because `seen`
+   * relies on that.
+   */
   readonly #writes = new Map<string, number>()
   #keys = 0
   #bytes = 0
@@ -45,7 +49,10 @@ export class PendingWrites {
     this.#sign = sign
   }
 
-  /** Makes an entry that wins against all that this node knows of its key. Call release() when it is saved or given up. */
+  /**
+   * Makes an entry that wins against all that this node knows of its key. Call release() when it is
+   * saved or given up.
+   */
   createPending({ key, value, ...metadata }: Change, now: number): Entry | Excess {
     const basis = this.pendingOf(key) ?? this.#table.get(key)
     const keys = Number(basis === undefined)
@@ -85,7 +92,10 @@ export class PendingWrites {
     if (this.#latest.get(entry.key) === entry) this.#latest.delete(entry.key)
   }
 
-  /** The counters that a new write inherits: the highest known for its key, here or at a peer. Undefined if a counter would overflow. */
+  /**
+   * The counters that a new write inherits: the highest known for its key, here or at a peer.
+   * Undefined if a counter would overflow.
+   */
   #countersOf(key: string, basis: Entry | undefined): Omit<Counters, 'run'> | undefined {
     const own = basis && headOf(basis)
     const floor = this.#table.floorOf(key)
@@ -93,7 +103,8 @@ export class PendingWrites {
     if (highest === undefined) return FIRST
     const { deletes, writes, run, seen } = highest
     if (basis && (deletes === DELETES_MAX || writes === Number.MAX_SAFE_INTEGER)) {
-      // The counters can start over, because even a lower entry replaces a stranded (unauthorized) value.
+      // The counters can start over, because even a lower entry replaces a stranded (unauthorized)
+      // value.
       return hasValue(basis) && this.#table.stranded.has(basis.id) ? FIRST : undefined
     }
     const others = [{ run, writes }, ...seen].filter((write) => write.run !== this.run)

@@ -1,4 +1,5 @@
-// The replication state machine of a map. It pushes writes, runs Merkle syncs with peers, and confirms what is on its disk.
+// The replication state machine of a map. It pushes writes, runs Merkle syncs with peers, and
+// confirms what is on its disk.
 // Spec: maps.md 4 to 6.
 
 import type { Uuid } from '../base/bytes.ts'
@@ -23,7 +24,10 @@ import { EMPTY } from './merkle-tree.ts'
 import { PATIENCE_MS, PeerSyncState, type Reported } from './peer-sync-state.ts'
 
 const STRANDED_ROOTS_MAX = 64
-/** Request numbers start at a random value below this, so that a late answer from before a reopening matches no request. */
+/**
+ * Request numbers start at a random value below this, so that a late answer from before a reopening
+ * matches no request.
+ */
 const NUMBER_BASE_MAX = 2 ** 52
 
 export interface ReplicaOptions {
@@ -51,7 +55,10 @@ interface SyncInProgress {
   readonly peer: PeerSyncState
   readonly merkleSync: MerkleSync
   readonly reported: Reported
-  /** For a sync of stranded (unauthorized) entries: their root hash, and whether they are for a review. */
+  /**
+   * For a sync of stranded (unauthorized) entries: their root hash, and whether they are for a
+   * review.
+   */
   readonly strandedRoot: Packed | undefined
   readonly isReview: boolean
   readonly beganAt: number
@@ -75,7 +82,10 @@ export class Replica {
   #now: number
   /** The deadline of `findMs`. NEVER once it has passed. */
   #foundAt: number
-  /** Until this deadline, opening waits for a STATE from each peer that has the map open. NEVER once it has passed. */
+  /**
+   * Until this deadline, opening waits for a STATE from each peer that has the map open. NEVER once
+   * it has passed.
+   */
   #heardAt: number
   #isSearching: boolean
   #isOpen = false
@@ -117,7 +127,10 @@ export class Replica {
     return this.#sync !== undefined || this.#wanted.size > 0
   }
 
-  /** Whether this node is diskless and has entries that no connected holder has, for example after a holder was restored. */
+  /**
+   * Whether this node is diskless and has entries that no connected holder has, for example after a
+   * holder was restored.
+   */
   get isAhead(): boolean {
     if (this.#options.isHolder || this.isBehind) return false
     const holders = this.holders()
@@ -228,7 +241,10 @@ export class Replica {
     this.#sendStateSoon()
   }
 
-  /** Asks a holder to confirm that it has saved this node's entries. @param number must exceed all numbers used before the last change. */
+  /**
+   * Asks a holder to confirm that it has saved this node's entries.
+   * @param number must exceed all numbers used before the last change.
+   */
   ask(uuid: Uuid, number: number): void {
     const peer = this.#peers.get(uuid)
     if (peer === undefined) return
@@ -237,7 +253,10 @@ export class Replica {
     this.#send([uuid], { type: 'confirm', number: this.#numberBase + number, root })
   }
 
-  /** Asks holders whether their validators accept these values. Each answer sets that holder's `verdict`. */
+  /**
+   * Asks holders whether their validators accept these values. Each answer sets that holder's
+   * `verdict`.
+   */
   propose(to: readonly Uuid[], proposals: readonly Proposal[]): void {
     const number = ++this.#number
     for (const uuid of to) this.#peers.get(uuid)?.awaitVerdict(number)
@@ -274,7 +293,8 @@ export class Replica {
         peer.isHolder = message.isHolder
         peer.isOpen = message.isOpen
         peer.canCheck = message.canCheck === true
-        // Skip a peer that is still catching up: it sends another STATE when it is done, and little differs by then.
+        // Skip a peer that is still catching up: it sends another STATE when it is done, and little
+        // differs by then.
         if (!message.isHolder || (this.#isOpen && !message.isOpen)) return
         peer.strandedRoot = message.stranded
         peer.awaitsReply ||= !message.isReply
@@ -344,7 +364,11 @@ export class Replica {
     this.#request(sync)
   }
 
-  /** Merges a peer's entries. @param reached the sender's own peers. Our other peers may learn of the entries only from this node. */
+  /**
+   * Merges a peer's entries.
+   * @param reached the sender's own peers. Our other peers may learn of the entries only from this
+   *   node.
+   */
   #receive(
     peer: PeerSyncState,
     entries: readonly Entry[],
@@ -380,7 +404,10 @@ export class Replica {
     return true
   }
 
-  /** Whether we lack the counters of a peer's stranded entries. Stays false until the peer's next STATE, even if our own entries change. */
+  /**
+   * Whether we lack the counters of a peer's stranded entries. Stays false until the peer's next
+   * STATE, even if our own entries change.
+   */
   #lacksCounters(peer: PeerSyncState): boolean {
     const root = peer.strandedRoot
     if (root === undefined) return false
@@ -400,7 +427,8 @@ export class Replica {
       peer.queueConfirmation({ number: asked, changeCount: this.#table.changeCount })
       this.#confirmSaved(peer)
     }
-    // Reply with our root, because the peer may lack entries too. Never reply to a reply: a refused entry would make that loop forever.
+    // Reply with our root, because the peer may lack entries too. Never reply to a reply: a refused
+    // entry would make that loop forever.
     const isDue = peer.awaitsReply && this.#isOpen && root !== this.#table.allowed.root
     peer.awaitsReply = false
     if (isDue && this.#options.isHolder) this.#sendState(peer, true)
@@ -501,7 +529,8 @@ export class Replica {
     for (const peer of this.#peers.values()) {
       peer.pulledRoot = undefined
       if (!peer.isRefused || !peer.isHolder) continue
-      // Force a sync with a dummy root hash, because the peer's real one is unknown after a refused PUSH.
+      // Force a sync with a dummy root hash, because the peer's real one is unknown after a refused
+      // PUSH.
       peer.reported = { ...peer.reported, root: '' }
       this.#wanted.add(peer)
     }
@@ -511,7 +540,10 @@ export class Replica {
     if (this.#options.isHolder && this.#isOpen) this.#antiEntropy.hurry(this.#now)
   }
 
-  /** Delays the next anti-entropy round while a sync is advancing, because the root hash is about to change. */
+  /**
+   * Delays the next anti-entropy round while a sync is advancing, because the root hash is about to
+   * change.
+   */
   #roundAt(): number {
     return Math.max(this.#antiEntropy.dueAt, (this.#sync?.movedAt ?? -NEVER) + ROUND_MIN_MS)
   }

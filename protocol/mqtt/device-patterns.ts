@@ -82,7 +82,10 @@ export function partsOf(levels: readonly Level[], topic: string): TopicParts | u
   return rest.length === 0 ? { ...parts, before } : undefined
 }
 
-/** Fills a device's name into a pattern. Undefined if the name does not fit, or would make the pattern match more (devices.md 4.2). */
+/**
+ * Fills a device's name into a pattern. Undefined if the name does not fit, or would make the
+ * pattern match more (devices.md 4.2).
+ */
 export function withNode(levels: readonly Level[], node: string): Level[] | undefined {
   const places = levels.filter(({ kind }) => kind === 'node')
   const parts = partsOf(places, node)?.node
@@ -95,7 +98,10 @@ export function withNode(levels: readonly Level[], node: string): Level[] | unde
   })
 }
 
-/** Builds a topic from a result of withNode(), filling each `{key}` from `keys`. Undefined if no command may go there (devices.md 4.2). */
+/**
+ * Builds a topic from a result of withNode(), filling each `{key}` from `keys`. Undefined if no
+ * command may go there (devices.md 4.2).
+ */
 export function withKeys(levels: readonly Level[], keys: readonly string[]): string | undefined {
   const rest = [...keys]
   const texts = levels.map((level) => {

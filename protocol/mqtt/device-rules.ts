@@ -14,7 +14,9 @@ export type DeviceRule = { readonly levels: readonly Level[] } & (
       readonly fields: readonly string[]
     }
   | {
-      /** A gateway's topic names no device: it reports the availability of all devices behind it. */
+      /**
+       * A gateway's topic names no device: it reports the availability of all devices behind it.
+       */
       readonly role: 'offline' | 'gateway'
       /** The payloads that mean offline, in lower case. */
       readonly words: readonly string[]
@@ -23,12 +25,18 @@ export type DeviceRule = { readonly levels: readonly Level[] } & (
   | { readonly role: 'ignore' }
 )
 
-/** Breaks ties: of two rules with the same number of fixed levels, the one whose role comes first here wins. */
+/**
+ * Breaks ties: of two rules with the same number of fixed levels, the one whose role comes first
+ * here wins.
+ */
 const ROLES: readonly DeviceRule['role'][] = ['offline', 'values', 'command']
 const NAMING_FIELDS = /=\{([^{}/]+(?:\}\/\{[^{}/]+)*)\}$/
 const NO_NODE = 'it names no device; in a shell, put double quotes around it'
 
-/** Reads `PATTERN` or `PATTERN={FIELD}/{FIELD}` (devices.md 2.3). @throws SyntaxError that says what is wrong. */
+/**
+ * Reads `PATTERN` or `PATTERN={FIELD}/{FIELD}` (devices.md 2.3).
+ * @throws SyntaxError that says what is wrong.
+ */
 export function parseValuesRule(text: string): DeviceRule {
   const fields = NAMING_FIELDS.exec(text)?.[1]?.split('}/{') ?? []
   const levels = parseLevels(text.replace(NAMING_FIELDS, ''))
@@ -37,7 +45,10 @@ export function parseValuesRule(text: string): DeviceRule {
   return { role: 'values', levels: naming(levels), isPlain, fields }
 }
 
-/** Reads `PATTERN` or `PATTERN=WORD,WORD` (devices.md 3.2). @throws SyntaxError that says what is wrong. */
+/**
+ * Reads `PATTERN` or `PATTERN=WORD,WORD` (devices.md 3.2).
+ * @throws SyntaxError that says what is wrong.
+ */
 export function parseOfflineRule(text: string): DeviceRule {
   const [pattern, list] = splitSuffix(text)
   const levels = parseLevels(pattern)
@@ -50,7 +61,10 @@ export function parseOfflineRule(text: string): DeviceRule {
   return { role: 'offline', levels: naming(levels), words }
 }
 
-/** Reads `PATTERN` or `PATTERN=METHOD` (devices.md 4.1). @throws SyntaxError that says what is wrong. */
+/**
+ * Reads `PATTERN` or `PATTERN=METHOD` (devices.md 4.1).
+ * @throws SyntaxError that says what is wrong.
+ */
 export function parseCommandRule(text: string): DeviceRule {
   const [pattern, name] = splitSuffix(text)
   const levels = naming(parseLevels(pattern))
@@ -102,7 +116,10 @@ export function rulesFor(rules: readonly DeviceRule[], topic: string): DeviceRul
     .slice(0, 1)
 }
 
-/** The rules for a gateway's devices: those that share the longest prefix of levels with its topic (devices.md 3.3). */
+/**
+ * The rules for a gateway's devices: those that share the longest prefix of levels with its topic
+ * (devices.md 3.3).
+ */
 export function rulesBehind(rules: readonly DeviceRule[], gateway: DeviceRule): DeviceRule[] {
   const sharedBy = ({ levels }: DeviceRule): number =>
     levels.findIndex((level, index) => {

@@ -1,4 +1,5 @@
-// Decodes a device's message into its name, its values and its availability. Also encodes the payload of a command.
+// Decodes a device's message into its name, its values and its availability. Also encodes the
+// payload of a command.
 // Spec: devices.md.
 
 import { fromUtf8, isEqual, NO_BYTES, utf8 } from '../base/bytes.ts'
@@ -8,12 +9,18 @@ import { partsOf, type TopicParts } from './device-patterns.ts'
 import type { DeviceRule } from './device-rules.ts'
 import { decodeJson, encodeJson } from './payloads.ts'
 
-/** The age given to a value from a retained message, because MQTT has no timestamps. It is the largest possible age. */
+/**
+ * The age given to a value from a retained message, because MQTT has no timestamps. It is the
+ * largest possible age.
+ */
 export const UNKNOWN_AGE_MS = 2 ** 32 - 1
 
 /** The meaning of one message. */
 export interface DeviceReport {
-  /** The device's name. Empty for a gateway, or if the name comes from the payload and the payload is missing. */
+  /**
+   * The device's name. Empty for a gateway, or if the name comes from the payload and the payload
+   * is missing.
+   */
   readonly node: string
   /** `cleared`: the payload is empty, which deletes the values that this topic has set. */
   readonly type: 'values' | 'online' | 'offline' | 'cleared'
@@ -26,14 +33,20 @@ export interface DeviceReport {
 
 type Meaning = Pick<DeviceReport, 'type' | 'values' | 'hasFields'>
 
-/** Topic levels that report availability when they directly follow the device name. There, `false` and `0` also mean offline. */
+/**
+ * Topic levels that report availability when they directly follow the device name. There, `false`
+ * and `0` also mean offline.
+ */
 const PRESENCE_LEVEL = /^\$?(online|availability|lwt)$/i
 /** A JSON string, or a bare word or number outside of strings. */
 const TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"?|[\w.+-]+/g
 /** Numbers that firmware prints but JSON does not allow, such as `nan` or `007`. */
 const NO_JSON_NUMBER = /^[+-]?(nan|inf|infinity|0\d[\d.]*)$/i
 
-/** A hex tag id such as `12e4`, which JSON would parse as a number. Firmware prints real exponents with a sign or a point. */
+/**
+ * A hex tag id such as `12e4`, which JSON would parse as a number. Firmware prints real exponents
+ * with a sign or a point.
+ */
 const HEXADECIMAL = /^\d+e\d+$/i
 
 /** The last level of a topic, without regard to a slash at its end. */
@@ -43,7 +56,8 @@ export function lastLevelOf(topic: string): string {
 
 /**
  * Reads a message whose topic matches `rule`.
- * @throws WireError if it names no device, or if it begins like a JSON object but is not valid JSON.
+ * @throws WireError if it names no device, or if it begins like a JSON object but is not valid
+ *   JSON.
  */
 export function decodeReport(rule: DeviceRule, topic: string, payload: Uint8Array): DeviceReport {
   const parts = partsOf(rule.levels, topic) as TopicParts
@@ -61,7 +75,10 @@ export function decodeReport(rule: DeviceRule, topic: string, payload: Uint8Arra
   return { node, source, ...meaningOf(rule, parts, lastLevelOf(topic), data) }
 }
 
-/** The topic without the device name. Omits a pattern's `+` before the name: it matches a receiver or prefix, not another device. */
+/**
+ * The topic without the device name. Omits a pattern's `+` before the name: it matches a receiver
+ * or prefix, not another device.
+ */
 function sourceOf(rule: DeviceRule, { before, after }: TopicParts): string {
   const isPlain = rule.role === 'values' && rule.isPlain
   const isKept = (kind: string, index: number): boolean =>
@@ -80,7 +97,9 @@ function meaningOf(rule: DeviceRule, parts: TopicParts, last: string, data: unkn
   return { type: 'values', values: hasFields ? fields : [[key, data]], hasFields }
 }
 
-/** Undefined if the message says nothing about its device's availability (devices.md 1.3, 3.1, 3.2). */
+/**
+ * Undefined if the message says nothing about its device's availability (devices.md 1.3, 3.1, 3.2).
+ */
 function presenceOf(
   rule: DeviceRule,
   { key, after }: TopicParts,
@@ -138,7 +157,10 @@ function decodeText(text: string): unknown {
   return decodeJson({ payload: utf8(quoted) })
 }
 
-/** The payload of a command (devices.md 4.3). @throws TypeError if JSON would lose a part of it. */
+/**
+ * The payload of a command (devices.md 4.3).
+ * @throws TypeError if JSON would lose a part of it.
+ */
 export function encodeCommand(argument: unknown): Uint8Array {
   if (argument === undefined) return NO_BYTES
   if (typeof argument === 'string') return utf8(argument)

@@ -1,4 +1,5 @@
-// The digest of a site: checksums of its retained state, with which a linked site detects messages that the broker has dropped.
+// The digest of a site: checksums of its retained state, with which a linked site detects messages
+// that the broker has dropped.
 // Spec: mqtt.md 7.
 
 import { utf8 } from '../base/bytes.ts'
@@ -6,7 +7,10 @@ import { WireError } from '../base/errors.ts'
 import { type Body, decodeJson, encodeJson, isOnline, propertyOf } from './payloads.ts'
 import { parseTopic } from './topics.ts'
 
-/** The part of a digest that covers which nodes are online, and their infos. The parts 1 to 16 cover values. */
+/**
+ * The part of a digest that covers which nodes are online, and their infos. The parts 1 to 16 cover
+ * values.
+ */
 export const ROSTER = 0
 const PART_COUNT = 17
 /** The numbers of all parts. */
@@ -24,7 +28,10 @@ export interface Summary {
   readonly values: number
 }
 
-/** FNV-1a, followed by the MurmurHash3 finalizer. Without the finalizer, two changes could cancel out in a sum of hashes. */
+/**
+ * FNV-1a, followed by the MurmurHash3 finalizer. Without the finalizer, two changes could cancel
+ * out in a sum of hashes.
+ */
 function hashOfBytes(...pieces: readonly Uint8Array[]): number {
   let hash = 0x811c9dc5
   for (const piece of pieces) {
@@ -37,7 +44,10 @@ function hashOfBytes(...pieces: readonly Uint8Array[]): number {
   return (hash ^ (hash >>> 16)) >>> 0
 }
 
-/** The hash of a retained message (mqtt.md 7.1). It includes `sent-at`, so setting the same value again changes it. */
+/**
+ * The hash of a retained message (mqtt.md 7.1). It includes `sent-at`, so setting the same value
+ * again changes it.
+ */
 export function hashOfMessage(topic: string, body: Body): number {
   return hashOfBytes(utf8(`${topic}#${propertyOf(body, 'sent-at') ?? ''}#`), body.payload)
 }
@@ -79,7 +89,10 @@ export function encodeResend(parts: readonly number[]): Body {
   return encodeJson(parts)
 }
 
-/** The parts that a request names. @throws WireError if it is broken. */
+/**
+ * The parts that a request names.
+ * @throws WireError if it is broken.
+ */
 export function decodeResend(body: Body): readonly number[] {
   if (body.payload.length === 0) return PARTS
   const parts = decodeJson(body)
@@ -95,7 +108,10 @@ interface SentNode {
   values: number
 }
 
-/** The hashes of the retained messages that one connection has published about the nodes of its site. */
+/**
+ * The hashes of the retained messages that one connection has published about the nodes of its
+ * site.
+ */
 export class RetainedHashes {
   readonly #nodes = new Map<string, SentNode>()
 
@@ -124,7 +140,10 @@ export class RetainedHashes {
     return this.#nodes.get(node)?.hashes.get(topic) === hash
   }
 
-  /** Forgets offline nodes without values. `isKept` spares those that may return without publishing a new info. */
+  /**
+   * Forgets offline nodes without values. `isKept` spares those that may return without publishing
+   * a new info.
+   */
   prune(isKept: (node: string) => boolean): void {
     for (const [name, { isOnline, values }] of this.#nodes) {
       if (!isOnline && values === 0 && !isKept(name)) this.#nodes.delete(name)

@@ -12,7 +12,10 @@ import { CHOICES } from './home-assistant-hints.ts'
 const OPEN_LIMIT = 1e15
 const STEP_MIN = 0.001
 
-/** The hints of a node, completed by its description. @param calls what the bridge lists. */
+/**
+ * The hints of a node, completed by its description.
+ * @param calls what the bridge lists.
+ */
 export function withDescribedHints(
   { values, hints }: Pick<DescribedNode, 'values' | 'hints'>,
   description: Description | undefined,

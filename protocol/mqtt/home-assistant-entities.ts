@@ -1,4 +1,5 @@
-// Decides which entities Home Assistant gets for the values of a node, and how it reads their states.
+// Decides which entities Home Assistant gets for the values of a node, and how it reads their
+// states.
 // Spec: home-assistant.md 2.
 
 import { utf8 } from '../base/bytes.ts'
@@ -26,7 +27,10 @@ export interface DescribedNode extends Pick<NodeInfo, 'methods'> {
 /** The configuration of an entity, except its `unique_id`. */
 export interface Entity {
   readonly platform: Platform
-  /** The value's group, encoded as a topic level. Stored here for a later bridge to read back; Home Assistant ignores unknown options. */
+  /**
+   * The value's group, encoded as a topic level. Stored here for a later bridge to read back; Home
+   * Assistant ignores unknown options.
+   */
   readonly lyre_group?: string
   readonly [option: string]: unknown
 }
@@ -53,7 +57,10 @@ interface Source {
 const STATE_LENGTH_MAX = 255
 const SLUG_LENGTH_MAX = 24
 
-/** An id of only the characters that Home Assistant allows. A 64-bit FNV-1a hash distinguishes names that have the same slug. */
+/**
+ * An id of only the characters that Home Assistant allows. A 64-bit FNV-1a hash distinguishes names
+ * that have the same slug.
+ */
 export function idOf(...names: readonly string[]): string {
   const step = (hash: bigint, byte: number) =>
     BigInt.asUintN(64, (hash ^ BigInt(byte)) * 0x100000001b3n)
@@ -62,7 +69,10 @@ export function idOf(...names: readonly string[]): string {
   return [...slugs, hash.toString(16).padStart(16, '0')].join('_')
 }
 
-/** The listed methods that the hints refer to. Needed for a sleeping node, which cannot announce its methods. */
+/**
+ * The listed methods that the hints refer to. Needed for a sleeping node, which cannot announce its
+ * methods.
+ */
 export function methodsInHints(
   hints: DescribedNode['hints'],
   calls: readonly string[],
@@ -154,7 +164,10 @@ const PLATFORM_OF_TYPE: ReadonlyMap<string, Platform> = new Map([
   ['boolean', 'binary_sensor'],
 ])
 
-/** By platform, the payloads that Home Assistant sends and expects as states. A command's payload is the call's array of arguments. */
+/**
+ * By platform, the payloads that Home Assistant sends and expects as states. A command's payload is
+ * the call's array of arguments.
+ */
 const PAYLOADS: Readonly<Record<Platform, object>> = {
   sensor: {},
   binary_sensor: { payload_on: 'true', payload_off: 'false' },
@@ -234,7 +247,10 @@ function stateTypeOf(
 const NO_STATE =
   'only a number, a text or a boolean is a state. The hint for a field of an object is homeassistant/KEY/FIELD'
 
-/** Finds the method for `SERVICE.METHOD`. Compares whole names instead of splitting, because both parts may contain dots. */
+/**
+ * Finds the method for `SERVICE.METHOD`. Compares whole names instead of splitting, because both
+ * parts may contain dots.
+ */
 function findMethod(
   { methods }: DescribedNode,
   call: string | undefined,
@@ -244,7 +260,10 @@ function findMethod(
     .find(({ service, method }) => `${service}.${method}` === call)
 }
 
-/** The Jinja template for a state. A payload of another type gives `None`, the state "unknown" (home-assistant.md 2.3). */
+/**
+ * The Jinja template for a state. A payload of another type gives `None`, the state "unknown"
+ * (home-assistant.md 2.3).
+ */
 function templateOf(
   type: StateType | 'timestamp',
   field: string | undefined,

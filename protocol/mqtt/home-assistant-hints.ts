@@ -1,4 +1,5 @@
-// The hints with which a node describes its values to Home Assistant. Any peer can set one, so a hint has no topics or templates.
+// The hints with which a node describes its values to Home Assistant. Any peer can set one, so a
+// hint has no topics or templates.
 // Spec: home-assistant.md 3.
 
 import { WireError } from '../base/errors.ts'
@@ -98,7 +99,10 @@ const RULES: Readonly<Record<Platform, Rules>> = {
 
 const CLASSES_OF_TEXTS: readonly unknown[] = ['date', 'enum', 'timestamp', 'uptime']
 
-/** The valid units of the most common device classes, whose units do not change. Home Assistant checks the other classes itself. */
+/**
+ * The valid units of the most common device classes, whose units do not change. Home Assistant
+ * checks the other classes itself.
+ */
 const UNITS = new Map<unknown, Rule>([
   ['temperature', oneOf('°C', '°F', 'K')],
   ['humidity', oneOf('%')],
@@ -161,7 +165,10 @@ export function readHint(given: unknown, usual: Platform | undefined): Hint {
   }
 }
 
-/** @returns whether a sensor with these options is numeric. @throws WireError if they do not go together. */
+/**
+ * @returns whether a sensor with these options is numeric.
+ * @throws WireError if they do not go together.
+ */
 function checkUnits(options: Readonly<Record<string, unknown>>): boolean {
   const { device_class: deviceClass, state_class: stateClass, unit_of_measurement: unit } = options
   const ofNumbers = Object.keys(OF_NUMBERS).find((field) => field in options)

@@ -1,5 +1,5 @@
-// Splits a node's entities into parts: discovery messages within the broker's size limit. Home Assistant ties an entity to its topic, so
-// an entity stays in its part as long as it can.
+// Splits a node's entities into parts: discovery messages within the broker's size limit. Home
+// Assistant ties an entity to its topic, so an entity stays in its part as long as it can.
 // Spec: home-assistant.md 1.3, 4.
 
 import {
@@ -30,7 +30,10 @@ export interface PartOptions {
 export interface Arrangement {
   /** Pass it to the next call. */
   readonly announced: Announced
-  /** The retained messages to publish for each part, in order. Empty if Home Assistant is up to date. */
+  /**
+   * The retained messages to publish for each part, in order. Empty if Home Assistant is up to
+   * date.
+   */
   readonly messages: ReadonlyMap<number, readonly Body[]>
   /** Whether the messages change an entity. */
   readonly isChanged: boolean
@@ -50,7 +53,10 @@ export function isSame(one: Entity | undefined, other: Entity | undefined): bool
   return JSON.stringify(one) === JSON.stringify(other)
 }
 
-/** The next messages that turn `former` into `wanted`. Each new or changed entity must be small enough to fit into a message alone. */
+/**
+ * The next messages that turn `former` into `wanted`. Each new or changed entity must be small
+ * enough to fit into a message alone.
+ */
 export function arrange(
   node: Names,
   former: Announced,
@@ -62,7 +68,8 @@ export function arrange(
   const isChanged = former.size !== wanted.size || ![...former].every(isKept)
   const capacity = bytesMax - encodeDiscovery(node, []).payload.length
 
-  // Postpone removing entities that are moving between parts: Home Assistant can remove an entity only after the move.
+  // Postpone removing entities that are moving between parts: Home Assistant can remove an entity
+  // only after the move.
   const late = [...former].filter(
     ([id, { entity, part }]) =>
       part === undefined && entity.platform !== wanted.get(id)?.entity.platform,
@@ -95,7 +102,10 @@ export function arrange(
   return { announced, messages, isChanged, isUnfinished: late.length > 0 }
 }
 
-/** Rebuilds the former parts. Each lists the entities that stay in it, and a removal for each entity that leaves. */
+/**
+ * Rebuilds the former parts. Each lists the entities that stay in it, and a removal for each entity
+ * that leaves.
+ */
 function partsOf(node: Names, former: Announced, announced: Announced): Part[] {
   const parts: Part[] = []
   for (const [id, { entity, part: index }] of former) {
@@ -112,7 +122,10 @@ function partsOf(node: Names, former: Announced, announced: Announced): Part[] {
   return parts
 }
 
-/** Whether each entity of a part fits into a message by itself. One that does not would be lost in the move. */
+/**
+ * Whether each entity of a part fits into a message by itself. One that does not would be lost in
+ * the move.
+ */
 function canMove(node: Names, former: Announced, index: number, capacity: number): boolean {
   return [...former].every(
     ([id, { entity, part }]) =>
@@ -120,7 +133,10 @@ function canMove(node: Names, former: Announced, index: number, capacity: number
   )
 }
 
-/** The first step of moving entities to other parts: makes Home Assistant unload these parts (home-assistant.md 4.4). */
+/**
+ * The first step of moving entities to other parts: makes Home Assistant unload these parts
+ * (home-assistant.md 4.4).
+ */
 function unload(former: Announced, indexes: readonly number[]): Arrangement {
   const announced = new Map(former)
   for (const [id, entry] of former) {
@@ -130,7 +146,10 @@ function unload(former: Announced, indexes: readonly number[]): Arrangement {
   return { announced, messages, isChanged: true, isUnfinished: true }
 }
 
-/** Places the entities that have no part by first fit. They are sorted, so that all bridges get the same result. */
+/**
+ * Places the entities that have no part by first fit. They are sorted, so that all bridges get the
+ * same result.
+ */
 function placeRest(
   node: Names,
   announced: Map<string, AnnouncedEntity>,

@@ -14,7 +14,10 @@ import { type DescribedNode, describe } from './home-assistant-entities.ts'
 import { type Arrangement, arrange, isSame, type PartOptions } from './home-assistant-parts.ts'
 import { decodeLevel, parseTopic } from './topics.ts'
 
-/** How long an entity outlives its value. Removal loses the user's settings, and a restarted node needs time for its first reading. */
+/**
+ * How long an entity outlives its value. Removal loses the user's settings, and a restarted node
+ * needs time for its first reading.
+ */
 export const GRACE_MS = 600_000
 /** The most entities of one node, and therefore also the most parts. */
 export const ENTITIES_MAX = 1_024
@@ -23,11 +26,20 @@ export const ENTITIES_MAX = 1_024
 export interface PlanOptions extends PartOptions {
   readonly now: number
   readonly prefix: string
-  /** False while the node is gone and only its `keepMs` values remain; then no entity is due for removal. */
+  /**
+   * False while the node is gone and only its `keepMs` values remain; then no entity is due for
+   * removal.
+   */
   readonly isHere: boolean
-  /** False if the bridge has never met the node. Then existing entities stay unchanged, and only new ones are added. */
+  /**
+   * False if the bridge has never met the node. Then existing entities stay unchanged, and only new
+   * ones are added.
+   */
   readonly hasHints: boolean
-  /** Whether the bridge exports a value. If not, its entity is kept, because the bridge cannot see whether the node still has it. */
+  /**
+   * Whether the bridge exports a value. If not, its entity is kept, because the bridge cannot see
+   * whether the node still has it.
+   */
   isListed(key: string, group: string | undefined): boolean
 }
 
@@ -73,7 +85,10 @@ export function planDiscovery(
   return { ...arrange(node, former, wanted, options), dueAt, problems }
 }
 
-/** Reverts each new or changed entity that fits into no message (home-assistant.md 1.4). @returns the problem, if there is one. */
+/**
+ * Reverts each new or changed entity that fits into no message (home-assistant.md 1.4).
+ * @returns the problem, if there is one.
+ */
 function dropTooLarge(
   node: DescribedNode,
   former: Announced,

@@ -17,7 +17,10 @@ export interface AnnouncedEntity {
   readonly entity: Entity
   /** The index of the message that has it. Undefined while it moves to another one. */
   readonly part?: number | undefined
-  /** When the node was first seen without this entity. The grace period before its removal starts then. */
+  /**
+   * When the node was first seen without this entity. The grace period before its removal starts
+   * then.
+   */
   readonly missedAt?: number
 }
 
@@ -27,7 +30,10 @@ export type Names = Pick<DescribedNode, 'site' | 'name'>
 /** An entity in a message, with its key. */
 export type Component = readonly [key: string, config: Entity]
 
-/** Makes Home Assistant unload the entities of a part, but keep their settings (home-assistant.md 4.4). */
+/**
+ * Makes Home Assistant unload the entities of a part, but keep their settings
+ * (home-assistant.md 4.4).
+ */
 export const MIGRATE: Body = encodeJson({ migrate_discovery: true })
 
 /** The topic of a discovery message of a node (home-assistant.md 1.1). */
@@ -35,12 +41,18 @@ export function configTopic(site: string, name: string, prefix = HOME_ASSISTANT,
   return `${prefix}/device/${deviceIdOf({ site, name })}${part === 0 ? '' : `_${part + 1}`}/config`
 }
 
-/** The topics of Home Assistant's birth message, `online`. Its topic is configured separately, and need not use the discovery prefix. */
+/**
+ * The topics of Home Assistant's birth message, `online`. Its topic is configured separately, and
+ * need not use the discovery prefix.
+ */
 export function birthTopics(prefix: string): string[] {
   return [...new Set([HOME_ASSISTANT, prefix])].map((root) => `${root}/status`)
 }
 
-/** The entities in the retained discovery messages, which are given by part. Anything that no bridge has written is left out. */
+/**
+ * The entities in the retained discovery messages, which are given by part. Anything that no bridge
+ * has written is left out.
+ */
 export function readAnnounced(bodies: ReadonlyMap<number, Body>): Announced {
   const announced = new Map<string, AnnouncedEntity>()
   for (const [part, body] of bodies) {
@@ -66,7 +78,10 @@ function componentsIn(body: Body): object {
   }
 }
 
-/** The key includes the platform, so that one message can remove a binary sensor and add a switch in its place. */
+/**
+ * The key includes the platform, so that one message can remove a binary sensor and add a switch in
+ * its place.
+ */
 export function componentOf(node: Names, id: string, entity: Entity): Component {
   return [`${id}-${entity.platform}`, { ...entity, unique_id: `${deviceIdOf(node)}_${id}` }]
 }
@@ -76,7 +91,9 @@ export function bytesOf(component: Component): number {
   return utf8(JSON.stringify(component)).length
 }
 
-/** A discovery message. Home Assistant joins all messages with the same identifier into one device. */
+/**
+ * A discovery message. Home Assistant joins all messages with the same identifier into one device.
+ */
 export function encodeDiscovery(node: Names, components: readonly Component[]): Body {
   const { site, name } = node
   return encodeJson({

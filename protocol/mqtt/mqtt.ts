@@ -1,4 +1,5 @@
-// Decides what a site exports to its broker. A site is one Lyre network; "listed" means allowed by the options of its bridge.
+// Decides what a site exports to its broker. A site is one Lyre network; "listed" means allowed by
+// the options of its bridge.
 // Spec: mqtt.md.
 
 import type { Uuid } from '../base/bytes.ts'
@@ -15,13 +16,17 @@ export function clientIdOf(site: string): string {
   return `${ROOT}-${encodeLevel(site)}`
 }
 
-/** The client id of a short extra connection, which evicts no bridge. mosquitto's ACL patterns deny ids with `+`, `#` or `/`. */
+/**
+ * The client id of a short extra connection, which evicts no bridge. mosquitto's ACL patterns deny
+ * ids with `+`, `#` or `/`.
+ */
 export function visitorIdOf(site: string, random: Uuid): string {
   return `${clientIdOf(site)}-${random.slice(0, 12)}`
 }
 
 /**
- * Picks which of several nodes with one name is exported: a restarted node wins at once, an idle one displaces none (mqtt.md 2.5).
+ * Picks which of several nodes with one name is exported: a restarted node wins at once, an idle
+ * one displaces none (mqtt.md 2.5).
  * @param nodes oldest first.
  * @param isIdle whether a node has no listed value or method.
  */
@@ -42,7 +47,9 @@ export function isNodeOnline(
   return presence === 'answering' || [...values].some(({ keepMs }) => keepMs > 0)
 }
 
-/** Whether a node has only the default name that Lyre or Zyre derives from its uuid (mqtt.md 2.4). */
+/**
+ * Whether a node has only the default name that Lyre or Zyre derives from its uuid (mqtt.md 2.4).
+ */
 export function isUnnamed({ name, uuid }: { readonly name: string; readonly uuid: Uuid }): boolean {
   // In a network with a device list, such a name has the prefix `DEVICE/`.
   const own = name.slice(name.lastIndexOf('/') + 1)
@@ -67,7 +74,10 @@ export function isListedCall(calls: readonly string[], service: string, method: 
   return methodsOf(calls, service).some((listed) => listed === '*' || listed === method)
 }
 
-/** The listed methods of a node by service. Older versions of Lyre do not announce their methods; then `calls` names them. */
+/**
+ * The listed methods of a node by service. Older versions of Lyre do not announce their methods;
+ * then `calls` names them.
+ */
 export function listedMethods(
   calls: readonly string[],
   services: readonly string[],

@@ -1,4 +1,5 @@
-// The payloads and properties of statuses, values, shouts and calls. Decoders throw a WireError that names the cause.
+// The payloads and properties of statuses, values, shouts and calls. Decoders throw a WireError
+// that names the cause.
 // Spec: mqtt.md.
 
 import { fromBase64, toBase64 } from '../base/base64.ts'
@@ -20,7 +21,10 @@ export const CALL_MS = { usual: 30_000, max: 3_600_000 }
 
 const JSON_TYPE = 'application/json'
 const BYTES_TYPE = 'application/octet-stream'
-/** The most frames of a shout. Their lengths are listed in a user property, which holds at most 65,535 bytes. */
+/**
+ * The most frames of a shout. Their lengths are listed in a user property, which holds at most
+ * 65,535 bytes.
+ */
 export const FRAMES_MAX = 8_192
 const LITERALS_MAX = FRAMES_MAX
 
@@ -50,7 +54,10 @@ export function isForgotten(body: Body): boolean {
   return propertyOf(body, 'forgotten') !== undefined
 }
 
-/** Any data as JSON. Bytes become `{"base64":...}`. @throws TypeError if JSON would lose a part of it. */
+/**
+ * Any data as JSON. Bytes become `{"base64":...}`.
+ * @throws TypeError if JSON would lose a part of it.
+ */
 export function encodeJson(data: unknown): Body {
   return jsonOf(toPlainData(data, base64Of))
 }
@@ -63,7 +70,10 @@ function base64Of(bytes: Uint8Array): Base64 {
   return { base64: toBase64(bytes) }
 }
 
-/** Like encodeJson(), but the property `literal` marks real `{"base64":...}` objects, so they do not decode as bytes (mqtt.md 5.5). */
+/**
+ * Like encodeJson(), but the property `literal` marks real `{"base64":...}` objects, so they do not
+ * decode as bytes (mqtt.md 5.5).
+ */
 export function encodeExactly(data: unknown, userProperties: Record<string, string> = {}): Body {
   const real = new Set<Base64>()
   const plain = toPlainData(data, (bytes) => {
@@ -97,7 +107,10 @@ interface Base64 {
   readonly base64: string
 }
 
-/** Replaces each `{"base64":...}` object. `place` is the index of the object among all such objects, in document order. */
+/**
+ * Replaces each `{"base64":...}` object. `place` is the index of the object among all such objects,
+ * in document order.
+ */
 function mapBase64(whole: unknown, replace: (field: Base64, place: number) => unknown): unknown {
   let count = 0
   const map = (data: unknown): unknown => {
@@ -144,7 +157,10 @@ export function withProperties(body: Body, userProperties: Record<string, string
   return { payload: body.payload, properties: { ...body.properties, userProperties } }
 }
 
-/** Updates the timestamp and the ages of a message that is sent later than it was encoded. @param now as for encodeValue(). */
+/**
+ * Updates the timestamp and the ages of a message that is sent later than it was encoded.
+ * @param now as for encodeValue().
+ */
 export function restamp(body: Body, now: number): Body {
   const sentAt = countOf(body, 'sent-at')
   const ages = ['age-ms', 'gone-ms'].filter((name) => countOf(body, name) !== undefined)
@@ -159,7 +175,10 @@ export function encodeStatus(isOnline: boolean): Body {
   return { payload: utf8(isOnline ? 'online' : 'offline') }
 }
 
-/** The `online` of a site. It expires unless its bridge repeats it (mqtt.md 2.2). @param now as for encodeValue(). */
+/**
+ * The `online` of a site. It expires unless its bridge repeats it (mqtt.md 2.2).
+ * @param now as for encodeValue().
+ */
 export function encodeSiteOnline(bridge: Uuid, now: number, digest: string): Body {
   const properties = { messageExpiryInterval: ONLINE_MS / 1_000 }
   return withProperties(
@@ -212,7 +231,10 @@ export interface BridgedValue {
   readonly ageMs: number
 }
 
-/** Sent before the empty message that deletes a value, because Home Assistant ignores empty messages (mqtt.md 3.3). */
+/**
+ * Sent before the empty message that deletes a value, because Home Assistant ignores empty messages
+ * (mqtt.md 3.3).
+ */
 export const VALUE_GONE: Body = withProperties(encodeJson(null), { gone: 'true' })
 
 /** @param now the uptime of the bridge, because the time of day can jump (mqtt.md 3.2). */
@@ -231,7 +253,8 @@ export function encodeValue({ value, group, keepMs, ageMs }: BridgedValue, now: 
 
 /**
  * Decodes a bridged value. Undefined if the value is gone.
- * @param now the current time on the sender's clock. Pass it for a stored message, to add the time that it has spent at the broker.
+ * @param now the current time on the sender's clock. Pass it for a stored message, to add the time
+ *   that it has spent at the broker.
  */
 export function decodeValue(body: Body, now?: number): BridgedValue | undefined {
   if (body.payload.length === 0 || propertyOf(body, 'gone') === 'true') return undefined
@@ -279,7 +302,10 @@ export interface BridgedCall {
   readonly timeoutMs: number
 }
 
-/** The caller adds `responseTopic` and `correlationData`. @throws TypeError as encodeJson() does. */
+/**
+ * The caller adds `responseTopic` and `correlationData`.
+ * @throws TypeError as encodeJson() does.
+ */
 export function encodeCall({ args, timeoutMs }: BridgedCall): Body {
   const ms = Math.ceil(Math.min(timeoutMs, CALL_MS.max))
   const missing = [...args.keys()].filter((place) => args[place] === undefined).join()

@@ -1,4 +1,5 @@
-// What a bridge knows of a linked site: its status, and the status and the info of each node, within a limit.
+// What a bridge knows of a linked site: its status, and the status and the info of each node,
+// within a limit.
 // Spec: sites.md.
 
 import { type Digest, decodeDigest, hashOfMessage } from './digest.ts'
@@ -16,7 +17,10 @@ export interface SiteStatus {
   /** The current time on its bridge's clock, if the status has a timestamp. */
   readonly time: number | undefined
   readonly digest: Digest | undefined
-  /** False if the properties were lost on the way, as between brokers that speak MQTT 3.1.1 with each other. */
+  /**
+   * False if the properties were lost on the way, as between brokers that speak MQTT 3.1.1 with
+   * each other.
+   */
   readonly hasProperties: boolean
 }
 
@@ -68,7 +72,10 @@ export class SiteRoster {
     return this.#change(node, { isOnline: isOnline(body) })
   }
 
-  /** @returns false if the info exceeds the memory limit. @throws WireError if it is broken; then nothing has changed. */
+  /**
+   * @returns false if the info exceeds the memory limit.
+   * @throws WireError if it is broken; then nothing has changed.
+   */
   handleInfo(node: string, body: Body & { readonly topic: string }): boolean {
     const info = decodeInfo(body)
     const infoHash = info === undefined ? 0 : hashOfMessage(body.topic, body)

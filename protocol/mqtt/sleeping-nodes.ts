@@ -1,4 +1,5 @@
-// The status of a sleeper, a node that has exited but whose `keepMs` values remain, and how a later bridge takes those values over.
+// The status of a sleeper, a node that has exited but whose `keepMs` values remain, and how a later
+// bridge takes those values over.
 // Spec: mqtt.md 2.7, 2.8.
 
 import type { Uuid } from '../base/bytes.ts'
@@ -15,7 +16,10 @@ import {
   withProperties,
 } from './payloads.ts'
 
-/** A message expiry of five years, used as a stopwatch: the broker counts it down, which shows how long it has stored the message. */
+/**
+ * A message expiry of five years, used as a stopwatch: the broker counts it down, which shows how
+ * long it has stored the message.
+ */
 const STOPWATCH_SECONDS = 157_680_000
 
 /** What is known of a node that sleeps. */
@@ -26,7 +30,11 @@ export interface Sleeper {
   readonly values: ReadonlyMap<string, BridgedValue>
 }
 
-/** A bridge's retained heartbeat. The broker's clock measures only the time since the last heartbeat. @param now as for encodeValue(). */
+/**
+ * A bridge's retained heartbeat. The broker's clock measures only the time since the last
+ * heartbeat.
+ * @param now as for encodeValue().
+ */
 export function encodeClock(bridge: Uuid, now: number): Body {
   const { payload } = encodeJson(Math.round(now))
   const properties = { messageExpiryInterval: STOPWATCH_SECONDS }
@@ -50,7 +58,10 @@ export function isAsleep(status: Body): boolean {
   return countOf(status, 'gone-ms') !== undefined
 }
 
-/** Reads the stored `online` and the stored values of a node that is not here. @param clock the stored clock of its site. */
+/**
+ * Reads the stored `online` and the stored values of a node that is not here.
+ * @param clock the stored clock of its site.
+ */
 export function decodeSleeper(
   status: Body,
   stored: ReadonlyMap<string, Body>,
@@ -62,7 +73,8 @@ export function decodeSleeper(
   const storedMs = 1_000 * Math.max(0, STOPWATCH_SECONDS - leftSeconds)
   const now = tickAt === undefined ? sentAt : Math.max(sentAt, tickAt + storedMs)
   const reportedGoneMs = countOf(status, 'gone-ms')
-  // If the node was present at its last status, assume that it stayed until the first heartbeat that its bridge missed.
+  // If the node was present at its last status, assume that it stayed until the first heartbeat
+  // that its bridge missed.
   const goneAt =
     reportedGoneMs === undefined ? (tickAt ?? sentAt) + ONLINE_REPEAT_MS : sentAt - reportedGoneMs
   const values = new Map<string, BridgedValue>()

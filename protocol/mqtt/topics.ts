@@ -5,7 +5,10 @@
 export const ROOT = 'lyre'
 /** The first level of the topics of Home Assistant, and of the keys of its hints. */
 export const HOME_ASSISTANT = 'homeassistant'
-/** The header that marks a node of a bridge, such as a proxy for something on the broker. A bridge never exports such a node. */
+/**
+ * The header that marks a node of a bridge, such as a proxy for something on the broker. A bridge
+ * never exports such a node.
+ */
 export const BRIDGED_HEADER = 'lyre-bridged'
 
 /** What a topic below `lyre/` is about. All names are decoded. */
@@ -24,7 +27,10 @@ export type Topic = { readonly site: string } & (
     }
 )
 
-/** A wildcard: in place of a name, it makes topicOf() write `+`. Its lone surrogate is invalid in UTF-8, so no real name equals it. */
+/**
+ * A wildcard: in place of a name, it makes topicOf() write `+`. Its lone surrogate is invalid in
+ * UTF-8, so no real name equals it.
+ */
 export const ANY = '\ud800+'
 
 /** The characters that make a broker close the connection if a client sends them. */
@@ -34,7 +40,10 @@ const TOPIC_BYTES_MAX = 65_535
 /** The most levels in a topic. mosquitto closes the connection if a topic has more. */
 const LEVELS_MAX = 200
 
-/** A name as one level of a topic (mqtt.md 1.1). A lone surrogate becomes U+FFFD, as it does on its way to a peer. */
+/**
+ * A name as one level of a topic (mqtt.md 1.1). A lone surrogate becomes U+FFFD, as it does on its
+ * way to a peer.
+ */
 export function encodeLevel(name: string): string {
   return name.replace(/\p{Cs}/gu, '\ufffd').replace(ESCAPED, encodeURIComponent)
 }

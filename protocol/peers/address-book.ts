@@ -1,13 +1,20 @@
-// Tracks the known endpoints of a peer, and chooses the one for its next dial. Callers only report discoveries and dial results.
+// Tracks the known endpoints of a peer, and chooses the one for its next dial. Callers only report
+// discoveries and dial results.
 // Spec: harmony.md 2.6, 4.4, 5.5, 5.7, 5.12 and 5.15.
 
 import { quotaKeyOf } from '../base/addresses.ts'
 import { formatEndpoint, parseEndpoint } from '../base/endpoints.ts'
 import { NEVER } from '../base/time.ts'
 
-/** How many alternative endpoints are kept per peer: enough for a node on four networks with IPv4 and IPv6. */
+/**
+ * How many alternative endpoints are kept per peer: enough for a node on four networks with IPv4
+ * and IPv6.
+ */
 const OTHER_ENDPOINTS_MAX = 7
-/** If a peer's beacons come only from alternative endpoints for this long, it has probably left the endpoint that we dial. */
+/**
+ * If a peer's beacons come only from alternative endpoints for this long, it has probably left the
+ * endpoint that we dial.
+ */
 const ELSEWHERE_MS = 2_500
 /** Minimum time between two probes that are caused by beacons from another endpoint. */
 const ELSEWHERE_REST_MS = 30_000
@@ -15,9 +22,10 @@ const ELSEWHERE_REST_MS = 30_000
 const ABSENT_MAX = 2
 
 /**
- * What happened at the endpoint of a peer. `failed`: a dial failed. `absent`: the machine answers, but the peer does not listen there.
- * `forgotten`: the peer does not know the session. `taken`: another peer has the endpoint. `unanswered`: our connection got no answer.
- * `moved`: the peer is known to be where it was reported last.
+ * What happened at the endpoint of a peer. `failed`: a dial failed. `absent`: the machine answers,
+ * but the peer does not listen there. `forgotten`: the peer does not know the session. `taken`:
+ * another peer has the endpoint. `unanswered`: our connection got no answer. `moved`: the peer is
+ * known to be where it was reported last.
  */
 export type Outcome = 'failed' | 'absent' | 'forgotten' | 'taken' | 'unanswered' | 'moved'
 
@@ -32,18 +40,30 @@ export class AddressBook {
   #hereAt: number
   /** When beacons from another endpoint last caused a probe of the peer. */
   #doubtedAt = -NEVER
-  /** The endpoint at which our last successful dial reached the peer. The empty string if the peer has moved since. */
+  /**
+   * The endpoint at which our last successful dial reached the peer. The empty string if the peer
+   * has moved since.
+   */
   #reached: string | undefined = undefined
   /** How many dials did not find the peer since the last success. */
   #absentCount = 0
   /** When the first of the dials counted in #absentCount failed. */
   #absentAt = -NEVER
-  /** How our dials failed while the peer could connect to us. `refused`: the refusals may come from a firewall, not a closed port. */
+  /**
+   * How our dials failed while the peer could connect to us. `refused`: the refusals may come from
+   * a firewall, not a closed port.
+   */
   #dialFailure: 'none' | 'unanswered' | 'refused' = 'none'
   #hasShared = false
-  /** The guessed endpoint of a peer that moved. A reported endpoint on the same host takes precedence. */
+  /**
+   * The guessed endpoint of a peer that moved. A reported endpoint on the same host takes
+   * precedence.
+   */
   #guessed: string | undefined = undefined
-  /** The endpoint at which a node with this peer's uuid did not recognize our session. Cleared when we have a link again. */
+  /**
+   * The endpoint at which a node with this peer's uuid did not recognize our session. Cleared when
+   * we have a link again.
+   */
   #denied: string | undefined = undefined
 
   constructor(endpoint: string, now: number) {
@@ -58,12 +78,18 @@ export class AddressBook {
     return this.#endpoint
   }
 
-  /** The address from which the peer was reported or, once the peer has connected to us, the remote address of that connection. */
+  /**
+   * The address from which the peer was reported or, once the peer has connected to us, the remote
+   * address of that connection.
+   */
   get reportedBy(): string {
     return this.#reportedBy
   }
 
-  /** The key under which `reportedBy` counts toward per-address limits; see quotaKeyOf() (harmony.md 7.10). */
+  /**
+   * The key under which `reportedBy` counts toward per-address limits; see quotaKeyOf()
+   * (harmony.md 7.10).
+   */
   get reporterKey(): string {
     return this.#reporterKey
   }
@@ -83,7 +109,10 @@ export class AddressBook {
     return this.#hasShared
   }
 
-  /** When a dial first failed to find the peer at its endpoint. Undefined until ABSENT_MAX dials have failed that way. */
+  /**
+   * When a dial first failed to find the peer at its endpoint. Undefined until ABSENT_MAX dials
+   * have failed that way.
+   */
   get missingSince(): number | undefined {
     return this.#absentCount >= ABSENT_MAX ? this.#absentAt : undefined
   }
@@ -119,7 +148,8 @@ export class AddressBook {
   /**
    * A beacon has come from another endpoint.
    * @param heardAt when data of the peer last arrived.
-   * @returns whether to probe the peer, because it may have left the endpoint to which we are connected.
+   * @returns whether to probe the peer, because it may have left the endpoint to which we are
+   *   connected.
    */
   handleElsewhere(heardAt: number, now: number): boolean {
     const isQuiet = now - Math.max(heardAt, this.#hereAt) >= ELSEWHERE_MS
@@ -128,11 +158,15 @@ export class AddressBook {
     return isQuiet && isRested
   }
 
-  /** Records the address from which the peer has connected to us. @param isResumed whether the connection resumes a session. */
+  /**
+   * Records the address from which the peer has connected to us.
+   * @param isResumed whether the connection resumes a session.
+   */
   handleAccepted(address: string, { isResumed = false } = {}): void {
     const former = this.#reached || this.#endpoint
     if (isResumed && address !== this.#reportedBy && this.isOnReporterHost(former)) {
-      // The peer has moved, so guess its new address with the old port. Another machine may get the old address, and refuse our dials.
+      // The peer has moved, so guess its new address with the old port. Another machine may get the
+      // old address, and refuse our dials.
       this.#guessed = formatEndpoint(address, parseEndpoint(former)?.port ?? 0)
       this.handleReport(this.#guessed)
       this.#reached = ''
@@ -154,11 +188,13 @@ export class AddressBook {
 
   /**
    * The endpoint did not lead to the peer. Chooses the next one.
-   * @param isPresent whether the peer has entered. If so, an `absent` endpoint is tried twice, because absence may end the session.
+   * @param isPresent whether the peer has entered. If so, an `absent` endpoint is tried twice,
+   *   because absence may end the session.
    * @returns whether the peer counts as absent.
    */
   handleOutcome(outcome: Outcome, now: number, { isPresent = false } = {}): boolean {
-    // Failures count as absence only at the endpoint where we last reached a present peer, because anybody can report a false one.
+    // Failures count as absence only at the endpoint where we last reached a present peer, because
+    // anybody can report a false one.
     const isUnverified = isPresent && (this.#reached ?? this.#endpoint) !== this.#endpoint
     const isMissed =
       outcome === 'forgotten' || (outcome === 'absent' && this.#dialFailure !== 'refused')
@@ -176,18 +212,25 @@ export class AddressBook {
     this.#leaveIfQuiet(now)
   }
 
-  /** From now on we send over the connection that the peer dialled. @param isNew whether that connection was just accepted. */
+  /**
+   * From now on we send over the connection that the peer dialled.
+   * @param isNew whether that connection was just accepted.
+   */
   handleShared(now: number, { isNew }: { readonly isNew: boolean }): void {
     this.follow(now)
     this.#hasShared = true
     this.#denied = undefined
     if (this.#absentCount > 0 && this.#reached === undefined) this.#dialFailure = 'refused'
-    // Reset #dialFailure for a new connection. Otherwise both nodes might share each other's new connection, and so close all of them.
+    // Reset #dialFailure for a new connection. Otherwise both nodes might share each other's new
+    // connection, and so close all of them.
     else if (this.#dialFailure !== 'refused') this.#dialFailure = isNew ? 'none' : 'unanswered'
     this.#absentCount = 0
   }
 
-  /** While we send over the peer's connection, prefers an endpoint on the host that the connection comes from (harmony.md 5.15). */
+  /**
+   * While we send over the peer's connection, prefers an endpoint on the host that the connection
+   * comes from (harmony.md 5.15).
+   */
   follow(now: number): void {
     const isOnReporter = this.isOnReporterHost(this.#endpoint)
     if (isOnReporter && this.#endpoint !== this.#guessed) return
@@ -200,14 +243,19 @@ export class AddressBook {
     this.#rotate()
   }
 
-  /** Switches to the most recently reported endpoint, unless beacons still come from the current endpoint. */
+  /**
+   * Switches to the most recently reported endpoint, unless beacons still come from the current
+   * endpoint.
+   */
   #leaveIfQuiet(now: number): void {
     if (now - this.#hereAt < ELSEWHERE_MS) return
     this.#hereAt = now
     this.#rotate()
   }
 
-  /** Switches to the most recently reported endpoint. The current endpoint becomes the last choice. */
+  /**
+   * Switches to the most recently reported endpoint. The current endpoint becomes the last choice.
+   */
   #rotate(): void {
     const next = this.#others?.shift()
     if (next === undefined) return

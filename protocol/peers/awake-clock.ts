@@ -1,5 +1,6 @@
-// The clock of the peer machine. It stops while the process is suspended, because silence during that time says nothing about the peers.
-// All times in this folder are on this clock, so no other rule has to know about sleep.
+// The clock of the peer machine. It stops while the process is suspended, because silence during
+// that time says nothing about the peers. All times in this folder are on this clock, so no other
+// rule has to know about sleep.
 // Spec: harmony.md 4.7.
 
 import { NEVER } from '../base/time.ts'
@@ -17,7 +18,8 @@ export class AwakeClock {
   #wokeAt = -NEVER
 
   constructor() {
-    // Not a field initializer: with one, V8 allocates a number each time `now` is passed to a function (docs/adr/0007).
+    // Not a field initializer: with one, V8 allocates a number each time `now` is passed to a
+    // function (docs/adr/0007).
     this.now = 0
   }
 
@@ -28,12 +30,14 @@ export class AwakeClock {
 
   /**
    * Advances the clock for a new input.
-   * @param dueAt the latest time at which the node was due to run. If that is long past, the clock is treated as having stopped there.
+   * @param dueAt the latest time at which the node was due to run. If that is long past, the clock
+   *   is treated as having stopped there.
    * @returns whether the node has slept.
    */
   advance(callerNow: number, dueAt: number): boolean {
     const now = callerNow - this.#sleptMs
-    // Store the time only if it changed, because storing allocates, and all messages of one read have the same time.
+    // Store the time only if it changed, because storing allocates, and all messages of one read
+    // have the same time.
     if (now !== this.now) this.now = now
     if (now - dueAt <= LATE_MS) return false
     this.#sleptMs = callerNow - dueAt

@@ -1,6 +1,7 @@
-// Congestion control for dials and PINGs. A hundred nodes that start together on one access point need half a minute of airtime to connect.
-// If each dials as fast as it can, handshakes time out in full queues and restart, and the network never recovers. The congestion window
-// says how many attempts may be in progress.
+// Congestion control for dials and PINGs. A hundred nodes that start together on one access point
+// need half a minute of airtime to connect. If each dials as fast as it can, handshakes time out in
+// full queues and restart, and the network never recovers. The congestion window says how many
+// attempts may be in progress.
 // Spec: harmony.md 7.12, 7.13 and 7.15.
 
 import { NEVER } from '../base/time.ts'
@@ -13,16 +14,25 @@ export const TIMED_OUT_MS = 2_000
 
 /** The initial window: how many attempts may be in progress before one is answered. */
 const INITIAL_WINDOW = 2
-/** Caps the sum of all nodes' windows. Needed because nodes that start on an already congested network never measure the base delay. */
+/**
+ * Caps the sum of all nodes' windows. Needed because nodes that start on an already congested
+ * network never measure the base delay.
+ */
 const CROWD_WINDOW_MAX = 250
 /** The window grows only until attempts follow each other at this interval. */
 const SPACING_MS = 25
 /** Multiplicative decrease: a late answer shrinks the window by this factor. */
 const DECREASE_FACTOR = 0.7
-/** A round trip is late if it exceeds the base delay by GROWTH_MS, and is also longer than HARMLESS_MS. */
+/**
+ * A round trip is late if it exceeds the base delay by GROWTH_MS, and is also longer than
+ * HARMLESS_MS.
+ */
 const GROWTH_MS = 50
 const HARMLESS_MS = 125
-/** TCP retransmits its SYN after this time, so a longer round trip is never taken as the path's base delay. */
+/**
+ * TCP retransmits its SYN after this time, so a longer round trip is never taken as the path's base
+ * delay.
+ */
 const BASE_DELAY_MS_MAX = 1_000
 /** An answer that takes this much longer than recent answers is taken as a sign of packet loss. */
 const LOSS_MS = 400
@@ -31,23 +41,35 @@ const LOSSY_BASE_DELAY_MS_MAX = 250
 /** If the window is 1, a late answer causes a pause of this multiple of its excess delay. */
 const PAUSE_FACTOR = 4
 const PAUSE_MS_MAX = 4_000
-/** After this many late answers in a row without a loss, backing off has not helped, so their delay becomes the base delay. */
+/**
+ * After this many late answers in a row without a loss, backing off has not helped, so their delay
+ * becomes the base delay.
+ */
 const LATE_COUNT_MAX = 6
-/** After this time without an attempt, the base delay is forgotten, because the network may have changed. */
+/**
+ * After this time without an attempt, the base delay is forgotten, because the network may have
+ * changed.
+ */
 const MEMORY_MS = 5_000
-/** Until a first dial is answered or times out, the delay is guessed as this much per known node, up to the maximum. */
+/**
+ * Until a first dial is answered or times out, the delay is guessed as this much per known node, up
+ * to the maximum.
+ */
 const GUESS_MS_PER_NODE = 10
 const GUESS_MS_MAX = 1_000
 
 /** Describes one kind of attempt: a dial or a PING. */
 export interface Attempt {
   /**
-   * `first`: to a new node, whose path delay is unknown. `usual`: to a peer that was heard. `retry`: to a peer whose last attempt timed
-   * out.
+   * `first`: to a new node, whose path delay is unknown. `usual`: to a peer that was heard.
+   * `retry`: to a peer whose last attempt timed out.
    */
   readonly kind: 'first' | 'usual' | 'retry'
   readonly roundTripCount: number
-  /** The minimum time for which an unanswered attempt occupies the window. It is short, so that dead peers cost little. */
+  /**
+   * The minimum time for which an unanswered attempt occupies the window. It is short, so that dead
+   * peers cost little.
+   */
   readonly patienceMs: number
 }
 
@@ -58,14 +80,20 @@ export interface Surroundings {
   readonly roundTrips: RoundTripTimes
 }
 
-/** Paces one kind of attempt. Only the delay above the base delay (the lowest one measured) counts as queueing. */
+/**
+ * Paces one kind of attempt. Only the delay above the base delay (the lowest one measured) counts
+ * as queueing.
+ */
 export class CongestionControl {
   readonly #attempt: Attempt
   readonly #surroundings: Surroundings
   /** When each attempt in progress began, the oldest first. */
   #beganAts: number[] = []
   #window = 1
-  /** Window growth earned by timely answers. Applied once no older attempt is open, because near peers say nothing about far ones. */
+  /**
+   * Window growth earned by timely answers. Applied once no older attempt is open, because near
+   * peers say nothing about far ones.
+   */
   #windowGrowth = 0
   #leastMs = NEVER
   /** The delays of the last three answers. */
@@ -133,7 +161,8 @@ export class CongestionControl {
       this.#window = 1
       this.#pausedUntil = now + Math.min(PAUSE_MS_MAX, PAUSE_FACTOR * excessMs)
     } else if (beganAt >= this.#lateAt) {
-      // Shrink only once per congestion event: attempts that began before the last decrease met the same queue.
+      // Shrink only once per congestion event: attempts that began before the last decrease met the
+      // same queue.
       this.#lateAt = now
       this.#window = Math.floor(windowSize * DECREASE_FACTOR)
     }
@@ -168,7 +197,11 @@ export class CongestionControl {
     return Math.max(patienceMs, slowMs, guessMs)
   }
 
-  /** Records the delay of an answer. @returns `excessMs`: how late recent answers are. It uses the median, to ignore one lost packet. */
+  /**
+   * Records the delay of an answer.
+   * @returns `excessMs`: how late recent answers are. It uses the median, to ignore one lost
+   *   packet.
+   */
   #recordDelay(ms: number): { readonly isLate: boolean; readonly excessMs: number } {
     this.#lastMs = [...this.#lastMs.slice(-2), ms]
     const sorted = this.#lastMs.toSorted((one, other) => one - other)
@@ -177,7 +210,8 @@ export class CongestionControl {
     const medianMs = sorted[sorted.length >> 1] ?? ms
     const isLoss = ms - shortestMs >= LOSS_MS
     if (this.#lateCount >= LATE_COUNT_MAX) this.#leastMs = shortestMs
-    // Use the median, so that one nearby peer does not make the answers of all distant peers look late.
+    // Use the median, so that one nearby peer does not make the answers of all distant peers look
+    // late.
     const baseDelayMsMax = roundTripCount * (isLoss ? LOSSY_BASE_DELAY_MS_MAX : BASE_DELAY_MS_MAX)
     const leastMs = Math.min(this.#leastMs, medianMs, baseDelayMsMax)
     const timelyMs = Math.max(leastMs + roundTripCount * GROWTH_MS, roundTripCount * HARMLESS_MS)

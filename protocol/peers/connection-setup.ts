@@ -1,4 +1,5 @@
-// Connection setup: handles connections whose handshake is done, assigns each to its peer, and lets the peer enter.
+// Connection setup: handles connections whose handshake is done, assigns each to its peer, and lets
+// the peer enter.
 // Spec: harmony.md 2.1 to 2.7, 2.13, 3.2, 3.3, 5.1, 5.4, 5.7, 5.14, 8.2, 8.3 and 9.
 
 import { isLoopback } from '../base/addresses.ts'
@@ -47,12 +48,17 @@ type HelloMessage = ZreMessage & { readonly type: 'hello' }
 
 /** How long a peer whose HELLO arrived waits for our dial. */
 const GREETED_WAIT_MS = 100
-/** Multiplies GREETED_WAIT_MS if both nodes dialled at once and the peer will probably redial first. */
+/**
+ * Multiplies GREETED_WAIT_MS if both nodes dialled at once and the peer will probably redial first.
+ */
 const CROSSED_WAITS = 4
 
 // Connections that we dialled.
 
-/** Handles a successful dial. The node that answered may not be the peer, but another node that has taken over its port. */
+/**
+ * Handles a successful dial. The node that answered may not be the peer, but another node that has
+ * taken over its port.
+ */
 export function handleReached(
   state: PeerMachineState,
   peer: PeerRecord,
@@ -95,7 +101,8 @@ export function handleReached(
 
   state.count('continued')
   state.trace({ type: 'returned', uuid: peer.uuid, endpoint: peer.endpoint })
-  // A peer that has not entered may refuse each such connection, because it still has our former session.
+  // A peer that has not entered may refuse each such connection, because it still has our former
+  // session.
   if (peer.present && !state.stalledSessions.repeats(peer)) peer.backoff.handleResumed()
   state.change(peer, 'greet')
   write(state, peer)
@@ -164,8 +171,8 @@ function handleContinued(
   const wasShared = inbound !== undefined && inbound === peer.outbound
   const isShareable = wasShared || !peer.isUp
 
-  // Close a connection whose handshake is stale: a newer one was accepted (ids count down: -1, -2, ...), or the peer has confirmed more
-  // messages since it dialled.
+  // Close a connection whose handshake is stale: a newer one was accepted (ids count down: -1, -2,
+  // ...), or the peer has confirmed more messages since it dialled.
   const isDelayed = inbound !== undefined && connection > inbound
   if (isDelayed || (isShareable && read < (peer.mailbox.kept?.confirmed ?? 0))) {
     state.connections.close(connection, 'its handshake was delayed')
@@ -206,7 +213,8 @@ export function handlePendingMessage(
   const peer = state.peers.get(pending.uuid)
   if (message.type !== 'hello') {
     state.count('before-hello')
-    // libzmq reconnects without sending a new HELLO. So set a deadline, after which we send another HELLO to make the peer greet again.
+    // libzmq reconnects without sending a new HELLO. So set a deadline, after which we send another
+    // HELLO to make the peer greet again.
     if (peer?.contact === 'greeted' && !state.probes.isProbed(peer)) {
       expectAnswer(state, peer, { cause: 'link', ms: ANSWER_TIMEOUT_MS })
     }
@@ -228,7 +236,10 @@ export function handlePendingMessage(
   else accept(state, pending, message)
 }
 
-/** Another connection sends a HELLO with the uuid of a peer. It is held while we probe the peer (harmony.md 5.4). */
+/**
+ * Another connection sends a HELLO with the uuid of a peer. It is held while we probe the peer
+ * (harmony.md 5.4).
+ */
 function handleNewcomer(
   state: PeerMachineState,
   peer: PeerRecord,
@@ -261,7 +272,10 @@ function handleNewcomer(
   }
 }
 
-/** Assigns a pending connection to the peer that sent the HELLO. Reading from it pauses until our own connection is ready. */
+/**
+ * Assigns a pending connection to the peer that sent the HELLO. Reading from it pauses until our
+ * own connection is ready.
+ */
 export function accept(state: PeerMachineState, pending: PendingConnection, hello: Hello): void {
   const { connection, uuid, address } = pending
   const endpoint = reachable(hello.endpoint, address)
@@ -289,7 +303,8 @@ export function accept(state: PeerMachineState, pending: PendingConnection, hell
   state.effects.push({ type: 'hold', connection })
   if (peer.link.state !== 'down') return
 
-  // The peer is running, so dial it soon. Keep a minimum pause, so that a peer cannot make us dial in a tight loop.
+  // The peer is running, so dial it soon. Keep a minimum pause, so that a peer cannot make us dial
+  // in a tight loop.
   state.dials.waitAtMost(peer, waitMs)
   shareIfCrowded(state, peer)
 }
@@ -311,17 +326,19 @@ function adoptHelloEndpoint(
     const isElsewhere = !leadsTo(state, address, peer)
     const isDoubtful = isElsewhere || (!peer.named && peer.mailbox.waiting.messages > 0)
     if (peer.link.state !== 'down' && isDoubtful) {
-      // Abort our dial or connection: only discovery says that the node there has this uuid, and anybody can claim any uuid.
+      // Abort our dial or connection: only discovery says that the node there has this uuid, and
+      // anybody can claim any uuid.
       state.count('greeted-elsewhere')
       abortOutbound(state, peer, 'its HELLO names another endpoint')
-      // Both nodes may have dialled each other at different addresses. Only one of them must change its connection (harmony.md
-      // 2.13).
+      // Both nodes may have dialled each other at different addresses. Only one of them must change
+      // its connection (harmony.md 2.13).
       if (isElsewhere && state.options.uuid < peer.uuid) waitMs *= CROSSED_WAITS
     }
   }
 
   if (isUnanswered(state, peer)) {
-    // The peer was probably not there when that dial began. TCP retransmits with exponential backoff, so a new dial is faster.
+    // The peer was probably not there when that dial began. TCP retransmits with exponential
+    // backoff, so a new dial is faster.
     abortOutbound(state, peer, 'its HELLO arrived, but the dial had no answer')
   }
   if (isNew && peer.link.state === 'down') peer.addressBook.handleOutcome('moved', state.now)
@@ -348,7 +365,8 @@ export function enter(state: PeerMachineState, peer: PeerRecord): void {
     state.effects.push({ type: 'resume', connection })
 
   if (state.probes.about(peer)?.newcomer !== undefined) startProbe(state, peer, 'restart')
-  // Probe the peer if our HELLO is so old that it may have forgotten us. Not needed if its HELLO came over our connection.
+  // Probe the peer if our HELLO is so old that it may have forgotten us. Not needed if its HELLO
+  // came over our connection.
   if (
     peer.resumable &&
     isAccepted(connection ?? -1) &&
@@ -391,9 +409,11 @@ export function handleRestart(
 // Seeds: nodes of which only the endpoint is known.
 
 /**
- * Turns a seed that has identified itself into a peer, which keeps the seed's connection and our HELLO on it (harmony.md 8.2).
- * @returns false if the seed is this node, or a peer with a better connection. The seed's connection is then closed, and a peer that we
- * have not reached yet is dialled at the seed's endpoint.
+ * Turns a seed that has identified itself into a peer, which keeps the seed's connection and our
+ * HELLO on it (harmony.md 8.2).
+ * @returns false if the seed is this node, or a peer with a better connection. The seed's
+ *   connection is then closed, and a peer that we have not reached yet is dialled at the seed's
+ *   endpoint.
  */
 function identify(state: PeerMachineState, seed: PeerRecord, uuid: Uuid): boolean {
   const { endpoint } = seed
@@ -420,8 +440,8 @@ function identify(state: PeerMachineState, seed: PeerRecord, uuid: Uuid): boolea
 }
 
 /**
- * The seed that sent this HELLO. The HELLO comes from the address that we connected to, so no other node can claim the seed
- * (harmony.md 8.2).
+ * The seed that sent this HELLO. The HELLO comes from the address that we connected to, so no other
+ * node can claim the seed (harmony.md 8.2).
  */
 function seedOf(
   state: PeerMachineState,
@@ -431,14 +451,18 @@ function seedOf(
   const { port } = parseEndpoint(endpoint) as { readonly port: number }
   for (const host of [address, '127.0.0.1', '::1']) {
     const owner = state.connections.ownerOf(formatEndpoint(host, port))
-    // A connected seed did not identify itself in its handshake, so it cannot have proved a device uuid.
+    // A connected seed did not identify itself in its handshake, so it cannot have proved a device
+    // uuid.
     if (owner?.isUp && isDeviceUuid(uuid)) continue
     if (owner?.isSeed && leadsTo(state, address, owner)) return owner
   }
   return undefined
 }
 
-/** Whether the peer's endpoint leads to `address`: its host is that address, or is loopback while the address is one of ours. */
+/**
+ * Whether the peer's endpoint leads to `address`: its host is that address, or is loopback while
+ * the address is one of ours.
+ */
 function leadsTo(state: PeerMachineState, address: string, { endpoint }: PeerRecord): boolean {
   const { host } = parseEndpoint(endpoint) as { readonly host: string }
   const isOurs = (own: OwnEndpoint) => parseEndpoint(own.endpoint)?.host === address
@@ -448,7 +472,8 @@ function leadsTo(state: PeerMachineState, address: string, { endpoint }: PeerRec
 // Nodes that restarted with another uuid.
 
 /**
- * Removes the previous incarnation of a node that restarted. Anybody can claim any id, so the old peer is probed first (harmony.md 9.2).
+ * Removes the previous incarnation of a node that restarted. Anybody can claim any id, so the old
+ * peer is probed first (harmony.md 9.2).
  */
 function endPreviousIncarnation(state: PeerMachineState, successor: PeerRecord): void {
   if (successor.headers[ID_HEADER] === undefined) return
@@ -477,7 +502,10 @@ function isSuccessor(later: Headers, former: Headers): boolean {
   )
 }
 
-/** Whether two HELLOs have the same id and incarnation, as from a clone or a node that cannot save its start counter (harmony.md 9.2). */
+/**
+ * Whether two HELLOs have the same id and incarnation, as from a clone or a node that cannot save
+ * its start counter (harmony.md 9.2).
+ */
 function isSameStart(one: Headers, other: Headers): boolean {
   const count = incarnationOf(one)
   return one[ID_HEADER] === other[ID_HEADER] && count > 0 && count === incarnationOf(other)

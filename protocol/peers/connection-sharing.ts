@@ -12,10 +12,16 @@ import type { PeerMachineState } from './peer-machine-state.ts'
 import type { PeerRecord } from './peer-record.ts'
 import { refusalOf } from './pending-connections.ts'
 
-/** If this node cannot connect to a peer for this long, the peer's own connection is used in both directions. */
+/**
+ * If this node cannot connect to a peer for this long, the peer's own connection is used in both
+ * directions.
+ */
 const SHARE_AFTER_MS = 1_000
 
-/** Whether this node and a peer may use one connection in both directions. Every code path that shares one checks this first. */
+/**
+ * Whether this node and a peer may use one connection in both directions. Every code path that
+ * shares one checks this first.
+ */
 function mayShare(peer: PeerRecord): boolean {
   return peer.resumable
 }
@@ -27,12 +33,18 @@ export function shareIfOneWay(state: PeerMachineState, peer: PeerRecord): void {
   if (isOneWay(peer, state.now)) share(state, peer, { isNew: false })
 }
 
-/** A peer has sent its HELLO. With many nodes on a slow network, a second connection per pair would double the time to connect all. */
+/**
+ * A peer has sent its HELLO. With many nodes on a slow network, a second connection per pair would
+ * double the time to connect all.
+ */
 export function shareIfCrowded(state: PeerMachineState, peer: PeerRecord): void {
   if (state.isCrowded) share(state, peer, { isNew: false })
 }
 
-/** A peer has resumed its session over a new connection. Shares it if the previous one was shared, or if we cannot dial the peer. */
+/**
+ * A peer has resumed its session over a new connection. Shares it if the previous one was shared,
+ * or if we cannot dial the peer.
+ */
 export function shareResumed(
   state: PeerMachineState,
   peer: PeerRecord,
@@ -46,7 +58,10 @@ function isOneWay({ link }: PeerRecord, now: number): boolean {
   return 'downAt' in link && now - link.downAt >= SHARE_AFTER_MS
 }
 
-/** Starts sending over the peer's inbound connection. @param isNew whether a handshake has just told us how many messages it received. */
+/**
+ * Starts sending over the peer's inbound connection.
+ * @param isNew whether a handshake has just told us how many messages it received.
+ */
 function share(
   state: PeerMachineState,
   peer: PeerRecord,
@@ -93,7 +108,8 @@ export function receiveOverOutbound(
   message: ZreMessage,
 ): boolean {
   if (state.endpoint === undefined) {
-    // This node is stopping. It kept reading its own connection for PING answers, and stops at the first message (harmony.md 6.5).
+    // This node is stopping. It kept reading its own connection for PING answers, and stops at the
+    // first message (harmony.md 6.5).
     state.effects.push({ type: 'hold', connection })
     return false
   }
@@ -126,8 +142,9 @@ export function receiveOverOutbound(
 }
 
 /**
- * Pings a peer that got our HELLO but has not sent its own, and redials if there is no answer. A peer that cannot dial us sends its HELLO
- * over our connection, and neither side would otherwise notice that this connection is dead (harmony.md 5.13).
+ * Pings a peer that got our HELLO but has not sent its own, and redials if there is no answer. A
+ * peer that cannot dial us sends its HELLO over our connection, and neither side would otherwise
+ * notice that this connection is dead (harmony.md 5.13).
  */
 export function checkGreeted(state: PeerMachineState, peer: PeerRecord): void {
   if (!mayShare(peer)) return

@@ -1,5 +1,6 @@
-// Knows which connections belong to which peer, and is the only place that changes that. A peer has a link, over which this node
-// sends, and an inbound connection, over which the peer sends. One connection may be both (harmony.md 5.11).
+// Knows which connections belong to which peer, and is the only place that changes that. A peer has
+// a link, over which this node sends, and an inbound connection, over which the peer sends. One
+// connection may be both (harmony.md 5.11).
 // Spec: harmony.md 2.10.
 
 import type { Queue } from '../base/queue.ts'
@@ -25,11 +26,16 @@ export function isAccepted(connection: ConnectionId): boolean {
   return connection < 0
 }
 
-/** The connections whose peer is known. Until then, an accepted connection is in PendingConnections. */
+/**
+ * The connections whose peer is known. Until then, an accepted connection is in PendingConnections.
+ */
 export class ConnectionTable {
   readonly #listeners: Listeners
   readonly #peers = new Map<ConnectionId, PeerRecord>()
-  /** The peer that owns each endpoint. There is only one, because an inbox keeps only one connection from this node. */
+  /**
+   * The peer that owns each endpoint. There is only one, because an inbox keeps only one connection
+   * from this node.
+   */
   readonly #owners = new Map<string, PeerRecord>()
   #dialCount = 0
 
@@ -52,7 +58,10 @@ export class ConnectionTable {
 
   // Outbound connections (links).
 
-  /** Begins a dial to the endpoint of a peer. @returns its connection. */
+  /**
+   * Begins a dial to the endpoint of a peer.
+   * @returns its connection.
+   */
   dial(peer: PeerRecord): ConnectionId {
     const connection = ++this.#dialCount
     const { link } = peer
@@ -80,7 +89,10 @@ export class ConnectionTable {
     this.#listeners.effects.push({ type: 'share', connection })
   }
 
-  /** Moves our outbound connection from one peer record to another, because it turned out to lead to `to`. */
+  /**
+   * Moves our outbound connection from one peer record to another, because it turned out to lead to
+   * `to`.
+   */
   handOver(from: PeerRecord, to: PeerRecord): void {
     const { link } = from
     if (link.state !== 'own') return
@@ -99,7 +111,10 @@ export class ConnectionTable {
 
   // Inbound connections.
 
-  /** A peer has sent its HELLO over a connection. If our link is not up, its downtime counts from now. */
+  /**
+   * A peer has sent its HELLO over a connection. If our link is not up, its downtime counts from
+   * now.
+   */
   accept(peer: PeerRecord, connection: ConnectionId): void {
     const { link } = peer
     if ('downAt' in link) peer.link = { ...link, downAt: this.#listeners.clock.now }
@@ -160,7 +175,10 @@ export class ConnectionTable {
     }
   }
 
-  /** Forgets the connections that stop() kept. @returns their peers. */
+  /**
+   * Forgets the connections that stop() kept.
+   * @returns their peers.
+   */
   finish(): PeerRecord[] {
     const peers = [...this.#peers.values()]
     this.#peers.clear()

@@ -1,5 +1,6 @@
-// Decides when to ask peers what they have read. ZRE has no confirmations, but a peer answers a PING only after it has read
-// everything before it. All peers are asked together, so that a node sends few packets.
+// Decides when to ask peers what they have read. ZRE has no confirmations, but a peer answers a
+// PING only after it has read everything before it. All peers are asked together, so that a node
+// sends few packets.
 // Spec: harmony.md 5.8 and 5.16.
 
 import { NEVER } from '../base/time.ts'
@@ -34,7 +35,10 @@ export class Confirmations {
     return this.#requests.get(peer)
   }
 
-  /** Records that a confirmation request is being sent to a peer. @returns false if its previous request is still unanswered. */
+  /**
+   * Records that a confirmation request is being sent to a peer.
+   * @returns false if its previous request is still unanswered.
+   */
   request(peer: PeerRecord, now: number): boolean {
     if (this.#requests.has(peer)) return false
     const { messages, contents } = peer.mailbox.mark()
@@ -43,7 +47,10 @@ export class Confirmations {
     return true
   }
 
-  /** Whether traffic is so sparse that piggybacking the PING on this message is cheaper than sending it later. */
+  /**
+   * Whether traffic is so sparse that piggybacking the PING on this message is cheaper than sending
+   * it later.
+   */
   isOccasional({ liveness }: PeerRecord, now: number): boolean {
     return now - liveness.answeredAt >= INTERVAL_MS
   }
@@ -54,7 +61,9 @@ export class Confirmations {
     if (request !== undefined) request.progressAt = now
   }
 
-  /** Confirms a peer's messages up to `mark`, by default up to the position of our pending request. */
+  /**
+   * Confirms a peer's messages up to `mark`, by default up to the position of our pending request.
+   */
   handleAnswer(peer: PeerRecord, mark: Mark | undefined = this.#requests.get(peer)): void {
     this.#requests.delete(peer)
     if (mark !== undefined) peer.mailbox.confirm(mark)

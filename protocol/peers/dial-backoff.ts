@@ -32,7 +32,8 @@ export class DialBackoff {
 
   /**
    * A dial failed, or a connection was lost.
-   * @param jitter from 0 to 1. Both sides lose a connection at the same time, so each pair of nodes waits a different time.
+   * @param jitter from 0 to 1. Both sides lose a connection at the same time, so each pair of nodes
+   *   waits a different time.
    * @returns when to dial next.
    */
   handleFailure(now: number, jitter: number): number {
@@ -46,7 +47,10 @@ export class DialBackoff {
     this.#failureCount = 0
   }
 
-  /** The connection is still up. @returns true if it has just become stable, which resets the failure count. */
+  /**
+   * The connection is still up.
+   * @returns true if it has just become stable, which resets the failure count.
+   */
   handleConnected(now: number): boolean {
     this.hasTimedOut = false
     if (this.#failureCount === 0 || now - this.#dialledAt < STABLE_MS) return false
@@ -54,7 +58,10 @@ export class DialBackoff {
     return true
   }
 
-  /** The earliest time for the next dial. Keeps a minimum pause after a failure, so that a peer cannot make us dial in a tight loop. */
+  /**
+   * The earliest time for the next dial. Keeps a minimum pause after a failure, so that a peer
+   * cannot make us dial in a tight loop.
+   */
   soonest(now: number): number {
     return Math.max(now, this.#failedAt + PAUSE_MIN_MS)
   }

@@ -19,24 +19,36 @@ export interface DialFailure {
   readonly reason: string
   /** Whether the machine answers, but the peer does not listen there. */
   readonly nobodyListens?: boolean
-  /** Whether the other side closed the connection during the handshake, as a forwarded port does if nobody listens behind it. */
+  /**
+   * Whether the other side closed the connection during the handshake, as a forwarded port does if
+   * nobody listens behind it.
+   */
   readonly isEarly?: boolean
   /** Whether the peer answers but does not know the session. */
   readonly isForgotten?: boolean
 }
 
-/** When a peer's HELLO arrives, our dial to it is restarted if it has already taken this much longer than recent dials. */
+/**
+ * When a peer's HELLO arrives, our dial to it is restarted if it has already taken this much longer
+ * than recent dials.
+ */
 const UNANSWERED_MS = 1_000
 /** Time between two dials to a present peer if nobody listens at its endpoint. */
 const ABSENT_WAIT_MS = 250
 /** Time between two dials to a present peer once several dials have not found it. */
 const MISSING_WAIT_MS = 500
-/** How long a missing peer is kept at most without a sign of life, so that long timeouts do not hide a crash. */
+/**
+ * How long a missing peer is kept at most without a sign of life, so that long timeouts do not hide
+ * a crash.
+ */
 const MISSING_MS_MAX = 3_000
 /** If gossip has not reported a node for this long, its gossip entry is assumed to have expired. */
 const UNREPORTED_MS = 3_000
 
-/** Adds a node. @returns undefined if there are too many. */
+/**
+ * Adds a node.
+ * @returns undefined if there are too many.
+ */
 export function addPeer(
   state: PeerMachineState,
   node: { readonly uuid: Uuid; readonly endpoint: string; readonly source: Source },
@@ -138,7 +150,8 @@ export function handleDialFailure(
   state.probes.withdraw(peer)
   state.change(peer, 'lose-ours')
 
-  // Forget an overdue peer now: it was kept only because this dial could still have succeeded (harmony.md 6.3).
+  // Forget an overdue peer now: it was kept only because this dial could still have succeeded
+  // (harmony.md 6.3).
   const isOverdue = state.now - peer.sinceAt >= state.options.expiredTimeoutMs
   if (isOverdue || (failure.nobodyListens && isOldGossip(state, peer))) {
     forget(state, peer, reason)
@@ -149,7 +162,10 @@ export function handleDialFailure(
   state.dials.retry(peer)
 }
 
-/** Whether a peer is known only from a gossip entry that seems to have expired. Live entries are reported every second (gossip.md 5.3). */
+/**
+ * Whether a peer is known only from a gossip entry that seems to have expired. Live entries are
+ * reported every second (gossip.md 5.3).
+ */
 function isOldGossip(
   { now }: PeerMachineState,
   { source, proven, reportedAt }: PeerRecord,
@@ -167,8 +183,9 @@ function outcomeOf(
 }
 
 /**
- * Whether the peer may not have read our HELLO yet, because we sent it over the peer's own connection. If so, it is no error that its inbox
- * does not know the session: the peer's next dial resumes it. If that dial does not come in time, the peer has forgotten this node
+ * Whether the peer may not have read our HELLO yet, because we sent it over the peer's own
+ * connection. If so, it is no error that its inbox does not know the session: the peer's next dial
+ * resumes it. If that dial does not come in time, the peer has forgotten this node
  * (harmony.md 5.7).
  */
 function mayLackHello(
@@ -179,12 +196,16 @@ function mayLackHello(
   return isRecent && addressBook.hasShared && mailbox.kept?.confirmed === 0
 }
 
-/** Handles a present peer that is not at its endpoint. With other evidence that it is gone, its session ends now, not in endIfGone(). */
+/**
+ * Handles a present peer that is not at its endpoint. With other evidence that it is gone, its
+ * session ends now, not in endIfGone().
+ */
 function handleAbsence(state: PeerMachineState, peer: PeerRecord, failure: DialFailure): void {
   const { reason, isForgotten, nobodyListens } = failure
   const cause = state.probes.about(peer)?.cause ?? 'link'
   const isMissing = peer.addressBook.missingSince !== undefined
-  // A handshake that was closed early (no `nobodyListens`) is evidence too, because it gets here only if the peer is already evasive.
+  // A handshake that was closed early (no `nobodyListens`) is evidence too, because it gets here
+  // only if the peer is already evasive.
   const isExpected = cause === 'goodbye' || cause === 'restart' || !nobodyListens
   if (isMissing && (isForgotten || (isExpected && peer.inbound === undefined))) {
     state.end(peer, { cause, reason })
@@ -194,8 +215,9 @@ function handleAbsence(state: PeerMachineState, peer: PeerRecord, failure: DialF
 }
 
 /**
- * Ends the session with a peer that has been missing for a while without a sign of life. A firewall that resets connections, or a
- * machine that has got the address of the peer, looks like a crash at first (harmony.md 5.7).
+ * Ends the session with a peer that has been missing for a while without a sign of life. A firewall
+ * that resets connections, or a machine that has got the address of the peer, looks like a crash at
+ * first (harmony.md 5.7).
  */
 export function endIfGone(state: PeerMachineState, peer: PeerRecord): boolean {
   const { missingSince } = peer.addressBook
@@ -206,7 +228,10 @@ export function endIfGone(state: PeerMachineState, peer: PeerRecord): boolean {
   return true
 }
 
-/** Whether a new node has entered from a peer's machine since that peer was lost. If so, no firewall explains the loss. */
+/**
+ * Whether a new node has entered from a peer's machine since that peer was lost. If so, no firewall
+ * explains the loss.
+ */
 function hasSuccessor(
   { peers }: PeerMachineState,
   { link, liveness, addressBook }: PeerRecord,
@@ -257,9 +282,10 @@ export function markUnreachable(state: PeerMachineState, peer: PeerRecord, reaso
 }
 
 /**
- * Hands our connection over from one peer record to another with the same endpoint. We dialled the other peer there, and the inbox got our
- * HELLO without identifying itself. Now this peer sends a HELLO from that endpoint, so the connection leads to it. A second HELLO would
- * make the peer restart its session (harmony.md 2.15).
+ * Hands our connection over from one peer record to another with the same endpoint. We dialled the
+ * other peer there, and the inbox got our HELLO without identifying itself. Now this peer sends a
+ * HELLO from that endpoint, so the connection leads to it. A second HELLO would make the peer
+ * restart its session (harmony.md 2.15).
  */
 export function inheritConnection(state: PeerMachineState, peer: PeerRecord): boolean {
   const owner = state.connections.ownerOf(peer.endpoint)
@@ -274,15 +300,18 @@ export function inheritConnection(state: PeerMachineState, peer: PeerRecord): bo
   return true
 }
 
-/** Whether we sent our HELLO to this peer's endpoint, but the inbox there never identified itself. */
+/**
+ * Whether we sent our HELLO to this peer's endpoint, but the inbox there never identified itself.
+ */
 function isUnclaimed({ contact, link, named, isSeed }: PeerRecord): boolean {
   return contact === 'greeted' && link.state === 'own' && !named && !isSeed
 }
 
 /**
- * Takes an endpoint from its `owner` for `peer`, and returns whether it did. That happens if the HELLO of `peer` came from that host, and
- * the owner has sent no HELLO or does not answer a dial. An unverified owner also yields to a present peer, because it may exist only
- * because of a corrupt beacon (harmony.md 2.10).
+ * Takes an endpoint from its `owner` for `peer`, and returns whether it did. That happens if the
+ * HELLO of `peer` came from that host, and the owner has sent no HELLO or does not answer a dial.
+ * An unverified owner also yields to a present peer, because it may exist only because of a corrupt
+ * beacon (harmony.md 2.10).
  */
 function yieldsEndpoint(state: PeerMachineState, owner: PeerRecord, peer: PeerRecord): boolean {
   const isAbsent = owner.inbound === undefined || isUnanswered(state, owner)
@@ -295,7 +324,10 @@ function yieldsEndpoint(state: PeerMachineState, owner: PeerRecord, peer: PeerRe
   return true
 }
 
-/** A second connection to an inbox would replace the first, so first probe the peer that owns the endpoint (harmony.md 2.10). */
+/**
+ * A second connection to an inbox would replace the first, so first probe the peer that owns the
+ * endpoint (harmony.md 2.10).
+ */
 function waitForEndpoint(state: PeerMachineState, peer: PeerRecord, owner: PeerRecord): void {
   state.count('endpoint-taken')
   const reason = 'another peer is at its endpoint'
@@ -318,7 +350,10 @@ function waitForEndpoint(state: PeerMachineState, peer: PeerRecord, owner: PeerR
   }
 }
 
-/** Evicts a peer that never entered to free a slot, because anybody can invent nodes (harmony.md 7.1). */
+/**
+ * Evicts a peer that never entered to free a slot, because anybody can invent nodes
+ * (harmony.md 7.1).
+ */
 function evictStranger(state: PeerMachineState, source: Source, reporter: string): boolean {
   const isUnreliable = state.dials.isUnreliable(source)
   const evicted = state.evictionCandidates.chooseEviction({ source, reporter, isUnreliable })

@@ -1,4 +1,5 @@
-// The dial scheduler: queues the peers that wait for a dial, tracks the dials in progress, and keeps one source from using all slots.
+// The dial scheduler: queues the peers that wait for a dial, tracks the dials in progress, and
+// keeps one source from using all slots.
 // Spec: harmony.md 2.8, 2.14, 7.3, 7.11, 7.12, 7.14 and 7.15.
 
 import { isLoopback } from '../base/addresses.ts'
@@ -19,13 +20,25 @@ import type { PeerRecord, Source } from './peer-record.ts'
 const CROWD_SPREAD_MS = 200
 /** How long a dial may take before it is aborted for a waiting peer. */
 const PATIENCE_MS = 5_000
-/** Peers that wait for their first dial do not expire for this long after another peer has answered a dial. */
+/**
+ * Peers that wait for their first dial do not expire for this long after another peer has answered
+ * a dial.
+ */
 const SLOW_MS = 15_000
-/** Nodes that were reported by one address and never entered may use at most a quarter of the dial slots. */
+/**
+ * Nodes that were reported by one address and never entered may use at most a quarter of the dial
+ * slots.
+ */
 const REPORTER_SHARE = 4
-/** Each unanswered dial delays the other peers from the same discovery source by this time, which allows 20 such dials a second. */
+/**
+ * Each unanswered dial delays the other peers from the same discovery source by this time, which
+ * allows 20 such dials a second.
+ */
 const UNANSWERED_DIAL_MS = 50
-/** How many unanswered dials one source may cause before it is rate-limited, as a multiple of `dialsMax`. */
+/**
+ * How many unanswered dials one source may cause before it is rate-limited, as a multiple of
+ * `dialsMax`.
+ */
 const UNANSWERED_BURST_FACTOR = 4
 /** TCP and ZMTP take one round trip each. */
 export const DIAL = { roundTripCount: 2, patienceMs: 50 }
@@ -57,8 +70,9 @@ interface Dial {
 }
 
 /**
- * A queue of peers that share one rate limiter (CongestionControl). The waiting ones are in two heaps, so that a node with a thousand peers does not
- * search all of them for each dial. A linear search takes a quarter of the time of a simulated cold start of 500 nodes, and more with more
+ * A queue of peers that share one rate limiter (CongestionControl). The waiting ones are in two
+ * heaps, so that a node with a thousand peers does not search all of them for each dial. A linear
+ * search takes a quarter of the time of a simulated cold start of 500 nodes, and more with more
  * nodes.
  */
 interface DialQueue {
@@ -75,7 +89,10 @@ interface DialQueue {
 interface DialPool {
   readonly dials: Map<PeerRecord, Dial>
   readonly usual: DialQueue
-  /** For peers whose last dial timed out, so that their retries neither delay other peers nor keep the network congested. */
+  /**
+   * For peers whose last dial timed out, so that their retries neither delay other peers nor keep
+   * the network congested.
+   */
   readonly retries: DialQueue
 }
 
@@ -91,7 +108,10 @@ export class Dials {
   readonly #surroundings: Surroundings
   readonly #uuid: Uuid
   readonly #dialsMax: number
-  /** How much delay the unanswered dials of one source may add up to before its next dial has to wait. */
+  /**
+   * How much delay the unanswered dials of one source may add up to before its next dial has to
+   * wait.
+   */
   readonly #penaltyMsMax: number
   readonly #waiting = new Map<PeerRecord, QueuedDial>()
   #queuedCount = 0
@@ -100,10 +120,15 @@ export class Dials {
   /** The pool for peers that have never sent a HELLO. */
   readonly #unproven: DialPool
   readonly #queues: readonly DialQueue[]
-  /** Dials in progress to nodes that never entered, by the address that reported them (see quotaKeyOf()). */
+  /**
+   * Dials in progress to nodes that never entered, by the address that reported them (see
+   * quotaKeyOf()).
+   */
   readonly #byReporter = new Map<string, number>()
   readonly #vacant = new Map<string, VacantEndpoint>()
-  /** For each source of unverified discovery, until when its unanswered dials delay its other peers. */
+  /**
+   * For each source of unverified discovery, until when its unanswered dials delay its other peers.
+   */
   readonly #penaltyUntil = new Map<Source, number>()
   #wakeAt = NEVER
 
@@ -128,15 +153,18 @@ export class Dials {
   }
 
   /**
-   * Plans the first dial to a peer. Nodes that start together discover each other in the same order, so without jitter they would all dial
-   * the same few at once.
+   * Plans the first dial to a peer. Nodes that start together discover each other in the same
+   * order, so without jitter they would all dial the same few at once.
    */
   waitFirst(peer: PeerRecord): void {
     const crowd = Math.min(1, (this.#waiting.size + this.count) / 100)
     this.waitUntil(peer, this.#clock.now + Math.floor(CROWD_SPREAD_MS * crowd * this.#jitter(peer)))
   }
 
-  /** Plans the next dial to a peer. Call this again if the waiting peer sends a HELLO or gets another reporter. */
+  /**
+   * Plans the next dial to a peer. Call this again if the waiting peer sends a HELLO or gets
+   * another reporter.
+   */
   waitUntil(peer: PeerRecord, dialAt: number): void {
     const queue = this.#queueOf(peer)
     let entry = this.#waiting.get(peer)
@@ -183,15 +211,16 @@ export class Dials {
   }
 
   /**
-   * Records that `peer` was not found at an endpoint. Other peers reported there then wait for the next dial to `peer` (harmony.md 2.14).
+   * Records that `peer` was not found at an endpoint. Other peers reported there then wait for the
+   * next dial to `peer` (harmony.md 2.14).
    */
   markVacant(endpoint: string, peer: PeerRecord): void {
     if (this.#waiting.has(peer)) this.#vacant.set(endpoint, { peer, at: this.#clock.now })
   }
 
   /**
-   * Until when a peer's dial is deferred because another peer was not found at the same endpoint. -Infinity if it is not deferred, for
-   * instance because the peer was heard since.
+   * Until when a peer's dial is deferred because another peer was not found at the same endpoint.
+   * -Infinity if it is not deferred, for instance because the peer was heard since.
    */
   vacantUntil(peer: PeerRecord): number {
     const vacant = this.#vacant.get(peer.endpoint)
@@ -208,8 +237,8 @@ export class Dials {
   }
 
   /**
-   * The next peer that can be dialled now. Peers whose reporter caused the fewest dials in progress come first. Call this until
-   * there is none.
+   * The next peer that can be dialled now. Peers whose reporter caused the fewest dials in progress
+   * come first. Call this until there is none.
    */
   due(): PeerRecord | undefined {
     const { now } = this.#clock
@@ -228,7 +257,10 @@ export class Dials {
     return this.#wakeAt
   }
 
-  /** Records the start of a dial. @returns the oldest dial's peer if all slots were taken. The caller has to abort that dial. */
+  /**
+   * Records the start of a dial.
+   * @returns the oldest dial's peer if all slots were taken. The caller has to abort that dial.
+   */
   begin(peer: PeerRecord): PeerRecord | undefined {
     const { now } = this.#clock
     const { dials, congestionControl } = this.#waiting.get(peer)?.queue ?? this.#queueOf(peer)
@@ -252,7 +284,10 @@ export class Dials {
     return isFull ? oldest : undefined
   }
 
-  /** A dial ended. Another peer may be waiting for its slot. @param isAnswered whether the peer answered. */
+  /**
+   * A dial ended. Another peer may be waiting for its slot.
+   * @param isAnswered whether the peer answered.
+   */
   end(peer: PeerRecord, { isAnswered }: { readonly isAnswered: boolean }): void {
     const { now } = this.#clock
     const { dials } = this.#proven.dials.has(peer) ? this.#proven : this.#unproven
@@ -272,7 +307,10 @@ export class Dials {
     if (this.#waiting.size > 0) this.#wakeAt = now
   }
 
-  /** Whether a slow network keeps a peer waiting for its first dial, or for its retry after a timeout. */
+  /**
+   * Whether a slow network keeps a peer waiting for its first dial, or for its retry after a
+   * timeout.
+   */
   isHeldBack(peer: PeerRecord): boolean {
     const { dialledAt, failureCount, hasTimedOut } = peer.backoff
     const isUntried = hasTimedOut || (dialledAt === -NEVER && failureCount === 0)
@@ -334,7 +372,10 @@ export class Dials {
     return Math.max(at, this.#slotAt(queue))
   }
 
-  /** When another dial can begin: as the queue's CongestionControl allows if a slot is free, otherwise when the oldest dial may be aborted. */
+  /**
+   * When another dial can begin: as the queue's CongestionControl allows if a slot is free,
+   * otherwise when the oldest dial may be aborted.
+   */
   #slotAt({ dials, congestionControl }: DialQueue): number {
     if (dials.size < this.#dialsMax) return congestionControl.nextAt
     const [oldest] = dials.values()
@@ -351,8 +392,8 @@ export class Dials {
   }
 
   /**
-   * The rank of a waiting peer. Peers from an unreliable source come last. Among them, untried peers come first, newest first, so that an
-   * earlier flood of false reports does not delay them.
+   * The rank of a waiting peer. Peers from an unreliable source come last. Among them, untried
+   * peers come first, newest first, so that an earlier flood of false reports does not delay them.
    */
   #rankOf({ peer }: QueuedDial): number {
     const source = sourceOf(peer)
@@ -370,8 +411,8 @@ export class Dials {
   }
 
   /**
-   * When a waiting peer may be dialled, after the limits for its reporter and its source. They keep one address that reports many
-   * false nodes from using all dials.
+   * When a waiting peer may be dialled, after the limits for its reporter and its source. They keep
+   * one address that reports many false nodes from using all dials.
    */
   #readyAt({ peer }: QueuedDial): number {
     const dialCount = this.#reporterDialCount(peer)
@@ -380,14 +421,18 @@ export class Dials {
     return source === undefined ? -NEVER : this.#penaltyUntilOf(source) - this.#penaltyMsMax
   }
 
-  /** How many dials in progress were caused by the address that reported this peer. 0 for peers that have entered before. */
+  /**
+   * How many dials in progress were caused by the address that reported this peer. 0 for peers that
+   * have entered before.
+   */
   #reporterDialCount({ met, addressBook }: PeerRecord): number {
     return met ? 0 : (this.#byReporter.get(addressBook.reporterKey) ?? 0)
   }
 
   /**
-   * Priority in the queue. A peer that has our HELLO goes first, because it would soon time out. Of two nodes that have not met, one dials
-   * early and the other late, so that they rarely dial simultaneously. Each node is the early one for half of its peers.
+   * Priority in the queue. A peer that has our HELLO goes first, because it would soon time out. Of
+   * two nodes that have not met, one dials early and the other late, so that they rarely dial
+   * simultaneously. Each node is the early one for half of its peers.
    */
   #priorityOf(peer: PeerRecord): -1 | 0 | 1 {
     if (peer.mailbox.kept !== undefined) return -1
@@ -432,7 +477,10 @@ function takeOut(entry: QueuedDial): void {
   entry.queue.ready.remove(entry)
 }
 
-/** Deterministic jitter from 0 to 1 for a node or a pair of nodes, so that many nodes do not act at the same time. */
+/**
+ * Deterministic jitter from 0 to 1 for a node or a pair of nodes, so that many nodes do not act at
+ * the same time.
+ */
 export function jitterOf(uuid: Uuid, other: Uuid = '0'): number {
   return (tail(uuid) ^ tail(other)) / 0x10000
 }

@@ -1,4 +1,5 @@
-// Tracks the progress of this node's discovery, and the machines that it has lost. Both decide whether others can rely on its member list.
+// Tracks the progress of this node's discovery, and the machines that it has lost. Both decide
+// whether others can rely on its member list.
 // Spec: members.md 2.
 
 import { isLoopback } from '../base/addresses.ts'
@@ -9,12 +10,15 @@ import type { PeerRecord } from './peer-record.ts'
 import { UnreachedNodes } from './unreached-nodes.ts'
 
 /**
- * How long a node listens for others if no peer can tell it who is there: two beacons of a node with default options. This is the only
- * guess about when all nodes have been heard.
+ * How long a node listens for others if no peer can tell it who is there: two beacons of a node
+ * with default options. This is the only guess about when all nodes have been heard.
  */
 export const LISTEN_MS = 2_000
 
-/** How long a lost machine is remembered. Limited, so that a machine that is gone for good does not slow down every Sync for ever. */
+/**
+ * How long a lost machine is remembered. Limited, so that a machine that is gone for good does not
+ * slow down every Sync for ever.
+ */
 const MISSED_MS = 86_400_000
 const MISSED_MAX = 256
 const SEEDS_MAX = 1_024
@@ -63,7 +67,10 @@ export class DiscoveryProgress {
     return this.#seeds?.has(endpoint) === true
   }
 
-  /** Remembers the machine of an expired peer as lost, because the network may be broken. Loopback peers are ignored. */
+  /**
+   * Remembers the machine of an expired peer as lost, because the network may be broken. Loopback
+   * peers are ignored.
+   */
   handleExpired(peer: PeerRecord, now: number): void {
     const host = hostOf(peer.endpoint)
     if (isLoopback(host)) return
@@ -72,7 +79,10 @@ export class DiscoveryProgress {
     for (const search of this.#searches?.values() ?? []) search.hasLostMachine = true
   }
 
-  /** Whether a machine has fallen silent, and has not come back. @param endpoints of this node and its present peers. */
+  /**
+   * Whether a machine has fallen silent, and has not come back.
+   * @param endpoints of this node and its present peers.
+   */
   missesMachine(endpoints: readonly string[], now: number): boolean {
     const missed = this.#expiredAt
     if (missed === undefined) return false

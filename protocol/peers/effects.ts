@@ -19,7 +19,10 @@ export type LinkChange =
       readonly address: string
       /** Whether the peer answers ZMTP PINGs. */
       readonly answers: boolean
-      /** For an accepted connection: the sequence after which an older version of Lyre wants to resume. This node refuses such requests. */
+      /**
+       * For an accepted connection: the sequence after which an older version of Lyre wants to
+       * resume. This node refuses such requests.
+       */
       readonly sequence: number | undefined
       /** This node's own address on the connection, if known. */
       readonly localAddress?: string
@@ -46,7 +49,10 @@ export type LinkChange =
   | {
       readonly type: 'measured'
       readonly roundTripMs: number
-      /** The mailbox position at which the PING was sent, if the caller knows it more exactly than the peer machine. */
+      /**
+       * The mailbox position at which the PING was sent, if the caller knows it more exactly than
+       * the peer machine.
+       */
       readonly mark?: Mark | undefined
     }
 
@@ -62,7 +68,9 @@ export type PeerEvent =
       readonly type: 'exit'
       readonly peer: Peer
       readonly cause: ExitCause
-      /** How many messages the peer may not have received. They are not sent again (harmony.md 5.9). */
+      /**
+       * How many messages the peer may not have received. They are not sent again (harmony.md 5.9).
+       */
       readonly lost: number
     }
   /** A peer joined or left a group. */
@@ -78,7 +86,10 @@ export type PeerEvent =
       readonly group: string
       readonly content: Frames
     }
-  /** Nothing has arrived from a peer for `evasiveTimeoutMs`, or for `silentTimeoutMs`. A node emits `heard` if it comes back. */
+  /**
+   * Nothing has arrived from a peer for `evasiveTimeoutMs`, or for `silentTimeoutMs`. A node emits
+   * `heard` if it comes back.
+   */
   | { readonly type: 'evasive' | 'silent'; readonly peer: Peer }
 
 /** The result of dialling a seed (harmony.md 8). */
@@ -98,7 +109,9 @@ export interface Trace {
   readonly uuid?: Uuid
   readonly endpoint?: string
   readonly reason?: string
-  /** With `lost`: how many of the messages came from the application itself, and not from a channel. */
+  /**
+   * With `lost`: how many of the messages came from the application itself, and not from a channel.
+   */
   readonly count?: number
 }
 
@@ -123,8 +136,9 @@ export type Effect =
       readonly continues?: Continuation | undefined
     }
   /**
-   * `write`: the mailbox has messages. `hold`, `resume`: stop and restart reading. `measure`: send a PING. `share`: write the mailbox to
-   * this accepted connection from now on, skipping the messages that the peer already has.
+   * `write`: the mailbox has messages. `hold`, `resume`: stop and restart reading. `measure`: send
+   * a PING. `share`: write the mailbox to this accepted connection from now on, skipping the
+   * messages that the peer already has.
    */
   | {
       readonly type: 'write' | 'hold' | 'resume' | 'measure' | 'share'

@@ -1,5 +1,5 @@
-// Remembers the leaders of our groups. C Zyre nodes elect leaders, and their elections end only when every member of the group
-// has answered. Lyre nodes answer, but never stand for election.
+// Remembers the leaders of our groups. C Zyre nodes elect leaders, and their elections end only
+// when every member of the group has answered. Lyre nodes answer, but never stand for election.
 // Spec: elections.md, after `zyre_election.c` of C Zyre.
 
 import { isUuid, type Uuid } from '../base/bytes.ts'
@@ -8,7 +8,10 @@ import type { ZreCommand } from '../zre/zre.ts'
 /** ELECT names a node that stands for election, LEADER one that has won. */
 export type ElectionMessage = ZreCommand & { readonly type: 'elect' | 'leader' }
 
-/** The node that a message names, or undefined if that is not a uuid. C Zyre writes the digits in upper case. */
+/**
+ * The node that a message names, or undefined if that is not a uuid. C Zyre writes the digits in
+ * upper case.
+ */
 export function candidateOf(message: ElectionMessage): Uuid | undefined {
   const name = message.type === 'elect' ? message.challenger : message.leader
   const uuid = name.toLowerCase()
@@ -39,7 +42,9 @@ export class ElectedLeaders {
     return true
   }
 
-  /** A member has left the group. If it was the leader, the group has none until the next election. */
+  /**
+   * A member has left the group. If it was the leader, the group has none until the next election.
+   */
   handleLeave(group: string, uuid: Uuid): void {
     if (this.#leaders.get(group) === uuid) this.#leaders.delete(group)
   }

@@ -14,7 +14,10 @@ import { ANSWER_TIMEOUT_MS } from './probe-table.ts'
 
 /** How long to wait for the last messages of a peer after a connection broke. */
 const LAST_MESSAGES_MS = 250
-/** How long to allow for nodes that react to our HELLO by closing their connection and sending a new HELLO. */
+/**
+ * How long to allow for nodes that react to our HELLO by closing their connection and sending a new
+ * HELLO.
+ */
 const GREET_AGAIN_MS = 1_500
 /** A connection that breaks this soon after its dial counts as a failed dial. */
 const SHORT_LIVED_MS = 50
@@ -82,14 +85,19 @@ function handleInboundLoss(state: PeerMachineState, peer: PeerRecord, loss: Loss
   }
 }
 
-/** If the peer was being probed, the lost connection counts as a failed probe, so the probe's cause applies. */
+/**
+ * If the peer was being probed, the lost connection counts as a failed probe, so the probe's cause
+ * applies.
+ */
 function causeOf(state: PeerMachineState, peer: PeerRecord): ExitCause {
   return state.probes.about(peer)?.cause ?? 'link'
 }
 
 /**
- * Ends the session with a peer. The peer is dialled again, unless it said goodbye or was away for too long.
- * @returns the pending connection, if any, that sent a HELLO with the same uuid and was waiting for this session to end.
+ * Ends the session with a peer. The peer is dialled again, unless it said goodbye or was away for
+ * too long.
+ * @returns the pending connection, if any, that sent a HELLO with the same uuid and was waiting for
+ *   this session to end.
  */
 export function end(
   state: PeerMachineState,
@@ -105,7 +113,8 @@ export function end(
   const wasPresent = peer.present
   state.discoveryProgress.unreached.keepHello(peer)
 
-  // If our connection stays open, a resumable peer still reads everything written to it, so those messages are not lost.
+  // If our connection stays open, a resumable peer still reads everything written to it, so those
+  // messages are not lost.
   const isRead = keepsOutbound && peer.resumable
   if (state.change(peer, keepsOutbound ? 'lose-theirs' : 'end')) {
     leave(state, peer, cause, { isReplaced, isRead })
@@ -115,7 +124,8 @@ export function end(
 
   if (!keepsOutbound) state.connections.closeOutbound(peer, reason)
   state.connections.closeInbound(peer, reason)
-  // The timeout for forgetting an absent peer starts at its last sign of life, as it does for a peer that expires.
+  // The timeout for forgetting an absent peer starts at its last sign of life, as it does for a
+  // peer that expires.
   peer.reset(wasPresent ? peer.liveness.lastAt : peer.sinceAt)
 
   if (newcomer !== undefined) return newcomer

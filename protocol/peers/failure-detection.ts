@@ -25,7 +25,9 @@ import { isLate, planPings, reconnectSilent, renew, renewStalled } from './quiet
 
 /** How long a dial may take on a busy machine before the peer is forgotten (harmony.md 6.3). */
 const DIAL_TIMEOUT_MS = 15_000
-/** Data in the last second also counts as an answer, because a large message may delay the answer. */
+/**
+ * Data in the last second also counts as an answer, because a large message may delay the answer.
+ */
 const ACTIVE_MS = 1_000
 const NO_HELLO =
   'we are connected to it, but its HELLO never came: check that it can reach our inbox'
@@ -71,7 +73,8 @@ function handleKnownEndpoint(
     }
   }
 
-  // Ignore beacons from an endpoint that did not recognize our session: the node there is not the peer, or has forgotten us.
+  // Ignore beacons from an endpoint that did not recognize our session: the node there is not the
+  // peer, or has forgotten us.
   const isDenied = peer.present && peer.addressBook.isDenied(endpoint)
   if (!isDenied) peer.liveness.handleBeacon(state.options, now)
   if (!peer.isUp) {
@@ -83,7 +86,8 @@ function handleKnownEndpoint(
 }
 
 /**
- * A peer was reported at a new endpoint. It is asked at the known one first, and dialled at the new one if it does not answer.
+ * A peer was reported at a new endpoint. It is asked at the known one first, and dialled at the new
+ * one if it does not answer.
  */
 function handleNewEndpoint(state: PeerMachineState, peer: PeerRecord, endpoint: string): void {
   state.count('endpoint-changed')
@@ -94,7 +98,8 @@ function handleNewEndpoint(state: PeerMachineState, peer: PeerRecord, endpoint: 
     else follow(state, peer)
     return
   }
-  // Once the peer has sent a HELLO, its endpoint takes precedence, so accept only reports on the same host.
+  // Once the peer has sent a HELLO, its endpoint takes precedence, so accept only reports on the
+  // same host.
   if (!peer.heard || peer.addressBook.isOnReporterHost(endpoint))
     peer.addressBook.handleReport(endpoint)
   if (peer.heard) followMoveAfterHello(state, peer, endpoint)
@@ -102,8 +107,8 @@ function handleNewEndpoint(state: PeerMachineState, peer: PeerRecord, endpoint: 
 }
 
 /**
- * A resumable peer without a connection was reported at another endpoint. It is dialled there, unless the present dial may still
- * succeed.
+ * A resumable peer without a connection was reported at another endpoint. It is dialled there,
+ * unless the present dial may still succeed.
  */
 function follow(state: PeerMachineState, peer: PeerRecord): void {
   if (peer.link.state === 'dialling' && !isUnanswered(state, peer)) return
@@ -112,8 +117,8 @@ function follow(state: PeerMachineState, peer: PeerRecord): void {
 }
 
 /**
- * A peer has moved since its HELLO: the endpoint of the HELLO does not answer, and its beacons come from the host that sent the
- * HELLO.
+ * A peer has moved since its HELLO: the endpoint of the HELLO does not answer, and its beacons come
+ * from the host that sent the HELLO.
  */
 function followMoveAfterHello(state: PeerMachineState, peer: PeerRecord, endpoint: string): void {
   const isNews =
@@ -154,7 +159,10 @@ export function sweep(state: PeerMachineState): void {
     peers.size === 0 && pendingConnections.idle ? NEVER : now + sweepIntervalMs(options)
 }
 
-/** Checks whether our connection to a peer has stalled. Beacons only show that the peer is running (harmony.md 4.12 and 5.16). */
+/**
+ * Checks whether our connection to a peer has stalled. Beacons only show that the peer is running
+ * (harmony.md 4.12 and 5.16).
+ */
 function watchLink(state: PeerMachineState, peer: PeerRecord): 'stalled' | undefined {
   const { now, options } = state
   const { liveness, mailbox } = peer
@@ -197,7 +205,10 @@ function watch(state: PeerMachineState, peer: PeerRecord): 'quiet' | undefined {
   return 'quiet'
 }
 
-/** After a network outage, peers get extra time before they expire, but at most twice the timeout in all (harmony.md 4.16). */
+/**
+ * After a network outage, peers get extra time before they expire, but at most twice the timeout in
+ * all (harmony.md 4.16).
+ */
 function hasOutageGrace(
   { now, options, quietPeers }: PeerMachineState,
   silenceMs: number,
@@ -206,7 +217,10 @@ function hasOutageGrace(
   return now - quietPeers.backAt < expiredTimeoutMs / 2 && silenceMs < 2 * expiredTimeoutMs
 }
 
-/** Whether a peer has had no chance to answer a PING yet, while this node's own link may still work (harmony.md 4.14). */
+/**
+ * Whether a peer has had no chance to answer a PING yet, while this node's own link may still work
+ * (harmony.md 4.14).
+ */
 function isUnasked(state: PeerMachineState, peer: PeerRecord): boolean {
   const { confirmations, quietPeers, roundTrips, options, now } = state
   if (!peer.detectsDeadLinks || quietPeers.isCutOff) return false
@@ -216,8 +230,9 @@ function isUnasked(state: PeerMachineState, peer: PeerRecord): boolean {
 }
 
 /**
- * Sends a keepalive to a peer that is sending a long message over a slow network, and so gets no answer until that has arrived. This has to
- * be a ZMTP PING, because a ZRE PING means that this node does not hear the peer.
+ * Sends a keepalive to a peer that is sending a long message over a slow network, and so gets no
+ * answer until that has arrived. This has to be a ZMTP PING, because a ZRE PING means that this
+ * node does not hear the peer.
  */
 function sendKeepalive(state: PeerMachineState, peer: PeerRecord): void {
   if (!peer.liveness.takeKeepalive(state.options, state.now)) return
@@ -235,7 +250,8 @@ function watchAbsent(state: PeerMachineState, peer: PeerRecord): void {
     markUnreachable(state, peer, reason)
   }
   if (peer.contact === 'greeted') checkGreeted(state, peer)
-  // Keep the peer while a dial is within its timeout, because the dial may still succeed, and the peer may then see us enter.
+  // Keep the peer while a dial is within its timeout, because the dial may still succeed, and the
+  // peer may then see us enter.
   const isDialled =
     peer.link.state === 'dialling' && state.now - peer.backoff.dialledAt < DIAL_TIMEOUT_MS
   if (ageMs >= expiredTimeoutMs && !isDialled) forget(state, peer, peer.unreachable ?? '')
@@ -263,7 +279,8 @@ export function handleNoAnswer(state: PeerMachineState, peer: PeerRecord): void 
     const reason = peer.whole ? 'it did not answer in time' : 'its connection did not come back'
     const isElsewhere = cause === 'link' && peer.whole
 
-    // Keep our connection if a resumable peer sent a new HELLO but answered over that unshared connection, because it still knows us.
+    // Keep our connection if a resumable peer sent a new HELLO but answered over that unshared
+    // connection, because it still knows us.
     const isOurs = peer.link.state === 'own' && peer.outbound !== peer.inbound
     const isAnswered = isOurs && state.confirmations.requestTo(peer) === undefined
     const keepsOutbound = peer.resumable && newcomer !== undefined && isAnswered

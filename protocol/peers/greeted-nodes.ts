@@ -1,10 +1,14 @@
-// Remembers the Lyre nodes that got our HELLO and were forgotten before they entered. They may still treat that HELLO as valid.
+// Remembers the Lyre nodes that got our HELLO and were forgotten before they entered. They may
+// still treat that HELLO as valid.
 // Spec: harmony.md 5.19.
 
 import type { Uuid } from '../base/bytes.ts'
 import type { PeerRecord } from './peer-record.ts'
 
-/** Only the most recent nodes are remembered, because a node keeps our HELLO for only about a minute. */
+/**
+ * Only the most recent nodes are remembered, because a node keeps our HELLO for only about a
+ * minute.
+ */
 const UUIDS_MAX = 256
 
 /** The forgotten nodes that may have a HELLO of this node. */

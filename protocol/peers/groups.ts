@@ -1,4 +1,5 @@
-// Stores the groups of this node and of its peers, and the groups' leaders. The class Harmony emits the events for changes.
+// Stores the groups of this node and of its peers, and the groups' leaders. The class Harmony emits
+// the events for changes.
 // Spec: harmony.md 4.3, 4.9 and 7.2; elections.md.
 
 import type { Uuid } from '../base/bytes.ts'
@@ -94,7 +95,10 @@ export class Groups {
     return true
   }
 
-  /** The peer in the most groups, if the total of all memberships exceeds `peerGroupsTotalMax`. `newest` wins a tie. */
+  /**
+   * The peer in the most groups, if the total of all memberships exceeds `peerGroupsTotalMax`.
+   * `newest` wins a tie.
+   */
   inMostGroups(newest: PeerRecord, peers: Iterable<PeerRecord>): PeerRecord | undefined {
     if (this.#membershipCount <= this.#limits.peerGroupsTotalMax) return undefined
     let inMostGroups = newest
@@ -111,7 +115,10 @@ export class Groups {
     return this.#leaders.of(group)
   }
 
-  /** Records the winner of an election. @returns false if the peer is not a present member of the group, or leads it already. */
+  /**
+   * Records the winner of an election.
+   * @returns false if the peer is not a present member of the group, or leads it already.
+   */
   elect(group: string, peer: PeerRecord | undefined): boolean {
     if (!peer?.present || !peer.groups.has(group)) return false
     return this.#leaders.elect(group, peer.uuid)

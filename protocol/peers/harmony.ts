@@ -1,6 +1,7 @@
-// The peer machine: one node's view of its peers and groups. Its inputs are events of connections and the messages on them; its outputs are
-// effects. It has no clock, no randomness and no socket: the same inputs give the same effects. This file has the inputs, the commands of
-// the application and the outputs. The rules are in the files beside it.
+// The peer machine: one node's view of its peers and groups. Its inputs are events of connections
+// and the messages on them; its outputs are effects. It has no clock, no randomness and no socket:
+// the same inputs give the same effects. This file has the inputs, the commands of the application
+// and the outputs. The rules are in the files beside it.
 // Spec: harmony.md, after 36/ZRE and the Harmony pattern of the ZeroMQ guide, chapter 8.
 
 import { isAddress } from '../base/addresses.ts'
@@ -58,7 +59,9 @@ import type { Jam } from './stalled-sessions.ts'
 
 /** A Sync in progress, which waits until this node has met all nodes. Always call close(). */
 export interface RunningSync {
-  /** Sends what is due. Call it several times a second, and whenever a peer has entered or answered. */
+  /**
+   * Sends what is due. Call it several times a second, and whenever a peer has entered or answered.
+   */
   step(contacts: SyncContacts, now: number): SyncState
   close(): void
 }
@@ -102,8 +105,8 @@ export class Harmony {
   }
 
   /**
-   * The node has new endpoints. A peer that got our HELLO and has not entered may dial the old one, so it is greeted again
-   * (harmony.md 2.11). Other peers learn the new endpoint from our beacons.
+   * The node has new endpoints. A peer that got our HELLO and has not entered may dial the old one,
+   * so it is greeted again (harmony.md 2.11). Other peers learn the new endpoint from our beacons.
    */
   move(endpoint: string, homes: readonly OwnEndpoint[], now: number): void {
     const state = this.#state
@@ -120,7 +123,10 @@ export class Harmony {
     this.#finish()
   }
 
-  /** The node has slept. Asks all connected peers whether they are there, and dials the others (harmony.md 4.10). */
+  /**
+   * The node has slept. Asks all connected peers whether they are there, and dials the others
+   * (harmony.md 4.10).
+   */
   handleWake(now: number): void {
     const state = this.#begin(now)
     state.probes.renew(state.now)
@@ -138,8 +144,9 @@ export class Harmony {
   }
 
   /**
-   * Call this before stop(), and call stop() when `awaited` is false. Nodes other than Lyre discard unread messages when they get
-   * our GOODBYE, so this asks them whether they have read everything (harmony.md 6.6).
+   * Call this before stop(), and call stop() when `awaited` is false. Nodes other than Lyre discard
+   * unread messages when they get our GOODBYE, so this asks them whether they have read everything
+   * (harmony.md 6.6).
    */
   askForeign(): void {
     for (const peer of this.#state.peers.values()) if (isForeign(peer)) askRead(this.#state, peer)
@@ -153,7 +160,10 @@ export class Harmony {
     return () => watches.every(({ peer, isDelivered }) => !peer.present || isDelivered())
   }
 
-  /** Whether stop() has to wait: an answer to askForeign() is outstanding, or messages are queued for a disconnected Lyre node. */
+  /**
+   * Whether stop() has to wait: an answer to askForeign() is outstanding, or messages are queued
+   * for a disconnected Lyre node.
+   */
   get awaited(): boolean {
     for (const peer of this.#state.peers.values()) {
       if (isForeign(peer) ? peer.mailbox.asked : isInterrupted(peer)) return true
@@ -162,15 +172,15 @@ export class Harmony {
   }
 
   /**
-   * Sends GOODBYE to all peers and forgets them, but keeps our groups. The caller writes what is left in the mailboxes, closes
-   * all connections, and calls finish().
+   * Sends GOODBYE to all peers and forgets them, but keeps our groups. The caller writes what is
+   * left in the mailboxes, closes all connections, and calls finish().
    */
   stop(): void {
     const state = this.#state
     state.endpoint = undefined
 
-    // Stop reading first: an answer to a PING would say that messages were read, but the application no longer gets them
-    // (harmony.md 6.5).
+    // Stop reading first: an answer to a PING would say that messages were read, but the
+    // application no longer gets them (harmony.md 6.5).
     for (const { inbound: connection } of state.peers.values()) {
       if (connection !== undefined) state.effects.push({ type: 'hold', connection })
     }
@@ -214,7 +224,8 @@ export class Harmony {
 
   /**
    * Discovery begins, or begins again in another place (members.md 2.1).
-   * @param search `ways`: the discovery mechanisms in use. `ms`: how long they need to find all nodes.
+   * @param search `ways`: the discovery mechanisms in use. `ms`: how long they need to find all
+   *   nodes.
    */
   handleSearch(
     { ways, ms }: { readonly ways: readonly string[]; readonly ms: number },
@@ -242,7 +253,10 @@ export class Harmony {
     this.#finish()
   }
 
-  /** A present peer's endpoint or, if we share its connection and that comes from another host, the remote address of that connection. */
+  /**
+   * A present peer's endpoint or, if we share its connection and that comes from another host, the
+   * remote address of that connection.
+   */
   placeOf(uuid: Uuid): string | undefined {
     const peer = this.#state.peers.get(uuid)
     if (!peer?.present) return undefined
@@ -262,7 +276,9 @@ export class Harmony {
     return peer.link.state === 'dialling' || peer.backoff.failureCount > 0 ? 'unreached' : 'untried'
   }
 
-  /** A beacon says that a node stops. Anybody can send one, so it is only a hint (harmony.md 5.3). */
+  /**
+   * A beacon says that a node stops. Anybody can send one, so it is only a hint (harmony.md 5.3).
+   */
   handleGoodbyeHint(uuid: Uuid, now: number): void {
     const state = this.#begin(now)
     const peer = state.peers.get(uuid)
@@ -347,7 +363,10 @@ export class Harmony {
     if (connection === peer.inbound || peer.detectsDeadLinks) peer.liveness.handleData(state.now)
   }
 
-  /** A request for our roll (the list of nodes that we recently heard) arrived over a connection, or the roll of a peer. */
+  /**
+   * A request for our roll (the list of nodes that we recently heard) arrived over a connection, or
+   * the roll of a peer.
+   */
   handleRoll(connection: ConnectionId, command: RollCall | Roll, now: number): void {
     const state = this.#begin(now)
     const peer = state.connections.peerAt(connection)
@@ -425,7 +444,10 @@ export class Harmony {
     return state
   }
 
-  /** Applies an input's deferred decisions in order: ends sessions, accepts the connections that waited for that, and lets peers enter. */
+  /**
+   * Applies an input's deferred decisions in order: ends sessions, accepts the connections that
+   * waited for that, and lets peers enter.
+   */
   #finish(): void {
     const state = this.#state
     while (state.endings.size + state.entering.size > 0) {
@@ -462,7 +484,9 @@ export class Harmony {
     return true
   }
 
-  /** @returns how many peers get the message: 1, or 0 if there is no such peer or its queue is full. */
+  /**
+   * @returns how many peers get the message: 1, or 0 if there is no such peer or its queue is full.
+   */
   whisper(uuid: Uuid, content: Frames, now: number, signal?: Withdrawal): number {
     const state = this.#begin(now)
     const count = whisper(state, state.peers.get(uuid), content, signal)
@@ -477,7 +501,10 @@ export class Harmony {
     return count
   }
 
-  /** Starts a Sync, which waits until this node has met all nodes and they have answered its messages (members.md). */
+  /**
+   * Starts a Sync, which waits until this node has met all nodes and they have answered its
+   * messages (members.md).
+   */
   sync(options: SyncOptions, now: number): RunningSync {
     const state = this.#begin(now)
     const sync = new Sync(state, options, now)
@@ -521,7 +548,9 @@ export class Harmony {
     return [...this.#state.groups.own]
   }
 
-  /** The leader of a group that this node is in; undefined if none was elected (elections.md 2.5). */
+  /**
+   * The leader of a group that this node is in; undefined if none was elected (elections.md 2.5).
+   */
   leader(group: string): Peer | undefined {
     const uuid = this.#state.groups.leader(group)
     return uuid === undefined ? undefined : this.peer(uuid)
@@ -544,8 +573,9 @@ export class Harmony {
   }
 
   /**
-   * Addresses at which a peer certainly is, the best one first: the address that we connected to, if the peer identified itself
-   * there, and the address from which it connected to us (log.md 5.7).
+   * Addresses at which a peer certainly is, the best one first: the address that we connected to,
+   * if the peer identified itself there, and the address from which it connected to us
+   * (log.md 5.7).
    */
   addresses(uuid: Uuid): string[] {
     const peer = this.#state.peers.get(uuid)
@@ -619,8 +649,9 @@ export class Harmony {
   }
 
   /**
-   * Whether a sender should wait because a queue is too full. Checks the peer `uuid`, or else the members of `group`, or else all peers.
-   * The last two checks skip evasive and silent peers, because one such peer would block sending to all others.
+   * Whether a sender should wait because a queue is too full. Checks the peer `uuid`, or else the
+   * members of `group`, or else all peers. The last two checks skip evasive and silent peers,
+   * because one such peer would block sending to all others.
    */
   congested(uuid: Uuid | undefined, group: string | undefined): boolean {
     const { peers } = this.#state
@@ -663,7 +694,10 @@ export class Harmony {
     return (connections.peerAt(connection) ?? pendingConnections.at(connection))?.uuid
   }
 
-  /** For the peer at a connection: our outbound connection to it, and the sequence of our last message that it is known to have read. */
+  /**
+   * For the peer at a connection: our outbound connection to it, and the sequence of our last
+   * message that it is known to have read.
+   */
   readTo(
     connection: ConnectionId,
   ): { readonly connection: ConnectionId; readonly sequence: number } | undefined {
@@ -672,11 +706,14 @@ export class Harmony {
     return { connection: peer.outbound, sequence: peer.mailbox.readSequence }
   }
 
-  /** The token that a node needs to resume its session, and how many of its messages arrived here. */
+  /**
+   * The token that a node needs to resume its session, and how many of its messages arrived here.
+   */
   contactWith(uuid: Uuid): KnownContact | undefined {
     const { peers, pendingConnections, stalledSessions, now } = this.#state
     const peer = peers.get(uuid)
-    // A peer that never dialled us has no token of its own, so use the token of the connection that we dialled.
+    // A peer that never dialled us has no token of its own, so use the token of the connection that
+    // we dialled.
     const token = peer?.resumption.token ?? (peer?.heard ? peer.mailbox.kept?.token : undefined)
     if (peer !== undefined && token !== undefined) {
       const jam = stalledSessions.claimFor(peer, now)

@@ -1,4 +1,5 @@
-// Chooses the idle peers that are pinged, so that idle traffic grows with the number of nodes and not with its square.
+// Chooses the idle peers that are pinged, so that idle traffic grows with the number of nodes and
+// not with its square.
 // Spec: harmony.md 4.13.
 
 import { isAccepted } from './connection-table.ts'
@@ -7,12 +8,17 @@ import { measure } from './outgoing-messages.ts'
 import type { PeerMachineState } from './peer-machine-state.ts'
 import type { PeerRecord } from './peer-record.ts'
 
-/** Pings idle peers that have `detectsDeadLinks`: one per call, round-robin, or all remote ones at once if this node seems firewalled. */
+/**
+ * Pings idle peers that have `detectsDeadLinks`: one per call, round-robin, or all remote ones at
+ * once if this node seems firewalled.
+ */
 export function pingIdlePeers(state: PeerMachineState): void {
   const { now, options } = state
-  // A single peer may use our connection just because of a slow start or an outage. If all of them do, we are behind a firewall.
+  // A single peer may use our connection just because of a slow start or an outage. If all of them
+  // do, we are behind a firewall.
   const isFirewalled = !isDialledFromOutside(state)
-  // A peer that sends over our connection is pinged one round earlier, because it may be unable to replace that connection if it dies.
+  // A peer that sends over our connection is pinged one round earlier, because it may be unable to
+  // replace that connection if it dies.
   const roundMs = state.presentCount * sweepIntervalMs(options)
   let next: PeerRecord | undefined
   let longestMs = 0

@@ -10,7 +10,10 @@ import type { PeerMachineState } from './peer-machine-state.ts'
 import type { PeerRecord } from './peer-record.ts'
 import { renew } from './quiet-peer-pings.ts'
 
-/** If a peer pings us while its confirmation is overdue by this much, our connection to it counts as dead. */
+/**
+ * If a peer pings us while its confirmation is overdue by this much, our connection to it counts as
+ * dead.
+ */
 const UNHEARD_MS = 1_000
 
 /** Handles all messages except HELLO and answers to probes. */
@@ -64,8 +67,9 @@ export function handleCommand(
 }
 
 /**
- * Whether our connection to a peer that has just pinged us is dead. A resumable peer sends a ZRE PING only after hearing nothing from us
- * for seconds. If its confirmation is overdue too, our data does not reach it (harmony.md 5.7).
+ * Whether our connection to a peer that has just pinged us is dead. A resumable peer sends a ZRE
+ * PING only after hearing nothing from us for seconds. If its confirmation is overdue too, our data
+ * does not reach it (harmony.md 5.7).
  */
 function isUnheard({ confirmations, now }: PeerMachineState, peer: PeerRecord): boolean {
   const request = confirmations.requestTo(peer)
@@ -76,7 +80,10 @@ function isUnheard({ confirmations, now }: PeerMachineState, peer: PeerRecord): 
   )
 }
 
-/** If all peers together are in too many groups, the peer in the most groups has to go (harmony.md 7.2). */
+/**
+ * If all peers together are in too many groups, the peer in the most groups has to go
+ * (harmony.md 7.2).
+ */
 export function limitGroups(state: PeerMachineState, newest: PeerRecord): void {
   const peer = state.groups.inMostGroups(newest, state.peers.values())
   if (peer === undefined) return

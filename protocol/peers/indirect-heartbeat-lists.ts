@@ -1,5 +1,6 @@
-// Indirect heartbeats, for when beacons do not arrive. All nodes poll the same two monitors ("watchers") for their "roll": the list of
-// nodes that polled recently. So idle traffic grows with the number of nodes, and not with its square.
+// Indirect heartbeats, for when beacons do not arrive. All nodes poll the same two monitors
+// ("watchers") for their "roll": the list of nodes that polled recently. So idle traffic grows with
+// the number of nodes, and not with its square.
 // Spec: harmony.md 10, zmtp.md 9.3.
 
 import type { Uuid } from '../base/bytes.ts'
@@ -27,7 +28,10 @@ export class IndirectHeartbeatLists {
 
   // This node as a watcher.
 
-  /** A peer asks for our roll. @param freshMs how long this request keeps the peer on the roll. */
+  /**
+   * A peer asks for our roll.
+   * @param freshMs how long this request keeps the peer on the roll.
+   */
   handleCall(uuid: Uuid, call: RollCall, freshMs: number, now: number): Roll {
     const callers = this.#callers
     const own = idOf(uuid)
@@ -57,7 +61,10 @@ export class IndirectHeartbeatLists {
     return { type: 'roll-call', digest: copy.digest }
   }
 
-  /** A watcher has answered. @returns the ids on its roll and on its previous roll. Undefined if it was not asked. */
+  /**
+   * A watcher has answered.
+   * @returns the ids on its roll and on its previous roll. Undefined if it was not asked.
+   */
   handleRoll(
     peer: PeerRecord,
     { digest, ids }: Roll,

@@ -1,4 +1,5 @@
-// Indirect heartbeats: chooses the monitors ("watchers") of this node, and asks them which peers they recently heard (their "rolls").
+// Indirect heartbeats: chooses the monitors ("watchers") of this node, and asks them which peers
+// they recently heard (their "rolls").
 // Spec: harmony.md 10.
 
 import type { Roll, RollCall } from '../zmtp/indirect-heartbeat-commands.ts'
@@ -12,7 +13,10 @@ import type { PeerRecord } from './peer-record.ts'
 
 /** Two, so that heartbeats continue if one watcher fails. */
 const WATCHER_COUNT = 2
-/** The polling interval, as a fraction of the time for which a watcher lists a caller. Also the assumed age of a roll's entries. */
+/**
+ * The polling interval, as a fraction of the time for which a watcher lists a caller. Also the
+ * assumed age of a roll's entries.
+ */
 const INTERVAL_SHARE = 2 / 3
 
 /** Polls the watchers that are due, if the beacons of many peers do not arrive. */
@@ -32,7 +36,8 @@ export function callRolls(state: PeerMachineState): void {
   const due = watchersAmong(state, peers)
     .filter((peer) => now - heartbeatLists.askedAt(peer) + 0.9 * stepMs > intervalMs)
     .sort((one, other) => (heartbeatLists.askedAt(one) <= heartbeatLists.askedAt(other) ? -1 : 1))
-  // If the interval allows it, stagger the requests to the watchers, so that one late answer leaves no gap.
+  // If the interval allows it, stagger the requests to the watchers, so that one late answer leaves
+  // no gap.
   for (const peer of due.slice(0, Math.ceil((WATCHER_COUNT * stepMs) / intervalMs))) {
     const connection = peer.outbound as ConnectionId
     state.effects.push({ type: 'roll', connection, command: heartbeatLists.call(peer, now) })
@@ -44,7 +49,10 @@ function keepsRoll({ present, resumption }: PeerRecord): boolean {
   return present && resumption.keepsRoll
 }
 
-/** The responsive peers with the lowest uuids, so that all nodes choose the same. New peers come last: they may be short-lived. */
+/**
+ * The responsive peers with the lowest uuids, so that all nodes choose the same. New peers come
+ * last: they may be short-lived.
+ */
 function watchersAmong(state: PeerMachineState, peers: readonly PeerRecord[]): PeerRecord[] {
   const { now, options, confirmations, roundTrips } = state
   const isLate = (peer: PeerRecord) =>
@@ -97,7 +105,8 @@ function handleRoll(state: PeerMachineState, watcher: PeerRecord, roll: Roll): v
     if (!peer.present) continue
     const id = idOf(peer.uuid)
     if (ids.has(id)) peer.liveness.handleReport(heardAt, options, now)
-    // The peer has dropped off the roll. Ping it at once, so that it can answer before it becomes evasive.
+    // The peer has dropped off the roll. Ping it at once, so that it can answer before it becomes
+    // evasive.
     else if (before?.has(id)) state.quietPeers.add(peer)
   }
 }

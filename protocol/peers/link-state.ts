@@ -1,6 +1,8 @@
 // Connection ids, and the states of the link to a peer.
 
-/** The connection over which this node sends to a peer. `downAt`: since when there has been none. */
+/**
+ * The connection over which this node sends to a peer. `downAt`: since when there has been none.
+ */
 export type Link =
   | { readonly state: 'down'; readonly connection?: undefined; readonly downAt: number }
   | { readonly state: 'dialling'; readonly connection: ConnectionId; readonly downAt: number }
@@ -17,7 +19,7 @@ export type Link =
   | { readonly state: 'shared'; readonly connection: ConnectionId }
 
 /**
- * The number of a connection of this node. Dialled ones are 1, 2, 3, ..., counted by the peer machine. Accepted ones are -1, -2, -3,
- * ..., counted by the mesh. 0 means no connection.
+ * The number of a connection of this node. Dialled ones are 1, 2, 3, ..., counted by the peer
+ * machine. Accepted ones are -1, -2, -3, ..., counted by the mesh. 0 means no connection.
  */
 export type ConnectionId = number

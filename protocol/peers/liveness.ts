@@ -1,4 +1,5 @@
-// Records the signs of life of a peer, and classifies its silence. Harmony checks all peers at regular intervals.
+// Records the signs of life of a peer, and classifies its silence. Harmony checks all peers at
+// regular intervals.
 // Spec: harmony.md 4.4 to 4.6, 4.11 to 4.13 and 5.16.
 
 import { NEVER } from '../base/time.ts'
@@ -10,16 +11,24 @@ export interface SilenceTimeouts {
   readonly expiredTimeoutMs: number
 }
 
-/** How a silence is classified. `quiet`: ping the peer now, so that a healthy peer never becomes evasive. */
+/**
+ * How a silence is classified. `quiet`: ping the peer now, so that a healthy peer never becomes
+ * evasive.
+ */
 export type Silence = 'none' | 'quiet' | 'evasive' | 'silent' | 'expired'
 
 /** The longest time between two checks. */
 const SWEEP_INTERVAL_MS = 1_000
 /** The fraction of the evasive timeout after which a peer is pinged. */
 const QUIET_SHARE = 0.6
-/** The fraction of the evasive timeout after which a connection without progress counts as stalled. */
+/**
+ * The fraction of the evasive timeout after which a connection without progress counts as stalled.
+ */
 const STALL_SHARE = 0.8
-/** Bounds of the handshake timeout. The minimum lets the OS send three SYNs; beyond the maximum, it retransmits only rarely. */
+/**
+ * Bounds of the handshake timeout. The minimum lets the OS send three SYNs; beyond the maximum, it
+ * retransmits only rarely.
+ */
 const HANDSHAKE_MS_MIN = 5_000
 const HANDSHAKE_MS_MAX = 15_000
 
@@ -28,12 +37,18 @@ export function sweepIntervalMs({ evasiveTimeoutMs }: SilenceTimeouts): number {
   return Math.min(SWEEP_INTERVAL_MS, evasiveTimeoutMs * (1 - QUIET_SHARE))
 }
 
-/** How long each step of a new connection may take. A network with long round trips needs a long evasive timeout anyway. */
+/**
+ * How long each step of a new connection may take. A network with long round trips needs a long
+ * evasive timeout anyway.
+ */
 export function handshakeMs({ evasiveTimeoutMs }: SilenceTimeouts): number {
   return Math.min(HANDSHAKE_MS_MAX, Math.max(HANDSHAKE_MS_MIN, evasiveTimeoutMs))
 }
 
-/** Extra time for a connection that has made progress on a large message, because a new one would restart that message. */
+/**
+ * Extra time for a connection that has made progress on a large message, because a new one would
+ * restart that message.
+ */
 export function graceMs(progressMs: number, { expiredTimeoutMs }: SilenceTimeouts): number {
   return Math.min(progressMs, expiredTimeoutMs / 2)
 }
@@ -156,24 +171,34 @@ export class Liveness {
   /** A beacon or an indirect heartbeat shows that the peer was running at the time `at`. */
   handleReport(at: number, timeouts: SilenceTimeouts, now: number): void {
     if (at <= this.#reportedAt) return
-    // After an outage, TCP needs time to recover. Allow that only once, so that intermittent beacons cannot keep a dead peer alive.
+    // After an outage, TCP needs time to recover. Allow that only once, so that intermittent
+    // beacons cannot keep a dead peer alive.
     const wasSound = this.#resumedAt < Math.max(this.#heardAt, this.#trustedUntil)
     if (wasSound && isQuiet(at - this.lastAt, timeouts)) this.#resumedAt = now
     this.#reportedAt = at
     if (this.silenceMs(timeouts, now) < timeouts.evasiveTimeoutMs) this.#state = 'entered'
   }
 
-  /** Whether the peer came back from an outage after `at`, so recently that TCP may still be retransmitting. */
+  /**
+   * Whether the peer came back from an outage after `at`, so recently that TCP may still be
+   * retransmitting.
+   */
   isBackSince(at: number, timeouts: SilenceTimeouts, now: number): boolean {
     return this.#resumedAt > at && now - this.#resumedAt < timeouts.expiredTimeoutMs / 2
   }
 
-  /** The peer detects dead connections itself and has no PING outstanding, so its beacons keep it alive until the next check. */
+  /**
+   * The peer detects dead connections itself and has no PING outstanding, so its beacons keep it
+   * alive until the next check.
+   */
   trustBeacons(timeouts: SilenceTimeouts, now: number): void {
     this.#trustedUntil = now + sweepIntervalMs(timeouts)
   }
 
-  /** How long the peer has been silent. Unless they are trusted, beacons keep it alive only for half of the expired timeout. */
+  /**
+   * How long the peer has been silent. Unless they are trusted, beacons keep it alive only for half
+   * of the expired timeout.
+   */
   silenceMs({ expiredTimeoutMs }: SilenceTimeouts, now: number): number {
     const heardAt = this.#heardAt
     const countUntil = Math.max(
@@ -190,7 +215,8 @@ export class Liveness {
 
   /**
    * Whether the peer is alive, but our data does not reach it.
-   * @param progressAt since when we have been waiting for an answer without any data over that connection.
+   * @param progressAt since when we have been waiting for an answer without any data over that
+   *   connection.
    */
   isStalled(progressAt: number, timeouts: SilenceTimeouts, now: number): boolean {
     const waitedMs = (now - progressAt - this.travelMs) / 2 ** this.#doublings
@@ -202,12 +228,18 @@ export class Liveness {
     this.#doublings++
   }
 
-  /** The peer has replaced a connection that looked healthy, so ours is probably dead too. Halves the stall timeout. */
+  /**
+   * The peer has replaced a connection that looked healthy, so ours is probably dead too. Halves
+   * the stall timeout.
+   */
   suspectStall(): void {
     if (this.#doublings === 0) this.#doublings = -1
   }
 
-  /** Advances one state (entered, evasive, silent) if the silence is long enough. @returns the event for the application. */
+  /**
+   * Advances one state (entered, evasive, silent) if the silence is long enough.
+   * @returns the event for the application.
+   */
   advanceState(silence: Silence): 'evasive' | 'silent' | undefined {
     if (this.#state === 'entered' && (silence === 'evasive' || silence === 'silent')) {
       this.#state = 'evasive'
@@ -219,7 +251,10 @@ export class Liveness {
     return this.#state
   }
 
-  /** Whether the peer has been sending one message for so long that we have to send it a keepalive now (harmony.md 4.11). */
+  /**
+   * Whether the peer has been sending one message for so long that we have to send it a keepalive
+   * now (harmony.md 4.11).
+   */
   takeKeepalive(timeouts: SilenceTimeouts, now: number): boolean {
     if (!isQuiet(this.#heardAt - this.#wholeAt, timeouts)) return false
     this.#wholeAt = now

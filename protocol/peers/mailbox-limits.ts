@@ -1,5 +1,5 @@
-// The limits of all mailboxes together. Before a message is queued, the limiter is asked whether a peer reads too slowly and has to be
-// dropped.
+// The limits of all mailboxes together. Before a message is queued, the limiter is asked whether a
+// peer reads too slowly and has to be dropped.
 // Spec: harmony.md 7.6 to 7.8.
 
 import type { Frames } from '../zre/zre.ts'
@@ -23,9 +23,15 @@ export interface OutboxLimits extends MailboxLimits {
 
 /** Approximate memory of a frame without its bytes. */
 const FRAME_COST_BYTES = 256
-/** Larger than any message. Added to the byte count of peers with several waiting messages, so that they rank above peers with one. */
+/**
+ * Larger than any message. Added to the byte count of peers with several waiting messages, so that
+ * they rank above peers with one.
+ */
 const ANY_BYTES = 2 ** 48
-/** Groups with an overflow policy may use only half of the capacity, so that other messages always fit. */
+/**
+ * Groups with an overflow policy may use only half of the capacity, so that other messages always
+ * fit.
+ */
 const POLICY_SHARE = 0.5
 
 /** Creates the mailboxes of all peers, and keeps them within their limits. */
@@ -54,7 +60,10 @@ export class MailboxLimiter {
     return this.#policies.get(group)
   }
 
-  /** The peer that reads too slowly and has to be dropped before a message can be queued for `peer`. Undefined if the message fits. */
+  /**
+   * The peer that reads too slowly and has to be dropped before a message can be queued for `peer`.
+   * Undefined if the message fits.
+   */
   slowest(
     peer: PeerRecord,
     message: QueuedMessage,
@@ -66,8 +75,8 @@ export class MailboxLimiter {
 
   /**
    * Applies the policy of a group if a mailbox is half full.
-   * @returns `room`: the next shout can be queued. `dropped`: the oldest shout was dropped; call relieve() again. `refused`: the
-   * next shout has to be left out.
+   * @returns `room`: the next shout can be queued. `dropped`: the oldest shout was dropped; call
+   *   relieve() again. `refused`: the next shout has to be left out.
    */
   relieve(mailbox: Mailbox, group: string): 'room' | 'dropped' | 'refused' {
     const totalBytesMax = this.#limits.queueTotalBytesMax * POLICY_SHARE
@@ -77,13 +86,19 @@ export class MailboxLimiter {
     return 'refused'
   }
 
-  /** Whether a message fits the total limit. A message that already waits in one mailbox takes no more memory in another. */
+  /**
+   * Whether a message fits the total limit. A message that already waits in one mailbox takes no
+   * more memory in another.
+   */
   #fitsTotalLimit({ bytes, holders }: QueuedMessage): boolean {
     if (holders > 0 || bytes === 0) return true
     return this.#counts.waitingBytes + bytes <= this.#limits.queueTotalBytesMax
   }
 
-  /** The peer with the most waiting bytes. Undefined if all that waits is a single message for a single peer. */
+  /**
+   * The peer with the most waiting bytes. Undefined if all that waits is a single message for a
+   * single peer.
+   */
   #fullest(peers: ReadonlyMap<unknown, PeerRecord>): PeerRecord | undefined {
     let fullest: PeerRecord | undefined
     let mostBytes = 0
@@ -99,7 +114,10 @@ export class MailboxLimiter {
   }
 }
 
-/** Approximate memory of a message's frames. The overhead of the first frame is left out, because MESSAGE_BYTES in mailbox.ts covers it. */
+/**
+ * Approximate memory of a message's frames. The overhead of the first frame is left out, because
+ * MESSAGE_BYTES in mailbox.ts covers it.
+ */
 export function sizeOf(content: Frames): number {
   if (content.length === 1) return (content[0] as Uint8Array).length
   let bytes = Math.max(0, content.length - 1) * FRAME_COST_BYTES

@@ -1,5 +1,5 @@
-// The queue of messages for one peer, which outlives its connections. It numbers messages when they leave, and counts each message of
-// the application exactly once.
+// The queue of messages for one peer, which outlives its connections. It numbers messages when they
+// leave, and counts each message of the application exactly once.
 // Spec: harmony.md 4.1, 5.7 to 5.10, 7.6 to 7.8.
 
 import { channelOfGroup, isOfLog, MEMBERS_GROUP } from '../channels/channels.ts'
@@ -8,8 +8,8 @@ import type { ContactToken } from '../zmtp/session-mechanism.ts'
 import type { ZreCommand, ZreMessage } from '../zre/zre.ts'
 
 /**
- * A waiting message, shared by the mailboxes of all members of a group. It extends the command instead of wrapping it, to save an
- * allocation per message (docs/adr/0007).
+ * A waiting message, shared by the mailboxes of all members of a group. It extends the command
+ * instead of wrapping it, to save an allocation per message (docs/adr/0007).
  */
 export type QueuedMessage = ZreCommand & {
   /** Bytes of its content; 0 for messages that are not the application's. */
@@ -37,7 +37,10 @@ export interface MessageCounts {
   unconfirmed: number
   /** The peer has read it. */
   confirmed: number
-  /** The peer exited, or a connection broke, before it was confirmed. The peer may have read it or not. */
+  /**
+   * The peer exited, or a connection broke, before it was confirmed. The peer may have read it or
+   * not.
+   */
   lost: number
   /** Left out because a queue was full and the group has the option `overflow`. */
   dropped: number
@@ -61,8 +64,9 @@ export interface Wire {
 }
 
 /**
- * Messages that were written to a peer and may have to be written again over another connection. The transport fills this object. The
- * mailbox only holds it, because it belongs to the session, not to a connection.
+ * Messages that were written to a peer and may have to be written again over another connection.
+ * The transport fills this object. The mailbox only holds it, because it belongs to the session,
+ * not to a connection.
  */
 export interface KeptMessages {
   /** Proves to the peer that another connection comes from this node. */
@@ -71,7 +75,10 @@ export interface KeptMessages {
   readonly confirmed: number
 }
 
-/** A position in everything that was written: how many messages, and how many of them came from the application. */
+/**
+ * A position in everything that was written: how many messages, and how many of them came from the
+ * application.
+ */
 export interface Mark {
   readonly messages: number
   readonly contents: number
@@ -83,14 +90,26 @@ interface WrittenPing {
   readonly mark: Mark
 }
 
-/** Sent messages are removed from the array in batches, because each removal moves all other elements. */
+/**
+ * Sent messages are removed from the array in batches, because each removal moves all other
+ * elements.
+ */
 const GAPS_MAX = 1_024
-/** After this many new bytes (about one chunk of the frame writer), push() asks for another write in the same event loop turn. */
+/**
+ * After this many new bytes (about one chunk of the frame writer), push() asks for another write in
+ * the same event loop turn.
+ */
 const NEW_BYTES_MAX = 60_000
-/** Messages skip the queue and are encoded at once while the wire buffers less than this, and less than 1/16 of `queueBytesMax`. */
+/**
+ * Messages skip the queue and are encoded at once while the wire buffers less than this, and less
+ * than 1/16 of `queueBytesMax`.
+ */
 const WIRE_BYTES_MAX = 1_048_576
 const WIRE_SHARE = 16
-/** Only 1/32 of a large message's bytes count toward NEW_BYTES_MAX, because large contents are not copied. */
+/**
+ * Only 1/32 of a large message's bytes count toward NEW_BYTES_MAX, because large contents are not
+ * copied.
+ */
 const LARGE_SHARE = 32
 /** How many of our replies (PING-OK, ELECT and LEADER) may be queued for one peer. */
 const ANSWERS_MAX = 64
@@ -98,7 +117,10 @@ const ANSWERS_MAX = 64
 const LIST_ANSWERS = 4
 /** Approximate memory of a message without its content. */
 const MESSAGE_BYTES = 32
-/** A mailbox is congested at a quarter of its limits, or at CONGESTED_BYTES_MAX or CONGESTED_MESSAGES_MAX if those are smaller. */
+/**
+ * A mailbox is congested at a quarter of its limits, or at CONGESTED_BYTES_MAX or
+ * CONGESTED_MESSAGES_MAX if those are smaller.
+ */
 const CONGESTED_SHARE = 4
 const CONGESTED_BYTES_MAX = 1_048_576
 const CONGESTED_MESSAGES_MAX = 4_096
@@ -119,7 +141,10 @@ export function createMessageCounts(): MessageCounts {
   }
 }
 
-/** The mailbox of one peer. An epoch is the run of messages from one HELLO to the next, and begin() starts one. */
+/**
+ * The mailbox of one peer. An epoch is the run of messages from one HELLO to the next, and begin()
+ * starts one.
+ */
 export class Mailbox {
   readonly #counts: MessageCounts
   readonly #limits: MailboxLimits
@@ -140,7 +165,10 @@ export class Mailbox {
   /** The size of the largest message since the mailbox was last empty. */
   #largestBytes = 0
   #congested = false
-  /** Bytes queued since push() last asked for a write. Starts at the limit, so that push() asks after the first message. */
+  /**
+   * Bytes queued since push() last asked for a write. Starts at the limit, so that push() asks
+   * after the first message.
+   */
   #newBytes = NEW_BYTES_MAX
   /** How many messages were written. */
   #writtenMessages = 0
@@ -164,12 +192,17 @@ export class Mailbox {
   #askedPingCount = 0
   /** How many of our replies are queued; limited by ANSWERS_MAX. */
   #waitingAnswerCount = 0
-  /** If set, new messages skip the queue and go straight to this wire while no other message waits. */
+  /**
+   * If set, new messages skip the queue and go straight to this wire while no other message waits.
+   */
   #wire: Wire | undefined
   #wireBytesMax = 0
   /** How many elements of #messages are undefined. */
   #gaps = 0
-  /** The messages of this epoch that may have to be written again. Undefined if the peer cannot continue its session. */
+  /**
+   * The messages of this epoch that may have to be written again. Undefined if the peer cannot
+   * continue its session.
+   */
   kept: KeptMessages | undefined = undefined
   /** How many messages were written before this epoch. */
   #epochStart = 0
@@ -191,12 +224,17 @@ export class Mailbox {
     return { messages: this.#contents, bytes: this.#bytes }
   }
 
-  /** The sequence of the last message that the peer is known to have read. Valid only while the epoch is open. */
+  /**
+   * The sequence of the last message that the peer is known to have read. Valid only while the
+   * epoch is open.
+   */
   get readSequence(): number {
     return (this.#sequence - this.#writtenMessages + this.#known.messages) & 0xffff
   }
 
-  /** The application's messages that were written in this epoch and are not known to have been read. */
+  /**
+   * The application's messages that were written in this epoch and are not known to have been read.
+   */
   get unconfirmed(): number {
     return this.#writtenContents - this.#known.contents
   }
@@ -212,7 +250,10 @@ export class Mailbox {
     return this.#hello === undefined && this.#writtenMessages === this.#known.messages
   }
 
-  /** Whether the limit for queued answers is reached, because the peer does not read them (harmony.md 4.8). */
+  /**
+   * Whether the limit for queued answers is reached, because the peer does not read them
+   * (harmony.md 4.8).
+   */
   get isAnswerQueueFull(): boolean {
     return this.#waitingAnswerCount >= ANSWERS_MAX
   }
@@ -222,7 +263,10 @@ export class Mailbox {
     return this.isAnswerQueueFull
   }
 
-  /** Whether a member list can be queued. Half of the capacity is reserved for PING-OK, which barriers rely on (members.md 1.4). */
+  /**
+   * Whether a member list can be queued. Half of the capacity is reserved for PING-OK, which
+   * barriers rely on (members.md 1.4).
+   */
   get hasRoomForList(): boolean {
     return this.#waitingAnswerCount < ANSWERS_MAX / 2
   }
@@ -247,12 +291,18 @@ export class Mailbox {
     return this.#writtenContents + this.#contents
   }
 
-  /** Backpressure: true from when the mailbox exceeds a quarter of its limits (at most 1 MiB) until it is empty. */
+  /**
+   * Backpressure: true from when the mailbox exceeds a quarter of its limits (at most 1 MiB) until
+   * it is empty.
+   */
   get congested(): boolean {
     return this.#congested
   }
 
-  /** Bytes that count toward the limit. The largest message does not count, so that each legal message can be sent. */
+  /**
+   * Bytes that count toward the limit. The largest message does not count, so that each legal
+   * message can be sent.
+   */
   get excessBytes(): number {
     return this.#bytes - this.#largestBytes
   }
@@ -266,8 +316,8 @@ export class Mailbox {
   }
 
   /**
-   * Begins an epoch. This HELLO leaves next, with sequence 1. Waiting messages of the application follow after open(). All other
-   * waiting messages are dropped, because the HELLO replaces them.
+   * Begins an epoch. This HELLO leaves next, with sequence 1. Waiting messages of the application
+   * follow after open(). All other waiting messages are dropped, because the HELLO replaces them.
    */
   begin(hello: ZreCommand): void {
     this.endSession()
@@ -288,7 +338,10 @@ export class Mailbox {
     this.#open = true
   }
 
-  /** From now on, messages skip the queue and go straight to this wire, as long as no other message waits. */
+  /**
+   * From now on, messages skip the queue and go straight to this wire, as long as no other message
+   * waits.
+   */
   attach(wire: Wire): void {
     this.#wire = wire
     this.#wireBytesMax = Math.min(WIRE_BYTES_MAX, this.#limits.queueBytesMax / WIRE_SHARE)
@@ -304,7 +357,8 @@ export class Mailbox {
     const wire = this.#wire
     const isNext = this.#waitingCount === 0 && this.#open && this.#hello === undefined
     if (isNext && wire !== undefined && wire.outputBytes < this.#wireBytesMax) {
-      // Only application messages have `bytes` above 0, so most messages skip the check of their content.
+      // Only application messages have `bytes` above 0, so most messages skip the check of their
+      // content.
       const isCounted = message.bytes > 0 || isContent(message)
       if (isCounted) {
         this.#counts.sent++
@@ -321,7 +375,10 @@ export class Mailbox {
     return true
   }
 
-  /** Queues a PING behind all content, unless one is there already. @returns whether the caller has to start a write. */
+  /**
+   * Queues a PING behind all content, unless one is there already.
+   * @returns whether the caller has to start a write.
+   */
   ask(): boolean {
     if (!this.#isUnasked) return false
     this.#isUnasked = false
@@ -353,7 +410,10 @@ export class Mailbox {
     }
   }
 
-  /** Returns the next message to write, and updates `sequence`. Undefined if there is none, or if none may leave yet. */
+  /**
+   * Returns the next message to write, and updates `sequence`. Undefined if there is none, or if
+   * none may leave yet.
+   */
   poll(): ZreCommand | undefined {
     const command = this.#hello ?? this.#shift()
     if (command === undefined) {
@@ -369,7 +429,10 @@ export class Mailbox {
     return command
   }
 
-  /** Gives the next sequence to a message that leaves now, and counts it. @param isCounted whether it came from the application. */
+  /**
+   * Gives the next sequence to a message that leaves now, and counts it.
+   * @param isCounted whether it came from the application.
+   */
   #number(command: ZreCommand, isCounted: boolean): void {
     this.#sequence = (this.#sequence + 1) & 0xffff
     this.#writtenMessages++
@@ -397,12 +460,17 @@ export class Mailbox {
     return this.#known.messages - this.#epochStart
   }
 
-  /** How many waiting messages came from the application itself. Channels repair their own losses. */
+  /**
+   * How many waiting messages came from the application itself. Channels repair their own losses.
+   */
   get plainCount(): number {
     return this.#messages.filter((message) => message !== undefined && isPlain(message)).length
   }
 
-  /** Confirms the first `count` messages of this epoch. @param contents how many application messages were written after them. */
+  /**
+   * Confirms the first `count` messages of this epoch.
+   * @param contents how many application messages were written after them.
+   */
   confirmCount(count: number, contents: number): void {
     const messages = this.#epochStart + count
     this.confirm({ messages, contents: this.#writtenContents - contents })
@@ -431,7 +499,8 @@ export class Mailbox {
   }
 
   /**
-   * Ends the session. Unconfirmed messages count as lost, and the application's waiting messages stay until the next open().
+   * Ends the session. Unconfirmed messages count as lost, and the application's waiting messages
+   * stay until the next open().
    * @returns how many of the application's messages were lost.
    */
   endSession(): number {
@@ -451,7 +520,10 @@ export class Mailbox {
     return count
   }
 
-  /** Drops all waiting messages. @returns how many of them came from the application. */
+  /**
+   * Drops all waiting messages.
+   * @returns how many of them came from the application.
+   */
   clear(): number {
     const count = this.#contents
     for (const message of this.#messages) if (message !== undefined) this.#release(message)
@@ -466,7 +538,10 @@ export class Mailbox {
     return count
   }
 
-  /** Drops the oldest waiting SHOUT to a group. @returns false if there is none. */
+  /**
+   * Drops the oldest waiting SHOUT to a group.
+   * @returns false if there is none.
+   */
   dropOldest(group: string): boolean {
     this.#oldest ??= new Map()
     let index = Math.max(this.#oldest.get(group) ?? 0, this.#first)

@@ -1,4 +1,5 @@
-// Witnesses are the peers that one Sync asks for their member lists. This file chooses them and merges their lists.
+// Witnesses are the peers that one Sync asks for their member lists. This file chooses them and
+// merges their lists.
 // Spec: members.md 3.
 
 import { isAddress, isLoopback, isNear } from '../base/addresses.ts'
@@ -14,7 +15,9 @@ import type { PeerRecord } from './peer-record.ts'
 
 /** A node on a list. */
 export interface ListedMember extends Member {
-  /** False if this node has no way to meet it, and so reports it as missing without waiting for it. */
+  /**
+   * False if this node has no way to meet it, and so reports it as missing without waiting for it.
+   */
   readonly isAwaited: boolean
 }
 
@@ -26,14 +29,23 @@ interface Witness {
   list: MemberList | undefined
 }
 
-/** Witnesses per network. They are on different machines, because one witness or one machine may have a partial view, or hang. */
+/**
+ * Witnesses per network. They are on different machines, because one witness or one machine may
+ * have a partial view, or hang.
+ */
 const WITNESS_COUNT = 2
-/** Nodes that have just started and earlier versions cannot serve as witnesses, so more peers are tried. */
+/**
+ * Nodes that have just started and earlier versions cannot serve as witnesses, so more peers are
+ * tried.
+ */
 const ASKED_MAX = 8
 const ASKED_PER_MACHINE_MAX = 3
 /** While a listed node is missing, the witnesses are asked again, because it may have left. */
 const ASK_AGAIN_MS = 1_000
-/** The most nodes that one Sync dials because of member lists. Most nodes are discovered anyway, or dial this node first. */
+/**
+ * The most nodes that one Sync dials because of member lists. Most nodes are discovered anyway, or
+ * dial this node first.
+ */
 const DIALS_MAX = 128
 
 /** The witnesses of one Sync: the peers that it asks for their member lists. */
@@ -43,7 +55,10 @@ export class MemberListCollector {
   readonly #asked = new Map<PeerRecord, Witness>()
   /** The union of the lists, without the nodes of other networks. */
   #listed = new Map<Uuid, ListedMember>()
-  /** Whether a list names a node that our own gossip may never report. The lists then cannot count as complete. */
+  /**
+   * Whether a list names a node that our own gossip may never report. The lists then cannot count
+   * as complete.
+   */
   #hasUnexplained = false
   readonly #guests = new Map<Uuid, Guest>()
   readonly #dialled = new Set<Uuid>()
@@ -103,7 +118,8 @@ export class MemberListCollector {
   }
 
   /**
-   * Asks a peer if more witnesses are needed. An earlier version of Lyre passes its barrier without sending a list.
+   * Asks a peer if more witnesses are needed. An earlier version of Lyre passes its barrier without
+   * sending a list.
    * @param hasPassed whether another peer has passed its barrier.
    * @returns whether the peer was asked.
    */
@@ -135,7 +151,10 @@ export class MemberListCollector {
     }
   }
 
-  /** Accepts a list only if we asked for it, and only from a seed or a peer that shares a discovery mechanism with this node. */
+  /**
+   * Accepts a list only if we asked for it, and only from a seed or a peer that shares a discovery
+   * mechanism with this node.
+   */
   handleList(peer: PeerRecord, list: MemberList): void {
     const witness = this.#asked.get(peer)
     if (!witness?.isAsked || list.group !== this.#group) return
@@ -181,7 +200,10 @@ export class MemberListCollector {
     }
   }
 
-  /** Whether our own discovery could find a listed node. Also dials the node if it is on one of our networks. */
+  /**
+   * Whether our own discovery could find a listed node. Also dials the node if it is on one of our
+   * networks.
+   */
   #expects(member: Member, witness: PeerRecord, { ways }: MemberList): boolean {
     const { peers, discoveryProgress } = this.#state
     if (!isLocated(member.standing) || peers.has(member.uuid)) return true
@@ -197,8 +219,8 @@ export class MemberListCollector {
   }
 
   /**
-   * Whether a listed node is part of the network that we joined through a seed. Not every peer of a seed is: it may be only a client of the
-   * seed, or be in another network behind a gateway.
+   * Whether a listed node is part of the network that we joined through a seed. Not every peer of a
+   * seed is: it may be only a client of the seed, or be in another network behind a gateway.
    */
   #isBeyondSeed({ standing, endpoint, isAnnounced }: Member, witness: PeerRecord): boolean {
     if (standing === 'entering') return false
@@ -213,7 +235,10 @@ export class MemberListCollector {
     return this.#networkOf(endpoint) !== undefined
   }
 
-  /** The first endpoint of this node that is on the same network as `endpoint`. Undefined if `endpoint` is behind a router. */
+  /**
+   * The first endpoint of this node that is on the same network as `endpoint`. Undefined if
+   * `endpoint` is behind a router.
+   */
   #networkOf(endpoint: string): OwnEndpoint | undefined {
     const host = hostOf(endpoint)
     return this.#state.ownEndpoints.find((own) => isNear(host, hostOf(own.endpoint), own.bits))

@@ -49,14 +49,20 @@ export function handleMembers(state: PeerMachineState, peer: PeerRecord, content
   else for (const sync of state.syncs) sync.handleList(peer, message)
 }
 
-/** What this node knows of another one. @param group empty: all peers are members. */
+/**
+ * What this node knows of another one.
+ * @param group empty: all peers are members.
+ */
 export function standingOf(peer: PeerRecord, group: string): Standing {
   if (!peer.present) return peer.unreachable === undefined && !peer.met ? 'entering' : 'unreachable'
   if (!answersIn(peer, group)) return 'outside'
   return peer.state === 'entered' ? 'member' : 'evasive'
 }
 
-/** Whether a peer is an active member of a group, and has not joined only to send requests or to observe (members.md 2.6). */
+/**
+ * Whether a peer is an active member of a group, and has not joined only to send requests or to
+ * observe (members.md 2.6).
+ */
 export function answersIn({ groups, headers }: PeerRecord, group: string): boolean {
   if (group === '') return true
   const isLooking = headers[OBSERVER_HEADER] === 'yes' && channelOfGroup(group) === undefined
@@ -103,7 +109,8 @@ function listFor(state: PeerMachineState, asker: PeerRecord, group: string): Mem
       ? peer.state !== 'entered' || now - peer.sinceAt < LISTEN_MS
       : peer.source !== 'list' && listedStandingOf(state, peer, '') === 'entering'
 
-  // Nodes on one machine share the same blind spots, so the asker needs a witness on another machine.
+  // Nodes on one machine share the same blind spots, so the asker needs a witness on another
+  // machine.
   const sharesBlindSpots =
     isOnOwnMachine(state, asker) &&
     others.some((peer) => peer.present && !isOnOwnMachine(state, peer))
@@ -157,7 +164,8 @@ function listedStandingOf(
 function memberOf(state: PeerMachineState, peer: PeerRecord, group: string): Member {
   const { uuid, name, source, liveness, sinceAt } = peer
   const isAnnounced = liveness.beaconAt > sinceAt || ANNOUNCING.includes(source)
-  // Treat a peer that only our own program named (as a seed, or manually) as private, because it may belong to another network.
+  // Treat a peer that only our own program named (as a seed, or manually) as private, because it
+  // may belong to another network.
   const isPrivate = !isAnnounced && (source === 'seed' || source === 'manual')
   const standing = isPrivate && peer.present ? 'outside' : listedStandingOf(state, peer, group)
   return { uuid, standing, endpoint: publicEndpoint(peer.endpoint), name, isAnnounced }

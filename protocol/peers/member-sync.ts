@@ -1,5 +1,5 @@
-// A Sync ("wait") lasts until this node has met all nodes that its peers know, and has their answers. It distinguishes "not heard yet" from
-// "not there".
+// A Sync ("wait") lasts until this node has met all nodes that its peers know, and has their
+// answers. It distinguishes "not heard yet" from "not there".
 // Spec: members.md 5 and 6.
 
 import { cut, type Uuid } from '../base/bytes.ts'
@@ -19,7 +19,10 @@ import { Barriers } from './sync-barriers.ts'
 export interface Synced {
   /** Whether the search has ended and no node is missing. */
   readonly isComplete: boolean
-  /** Nodes that are known to be there, but have not entered or not answered. A node without a known name has its endpoint as its name. */
+  /**
+   * Nodes that are known to be there, but have not entered or not answered. A node without a known
+   * name has its endpoint as its name.
+   */
   readonly missing: readonly Peer[]
 }
 
@@ -30,9 +33,10 @@ export interface SyncOptions {
   /** Wait only for nodes with this name or uuid. Default: any name. */
   readonly name?: string | undefined
   /**
-   * How long to listen for nodes if no peer has a complete member list. `now`: from the beginning of this wait, because a broken network
-   * may just have healed. `start`: from the start of the node. `never`: wait only for nodes that are already known or listed.
-   * `once`: like `now`, unless an earlier wait has searched for this group (members.md 6).
+   * How long to listen for nodes if no peer has a complete member list. `now`: from the beginning
+   * of this wait, because a broken network may just have healed. `start`: from the start of the
+   * node. `never`: wait only for nodes that are already known or listed. `once`: like `now`, unless
+   * an earlier wait has searched for this group (members.md 6).
    */
   readonly listens: 'now' | 'once' | 'start' | 'never'
   /** The longest time to wait, in milliseconds. Default: as long as there is progress. */
@@ -49,7 +53,10 @@ export interface KnownAnswers {
   readonly witnesses: readonly Uuid[]
 }
 
-/** Whether the hubs and seeds that the program has named have answered. `failed`: none of them can be reached. */
+/**
+ * Whether the hubs and seeds that the program has named have answered. `failed`: none of them can
+ * be reached.
+ */
 export type SyncContacts = 'answered' | 'pending' | 'failed'
 
 /** The result so far of a wait in `lyre.synced()`. */
@@ -58,10 +65,16 @@ export interface SyncState extends Synced {
   readonly isFinal: boolean
 }
 
-/** A longer gap between two steps means that the process was suspended or blocked, and received nothing meanwhile. */
+/**
+ * A longer gap between two steps means that the process was suspended or blocked, and received
+ * nothing meanwhile.
+ */
 const STANDSTILL_MS = 1_000
 
-/** Waits until this node has met all nodes. Its owner calls step() several times a second, and whenever a peer has answered. */
+/**
+ * Waits until this node has met all nodes. Its owner calls step() several times a second, and
+ * whenever a peer has answered.
+ */
 export class Sync {
   readonly #state: PeerMachineState
   readonly #options: SyncOptions
@@ -69,7 +82,9 @@ export class Sync {
   readonly #listCollector: MemberListCollector
   /** Nodes that had failed before this wait. They are reported as missing, but not awaited. */
   readonly #failed = new Set<Uuid>()
-  /** The states that each awaited node has reached so far. Reaching a new state counts as progress. */
+  /**
+   * The states that each awaited node has reached so far. Reaching a new state counts as progress.
+   */
   readonly #reached = new Map<Uuid, Set<string>>()
   /** Undefined unless an earlier wait has searched. */
   readonly #known: KnownAnswers | undefined
@@ -80,7 +95,9 @@ export class Sync {
   #progressAt: number
   #listensUntil: number
 
-  /** @param now the time on the caller's clock, which keeps running while the process is suspended. */
+  /**
+   * @param now the time on the caller's clock, which keeps running while the process is suspended.
+   */
   constructor(state: PeerMachineState, options: SyncOptions, now: number) {
     this.#state = state
     this.#options = options
@@ -186,7 +203,8 @@ export class Sync {
     // Members come first as witnesses, because the wait needs their answers anyway.
     if (this.#isRepeat) present.sort((one, other) => Number(matters(other)) - Number(matters(one)))
 
-    // Handle answers first, because a peer that has passed its barrier without a list frees a slot for another witness.
+    // Handle answers first, because a peer that has passed its barrier without a list frees a slot
+    // for another witness.
     for (const peer of present) if (listCollector.has(peer)) barriers.advance(peer)
     for (const peer of present) {
       if (this.#known === undefined) this.#askForList(peer)
@@ -209,14 +227,20 @@ export class Sync {
     return this.#mayHaveName(peer) && !this.#isKnown(peer)
   }
 
-  /** Whether a node may have the wanted name. Loose, because the endpoint stands in for an unknown name, and lists truncate names. */
+  /**
+   * Whether a node may have the wanted name. Loose, because the endpoint stands in for an unknown
+   * name, and lists truncate names.
+   */
   #mayHaveName({ uuid, name, endpoint }: Pick<Peer, 'uuid' | 'name' | 'endpoint'>): boolean {
     const wanted = this.#options.name ?? name
     if (uuid === wanted) return true
     return name === wanted || name === endpoint || name === cut(wanted, NAME_BYTES_MAX)
   }
 
-  /** Whether a witness has yet to answer. Even a witness outside the group is awaited, because its list may name a member. */
+  /**
+   * Whether a witness has yet to answer. Even a witness outside the group is awaited, because its
+   * list may name a member.
+   */
   #awaitsWitness(): boolean {
     const hasEnough = this.#isRepeat && this.#listCollector.haveAnswered
     const isNeeded = (peer: PeerRecord): boolean =>

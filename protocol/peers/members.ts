@@ -1,4 +1,5 @@
-// The two messages with which a node asks a peer (a "witness") for the list of nodes that it knows, and gets that list.
+// The two messages with which a node asks a peer (a "witness") for the list of nodes that it knows,
+// and gets that list.
 // Spec: members.md 1.
 
 import { bytesToUuid, cut, Reader, type Uuid, uuidToBytes, Writer } from '../base/bytes.ts'
@@ -7,9 +8,10 @@ import { WireError } from '../base/errors.ts'
 import type { Frames } from '../zre/zre.ts'
 
 /**
- * How the node that answers a member query (the witness) sees another node. `member`: a peer in the group. `evasive`: a member not heard
- * for a while. `entering`: heard, but not a peer yet. `outside`: a peer that the query does not cover. `unreachable`: known, but the
- * witness cannot reach it.
+ * How the node that answers a member query (the witness) sees another node. `member`: a peer in the
+ * group. `evasive`: a member not heard for a while. `entering`: heard, but not a peer yet.
+ * `outside`: a peer that the query does not cover. `unreachable`: known, but the witness cannot
+ * reach it.
  */
 export type Standing = (typeof STANDINGS)[number]
 
@@ -21,7 +23,10 @@ export interface Member {
   readonly endpoint: string
   /** Empty if `endpoint` is empty, or if the witness has no HELLO of the node. */
   readonly name: string
-  /** Whether the witness has heard the node announce itself. A node that does not may want to be known only to the nodes it dials. */
+  /**
+   * Whether the witness has heard the node announce itself. A node that does not may want to be
+   * known only to the nodes it dials.
+   */
   readonly isAnnounced: boolean
 }
 
@@ -50,7 +55,10 @@ export interface MemberList {
   readonly ways: readonly string[]
   /** Whether these mechanisms have had time to find all nodes. */
   readonly hasSearched: boolean
-  /** False if the witness's set of peers has just changed, or if a machine that it knew has gone silent. */
+  /**
+   * False if the witness's set of peers has just changed, or if a machine that it knew has gone
+   * silent.
+   */
   readonly isSettled: boolean
   readonly members: readonly Member[]
   readonly guests?: readonly Guest[]
@@ -59,7 +67,10 @@ export interface MemberList {
 /** The size limit of a list, enough for more than 2,000 nodes. */
 export const LIST_BYTES_MAX = 262_144
 
-/** The index is the value on the wire. If two witnesses disagree, the standing with the higher index wins. */
+/**
+ * The index is the value on the wire. If two witnesses disagree, the standing with the higher index
+ * wins.
+ */
 export const STANDINGS = ['unreachable', 'entering', 'evasive', 'outside', 'member'] as const
 
 const QUESTION = 1
@@ -72,7 +83,10 @@ const IS_ANNOUNCED = 0x80
 /** Names in a list are truncated to this length. */
 export const NAME_BYTES_MAX = 64
 
-/** Whether a list includes the endpoint and name of a node with this standing. It does for the nodes that the asker has to meet. */
+/**
+ * Whether a list includes the endpoint and name of a node with this standing. It does for the nodes
+ * that the asker has to meet.
+ */
 export function isLocated(standing: Standing): boolean {
   return standing !== 'outside' && standing !== 'unreachable'
 }
@@ -100,7 +114,10 @@ export function encodeMembers(message: MemberQuestion | MemberList): Uint8Array 
   return writer.finish()
 }
 
-/** Reads a message. Later versions may add bytes and frames at its end. @throws WireError if it is malformed or too large. */
+/**
+ * Reads a message. Later versions may add bytes and frames at its end.
+ * @throws WireError if it is malformed or too large.
+ */
 export function decodeMembers([bytes]: Frames): MemberQuestion | MemberList {
   if (bytes === undefined || bytes.length > LIST_BYTES_MAX) {
     throw new WireError('members.md 1.2', 'a message about members is empty or too large')

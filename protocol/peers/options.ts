@@ -17,7 +17,10 @@ export interface HarmonyLimits extends OutboxLimits {
   readonly peerGroupsMax: number
   /** Groups of all entered peers together. Each group counts once for each peer in it. */
   readonly peerGroupsTotalMax: number
-  /** Dials in progress to peers that have not sent a HELLO. All other peers have a separate limit of the same size. */
+  /**
+   * Dials in progress to peers that have not sent a HELLO. All other peers have a separate limit of
+   * the same size.
+   */
   readonly dialsMax: number
   /** Accepted connections that have not sent a HELLO. */
   readonly arrivalsMax: number
@@ -47,8 +50,9 @@ export interface HarmonyOptions {
   /** For each group, which shouts to leave out when the queue of a member is half full. */
   readonly overflow: ReadonlyMap<string, OverflowPolicy>
   /**
-   * For a node with a device key: identifies a peer from the key that it has proved and the name in its HELLO. Call reconsider() when the
-   * results change. @returns undefined if the peer is refused.
+   * For a node with a device key: identifies a peer from the key that it has proved and the name in
+   * its HELLO. Call reconsider() when the results change.
+   * @returns undefined if the peer is refused.
    */
   readonly identify?: ((claim: Claim | undefined, name: string) => Identity | undefined) | undefined
 }

@@ -8,7 +8,9 @@ import { type OverflowPolicy, sizeOf } from './mailbox-limits.ts'
 import type { PeerMachineState } from './peer-machine-state.ts'
 import type { PeerRecord } from './peer-record.ts'
 
-/** @returns how many peers get the message: 1, or 0 if there is no such peer or its queue is full. */
+/**
+ * @returns how many peers get the message: 1, or 0 if there is no such peer or its queue is full.
+ */
 export function whisper(
   state: PeerMachineState,
   peer: PeerRecord | undefined,
@@ -58,7 +60,10 @@ export function sendGroupChange(
   for (const peer of state.peers.values()) post(state, peer, message)
 }
 
-/** @returns how many peers get the message: 1, or 0 if the peer does not have our HELLO or its queue is full. */
+/**
+ * @returns how many peers get the message: 1, or 0 if the peer does not have our HELLO or its queue
+ *   is full.
+ */
 export function post(state: PeerMachineState, peer: PeerRecord, message: QueuedMessage): number {
   // A peer that has our HELLO but no connection gets the message over its next connection.
   if (!peer.isUp && peer.mailbox.kept === undefined && !peer.present) return 0
@@ -77,7 +82,10 @@ export function write(state: PeerMachineState, { outbound: connection }: PeerRec
   if (connection !== undefined) state.effects.push({ type: 'write', connection })
 }
 
-/** Sends a ZRE PING. @returns false if there is no connection to the peer. */
+/**
+ * Sends a ZRE PING.
+ * @returns false if there is no connection to the peer.
+ */
 export function ping(state: PeerMachineState, peer: PeerRecord): boolean {
   return peer.isUp && post(state, peer, { type: 'ping', bytes: 0, holders: 0 }) > 0
 }

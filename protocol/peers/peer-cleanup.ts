@@ -1,4 +1,5 @@
-// Cleanup of connections, messages and peer records. Each of these has to update several parts of the state.
+// Cleanup of connections, messages and peer records. Each of these has to update several parts of
+// the state.
 
 import type { Uuid } from '../base/bytes.ts'
 import type { PeerMachineState } from './peer-machine-state.ts'
@@ -17,14 +18,20 @@ export function closePending(
   state.connections.close(pending.connection, reason)
 }
 
-/** Counts a peer's waiting and unconfirmed messages as lost. Only a trace reports this, not an event. */
+/**
+ * Counts a peer's waiting and unconfirmed messages as lost. Only a trace reports this, not an
+ * event.
+ */
 export function discardMessages(state: PeerMachineState, peer: PeerRecord): void {
   const count = peer.mailbox.plainCount
   const lost = peer.mailbox.endSession() + peer.mailbox.clear()
   if (lost > 0) state.trace({ type: 'lost', uuid: peer.uuid, reason: `${lost} messages`, count })
 }
 
-/** Removes all data of a peer. @param uuid if the peer was a seed, the node that was found there. */
+/**
+ * Removes all data of a peer.
+ * @param uuid if the peer was a seed, the node that was found there.
+ */
 export function forget(
   state: PeerMachineState,
   peer: PeerRecord,

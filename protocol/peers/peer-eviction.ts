@@ -1,4 +1,5 @@
-// Chooses which peers to evict for new ones. Anybody can invent a node, so nodes that never entered are the first to go.
+// Chooses which peers to evict for new ones. Anybody can invent a node, so nodes that never entered
+// are the first to go.
 // Spec: harmony.md 7.1.
 
 import { FairSlots } from '../base/fair-slots.ts'
@@ -40,8 +41,8 @@ export class EvictionCandidates {
 
   /**
    * The peer to evict for a new one, if there is one.
-   * @param isUnreliable whether most nodes from the newcomer's source do not answer. Only then does one unverified node replace another,
-   * because otherwise the oldest one is about to be dialled.
+   * @param isUnreliable whether most nodes from the newcomer's source do not answer. Only then does
+   *   one unverified node replace another, because otherwise the oldest one is about to be dialled.
    */
   chooseEviction(newcomer: {
     readonly source: Source

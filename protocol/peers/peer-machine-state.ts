@@ -1,5 +1,6 @@
-// The state that all parts of the peer machine share. A part changes records and adds effects. It does not end a session or let a peer
-// enter itself: it records that decision here, and harmony.ts carries out all decisions in order.
+// The state that all parts of the peer machine share. A part changes records and adds effects. It
+// does not end a session or let a peer enter itself: it records that decision here, and harmony.ts
+// carries out all decisions in order.
 
 import { isLoopback } from '../base/addresses.ts'
 import type { Uuid } from '../base/bytes.ts'
@@ -39,7 +40,10 @@ export interface Ending {
   readonly keepsOutbound?: boolean
   /** Whether to look for the peer where it was reported last. */
   readonly isElsewhere?: boolean
-  /** Whether the node has restarted with another uuid. If so, the messages queued for the old uuid are dropped. */
+  /**
+   * Whether the node has restarted with another uuid. If so, the messages queued for the old uuid
+   * are dropped.
+   */
   readonly isReplaced?: boolean
 }
 
@@ -107,7 +111,10 @@ export class PeerMachineState {
     return this.clock.now
   }
 
-  /** How many nodes may be dialling and pinging at the same time as this one. Seeds do not count, because they do not know this node. */
+  /**
+   * How many nodes may be dialling and pinging at the same time as this one. Seeds do not count,
+   * because they do not know this node.
+   */
   get crowdCount(): number {
     return this.peers.size - this.seedCount
   }
@@ -125,17 +132,27 @@ export class PeerMachineState {
     this.#ownHosts = new Set(endpoints.map((own) => parseEndpoint(own)?.host))
   }
 
-  /** Whether a peer is on another machine. This matters because a firewall does not block connections within its own machine. */
+  /**
+   * Whether a peer is on another machine. This matters because a firewall does not block
+   * connections within its own machine.
+   */
   isRemote({ addressBook: { reportedBy } }: PeerRecord): boolean {
     return !this.#ownHosts.has(reportedBy) && !isLoopback(reportedBy)
   }
 
-  /** Schedules the end of a peer's session. If one input ends it several times, the first reason wins. */
+  /**
+   * Schedules the end of a peer's session. If one input ends it several times, the first reason
+   * wins.
+   */
   end(peer: PeerRecord, ending: Ending): void {
     if (!this.endings.has(peer)) this.endings.set(peer, ending)
   }
 
-  /** Applies an event to a session. @returns whether the caller has to emit `exit`. An `enter` is emitted later, through `entering`. */
+  /**
+   * Applies an event to a session.
+   * @returns whether the caller has to emit `exit`. An `enter` is emitted later, through
+   *   `entering`.
+   */
   change(peer: PeerRecord, event: ContactEvent): boolean {
     const emit = peer.change(event)
     if (emit === 'enter') this.entering.add(peer)
@@ -160,7 +177,9 @@ export class PeerMachineState {
     this.effects.push({ type: 'trace', trace })
   }
 
-  /** Forgets everything except the groups of this node, and the nodes that may still have its HELLO. */
+  /**
+   * Forgets everything except the groups of this node, and the nodes that may still have its HELLO.
+   */
   clear(): void {
     for (const part of [
       this.evictionCandidates,

@@ -1,5 +1,6 @@
-// The data of one peer, and its view for the application. The record itself holds the peer's identity and session state; other concerns
-// have their own objects. Everything is small, because a simulation of a thousand nodes has a million records.
+// The data of one peer, and its view for the application. The record itself holds the peer's
+// identity and session state; other concerns have their own objects. Everything is small, because a
+// simulation of a thousand nodes has a million records.
 
 import type { Uuid } from '../base/bytes.ts'
 import { NEVER } from '../base/time.ts'
@@ -19,13 +20,17 @@ import {
   changeOf,
 } from './session-states.ts'
 
-/** How this node found a peer. `hello`: the peer connected first. `manual`: by requirePeer(). `list`: a peer named it. */
+/**
+ * How this node found a peer. `hello`: the peer connected first. `manual`: by requirePeer().
+ * `list`: a peer named it.
+ */
 export type Source = 'beacon' | 'gossip' | 'hello' | 'list' | 'manual' | 'mdns' | 'seed'
 
 /**
- * The state of a peer (harmony.md 3.1). `discovered`: another source named it. `dialling`: this node is connecting to it.
- * `greeted`: this node is connected and has sent its HELLO. `entered`: both directions work. `evasive`: it has been silent for
- * a while. `silent`: it does not answer. `gone`: it has exited.
+ * The state of a peer (harmony.md 3.1). `discovered`: another source named it. `dialling`: this
+ * node is connecting to it. `greeted`: this node is connected and has sent its HELLO. `entered`:
+ * both directions work. `evasive`: it has been silent for a while. `silent`: it does not answer.
+ * `gone`: it has exited.
  */
 export type PeerState =
   | 'discovered'
@@ -36,15 +41,24 @@ export type PeerState =
   | 'silent'
   | 'gone'
 
-/** The state of the connection over which this node sends to a peer. Only earlier versions use `asking`. */
+/**
+ * The state of the connection over which this node sends to a peer. Only earlier versions use
+ * `asking`.
+ */
 export type LinkState = 'down' | 'dialling' | 'asking' | 'up'
 
 /** A snapshot of another node. It does not change: get a new one by `lyre.peer(uuid)`. */
 export interface Peer {
   readonly uuid: Uuid
-  /** Names need not be unique. They are verified only in a network that enforces its list of devices. */
+  /**
+   * Names need not be unique. They are verified only in a network that enforces its list of
+   * devices.
+   */
   readonly name: string
-  /** The machine that the peer has proved to be. Missing unless both nodes have a device key, and the peer's is listed. */
+  /**
+   * The machine that the peer has proved to be. Missing unless both nodes have a device key, and
+   * the peer's is listed.
+   */
   readonly device?: Device | undefined
   /** The endpoint that this node connects to, `tcp://HOST:PORT`. */
   readonly endpoint: string
@@ -55,9 +69,11 @@ export interface Peer {
 }
 
 /**
- * Why a peer exited (harmony.md 6.1). `goodbye`: it stopped. `expired`: it was silent for `expiredTimeoutMs`. `restart`: it
- * started again. `link`: a connection broke and did not come back. `sequence`: messages were missing. `limit`: its queue was too
- * long, because it read too slowly. `refused`: it broke the protocol, joined too many groups, or its device was revoked. `stop`: this node stopped.
+ * Why a peer exited (harmony.md 6.1). `goodbye`: it stopped. `expired`: it was silent for
+ * `expiredTimeoutMs`. `restart`: it started again. `link`: a connection broke and did not come
+ * back. `sequence`: messages were missing. `limit`: its queue was too long, because it read too
+ * slowly. `refused`: it broke the protocol, joined too many groups, or its device was revoked.
+ * `stop`: this node stopped.
  */
 export type ExitCause =
   | 'goodbye'
@@ -72,7 +88,10 @@ export type ExitCause =
 const NO_MEMBERSHIPS: ReadonlySet<string> = new Set()
 const NO_GROUPS: readonly string[] = Object.freeze([])
 
-/** The record of one peer. Only its own methods change it, except that ConnectionTable writes `link`, `inbound` and `named`. */
+/**
+ * The record of one peer. Only its own methods change it, except that ConnectionTable writes
+ * `link`, `inbound` and `named`.
+ */
 export class PeerRecord {
   /** The endpoint instead of a uuid while a seed has not identified itself (harmony.md 8.1). */
   uuid: Uuid
@@ -87,7 +106,9 @@ export class PeerRecord {
   link: Link
   /** The connection over which the peer sends. It may be that of the link. */
   inbound: ConnectionId | undefined = undefined
-  /** Whether the peer's inbox identifies itself by its uuid in the handshake, as Lyre's inboxes do. */
+  /**
+   * Whether the peer's inbox identifies itself by its uuid in the handshake, as Lyre's inboxes do.
+   */
   named = false
 
   /** The session state: which of the two HELLOs are valid. */
@@ -96,18 +117,25 @@ export class PeerRecord {
   epoch = 0
   /** When our last HELLO was sent. */
   greetedAt = -NEVER
-  /** When this node began to wait for the peer to enter. While the peer is present: when it entered. */
+  /**
+   * When this node began to wait for the peer to enter. While the peer is present: when it entered.
+   */
   sinceAt: number
   /** When discovery last reported it. */
   reportedAt: number
-  /** Whether it has ever sent a HELLO. Until then, anybody may have invented it with one datagram. */
+  /**
+   * Whether it has ever sent a HELLO. Until then, anybody may have invented it with one datagram.
+   */
   proven = false
   /** Whether it has ever entered. */
   met = false
   /** Why it cannot be reached, if a reason is known. */
   unreachable: string | undefined = undefined
 
-  /** The device key that the peer has proved. Its uuid is bound to that key, so all its connections prove the same key. */
+  /**
+   * The device key that the peer has proved. Its uuid is bound to that key, so all its connections
+   * prove the same key.
+   */
   claim: Claim | undefined = undefined
   device: Device | undefined = undefined
   /** The name in its HELLO. */
@@ -120,7 +148,10 @@ export class PeerRecord {
   wantSequence = 0
   /** Undefined while the peer is in no group, which saves memory in a large mesh. */
   #groups: Set<string> | undefined = undefined
-  /** Whether the peer has sent ELECT, LEADER or GOODBYE (ids 8 to 10). If so, it is not one of the nodes that count modulo 65,535. */
+  /**
+   * Whether the peer has sent ELECT, LEADER or GOODBYE (ids 8 to 10). If so, it is not one of the
+   * nodes that count modulo 65,535.
+   */
   #isExtended = false
   #view: Peer | undefined = undefined
 
@@ -240,7 +271,10 @@ export class PeerRecord {
     if (this.resumable) this.sinceAt = now
   }
 
-  /** Takes over the mailbox of `other`, because the HELLO that we sent to `other` reached this peer instead (harmony.md 2.15). */
+  /**
+   * Takes over the mailbox of `other`, because the HELLO that we sent to `other` reached this peer
+   * instead (harmony.md 2.15).
+   */
   inheritGreeting(other: PeerRecord): void {
     const { mailbox } = other
     other.mailbox = this.mailbox
@@ -268,7 +302,10 @@ export class PeerRecord {
     this.addressBook.handleHere(now)
   }
 
-  /** Forgets the peer's HELLO and session data. @param sinceAt when the wait for its next HELLO begins. */
+  /**
+   * Forgets the peer's HELLO and session data.
+   * @param sinceAt when the wait for its next HELLO begins.
+   */
   reset(sinceAt = this.sinceAt): void {
     this.sinceAt = sinceAt
     this.status = 0
@@ -305,7 +342,10 @@ export class PeerRecord {
     this.#view = undefined
   }
 
-  /** @returns false if a message does not have the next sequence. Some nodes count modulo 65,535 (harmony.md 4.2). */
+  /**
+   * @returns false if a message does not have the next sequence. Some nodes count modulo 65,535
+   *   (harmony.md 4.2).
+   */
   followSequence({ sequence, type }: ZreMessage): boolean {
     const next = (this.wantSequence + 1) & 0xffff
     const skips = next === 0xffff && sequence === 0 && !this.#isExtended
@@ -315,7 +355,10 @@ export class PeerRecord {
     return true
   }
 
-  /** Stores the status of a JOIN or LEAVE. @returns whether it was the expected one. */
+  /**
+   * Stores the status of a JOIN or LEAVE.
+   * @returns whether it was the expected one.
+   */
   followStatus(status: number): boolean {
     const isNext = status === ((this.status + 1) & 0xff)
     this.status = status

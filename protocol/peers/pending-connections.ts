@@ -1,5 +1,6 @@
-// Pending inbound connections, whose peer is not known yet. Anybody can open them, so their number is limited and each has to send a HELLO
-// soon. This module picks the ones to close, and Harmony closes them.
+// Pending inbound connections, whose peer is not known yet. Anybody can open them, so their number
+// is limited and each has to send a HELLO soon. This module picks the ones to close, and Harmony
+// closes them.
 // Spec: harmony.md 2.2, 5.14 and 7.4.
 
 import type { Uuid } from '../base/bytes.ts'
@@ -15,7 +16,10 @@ import type { ConnectionId } from './link-state.ts'
 export interface InboundIdentity {
   readonly uuid: Uuid
   readonly address: string
-  /** Proves later that another connection comes from the same node. Only nodes that can continue a session have one. */
+  /**
+   * Proves later that another connection comes from the same node. Only nodes that can continue a
+   * session have one.
+   */
   readonly token: ContactToken | undefined
   readonly reportsProgress: boolean
   readonly keepsRoll: boolean
@@ -23,7 +27,10 @@ export interface InboundIdentity {
   readonly claim?: Claim | undefined
 }
 
-/** An accepted connection without a HELLO, or one that is held while the existing peer with its uuid is probed. */
+/**
+ * An accepted connection without a HELLO, or one that is held while the existing peer with its uuid
+ * is probed.
+ */
 export interface PendingConnection extends InboundIdentity {
   readonly connection: ConnectionId
   readonly deadline: number
@@ -33,7 +40,10 @@ export interface PendingConnection extends InboundIdentity {
   hello: Hello | undefined
 }
 
-/** The session token of a connection whose HELLO has not arrived. The node's next connection can resume that session. */
+/**
+ * The session token of a connection whose HELLO has not arrived. The node's next connection can
+ * resume that session.
+ */
 interface PendingSession {
   readonly token: ContactToken
   /** When the token expires. Infinity while the connection is open. */
@@ -72,7 +82,8 @@ export class PendingConnections {
 
   /**
    * A connection was accepted.
-   * @returns `pending`: undefined if the limit rejects it. `evicted`: the connection that has to be closed to free a slot.
+   * @returns `pending`: undefined if the limit rejects it. `evicted`: the connection that has to be
+   *   closed to free a slot.
    */
   add(
     connection: ConnectionId,
@@ -100,8 +111,8 @@ export class PendingConnections {
   }
 
   /**
-   * A connection ended before its HELLO arrived. Its node may have sent further messages already, so its next connection can resume the
-   * session until `until`.
+   * A connection ended before its HELLO arrived. Its node may have sent further messages already,
+   * so its next connection can resume the session until `until`.
    */
   interrupt(pending: PendingConnection, until: number): void {
     this.remove(pending)
@@ -118,7 +129,10 @@ export class PendingConnections {
     return this.#pendingSessions.get(uuid)?.token
   }
 
-  /** The pending connection with this token. Used to find the connection that a node has abandoned when it resumes over a new one. */
+  /**
+   * The pending connection with this token. Used to find the connection that a node has abandoned
+   * when it resumes over a new one.
+   */
   withToken(token: ContactToken | undefined): PendingConnection | undefined {
     if (token === undefined) return undefined
     for (const pending of this.#byConnection.values()) if (pending.token === token) return pending
@@ -136,7 +150,10 @@ export class PendingConnections {
     this.#pendingSessions.clear()
   }
 
-  /** Something other than a HELLO arrived first. @returns whether that happened too often. */
+  /**
+   * Something other than a HELLO arrived first.
+   * @returns whether that happened too often.
+   */
   ignore(pending: PendingConnection): boolean {
     return ++pending.ignoredCount > IGNORED_MAX
   }

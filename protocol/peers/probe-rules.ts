@@ -7,7 +7,10 @@ import type { PeerMachineState } from './peer-machine-state.ts'
 import type { ExitCause, PeerRecord } from './peer-record.ts'
 import { ANSWER_TIMEOUT_MS } from './probe-table.ts'
 
-/** Asks a peer for a sign of life, unless it is being probed already. @param cause why it exits if it does not answer. */
+/**
+ * Asks a peer for a sign of life, unless it is being probed already.
+ * @param cause why it exits if it does not answer.
+ */
 export function startProbe(
   state: PeerMachineState,
   peer: PeerRecord,
@@ -26,7 +29,10 @@ export function startProbe(
   expectAnswer(state, peer, { cause, ms: ANSWER_TIMEOUT_MS, isReplaced })
 }
 
-/** Gives a peer `ms` milliseconds to answer. The `newcomer` connection of an earlier probe stays pending. */
+/**
+ * Gives a peer `ms` milliseconds to answer. The `newcomer` connection of an earlier probe stays
+ * pending.
+ */
 export function expectAnswer(
   state: PeerMachineState,
   peer: PeerRecord,

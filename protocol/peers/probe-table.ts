@@ -1,5 +1,6 @@
-// Peers that have to prove that they are still there. A goodbye beacon, a second connection with a peer's uuid or a new endpoint
-// can be real or forged, so the peer is probed and has a short time to answer.
+// Peers that have to prove that they are still there. A goodbye beacon, a second connection with a
+// peer's uuid or a new endpoint can be real or forged, so the peer is probed and has a short time
+// to answer.
 // Spec: harmony.md 5.3 to 5.6.
 
 import { NEVER } from '../base/time.ts'
@@ -39,7 +40,9 @@ export class Probes {
     return (this.#probes.get(peer)?.until ?? NEVER) !== NEVER
   }
 
-  /** Cancels the deadline for an answer. The probe's `newcomer` connection, if any, stays pending. */
+  /**
+   * Cancels the deadline for an answer. The probe's `newcomer` connection, if any, stays pending.
+   */
   withdraw(peer: PeerRecord): void {
     const probe = this.#probes.get(peer)
     if (probe?.newcomer === undefined) this.#probes.delete(peer)
@@ -68,7 +71,9 @@ export class Probes {
     }
   }
 
-  /** This node has slept, and its network may not be back yet. All peers get the full time again. */
+  /**
+   * This node has slept, and its network may not be back yet. All peers get the full time again.
+   */
   renew(now: number): void {
     for (const probe of this.#probes.values()) {
       if (probe.until !== NEVER) probe.until = now + ANSWER_TIMEOUT_MS

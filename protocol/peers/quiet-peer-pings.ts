@@ -11,15 +11,22 @@ import type { Renewal } from './quiet-peer-queue.ts'
 
 /** If more than FEW_PEERS peers are silent, only this many of them are dialled at a time. */
 const TRIAL_DIALS_MAX = 2
-/** After an outage, beacons and indirect heartbeats get this many sweep intervals to arrive before all quiet peers are pinged. */
+/**
+ * After an outage, beacons and indirect heartbeats get this many sweep intervals to arrive before
+ * all quiet peers are pinged.
+ */
 const HOLD_STEPS = 2
 
-/** Plans the PINGs until the next check. @param quiet the present peers that have been quiet for a while. */
+/**
+ * Plans the PINGs until the next check.
+ * @param quiet the present peers that have been quiet for a while.
+ */
 export function planPings(state: PeerMachineState, quiet: readonly PeerRecord[]): void {
   const { now, options, quietPeers } = state
   const holdMs = HOLD_STEPS * sweepIntervalMs(options)
   const silenceMs = ({ liveness }: PeerRecord) => liveness.silenceMs(options, now)
-  // Count only long silences: a peer that is often busy for seconds says nothing about the network when it comes back.
+  // Count only long silences: a peer that is often busy for seconds says nothing about the network
+  // when it comes back.
   quietPeers.handleAbsence(quiet, (peer) => silenceMs(peer) >= options.expiredTimeoutMs / 2, now)
   if (quiet.length === 0) {
     quietPeers.handleSweep([], 'works', { now, holdMs })
@@ -35,7 +42,8 @@ export function planPings(state: PeerMachineState, quiet: readonly PeerRecord[])
   const deafMs = isCrowd ? now - lastAt : 0
   const link =
     deafMs >= options.evasiveTimeoutMs ? 'cut' : deafMs >= quietMs(options) / 2 ? 'deaf' : 'works'
-  // Sort the shortest silence last, so that it is pinged first: that peer may still answer before it becomes evasive.
+  // Sort the shortest silence last, so that it is pinged first: that peer may still answer before
+  // it becomes evasive.
   const queue = waiting.filter(isRemote).sort((one, other) => silenceMs(other) - silenceMs(one))
   quietPeers.handleSweep(queue, link, { now, holdMs })
 }
@@ -78,7 +86,9 @@ export function reconnectSilent(state: PeerMachineState): void {
   }
 }
 
-/** Whether a large message to or from a silent peer is in transit, and TCP may still complete it. */
+/**
+ * Whether a large message to or from a silent peer is in transit, and TCP may still complete it.
+ */
 function hasGrace({ options, now, confirmations }: PeerMachineState, peer: PeerRecord): boolean {
   const { liveness } = peer
   const { at = 0, progressAt = 0 } = confirmations.requestTo(peer) ?? {}
@@ -89,7 +99,8 @@ function hasGrace({ options, now, confirmations }: PeerMachineState, peer: PeerR
 /** Plans new connections to the peers that are alive but do not confirm what we write. */
 export function renewStalled(state: PeerMachineState, stalled: readonly PeerRecord[]): void {
   const { now, options, quietPeers } = state
-  // Do not renew while many connections are catching up: new ones would wait in the same network queue, and resend their messages.
+  // Do not renew while many connections are catching up: new ones would wait in the same network
+  // queue, and resend their messages.
   const isCatchingUp =
     stalled.length > FEW_PEERS &&
     now - quietPeers.slowAnswerAt < HOLD_STEPS * sweepIntervalMs(options)
@@ -106,7 +117,10 @@ export function isLate({ options, now }: PeerMachineState, { liveness }: PeerRec
   return liveness.silenceMs(options, now) >= options.silentTimeoutMs + liveness.travelMs
 }
 
-/** Plans a new connection to a resumable peer. The old one stays open until the dial is due, because it may still answer. */
+/**
+ * Plans a new connection to a resumable peer. The old one stays open until the dial is due, because
+ * it may still answer.
+ */
 export function renew(
   state: PeerMachineState,
   peer: PeerRecord,
@@ -118,7 +132,10 @@ export function renew(
   state.dials.retrySoon(peer)
 }
 
-/** Closes the old connection of a peer when its planned redial is due. @returns false if the redial is no longer needed. */
+/**
+ * Closes the old connection of a peer when its planned redial is due.
+ * @returns false if the redial is no longer needed.
+ */
 export function closeForRenewal(state: PeerMachineState, peer: PeerRecord): boolean {
   const renewal = state.quietPeers.renewalOf(peer)
   state.quietPeers.dropRenewal(peer)

@@ -1,5 +1,6 @@
-// The quiet peers that wait to be pinged, and the connections that wait to be replaced. If many peers fall silent together, the
-// cause is in the network, and a node that pinged and dialled them all would flood that network as soon as it recovers.
+// The quiet peers that wait to be pinged, and the connections that wait to be replaced. If many
+// peers fall silent together, the cause is in the network, and a node that pinged and dialled them
+// all would flood that network as soon as it recovers.
 // Spec: harmony.md 4.14 to 4.16 and 5.17.
 
 import { NEVER } from '../base/time.ts'
@@ -11,8 +12,8 @@ export interface Renewal {
   readonly reason: string
   readonly at: number
   /**
-   * `link`: only ours seems dead. `stall`: the same, because it makes no progress. `probe`: the same, and the peer may be at another
-   * endpoint. `both`: that of the peer seems dead too.
+   * `link`: only ours seems dead. `stall`: the same, because it makes no progress. `probe`: the
+   * same, and the peer may be at another endpoint. `both`: that of the peer seems dead too.
    */
   readonly of: 'link' | 'stall' | 'probe' | 'both'
 }
@@ -65,8 +66,10 @@ export class QuietPeerQueue {
   /**
    * The result of a check of all peers.
    * @param waiting the peers to ping, the most urgent one last.
-   * @param link `deaf`: none of many peers was heard lately. `cut`: that has lasted so long that they are evasive.
-   * @param holdMs how long beacons and indirect heartbeats take to arrive again once the link is back.
+   * @param link `deaf`: none of many peers was heard lately. `cut`: that has lasted so long that
+   *   they are evasive.
+   * @param holdMs how long beacons and indirect heartbeats take to arrive again once the link is
+   *   back.
    */
   handleSweep(
     waiting: PeerRecord[],
@@ -80,7 +83,10 @@ export class QuietPeerQueue {
     this.#allowance = this.#isDeaf || now < this.#holdUntil ? 1 : NEVER
   }
 
-  /** Tracks peers that fell silent together, and when they return. @param isAway whether a silence is too long for a brief pause. */
+  /**
+   * Tracks peers that fell silent together, and when they return.
+   * @param isAway whether a silence is too long for a brief pause.
+   */
   handleAbsence(
     quiet: readonly PeerRecord[],
     isAway: (peer: PeerRecord) => boolean,

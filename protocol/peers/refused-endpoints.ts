@@ -1,5 +1,5 @@
-// Endpoints whose inbox refused us, for instance because it requires a key. It will probably refuse again, so it is dialled less
-// and less often.
+// Endpoints whose inbox refused us, for instance because it requires a key. It will probably refuse
+// again, so it is dialled less and less often.
 // Spec: harmony.md 2.16, after 37/ZMTP "Error Handling".
 
 import { RecentMap } from '../base/recent-map.ts'
@@ -35,7 +35,10 @@ export class Refusals {
     return refusal !== undefined && now < refusal.until ? refusal : undefined
   }
 
-  /** A node at this endpoint sent a HELLO. It may be another one or have new settings, so it can be dialled once. */
+  /**
+   * A node at this endpoint sent a HELLO. It may be another one or have new settings, so it can be
+   * dialled once.
+   */
   allowDial(endpoint: string): void {
     const refusal = this.#refusals.get(endpoint)
     if (refusal !== undefined) refusal.until = 0

@@ -1,4 +1,5 @@
-// Tracks the current round-trip time. It keeps the maximum, because near peers answer quickly even if the path to far ones is congested.
+// Tracks the current round-trip time. It keeps the maximum, because near peers answer quickly even
+// if the path to far ones is congested.
 // Spec: harmony.md 7.12.
 
 import { NEVER } from '../base/time.ts'
@@ -7,7 +8,10 @@ import { NEVER } from '../base/time.ts'
 const MEMORY_MS = 5_000
 /** Round trips are capped at this, because a longer one includes an outage. */
 const LONGEST_MS_MAX = 4_000
-/** Above this round-trip time the network counts as slow, because many nodes then need seconds to connect. */
+/**
+ * Above this round-trip time the network counts as slow, because many nodes then need seconds to
+ * connect.
+ */
 const SLOW_MS = 50
 
 /** The recent round trips of all dials and PINGs of a node. */

@@ -1,5 +1,5 @@
-// Session resumption: counts the messages between this node and a Lyre node, so that their session ("contact") can continue over another
-// connection without lost or duplicate messages.
+// Session resumption: counts the messages between this node and a Lyre node, so that their session
+// ("contact") can continue over another connection without lost or duplicate messages.
 // Spec: harmony.md 5.7, zmtp.md 8.
 
 import type { ContactToken } from '../zmtp/session-mechanism.ts'
@@ -7,11 +7,17 @@ import type { JamClaim } from '../zmtp/stall-report.ts'
 import type { Mailbox } from './mailbox.ts'
 import type { InboundIdentity } from './pending-connections.ts'
 
-/** What the handshake of a connection negotiated about the session. Only nodes that can resume a session have this. */
+/**
+ * What the handshake of a connection negotiated about the session. Only nodes that can resume a
+ * session have this.
+ */
 export interface ContactOffer {
   /** Whether this connection continues a session. Otherwise a new one begins. */
   readonly continues: boolean
-  /** How many of the peer's messages this node reported as received in the handshake. The peer resumes after them. */
+  /**
+   * How many of the peer's messages this node reported as received in the handshake. The peer
+   * resumes after them.
+   */
   readonly told: number
   /** How many of our messages the peer had received at the time of the handshake. */
   readonly read: number
@@ -23,7 +29,10 @@ export interface ContactOffer {
   readonly tellsStatus?: boolean
   /** Set if the messages of the peer do not get through (zmtp.md 10.2). */
   readonly jam?: JamClaim | undefined
-  /** For a connection that the peer dialled: proves later that another connection comes from the same peer. */
+  /**
+   * For a connection that the peer dialled: proves later that another connection comes from the
+   * same peer.
+   */
   readonly token?: ContactToken | undefined
 }
 
@@ -37,9 +46,15 @@ export class Resumption {
   #received = 0
   /** How many of the next messages are duplicates to skip. */
   #repeated = 0
-  /** The received count that we sent in the handshake of our own connection, if that resumed the session. */
+  /**
+   * The received count that we sent in the handshake of our own connection, if that resumed the
+   * session.
+   */
   #reportedCount: number | undefined = undefined
-  /** The received count that the peer sent in the handshake of its connection, if that resumed the session. */
+  /**
+   * The received count that the peer sent in the handshake of its connection, if that resumed the
+   * session.
+   */
   #read: number | undefined = undefined
 
   /** Whether the session can continue over another connection. */
@@ -62,7 +77,10 @@ export class Resumption {
     return this.#tellsStatus
   }
 
-  /** Proves that a connection comes from the peer. Undefined unless its HELLO came over a connection that it dialled. */
+  /**
+   * Proves that a connection comes from the peer. Undefined unless its HELLO came over a connection
+   * that it dialled.
+   */
   get token(): ContactToken | undefined {
     return this.#token
   }
@@ -91,16 +109,21 @@ export class Resumption {
     this.#read = undefined
   }
 
-  /** A connection of the peer resumes the session. Messages that arrived after we sent our handshake will come again. */
+  /**
+   * A connection of the peer resumes the session. Messages that arrived after we sent our handshake
+   * will come again.
+   */
   handleResumed({ told, read }: ContactOffer): void {
     this.#repeated = this.#received - told
     this.#read = read
   }
 
   /**
-   * Call this when the peer begins to send over our connection. It resends the messages that we received over its own connection after our
-   * handshake, including its HELLO if our handshake reported no messages.
-   * @returns whether its first message resumes the session. Otherwise that message is a HELLO that begins a new one.
+   * Call this when the peer begins to send over our connection. It resends the messages that we
+   * received over its own connection after our handshake, including its HELLO if our handshake
+   * reported no messages.
+   * @returns whether its first message resumes the session. Otherwise that message is a HELLO that
+   *   begins a new one.
    */
   handleShared({ isHello }: { readonly isHello: boolean }): boolean {
     // The token of the connection that brings the HELLO is used from now on.
@@ -116,7 +139,10 @@ export class Resumption {
     this.#repeated = 0
   }
 
-  /** Another message has arrived. @returns false if it already arrived over an earlier connection. */
+  /**
+   * Another message has arrived.
+   * @returns false if it already arrived over an earlier connection.
+   */
   handleMessage(): boolean {
     if (this.#repeated > 0) {
       this.#repeated--
@@ -127,8 +153,9 @@ export class Resumption {
   }
 
   /**
-   * Whether the received count in the peer's last handshake refers to our latest HELLO. If the peer has confirmed nothing since that HELLO,
-   * it may have missed it and be counting from an earlier one.
+   * Whether the received count in the peer's last handshake refers to our latest HELLO. If the peer
+   * has confirmed nothing since that HELLO, it may have missed it and be counting from an earlier
+   * one.
    * @param epoch how many HELLO messages we have sent.
    * @param isNew whether that handshake has just ended.
    */
@@ -139,7 +166,8 @@ export class Resumption {
   ): boolean {
     const read = this.#read
     if (read === undefined) return false
-    // If we have no token from the peer, its handshake has proved that it knows the token of our last HELLO.
+    // If we have no token from the peer, its handshake has proved that it knows the token of our
+    // last HELLO.
     const isProved = isNew && this.#token === undefined
     const isAboutLast = isProved || read === 0 || epoch <= 1 || (mailbox.kept?.confirmed ?? 0) > 0
     return isAboutLast && canHaveRead(mailbox, read)
@@ -153,7 +181,10 @@ export class Resumption {
   }
 }
 
-/** Whether a peer can have this many of our messages: at least those that it confirmed, at most those that were written. */
+/**
+ * Whether a peer can have this many of our messages: at least those that it confirmed, at most
+ * those that were written.
+ */
 export function canHaveRead({ kept, writtenCount }: Mailbox, count: number): boolean {
   return count >= (kept?.confirmed ?? 0) && count <= writtenCount
 }

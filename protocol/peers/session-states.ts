@@ -1,16 +1,18 @@
-// A contact is the session between this node and a peer. Each side greets the other with a HELLO. While both greetings are valid, the
-// application sees the peer. This table has all states and transitions, and the diagram in harmony.md is generated from it.
+// A contact is the session between this node and a peer. Each side greets the other with a HELLO.
+// While both greetings are valid, the application sees the peer. This table has all states and
+// transitions, and the diagram in harmony.md is generated from it.
 // Spec: harmony.md 3.
 
 /**
- * Which greetings are valid. `strange`: none. `greeted`: ours; we wait for the peer's. `heard`: the peer's; ours is sent as soon
- * as this node is connected to the peer. `entered`: both.
+ * Which greetings are valid. `strange`: none. `greeted`: ours; we wait for the peer's. `heard`: the
+ * peer's; ours is sent as soon as this node is connected to the peer. `entered`: both.
  */
 export type ContactState = 'strange' | 'greeted' | 'heard' | 'entered'
 
 /**
- * An event that changes a contact. `greet`: this node sent its HELLO. `hello`: the HELLO of the peer arrived. `lose-ours`, `lose-theirs`:
- * a greeting is no longer valid, because its connection ended. `end`: the contact ended.
+ * An event that changes a contact. `greet`: this node sent its HELLO. `hello`: the HELLO of the
+ * peer arrived. `lose-ours`, `lose-theirs`: a greeting is no longer valid, because its connection
+ * ended. `end`: the contact ended.
  */
 export type ContactEvent = 'greet' | 'hello' | 'lose-ours' | 'lose-theirs' | 'end'
 

@@ -1,4 +1,5 @@
-// Detects stalled sessions ("jams"). Each new connection succeeds, so the peer looks healthy, but the same message never arrives.
+// Detects stalled sessions ("jams"). Each new connection succeeds, so the peer looks healthy, but
+// the same message never arrives.
 // Spec: harmony.md 5.18, zmtp.md 10.
 
 import { NEVER } from '../base/time.ts'
@@ -14,7 +15,10 @@ export interface Jam {
   readonly cause: JamCause
 }
 
-/** Connections within this time of each other count as one attempt. Several in quick succession are normal after an outage. */
+/**
+ * Connections within this time of each other count as one attempt. Several in quick succession are
+ * normal after an outage.
+ */
 const ATTEMPTS_APART_MS = 7_000
 /** How long the last attempt may take before the session counts as stalled. */
 const GRACE_MS = 3_000
@@ -60,7 +64,10 @@ export class StalledSessions {
     }
   }
 
-  /** Whether the last connection to a peer began by resending the same message as the previous connection. */
+  /**
+   * Whether the last connection to a peer began by resending the same message as the previous
+   * connection.
+   */
   repeats(peer: PeerRecord): boolean {
     return this.#out.get(peer)?.isRepeated === true
   }

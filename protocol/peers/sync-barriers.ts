@@ -1,5 +1,6 @@
-// Barriers: find out whether peers have answered everything that this node sent them. A ZRE PING-OK queues behind the peer's replies, so it
-// proves that. A ZMTP PONG would not, because it returns over the other connection.
+// Barriers: find out whether peers have answered everything that this node sent them. A ZRE PING-OK
+// queues behind the peer's replies, so it proves that. A ZMTP PONG would not, because it returns
+// over the other connection.
 // Spec: members.md 4.
 
 import { post } from './outgoing-messages.ts'
@@ -17,7 +18,10 @@ interface Barrier {
   roundCount: number
 }
 
-/** If this node replies to a peer's replies, the barrier runs another round. Rounds are limited, because traffic may never stop. */
+/**
+ * If this node replies to a peer's replies, the barrier runs another round. Rounds are limited,
+ * because traffic may never stop.
+ */
 const ROUNDS_MAX = 3
 
 /** The barriers of one Sync. */
@@ -34,7 +38,10 @@ export class Barriers {
     this.#isKnown = isKnown
   }
 
-  /** Whether a present peer has answered everything that we sent. A non-Lyre node always passes, because only its HELLO is needed. */
+  /**
+   * Whether a present peer has answered everything that we sent. A non-Lyre node always passes,
+   * because only its HELLO is needed.
+   */
   hasPassed(peer: PeerRecord): boolean {
     return !peer.resumable || this.#passed.get(peer) === peer.sinceAt
   }
@@ -68,7 +75,10 @@ export class Barriers {
     this.#ping(peer, barrier)
   }
 
-  /** All Syncs share one outstanding PING. Further PINGs would make a slow peer conclude that its connection to us is dead. */
+  /**
+   * All Syncs share one outstanding PING. Further PINGs would make a slow peer conclude that its
+   * connection to us is dead.
+   */
   #ping(peer: PeerRecord, barrier: Barrier): void {
     const { pingCount, answerCount } = peer.mailbox
     if (pingCount >= barrier.pingCount || answerCount < pingCount) return

@@ -42,7 +42,9 @@ export function decodeZ85(text: string): Uint8Array | undefined {
 /** The values of a certificate, by section and name: `curve/public-key`. */
 export type CertificateFields = ReadonlyMap<string, string>
 
-/** Reads a file in the format ZPL: indented `name = value` lines below the name of their section. */
+/**
+ * Reads a file in the format ZPL: indented `name = value` lines below the name of their section.
+ */
 export function decodeCertificate(text: string): CertificateFields {
   const fields = new Map<string, string>()
   let section = ''

@@ -1,8 +1,8 @@
-// CPace, which turns a short code that two sides know into a strong key. An eavesdropper learns nothing about the code, and an active
-// attacker can test one guess per exchange.
+// CPace, which turns a short code that two sides know into a strong key. An eavesdropper learns
+// nothing about the code, and an active attacker can test one guess per exchange.
 // Spec: pairing.md 3, after CPACE-X25519-SHA512 of draft-irtf-cfrg-cpace.
-// The arithmetic below is not constant-time: its duration depends slightly on the code. One code serves at most ten exchanges
-// (pairing.md 4.5), so that an attacker can collect few timings.
+// The arithmetic below is not constant-time: its duration depends slightly on the code. One code
+// serves at most ten exchanges (pairing.md 4.5), so that an attacker can collect few timings.
 
 import { assert } from '../base/assert.ts'
 import { NO_BYTES, utf8, Writer } from '../base/bytes.ts'
@@ -51,7 +51,8 @@ export function generatorOf(
 /**
  * The key that both sides share.
  * @param shares the first is that of the side that began.
- * @returns undefined if everybody could compute this key, because `theirs` is one of the few weak points.
+ * @returns undefined if everybody could compute this key, because `theirs` is one of the few weak
+ *   points.
  */
 export function sharedKeyOf(
   { digest, multiply }: Pick<Ciphers, 'digest' | 'multiply'>,
@@ -73,7 +74,10 @@ export function sharedKeyOf(
   return digest(withLengths(NAME_OF_KEY, session, product, ...transcript))
 }
 
-/** Concatenates byte strings with length prefixes, so that different inputs never give the same result. */
+/**
+ * Concatenates byte strings with length prefixes, so that different inputs never give the same
+ * result.
+ */
 export function withLengths(...parts: readonly Uint8Array[]): Uint8Array {
   const writer = new Writer()
   for (const part of parts) {

@@ -1,5 +1,6 @@
-// The traffic between two Lyre nodes behind the mechanism CURVE: everything that is written at once is encrypted at once, because a
-// box for each frame would take most of the time of a small message (docs/adr/0013).
+// The traffic between two Lyre nodes behind the mechanism CURVE: everything that is written at once
+// is encrypted at once, because a box for each frame would take most of the time of a small message
+// (docs/adr/0013).
 // Spec: curve.md 6.
 
 import { utf8, Writer } from '../base/bytes.ts'
@@ -19,7 +20,10 @@ export const RECORDS_VERSION = '1'
 /** The most bytes of frames in one record. */
 export const RECORD_BYTES_MAX = 65_536
 const TAG_BYTES = 16
-/** A record up to this size is copied behind its header, because that is faster than writing it as a separate part. */
+/**
+ * A record up to this size is copied behind its header, because that is faster than writing it as a
+ * separate part.
+ */
 const COPY_BYTES_MAX = 4_096
 const NONCE_BYTES = 12
 /** The offset of the counter in the nonce. The bytes before it are zero. */
@@ -134,7 +138,10 @@ function keysOf(
   return { client, server }
 }
 
-/** Adds 1 to the counter, whose lowest byte comes first. No connection lives long enough to use all 64 bits. */
+/**
+ * Adds 1 to the counter, whose lowest byte comes first. No connection lives long enough to use all
+ * 64 bits.
+ */
 function increment(nonce: Uint8Array): void {
   for (let index = COUNTER_START; index < NONCE_BYTES; index++) {
     const octet = ((nonce[index] as number) + 1) & 0xff

@@ -29,7 +29,10 @@ const PREFIXES: Readonly<Record<CurveSide, Uint8Array>> = {
 const BOXED_MORE = 1
 const BOXED_COMMAND = 2
 const COUNTER_BYTES = 8
-/** The size of a MESSAGE around an empty frame: its name, the counter, the overhead of the box, and the flags. */
+/**
+ * The size of a MESSAGE around an empty frame: its name, the counter, the overhead of the box, and
+ * the flags.
+ */
 const MESSAGE_BYTES_MIN = MESSAGE.length + COUNTER_BYTES + 16 + 1
 
 /** Puts our frames into boxes, and takes those of the other side out. */
@@ -86,12 +89,18 @@ export class CurveMessages implements Seal {
     return writeHeader(new Writer(), flags, content.length).bytes(content).finish()
   }
 
-  /** Encrypts a command of the handshake. @returns the body of another command. */
+  /**
+   * Encrypts a command of the handshake.
+   * @returns the body of another command.
+   */
   sealCommand(body: Uint8Array): Uint8Array {
     return this.#sealFrame(COMMAND, body)
   }
 
-  /** Decrypts the data of a MESSAGE that is part of the handshake. @returns the command in it. */
+  /**
+   * Decrypts the data of a MESSAGE that is part of the handshake.
+   * @returns the command in it.
+   */
   openCommand(data: Uint8Array): Command {
     const { flags, content } = this.#openFrame(data)
     const command = (flags & COMMAND) === 0 ? undefined : decodeCommand(content)

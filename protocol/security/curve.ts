@@ -1,5 +1,6 @@
-// CURVE, the ZMTP mechanism that encrypts a connection and authenticates both ends, compatible with libzmq. It wraps an inner NULL
-// mechanism, which creates and reads the properties; CURVE only encrypts the inner mechanism's commands.
+// CURVE, the ZMTP mechanism that encrypts a connection and authenticates both ends, compatible with
+// libzmq. It wraps an inner NULL mechanism, which creates and reads the properties; CURVE only
+// encrypts the inner mechanism's commands.
 // Spec: curve.md, after 26/CURVEZMQ.
 
 import { assert } from '../base/assert.ts'
@@ -31,15 +32,24 @@ export const KEY_BYTES = 32
 /** Options of both sides. */
 export interface CurveOptions {
   readonly ciphers: Ciphers
-  /** Creates our properties and reads those of the other side: NULL, or one that extends it. CURVE encrypts its commands. */
+  /**
+   * Creates our properties and reads those of the other side: NULL, or one that extends it. CURVE
+   * encrypts its commands.
+   */
   readonly inner: Mechanism
   /** Whether to use records if the other side is a Lyre node, too (curve.md 6.1). Default: true. */
   readonly records?: boolean
   /** Returns memory to read into. */
   readonly allocate?: Allocate | undefined
-  /** Whether the keys are still valid. Checked whenever traffic arrives or leaves. Default: they always are. */
+  /**
+   * Whether the keys are still valid. Checked whenever traffic arrives or leaves. Default: they
+   * always are.
+   */
   readonly isValid?: (() => boolean) | undefined
-  /** Called with the transient public keys of the client and the server, before `inner` creates or reads properties. */
+  /**
+   * Called with the transient public keys of the client and the server, before `inner` creates or
+   * reads properties.
+   */
   readonly bind?: ((transientKeys: Uint8Array) => void) | undefined
 }
 
@@ -64,7 +74,10 @@ const WELCOME = commandName('WELCOME')
 const INITIATE = commandName('INITIATE')
 const READY = commandName('READY')
 const VERSION = Uint8Array.of(1, 0)
-/** Makes HELLO longer than WELCOME, so that a server never sends more than it received from a stranger. */
+/**
+ * Makes HELLO longer than WELCOME, so that a server never sends more than it received from a
+ * stranger.
+ */
 const PADDING = new Uint8Array(72)
 const SIGNATURE = new Uint8Array(64)
 const COOKIE_BYTES = 96
@@ -113,7 +126,8 @@ class LateSeal implements Seal {
 
   seal(frames: Uint8Array): readonly Uint8Array[] {
     if (!this.hasLapsed) return this.#ready.seal(frames)
-    // The key has lapsed, so send an unencrypted ERROR, which makes the other side close the connection.
+    // The key has lapsed, so send an unencrypted ERROR, which makes the other side close the
+    // connection.
     const error = new Writer().text1('ERROR').text1(LAPSED).finish()
     return [writeHeader(new Writer(), COMMAND, error.length).bytes(error).finish()]
   }
@@ -131,7 +145,8 @@ class LateSeal implements Seal {
   }
 
   open(frameBytesMax: number): Uint8Array | undefined {
-    // A TamperError ends only the connection, without blaming the peer, which may have another valid key by now.
+    // A TamperError ends only the connection, without blaming the peer, which may have another
+    // valid key by now.
     if (this.hasLapsed) throw new TamperError('curve.md 7', LAPSED)
     return this.#ready.open(frameBytesMax)
   }
@@ -191,7 +206,10 @@ abstract class CurveMechanism implements Mechanism {
     return last && this.messages.sealCommand(last)
   }
 
-  /** Passes the other side's properties to the inner mechanism, and starts to encrypt traffic with the session's keys. */
+  /**
+   * Passes the other side's properties to the inner mechanism, and starts to encrypt traffic with
+   * the session's keys.
+   */
   protected begin(properties: Uint8Array, session: Session): void {
     this.inner.handleCommand({ name: 'READY', data: properties })
     this.messages = new CurveMessages(this.ciphers, session)
@@ -201,7 +219,10 @@ abstract class CurveMechanism implements Mechanism {
         : this.messages
   }
 
-  /** Our encoded properties: the body of the inner READY without its name. @param theirs on a server, the client's properties. */
+  /**
+   * Our encoded properties: the body of the inner READY without its name.
+   * @param theirs on a server, the client's properties.
+   */
   protected properties(theirs?: Uint8Array): Uint8Array {
     const ready = this.inner.pollCommand()
     assert(ready !== undefined && begins(ready, READY), 'the inner mechanism has no READY')
@@ -211,7 +232,10 @@ abstract class CurveMechanism implements Mechanism {
     return new Writer().bytes(properties).text1(RECORDS_PROPERTY).text4(RECORDS_VERSION).finish()
   }
 
-  /** Encrypts a message with a nonce made of `prefix` and random bytes. @returns the random bytes, followed by the box. */
+  /**
+   * Encrypts a message with a nonce made of `prefix` and random bytes.
+   * @returns the random bytes, followed by the box.
+   */
   protected box(prefix: Uint8Array, key: Uint8Array, message: Uint8Array): Uint8Array {
     const tail = this.ciphers.random(LONG_NONCE_BYTES)
     const box = this.ciphers.box.seal(message, concatenate([prefix, tail]), key)
@@ -320,7 +344,10 @@ export class CurveClient extends CurveMechanism {
 /** Our side of a connection that the other side dialled. */
 export class CurveServer extends CurveMechanism {
   readonly #options: CurveServerOptions
-  /** What we remember between WELCOME and INITIATE. The client sends its transient key back in the cookie. */
+  /**
+   * What we remember between WELCOME and INITIATE. The client sends its transient key back in the
+   * cookie.
+   */
   #welcomed: Welcomed | undefined
 
   constructor(options: CurveServerOptions) {
@@ -425,7 +452,10 @@ function offersRecords(properties: Uint8Array): boolean {
 
 interface Welcomed {
   readonly cookieKey: Uint8Array
-  /** Our transient key pair. The cookie also contains the secret key, as in libzmq, whose server does not store it. */
+  /**
+   * Our transient key pair. The cookie also contains the secret key, as in libzmq, whose server
+   * does not store it.
+   */
   readonly transient: KeyPair
   /** The permanent key that the client wants to talk to. */
   readonly serverKey: Uint8Array

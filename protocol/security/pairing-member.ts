@@ -1,5 +1,5 @@
-// The side of a pairing that has the key of the network. It shows a code, and gives the key to the first newcomer that proves to
-// know it.
+// The side of a pairing that has the key of the network. It shows a code, and gives the key to the
+// first newcomer that proves to know it.
 // Spec: pairing.md 4.
 
 import { fromUtf8, isEqual, type Uuid, utf8 } from '../base/bytes.ts'
@@ -23,7 +23,10 @@ export interface PairingMemberOptions {
   readonly keyText: string
   /** When the pairing ends if no machine joined. */
   readonly until: number
-  /** Whether the newcomer becomes a device. If so, the effect `proved` is emitted instead of sending the key. Default: false. */
+  /**
+   * Whether the newcomer becomes a device. If so, the effect `proved` is emitted instead of sending
+   * the key. Default: false.
+   */
   readonly admits?: boolean | undefined
 }
 
@@ -34,7 +37,10 @@ export type PairingMemberEffect =
   | { readonly type: 'code'; readonly code: string }
   /** A machine has the key. `name` is what it calls itself. */
   | { readonly type: 'joined'; readonly name: string }
-  /** With `admits`: a newcomer has proved the code. The owner continues with the admission, and seals its messages with `key`. */
+  /**
+   * With `admits`: a newcomer has proved the code. The owner continues with the admission, and
+   * seals its messages with `key`.
+   */
   | { readonly type: 'proved'; readonly uuid: Uuid; readonly key: Uint8Array }
   | { readonly type: 'late' }
   /** There were too many wrong codes. */
@@ -48,7 +54,10 @@ interface Invitee {
 }
 
 const FAILURES_MAX = 10
-/** The most exchanges per code, because the duration of each exchange leaks a little about the code (pairing.md 4.5). */
+/**
+ * The most exchanges per code, because the duration of each exchange leaks a little about the code
+ * (pairing.md 4.5).
+ */
 const EXCHANGES_MAX = 10
 const CODES = 1_000_000
 const CODE_DIGITS = 6

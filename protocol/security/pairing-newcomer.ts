@@ -1,4 +1,5 @@
-// The side of a pairing that gets the key of the network. It looks for members, and uses the code with one of them.
+// The side of a pairing that gets the key of the network. It looks for members, and uses the code
+// with one of them.
 // Spec: pairing.md 2.
 
 import { fromUtf8, isEqual, type Uuid, utf8 } from '../base/bytes.ts'
@@ -33,9 +34,15 @@ export interface PairingNewcomerOptions {
 export type PairingOutcome =
   /** `text` is the content of a key file. */
   | { readonly type: 'paired'; readonly text: string }
-  /** The member is an owner that admits this machine as a device. The key seals the messages of the admission, which follow. */
+  /**
+   * The member is an owner that admits this machine as a device. The key seals the messages of the
+   * admission, which follow.
+   */
   | { readonly type: 'proved'; readonly uuid: Uuid; readonly key: Uint8Array }
-  /** The code was wrong. The member accepts this many more wrong ones, and shows a new code unless it is 0. */
+  /**
+   * The code was wrong. The member accepts this many more wrong ones, and shows a new code unless
+   * it is 0.
+   */
   | { readonly type: 'refused'; readonly guessesLeft: number }
   /** The member ended the pairing, or sent a weak point. */
   | { readonly type: 'left' }
@@ -54,7 +61,9 @@ interface Invitation {
   readonly invited: Uint8Array
 }
 
-/** How long to wait for further invitations after the first. All members answer our first beacon. */
+/**
+ * How long to wait for further invitations after the first. All members answer our first beacon.
+ */
 const CHOICE_MS = 500
 const NAME = /^[a-z]{1,16}-[a-z]{1,16}$/
 

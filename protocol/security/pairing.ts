@@ -1,5 +1,5 @@
-// The messages of pairing, and the secrets that both sides compute from the code. pairing-member.ts and pairing-newcomer.ts decide
-// what to send.
+// The messages of pairing, and the secrets that both sides compute from the code. pairing-member.ts
+// and pairing-newcomer.ts decide what to send.
 // Spec: pairing.md.
 
 import { assert } from '../base/assert.ts'
@@ -18,10 +18,16 @@ const TAG_BYTES = 32
 const SEAL_BYTES = 16
 const KEY_TEXT_BYTES_MAX = 4_096
 const NAME_BYTES_MAX = 255
-/** The size limit of an admission message. Large, because one message carries the whole list of devices. */
+/**
+ * The size limit of an admission message. Large, because one message carries the whole list of
+ * devices.
+ */
 const ADMISSION_BYTES_MAX = 33_554_432
 
-/** The number of each message, the sizes of its parts, and the most bytes of a last part whose size varies. */
+/**
+ * The number of each message, the sizes of its parts, and the most bytes of a last part whose size
+ * varies.
+ */
 const LAYOUTS = {
   invite: { number: 1, sizes: [RANDOM_BYTES], restBytesMax: 0 },
   offer: { number: 2, sizes: [RANDOM_BYTES, POINT_BYTES], restBytesMax: 0 },
@@ -50,7 +56,10 @@ export function encodePairing(type: PairingType, ...parts: readonly Uint8Array[]
   return writer.finish()
 }
 
-/** Reads the content of a whisper. @returns undefined if it is none of these messages (pairing.md 2.1). */
+/**
+ * Reads the content of a whisper.
+ * @returns undefined if it is none of these messages (pairing.md 2.1).
+ */
 export function decodePairing(content: readonly Uint8Array[]): PairingMessage | undefined {
   const [frame, ...others] = content
   if (frame === undefined || others.length > 0 || frame[0] !== METHOD) return undefined

@@ -1,5 +1,5 @@
-// PLAIN, the mechanism of ZMTP that sends a name and a password without encryption. As in CURVE, an inner mechanism creates and
-// reads the properties.
+// PLAIN, the mechanism of ZMTP that sends a name and a password without encryption. As in CURVE, an
+// inner mechanism creates and reads the properties.
 // Spec: zap.md 1, after 24/ZMTP-PLAIN.
 
 import { concatenate, Reader, Writer } from '../base/bytes.ts'

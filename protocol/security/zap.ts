@@ -28,7 +28,10 @@ export interface ZapRequest {
   readonly credentials: readonly Uint8Array[]
 }
 
-/** The result of asking the handler: its status code, a defect in its reply, or the absence of a required handler. */
+/**
+ * The result of asking the handler: its status code, a defect in its reply, or the absence of a
+ * required handler.
+ */
 export type ZapVerdict =
   | '200'
   | '300'
@@ -46,7 +49,8 @@ export class ZapRefusal extends Refusal {
   readonly verdict: ZapVerdict
 
   constructor(verdict: ZapVerdict) {
-    // After an ERROR, libzmq never connects again, so only a final answer may send one (zap.md 2.4).
+    // After an ERROR, libzmq never connects again, so only a final answer may send one
+    // (zap.md 2.4).
     const reason = verdict === '400' || verdict === '500' ? verdict : undefined
     super('zap.md 2.4', `the peer was not authenticated: ${verdict}`, reason)
     this.verdict = verdict
@@ -85,7 +89,10 @@ export class ZapMechanism implements Mechanism {
   readonly #credentials: () => readonly Uint8Array[] | undefined
   #state: 'reading' | 'due' | 'asked' | ZapVerdict = 'reading'
 
-  /** @param credentials returns what the inner mechanism has learnt about the peer, or undefined if it needs more commands. */
+  /**
+   * @param credentials returns what the inner mechanism has learnt about the peer, or undefined if
+   *   it needs more commands.
+   */
   constructor(inner: Mechanism, credentials: () => readonly Uint8Array[] | undefined) {
     this.name = inner.name
     if (inner.seal !== undefined) this.seal = inner.seal
@@ -120,7 +127,10 @@ export class ZapMechanism implements Mechanism {
     return this.#credentials()
   }
 
-  /** Sets the handler's verdict. Poll the connection afterwards, so that the handshake continues (zmtp.md 4.11). */
+  /**
+   * Sets the handler's verdict. Poll the connection afterwards, so that the handshake continues
+   * (zmtp.md 4.11).
+   */
   decide(verdict: ZapVerdict): void {
     this.#state = verdict
   }

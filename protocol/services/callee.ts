@@ -1,5 +1,5 @@
-// The server side of calls, as a state machine: decides which calls start and end, and what is answered. It runs no handlers itself. Spec:
-// calls.md 3 and 4.
+// The server side of calls, as a state machine: decides which calls start and end, and what is
+// answered. It runs no handlers itself. Spec: calls.md 3 and 4.
 
 import type { Uuid } from '../base/bytes.ts'
 import { Queue } from '../base/queue.ts'
@@ -20,7 +20,10 @@ import { DeadlineGate, type TimedCall } from './deadlines.ts'
 import { MethodLocks } from './method-locks.ts'
 import { REMEMBERED_MS, RememberedCalls } from './remembered-calls.ts'
 
-/** The most unfinished calls per caller. A cancelled call counts until its handler returns, or for ABANDONED_MS. */
+/**
+ * The most unfinished calls per caller. A cancelled call counts until its handler returns, or for
+ * ABANDONED_MS.
+ */
 const CALLS_MAX = 4 * OPEN_CALLS_MAX
 /** The most unfinished calls of all callers together. */
 const CALLS_TOTAL_MAX = 65_536
@@ -92,7 +95,10 @@ export interface CalleeHandlers {
   abort(call: IncomingCall): void
   /** Called when the caller of a stream is ready for more values. */
   resume(call: IncomingCall): void
-  /** Called repeatedly while a call blocks later calls of its method, because its caller is gone or does not read its stream. */
+  /**
+   * Called repeatedly while a call blocks later calls of its method, because its caller is gone or
+   * does not read its stream.
+   */
   blocked?(call: IncomingCall, isUnread: boolean): void
 }
 
@@ -114,7 +120,10 @@ export class Callee {
     pass: (call) => this.#arrived.push(call),
   })
   readonly #methodLocks = new MethodLocks<IncomingCall>()
-  /** Running calls that no caller waits for, with the time to forget each. An undefined time is set by the next handleTimeout(). */
+  /**
+   * Running calls that no caller waits for, with the time to forget each. An undefined time is set
+   * by the next handleTimeout().
+   */
   readonly #orphans = new Map<IncomingCall, number | undefined>()
   #orphansDueAt = Number.POSITIVE_INFINITY
   readonly #memoryBytesMax: number
@@ -122,7 +131,9 @@ export class Callee {
   #running = 0
   #dueAt = Number.POSITIVE_INFINITY
 
-  /** @param memoryBytesMax for all calls that have not ended. One caller gets at most half of it. */
+  /**
+   * @param memoryBytesMax for all calls that have not ended. One caller gets at most half of it.
+   */
   constructor(handlers: CalleeHandlers, memoryBytesMax = Number.POSITIVE_INFINITY) {
     this.#handlers = handlers
     this.#memoryBytesMax = memoryBytesMax
@@ -133,7 +144,10 @@ export class Callee {
     return this.#memoryBytes
   }
 
-  /** The memory budget per caller, as announced in the catalog. An eighth of the total, so eight callers can use theirs fully. */
+  /**
+   * The memory budget per caller, as announced in the catalog. An eighth of the total, so eight
+   * callers can use theirs fully.
+   */
   get roomBytes(): number {
     return Math.floor(Math.min(this.#memoryBytesMax / 8, Number.MAX_SAFE_INTEGER))
   }
@@ -158,7 +172,9 @@ export class Callee {
     this.#services.delete(service)
   }
 
-  /** Whether there is enough memory to parse a call. If not, answers the call with the error `busy`. */
+  /**
+   * Whether there is enough memory to parse a call. If not, answers the call with the error `busy`.
+   */
   admit(uuid: Uuid, { id, memoryBytes }: CallHead): boolean {
     const caller = this.#callers.get(uuid)
     const max = this.#memoryBytesMax
@@ -167,7 +183,8 @@ export class Callee {
     const isSmall = memoryBytes <= SMALL_CALL_BYTES || takenBytes + memoryBytes <= CALLER_BYTES_MIN
     const isKnown = caller?.calls.has(id) || caller?.remembered?.find(id) !== undefined
     if (hasMemory || isSmall || isKnown) return true
-    // This is an error and not a refusal, because the caller would resend a refused call after later ones, out of order.
+    // This is an error and not a refusal, because the caller would resend a refused call after
+    // later ones, out of order.
     const running = this.#running
     const text = 'the peer has no memory for more calls, so this one has not run'
     this.#handlers.send(uuid, encodeCallMessage({ type: 'error', id, running, code: 'busy', text }))
@@ -198,7 +215,10 @@ export class Callee {
     this.#gate.release(uuid, now)
   }
 
-  /** A peer has exited. Its running idempotent calls continue, because the peer may return and ask for their answers. */
+  /**
+   * A peer has exited. Its running idempotent calls continue, because the peer may return and ask
+   * for their answers.
+   */
   handleExit(uuid: Uuid): void {
     for (const call of this.#callers.get(uuid)?.calls.values() ?? []) {
       const isLasting = call.isIdempotent && call.isRunning && !call.isHeld && !call.isStream
@@ -209,7 +229,10 @@ export class Callee {
     this.#gate.handleExit(uuid)
   }
 
-  /** Ends the calls that are no longer allowed, with the error `forbidden`. @param refusalOf returns its text for such a call. */
+  /**
+   * Ends the calls that are no longer allowed, with the error `forbidden`.
+   * @param refusalOf returns its text for such a call.
+   */
   forbid(refusalOf: (call: IncomingCall) => string | undefined, now = 0): void {
     for (const [uuid, { calls }] of this.#callers) {
       for (const call of calls.values()) {
@@ -222,7 +245,10 @@ export class Callee {
     }
   }
 
-  /** The node has stopped, and all callers have exited. After the next start, a call that is sent again runs again. */
+  /**
+   * The node has stopped, and all callers have exited. After the next start, a call that is sent
+   * again runs again.
+   */
   handleStop(): void {
     for (const { calls } of this.#callers.values()) {
       for (const call of calls.values()) {
@@ -234,8 +260,8 @@ export class Callee {
   }
 
   /**
-   * The next call to start. Ask for it only after everything that has arrived was handled, because a cancellation may be behind its
-   * call.
+   * The next call to start. Ask for it only after everything that has arrived was handled, because
+   * a cancellation may be behind its call.
    */
   next(now = 0): IncomingCall | undefined {
     for (let call = this.#arrived.shift(); call !== undefined; call = this.#arrived.shift()) {
@@ -261,7 +287,10 @@ export class Callee {
     this.#send(call, encodeCallMessage({ type: 'stream', id: call.id }))
   }
 
-  /** Sends a value of a stream. Only while `call.hasCredit`. @throws TypeError if it cannot be encoded, and what send() throws. */
+  /**
+   * Sends a value of a stream. Only while `call.hasCredit`.
+   * @throws TypeError if it cannot be encoded, and what send() throws.
+   */
   sendValue(call: IncomingCall, value: unknown): void {
     const content = encodeCallMessage({ type: 'value', id: call.id, value, isExact: call.isExact })
     this.#send(call, content)
@@ -278,8 +307,9 @@ export class Callee {
   }
 
   /**
-   * The handler of a call that holds a method lock has ended, but finish() has to wait for a slow caller. Calls of other callers may start.
-   * The answer is encoded now, because their handlers may change the result.
+   * The handler of a call that holds a method lock has ended, but finish() has to wait for a slow
+   * caller. Calls of other callers may start. The answer is encoded now, because their handlers may
+   * change the result.
    * @throws TypeError if the result cannot be encoded; the call keeps the lock then.
    */
   holdAnswer(call: IncomingCall, outcome: Outcome): void {
@@ -290,7 +320,8 @@ export class Callee {
 
   /**
    * Ends a call. Call next() afterwards.
-   * @throws TypeError if the result cannot be encoded, and what send() throws; the call has not ended then.
+   * @throws TypeError if the result cannot be encoded, and what send() throws; the call has not
+   *   ended then.
    */
   finish(call: IncomingCall, outcome: Outcome, now: number): void {
     const { uuid, id } = call
@@ -299,7 +330,8 @@ export class Callee {
     call.heldAnswer = undefined
     const isKnown = this.#callers.get(uuid)?.calls.get(id) === call
     this.#send(call, answer)
-    // Remember aborted streams too: a caller that exited may resend the call, and it must not run again.
+    // Remember aborted streams too: a caller that exited may resend the call, and it must not run
+    // again.
     if (isKnown && call.isIdempotent && (!call.isAborted || call.isStream)) {
       this.#remember(uuid, id, { answer: call.isStream ? lostAnswer(id) : answer, now })
     }
@@ -312,7 +344,10 @@ export class Callee {
     return this.#orphans.size === 0 ? dueAt : Math.min(dueAt, this.#orphansDueAt)
   }
 
-  /** Forgets calls that ended long ago, and calls without a caller whose handlers do not return. Reports blocked methods. */
+  /**
+   * Forgets calls that ended long ago, and calls without a caller whose handlers do not return.
+   * Reports blocked methods.
+   */
   handleTimeout(now: number): void {
     if (now >= this.#orphansDueAt) this.#forgetOrphans(now)
     for (const { holder, blockedMs, isUnread } of this.#methodLocks.handleTimeout(now)) {
@@ -341,13 +376,17 @@ export class Callee {
     }
   }
 
-  /** A method lock is released only when its handler ends, so a call that holds one is never forgotten. */
+  /**
+   * A method lock is released only when its handler ends, so a call that holds one is never
+   * forgotten.
+   */
   #orphan(call: IncomingCall): void {
     if (call.hasTurn) {
       this.#methodLocks.abandon(call)
       return
     }
-    // Request a timeout only for the first orphan. Later ones share it, because a scan for each new orphan would be too slow.
+    // Request a timeout only for the first orphan. Later ones share it, because a scan for each new
+    // orphan would be too slow.
     if (this.#orphans.size === 0) this.#orphansDueAt = Number.NEGATIVE_INFINITY
     this.#orphans.set(call, undefined)
   }
@@ -362,7 +401,8 @@ export class Callee {
 
     const known = caller.calls.get(id)
     if (known !== undefined) {
-      // The call is a duplicate. A running call will answer later; an aborted stream cannot, so report its result as lost.
+      // The call is a duplicate. A running call will answer later; an aborted stream cannot, so
+      // report its result as lost.
       if (known.isAborted) this.#handlers.send(uuid, lostAnswer(id))
       else if (known.hasTurn) this.#methodLocks.reclaim(known)
       else this.#orphans.delete(known)
@@ -402,7 +442,8 @@ export class Callee {
       this.#orphan(call)
       this.#handlers.abort(call)
     } else if (this.#methodLocks.leave(call)) this.#remove(call)
-    // The call is still queued, and next() will remove it. Forget its id now: it has not run, so the caller may resend it.
+    // The call is still queued, and next() will remove it. Forget its id now: it has not run, so
+    // the caller may resend it.
     else this.#leaveCaller(call)
   }
 
@@ -444,7 +485,10 @@ export class Callee {
   }
 }
 
-/** The answer message for an outcome. Copies the fields by hand, because an object spread would dominate the cost. */
+/**
+ * The answer message for an outcome. Copies the fields by hand, because an object spread would
+ * dominate the cost.
+ */
 function messageOf(
   outcome: Outcome,
   { id, isExact }: IncomingCall,

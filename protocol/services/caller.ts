@@ -1,4 +1,5 @@
-// The client side of calls, as a state machine: decides which peer gets each call, and when it is retried or fails. Spec: calls.md 2.
+// The client side of calls, as a state machine: decides which peer gets each call, and when it is
+// retried or fails. Spec: calls.md 2.
 
 import type { Uuid } from '../base/bytes.ts'
 import { LinkedQueue } from '../base/linked-queue.ts'
@@ -19,9 +20,15 @@ import { CalleeClock } from './deadlines.ts'
 import { REMEMBERED_MS } from './remembered-calls.ts'
 import { type ServerRecord, Servers } from './servers.ts'
 
-/** After this time, an idempotent call is no longer resent to the same peer, because the peer may have forgotten that it ran. */
+/**
+ * After this time, an idempotent call is no longer resent to the same peer, because the peer may
+ * have forgotten that it ran.
+ */
 const REPEATABLE_MS = REMEMBERED_MS - 10_000
-/** A call fails after this many of its peers have exited, because it may be the cause: too large for them, or crashing them. */
+/**
+ * A call fails after this many of its peers have exited, because it may be the cause: too large for
+ * them, or crashing them.
+ */
 const EXITS_MAX = 3
 
 /** What to call, and how long to wait. */
@@ -63,7 +70,10 @@ export interface CallReceiver {
 
 /** The callbacks of a caller. */
 export interface CallerHandlers {
-  /** @param call if given, aborting this call withdraws the queued message. @returns whether the message was queued. */
+  /**
+   * @param call if given, aborting this call withdraws the queued message.
+   * @returns whether the message was queued.
+   */
   send(uuid: Uuid, content: Frames, call?: OutgoingCall): boolean
   /** @throws if no peer can get this content, because it exceeds a limit. */
   check(content: Frames): void
@@ -73,7 +83,10 @@ export interface CallerHandlers {
   isQuiet(uuid: Uuid): boolean
   /** Whether a peer has this uuid, name or stable id. */
   isNamed(uuid: Uuid, name: string): boolean
-  /** Whether more servers may be about to announce themselves. Call handleRoom() when this becomes false. */
+  /**
+   * Whether more servers may be about to announce themselves. Call handleRoom() when this becomes
+   * false.
+   */
   awaitsServers?(call: OutgoingCall, now: number): boolean
   /** The last catalog of a peer. Earlier Lyres send none. */
   catalogOf?(uuid: Uuid): Catalog | undefined
@@ -81,7 +94,10 @@ export interface CallerHandlers {
 
 /** What a callee announces in addition to the names of its services. */
 export interface Catalog {
-  /** The memory budget per caller: the callee accepts another call while that caller's open calls take less. */
+  /**
+   * The memory budget per caller: the callee accepts another call while that caller's open calls
+   * take less.
+   */
   readonly roomBytes: number
   readonly services: ReadonlyMap<string, CatalogEntry>
 }
@@ -96,9 +112,15 @@ export class OutgoingCall {
   readonly content: Frames
   /** The memory that it takes at a callee. */
   readonly memoryBytes: number
-  /** Describes the first argument value that plain JSON cannot hold, so that the call needs an exact callee. */
+  /**
+   * Describes the first argument value that plain JSON cannot hold, so that the call needs an exact
+   * callee.
+   */
   beyondJson: string | undefined
-  /** Whether the call is held back: it keeps its place in the queue, but is not sent until release(). */
+  /**
+   * Whether the call is held back: it keeps its place in the queue, but is not sent until
+   * release().
+   */
   isHeld = false
   /** The key of the queue in which it waits for a server. */
   lineKey: string | undefined
@@ -185,7 +207,8 @@ export class Caller {
       encoded,
     )
 
-    // Check the size now: if the call has to wait for a server, a later error would not reach the caller.
+    // Check the size now: if the call has to wait for a server, a later error would not reach the
+    // caller.
     this.#handlers.check(content)
 
     this.#nextId++
@@ -205,7 +228,10 @@ export class Caller {
     this.handleRoom(now)
   }
 
-  /** The application no longer wants the answer. That may free capacity for waiting calls, so call handleRoom() soon. */
+  /**
+   * The application no longer wants the answer. That may free capacity for waiting calls, so call
+   * handleRoom() soon.
+   */
   cancel(call: OutgoingCall): void {
     if (!this.#calls.has(call.id)) return
     this.#end(call)
@@ -277,7 +303,8 @@ export class Caller {
   }
 
   /**
-   * The rights have changed, and `servers` has the services that peers may serve now. Calls leave the peers that have lost that right.
+   * The rights have changed, and `servers` has the services that peers may serve now. Calls leave
+   * the peers that have lost that right.
    * @param refusalOf returns the text of the error for such a peer.
    */
   reconsider(refusalOf: (uuid: Uuid, service: string) => string | undefined, now: number): void {
@@ -406,7 +433,10 @@ export class Caller {
     if (!this.#advance(call, now)) this.#wait(call)
   }
 
-  /** Hedging: an idempotent call whose peers are all evasive is also sent to another one. The first answer wins. */
+  /**
+   * Hedging: an idempotent call whose peers are all evasive is also sent to another one. The first
+   * answer wins.
+   */
   #leaveQuietPeers(now: number): void {
     const isQuiet = (uuid: Uuid) => this.servers.get(uuid)?.isQuiet === true
     for (const call of this.#calls.values()) {
@@ -416,7 +446,10 @@ export class Caller {
     }
   }
 
-  /** Sends a call that no peer has, or ends it because none of its servers can take its arguments. @returns false if it has to wait. */
+  /**
+   * Sends a call that no peer has, or ends it because none of its servers can take its arguments.
+   * @returns false if it has to wait.
+   */
   #advance(call: OutgoingCall, now: number): boolean {
     if (call.isHeld) return false
     if (this.#place(call, now)) return true
@@ -442,7 +475,10 @@ export class Caller {
     return this.#handlers.catalogOf?.(uuid)?.services.get(request.service)?.isExact === true
   }
 
-  /** Sends a call to the best server. @returns false if none has capacity. */
+  /**
+   * Sends a call to the best server.
+   * @returns false if none has capacity.
+   */
   #place(call: OutgoingCall, now: number): boolean {
     if (now > call.timeoutAt) return false
     const { service, uuid } = call.request
@@ -484,7 +520,10 @@ export class Caller {
     this.#handlers.send(uuid, encodeCallMessage({ type: 'deadline', id: 0, ...deadline }))
   }
 
-  /** Encodes an exact call as plain JSON, for a callee that is not exact. @returns undefined if that form exceeds a limit. */
+  /**
+   * Encodes an exact call as plain JSON, for a callee that is not exact.
+   * @returns undefined if that form exceeds a limit.
+   */
   #inPlainJson(call: OutgoingCall): Frames | undefined {
     try {
       // Decode our own copy, because the application may have changed its arguments meanwhile.
@@ -530,7 +569,8 @@ export class Caller {
   }
 
   #wait(call: OutgoingCall): void {
-    // A call that was sent before gets its own queue, because it may fit no server and must not block others.
+    // A call that was sent before gets its own queue, because it may fit no server and must not
+    // block others.
     const isNew = call.firstSentAt === Number.POSITIVE_INFINITY
     const key = isNew ? keyOf(call.request) : `${call.id}`
     const queue = this.#waiting.get(key) ?? new LinkedQueue()

@@ -1,4 +1,5 @@
-// The messages with which nodes call each other's services: a short head, a value in JSON, and bytes in frames of their own.
+// The messages with which nodes call each other's services: a short head, a value in JSON, and
+// bytes in frames of their own.
 // Spec: calls.md.
 
 import { cut, fromUtf8, Reader, utf8, Writer } from '../base/bytes.ts'
@@ -14,7 +15,9 @@ export const CALLS_CHANNEL = 'lyre/calls'
 export const OPEN_CALLS_MAX = 1_000
 /** How many values of a stream a callee may send before the caller asks for more. */
 export const CREDIT_VALUES = 64
-/** How many services a node may serve, so that a peer cannot fill the memory of others with names. */
+/**
+ * How many services a node may serve, so that a peer cannot fill the memory of others with names.
+ */
 export const SERVICES_MAX = 1_024
 /** Names of services and methods, and codes of errors. */
 export const NAME_BYTES_MAX = 255
@@ -22,15 +25,23 @@ export const NAME_BYTES_MAX = 255
 export const METHODS_MAX = 1_024
 /** The longest list of services or methods as JSON, in which a byte of a name can take six. */
 export const LIST_BYTES_MAX = 4_194_304
-/** A call up to this size does not count against the callee's memory budget. The limit on the number of calls is enough. */
+/**
+ * A call up to this size does not count against the callee's memory budget. The limit on the number
+ * of calls is enough.
+ */
 export const SMALL_CALL_BYTES = 4_096
-/** The flow-control window of an exact stream: the callee waits while this many bytes are unread. */
+/**
+ * The flow-control window of an exact stream: the callee waits while this many bytes are unread.
+ */
 export const CREDIT_BYTES = 4_194_304
 /** Longer texts of errors are cut. */
 const ERROR_BYTES_MAX = 65_536
 /** About what a parsed value of JSON takes in memory, beyond its text. */
 const VALUE_BYTES = 64
-/** The factor by which parsed JSON counts against memory limits, because the heap is much smaller than the memory for binary data. */
+/**
+ * The factor by which parsed JSON counts against memory limits, because the heap is much smaller
+ * than the memory for binary data.
+ */
 const HEAP_WEIGHT = 4
 
 /** How a value is encoded. */
@@ -97,7 +108,9 @@ export type CalleeMessage =
       readonly running: number
       readonly value: readonly string[]
     }
-  /** Details about its services. `roomBytes` is the memory budget for the open calls of one caller. */
+  /**
+   * Details about its services. `roomBytes` is the memory budget for the open calls of one caller.
+   */
   | {
       readonly type: 'catalog'
       readonly id: 0
@@ -190,7 +203,8 @@ export function encodeCallValue(value: unknown, isExact: boolean | undefined): E
  */
 export function encodeCallMessage(
   message: CallMessage,
-  // The value is encoded first, because a toJSON() of the application may make another call, which uses the shared writer.
+  // The value is encoded first, because a toJSON() of the application may make another call, which
+  // uses the shared writer.
   encoded: EncodedValue | undefined = 'value' in message
     ? encodeCallValue(message.value, (message as Encoded).isExact)
     : undefined,
@@ -232,7 +246,10 @@ export function encodeCallMessage(
   return [writer.bytes(utf8(encoded.text)).finish(), ...encoded.frames]
 }
 
-/** Measures a message without parsing its JSON. @returns undefined if it is no message of this protocol. */
+/**
+ * Measures a message without parsing its JSON.
+ * @returns undefined if it is no message of this protocol.
+ */
 export function measureCallMessage(content: Frames): CallHead | undefined {
   return attempt(content, (reader) => {
     const type = TYPES.get(reader.u8())
@@ -271,7 +288,10 @@ function measureValue(text: Uint8Array, [, paths]: Frames): JsonSize {
   }
 }
 
-/** Parses JSON of any size: measure a foreign message first. @returns undefined if it is no message of this protocol. */
+/**
+ * Parses JSON of any size: measure a foreign message first.
+ * @returns undefined if it is no message of this protocol.
+ */
 export function decodeCallMessage(content: Frames): CallMessage | undefined {
   return attempt(content, (reader) => read(reader, content))
 }
@@ -350,7 +370,10 @@ function isNameList(value: unknown, countMax: number): value is readonly string[
   return value.every((name) => typeof name === 'string' && fits(name, NAME_BYTES_MAX))
 }
 
-/** Copies the known fields, so that nothing else of the message stays in memory. @throws TypeError if it is no list of objects. */
+/**
+ * Copies the known fields, so that nothing else of the message stays in memory.
+ * @throws TypeError if it is no list of objects.
+ */
 function catalogOf(value: unknown): CatalogEntry[] | undefined {
   const entries = (value as readonly CatalogEntry[]).map(({ name, isExact, methods }) => ({
     name,
@@ -376,7 +399,10 @@ function readValue(reader: Reader, [, ...frames]: Frames): Encoded & { readonly 
   return { value: place[0] }
 }
 
-/** Returns a lookup that yields each frame once and in order, so that a short message cannot request many copies of a frame. */
+/**
+ * Returns a lookup that yields each frame once and in order, so that a short message cannot request
+ * many copies of a frame.
+ */
 function inOrder(frames: Frames): (index: unknown) => Uint8Array {
   let count = 0
   return (index) => {
@@ -386,7 +412,10 @@ function inOrder(frames: Frames): (index: unknown) => Uint8Array {
   }
 }
 
-/** Inserts each binary part at its path. @throws TypeError unless the path consists of own properties, which keeps it off prototypes. */
+/**
+ * Inserts each binary part at its path.
+ * @throws TypeError unless the path consists of own properties, which keeps it off prototypes.
+ */
 function putBytes(root: readonly unknown[], paths: unknown, parts: readonly Uint8Array[]): void {
   if (!Array.isArray(paths) || paths.length !== parts.length) throw new TypeError('wrong paths')
   for (const [index, path] of paths.entries()) {

@@ -105,7 +105,10 @@ export class DeadlineGate<Call extends TimedCall> {
     this.#callers.delete(uuid)
   }
 
-  /** Probes a call that may be late. @returns whether the call may pass. */
+  /**
+   * Probes a call that may be late.
+   * @returns whether the call may pass.
+   */
   #check(call: Call, now: number): boolean {
     if (call.isAborted) return true
     if (call.startBy === undefined) return false

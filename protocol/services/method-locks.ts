@@ -1,11 +1,17 @@
-// The mutexes of `oneAtATime` methods. Also finds the calls that block a method because their caller is gone or does not read. Spec:
-// calls.md 3.8 to 3.12.
+// The mutexes of `oneAtATime` methods. Also finds the calls that block a method because their
+// caller is gone or does not read. Spec: calls.md 3.8 to 3.12.
 
 import type { Uuid } from '../base/bytes.ts'
 
-/** A cancelled handler gets this time to end before it is reported. The report repeats at this interval while calls wait. */
+/**
+ * A cancelled handler gets this time to end before it is reported. The report repeats at this
+ * interval while calls wait.
+ */
 const REPORT_MS = 1_000
-/** How long an unread stream may block other calls before we report it. Long, because callers read in batches. */
+/**
+ * How long an unread stream may block other calls before we report it. Long, because callers read
+ * in batches.
+ */
 const UNREAD_MS = 10_000
 
 /** What MethodLocks needs of a call. */
@@ -19,9 +25,15 @@ interface LockingCall {
 interface Lock<Call> {
   holder: Call | undefined
   readonly waiting: Set<Call>
-  /** Callers whose last answer is not sent yet. Their calls are passed over, so that answers do not pile up. */
+  /**
+   * Callers whose last answer is not sent yet. Their calls are passed over, so that answers do not
+   * pile up.
+   */
   readonly slowCallers: Set<Uuid>
-  /** Set while the lock holder's caller is gone or not reading. The first handleTimeout() after a call had to wait sets the times. */
+  /**
+   * Set while the lock holder's caller is gone or not reading. The first handleTimeout() after a
+   * call had to wait sets the times.
+   */
   block: { readonly isUnread: boolean; beganAt?: number; reportAt?: number } | undefined
 }
 
@@ -34,7 +46,10 @@ interface Blocker<Call> {
   readonly isUnread: boolean
 }
 
-/** The locks of one callee. They are keyed by service and method name, so they outlast a service that is withdrawn. */
+/**
+ * The locks of one callee. They are keyed by service and method name, so they outlast a service
+ * that is withdrawn.
+ */
 export class MethodLocks<Call extends LockingCall> {
   readonly #locks = new Map<string, Lock<Call>>()
   /** Locks that have to be reported as blocked, now or later. */
@@ -57,12 +72,18 @@ export class MethodLocks<Call extends LockingCall> {
     return call.hasTurn
   }
 
-  /** A call gives up. @returns whether it was waiting. */
+  /**
+   * A call gives up.
+   * @returns whether it was waiting.
+   */
   leave(call: Call): boolean {
     return this.#locks.get(keyOf(call))?.waiting.delete(call) === true
   }
 
-  /** Releases the lock, because the holder's handler has ended. @returns the call that holds it now. */
+  /**
+   * Releases the lock, because the holder's handler has ended.
+   * @returns the call that holds it now.
+   */
   pass(holder: Call): Call | undefined {
     this.reclaim(holder)
     holder.hasTurn = false
@@ -76,7 +97,10 @@ export class MethodLocks<Call extends LockingCall> {
     return this.pass(holder)
   }
 
-  /** The answer of a former holder has been sent. @returns the call that gets the lock because of that. */
+  /**
+   * The answer of a former holder has been sent.
+   * @returns the call that gets the lock because of that.
+   */
   resumeCaller(former: Call): Call | undefined {
     const lock = this.#lockOf(former)
     lock.slowCallers.delete(former.uuid)

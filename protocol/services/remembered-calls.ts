@@ -1,4 +1,5 @@
-// What a callee remembers of calls that have ended, so that a call that is sent again does not run again.
+// What a callee remembers of calls that have ended, so that a call that is sent again does not run
+// again.
 // Spec: calls.md 3.3.
 
 import { Queue } from '../base/queue.ts'
@@ -8,11 +9,14 @@ import { bytesOf } from './calls.ts'
 /** How long a callee remembers a call. */
 export const REMEMBERED_MS = 60_000
 /**
- * The most ended calls remembered per caller. After a disconnect, a caller can be missing only the answers to the calls that it had open
- * (calls.md 2.2), so older calls may be forgotten early.
+ * The most ended calls remembered per caller. After a disconnect, a caller can be missing only the
+ * answers to the calls that it had open (calls.md 2.2), so older calls may be forgotten early.
  */
 const ENDED_MAX = 4_000
-/** The most bytes of remembered answers per caller. A call whose answer was evicted is still known to have run. */
+/**
+ * The most bytes of remembered answers per caller. A call whose answer was evicted is still known
+ * to have run.
+ */
 const ANSWER_BYTES_MAX = 1_048_576
 
 interface EndedCall {
@@ -47,7 +51,10 @@ export class RememberedCalls {
     while (this.#answerBytes > ANSWER_BYTES_MAX) this.#forgetAnswer()
   }
 
-  /** @returns an ended call's answer, `lost` if the call ran but its answer was evicted, or undefined if the call is unknown. */
+  /**
+   * @returns an ended call's answer, `lost` if the call ran but its answer was evicted, or
+   *   undefined if the call is unknown.
+   */
   find(id: number): Frames | 'lost' | undefined {
     const call = this.#calls.get(id)
     return call && (call.answer ?? 'lost')
@@ -61,7 +68,8 @@ export class RememberedCalls {
   #forget(): void {
     const call = this.#order.shift()
     if (call !== undefined) this.#calls.delete(call.id)
-    // Answers are evicted in the same order as calls, so if this call still has its answer, that is the oldest answer.
+    // Answers are evicted in the same order as calls, so if this call still has its answer, that is
+    // the oldest answer.
     if (call?.answer !== undefined) this.#forgetAnswer()
     this.#oldestAt = this.#order.first?.endedAt ?? Number.POSITIVE_INFINITY
   }

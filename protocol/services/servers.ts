@@ -16,7 +16,10 @@ export interface ServerRecord {
   openBytes: number
   /** Whether it has been quiet for a while. */
   isQuiet: boolean
-  /** The sequence number of the last call that we sent to it, for round-robin among equally busy servers. */
+  /**
+   * The sequence number of the last call that we sent to it, for round-robin among equally busy
+   * servers.
+   */
   chosenAt: number
 }
 
@@ -83,12 +86,18 @@ export class Servers {
     this.#servers.delete(uuid)
   }
 
-  /** A peer reports how many calls it runs. That includes ours, except those that are still in transit. */
+  /**
+   * A peer reports how many calls it runs. That includes ours, except those that are still in
+   * transit.
+   */
   report(server: ServerRecord, running: number): void {
     server.others = Math.max(0, running - server.open)
   }
 
-  /** The least busy server with capacity for a call. On a tie, the one that we have used least recently. */
+  /**
+   * The least busy server with capacity for a call. On a tie, the one that we have used least
+   * recently.
+   */
   choose({ service, uuid, isExcluded }: Choice): ServerRecord | undefined {
     let best: ServerRecord | undefined
     for (const server of this.of(service)) {

@@ -4,7 +4,10 @@
 import { canonicalIpv6 } from '../base/addresses.ts'
 import { SocketError } from './errors.ts'
 
-/** The host of a TCP address is `*`, an IP address, or the name of a machine or of an interface. Port 0 lets the system choose. */
+/**
+ * The host of a TCP address is `*`, an IP address, or the name of a machine or of an interface.
+ * Port 0 lets the system choose.
+ */
 export interface TcpAddress {
   readonly host: string
   readonly port: number
@@ -19,7 +22,10 @@ export function splitAddress(address: string): { transport: string; path: string
   return { transport, path }
 }
 
-/** Reads what follows `tcp://`. @throws SocketError (sockets.md 1.2 and 1.3). */
+/**
+ * Reads what follows `tcp://`.
+ * @throws SocketError (sockets.md 1.2 and 1.3).
+ */
 export function parseTcpAddress(path: string, use: 'bind' | 'connect'): TcpAddress {
   const [, bracketed, plain, digits] = /^(?:\[(.+)\]|(.+)):(\*|\d{1,5})$/.exec(path) ?? []
   const text = bracketed ?? plain ?? ''

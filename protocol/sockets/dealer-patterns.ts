@@ -1,4 +1,5 @@
-// The socket types that send round-robin: DEALER, PUSH, PAIR and REQ. Spec: sockets.md 3 and 4, after 28/REQREP, 30/PIPELINE and 31/EXPAIR.
+// The socket types that send round-robin: DEALER, PUSH, PAIR and REQ. Spec: sockets.md 3 and 4,
+// after 28/REQREP, 30/PIPELINE and 31/EXPAIR.
 
 import { isEqual, NO_BYTES, Writer } from '../base/bytes.ts'
 import { RoundRobin } from './fair-queue.ts'

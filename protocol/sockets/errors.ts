@@ -1,4 +1,5 @@
-// The errors of sockets. Programs for ZeroMQ compare their codes and messages, so both are those of the package `zeromq`.
+// The errors of sockets. Programs for ZeroMQ compare their codes and messages, so both are those of
+// the package `zeromq`.
 
 /** The message of each code, and its number on Linux. */
 const FAILURES = {

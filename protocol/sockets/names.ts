@@ -15,7 +15,10 @@ export interface Announcement {
   readonly type?: string
 }
 
-/** Reads what follows `lyre://`. Port 0 lets the system choose. @throws SocketError (names.md 1.1). */
+/**
+ * Reads what follows `lyre://`. Port 0 lets the system choose.
+ * @throws SocketError (names.md 1.1).
+ */
 export function parseName(path: string, use: 'bind' | 'connect'): { name: string; port: number } {
   const [, name, digits] = /^([^:*\s\p{C}]+)(?::(\*|\d{1,5}))?$/u.exec(path) ?? []
   const port = Number(digits) || 0
@@ -29,7 +32,10 @@ export function parseName(path: string, use: 'bind' | 'connect'): { name: string
   return { name, port }
 }
 
-/** The key for a further socket of a node with this name (names.md 2.1). @param isTaken whether the node has a value with a key. */
+/**
+ * The key for a further socket of a node with this name (names.md 2.1).
+ * @param isTaken whether the node has a value with a key.
+ */
 export function freeKeyOf(name: string, isTaken: (key: string) => boolean): string {
   let key = NAME_PREFIX + name
   for (let count = 2; isTaken(key); count++) key = `${NAME_PREFIX}${name}:${count}`

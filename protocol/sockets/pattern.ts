@@ -1,12 +1,16 @@
-// The base class of all socket types. A pattern is a state machine with synchronous callbacks: it decides which pipe gets a message, and
-// which message the program gets next. Spec: sockets.md 2 and 3.
+// The base class of all socket types. A pattern is a state machine with synchronous callbacks: it
+// decides which pipe gets a message, and which message the program gets next. Spec: sockets.md 2
+// and 3.
 
 import { NO_BYTES } from '../base/bytes.ts'
 import type { Subscription } from '../zmtp/subscriptions.ts'
 import { FairQueue } from './fair-queue.ts'
 import { type Frames, type HighWaterMarks, Pipe } from './pipe.ts'
 
-/** The options that patterns read, with their names in the package `zeromq`. They may change at any time. */
+/**
+ * The options that patterns read, with their names in the package `zeromq`. They may change at any
+ * time.
+ */
 export interface PatternOptions extends HighWaterMarks {
   readonly conflate: boolean
   readonly correlate: boolean
@@ -24,16 +28,22 @@ export interface PatternOptions extends HighWaterMarks {
 export interface PatternHandlers {
   /** A send or receive that has failed may succeed now. Do not call the pattern from here. */
   change(): void
-  /** Called when the pattern no longer needs a pipe. The owner detaches the pipe, delivers its messages, and closes its connection. */
+  /**
+   * Called when the pattern no longer needs a pipe. The owner detaches the pipe, delivers its
+   * messages, and closes its connection.
+   */
   dismiss(pipe: Pipe): void
 }
 
-/** The result of send(). On any error code, nothing has changed. A message that the socket type drops counts as `sent`. */
+/**
+ * The result of send(). On any error code, nothing has changed. A message that the socket type
+ * drops counts as `sent`.
+ */
 export type SendResult = 'sent' | 'EAGAIN' | 'EFSM' | 'EHOSTUNREACH' | 'EINVAL' | 'ENOTSUP'
 
 /**
- * The lifecycle of a pipe is `attach()`; then `admit()`, `greet()` and `handleLoss()` for each connection; and finally `detach()`. Without
- * overrides, this class behaves as a PULL socket.
+ * The lifecycle of a pipe is `attach()`; then `admit()`, `greet()` and `handleLoss()` for each
+ * connection; and finally `detach()`. Without overrides, this class behaves as a PULL socket.
  */
 export class Pattern {
   protected readonly options: PatternOptions
@@ -67,7 +77,10 @@ export class Pattern {
     return this.options
   }
 
-  /** Creates a pipe. @returns undefined if the socket takes no further peer. */
+  /**
+   * Creates a pipe.
+   * @returns undefined if the socket takes no further peer.
+   */
   attach(fixedId?: Uint8Array): Pipe | undefined {
     const pipe = new Pipe(this.marks, this.options.conflate, this.handlers.change, fixedId)
     if (!this.add(pipe)) return undefined
@@ -75,12 +88,18 @@ export class Pattern {
     return pipe
   }
 
-  /** A handshake has ended. @returns false if the connection has to be closed. */
+  /**
+   * A handshake has ended.
+   * @returns false if the connection has to be closed.
+   */
   admit(_pipe: Pipe, _identity: Uint8Array): boolean {
     return true
   }
 
-  /** The pipe has a connection now. Sends the messages that have to precede the queued ones, such as a probe or subscriptions. */
+  /**
+   * The pipe has a connection now. Sends the messages that have to precede the queued ones, such as
+   * a probe or subscriptions.
+   */
   greet(pipe: Pipe): void {
     if (this.options.probeRouter) pipe.carrier?.offer([NO_BYTES], true)
   }
@@ -88,7 +107,9 @@ export class Pattern {
   /** The connection of a pipe that was greeted has ended. */
   handleLoss(_pipe: Pipe): void {}
 
-  /** The pipe gets no more messages. Those that it has received can still be read. It is idempotent. */
+  /**
+   * The pipe gets no more messages. Those that it has received can still be read. It is idempotent.
+   */
   detach(pipe: Pipe): void {
     if (pipe.isDetached) return
     pipe.isDetached = true
@@ -97,7 +118,10 @@ export class Pattern {
     pipe.wake()
   }
 
-  /** A withdrawn pipe gets no new jobs or requests. It still gets replies, and its messages are read. */
+  /**
+   * A withdrawn pipe gets no new jobs or requests. It still gets replies, and its messages are
+   * read.
+   */
   setWithdrawn(pipe: Pipe, isWithdrawn: boolean): void {
     pipe.isWithdrawn = isWithdrawn
     this.handlers.change()
@@ -119,7 +143,10 @@ export class Pattern {
     return true
   }
 
-  /** Whether send() would drop this message for a peer that is still in its handshake and may want it. */
+  /**
+   * Whether send() would drop this message for a peer that is still in its handshake and may want
+   * it.
+   */
   mayMiss(_frames: Frames): boolean {
     return false
   }

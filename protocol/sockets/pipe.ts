@@ -10,8 +10,10 @@ export type Frames = Uint8Array[]
 /** The connection that serves a pipe at the moment. */
 export interface Carrier {
   /**
-   * @param isGreeting whether the message is only valid on this connection, and so cannot be queued in the pipe.
-   * @returns false if the carrier cannot accept the message now. It then calls the pipe's `flush()` later.
+   * @param isGreeting whether the message is only valid on this connection, and so cannot be queued
+   *   in the pipe.
+   * @returns false if the carrier cannot accept the message now. It then calls the pipe's `flush()`
+   *   later.
    */
   offer(frames: Frames, isGreeting?: boolean): boolean
   /** Sends a subscription at once, even if messages are queued. */
@@ -26,14 +28,22 @@ export interface HighWaterMarks {
   readonly receiveHighWaterMark: number
 }
 
-/** Programs may use a buffer of up to this size again as soon as they have sent it (sockets.md 2.4). */
+/**
+ * Programs may use a buffer of up to this size again as soon as they have sent it (sockets.md 2.4).
+ */
 export const COPIED_BYTES_MAX = 128
-/** The size of the slabs that copied frames share. Allocating an ArrayBuffer per frame would take several times as long. */
+/**
+ * The size of the slabs that copied frames share. Allocating an ArrayBuffer per frame would take
+ * several times as long.
+ */
 const SLAB_BYTES = 8_192
 let slab = new ArrayBuffer(0)
 let slabUsed = SLAB_BYTES
 
-/** Copies the small frames of a message, so that it can be queued while the program reuses its buffers. */
+/**
+ * Copies the small frames of a message, so that it can be queued while the program reuses its
+ * buffers.
+ */
 export function keepFrames(frames: Frames): Frames {
   return frames.map(keepFrame)
 }
@@ -153,7 +163,10 @@ export class Pipe {
     this.#inbox = new Queue()
   }
 
-  /** Resumes a paused carrier once the queue is half empty. New messages may arrive during this call. */
+  /**
+   * Resumes a paused carrier once the queue is half empty. New messages may arrive during this
+   * call.
+   */
   wake(): void {
     if (!this.#isPaused) return
     if (!this.isDetached && 2 * this.#inbox.length > this.#marks.receiveHighWaterMark) return

@@ -11,7 +11,10 @@ import { TopicTree } from './topics.ts'
 export const PEER_TOPICS_BYTES_MAX = 33_554_432
 /** The memory overhead of a topic, in addition to its bytes. */
 export const TOPIC_COST_BYTES = 256
-/** The minimum receive high-water mark of an XPUB. High, so that subscriptions take effect even if the program never reads them. */
+/**
+ * The minimum receive high-water mark of an XPUB. High, so that subscriptions take effect even if
+ * the program never reads them.
+ */
 export const UNREAD_REPORTS_MAX = PEER_TOPICS_BYTES_MAX / TOPIC_COST_BYTES
 
 interface Subscriber {
@@ -58,7 +61,8 @@ export class PublisherPattern extends Pattern {
     const topic = known ?? { bytes: bytes.slice(), subscribers: new Set() }
     if (!subscriber.topics.has(topic)) {
       if (subscriber.bytes + costOf(topic) > PEER_TOPICS_BYTES_MAX) {
-        // A dialled pipe keeps topics across connections, so cancel them all, or the next connection would exceed the limit too.
+        // A dialled pipe keeps topics across connections, so cancel them all, or the next
+        // connection would exceed the limit too.
         this.#cancelAll(subscriber)
         return false
       }
@@ -127,7 +131,10 @@ export class PublisherPattern extends Pattern {
 }
 
 export class XPublisherPattern extends PublisherPattern {
-  /** The pipe of each unread message, in arrival order. In any other order, a cancel could overtake another peer's subscription. */
+  /**
+   * The pipe of each unread message, in arrival order. In any other order, a cancel could overtake
+   * another peer's subscription.
+   */
   readonly #order = new Queue<Pipe>()
 
   override get isReadable(): boolean {
@@ -147,7 +154,9 @@ export class XPublisherPattern extends PublisherPattern {
     }
   }
 
-  /** Discards nothing, because the program needs every subscription report to keep its counts right. */
+  /**
+   * Discards nothing, because the program needs every subscription report to keep its counts right.
+   */
   override discard(): void {}
 
   override handleMessage(pipe: Pipe, frames: Frames): void {

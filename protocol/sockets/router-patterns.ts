@@ -49,7 +49,10 @@ export class ReplyPattern extends Pattern {
 
 export class RouterPattern extends Pattern {
   readonly #pipes = new Map<string, Pipe>()
-  /** Connected pipes whose routing id was taken over by another pipe. They are still read (sockets.md 5.3). */
+  /**
+   * Connected pipes whose routing id was taken over by another pipe. They are still read
+   * (sockets.md 5.3).
+   */
   readonly #displaced = new Set<Pipe>()
   #idCount = 0
 
@@ -100,7 +103,10 @@ export class RouterPattern extends Pattern {
     return id.length > IDENTITY_BYTES_MAX ? undefined : this.#pipes.get(keyOf(id))
   }
 
-  /** Assigns a routing id to a pipe. @returns false if another peer keeps this id (sockets.md 5.3). */
+  /**
+   * Assigns a routing id to a pipe.
+   * @returns false if another peer keeps this id (sockets.md 5.3).
+   */
   protected name(pipe: Pipe, id: Uint8Array): boolean {
     const holder = this.find(id)
     if (holder === pipe) return true
@@ -126,7 +132,10 @@ export class RouterPattern extends Pattern {
     }
   }
 
-  /** Removes the routing id of a pipe, and drops its queued messages, which were meant for the peer with that id. */
+  /**
+   * Removes the routing id of a pipe, and drops its queued messages, which were meant for the peer
+   * with that id.
+   */
   #unname(pipe: Pipe): void {
     this.#forget(pipe)
     pipe.routingId = undefined
@@ -141,7 +150,10 @@ export class RouterPattern extends Pattern {
     }
   }
 
-  /** Closes displaced pipes, except those with unread messages, and dialled ones, which would reconnect and take the id back. */
+  /**
+   * Closes displaced pipes, except those with unread messages, and dialled ones, which would
+   * reconnect and take the id back.
+   */
   #dismissDisplaced(): void {
     for (const pipe of this.#displaced) {
       if (pipe.isDialled || pipe.first !== undefined) continue

@@ -55,7 +55,9 @@ export class SubscribingPattern extends Pattern {
 }
 
 export class SubscriberPattern extends SubscribingPattern {
-  /** Whether queued messages may no longer match the subscriptions, and have to be filtered again. */
+  /**
+   * Whether queued messages may no longer match the subscriptions, and have to be filtered again.
+   */
   #hasChanged = false
 
   override get isReadable(): boolean {

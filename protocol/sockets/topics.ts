@@ -1,5 +1,5 @@
-// A radix tree that finds the topics with which a message begins. The time depends on the length of the match, and not on the number of
-// topics. Spec: sockets.md 6.1.
+// A radix tree that finds the topics with which a message begins. The time depends on the length of
+// the match, and not on the number of topics. Spec: sockets.md 6.1.
 
 import { concatenate, NO_BYTES } from '../base/bytes.ts'
 import { COMMAND_BYTES_MAX } from '../zmtp/frame-reader.ts'
@@ -54,7 +54,10 @@ export class TopicTree<Value> {
     } else join(branch)
   }
 
-  /** Visits the value of each topic with which the frame begins, until `visit` returns true. @returns whether it did. */
+  /**
+   * Visits the value of each topic with which the frame begins, until `visit` returns true.
+   * @returns whether it did.
+   */
   some(frame: Uint8Array, visit: (value: Value) => boolean): boolean {
     let branch: Branch<Value> | undefined = this.#root
     for (let at = 0; branch !== undefined; branch = childAt(branch, frame, at)) {

@@ -13,7 +13,10 @@ export interface SharedCause<Told> {
 
 type Report = Pick<Problem, 'code' | 'subject' | 'text' | 'severity'>
 
-/** Codes that blame their subject, not the reporting node. A code maps to true if reports with different texts are different causes. */
+/**
+ * Codes that blame their subject, not the reporting node. A code maps to true if reports with
+ * different texts are different causes.
+ */
 const ABOUT_OTHERS: ReadonlyMap<string, boolean> = new Map([
   ['outsider', false],
   ['device-refused', false],

@@ -18,9 +18,14 @@ export const PROBLEM_TEXT_BYTES_MAX = 1_000
 export interface Problem {
   /** Its kind, such as `no-majority`. Later versions and programs add codes. */
   readonly code: string
-  /** The feed, role, peer, offer, method or site that it is about. Empty if it is about the node. */
+  /**
+   * The feed, role, peer, offer, method or site that it is about. Empty if it is about the node.
+   */
   readonly subject: string
-  /** The cause and the remedy. It can contain words of peers: remove control characters before you print it. */
+  /**
+   * The cause and the remedy. It can contain words of peers: remove control characters before you
+   * print it.
+   */
   readonly text: string
   /** `problem`: somebody has to act. `warning`: it may be intended, or harmless. */
   readonly severity: 'problem' | 'warning'
@@ -51,7 +56,10 @@ export interface NodeStatus {
 /** From this difference on, a clock counts as wrong. */
 export const CLOCK_SLACK_MS = 60_000
 
-/** The channel that a node opens to acknowledge a peer's data losses. Its name includes the total count, so it excludes later losses. */
+/**
+ * The channel that a node opens to acknowledge a peer's data losses. Its name includes the total
+ * count, so it excludes later losses.
+ */
 export function channelOfAcknowledgement(uuid: string, problems: readonly Problem[]): string {
   return `${STATUS_CHANNEL}/seen/${uuid}/${problems.reduce((sum, { count }) => sum + (count ?? 0), 0)}`
 }
@@ -63,7 +71,10 @@ export function wholeTextOf({ subject, text }: Pick<Problem, 'subject' | 'text'>
   return subject === '' || wordsOf(text).includes(wordsOf(subject)) ? text : `${subject}: ${text}`
 }
 
-/** A problem's subject for a node whose name is not unique: the name plus a short id. @param id its stable id, or else its uuid. */
+/**
+ * A problem's subject for a node whose name is not unique: the name plus a short id.
+ * @param id its stable id, or else its uuid.
+ */
 export function taggedName(name: string, id: string): string {
   return `${name} (${id.slice(0, 6)})`
 }
@@ -110,7 +121,10 @@ export function decodeStatus(bytes: Uint8Array): NodeStatus {
   }
 }
 
-/** Reads a problem from parsed JSON, and cuts its texts. @returns undefined if it is none. */
+/**
+ * Reads a problem from parsed JSON, and cuts its texts.
+ * @returns undefined if it is none.
+ */
 export function readProblem(json: unknown): Problem | undefined {
   const { code, subject, text, severity, ageMs, count } = Object(json)
   const hasTexts = [code, subject, text].every((field) => typeof field === 'string')

@@ -98,7 +98,10 @@ export function statedFacts(facts: VersionFacts): (keyof VersionFacts)[] {
   )
 }
 
-/** The text of the file. @returns undefined if there are no facts. */
+/**
+ * The text of the file.
+ * @returns undefined if there are no facts.
+ */
 export function encodeFacts(facts: VersionFacts): string | undefined {
   const fields = statedFacts(facts).map((name) => [name, facts[name]])
   return fields.length === 0 ? undefined : `${JSON.stringify(Object.fromEntries(fields))}\n`
@@ -119,7 +122,10 @@ export function readFacts(value: unknown): VersionFacts {
   return validFields<VersionFacts>(value, VERSION_GRAMMAR)
 }
 
-/** The key of the live value of an installation. @param place as for machineKey(). */
+/**
+ * The key of the live value of an installation.
+ * @param place as for machineKey().
+ */
 export function installationKey(place: number, group: string): string {
   return machineKey(place, group).replace('machine', 'installation')
 }
@@ -129,7 +135,10 @@ export function groupOfInstallation(key: string): string | undefined {
   return INSTALLATION_KEY.exec(key)?.[1]
 }
 
-/** Reads the live value. @returns undefined if it is invalid (facts.md 2.1). */
+/**
+ * Reads the live value.
+ * @returns undefined if it is invalid (facts.md 2.1).
+ */
 export function readInstallation(value: unknown): InstallationFacts | undefined {
   const { name, ...others } = validFields<InstallationFacts>(value, INSTALLATION_GRAMMAR)
   return name === undefined ? undefined : { name, ...others }

@@ -49,7 +49,10 @@ const PE = new Map([
   [0xaa64, 'arm64'],
 ])
 
-/** The platform in a binary's header. All ELF files count as `linux`. @returns undefined for an unknown format, which is accepted. */
+/**
+ * The platform in a binary's header. All ELF files count as `linux`.
+ * @returns undefined for an unknown format, which is accepted.
+ */
 export function platformOf(start: Uint8Array): Platform | undefined {
   const head = new Uint8Array(HEAD_BYTES)
   head.set(start)

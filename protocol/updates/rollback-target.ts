@@ -8,7 +8,8 @@ import type { KeptVersion, MachineValue } from '../files/machine-status.ts'
 export type MachineVersions = Pick<MachineValue, 'current' | 'previous' | 'offered' | 'stop'>
 
 /**
- * The rollback target: the last version that the fleet ran before the latest, even if the latest reached no machine (releases.md 4.3).
+ * The rollback target: the last version that the fleet ran before the latest, even if the latest
+ * reached no machine (releases.md 4.3).
  * @param offers supply the stages that machines with an earlier Lyre do not report.
  * @returns undefined if no machine can serve it.
  */
@@ -24,7 +25,8 @@ export function rollbackOf(
 
   const all = machines.flatMap(({ current, previous }) => [current ?? [], previous ?? []].flat())
   const latestFiles = all.filter(({ id }) => id === latest?.id).map(filesOf)
-  // A machine that was installed with the files of the latest version has them under another id, because their dates differ.
+  // A machine that was installed with the files of the latest version has them under another id,
+  // because their dates differ.
   const isCopy = (version: KeptVersion): boolean =>
     version.stage === undefined && latestFiles.includes(filesOf(version))
   const kept = all.filter((version) => version.id !== latest?.id && !isCopy(version))

@@ -12,7 +12,10 @@ import {
 } from '../files/version-catalog.ts'
 import { FOUND, idOf, isSame, type UpdateState, type Version } from './update-state.ts'
 
-/** What a node currently knows about the offers of its peers. Each `key` is that of an offer's live value. */
+/**
+ * What a node currently knows about the offers of its peers. Each `key` is that of an offer's live
+ * value.
+ */
 export interface KnownOffers {
   readonly lyre: { readonly uuid: Uuid }
   readonly catalog: Pick<VersionCatalog, 'complete'>
@@ -33,9 +36,10 @@ export interface KnownOffers {
 }
 
 /**
- * `same`: the machine has these files. `failed`: they have failed here. `outdated`: its own version replaces them. `conflict`: neither
- * of two versions replaces the other. `foreign`: another publisher has shared them. `held`: it is not the turn of this machine.
- * `refused`: their signer lacks the right.
+ * `same`: the machine has these files. `failed`: they have failed here. `outdated`: its own version
+ * replaces them. `conflict`: neither of two versions replaces the other. `foreign`: another
+ * publisher has shared them. `held`: it is not the turn of this machine. `refused`: their signer
+ * lacks the right.
  */
 export type Verdict =
   | 'take'
@@ -69,7 +73,10 @@ export function metadataOf(
   return known.catalog.complete(key, { ...version, plain: id === undefined ? undefined : { id } })
 }
 
-/** Whether a stored version is unsigned under an enforced device list, or its signer has lost the right. Ordering then ignores it. */
+/**
+ * Whether a stored version is unsigned under an enforced device list, or its signer has lost the
+ * right. Ordering then ignores it.
+ */
 export function isUnauthorized(
   known: KnownOffers,
   { key, name, from }: UpdateState,
@@ -81,7 +88,10 @@ export function isUnauthorized(
   )
 }
 
-/** The `at` that a new version has to exceed if the device list is enforced. Undefined in other networks. */
+/**
+ * The `at` that a new version has to exceed if the device list is enforced. Undefined in other
+ * networks.
+ */
 export function floorAt(
   { signatures }: KnownOffers,
   { name, proofs }: UpdateState,
@@ -90,7 +100,10 @@ export function floorAt(
   return signatures.floorOf(name, 'update', proofs)?.at ?? -1
 }
 
-/** Why this version failed on this machine, if it did. A new deploy of the same files is not affected, so they are tried again. */
+/**
+ * Why this version failed on this machine, if it did. A new deploy of the same files is not
+ * affected, so they are tried again.
+ */
 export function failureIn(
   { failed }: UpdateState,
   { id, release }: OfferValue,
@@ -196,7 +209,9 @@ function compareAncestry(comparison: Comparison): Choice {
   return rival === undefined ? { verdict: 'take' } : { verdict: 'conflict', rival }
 }
 
-/** While its publisher is connected, a machine waits for its turn, even if the release is `open`. */
+/**
+ * While its publisher is connected, a machine waits for its turn, even if the release is `open`.
+ */
 function hasTurn(known: KnownOffers, key: string, announced: OfferValue): boolean {
   const { release } = known.catalog.complete(key, announced)
   if (release === undefined) return true
@@ -208,8 +223,9 @@ function hasTurn(known: KnownOffers, key: string, announced: OfferValue): boolea
 }
 
 /**
- * Whether to take a version from a connected publisher with an earlier Lyre, which sends no ancestry. Not if it merely outbid our version
- * with the next `at`: then it was left running by mistake, and its user does not want a rollback.
+ * Whether to take a version from a connected publisher with an earlier Lyre, which sends no
+ * ancestry. Not if it merely outbid our version with the next `at`: then it was left running by
+ * mistake, and its user does not want a rollback.
  */
 function isTrusted(value: OfferValue, current: VersionMetadata | undefined): boolean {
   if (value.replaces !== undefined) return false

@@ -1,5 +1,5 @@
-// What a machine remembers about the versions of one offer, and how that changes. Each step of an update is stored before it is
-// taken, so that it can be repeated after a crash.
+// What a machine remembers about the versions of one offer, and how that changes. Each step of an
+// update is stored before it is taken, so that it can be repeated after a crash.
 // Spec: updater.md.
 
 import { type Ancestry, supersede, type VersionMetadata } from '../files/ancestry.ts'
@@ -37,7 +37,8 @@ export function localVersionOf(
   { id, plain }: Pick<OfferValue, 'id' | 'plain'>,
   known: readonly VersionMetadata[] = [],
 ): Version {
-  // Local versions stay out of each other's ancestry, so that they never raise `at` above the next deploy.
+  // Local versions stay out of each other's ancestry, so that they never raise `at` above the next
+  // deploy.
   const start = current?.isLocal ? current : { at: 0, replaces: {} }
   const had = [...(current ? [current] : []), ...failed]
     .filter((one) => !one.isLocal && idOf(one) !== undefined)
@@ -78,14 +79,20 @@ export interface Pending {
   /** How often the trial has begun. */
   readonly attempts: number
   /**
-   * The entries that move along with the switch: our copies of files that the publisher left out, and shipped databases that are in use.
+   * The entries that move along with the switch: our copies of files that the publisher left out,
+   * and shipped databases that are in use.
    */
   readonly leftOut: readonly string[]
   /** The data paths of the version, if its release withdraws some (`notData`). */
   readonly data?: readonly string[] | undefined
-  /** The updater options that were set when the switch began. Only an updater with these options may finish the switch. */
+  /**
+   * The updater options that were set when the switch began. Only an updater with these options may
+   * finish the switch.
+   */
   readonly needs?: readonly ('trial' | 'check')[] | undefined
-  /** Set for a rollback from a version that could not become visible. It does not count as failed. */
+  /**
+   * Set for a rollback from a version that could not become visible. It does not count as failed.
+   */
   readonly isUntried?: true | undefined
 }
 
@@ -101,17 +108,29 @@ export interface UpdateState {
   readonly pending?: Pending | undefined
   /** The last release that a deploy has offered, whatever became of it. */
   readonly offered?: Version | undefined
-  /** The paths that releases have named as data, and that all versions share. A folder may end with `/`. */
+  /**
+   * The paths that releases have named as data, and that all versions share. A folder may end with
+   * `/`.
+   */
   readonly data?: readonly string[] | undefined
   /** Paths that are no longer data, until their content has been moved to a backup. */
   readonly retired?: readonly string[] | undefined
-  /** Local files that existed before the first deploy. They are carried over to each new active version that does not ship them. */
+  /**
+   * Local files that existed before the first deploy. They are carried over to each new active
+   * version that does not ship them.
+   */
   readonly carried?: readonly string[] | undefined
   /** The patterns of the paths that belonged to the machine at the last switch (facts.md). */
   readonly exclude?: readonly string[] | undefined
-  /** Set when the node learns from peers that its current version is a release. Cleared once the local entries are listed in `carried`. */
+  /**
+   * Set when the node learns from peers that its current version is a release. Cleared once the
+   * local entries are listed in `carried`.
+   */
   readonly inherits?: true | undefined
-  /** Set before missing files are restored, and cleared when the version has been started and checked with them. */
+  /**
+   * Set before missing files are restored, and cleared when the version has been started and
+   * checked with them.
+   */
   readonly needsStart?: true | undefined
   /** The highest proof of each device whose versions have run here. */
   readonly proofs?: readonly Proof[] | undefined
@@ -134,7 +153,10 @@ export function failureOf({ failed }: UpdateState, id: string): string | undefin
   return failed.find((version) => version.id === id || version.plainId === id)?.reason
 }
 
-/** Whether all local entries are carried over to the next version. True until the machine has applied a release. */
+/**
+ * Whether all local entries are carried over to the next version. True until the machine has
+ * applied a release.
+ */
 export function carriesAll({ current, inherits }: UpdateState): boolean {
   return inherits === true || current?.release === undefined
 }
@@ -157,7 +179,10 @@ export function unlessEmpty<Item>(list: readonly Item[]): readonly Item[] | unde
   return list.length > 0 ? list : undefined
 }
 
-/** The state after the pending trial has ended. @param failure undefined if it has succeeded. */
+/**
+ * The state after the pending trial has ended.
+ * @param failure undefined if it has succeeded.
+ */
 export function afterTrial(state: UpdateState, failure: string | undefined): UpdateState {
   const { current, previous, pending, failed } = state
   if (pending === undefined) return state

@@ -1,4 +1,5 @@
-// The state machine for the updates of one folder. Its caller performs each step, and then asks for the next one.
+// The state machine for the updates of one folder. Its caller performs each step, and then asks for
+// the next one.
 // Spec: updater.md.
 
 import { NEVER } from '../base/time.ts'
@@ -14,15 +15,24 @@ import {
 import { idOf, type Pending, type UpdateState, type Version, versionOf } from './update-state.ts'
 
 const WAIT_MS = 500
-/** How long to wait for a new publisher to add this machine's version to its ancestry. If it takes longer, the update follows later. */
+/**
+ * How long to wait for a new publisher to add this machine's version to its ancestry. If it takes
+ * longer, the update follows later.
+ */
 const ANCESTRY_WAIT_MS = 10_000
 const RETRY_MS_MIN = 30_000
 const RETRY_MS_MAX = 3_600_000
 
-/** Why an offer is delayed. `unfinished`: the publisher's files are still changing. `plain`: peers have it without links and modes. */
+/**
+ * Why an offer is delayed. `unfinished`: the publisher's files are still changing. `plain`: peers
+ * have it without links and modes.
+ */
 export type Delay = 'turn' | 'unfinished' | 'plain'
 
-/** How a step has failed. `halted`: the offer may no longer be taken. `superseded`: another offer has come. */
+/**
+ * How a step has failed. `halted`: the offer may no longer be taken. `superseded`: another offer
+ * has come.
+ */
 export type StepFailure = 'halted' | 'superseded' | 'error'
 
 /** A step that the caller has to perform. updater.md explains each kind. */
@@ -56,7 +66,10 @@ export interface UpdateContext<Offer> {
   onDue(): void
 }
 
-/** The state machine of one updater. It works in rounds. Each round updates the folder as far as is currently possible. */
+/**
+ * The state machine of one updater. It works in rounds. Each round updates the folder as far as is
+ * currently possible.
+ */
 export class UpdateMachine<Offer> {
   readonly #context: UpdateContext<Offer>
   /** The latest offer, until it is done or has failed its trial. */
@@ -92,7 +105,10 @@ export class UpdateMachine<Offer> {
     return this.#isDue
   }
 
-  /** Call it when the program has accepted an offer. Without an argument, it rechecks the stored state and the last offer. */
+  /**
+   * Call it when the program has accepted an offer. Without an argument, it rechecks the stored
+   * state and the last offer.
+   */
   handleOffer(offer: Offer | undefined = this.#wanted): void {
     if (offer !== undefined && this.#prefersWanted(offer)) return
     this.#wanted = offer
@@ -121,7 +137,8 @@ export class UpdateMachine<Offer> {
 
   /** The list of devices has changed. */
   handleList(): void {
-    // Reset the highest handled `at`, so that a version whose signer has lost its right cannot block later versions.
+    // Reset the highest handled `at`, so that a version whose signer has lost its right cannot
+    // block later versions.
     this.#handledAt = -1
     this.handleHolders()
     this.#wake()
@@ -149,7 +166,10 @@ export class UpdateMachine<Offer> {
     return this.#retryAt
   }
 
-  /** Call it when the last step is done. @returns undefined at the end of a round. */
+  /**
+   * Call it when the last step is done.
+   * @returns undefined at the end of a round.
+   */
   pollStep(): Step<Offer> | undefined {
     if (this.#round === undefined && this.#isDue) {
       this.#isDue = false
@@ -170,7 +190,8 @@ export class UpdateMachine<Offer> {
     const { state } = this.#context
     const offer = this.#deferral === undefined ? this.#wanted : undefined
     if (state().pending === undefined) yield { kind: 'publish' }
-    // Skip `open` if there is nothing to write: a machine that only serves its version may have a read-only SD card.
+    // Skip `open` if there is nothing to write: a machine that only serves its version may have a
+    // read-only SD card.
     if ((offer ?? state().pending ?? this.#unsavedMetadata()) !== undefined) {
       yield { kind: 'open', offer }
       const { pending } = state()
@@ -200,7 +221,8 @@ export class UpdateMachine<Offer> {
     const { at } = this.#valueOf(offer)
     yield { kind: 'chosen', offer, choice }
     if (verdict === 'take' || verdict === 'same') {
-      // Ignore a repeated offer of the current version. Peers offer it again when a later version has failed.
+      // Ignore a repeated offer of the current version. Peers offer it again when a later version
+      // has failed.
       if (verdict === 'same' && at <= this.#handledAt) return undefined
       yield { kind: 'fetching' }
       yield { kind: 'list', offer }
@@ -214,7 +236,10 @@ export class UpdateMachine<Offer> {
     return undefined
   }
 
-  /** Waits for a connected publisher to give this machine its turn, or to add the machine's version to its ancestry (updater.md 2.2). */
+  /**
+   * Waits for a connected publisher to give this machine its turn, or to add the machine's version
+   * to its ancestry (updater.md 2.2).
+   */
   *#awaitPublisher(offer: Offer): Steps<Offer, Choice> {
     for (let waitedMs = 0; ; waitedMs += WAIT_MS) {
       const choice = this.choose(offer)
@@ -249,18 +274,24 @@ export class UpdateMachine<Offer> {
     yield { kind: 'replace', offer }
   }
 
-  /** Why an offer may be incomplete and has to wait. Undefined if it is complete (updater.md 2.3). */
+  /**
+   * Why an offer may be incomplete and has to wait. Undefined if it is complete (updater.md 2.3).
+   */
   #delayOf(offer: Offer): Delay | undefined {
     const { state, describe, isUnfinished } = this.#context
     if (isUnfinished(offer)) return 'unfinished'
     const { current } = state()
-    // If the current version is plain itself, its publisher runs an earlier Lyre, so a plain offer from peers lacks nothing.
+    // If the current version is plain itself, its publisher runs an earlier Lyre, so a plain offer
+    // from peers lacks nothing.
     const hasPlain = current !== undefined && idOf(current) !== undefined && !current.plainId
     const isWhole = hasPlain || describe(offer).value.plain !== undefined
     return isWhole || this.#hasPublisher(offer) ? undefined : 'plain'
   }
 
-  /** The metadata from peers that the stored state lacks. A folder without a version has nothing to store. */
+  /**
+   * The metadata from peers that the stored state lacks. A folder without a version has nothing to
+   * store.
+   */
   #unsavedMetadata(): Pick<UpdateState, 'current' | 'offered'> | undefined {
     const { key, current, offered: stored } = this.#context.state()
     if (current === undefined) return undefined
@@ -276,8 +307,8 @@ export class UpdateMachine<Offer> {
     const { known, onRelease } = this.#context
     const value = this.#valueOf(offer)
     const hasPublisher = this.#hasPublisher(offer)
-    // When a rollout is stopped, peers offer the previous release again. Ignore those offers while the publisher of the latest release
-    // still waits for our answer.
+    // When a rollout is stopped, peers offer the previous release again. Ignore those offers while
+    // the publisher of the latest release still waits for our answer.
     const isAwaited = known.keys().some((key) => known.hasPublisher(key, this.#offered?.id ?? ''))
     if (value.release === undefined || (isAwaited && !hasPublisher)) return
     if (hasPublisher || value.at > (this.offered?.at ?? 0)) {
@@ -286,7 +317,10 @@ export class UpdateMachine<Offer> {
     onRelease(value.release.mark)
   }
 
-  /** Whether to keep `#wanted` and ignore `offer`. An application's offers in different series can arrive in any order (updater.md 2.1). */
+  /**
+   * Whether to keep `#wanted` and ignore `offer`. An application's offers in different series can
+   * arrive in any order (updater.md 2.1).
+   */
   #prefersWanted(offer: Offer): boolean {
     const { describe, hasPeers } = this.#context
     const wanted = this.#wanted

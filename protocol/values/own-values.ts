@@ -1,4 +1,5 @@
-// The live values of this node, and which of them still have to be sent to each peer. Spec: values.md.
+// The live values of this node, and which of them still have to be sent to each peer. Spec:
+// values.md.
 
 import { type Uuid, utf8 } from '../base/bytes.ts'
 import { isWanted, NO_KEY } from './subscriptions.ts'
@@ -47,8 +48,10 @@ export class OwnValues {
 
   /**
    * @param isIn whether a peer is in a group now.
-   * @param messageBytesMax the longest message that may be sent. It can lower the limit of all values.
-   * @param subscriptionsOf the subscriptions of a peer now (values.md 4), or undefined if it wants all values.
+   * @param messageBytesMax the longest message that may be sent. It can lower the limit of all
+   *   values.
+   * @param subscriptionsOf the subscriptions of a peer now (values.md 4), or undefined if it wants
+   *   all values.
    */
   constructor(
     isIn: (uuid: Uuid, group: string) => boolean,
@@ -137,10 +140,10 @@ export class OwnValues {
   }
 
   /**
-   * The messages that bring a peer up to date. Send them at once and in this order: deletions go first, so that the peer never holds more
-   * values than we have.
-   * @param options `withScopes`: whether to include the messages that name the groups of values (values.md 5). PeerValues reads those, and
-   * decodeValues() does not.
+   * The messages that bring a peer up to date. Send them at once and in this order: deletions go
+   * first, so that the peer never holds more values than we have.
+   * @param options `withScopes`: whether to include the messages that name the groups of values
+   *   (values.md 5). PeerValues reads those, and decodeValues() does not.
    */
   take(
     uuid: Uuid,

@@ -1,5 +1,5 @@
-// What this node knows of the values of others. It keeps them as bytes, because objects made of the same JSON can take many times as
-// much memory, and the application may change them.
+// What this node knows of the values of others. It keeps them as bytes, because objects made of the
+// same JSON can take many times as much memory, and the application may change them.
 // Spec: values.md.
 
 import { type Uuid, utf8 } from '../base/bytes.ts'
@@ -31,7 +31,10 @@ export interface PeerValue<Value = unknown> {
   readonly ageMs: number
   /** Whether the owner is gone, and the value is only there because of its `keepMs`. */
   readonly isOld: boolean
-  /** The group for which the owner set it. Missing if it is for all peers, or if an earlier Lyre has sent it. */
+  /**
+   * The group for which the owner set it. Missing if it is for all peers, or if an earlier Lyre has
+   * sent it.
+   */
   readonly group?: string
   /** How long it stays after the owner is gone. */
   readonly keepMs: number
@@ -43,7 +46,10 @@ interface StoredValue {
   readonly at: number
   readonly group: string | undefined
   readonly keepMs: number
-  /** Whether the owner lacks the right to set this value. The value is stored anyway, because a later rule may allow it. */
+  /**
+   * Whether the owner lacks the right to set this value. The value is stored anyway, because a
+   * later rule may allow it.
+   */
   isRefused: boolean
 }
 
@@ -65,24 +71,35 @@ const OLD_BYTES_MAX = 4_194_304
 /** The memory overhead of a departed owner's value, in addition to its key and data. */
 const OLD_VALUE_BYTES = 256
 
-/** The live values of all peers. After each call, set a timer to pollTimeout(). handleMessage() can only postpone that time. */
+/**
+ * The live values of all peers. After each call, set a timer to pollTimeout(). handleMessage() can
+ * only postpone that time.
+ */
 export class PeerValues {
   readonly #owners = new Map<Uuid, Owner>()
   /** The owners that are gone, in the order in which they left. */
   readonly #former = new Map<Uuid, FormerOwner>()
-  /** For each peer, the groups of the entries in its next message, by entry index (values.md 5.2). */
+  /**
+   * For each peer, the groups of the entries in its next message, by entry index (values.md 5.2).
+   */
   readonly #scopes = new Map<Uuid, Map<number, string>>()
   #oldBytes = 0
   /** How many values were ignored because their owner exceeds the limits. */
   refusedCount = 0
   readonly #allows: (owner: Peer, key: string) => boolean
 
-  /** @param allows whether a peer may set a key. Refused values are left out of lists and changes (values.md 6.1). */
+  /**
+   * @param allows whether a peer may set a key. Refused values are left out of lists and changes
+   *   (values.md 6.1).
+   */
   constructor(allows: (owner: Peer, key: string) => boolean = () => true) {
     this.#allows = allows
   }
 
-  /** A message arrived in the channel. @throws WireError if it is wrong; then no value has changed (values.md 3.1). */
+  /**
+   * A message arrived in the channel.
+   * @throws WireError if it is wrong; then no value has changed (values.md 3.1).
+   */
   handleMessage(peer: Peer, content: Frames, now: number): ValueChange[] {
     const scope = decodeScope(content)
     const groups = this.#scopes.get(peer.uuid)
@@ -110,7 +127,8 @@ export class PeerValues {
 
     const changes = isAll ? this.#replaceFormer(peer) : []
     const owner = this.#ownerOf(peer)
-    // Remove all old values before adding the new ones, or an intermediate state could exceed the size limit.
+    // Remove all old values before adding the new ones, or an intermediate state could exceed the
+    // size limit.
     const removals = arrived.map(({ key }) => remove(owner, key))
     if (isAll) changes.push(...removeAll(owner))
 
@@ -143,7 +161,10 @@ export class PeerValues {
     return changes
   }
 
-  /** The rights have changed. @returns the values that appear or go because of that. */
+  /**
+   * The rights have changed.
+   * @returns the values that appear or go because of that.
+   */
   reconsider(now: number): ValueChange[] {
     const changes: ValueChange[] = []
     for (const { peer, values } of [...this.#owners.values(), ...this.#former.values()]) {
@@ -228,7 +249,10 @@ export class PeerValues {
     return owner
   }
 
-  /** Drops the values of a node's earlier runs. A restart changes its uuid unless `keepUuid` is set, so they are matched by stable id. */
+  /**
+   * Drops the values of a node's earlier runs. A restart changes its uuid unless `keepUuid` is set,
+   * so they are matched by stable id.
+   */
   #replaceFormer(peer: Peer): ValueChange[] {
     if (peer.headers[ID_HEADER] === undefined) return []
     return [...this.#former.values()].flatMap((former) =>
@@ -236,14 +260,20 @@ export class PeerValues {
     )
   }
 
-  /** Whether a later run of the owner is here already: a node that restarts quickly enters before its earlier run has exited. */
+  /**
+   * Whether a later run of the owner is here already: a node that restarts quickly enters before
+   * its earlier run has exited.
+   */
   #hasSuccessor(owner: Owner): boolean {
     if (owner.peer.headers[ID_HEADER] === undefined) return false
     const runs = [...this.#owners.values()].filter(({ peer }) => isRunOf(peer, owner.peer))
     return runs.at(-1) !== owner
   }
 
-  /** The owners that are gone, oldest first. Those of the device that takes the most memory come before all others (values.md 6.4). */
+  /**
+   * The owners that are gone, oldest first. Those of the device that takes the most memory come
+   * before all others (values.md 6.4).
+   */
   #orderOfEviction(): FormerOwner[] {
     const all = [...this.#former.values()]
     const sums = new Map<string | undefined, number>()
@@ -289,7 +319,10 @@ export class PeerValues {
   }
 }
 
-/** Whether a peer is a run of the same node as an earlier one. Anybody can copy a stable id, but not a device key (values.md 6.3). */
+/**
+ * Whether a peer is a run of the same node as an earlier one. Anybody can copy a stable id, but not
+ * a device key (values.md 6.3).
+ */
 function isRunOf({ headers, device }: Peer, earlier: Peer): boolean {
   if (headers[ID_HEADER] !== earlier.headers[ID_HEADER]) return false
   const { device: former } = earlier
@@ -300,7 +333,10 @@ function removeAll(owner: Owner): ValueChange[] {
   return [...owner.values.keys()].flatMap((key) => remove(owner, key) ?? [])
 }
 
-/** Removes a value. @returns undefined if there was none, or if it was refused. */
+/**
+ * Removes a value.
+ * @returns undefined if there was none, or if it was refused.
+ */
 function remove(owner: Owner, key: string): ValueChange | undefined {
   const stored = owner.values.get(key)
   if (stored === undefined) return undefined
@@ -314,7 +350,10 @@ function goneOf(peer: Peer, key: string, stored: StoredValue): ValueChange {
   return { peer, key, value: undefined, previous, ageMs: 0, ...termsOf(stored) }
 }
 
-/** A value's `group` and `keepMs`. Omits an undefined `group`, because programs tell events apart by `'group' in event`. */
+/**
+ * A value's `group` and `keepMs`. Omits an undefined `group`, because programs tell events apart by
+ * `'group' in event`.
+ */
 function termsOf({ group, keepMs }: StoredValue): Pick<PeerValue, 'group' | 'keepMs'> {
   return group === undefined ? { keepMs } : { group, keepMs }
 }

@@ -1,4 +1,5 @@
-// Private groups of two nodes. The name contains both uuids, so the members need not join, and no third node can. Spec: values.md.
+// Private groups of two nodes. The name contains both uuids, so the members need not join, and no
+// third node can. Spec: values.md.
 
 import type { Uuid } from '../base/bytes.ts'
 import type { Peer } from '../peers/peer-record.ts'

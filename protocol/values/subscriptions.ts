@@ -1,4 +1,5 @@
-// The keys of the live values that a node wants. Each subscription is a group, so the HELLO carries it before the first value is sent.
+// The keys of the live values that a node wants. Each subscription is a group, so the HELLO carries
+// it before the first value is sent.
 // Spec: values.md 4.
 
 import { type Uuid, utf8 } from '../base/bytes.ts'
@@ -9,7 +10,10 @@ import { groupOfChannel } from '../channels/channels.ts'
 export const SUBSCRIPTIONS_MAX = 128
 /** The subscription for all values. */
 export const EVERY_KEY = '*'
-/** The subscription that no key matches. It tells owners to send only the keys that the node subscribes to. */
+/**
+ * The subscription that no key matches. It tells owners to send only the keys that the node
+ * subscribes to.
+ */
 export const NO_KEY = ''
 
 const GROUP_START = groupOfChannel('lyre/wish/')
@@ -21,7 +25,8 @@ const TOO_MANY = new Set([EVERY_KEY])
 /** Whether one of the subscriptions matches this key. */
 export function isWanted(subscriptions: Iterable<string>, key: string): boolean {
   for (const subscription of subscriptions) {
-    // A fast path for prefixes, which most subscriptions are, because owners call this for each value and peer.
+    // A fast path for prefixes, which most subscriptions are, because owners call this for each
+    // value and peer.
     const isStart = subscription !== NO_KEY && subscription.indexOf('*') === subscription.length - 1
     if (isStart ? key.startsWith(subscription.slice(0, -1)) : matches(subscription, key))
       return true
@@ -42,8 +47,8 @@ export function mayBeWanted(subscriptions: readonly string[], pattern: string): 
 }
 
 /**
- * The group for a subscription. If the subscription is too long for a group name, or has a `*` inside, this is the group for its prefix
- * (values.md 4.3).
+ * The group for a subscription. If the subscription is too long for a group name, or has a `*`
+ * inside, this is the group for its prefix (values.md 4.3).
  */
 export function groupOfSubscription(subscription: string): string {
   let beginning = ''

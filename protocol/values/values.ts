@@ -48,7 +48,10 @@ export interface ScopeMessage {
   readonly indexes: readonly number[]
 }
 
-/** Encodes a value: a Uint8Array, or data that JSON can hold. @returns undefined if it is neither. */
+/**
+ * Encodes a value: a Uint8Array, or data that JSON can hold.
+ * @returns undefined if it is neither.
+ */
 export function encodeValue(value: unknown): Uint8Array | undefined {
   try {
     return encodeValueOrThrow(value)
@@ -57,7 +60,10 @@ export function encodeValue(value: unknown): Uint8Array | undefined {
   }
 }
 
-/** Like encodeValue(). @throws TypeError that names what cannot be a value. Also what getters and toJSON() throw. */
+/**
+ * Like encodeValue().
+ * @throws TypeError that names what cannot be a value. Also what getters and toJSON() throw.
+ */
 export function encodeValueOrThrow(value: unknown): Uint8Array {
   if (isObject(value) && isPlainBytes(value)) return prefixed(BYTES_DATA, value)
   const tree = toPlainData(value, (_, path) => {
@@ -69,7 +75,10 @@ export function encodeValueOrThrow(value: unknown): Uint8Array {
   return data
 }
 
-/** Decodes a value. Each call returns a new object. @throws WireError if it is none (values.md 3.1). */
+/**
+ * Decodes a value. Each call returns a new object.
+ * @throws WireError if it is none (values.md 3.1).
+ */
 export function decodeValue(data: Uint8Array): unknown {
   if (data[0] === BYTES_DATA) return data.slice(1)
   if (data[0] !== JSON_DATA) throw new WireError('values.md 3.1', 'data of an unknown kind')
@@ -91,7 +100,10 @@ export function encodeValues({ isAll, entries }: ValuesMessage): Uint8Array {
   return writer.finish()
 }
 
-/** Decodes a message. The data are views of it. @throws WireError unless it matches the grammar (values.md 3.1). */
+/**
+ * Decodes a message. The data are views of it.
+ * @throws WireError unless it matches the grammar (values.md 3.1).
+ */
 export function decodeValues([frame, ...others]: Frames): ValuesMessage {
   const isTooLong = (frame?.length ?? 0) > VALUES_BYTES_MAX + VALUES_OVERHEAD_BYTES
   if (frame === undefined || others.length > 0 || isTooLong) {
@@ -121,7 +133,11 @@ export function encodeScope({ group, indexes }: ScopeMessage): Uint8Array {
   return new Writer().u8(SCOPE).text1(group).bytes(Uint8Array.from(indexes)).finish()
 }
 
-/** Decodes a scope. @returns undefined for another kind of message. @throws WireError unless it matches the grammar. */
+/**
+ * Decodes a scope.
+ * @returns undefined for another kind of message.
+ * @throws WireError unless it matches the grammar.
+ */
 export function decodeScope([frame, ...others]: Frames): ScopeMessage | undefined {
   if (frame?.[0] !== SCOPE) return undefined
   const reader = new Reader(frame.subarray(1), 'values.md 3.1')

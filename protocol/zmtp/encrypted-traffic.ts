@@ -37,8 +37,8 @@ export class SealedTraffic {
   }
 
   /**
-   * Call this when the handshake is done. Its last command may still wait in the output, and the input may already have sealed
-   * traffic.
+   * Call this when the handshake is done. Its last command may still wait in the output, and the
+   * input may already have sealed traffic.
    */
   begin(input: FrameReader, output: FrameWriter | undefined): void {
     this.#isHandshake = false
@@ -68,7 +68,10 @@ export class SealedTraffic {
     }
   }
 
-  /** All results of poll() were passed to the stream. @param isTaken whether they have left. */
+  /**
+   * All results of poll() were passed to the stream.
+   * @param isTaken whether they have left.
+   */
   release(isTaken: boolean): void {
     this.#releasedCount = this.#lent?.length ?? 0
     if (isTaken) this.drained()
@@ -90,7 +93,10 @@ export class SealedTraffic {
     return result.length >= FREE_BYTES_MIN && this.#seal.returnsNewMemory === true
   }
 
-  /** Joins the following output parts to `first`, because one seal is faster than several. The result is valid until the next call. */
+  /**
+   * Joins the following output parts to `first`, because one seal is faster than several. The
+   * result is valid until the next call.
+   */
   #gather(first: Uint8Array, output: FrameWriter | undefined): Uint8Array {
     let size = first.length
     if (size > joined.length) return this.#split(first, size - (size % joined.length))
@@ -136,7 +142,11 @@ export class SealedTraffic {
     this.#seal.filled?.(count)
   }
 
-  /** Decrypts the next frames into `input`, which must have no unread frames. @returns false if there are none. @throws WireError */
+  /**
+   * Decrypts the next frames into `input`, which must have no unread frames.
+   * @returns false if there are none.
+   * @throws WireError
+   */
   open(input: FrameReader, frameBytesMax: number): boolean {
     if (this.#isHandshake) return false
     try {

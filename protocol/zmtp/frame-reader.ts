@@ -15,7 +15,10 @@ export const LONG = 2
 /** The frame is a command of the connection and no part of a message. */
 export const COMMAND = 4
 
-/** The longest command, in bytes. Before the handshake a stranger sends it; later commands are never longer (zmtp.md 3.3). */
+/**
+ * The longest command, in bytes. Before the handshake a stranger sends it; later commands are never
+ * longer (zmtp.md 3.3).
+ */
 export const COMMAND_BYTES_MAX = 16_384
 
 /** Size of the header if the length of the body takes one byte. */
@@ -23,28 +26,32 @@ export const SHORT_HEADER_BYTES = 2
 /** Size of the header if the length of the body takes eight bytes. */
 export const LONG_HEADER_BYTES = 9
 /**
- * Size limits of the read window, the buffer that a stream is read into. A quiet link has no window; the size doubles when a read fills it.
- * With half of this maximum, messages of 100 KiB took a fifth longer.
+ * Size limits of the read window, the buffer that a stream is read into. A quiet link has no
+ * window; the size doubles when a read fills it. With half of this maximum, messages of 100 KiB
+ * took a fifth longer.
  */
 const WINDOW_BYTES_MIN = 4_096
 const WINDOW_BYTES_MAX = 131_072
 /**
- * After a frame of this size, the read window shrinks, so that the next frame is read directly into its own buffer without a copy. That
- * costs one more read, so the threshold is lower for a program that would copy a view anyway,
- * or that can free the buffer.
+ * After a frame of this size, the read window shrinks, so that the next frame is read directly into
+ * its own buffer without a copy. That costs one more read, so the threshold is lower for a program
+ * that would copy a view anyway, or that can free the buffer.
  */
 const LARGE_BYTES = CAN_FREE ? OWNED_BYTES_MIN : WINDOW_BYTES_MAX
 const LARGE_COPIED_BYTES = 32_768
 /** After a read of at most this size, the link counts as quiet and frees its buffer. */
 const QUIET_BYTES_MAX = 512
-/** An incomplete body of at least this size gets memory of its own. A smaller one stays in the input until the rest arrives. */
+/**
+ * An incomplete body of at least this size gets memory of its own. A smaller one stays in the input
+ * until the rest arrives.
+ */
 const GATHER_BYTES_MIN = 512
 /** At most this many short frames are copied out of bytes, so that those can be freed. */
 const COPIES_MAX = 8
 const NO_BUFFER = NO_BYTES.buffer
 /**
- * Allocates a Uint8Array with its own ArrayBuffer. The bytes may be uninitialized, because zeroing them made messages of 1 KiB to 1 MiB
- * take 3 to 8 % longer.
+ * Allocates a Uint8Array with its own ArrayBuffer. The bytes may be uninitialized, because zeroing
+ * them made messages of 1 KiB to 1 MiB take 3 to 8 % longer.
  */
 export type Allocate = (bytes: number) => Uint8Array
 /** Allocates zero-filled memory. */
@@ -60,14 +67,17 @@ interface Gathered {
 }
 
 /**
- * Turns bytes into frames. Streams that can read into given memory use room() and filled(): a small body is then a view of the
- * memory that was read into, a large one is read to its final place, and no chunk has to be joined to the one before it
- * (docs/adr/0007).
+ * Turns bytes into frames. Streams that can read into given memory use room() and filled(): a small
+ * body is then a view of the memory that was read into, a large one is read to its final place, and
+ * no chunk has to be joined to the one before it (docs/adr/0007).
  */
 export class FrameReader {
   /** The flags of the frame that next() found. */
   flags = 0
-  /** The frame's body is in these bytes, from `start` up to, but not including, `end`. Valid until next() is called again. */
+  /**
+   * The frame's body is in these bytes, from `start` up to, but not including, `end`. Valid until
+   * next() is called again.
+   */
   octets: Uint8Array = NO_BYTES
   start = 0
   end = 0
@@ -86,7 +96,9 @@ export class FrameReader {
   #wantedBytes = 0
   /** The incomplete frame that has memory of its own. */
   #gathered: Gathered | undefined
-  /** Whether room() returned memory and filled() was not called yet. Frames can be read in between. */
+  /**
+   * Whether room() returned memory and filled() was not called yet. Frames can be read in between.
+   */
   #isLent = false
   /** The frame whose memory room() returned. */
   #target: Gathered | undefined
@@ -100,7 +112,9 @@ export class FrameReader {
   readonly #allocate: Allocate
   readonly #largeBytes: number
 
-  /** @param copiesViews whether the caller copies each body that is a view into a buffer of its own. */
+  /**
+   * @param copiesViews whether the caller copies each body that is a view into a buffer of its own.
+   */
   constructor(allocate = allocateClear, copiesViews = false) {
     this.#allocate = allocate
     this.#largeBytes = copiesViews ? LARGE_COPIED_BYTES : LARGE_BYTES
@@ -135,7 +149,8 @@ export class FrameReader {
    */
   room(): Uint8Array | undefined {
     const gathered = this.#gathered
-    // Read directly into the incomplete body only if no unread bytes precede and it has room. Only next() grows it, as that can fail.
+    // Read directly into the incomplete body only if no unread bytes precede and it has room. Only
+    // next() grows it, as that can fail.
     if (gathered !== undefined && gathered.have < gathered.body.length && this.#from === this.#to) {
       this.#target = gathered
       this.#isLent = true
@@ -150,7 +165,8 @@ export class FrameReader {
 
     this.#isLent = true
     if (free < this.#windowBytes / 4 || left + free < this.#wantedBytes) {
-      // Copy the unread bytes into a new window. Views that were handed out keep the old window alive.
+      // Copy the unread bytes into a new window. Views that were handed out keep the old window
+      // alive.
       const bytes = Math.max(this.#windowBytes, this.#wantedBytes, 2 * left)
       const window = this.#allocate(bytes)
       window.set(this.#memory.subarray(this.#from, this.#to))
@@ -165,7 +181,10 @@ export class FrameReader {
     return new Uint8Array(this.#memory.buffer, this.#to)
   }
 
-  /** Moves the unread bytes to the front of the window. @returns the memory behind them. */
+  /**
+   * Moves the unread bytes to the front of the window.
+   * @returns the memory behind them.
+   */
   #reusedRoom(): Uint8Array | undefined {
     const left = this.#to - this.#from
     if (this.#windowBytes === 0 && left === 0) return undefined
@@ -205,14 +224,18 @@ export class FrameReader {
     }
   }
 
-  /** The bytes that arrived and were not read. The greeting is read from here, because it has no frames. */
+  /**
+   * The bytes that arrived and were not read. The greeting is read from here, because it has no
+   * frames.
+   */
   get unread(): Uint8Array {
     return this.#memory.subarray(this.#from, this.#to)
   }
 
   /**
-   * The memory in use: unread bytes, and the buffer of an incomplete frame. A buffer preallocated from the budget counts only as far as it
-   * is filled, so that a peer cannot exhaust other limits just by announcing a large frame.
+   * The memory in use: unread bytes, and the buffer of an incomplete frame. A buffer preallocated
+   * from the budget counts only as far as it is filled, so that a peer cannot exhaust other limits
+   * just by announcing a large frame.
    */
   get size(): number {
     const unreadBytes = this.#to - this.#from
@@ -221,7 +244,10 @@ export class FrameReader {
     return unreadBytes + (gathered.aheadBytes > 0 ? gathered.have : gathered.body.length)
   }
 
-  /** Whether the reader can be freed: it is empty, no memory from room() is in use, and the last read was small. */
+  /**
+   * Whether the reader can be freed: it is empty, no memory from room() is in use, and the last
+   * read was small.
+   */
   get idle(): boolean {
     const hasNothing = this.#memory.length === 0 && this.#gathered === undefined
     return hasNothing && this.#windowBytes === 0 && !this.#isLent
@@ -231,7 +257,10 @@ export class FrameReader {
     this.#from += count
   }
 
-  /** Lets the read window grow, because the peer is now known. @param budget allows preallocating a large body when it is announced. */
+  /**
+   * Lets the read window grow, because the peer is now known.
+   * @param budget allows preallocating a large body when it is announced.
+   */
   trust(budget?: MemoryBudget): void {
     this.#budget = budget
     this.#windowBytesMax = WINDOW_BYTES_MAX
@@ -248,7 +277,10 @@ export class FrameReader {
     this.#gathered = undefined
   }
 
-  /** The body of the frame that was found: a view of what arrived, or memory of its own if it arrived in pieces. */
+  /**
+   * The body of the frame that was found: a view of what arrived, or memory of its own if it
+   * arrived in pieces.
+   */
   body(): Uint8Array {
     const { octets, start, end } = this
     if (end - start === octets.length) return octets
@@ -256,9 +288,11 @@ export class FrameReader {
   }
 
   /**
-   * Finds the next frame. @returns false if more bytes are needed.
-   * @throws WireError if the frame is longer than `bytesMax`, or a command longer than COMMAND_BYTES_MAX. It allocates nothing
-   * for such a frame (zmtp.md 3.3). It also throws if there is no memory for a frame (zmtp.md 3.12).
+   * Finds the next frame.
+   * @returns false if more bytes are needed.
+   * @throws WireError if the frame is longer than `bytesMax`, or a command longer than
+   *   COMMAND_BYTES_MAX. It allocates nothing for such a frame (zmtp.md 3.3). It also throws if
+   *   there is no memory for a frame (zmtp.md 3.12).
    */
   next(bytesMax: number): boolean {
     if (this.#gathered !== undefined) return this.#gather(this.#gathered)
@@ -305,8 +339,9 @@ export class FrameReader {
   }
 
   /**
-   * Fast path for a complete two-frame message with a short first frame, which nearly all messages are. Reading the frames one by one took
-   * a fifth longer. Afterwards `start` and `end` delimit the first frame, and second() returns the second.
+   * Fast path for a complete two-frame message with a short first frame, which nearly all messages
+   * are. Reading the frames one by one took a fifth longer. Afterwards `start` and `end` delimit
+   * the first frame, and second() returns the second.
    * @returns false if the next message is different or incomplete: use next().
    */
   pair(bytesMax: number): boolean {
@@ -402,7 +437,10 @@ export class FrameReader {
     return true
   }
 
-  /** Gives a frame its final memory if the budget allows that, and otherwise twice as much as has arrived (zmtp.md 3.8, 3.11). */
+  /**
+   * Gives a frame its final memory if the budget allows that, and otherwise twice as much as has
+   * arrived (zmtp.md 3.8, 3.11).
+   */
   #grow(gathered: Gathered, arrivedBytes: number): void {
     const { size, have, body } = gathered
     const earnedBytes = Math.max(2 * arrivedBytes, this.#windowBytes, WINDOW_BYTES_MIN)

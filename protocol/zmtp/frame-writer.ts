@@ -1,4 +1,5 @@
-// Encodes ZMTP frames, and joins small ones so that they leave in few writes. This is the inner loop of the transport.
+// Encodes ZMTP frames, and joins small ones so that they leave in few writes. This is the inner
+// loop of the transport.
 // Spec: zmtp.md 3, after 37/ZMTP "Framing".
 
 import type { Writer } from '../base/bytes.ts'
@@ -6,23 +7,31 @@ import { concatenate, NO_BYTES } from '../base/bytes.ts'
 import { COMMAND, LONG, LONG_HEADER_BYTES, MORE, SHORT_HEADER_BYTES } from './frame-reader.ts'
 import { ResendBuffer } from './resend-buffer.ts'
 
-/** Bodies up to this size are copied behind their header, so that many small frames leave in one write (docs/adr/0003). */
+/**
+ * Bodies up to this size are copied behind their header, so that many small frames leave in one
+ * write (docs/adr/0003).
+ */
 export const COPY_BYTES_MAX = 4_096
 /**
- * Sizes of the chunks of memory into which frames are written. The first chunk is small, because most links write little, and many of
- * them may write in the same turn. Each further chunk is twice as large, up to the size of a few hundred small messages.
+ * Sizes of the chunks of memory into which frames are written. The first chunk is small, because
+ * most links write little, and many of them may write in the same turn. Each further chunk is twice
+ * as large, up to the size of a few hundred small messages.
  */
 const CHUNK_BYTES_MIN = 256
 const CHUNK_BYTES_MAX = 65_536
 /**
- * A pool of free chunks for all writers. Allocating a chunk takes as long as ten messages, and so does garbage-collecting it. The pool is
- * limited to what one busy connection uses while it waits for confirmations.
+ * A pool of free chunks for all writers. Allocating a chunk takes as long as ten messages, and so
+ * does garbage-collecting it. The pool is limited to what one busy connection uses while it waits
+ * for confirmations.
  */
 const spares: Uint8Array[] = []
 const SPARES_MAX = 128
 const smallSpares: Uint8Array[] = []
 const SMALL_SPARES_MAX = 1_024
-/** Written parts are removed from the list in steps of this size, because the list of a busy link never becomes empty. */
+/**
+ * Written parts are removed from the list in steps of this size, because the list of a busy link
+ * never becomes empty.
+ */
 const WRITTEN_PARTS_MAX = 1_024
 /** All idle writers share this list, which never changes. */
 const NOTHING: Uint8Array[] = []
@@ -45,13 +54,18 @@ export class FrameWriter {
   #givenBytes = 0
   /** Chunks that can be used again once the stream has written them. */
   #lent = NOTHING
-  /** How many chunks at the front of #lent were handed to the stream by release(), and can be reused in drained(). */
+  /**
+   * How many chunks at the front of #lent were handed to the stream by release(), and can be reused
+   * in drained().
+   */
   #lentCount = 0
   /** Bytes that wait for poll(). */
   #size = 0
   /** Bytes of the commands after the last message. They need no confirmation. */
   #commandBytes = 0
-  /** Everything that was written since the last confirmation. Undefined if nothing has to be kept. */
+  /**
+   * Everything that was written since the last confirmation. Undefined if nothing has to be kept.
+   */
   #resendBuffer: ResendBuffer | undefined
 
   /** @param keeps whether everything that is written is kept until confirm(). */
@@ -59,7 +73,10 @@ export class FrameWriter {
     this.#resendBuffer = keeps ? new ResendBuffer() : undefined
   }
 
-  /** Whether the writer can be freed: nothing waits, all chunks are free, all messages are confirmed, and little was written last. */
+  /**
+   * Whether the writer can be freed: nothing waits, all chunks are free, all messages are
+   * confirmed, and little was written last.
+   */
   get idle(): boolean {
     const isEmpty = this.#size === 0 && this.#lent === NOTHING
     return isEmpty && this.#isConfirmed && this.#chunkBytes === CHUNK_BYTES_MIN
@@ -106,7 +123,10 @@ export class FrameWriter {
     return this.#size
   }
 
-  /** Queues the frames of one message. @param head contains the first frame, which is copied. */
+  /**
+   * Queues the frames of one message.
+   * @param head contains the first frame, which is copied.
+   */
   message(frames: readonly Uint8Array[], head?: Writer): void {
     if (head !== undefined) this.copy(frames.length > 0 ? MORE : 0, head.octets, head.size)
     const last = frames.length - 1
@@ -129,7 +149,10 @@ export class FrameWriter {
     this.#commandBytes = 0
   }
 
-  /** Queues one frame. A body above 4,096 bytes is not copied and must not change until it is written. */
+  /**
+   * Queues one frame. A body above 4,096 bytes is not copied and must not change until it is
+   * written.
+   */
   frame(flags: number, body: Uint8Array): void {
     const size = body.length
     const headerBytes = size > 0xff ? LONG_HEADER_BYTES : SHORT_HEADER_BYTES
@@ -169,7 +192,10 @@ export class FrameWriter {
     this.#put(bytes, size)
   }
 
-  /** Queues a command. @param head the name of the command, and the part of its data that never changes. */
+  /**
+   * Queues a command.
+   * @param head the name of the command, and the part of its data that never changes.
+   */
   command(head: Uint8Array, data: Uint8Array): void {
     const size = head.length + data.length
     const commandBytes = this.#commandBytes
@@ -208,8 +234,9 @@ export class FrameWriter {
   }
 
   /**
-   * Everything that poll() returned was passed to the stream. The writer gives up its chunks, so that quiet links keep no memory.
-   * Messages of 1 KiB would take a fifth longer if chunks were not used again.
+   * Everything that poll() returned was passed to the stream. The writer gives up its chunks, so
+   * that quiet links keep no memory. Messages of 1 KiB would take a fifth longer if chunks were not
+   * used again.
    * @param isTaken whether the stream no longer needs that memory. Otherwise, call drained() later.
    */
   release(isTaken: boolean): void {
@@ -217,18 +244,24 @@ export class FrameWriter {
     if (this.#resendBuffer === undefined) this.#leaveChunk()
     this.#lentCount = this.#lent.length
     if (isTaken) this.drained()
-    // Do not shrink the chunk size while messages are unconfirmed, so that many small writes share few chunks.
+    // Do not shrink the chunk size while messages are unconfirmed, so that many small writes share
+    // few chunks.
     if (this.#isConfirmed) this.#shrink()
   }
 
-  /** The next chunk becomes smaller if less than half of its size was written since the last call. */
+  /**
+   * The next chunk becomes smaller if less than half of its size was written since the last call.
+   */
   #shrink(): void {
     const bytes = this.#chunkBytes
     this.#chunkBytes = this.#givenBytes > bytes / 2 ? bytes : Math.max(CHUNK_BYTES_MIN, bytes / 2)
     this.#givenBytes = 0
   }
 
-  /** The stream no longer needs the memory that poll() returned before release(), so these chunks can be used again. */
+  /**
+   * The stream no longer needs the memory that poll() returned before release(), so these chunks
+   * can be used again.
+   */
   drained(): void {
     if (this.#lentCount === 0) return
     for (let index = 0; index < this.#lentCount; index++) reuse(this.#lent[index] as Uint8Array)
@@ -265,7 +298,10 @@ export class FrameWriter {
     this.#end = 0
   }
 
-  /** Marks the current chunk for later reuse. Only chunks of the minimum or maximum size are pooled, because most links use those sizes. */
+  /**
+   * Marks the current chunk for later reuse. Only chunks of the minimum or maximum size are pooled,
+   * because most links use those sizes.
+   */
   #lend(): void {
     const { length } = this.#chunk
     if (length !== CHUNK_BYTES_MIN && length !== CHUNK_BYTES_MAX) return
@@ -308,7 +344,10 @@ export class FrameWriter {
 
 const encoder = new FrameWriter()
 
-/** Encodes one message. The result is valid until the next call. @param bytes the size of all frames. */
+/**
+ * Encodes one message. The result is valid until the next call.
+ * @param bytes the size of all frames.
+ */
 export function encodeMessage(
   frames: readonly Uint8Array[],
   head: Writer,

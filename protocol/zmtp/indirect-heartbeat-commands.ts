@@ -1,9 +1,13 @@
-// The ZMTP commands of indirect heartbeats: a node asks another one for its "roll", the list of nodes that it knows to be alive.
+// The ZMTP commands of indirect heartbeats: a node asks another one for its "roll", the list of
+// nodes that it knows to be alive.
 // Spec: zmtp.md 9.
 
 import { Reader, Writer } from '../base/bytes.ts'
 
-/** Requests the receiver's roll (the nodes that it knows to be alive), and adds the sender to that roll. */
+/**
+ * Requests the receiver's roll (the nodes that it knows to be alive), and adds the sender to that
+ * roll.
+ */
 export interface RollCall {
   readonly type: 'roll-call'
   /** The digest of the last roll that the receiver sent, or 0. */
@@ -17,7 +21,10 @@ export interface Roll {
   readonly freshMs: number
   /** The sum of all ids, modulo 2^32. */
   readonly digest: number
-  /** The last four bytes of each listed uuid. Empty if the request had the same digest, because the caller already has the list. */
+  /**
+   * The last four bytes of each listed uuid. Empty if the request had the same digest, because the
+   * caller already has the list.
+   */
   readonly ids: readonly number[]
 }
 

@@ -1,4 +1,5 @@
-// The interface of security mechanisms, which accept or refuse a peer in the handshake, and the NULL mechanism, which accepts everybody.
+// The interface of security mechanisms, which accept or refuse a peer in the handshake, and the
+// NULL mechanism, which accepts everybody.
 // Spec: zmtp.md 4, after 37/ZMTP "The NULL Security Mechanism".
 
 import { assert } from '../base/assert.ts'
@@ -11,7 +12,10 @@ export type SocketType = 'ROUTER' | 'DEALER' | 'PUB' | 'SUB'
 /** All socket types of ZMTP. */
 export type AnySocketType = SocketType | 'REQ' | 'REP' | 'XPUB' | 'XSUB' | 'PUSH' | 'PULL' | 'PAIR'
 
-/** An ERROR ends the handshake: one that has arrived, or one that a mechanism wants to send (zmtp.md 4.6, 4.9). */
+/**
+ * An ERROR ends the handshake: one that has arrived, or one that a mechanism wants to send
+ * (zmtp.md 4.6, 4.9).
+ */
 export class Refusal extends WireError {
   /** The text of the ERROR. If it is undefined, the connection closes without one. */
   readonly reason: string | undefined
@@ -22,7 +26,10 @@ export class Refusal extends WireError {
   }
 }
 
-/** Properties that a side sends in its handshake. Keys are lower case; of duplicate keys, the last wins. */
+/**
+ * Properties that a side sends in its handshake. Keys are lower case; of duplicate keys, the last
+ * wins.
+ */
 export type Metadata = ReadonlyMap<string, Uint8Array>
 
 /** The longest identity, in bytes (zmtp.md 4.4). */
@@ -34,29 +41,39 @@ const READY = commandName('READY')
 
 /** Transforms all traffic after the handshake, for instance by encrypting it. */
 export interface Seal {
-  /** @param frames the next bytes of our frames. @returns the bytes to send: none if the rest of a frame is needed first. */
+  /**
+   * @param frames the next bytes of our frames.
+   * @returns the bytes to send: none if the rest of a frame is needed first.
+   */
   seal(frames: Uint8Array): readonly Uint8Array[]
   /** Takes the next bytes that arrived, in pieces of any size. */
   add(bytes: Uint8Array): void
-  /** Optional, to save a copy: room() returns memory to read into, and filled() reports how many bytes were read. */
+  /**
+   * Optional, to save a copy: room() returns memory to read into, and filled() reports how many
+   * bytes were read.
+   */
   room?(): Uint8Array | undefined
   filled?(count: number): void
   /**
-   * @param frameBytesMax the limit for a frame. @returns the next frames that arrived, or undefined if more bytes are needed.
+   * @param frameBytesMax the limit for a frame.
+   * @returns the next frames that arrived, or undefined if more bytes are needed.
    * @throws WireError if a frame is too long, or the other side did not seal these bytes.
    */
   open(frameBytesMax: number): Uint8Array | undefined
   /** Memory of the bytes that arrived and were not opened. Default: 0. */
   readonly unreadBytes?: number
-  /** Whether the other side has lost its permission since the handshake. No traffic passes then. Default: false. */
+  /**
+   * Whether the other side has lost its permission since the handshake. No traffic passes then.
+   * Default: false.
+   */
   readonly hasLapsed?: boolean
   /** Whether the connection may free the results of seal() and open(). Default: false. */
   readonly returnsNewMemory?: boolean
 }
 
 /**
- * The security mechanism of a connection: NULL here, CURVE in curve.ts. It receives the commands of the other
- * side and returns ours. `peer` is set when the handshake has ended.
+ * The security mechanism of a connection: NULL here, CURVE in curve.ts. It receives the commands of
+ * the other side and returns ours. `peer` is set when the handshake has ended.
  */
 export interface Mechanism {
   /** As in the greeting: at most 20 upper-case ASCII characters. */
@@ -67,7 +84,10 @@ export interface Mechanism {
   readonly seal?: Seal
   /** @throws WireError if the handshake does not allow this command. */
   handleCommand(command: Command): void
-  /** Our next command, or undefined if we have to wait. A mechanism that waits for its owner may throw a WireError here. */
+  /**
+   * Our next command, or undefined if we have to wait. A mechanism that waits for its owner may
+   * throw a WireError here.
+   */
   pollCommand(): Uint8Array | undefined
 }
 
@@ -84,8 +104,8 @@ export class NullMechanism implements Mechanism {
   #peer: Metadata | undefined
 
   /**
-   * @param properties our properties: `Socket-Type`; for ROUTER, DEALER and REQ an `Identity` of 0 to 255 bytes; and
-   * properties of the application, whose names begin with `X-`.
+   * @param properties our properties: `Socket-Type`; for ROUTER, DEALER and REQ an `Identity` of 0
+   *   to 255 bytes; and properties of the application, whose names begin with `X-`.
    */
   constructor(properties: {
     readonly socketType: AnySocketType
@@ -123,7 +143,10 @@ export class NullMechanism implements Mechanism {
   }
 }
 
-/** Names ignore case (zmtp.md 4.8). @throws WireError if the bytes are anything but whole properties. */
+/**
+ * Names ignore case (zmtp.md 4.8).
+ * @throws WireError if the bytes are anything but whole properties.
+ */
 export function decodeMetadata(data: Uint8Array): Metadata {
   const reader = new Reader(data, 'zmtp.md 4.3')
   const metadata = new Map<string, Uint8Array>()

@@ -1,5 +1,5 @@
-// Keeps the encoded messages that were written to a connection, because they may have to be written again over the next one. Keeping
-// the message objects instead takes three times as long.
+// Keeps the encoded messages that were written to a connection, because they may have to be written
+// again over the next one. Keeping the message objects instead takes three times as long.
 // Spec: zmtp.md 8.
 
 import { NO_BYTES } from '../base/bytes.ts'
@@ -13,7 +13,10 @@ import {
   SHORT_HEADER_BYTES,
 } from './frame-reader.ts'
 
-/** Confirmed parts are removed from the list in steps of this size, because each removal moves all others. */
+/**
+ * Confirmed parts are removed from the list in steps of this size, because each removal moves all
+ * others.
+ */
 const GAPS_MAX = 1_024
 
 /** Everything that was written since the last confirmation. */

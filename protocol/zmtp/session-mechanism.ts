@@ -1,5 +1,6 @@
-// The NULL mechanism, extended for Lyre: both sides agree whether a connection resumes their session ("contact"). They prove that they know
-// its token, which was sent only on the first connection. Other nodes see plain NULL.
+// The NULL mechanism, extended for Lyre: both sides agree whether a connection resumes their
+// session ("contact"). They prove that they know its token, which was sent only on the first
+// connection. Other nodes see plain NULL.
 // Spec: zmtp.md 8.
 
 import { assert } from '../base/assert.ts'
@@ -19,9 +20,15 @@ import { decodeJamClaim, encodeJamClaim, type JamClaim } from './stall-report.ts
 export const CONTACT_PROPERTY = 'X-Lyre-Contact'
 /** The property by which a side promises to report progress (zmtp.md 8.7). */
 const PROGRESS_PROPERTY = 'X-Lyre-Progress'
-/** The property by which a side offers to answer indirect-heartbeat polls ("roll calls", zmtp.md 9.1). */
+/**
+ * The property by which a side offers to answer indirect-heartbeat polls ("roll calls",
+ * zmtp.md 9.1).
+ */
 const ROLL_PROPERTY = 'X-Lyre-Roll'
-/** The property by which a side offers to answer status requests, and reports a stalled session (zmtp.md 10). */
+/**
+ * The property by which a side offers to answer status requests, and reports a stalled session
+ * (zmtp.md 10).
+ */
 const STATUS_PROPERTY = 'X-Lyre-Status'
 /** The size of a token. */
 export const TOKEN_BYTES = 32
@@ -30,7 +37,10 @@ const NONCE_BYTES = 16
 /** A keyed hash (HMAC-SHA256). */
 export type Prove = (key: Uint8Array, data: Uint8Array) => Uint8Array
 
-/** A session token, one character per byte. A short string takes a fifth of the memory of an array, and each peer has two tokens. */
+/**
+ * A session token, one character per byte. A short string takes a fifth of the memory of an array,
+ * and each peer has two tokens.
+ */
 export type ContactToken = string
 
 /** One side's state of a session. */
@@ -101,7 +111,10 @@ export class DiallingMechanism implements Mechanism {
     this.agreement ??= { continues: false, token: tokenOf(this.#token), told: 0, read: 0 }
   }
 
-  /** Builds our reply: a proof that we know the session's token if the other side proved it too, otherwise the token of a new session. */
+  /**
+   * Builds our reply: a proof that we know the session's token if the other side proved it too,
+   * otherwise the token of a new session.
+   */
   #proofFor(offer: Uint8Array, answer: Uint8Array): Uint8Array {
     const { token, received } = this.#contact as KnownContact
     const theirs = answer.subarray(0, OFFER_BYTES)
@@ -127,12 +140,17 @@ export interface AcceptingOptions extends DiallingOptions {
   readonly contactWith: (uuid: Uuid) => KnownContact | undefined
 }
 
-/** Our side of a connection that the other side dialled. It reads the other READY before it sends its own. */
+/**
+ * Our side of a connection that the other side dialled. It reads the other READY before it sends
+ * its own.
+ */
 export class AcceptingMechanism implements Mechanism {
   readonly name = 'NULL'
   readonly #options: AcceptingOptions
   #null: NullMechanism | undefined
-  /** Whether the other side still has to send something: the proof, or the token of a new session. */
+  /**
+   * Whether the other side still has to send something: the proof, or the token of a new session.
+   */
   #isWaiting = false
   #expected: Uint8Array | undefined
   #jam: JamClaim | undefined
@@ -198,7 +216,9 @@ export class AcceptingMechanism implements Mechanism {
   }
 }
 
-/** The capabilities that the other side announces in its handshake, and the stall that it reports. */
+/**
+ * The capabilities that the other side announces in its handshake, and the stall that it reports.
+ */
 export function promisesOf(metadata: Metadata): {
   readonly reportsProgress: boolean
   readonly keepsRoll: boolean
@@ -247,7 +267,10 @@ function countOf(offer: Uint8Array): number {
   return Number(new DataView(buffer, byteOffset + NONCE_BYTES, COUNT_BYTES).getBigUint64(0))
 }
 
-/** The data that a side hashes to prove that it knows the token: the name of that side, and both sides' requests to resume. */
+/**
+ * The data that a side hashes to prove that it knows the token: the name of that side, and both
+ * sides' requests to resume.
+ */
 function proofText(
   side: 'mailbox' | 'inbox',
   dialled: Uint8Array,

@@ -1,10 +1,13 @@
-// The handshake property with which a side reports a stalled session ("jam"). A handshake is small, so it gets through where messages do
-// not.
+// The handshake property with which a side reports a stalled session ("jam"). A handshake is small,
+// so it gets through where messages do not.
 // Spec: zmtp.md 10.
 
 import { NO_BYTES } from '../base/bytes.ts'
 
-/** `stalls`: connections stay up but transfer nothing. `breaks`: they end in the middle of a message. */
+/**
+ * `stalls`: connections stay up but transfer nothing. `breaks`: they end in the middle of a
+ * message.
+ */
 export type JamCause = 'stalls' | 'breaks'
 
 /** A report that one message has failed to get through over several connections. */

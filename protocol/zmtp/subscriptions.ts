@@ -4,7 +4,10 @@
 import { WireError } from '../base/errors.ts'
 import { begins, commandName } from './mechanism.ts'
 
-/** Starts or ends a subscription to all messages that begin with the topic. Equal subscriptions are counted. */
+/**
+ * Starts or ends a subscription to all messages that begin with the topic. Equal subscriptions are
+ * counted.
+ */
 export interface Subscription {
   readonly type: 'subscribe' | 'cancel'
   /** A view of the bytes that arrived. */

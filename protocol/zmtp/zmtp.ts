@@ -1,6 +1,7 @@
-// ZMTP 3.1, the transport under every link: a greeting, the handshake of a security mechanism, then messages of frames and a few
-// commands. A ZmtpConnection is one end of one byte stream. It reads only in pollEvent(), so its owner can stop between two
-// messages. It also talks to peers with ZMTP 3.0.
+// ZMTP 3.1, the transport under every link: a greeting, the handshake of a security mechanism, then
+// messages of frames and a few commands. A ZmtpConnection is one end of one byte stream. It reads
+// only in pollEvent(), so its owner can stop between two messages. It also talks to peers with ZMTP
+// 3.0.
 // Spec: zmtp.md, after 37/ZMTP and 23/ZMTP.
 
 import { assert } from '../base/assert.ts'
@@ -67,7 +68,9 @@ export const PARTNERS: Readonly<Record<AnySocketType, readonly string[]>> = {
 
 /** The limits of one connection, all checked before anything is allocated. */
 export interface ZmtpLimits {
-  /** How long the other side may take for the greeting, and then for each command of the handshake. */
+  /**
+   * How long the other side may take for the greeting, and then for each command of the handshake.
+   */
   readonly handshakeTimeoutMs: number
   /** Bytes of all frames of a message. */
   readonly messageBytesMax: number
@@ -95,23 +98,38 @@ export type ZmtpEvent =
   | Subscription
   | RollCall
   | Roll
-  /** Several frames were read without an event. There may be more to read, but let other connections read first. */
+  /**
+   * Several frames were read without an event. There may be more to read, but let other connections
+   * read first.
+   */
   | { readonly type: 'passed' }
   | { readonly type: 'closed'; readonly error: WireError }
 
-/** After this many frames and commands without an event, pollEvent() returns `passed` (zmtp.md 3.10). */
+/**
+ * After this many frames and commands without an event, pollEvent() returns `passed`
+ * (zmtp.md 3.10).
+ */
 const FRAMES_AT_ONCE = 8
-/** The most PONGs that may wait. A peer that sends PINGs faster than it reads gets no more answers (zmtp.md 5.3). */
+/**
+ * The most PONGs that may wait. A peer that sends PINGs faster than it reads gets no more answers
+ * (zmtp.md 5.3).
+ */
 const PONGS_MAX = 16
 /** Approximate memory of a frame without its bytes. */
 const FRAME_COST_BYTES = 256
-/** The rule that closes a connection after an ERROR of the other side. We do not answer it with an ERROR. */
+/**
+ * The rule that closes a connection after an ERROR of the other side. We do not answer it with an
+ * ERROR.
+ */
 export const REFUSED = 'zmtp.md 4.6'
 /** All messages with only one frame share this list, which never changes. */
 const NO_FRAMES: Uint8Array[] = []
 // Encoded once, because large networks send PING and PONG more often than anything else.
 const ERROR = commandName('ERROR')
-/** The malformed ERROR that libzmq sends for PLAIN: an escape sequence in its source swallows the length and the E (zmtp.md 6.2, 6.4). */
+/**
+ * The malformed ERROR that libzmq sends for PLAIN: an escape sequence in its source swallows the
+ * length and the E (zmtp.md 6.2, 6.4).
+ */
 const MISSPELT_ERROR = utf8('\x5eRROR')
 const PING = commandName('PING')
 /** A PING with a TTL of 0 (zmtp.md 5.1). */
@@ -121,9 +139,10 @@ const ROLL_CALL = commandName('ROLLCALL')
 const ROLL = commandName('ROLL')
 
 /**
- * One whole message. Each connection reuses one object, so its content is valid only until the next pollEvent(). The first frame is
- * usually a few bytes that are read at once. So it stays in the memory where it arrived, and only `frames` creates a view of it. Both
- * save a third of the garbage of a small message.
+ * One whole message. Each connection reuses one object, so its content is valid only until the next
+ * pollEvent(). The first frame is usually a few bytes that are read at once. So it stays in the
+ * memory where it arrived, and only `frames` creates a view of it. Both save a third of the garbage
+ * of a small message.
  */
 export class ZmtpMessage {
   readonly type = 'message'
@@ -149,7 +168,10 @@ type State =
 const READY_STATE: State = { type: 'ready' }
 const ENDED_STATE: State = { type: 'closed', error: undefined }
 
-/** One pooled message object, taken by the next connection that reads, so that quiet connections need not hold their own. */
+/**
+ * One pooled message object, taken by the next connection that reads, so that quiet connections
+ * need not hold their own.
+ */
 let spareMessage: ZmtpMessage | undefined
 
 function takeMessage(): ZmtpMessage {
@@ -204,15 +226,20 @@ export class ZmtpConnection {
   #keeps = false
   /** The value of `position` when the current FrameWriter was created. */
   #writerStart = 0
-  /** The TTL from the other side's PING. Undefined instead of Infinity if there is none, because that takes less memory. */
+  /**
+   * The TTL from the other side's PING. Undefined instead of Infinity if there is none, because
+   * that takes less memory.
+   */
   #ttlMs: number | undefined
   #deadline: number | undefined
 
   /**
    * Queues our greeting.
-   * @param options our side of the connection. The mechanism sends our properties. `allocate` returns memory to read into. Connections with
-   * the same `allocate` share one budget for preallocating frames (zmtp.md 3.11). Without it, buffers grow only as bytes arrive.
-   * `copiesViews` says that the caller copies each frame into its own buffer, so large frames are better read directly into one.
+   * @param options our side of the connection. The mechanism sends our properties. `allocate`
+   *   returns memory to read into. Connections with the same `allocate` share one budget for
+   *   preallocating frames (zmtp.md 3.11). Without it, buffers grow only as bytes arrive.
+   *   `copiesViews` says that the caller copies each frame into its own buffer, so large frames are
+   *   better read directly into one.
    */
   constructor(
     options: {
@@ -253,7 +280,10 @@ export class ZmtpConnection {
     return this.ready && this.#minor >= 1
   }
 
-  /** Takes bytes of the stream, in pieces of any size. They belong to the connection now: frames are views of them. */
+  /**
+   * Takes bytes of the stream, in pieces of any size. They belong to the connection now: frames are
+   * views of them.
+   */
   handleBytes(bytes: Uint8Array, now: number): void {
     if (this.#state.type === 'closed') return
     if (this.#sealed === undefined) this.#reader().add(bytes)
@@ -261,7 +291,10 @@ export class ZmtpConnection {
     if (this.#ttlMs !== undefined) this.#deadline = now + this.#ttlMs
   }
 
-  /** Returns memory for the next bytes. Write them to its beginning, and pass their number to filled(). Undefined while little arrives. */
+  /**
+   * Returns memory for the next bytes. Write them to its beginning, and pass their number to
+   * filled(). Undefined while little arrives.
+   */
   room(): Uint8Array | undefined {
     if (this.#state.type === 'closed') return undefined
     return this.#sealed === undefined ? this.#input?.room() : this.#sealed.room()
@@ -275,7 +308,10 @@ export class ZmtpConnection {
     if (this.#ttlMs !== undefined) this.#deadline = now + this.#ttlMs
   }
 
-  /** Restarts the deadline, because the owner did not run and could not read what arrived (zmtp.md 5.4). */
+  /**
+   * Restarts the deadline, because the owner did not run and could not read what arrived
+   * (zmtp.md 5.4).
+   */
   restartDeadline(now: number): void {
     if (this.#deadline !== undefined)
       this.#deadline = now + (this.#ttlMs ?? this.#limits.handshakeTimeoutMs)
@@ -286,7 +322,10 @@ export class ZmtpConnection {
     this.restartDeadline(now)
   }
 
-  /** Closes the connection if the handshake is late, or if nothing arrived within the TTL of the other side. */
+  /**
+   * Closes the connection if the handshake is late, or if nothing arrived within the TTL of the
+   * other side.
+   */
   handleTimeout(now: number): void {
     if (now < this.pollTimeout()) return
     this.#fail(
@@ -303,8 +342,8 @@ export class ZmtpConnection {
   }
 
   /**
-   * Reads until there is an event. Undefined if more bytes are needed. After `closed` there are no more events: write what
-   * pollOutput() returns, and close the stream.
+   * Reads until there is an event. Undefined if more bytes are needed. After `closed` there are no
+   * more events: write what pollOutput() returns, and close the stream.
    */
   pollEvent(now: number): ZmtpEvent | undefined {
     try {
@@ -341,8 +380,9 @@ export class ZmtpConnection {
   }
 
   /**
-   * Stops reading, and frees the memory of an incomplete message. Call it when the stream ends or you drop the connection, or that
-   * memory stays missing from the budget (zmtp.md 3.11). No event follows. It is idempotent, and changes neither `ready` nor the output.
+   * Stops reading, and frees the memory of an incomplete message. Call it when the stream ends or
+   * you drop the connection, or that memory stays missing from the budget (zmtp.md 3.11). No event
+   * follows. It is idempotent, and changes neither `ready` nor the output.
    */
   close(): void {
     this.#state = ENDED_STATE
@@ -353,8 +393,8 @@ export class ZmtpConnection {
   }
 
   /**
-   * Queues one message of at least one frame. The connection has to be ready. Bodies up to 4,096 bytes are copied; longer ones
-   * must not change until they are written.
+   * Queues one message of at least one frame. The connection has to be ready. Bodies up to 4,096
+   * bytes are copied; longer ones must not change until they are written.
    * @param head contains the first frame, which is copied.
    */
   send(frames: readonly Uint8Array[], head?: Writer): void {
@@ -362,7 +402,10 @@ export class ZmtpConnection {
     this.#writer().message(frames, head)
   }
 
-  /** Encodes one message for sendEncoded(). The result is valid until the next call. @param bytes the size of all frames. */
+  /**
+   * Encodes one message for sendEncoded(). The result is valid until the next call.
+   * @param bytes the size of all frames.
+   */
   static encode(frames: readonly Uint8Array[], head: Writer, bytes: number): Uint8Array {
     return encodeMessage(frames, head, bytes)
   }
@@ -374,7 +417,8 @@ export class ZmtpConnection {
   }
 
   /**
-   * Queues a PING, which needs `heartbeats`. The answer is the event `pong` with the same context of 0 to 16 bytes.
+   * Queues a PING, which needs `heartbeats`. The answer is the event `pong` with the same context
+   * of 0 to 16 bytes.
    * @param ttlMs promises to send again within this time. Nodes promise nothing (zmtp.md 5.1).
    */
   ping(context: Uint8Array, ttlMs = 0): void {
@@ -384,23 +428,35 @@ export class ZmtpConnection {
     this.#writer().command(ttl > 0 ? new Writer().bytes(PING).u16(ttl).finish() : OUR_PING, context)
   }
 
-  /** Queues a PONG that answers no PING, which tells the other side that its data arrives (zmtp.md 8.7). */
+  /**
+   * Queues a PONG that answers no PING, which tells the other side that its data arrives
+   * (zmtp.md 8.7).
+   */
   reportProgress(): void {
     this.#pong(NO_BYTES)
   }
 
-  /** Queues a call for the roll of the other side, or our roll (zmtp.md 9). The connection has to be ready. */
+  /**
+   * Queues a call for the roll of the other side, or our roll (zmtp.md 9). The connection has to be
+   * ready.
+   */
   sendRoll(command: RollCall | Roll): void {
     this.#writer().command(command.type === 'roll' ? ROLL : ROLL_CALL, encodeRollCommand(command))
   }
 
-  /** Keeps everything that is written from now on until confirm(), so that it can be written again over another connection. */
+  /**
+   * Keeps everything that is written from now on until confirm(), so that it can be written again
+   * over another connection.
+   */
   keep(): void {
     this.#keeps = true
     this.#output?.keep()
   }
 
-  /** How many bytes were queued since keep(). Pass it to confirm() once the other side has answered a PING sent at this position. */
+  /**
+   * How many bytes were queued since keep(). Pass it to confirm() once the other side has answered
+   * a PING sent at this position.
+   */
   get position(): number {
     return this.#writerStart + (this.#output?.position ?? 0)
   }
@@ -421,7 +477,10 @@ export class ZmtpConnection {
     return this.#output?.keptMessages() ?? []
   }
 
-  /** Asks for all messages that begin with these bytes, within the limit for topics. Only for a SUB or XSUB that is ready. */
+  /**
+   * Asks for all messages that begin with these bytes, within the limit for topics. Only for a SUB
+   * or XSUB that is ready.
+   */
   subscribe(topic: Uint8Array): void {
     this.#ask({ type: 'subscribe', topic })
   }
@@ -439,7 +498,10 @@ export class ZmtpConnection {
     return bytes
   }
 
-  /** Call this after passing all of pollOutput() to the stream. @param isTaken true if the stream has finished with those buffers. */
+  /**
+   * Call this after passing all of pollOutput() to the stream.
+   * @param isTaken true if the stream has finished with those buffers.
+   */
   release(isTaken: boolean): void {
     if (CAN_FREE) this.#sealed?.release(isTaken)
     if (this.#output === undefined) return
@@ -447,7 +509,10 @@ export class ZmtpConnection {
     this.#freeOutput()
   }
 
-  /** Frees the writer of a quiet connection. `position` keeps counting, so that a late answer cannot confirm later writes. */
+  /**
+   * Frees the writer of a quiet connection. `position` keeps counting, so that a late answer cannot
+   * confirm later writes.
+   */
   #freeOutput(): void {
     if (!this.#output?.idle) return
     this.#writerStart = this.position
@@ -529,7 +594,10 @@ export class ZmtpConnection {
     return metadata === undefined ? undefined : this.#finishHandshake(metadata)
   }
 
-  /** Checks each byte as soon as it arrives, because a program with another protocol may never send all 64 bytes. */
+  /**
+   * Checks each byte as soon as it arrives, because a program with another protocol may never send
+   * all 64 bytes.
+   */
   #readGreeting(input: FrameReader, { name }: Mechanism): boolean {
     const bytes = input.unread
     if ((bytes[0] ?? 0xff) !== 0xff || (bytes[9] ?? 0x7f) !== 0x7f) {
@@ -679,7 +747,10 @@ export class ZmtpConnection {
     this.#writer().frame(COMMAND, command.finish())
   }
 
-  /** Closes without an ERROR. After an ERROR, libzmq never connects again, and a late peer may only be slow (zmtp.md 6.1). */
+  /**
+   * Closes without an ERROR. After an ERROR, libzmq never connects again, and a late peer may only
+   * be slow (zmtp.md 6.1).
+   */
   #fail(error: WireError): void {
     this.close()
     this.#forget()

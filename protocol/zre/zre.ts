@@ -1,11 +1,15 @@
-// The ten commands of ZRE version 2, which nodes send to the inboxes of their peers. A message has a header frame; WHISPER and
-// SHOUT also have content frames. harmony.ts decides what the messages mean.
+// The ten commands of ZRE version 2, which nodes send to the inboxes of their peers. A message has
+// a header frame; WHISPER and SHOUT also have content frames. harmony.ts decides what the messages
+// mean.
 // Spec: zre.md, after 36/ZRE "Protocol Grammar" and what C Zyre sends.
 
 import { bytesToUuid, Reader, type Uuid, utf8, uuidToBytes, Writer } from '../base/bytes.ts'
 import { WireError } from '../base/errors.ts'
 
-/** The limit for a name, a group, the key of a header and an endpoint, in bytes of UTF-8: their length takes one byte. */
+/**
+ * The limit for a name, a group, the key of a header and an endpoint, in bytes of UTF-8: their
+ * length takes one byte.
+ */
 export const TEXT_BYTES_MAX = 255
 /** The largest HELLO that is accepted, because a stranger may send it (zre.md 2.6). */
 export const HELLO_BYTES_MAX = 65_536
@@ -15,9 +19,14 @@ export const HELLO_GROUPS_MAX = 1_024
 export const HELLO_HEADERS_MAX = 64
 /** The header with the id that a node keeps when it restarts (harmony.md 9.1). */
 export const ID_HEADER = 'X-LYRE-ID'
-/** The header of a short-lived command such as `lyre peers`, which is not part of an installation. */
+/**
+ * The header of a short-lived command such as `lyre peers`, which is not part of an installation.
+ */
 export const VISITOR_HEADER = 'lyre-visitor'
-/** The header that marks the node of a browser tab. Its value is the uuid of the node that serves the page. */
+/**
+ * The header that marks the node of a browser tab. Its value is the uuid of the node that serves
+ * the page.
+ */
 export const BROWSER_HEADER = 'lyre-browser'
 /** The header with the public key of a node that only speaks CURVE, in Z85. C Zyre has the same. */
 export const PUBLIC_KEY_HEADER = 'X-PUBLICKEY'
@@ -51,7 +60,10 @@ export type ZreCommand =
   | { readonly type: 'elect'; readonly group: string; readonly challenger: string }
   | { readonly type: 'leader'; readonly group: string; readonly leader: string }
 
-/** A message of the ZRE protocol with its sequence, 0 to 65,535. `unknown`: a later version may define this id (zre.md 2.8). */
+/**
+ * A message of the ZRE protocol with its sequence, 0 to 65,535. `unknown`: a later version may
+ * define this id (zre.md 2.8).
+ */
 export type ZreMessage = (ZreCommand | { readonly type: 'unknown'; readonly id: number }) & {
   readonly sequence: number
 }
@@ -75,7 +87,10 @@ export const SEQUENCE_AT = 4
 /** The size of a WHISPER's header, which has no fields of its own. */
 const WHISPER_BYTES = 6
 const NO_CONTENT: Frames = []
-/** Shared by all nodes without headers, because each object without a prototype takes more than a hundred bytes. */
+/**
+ * Shared by all nodes without headers, because each object without a prototype takes more than a
+ * hundred bytes.
+ */
 export const NO_HEADERS: Headers = Object.freeze(Object.create(null))
 /** Shared by all messages, so that a small message allocates nothing else. */
 const writer = new Writer()
@@ -84,7 +99,10 @@ const whisperWriter = new Writer().u16(SIGNATURE).u8(IDS.whisper).u8(VERSION).u1
 const GROUP_LIMIT = { bytesMax: TEXT_BYTES_MAX, rule: 'zre.md 2.6' }
 const VALUE_LIMIT = { bytesMax: HEADER_VALUE_BYTES_MAX, rule: 'zre.md 2.6' }
 
-/** The READY property with which an earlier version of Lyre asks to resume after a lost connection (zre.md 2.10). */
+/**
+ * The READY property with which an earlier version of Lyre asks to resume after a lost connection
+ * (zre.md 2.10).
+ */
 export const SEQUENCE_PROPERTY = 'X-ZRE-Sequence'
 
 /** The identity of a mailbox, and in Lyre also of an inbox: byte 1, then the uuid (zre.md 2.1). */
@@ -116,14 +134,18 @@ export function isContent(header: Uint8Array): boolean {
   return header[2] === IDS.whisper || header[2] === IDS.shout
 }
 
-/** Encodes one message. Content frames are not copied. The caller has checked the limits of the fields. */
+/**
+ * Encodes one message. Content frames are not copied. The caller has checked the limits of the
+ * fields.
+ */
 export function encodeZre(command: ZreCommand, sequence: number): Frames {
   return [writeHeader(command, sequence).finish(), ...contentOf(command)]
 }
 
 /**
- * Encodes the header frame of a message, in memory that the next call overwrites. Most headers have 6 bytes, and allocating
- * memory for them took as long as everything else that is done for a small message.
+ * Encodes the header frame of a message, in memory that the next call overwrites. Most headers have
+ * 6 bytes, and allocating memory for them took as long as everything else that is done for a small
+ * message.
  */
 export function writeHeader(command: ZreCommand, sequence: number): Writer {
   if (command.type === 'whisper') {
@@ -167,7 +189,8 @@ export function contentOf(command: ZreCommand): Frames {
 
 /**
  * Reads one whole message. Content frames are not copied.
- * @throws WireError unless it is a message of version 2 with exactly its fields and frames (zre.md 2.2, 2.3, 2.4, 2.6).
+ * @throws WireError unless it is a message of version 2 with exactly its fields and frames
+ *   (zre.md 2.2, 2.3, 2.4, 2.6).
  */
 export function decodeZre(frames: Frames): ZreMessage {
   const octets = frames[0]
@@ -175,7 +198,10 @@ export function decodeZre(frames: Frames): ZreMessage {
   return decodeMessage({ octets, start: 0, end: octets.length, rest: frames.slice(1) })
 }
 
-/** Reads a message whose header is still within the bytes that arrived, from `start` to before `end`. */
+/**
+ * Reads a message whose header is still within the bytes that arrived, from `start` to before
+ * `end`.
+ */
 export function decodeMessage(message: {
   readonly octets: Uint8Array
   readonly start: number
@@ -210,7 +236,10 @@ export function decodeMessage(message: {
   return decoded
 }
 
-/** Returns a frame list that the receiver may modify. An empty list is replaced, because the original may be shared. */
+/**
+ * Returns a frame list that the receiver may modify. An empty list is replaced, because the
+ * original may be shared.
+ */
 function ownOf(content: Frames): Frames {
   return content.length === 0 ? [] : content
 }
@@ -225,9 +254,13 @@ export function isWhisper(octets: Uint8Array, start: number): boolean {
   )
 }
 
-/** Whether `text` can be sent in a field of at most `bytesMax` bytes. Half a surrogate pair has no UTF-8 encoding. */
+/**
+ * Whether `text` can be sent in a field of at most `bytesMax` bytes. Half a surrogate pair has no
+ * UTF-8 encoding.
+ */
 export function fits(text: string, bytesMax: number): boolean {
-  // A character is at most three bytes for each of its UTF-16 units, so short texts need no encoding.
+  // A character is at most three bytes for each of its UTF-16 units, so short texts need no
+  // encoding.
   return (
     (text.length * 3 <= bytesMax || utf8(text).length <= bytesMax) && !/\p{Surrogate}/u.test(text)
   )

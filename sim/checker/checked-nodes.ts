@@ -1,5 +1,5 @@
-// The nodes of a run, and what their applications know about each other. All of this comes from the history, not from the nodes
-// themselves.
+// The nodes of a run, and what their applications know about each other. All of this comes from the
+// history, not from the nodes themselves.
 
 import type { Uuid } from '../../protocol/base/bytes.ts'
 import type { ExitCause } from '../../protocol/peers/peer-record.ts'
@@ -11,7 +11,10 @@ import type { Fault, SimulatedNode } from '../world/history.ts'
 /** A network. Its nodes meet only each other. */
 export interface RunNetwork {
   readonly name: string
-  /** The network's keys. Each node has one, and accepts peers with any of them. Empty for an open network. */
+  /**
+   * The network's keys. Each node has one, and accepts peers with any of them. Empty for an open
+   * network.
+   */
   readonly keys: readonly NetworkKey[]
 }
 
@@ -78,7 +81,9 @@ export class CheckedNodes {
   readonly #all = new Map<SimulatedNode, CheckedNode>()
   readonly #byUuid = new Map<Uuid, CheckedNode>()
 
-  /** @param networks the network of each machine. Nodes on other machines are in the open network. */
+  /**
+   * @param networks the network of each machine. Nodes on other machines are in the open network.
+   */
   constructor(
     clock: { readonly now: number },
     networks: ReadonlyMap<string, RunNetwork> = new Map(),
@@ -139,7 +144,10 @@ export class CheckedNodes {
     else if (action.type === 'leave') node.groups.delete(action.group)
   }
 
-  /** Applies an event to the tracked state of its node. Run the checks first, because they need the state before the event. */
+  /**
+   * Applies an event to the tracked state of its node. Run the checks first, because they need the
+   * state before the event.
+   */
   event(node: CheckedNode, event: LyreEvent, isForged: boolean): void {
     this.eventCount++
     node.eventAt = this.#clock.now

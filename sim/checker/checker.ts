@@ -1,5 +1,6 @@
-// The checker of a run. It compares the events that nodes emit with the history. During a storm (a period with faults), it checks what must
-// always be true. After the calm (the recovery period), it also checks that all nodes agree.
+// The checker of a run. It compares the events that nodes emit with the history. During a storm (a
+// period with faults), it checks what must always be true. After the calm (the recovery period), it
+// also checks that all nodes agree.
 
 import type { Synced } from '../../protocol/peers/member-sync.ts'
 import type { LogLine } from '../../src/node/log/lines.ts'
@@ -41,7 +42,10 @@ export interface CheckerOptions {
 
 /** The first finding fails the run. The others may help to explain it. */
 const FINDINGS_MAX = 8
-/** With a TCP window below this size, links count as slow, and the checker allows messages to take any time. */
+/**
+ * With a TCP window below this size, links count as slow, and the checker allows messages to take
+ * any time.
+ */
 const WINDOW_BYTES_MIN = 65_536
 
 /** Checks a simulation from its beginning. */

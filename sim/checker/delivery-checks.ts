@@ -1,5 +1,5 @@
-// Checks each message from the call of the sender to the event of the receiver: it arrives once and in order, or the sender counts it
-// as lost. (I4 to I6, I15, I19, I22)
+// Checks each message from the call of the sender to the event of the receiver: it arrives once and
+// in order, or the sender counts it as lost. (I4 to I6, I15, I19, I22)
 // Spec: docs/guide/guarantees.md.
 
 import type { Uuid } from '../../protocol/base/bytes.ts'
@@ -23,17 +23,26 @@ interface SentMessage {
   readonly session: KnownPeer | undefined
 }
 
-/** Messages from one uuid to another since the last checkCalm(). Several nodes may have had the same uuid. */
+/**
+ * Messages from one uuid to another since the last checkCalm(). Several nodes may have had the same
+ * uuid.
+ */
 class SentMessages {
   readonly messages: SentMessage[] = []
   /** The index of the first message that can still arrive. */
   next = 0
-  /** The index of an identical message sent in a later session. The last message that arrived may have been that copy. */
+  /**
+   * The index of an identical message sent in a later session. The last message that arrived may
+   * have been that copy.
+   */
   twin: number | undefined
   missingCount = 0
   /** The sum of `lost` in the sender's `exit` events for this receiver. */
   lostCount = 0
-  /** Whether the sender may have dropped messages without an exit, because the receiver was away for too long. */
+  /**
+   * Whether the sender may have dropped messages without an exit, because the receiver was away for
+   * too long.
+   */
   mayDrop = false
   /** Whether the sender has stopped, which drops its queued messages. */
   hasStopped = false
@@ -51,7 +60,10 @@ class Account {
   sentCount = 0
   arrivedCount = 0
   missingCount = 0
-  /** Shouts that the receiver did not have to report, because it was not in the group when they arrived. */
+  /**
+   * Shouts that the receiver did not have to report, because it was not in the group when they
+   * arrived.
+   */
   excusedCount = 0
   lostCount = 0
   /** Copies of shouts that a full queue refused. */
@@ -63,7 +75,10 @@ const LATE_MS = 1_000
 const AFTERMATH_MS = 60_000
 /** Messages to a lost peer are kept at least this long after its last sign of life. */
 const KEPT_MS = 20_000
-/** Only this many bytes at each end of a frame are hashed. That is enough, because each payload begins with a unique number. */
+/**
+ * Only this many bytes at each end of a frame are hashed. That is enough, because each payload
+ * begins with a unique number.
+ */
 const SAMPLE_BYTES = 16
 
 type SettledCounts = { sent: number; confirmed: number; lost: number; dropped: number }
@@ -136,7 +151,8 @@ export class MessageChecks {
     const hash = hashOf(content)
     let members: Uuid[] = []
     for (const { uuid, groups } of node.sessions.values()) if (groups.has(group)) members.push(uuid)
-    // A shout from an event handler may see group changes whose events are still to come, so ask the node for the members.
+    // A shout from an event handler may see group changes whose events are still to come, so ask
+    // the node for the members.
     const isAhead = node.eventAt === this.#clock.now
     if (isAhead) {
       members = (node.simulated.lyre?.peersInGroup(group) ?? []).map(({ uuid }) => uuid)
@@ -184,7 +200,8 @@ export class MessageChecks {
       return index
     }
 
-    // Prefer a message sent since the receiver started, because channels repeat their first message for each process with the same uuid.
+    // Prefer a message sent since the receiver started, because channels repeat their first message
+    // for each process with the same uuid.
     const ofThisStart = find(node.startedAt)
     const index = ofThisStart < messages.length ? ofThisStart : find(Number.NEGATIVE_INFINITY)
     const message = messages[index]
@@ -204,7 +221,8 @@ export class MessageChecks {
     this.#accountOf(message.sender).arrivedCount++
     if (index === next) this.#checkDelay(node, message)
 
-    // Channels also repeat their first message in each session. Only later messages show which copy has arrived.
+    // Channels also repeat their first message in each session. Only later messages show which copy
+    // has arrived.
     const isAmbiguous = !isSameSession || conversation.twin !== undefined
     conversation.twin = isAmbiguous ? findTwin(messages, message) : undefined
     conversation.next = index + 1
@@ -212,7 +230,10 @@ export class MessageChecks {
     conversation.arrivedAt = this.#clock.now
   }
 
-  /** Counts the messages before `end` that did not arrive. @returns those that may be a gap within a session. */
+  /**
+   * Counts the messages before `end` that did not arrive.
+   * @returns those that may be a gap within a session.
+   */
   #countMissing(conversation: SentMessages, end: number, receiver: CheckedNode): SentMessage[] {
     const { messages, next, twin = -1 } = conversation
     return messages
@@ -220,7 +241,10 @@ export class MessageChecks {
       .filter((one, offset) => this.#isMissing(conversation, one, receiver) && next + offset > twin)
   }
 
-  /** Counts a message that did not arrive. @returns false if the receiver did not have to report it. */
+  /**
+   * Counts a message that did not arrive.
+   * @returns false if the receiver did not have to report it.
+   */
   #isMissing(conversation: SentMessages, message: SentMessage, receiver: CheckedNode): boolean {
     const { group, at, sender } = message
     const joinedAt = receiver.groups.get(group) ?? Number.POSITIVE_INFINITY
@@ -242,8 +266,8 @@ export class MessageChecks {
   }
 
   /**
-   * Checks how long a message took. It may only be late if something is wrong with its sender, its receiver, or the network
-   * between them.
+   * Checks how long a message took. It may only be late if something is wrong with its sender, its
+   * receiver, or the network between them.
    */
   #checkDelay(node: CheckedNode, { sender, at, session }: SentMessage): void {
     const { travelMs, isSlow, hasShortQueues } = this.#conditions
@@ -267,7 +291,10 @@ export class MessageChecks {
     return this.#conditions.isSlow && messages.slice(next).some((one) => one.sender === sender)
   }
 
-  /** The stalled pairs of sender and receiver: a whisper has waited since `since`, the session is still up, and nothing has arrived. */
+  /**
+   * The stalled pairs of sender and receiver: a whisper has waited since `since`, the session is
+   * still up, and nothing has arrived.
+   */
   *stalledPairs(since: number): Iterable<readonly [CheckedNode, CheckedNode]> {
     for (const [from, conversations] of this.#conversations) {
       for (const [to, { messages, next, arrivedAt }] of conversations) {
@@ -302,7 +329,8 @@ export class MessageChecks {
     const receiver = this.#nodes.withUuid(to)
     const { messages, next } = conversation
 
-    // The receiver does not use Lyre, so we cannot know what it received. Excuse its remaining messages.
+    // The receiver does not use Lyre, so we cannot know what it received. Excuse its remaining
+    // messages.
     if (receiver === undefined) {
       for (const message of messages.slice(next)) this.#accountOf(message.sender).excusedCount++
     } else {
@@ -316,7 +344,8 @@ export class MessageChecks {
     }
 
     const { missingCount, lostCount, mayDrop, hasStopped } = conversation
-    // Skip the loss check if an earlier node with the same uuid sent some of the messages: it crashed without reporting its losses.
+    // Skip the loss check if an earlier node with the same uuid sent some of the messages: it
+    // crashed without reporting its losses.
     if (messages.some((message) => message.sender !== sender)) return
     if (hasStopped || this.#conditions.hasShortQueues || missingCount <= lostCount) return
     if (sender === undefined || receiver === undefined || !sender.sessions.has(to)) return

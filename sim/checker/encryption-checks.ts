@@ -1,4 +1,5 @@
-// Checks that the nodes of a sealed (encrypted) network connect only to members, and that outsiders cannot read their messages. (I21)
+// Checks that the nodes of a sealed (encrypted) network connect only to members, and that outsiders
+// cannot read their messages. (I21)
 
 import { utf8 } from '../../protocol/base/bytes.ts'
 import type { LyreEvent } from '../../src/node/reporting/events.ts'
@@ -8,7 +9,10 @@ import type { Report } from './findings.ts'
 
 /** The header with the number of a node's slot. */
 export const SLOT_HEADER = 'X-SEAT'
-/** A canary: each HELLO of a run contains this string, and so does each message of the workload `sealed`. */
+/**
+ * A canary: each HELLO of a run contains this string, and so does each message of the workload
+ * `sealed`.
+ */
 const SECRET = utf8(SLOT_HEADER)
 
 /** Checks the nodes of all sealed networks. */

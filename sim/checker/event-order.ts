@@ -1,8 +1,10 @@
-// The order of the events about one peer: `enter`, any others, `exit`, with each change of a group once (harmony.md 3.4).
+// The order of the events about one peer: `enter`, any others, `exit`, with each change of a group
+// once (harmony.md 3.4).
 
 /**
  * The rule that an event breaks, or undefined.
- * @param groups those of the peer before the event; undefined if it is not between its enter and its exit.
+ * @param groups those of the peer before the event; undefined if it is not between its enter and
+ *   its exit.
  */
 export function orderBrokenBy(
   { type, group = '' }: { readonly type: string; readonly group?: string },

@@ -2,7 +2,10 @@
 
 import type { SimulatedNode } from '../world/history.ts'
 
-/** The ids of the invariants. docs/internals.md describes the checked ones. The unchecked ids stay in the type for compatibility. */
+/**
+ * The ids of the invariants. docs/internals.md describes the checked ones. The unchecked ids stay
+ * in the type for compatibility.
+ */
 export type Invariant =
   | 'I1'
   | 'I2'
@@ -28,7 +31,9 @@ export type Invariant =
   | 'I24'
   | 'I25'
 
-/** A record of the history as text. `cause` is the id of the record that caused it, or 0 if unknown. */
+/**
+ * A record of the history as text. `cause` is the id of the record that caused it, or 0 if unknown.
+ */
 export interface ChainRecord {
   readonly id: number
   readonly at: number
@@ -48,7 +53,10 @@ export interface Finding {
   readonly machines?: readonly string[]
   readonly expected: string
   readonly seen: string
-  /** Earlier records, the newest first: the causes, then other records of the two nodes. A trace also has the messages. */
+  /**
+   * Earlier records, the newest first: the causes, then other records of the two nodes. A trace
+   * also has the messages.
+   */
   readonly chain: readonly ChainRecord[]
 }
 

@@ -1,4 +1,5 @@
-// Checks what the collector of a run emits: each record once or counted as lost, and at its true time. (I24)
+// Checks what the collector of a run emits: each record once or counted as lost, and at its true
+// time. (I24)
 // Spec: log.md 6 and 7.
 
 import type { Uuid } from '../../protocol/base/bytes.ts'
@@ -10,7 +11,10 @@ import type { Conditions } from './session-checks.ts'
 /** The field in which a workload stores the virtual time at which it logged a record. */
 export const LOGGED_AT = 'loggedAt'
 
-/** How much too late a record's timestamp may be. A session's first records may have waited out an outage, unknown to the collector. */
+/**
+ * How much too late a record's timestamp may be. A session's first records may have waited out an
+ * outage, unknown to the collector.
+ */
 const LATE_MS_MAX = 60_000
 /** How much too early a record's timestamp may be, because clocks drift. */
 const EARLY_MS_MAX = 5_000
@@ -20,7 +24,10 @@ interface Run {
   readonly epoch: number
   /** The last sequence number for each log level. */
   readonly lasts: Map<string, number>
-  /** The records that a gap has counted as lost, by level and sequence number. They may still arrive. */
+  /**
+   * The records that a gap has counted as lost, by level and sequence number. They may still
+   * arrive.
+   */
   readonly missing: Set<string>
 }
 
@@ -52,7 +59,10 @@ export class LogChecks {
     if (node.simulated.logPort !== undefined) this.#readClock()
   }
 
-  /** Samples the collector's clock offset. Keeps the previous one too, because a record may be held back while the clock is set. */
+  /**
+   * Samples the collector's clock offset. Keeps the previous one too, because a record may be held
+   * back while the clock is set.
+   */
   #readClock(): void {
     const wall = this.#collector?.simulated.lyre?.clock.wall()
     if (wall === undefined) return
@@ -106,7 +116,10 @@ export class LogChecks {
     }
   }
 
-  /** Checks that the collector has emitted, or counted as lost, all records that its peers had logged before checkCalm(). */
+  /**
+   * Checks that the collector has emitted, or counted as lost, all records that its peers had
+   * logged before checkCalm().
+   */
   checkSettled(): void {
     if (this.#nodes.isHostile) return
     for (const [node, count] of this.#counts) {
@@ -120,7 +133,8 @@ export class LogChecks {
   }
 
   #checkTime(node: CheckedNode, offsetMs: number, ageMs: number): void {
-    // Over a slow connection, the wait can take any time, but a record is never dated after its arrival (log.md 6.7).
+    // Over a slow connection, the wait can take any time, but a record is never dated after its
+    // arrival (log.md 6.7).
     const lateMs = Math.max(LATE_MS_MAX, this.#conditions.isSlow ? ageMs : 0)
     const errors = this.#offsets.map((ms) => Math.round(offsetMs - ms))
     if (errors.some((ms) => ms >= -EARLY_MS_MAX && ms <= lateMs)) return

@@ -1,4 +1,5 @@
-// Adds the messages between nodes to a journal. Only a trace needs them, because decoding them takes longer than all checks.
+// Adds the messages between nodes to a journal. Only a trace needs them, because decoding them
+// takes longer than all checks.
 // Spec: zmtp.md 2 and 3; zre.md.
 
 import { concatenate, NO_BYTES } from '../../protocol/base/bytes.ts'
@@ -20,7 +21,9 @@ const LONG = 2
 const COMMAND = 4
 /** Longer frames are payload, and are not parsed. */
 const READ_BYTES_MAX = 70_000
-/** The second frame of a whisper may name a channel. A longer frame is payload, and is not parsed. */
+/**
+ * The second frame of a whisper may name a channel. A longer frame is payload, and is not parsed.
+ */
 const PREFIX_BYTES_MAX = 256
 
 /** One connection. Only the side that dialled sends messages. */
@@ -58,7 +61,8 @@ export class MessageTracer implements HistoryObserver {
       const reader = new MessageReader()
       this.#connections.set(connection, { dialler: node, reader, deliveredBytes: 0, inFlight: [] })
     }
-    // Keep tracing after the dialler closes, because the accepting side may still read data in flight.
+    // Keep tracing after the dialler closes, because the accepting side may still read data in
+    // flight.
     const isOver = other === undefined || this.#connections.get(connection)?.dialler !== node
     if (type === 'closed' && isOver) this.#connections.delete(connection)
   }
@@ -134,7 +138,10 @@ class MessageReader {
   readBytes = 0
   /** How many more bytes to skip. The greeting, commands and payload are not parsed. */
   #skips = GREETING_BYTES
-  /** The buffered start of an incomplete frame header, or of an incomplete frame that is to be parsed. */
+  /**
+   * The buffered start of an incomplete frame header, or of an incomplete frame that is to be
+   * parsed.
+   */
   #kept = NO_BYTES
   #isHeader = true
   #needs = 1

@@ -1,4 +1,5 @@
-// Checks the problems that nodes report: each stalled session is reported, and there are no false alarms. (I22, I23)
+// Checks the problems that nodes report: each stalled session is reported, and there are no false
+// alarms. (I22, I23)
 // Spec: docs/reference/troubleshooting.md.
 
 import type { Problem } from '../../protocol/status/status.ts'
@@ -9,11 +10,16 @@ import type { Report } from './findings.ts'
 import type { RecentFaults } from './recent-faults.ts'
 import type { Conditions } from './session-checks.ts'
 
-/** A session that stalls this long must be reported. Twice what the guide promises, because other faults delay the detection. */
+/**
+ * A session that stalls this long must be reported. Twice what the guide promises, because other
+ * faults delay the detection.
+ */
 const STUCK_MS = 60_000
 const AFTERMATH_MS = 60_000
 
-/** These problems are legitimate while nodes of another network, or hostile programs, are present. */
+/**
+ * These problems are legitimate while nodes of another network, or hostile programs, are present.
+ */
 const OF_STRANGERS = ['outsider', 'other-key', 'open-neighbours', 'curve-neighbours']
 
 /** Checks the problems of all nodes. */

@@ -1,5 +1,5 @@
-// Remembers recent faults and other disturbances by machine, so that checks can ask whether one explains what happened between
-// two nodes.
+// Remembers recent faults and other disturbances by machine, so that checks can ask whether one
+// explains what happened between two nodes.
 
 import type { ConnectionRecord, Fault, SimulatedNode } from '../world/history.ts'
 import type { LinkSettings } from '../world/links.ts'
@@ -199,7 +199,9 @@ export class RecentFaults {
   }
 }
 
-/** TCP backs off exponentially, so connections may need as long to recover as they were interrupted. */
+/**
+ * TCP backs off exponentially, so connections may need as long to recover as they were interrupted.
+ */
 function effectEndOf({ from, until }: Disturbance): number {
   return until + (until - from)
 }
@@ -208,7 +210,10 @@ function pairOf(one: string, other: string): string {
   return one < other ? `${one} ${other}` : `${other} ${one}`
 }
 
-/** Whether a partition separates two machines. Unlisted machines form the second side if it lists only one, and otherwise reach all. */
+/**
+ * Whether a partition separates two machines. Unlisted machines form the second side if it lists
+ * only one, and otherwise reach all.
+ */
 function isSplit({ names, sides }: PartitionDisturbance, one: string, other: string): boolean {
   const side = sides.get(one)
   const otherSide = sides.get(other)

@@ -80,13 +80,19 @@ export class RecentHistory implements HistoryObserver {
     return id
   }
 
-  /** The cause of a node's current action: the id of the node's newest record, if that is from the same instant. Otherwise 0. */
+  /**
+   * The cause of a node's current action: the id of the node's newest record, if that is from the
+   * same instant. Otherwise 0.
+   */
   causeOf({ index }: SimulatedNode, at: number): number {
     const id = this.#newest[index] ?? 0
     return this.#get(id)?.at === at ? id : 0
   }
 
-  /** The history for a finding, newest first: the latest record about these nodes, its causes, and then other records about them. */
+  /**
+   * The history for a finding, newest first: the latest record about these nodes, its causes, and
+   * then other records about them.
+   */
   chain(nodes: readonly SimulatedNode[]): ChainRecord[] {
     const isTheirs = ({ node, peer }: RecentRecord) =>
       node !== undefined &&

@@ -1,4 +1,5 @@
-// Checks how much nodes dial, send and keep in memory, and that a stopped node keeps nothing. (I12, I13, I17)
+// Checks how much nodes dial, send and keep in memory, and that a stopped node keeps nothing. (I12,
+// I13, I17)
 
 import type { ExitCause } from '../../protocol/peers/peer-record.ts'
 import type {
@@ -12,19 +13,31 @@ import type {
 import type { CheckedNode, CheckedNodes } from './checked-nodes.ts'
 import type { Report } from './findings.ts'
 
-/** Limit on a node's concurrent dials: the default `dialsMax` for peers that have sent a HELLO, plus as many for all other peers. */
+/**
+ * Limit on a node's concurrent dials: the default `dialsMax` for peers that have sent a HELLO, plus
+ * as many for all other peers.
+ */
 const DIALLING_MAX = 64
 /** A node may dial one endpoint at most DIALS_MAX times per PERIOD_MS. */
 const PERIOD_MS = 10_000
 const DIALS_MAX = 40
-/** Limit on the number of distinct counters in a node. It also holds in hostile runs: other programs must not be able to add counters. */
+/**
+ * Limit on the number of distinct counters in a node. It also holds in hostile runs: other programs
+ * must not be able to add counters.
+ */
 const COUNTERS_MAX = 128
-/** How long nodes try to reconnect to a peer after its exit: `expiredTimeoutMs`, and some time to notice the exit. */
+/**
+ * How long nodes try to reconnect to a peer after its exit: `expiredTimeoutMs`, and some time to
+ * notice the exit.
+ */
 const SEARCH_MS = 33_000
 /** The interval of beacons without faults, and by how many beacons the count may deviate. */
 const BEACON_MS = 1_000
 const BEACONS_TOLERANCE = 2
-/** The bytes that nodes may send to each peer while idle: a ping and its answer, which TCP may split. */
+/**
+ * The bytes that nodes may send to each peer while idle: a ping and its answer, which TCP may
+ * split.
+ */
 const QUIET_BYTES_PER_SECOND = 50
 const MESSAGE_BYTES = 20
 
@@ -37,7 +50,10 @@ interface DialCounts {
   readonly counts: Map<string, number>
 }
 
-/** The traffic of one node during the quiet time: the period without faults in which applications are idle. */
+/**
+ * The traffic of one node during the quiet time: the period without faults in which applications
+ * are idle.
+ */
 class QuietWork {
   /** Beacons to each broadcast address. */
   readonly beacons = new Map<string, number>()
@@ -98,7 +114,8 @@ export class LimitChecks {
       })
     }
 
-    // The limit per endpoint does not apply in hostile runs, because hostile programs invent many nodes at one endpoint.
+    // The limit per endpoint does not apply in hostile runs, because hostile programs invent many
+    // nodes at one endpoint.
     const count = this.#count(dials, reason, 1)
     if (count <= DIALS_MAX || this.#nodes.isHostile) return
     const expected = `at most ${DIALS_MAX} dials to ${reason} in ${PERIOD_MS} ms`
@@ -106,7 +123,8 @@ export class LimitChecks {
   }
 
   /**
-   * Begins the quiet time: there are no faults, and applications do nothing. @returns an observer that counts the work of nodes.
+   * Begins the quiet time: there are no faults, and applications do nothing.
+   * @returns an observer that counts the work of nodes.
    */
   beginQuiet(): HistoryObserver {
     this.#quiet = new Map()
@@ -125,7 +143,8 @@ export class LimitChecks {
       message: (record) => write(record, MESSAGE_BYTES),
       connection: ({ type, node, other }) => {
         if (type !== 'opened' || other?.logPort !== undefined) return
-        // Allow reconnects to a lost peer. They may start this late if TCP delayed the last data of a killed peer (harmony.md 6.3).
+        // Allow reconnects to a lost peer. They may start this late if TCP delayed the last data of
+        // a killed peer (harmony.md 6.3).
         const isSeeking = this.#searchesOf(this.#nodes.get(node)).includes('link')
         if (!isSeeking) this.#quietOf(node).connectionCount++
       },

@@ -1,6 +1,6 @@
-// Checks what nodes report about their peers: the order of events, that a fault explains each exit, how soon peers enter, and
-// that all nodes agree after the calm. (I2, I3, I6, I8 to I11, I17) The rules of harmony.md have their own tests in
-// test/protocol.
+// Checks what nodes report about their peers: the order of events, that a fault explains each exit,
+// how soon peers enter, and that all nodes agree after the calm. (I2, I3, I6, I8 to I11, I17) The
+// rules of harmony.md have their own tests in test/protocol.
 
 import type { Uuid } from '../../protocol/base/bytes.ts'
 import { channelOfGroup } from '../../protocol/channels/channels.ts'
@@ -14,13 +14,22 @@ import type { DisturbanceKind, RecentFaults } from './recent-faults.ts'
 
 /** The default of `expiredTimeoutMs`. */
 const EXPIRED_MS = 30_000
-/** How long a fault can have effects: a node waits this long for a lost peer, and then the peer may wait as long for the node. */
+/**
+ * How long a fault can have effects: a node waits this long for a lost peer, and then the peer may
+ * wait as long for the node.
+ */
 const AFTERMATH_MS = 2 * EXPIRED_MS
 /** After this time, peers know that a node has started or stopped, if nothing else is wrong. */
 const NOTICED_MS = 3_000
-/** If data travels longer than this, answers to pings arrive late, and healthy peers may briefly look silent. */
+/**
+ * If data travels longer than this, answers to pings arrive late, and healthy peers may briefly
+ * look silent.
+ */
 const LATE_ANSWER_MS = 1_000
-/** Extra time allowed for a peer to enter, per node beyond 30, because dials queue up in a large network. */
+/**
+ * Extra time allowed for a peer to enter, per node beyond 30, because dials queue up in a large
+ * network.
+ */
 const DIAL_MS = 20
 
 /** Properties of a run that change what is allowed. */
@@ -41,7 +50,10 @@ interface Traffic {
   isCrawling(sender: CheckedNode, receiver: CheckedNode): boolean
 }
 
-/** The warnings that a node may emit while it has peers. Any other warning is valid only for a node without peers. */
+/**
+ * The warnings that a node may emit while it has peers. Any other warning is valid only for a node
+ * without peers.
+ */
 const WARNINGS_WITH_PEERS: readonly string[] = ['outsider', 'contact-stuck']
 
 type EventAboutPeer = Exclude<LyreEvent, { readonly type: 'stop' | 'warning' }>
@@ -95,14 +107,15 @@ export class SessionChecks {
   }
 
   /**
-   * Whether an entering peer is a hostile program that uses another node's uuid. Where no forgery is possible, a wrong name or wrong
-   * headers are reported as a finding.
+   * Whether an entering peer is a hostile program that uses another node's uuid. Where no forgery
+   * is possible, a wrong name or wrong headers are reported as a finding.
    */
   isForged(node: CheckedNode, { uuid, name, headers }: Peer): boolean {
     const peer = this.#nodes.withUuid(uuid)
     const lyre = peer?.simulated.lyre
     if (peer === undefined || lyre === undefined) return false
-    // Accept a lower incarnation number, because the peer may have restarted since it sent this HELLO.
+    // Accept a lower incarnation number, because the peer may have restarted since it sent this
+    // HELLO.
     const { [INCARNATION_HEADER]: count } = lyre.headers
     const isEarlier = count !== undefined && Number(headers[INCARNATION_HEADER]) < Number(count)
     const claimed = isEarlier ? { ...headers, [INCARNATION_HEADER]: count } : headers
@@ -176,15 +189,17 @@ export class SessionChecks {
   }
 
   /**
-   * Whether a fault explains that one node lost the other. Any recent fault does. To be stricter, exclude kinds of faults here.
+   * Whether a fault explains that one node lost the other. Any recent fault does. To be stricter,
+   * exclude kinds of faults here.
    */
   #explains(node: CheckedNode, peer: CheckedNode): boolean {
     return this.#isDisturbed(node, peer, this.#clock.now - AFTERMATH_MS)
   }
 
   /**
-   * Whether a recent fault explains an exit. Broken connections and short interruptions do not, because the session resumes. Nor does an
-   * address change unless beacons are lost, because nodes find each other again by their beacons.
+   * Whether a recent fault explains an exit. Broken connections and short interruptions do not,
+   * because the session resumes. Nor does an address change unless beacons are lost, because nodes
+   * find each other again by their beacons.
    */
   #explainsExit(node: CheckedNode, peer: CheckedNode): boolean {
     const since = this.#clock.now - AFTERMATH_MS

@@ -1,4 +1,5 @@
-// Checks synced(): it settles, it omits no node that it could know of, and it reports none as missing without a reason. (I25)
+// Checks synced(): it settles, it omits no node that it could know of, and it reports none as
+// missing without a reason. (I25)
 
 import type { Synced } from '../../protocol/peers/member-sync.ts'
 import type { CheckedNode, CheckedNodes } from './checked-nodes.ts'
@@ -69,7 +70,10 @@ export class SyncedChecks {
     this.#report('I25', { node, peer, expected, seen: 'a complete result of synced() without it' })
   }
 
-  /** Whether every peer of `node` has known `peer` since before `since`, so that asking any of them would reveal `peer`. */
+  /**
+   * Whether every peer of `node` has known `peer` since before `since`, so that asking any of them
+   * would reveal `peer`.
+   */
   #isKnownToAll(node: CheckedNode, peer: CheckedNode, since: number): boolean {
     const witnesses = [...node.sessions.keys()].map((uuid) => this.#nodes.withUuid(uuid))
     const knows = (witness: CheckedNode | undefined): boolean =>

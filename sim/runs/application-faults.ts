@@ -1,5 +1,6 @@
-// Applications that misbehave: handlers that throw, and readers of lyre.events() that are slow or never read. Errors that are
-// thrown on purpose are remembered, so that a run can distinguish them from real ones.
+// Applications that misbehave: handlers that throw, and readers of lyre.events() that are slow or
+// never read. Errors that are thrown on purpose are remembered, so that a run can distinguish them
+// from real ones.
 
 import { channelOfGroup, hasChannelPrefix } from '../../protocol/channels/channels.ts'
 import type { Lyre } from '../../src/node/lyre.ts'
@@ -45,7 +46,10 @@ export class ApplicationFaults {
   readonly #counts = new WeakMap<Lyre, number>()
   /** The number of each event. */
   readonly #numbers = new WeakMap<LyreEvent, number>()
-  /** The number of the last event of each stopped node. The node's event streams end with that event. */
+  /**
+   * The number of the last event of each stopped node. The node's event streams end with that
+   * event.
+   */
   readonly #ends = new WeakMap<Lyre, number>()
   #overrunCount = 0
   #throws = false
@@ -125,7 +129,8 @@ export class ApplicationFaults {
   #throwAt(lyre: Lyre): void {
     const random = this.#random.fork(`throws of ${lyre.uuid}`)
     for (const type of EVENT_TYPES) {
-      // Skip `value`, because registering a handler for it would turn on the exchange of live values.
+      // Skip `value`, because registering a handler for it would turn on the exchange of live
+      // values.
       if (type === 'value') continue
       lyre.on(type, () => {
         if (!this.#throws || !random.chance(this.#faults.throws)) return
@@ -161,7 +166,10 @@ export class ApplicationFaults {
     if (event.type === 'stop' && !this.#ends.has(lyre)) this.#ends.set(lyre, number)
   }
 
-  /** Checks that each event is the next one that its node emitted, unless an `overrun` counts it as missed. */
+  /**
+   * Checks that each event is the next one that its node emitted, unless an `overrun` counts it as
+   * missed.
+   */
   #read(reading: StreamReading, event: LyreEvent | OverrunEvent): void {
     const { node, from } = reading
     const emittedCount = (node.lyre && this.#counts.get(node.lyre)) ?? 0

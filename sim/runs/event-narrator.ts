@@ -33,11 +33,20 @@ export class Narrator implements HistoryObserver {
   readonly #idOf: (node: SimulatedNode | undefined) => string | undefined
   readonly #byUuid = new Map<Uuid, SimulatedNode>()
   readonly #byId = new Map<string | undefined, SimulatedNode>()
-  /** Peers that a node considers evasive. poll() checks them, because no event reports their recovery. */
+  /**
+   * Peers that a node considers evasive. poll() checks them, because no event reports their
+   * recovery.
+   */
   readonly #quiet = new Map<string, readonly [SimulatedNode, Uuid]>()
-  /** For each node, the name that each peer had when they met. The uuid is not enough, because a restarted peer may reuse it. */
+  /**
+   * For each node, the name that each peer had when they met. The uuid is not enough, because a
+   * restarted peer may reuse it.
+   */
   readonly #met = new WeakMap<SimulatedNode, Map<Uuid, string>>()
-  /** The key of each partition, by the identity of its `sides` array, because two partitions may have equal sides. */
+  /**
+   * The key of each partition, by the identity of its `sides` array, because two partitions may
+   * have equal sides.
+   */
   readonly #partitions = new WeakMap<object, string>()
   #partitionCount = 0
   #isLossy = false
@@ -71,7 +80,10 @@ export class Narrator implements HistoryObserver {
     }
   }
 
-  /** Reports a scheduled fault if it affects disks. All other faults reach the narrator through the history. */
+  /**
+   * Reports a scheduled fault if it affects disks. All other faults reach the narrator through the
+   * history.
+   */
   played(fault: ScheduledFault): void {
     const { kind, at, ms } = fault
     const label = (machine: string): string => this.#list([machine])
@@ -175,7 +187,8 @@ export class Narrator implements HistoryObserver {
           headers: lyre?.headers ?? {},
         }
 
-        // A node counts as gone until it starts. A hostile program has no node to start, so it is present at once.
+        // A node counts as gone until it starts. A hostile program has no node to start, so it is
+        // present at once.
         const condition = lyre === undefined ? 'here' : 'gone'
         return {
           kind: 'change',

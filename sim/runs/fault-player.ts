@@ -1,5 +1,5 @@
-// Plays a schedule on a simulation: it causes each fault at its time, and repairs it. A FaultTarget gives access to the programs,
-// which are those of a workload or of a scenario.
+// Plays a schedule on a simulation: it causes each fault at its time, and repairs it. A FaultTarget
+// gives access to the programs, which are those of a workload or of a scenario.
 
 import type { FaultContext, FaultTarget } from './fault-target.ts'
 import { kindOf } from './faults/kind-registry.ts'
@@ -8,9 +8,15 @@ import { SettingsLayers } from './overlapping-fault-settings.ts'
 
 /** Callbacks of a player. */
 export interface PlayerOptions {
-  /** Receives each fault that had an effect, when it begins. For example, a crash of a machine that is off has none. */
+  /**
+   * Receives each fault that had an effect, when it begins. For example, a crash of a machine that
+   * is off has none.
+   */
   readonly played?: (fault: ScheduledFault) => void
-  /** Called when a fault is due. Returns the fault to inject instead, for example on another machine. */
+  /**
+   * Called when a fault is due. Returns the fault to inject instead, for example on another
+   * machine.
+   */
   readonly aim?: (fault: ScheduledFault) => ScheduledFault
 }
 
@@ -18,7 +24,10 @@ export interface PlayerOptions {
 export class FaultPlayer {
   readonly #context: FaultContext
   readonly #options: PlayerOptions
-  /** The pending steps by time. Steps of the same time run together, so that no node sees a state in between. */
+  /**
+   * The pending steps by time. Steps of the same time run together, so that no node sees a state in
+   * between.
+   */
   readonly #steps = new Map<number, (() => void)[]>()
 
   constructor(target: FaultTarget, options: PlayerOptions = {}) {
@@ -37,7 +46,10 @@ export class FaultPlayer {
     this.#perform(this.#context.simulation.now)
   }
 
-  /** Schedules `step` to run with the faults and repairs of that time, after those already scheduled. */
+  /**
+   * Schedules `step` to run with the faults and repairs of that time, after those already
+   * scheduled.
+   */
   at(wantedAt: number, step: () => void): void {
     const { now } = this.#context.simulation
     const at = Math.max(now, Math.round(wantedAt * 1_000) / 1_000)

@@ -16,23 +16,33 @@ export interface KeptIdentity {
   readonly keepUuid: boolean
 }
 
-/** The programs that faults hit. All machines of a schedule have to exist in the simulation before it is played. */
+/**
+ * The programs that faults hit. All machines of a schedule have to exist in the simulation before
+ * it is played.
+ */
 export interface FaultTarget {
   readonly simulation: Simulation
   /** The node of a machine, also if it is paused. Undefined if none runs. */
   nodeOf(machine: string): Lyre | undefined
   /**
-   * Ends the program of a machine with `simulation.crash()`. It is only called if the machine has a node.
+   * Ends the program of a machine with `simulation.crash()`. It is only called if the machine has a
+   * node.
    * @returns a function that starts the program again.
    */
   crash(machine: string, by: CrashKind, kept: KeptIdentity): Repair
   /** Pauses a running node. Default: `simulation.pause()` and `simulation.resume()`. */
   pause?(machine: string, by: 'stop' | 'suspend'): Repair
-  /** Called when a machine got a new address. @returns the later reaction of its user, such as restarting the node. */
+  /**
+   * Called when a machine got a new address.
+   * @returns the later reaction of its user, such as restarting the node.
+   */
   moved?(machine: string): Repair
   /** Injects a fault into fetch() requests. Missing if programs make none. */
   disturbRequests?(fault: FaultOf<'fetch'>): Repair
-  /** Fires the timers of a program that have this delay. @returns whether it had any. */
+  /**
+   * Fires the timers of a program that have this delay.
+   * @returns whether it had any.
+   */
   fireEarly?(name: string, delayMs: number): boolean
 }
 

@@ -1,5 +1,5 @@
-// What all hostile programs of a run have in common: they find nodes by their beacons, and act at random times over a limited number
-// of connections.
+// What all hostile programs of a run have in common: they find nodes by their beacons, and act at
+// random times over a limited number of connections.
 
 import type { Uuid } from '../../protocol/base/bytes.ts'
 import { BEACON_PORT, type Beacon, decodeBeacon } from '../../protocol/discovery/beacon.ts'

@@ -1,6 +1,7 @@
-// A simulated man in the middle without the key of a sealed network. It records and replays datagrams, and forges beacons, so that members
-// connect to it. It relays their bytes to another member, and records, damages, replays or withholds them.
-// With fidelity `message`, connections carry no bytes, so only its datagrams and connections matter.
+// A simulated man in the middle without the key of a sealed network. It records and replays
+// datagrams, and forges beacons, so that members connect to it. It relays their bytes to another
+// member, and records, damages, replays or withholds them. With fidelity `message`, connections
+// carry no bytes, so only its datagrams and connections matter.
 
 import { type Beacon, encodeBeacon } from '../../protocol/discovery/beacon.ts'
 import type { Stream, StreamHandlers } from '../../src/host/host.ts'
@@ -9,10 +10,16 @@ import { HostileProgram, type HostileTarget, uuidOf } from './hostile-program.ts
 /** What one side of a connection sent, in the pieces that arrived. */
 type Recording = Uint8Array[]
 
-/** How a relay tampers with a connection after a random number of chunks. Most relays only record the bytes. */
+/**
+ * How a relay tampers with a connection after a random number of chunks. Most relays only record
+ * the bytes.
+ */
 const RELAY_FAULTS = ['none', 'none', 'none', 'damage', 'repeat', 'close', 'withhold'] as const
 
-/** Limits on what one ManInTheMiddle stores: datagrams, recorded connections, and chunks per recording. */
+/**
+ * Limits on what one ManInTheMiddle stores: datagrams, recorded connections, and chunks per
+ * recording.
+ */
 const DATAGRAMS_MAX = 64
 const RECORDINGS_MAX = 32
 const PIECES_MAX = 64
@@ -88,7 +95,8 @@ export class ManInTheMiddle extends HostileProgram {
       const pieces = random.pick(this.#accepted).values()
       return this.#handlers(stream, () => writeNext(stream, pieces))
     }
-    // Usually relay to the member whose beacon was forged. Otherwise pick any member, possibly the one that dialled.
+    // Usually relay to the member whose beacon was forged. Otherwise pick any member, possibly the
+    // one that dialled.
     const isFaithful = random.chance(0.75)
     return this.#relay(stream, (isFaithful && this.#posesAs) || random.pick(members))
   }
@@ -166,7 +174,10 @@ export class ManInTheMiddle extends HostileProgram {
   }
 }
 
-/** Writes the next piece of a recording. @returns false if there is none. */
+/**
+ * Writes the next piece of a recording.
+ * @returns false if there is none.
+ */
 function writeNext(stream: Stream, pieces: Iterator<Uint8Array>): boolean {
   const { value, done } = pieces.next()
   if (done !== true) stream.write(value)

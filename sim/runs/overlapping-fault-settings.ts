@@ -1,4 +1,5 @@
-// The faults that are settings of links, machines and disks. Several can last at the same time, and each can end without the others.
+// The faults that are settings of links, machines and disks. Several can last at the same time, and
+// each can end without the others.
 
 import type { Simulation } from '../simulation.ts'
 import type { FaultOf } from './faults/scheduled-fault.ts'
@@ -19,9 +20,13 @@ export class SettingsLayers {
     this.#simulation = simulation
   }
 
-  /** Adds a fault, from the next apply() on. @returns a function that removes it. */
+  /**
+   * Adds a fault, from the next apply() on.
+   * @returns a function that removes it.
+   */
   add(given: Layer): () => void {
-    // Copy the fault to give it its own identity in the sets, because a schedule may contain the same object twice.
+    // Copy the fault to give it its own identity in the sets, because a schedule may contain the
+    // same object twice.
     const fault = { ...given }
     const sets = this.#setsOf(fault)
     for (const set of sets) set.add(fault)
@@ -42,7 +47,8 @@ export class SettingsLayers {
     if (isNewLink) simulation.setLinks(combine(this.#links))
     const deaf = changed.filter((fault) => fault.kind === 'deaf')
     for (const fault of deaf) if (!this.#deaf.has(fault)) this.#deafen(fault, false)
-    // Reapply the `deaf` faults, because their per-link settings are copies of the common settings, which may have changed.
+    // Reapply the `deaf` faults, because their per-link settings are copies of the common settings,
+    // which may have changed.
     if (isNewLink || deaf.length > 0) for (const fault of this.#deaf) this.#deafen(fault, true)
     for (const kind of ['machine', 'full', 'readonly'] as const) {
       const machines = changed.flatMap((fault) => (fault.kind === kind ? fault.machines : []))

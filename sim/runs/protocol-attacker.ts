@@ -1,6 +1,7 @@
-// Programs that break the protocol: random bytes, wrong sequences, uuids of other nodes, floods, and connections that stay
-// open. They find their targets by beacons.
-// With fidelity `message`, connections carry no bytes, so only their datagrams and connections matter.
+// Programs that break the protocol: random bytes, wrong sequences, uuids of other nodes, floods,
+// and connections that stay open. They find their targets by beacons.
+// With fidelity `message`, connections carry no bytes, so only their datagrams and connections
+// matter.
 
 import type { Uuid } from '../../protocol/base/bytes.ts'
 import { encodeBeacon } from '../../protocol/discovery/beacon.ts'
@@ -79,7 +80,10 @@ export class ProtocolAttacker extends HostileProgram {
     })
   }
 
-  /** Bytes that are not a valid handshake: random ones, an incomplete greeting, ZMTP 2, or a frame of many gigabytes. */
+  /**
+   * Bytes that are not a valid handshake: random ones, an incomplete greeting, ZMTP 2, or a frame
+   * of many gigabytes.
+   */
   #opening(kind: number): Uint8Array {
     const random = this.random
     if (kind === 5) return random.bytes(random.between(1, 2_000))

@@ -1,5 +1,5 @@
-// The rounds of a workload: a period with faults (storm), then a recovery period (calm). Their times depend on the seed alone, so that each
-// fault stays in its storm when a schedule is shrunk.
+// The rounds of a workload: a period with faults (storm), then a recovery period (calm). Their
+// times depend on the seed alone, so that each fault stays in its storm when a schedule is shrunk.
 
 import type { Random } from '../world/random.ts'
 import type { Faults } from './faults/fault-options.ts'

@@ -1,4 +1,5 @@
-// The networks of a run that share a subnet. Most runs have one open network. The workload `sealed` has several.
+// The networks of a run that share a subnet. Most runs have one open network. The workload `sealed`
+// has several.
 
 import { drawNetworkKey, succeed } from '../../src/node/security/network-key.ts'
 import type { RunNetwork } from '../checker/checked-nodes.ts'

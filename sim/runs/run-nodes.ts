@@ -1,5 +1,5 @@
-// The nodes of a run. Each slot has a machine, on which one node runs after the other. Workloads start and stop nodes, and faults
-// crash and pause them, independently of each other.
+// The nodes of a run. Each slot has a machine, on which one node runs after the other. Workloads
+// start and stop nodes, and faults crash and pause them, independently of each other.
 
 import type { Lyre } from '../../src/node/lyre.ts'
 import type { LyreOptions } from '../../src/node/options.ts'

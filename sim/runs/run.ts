@@ -1,5 +1,6 @@
-// One run of a plan that is drawn from a seed. Periods with faults (storms) alternate with recovery periods (calms). During a storm, the
-// checker checks only what must always hold. After the calm, all nodes have to agree.
+// One run of a plan that is drawn from a seed. Periods with faults (storms) alternate with recovery
+// periods (calms). During a storm, the checker checks only what must always hold. After the calm,
+// all nodes have to agree.
 // A plan is plain JSON, and the same plan repeats the run.
 
 import { LOG_LEVELS, type LogLevel } from '../../protocol/log/log.ts'
@@ -45,23 +46,30 @@ export interface RunOptions {
   readonly nodes?: number
   /** The behaviour of the simulated applications; WORKLOADS describes each. Default: `book`. */
   readonly workload?: WorkloadName
-  /** `none`, `swarm` for a random choice, or a list such as `loss=0.1,burst=3s,pause`. Default: `swarm`. */
+  /**
+   * `none`, `swarm` for a random choice, or a list such as `loss=0.1,burst=3s,pause`. Default:
+   * `swarm`.
+   */
   readonly faults?: string
   /** The data that connections carry, as in SimulationOptions. Default: `wire`. */
   readonly fidelity?: 'wire' | 'message'
   /** Virtual time in milliseconds, from 1,000. Default: 600,000. */
   readonly ms?: number
   /**
-   * Time without faults after which all nodes have to agree, in milliseconds. Default: 50,000. With less, correct nodes may
-   * fail.
+   * Time without faults after which all nodes have to agree, in milliseconds. Default: 50,000. With
+   * less, correct nodes may fail.
    */
   readonly calmMs?: number
   /**
-   * The level at which all nodes log to a collector, which has no faults. The collector is one more node, so the same seed gives
-   * another run with `log` than without. Default: no logs and no collector, except in the workload `logs`.
+   * The level at which all nodes log to a collector, which has no faults. The collector is one more
+   * node, so the same seed gives another run with `log` than without. Default: no logs and no
+   * collector, except in the workload `logs`.
    */
   readonly log?: LogLevel
-  /** The WiFi, as in SimulationOptions, or `none`. Default: none, but `swarm` draws one for a quarter of the runs of up to 20 nodes. */
+  /**
+   * The WiFi, as in SimulationOptions, or `none`. Default: none, but `swarm` draws one for a
+   * quarter of the runs of up to 20 nodes.
+   */
   readonly wifi?: RunWifi
 }
 
@@ -80,8 +88,9 @@ export interface Plan {
   readonly hostiles: number
   readonly faults: Faults
   /**
-   * The faults to inject, instead of those that the seed draws from `faults`. Pass the schedule of a verdict, or a part of it. The
-   * checker's tolerances still follow `faults`. Faults that would begin during a recovery period (calm) are skipped.
+   * The faults to inject, instead of those that the seed draws from `faults`. Pass the schedule of
+   * a verdict, or a part of it. The checker's tolerances still follow `faults`. Faults that would
+   * begin during a recovery period (calm) are skipped.
    */
   readonly schedule?: Schedule
   /** Missing if nodes do not log. */
@@ -150,7 +159,8 @@ export interface Verdict {
   /** All findings. */
   readonly findings?: readonly Finding[]
   /**
-   * The faults that happened in a failed run, unless there were more than 10,000. `{ ...plan, schedule }` repeats the run.
+   * The faults that happened in a failed run, unless there were more than 10,000.
+   * `{ ...plan, schedule }` repeats the run.
    */
   readonly schedule?: Schedule
   readonly plan: Plan
@@ -173,14 +183,18 @@ export interface Repro {
 
 const NODES_MAX = 10_000
 /**
- * The longest time that nodes with default options need to agree after the last fault: one and a half times the expired timeout
- * (harmony.md 4.4), one check of all peers, the longest pause between dials, and two beacons.
+ * The longest time that nodes with default options need to agree after the last fault: one and a
+ * half times the expired timeout (harmony.md 4.4), one check of all peers, the longest pause
+ * between dials, and two beacons.
  */
 const CALM_MS = 50_000
 /** A longer schedule takes much memory, and is too slow to shrink. */
 const SCHEDULE_MAX = 10_000
 const SLICE_MS = 1_000
-/** How many nodes the collector remembers: at least COLLECTED_MIN, and COLLECTED_PER_NODE per node, because nodes get replaced. */
+/**
+ * How many nodes the collector remembers: at least COLLECTED_MIN, and COLLECTED_PER_NODE per node,
+ * because nodes get replaced.
+ */
 const COLLECTED_MIN = 1_024
 const COLLECTED_PER_NODE = 2
 const PORTS = 65_535
@@ -236,7 +250,10 @@ export function planRun(options: RunOptions): Plan {
   }
 }
 
-/** The workload `sealed` needs at least two hostile programs: one ManInTheMiddle and one ProtocolAttacker. */
+/**
+ * The workload `sealed` needs at least two hostile programs: one ManInTheMiddle and one
+ * ProtocolAttacker.
+ */
 function hostilesOf(workload: WorkloadName, count: number): number {
   if (workload === 'sealed') return Math.max(2, Math.round(count))
   return workload === 'hostile' ? Math.max(1, Math.round(count)) : 0
@@ -274,7 +291,11 @@ export function reproOf({ plan, invariant, digest, schedule }: Verdict): Repro |
   return { lyre: 'repro', invariant, digest, plan, ...(schedule !== undefined && { schedule }) }
 }
 
-/** Checks a repro or a plan that was read from JSON. @returns the plan. @throws UsageError if it is neither. */
+/**
+ * Checks a repro or a plan that was read from JSON.
+ * @returns the plan.
+ * @throws UsageError if it is neither.
+ */
 export function readRepro(json: unknown): Plan {
   const given =
     typeof json === 'object' && json !== null ? (json as { readonly plan?: unknown }) : {}
@@ -368,7 +389,8 @@ class RunInProgress {
       this.#ask(lyre),
     )
 
-    // With several subnets there are no routers, so only nodes with several interfaces connect them.
+    // With several subnets there are no routers, so only nodes with several interfaces connect
+    // them.
     const routed = this.#workload.subnets.length === 1
     this.#simulation = new Simulation({ seed, fidelity, routed, wifi })
 
@@ -482,7 +504,10 @@ class RunInProgress {
     }
   }
 
-  /** Stops the collector, so that it passes on its last records. This is needed after a run that was stopped early. */
+  /**
+   * Stops the collector, so that it passes on its last records. This is needed after a run that was
+   * stopped early.
+   */
   async collectRest(): Promise<void> {
     this.#isDone = true
     const stopped = this.#collector?.stop()
@@ -514,7 +539,8 @@ class RunInProgress {
       this.#workload.end()
       this.#applicationFaults.end()
       for (const hostile of this.#hostiles) hostile.end()
-      // Queue the recovery as a new step, so that it runs after the repairs that are due at the same time.
+      // Queue the recovery as a new step, so that it runs after the repairs that are due at the
+      // same time.
       this.#player.at(calmAt, () => {
         this.#target.recover({ keepPort, keepUuid })
         this.#simulation.heal()
@@ -552,13 +578,18 @@ class RunInProgress {
     return networks
   }
 
-  /** The logging options of a slot's node. It is named after its machine, so that a replacement node logs under the same name. */
+  /**
+   * The logging options of a slot's node. It is named after its machine, so that a replacement node
+   * logs under the same name.
+   */
   #logOptions(index: number): LyreOptions {
     const { log } = this.#plan
     return log === undefined ? {} : { name: machineOf(index), log: { level: log } }
   }
 
-  /** The collector is on all subnets and in no partition, so it receives all logs of its network. */
+  /**
+   * The collector is on all subnets and in no partition, so it receives all logs of its network.
+   */
   #createCollector(): Collector | undefined {
     const { log, nodes } = this.#plan
     if (log === undefined) return undefined
@@ -593,7 +624,10 @@ class RunInProgress {
     if (endAt === this.#untilMs) this.#isStopped = true
   }
 
-  /** Lets virtual time pass until `endAt`. Errors that handlers throw on purpose must be rethrown here, but do not end the run. */
+  /**
+   * Lets virtual time pass until `endAt`. Errors that handlers throw on purpose must be rethrown
+   * here, but do not end the run.
+   */
   async #slice(endAt: number): Promise<void> {
     for (let isDone = false; !isDone; ) {
       try {

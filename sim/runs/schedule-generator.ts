@@ -1,5 +1,5 @@
-// Draws a schedule from the parameters in `Faults`. Each kind has its own random numbers, so that removing one kind does not change the
-// others.
+// Draws a schedule from the parameters in `Faults`. Each kind has its own random numbers, so that
+// removing one kind does not change the others.
 
 import type { Random } from '../world/random.ts'
 import { endBy, type NamedKind } from './faults/fault-kind.ts'
@@ -18,20 +18,28 @@ export interface Span {
   readonly ms: number
 }
 
-/** The order of fault kinds, which breaks ties between faults that begin at the same time. Digests depend on it. */
+/**
+ * The order of fault kinds, which breaks ties between faults that begin at the same time. Digests
+ * depend on it.
+ */
 const ORDER = new Set([
   ...['loss', 'burst', 'duplicate', 'reorder', 'damage', 'powersave', 'descriptors', 'deaf'],
   ...['stutter', ...NAMED_KINDS.keys()],
 ])
 
-/** Draws the faults of a run that has one storm. All of them are repaired at the end of the span. */
+/**
+ * Draws the faults of a run that has one storm. All of them are repaired at the end of the span.
+ */
 export function drawSchedule(faults: Faults, span: Span): Schedule {
   const endAt = (span.from ?? 0) + span.ms
   const all = [...drawFaults('always', faults, span), ...drawFaults('storm', faults, span)]
   return all.map((fault) => endBy(fault, endAt))
 }
 
-/** Draws the faults of one storm, or the permanent ones that also last through recovery periods: slow links and drifting clocks. */
+/**
+ * Draws the faults of one storm, or the permanent ones that also last through recovery periods:
+ * slow links and drifting clocks.
+ */
 export function drawFaults(part: 'always' | 'storm', given: Faults, span: Span): Schedule {
   const { machines, random, from: at = 0, ms } = span
   const faults = { ...NO_FAULTS, ...given } as Required<Faults>

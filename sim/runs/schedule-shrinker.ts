@@ -1,5 +1,5 @@
-// Makes the schedule of a failed run smaller, while the same check fails. It knows nothing of simulations: the caller plays
-// each schedule.
+// Makes the schedule of a failed run smaller, while the same check fails. It knows nothing of
+// simulations: the caller plays each schedule.
 
 import { machinesMinOf } from './faults/schedule.ts'
 import type { Schedule, ScheduledFault } from './faults/scheduled-fault.ts'
@@ -23,7 +23,10 @@ export interface FailedSchedule<Result extends Failure = Failure> {
 export interface Shrunk<Result extends Failure = Failure> extends FailedSchedule<Result> {
   /** How many schedules were played. */
   readonly runs: number
-  /** Whether each remaining fault is needed for the failure. False if the search ended before that was known. */
+  /**
+   * Whether each remaining fault is needed for the failure. False if the search ended before that
+   * was known.
+   */
   readonly isMinimal: boolean
 }
 
@@ -37,15 +40,24 @@ export interface ShrinkOptions {
   readonly progress?: (progress: { readonly runs: number; readonly faults: number }) => void
 }
 
-/** Plays a schedule. @returns undefined if no check failed. */
+/**
+ * Plays a schedule.
+ * @returns undefined if no check failed.
+ */
 export type PlaySchedule<Result> = (schedule: Schedule) => Promise<Result | undefined>
 
 const RUNS_MAX = 100
 /** A schedule with this many faults is small enough to understand. */
 const FEW = 3
-/** Limit on the runs that try small subsets of the faults, because there are too many subsets to try all. */
+/**
+ * Limit on the runs that try small subsets of the faults, because there are too many subsets to try
+ * all.
+ */
 const SUBSETS_MAX = 30
-/** The offsets by which faults are shifted earlier. They avoid round numbers, which programs tend to use for their timers. */
+/**
+ * The offsets by which faults are shifted earlier. They avoid round numbers, which programs tend to
+ * use for their timers.
+ */
 const SHIFTS_MS = [130, 290, 470, 710, 1_130, 1_870]
 /** Shorter faults are no easier to understand. */
 const SHORT_MS = 1_000
@@ -53,7 +65,8 @@ const SHORT_MS = 1_000
 const HALVINGS = 3
 
 /**
- * Searches for the fewest and simplest faults with which the same check fails. The same results of `play` give the same search.
+ * Searches for the fewest and simplest faults with which the same check fails. The same results of
+ * `play` give the same search.
  * @throws any error of `play`.
  */
 export async function shrink<Result extends Failure>(
@@ -97,7 +110,10 @@ class ScheduleShrinker<Result extends Failure = Failure> {
     return this.#passed.has(JSON.stringify(schedule))
   }
 
-  /** Keeps a schedule if the same check fails with it. @returns whether it did. */
+  /**
+   * Keeps a schedule if the same check fails with it.
+   * @returns whether it did.
+   */
   async attempt(schedule: Schedule): Promise<boolean> {
     if (this.isOver || this.hasPassed(schedule)) return false
     const failure = await this.#play(schedule)
@@ -118,7 +134,10 @@ class ScheduleShrinker<Result extends Failure = Failure> {
   }
 }
 
-/** Tries bulk removals, because a workload has hundreds of faults: those after the failure, all, each kind, then long ranges. */
+/**
+ * Tries bulk removals, because a workload has hundreds of faults: those after the failure, all,
+ * each kind, then long ranges.
+ */
 async function removeMany(shrinker: ScheduleShrinker): Promise<void> {
   await shrinker.keep(({ at }) => at <= shrinker.failure.at)
   await shrinker.keep(() => false)
@@ -133,7 +152,8 @@ async function removeMany(shrinker: ScheduleShrinker): Promise<void> {
 }
 
 /**
- * Removes single faults until none can go. One pass is not enough, because each removal changes the rest of the run.
+ * Removes single faults until none can go. One pass is not enough, because each removal changes the
+ * rest of the run.
  * @returns whether each remaining fault is known to be needed.
  */
 async function removeEach(shrinker: ScheduleShrinker): Promise<boolean> {
@@ -149,8 +169,8 @@ async function removeEach(shrinker: ScheduleShrinker): Promise<boolean> {
 }
 
 /**
- * Tries to keep only a small subset of the faults, the latest first. This helps with races, where removing any single fault shifts the
- * timing and hides the failure.
+ * Tries to keep only a small subset of the faults, the latest first. This helps with races, where
+ * removing any single fault shifts the timing and hides the failure.
  */
 async function keepFew(shrinker: ScheduleShrinker): Promise<boolean> {
   const latest = [...shrinker.schedule].reverse()
@@ -165,8 +185,8 @@ async function keepFew(shrinker: ScheduleShrinker): Promise<boolean> {
 }
 
 /**
- * Tries to remove one fault while starting the others a little earlier. This drops a fault that only shifts the timing of a race, and would
- * mislead whoever reads the schedule.
+ * Tries to remove one fault while starting the others a little earlier. This drops a fault that
+ * only shifts the timing of a race, and would mislead whoever reads the schedule.
  */
 async function removeByShift(shrinker: ScheduleShrinker): Promise<boolean> {
   const { schedule } = shrinker
@@ -189,7 +209,10 @@ function* subsets(faults: Schedule, size: number): Generator<Schedule> {
   }
 }
 
-/** Simplifies each fault: fewer machines, no reuse of the port or uuid after a crash, and a shorter duration. */
+/**
+ * Simplifies each fault: fewer machines, no reuse of the port or uuid after a crash, and a shorter
+ * duration.
+ */
 async function simplify(shrinker: ScheduleShrinker): Promise<void> {
   for (let index = 0; index < shrinker.schedule.length && !shrinker.isOver; index++) {
     const current = (): ScheduledFault => shrinker.schedule[index] as ScheduledFault
@@ -200,7 +223,8 @@ async function simplify(shrinker: ScheduleShrinker): Promise<void> {
       const { keepPort: _port, keepUuid: _uuid, ...plain } = fault
       await change(plain)
     }
-    // Try to drop each machine, except the first of a stall (its sender) and those of a partition (a smaller side is no simpler).
+    // Try to drop each machine, except the first of a stall (its sender) and those of a partition
+    // (a smaller side is no simpler).
     const spare = fault.kind === 'partition' ? [] : fault.machines.slice(machinesMinOf(fault) - 1)
     for (const name of spare) {
       const machines = current().machines.filter((other) => other !== name)

@@ -7,11 +7,17 @@ import type { WorkloadName } from './workloads.ts'
 /** The WiFi of a run, or `none` for cables. */
 export type RunWifi = WifiOption | 'none'
 
-/** `swarm` uses WiFi only up to this many nodes, and never with `flood`. On a saturated channel, peers exit without any fault. */
+/**
+ * `swarm` uses WiFi only up to this many nodes, and never with `flood`. On a saturated channel,
+ * peers exit without any fault.
+ */
 const SWARM_NODES_MAX = 20
 const SWARM_SHARE = 0.25
 
-/** The part of a plan that has the WiFi. Empty for cables. @throws UsageError if a setting is wrong. */
+/**
+ * The part of a plan that has the WiFi. Empty for cables.
+ * @throws UsageError if a setting is wrong.
+ */
 export function planWifi(wifi: RunWifi | undefined): { readonly wifi?: WifiSettings } {
   return wifi === undefined || wifi === 'none' ? {} : { wifi: resolveWifi(wifi) }
 }

@@ -1,4 +1,5 @@
-// Lets the faults of a schedule hit the nodes of a workload, which starts and stops them on its own.
+// Lets the faults of a schedule hit the nodes of a workload, which starts and stops them on its
+// own.
 
 import type { Lyre } from '../../src/node/lyre.ts'
 import type { Simulation } from '../simulation.ts'
@@ -23,7 +24,10 @@ export class WorkloadTarget implements FaultTarget {
     this.#slots = new Map(runNodes.slots.map((slot) => [machineOf(slot.index), slot]))
   }
 
-  /** Redirects a fault to the next machine with a running node. Many nodes of a workload are stopped, and a fault would miss them. */
+  /**
+   * Redirects a fault to the next machine with a running node. Many nodes of a workload are
+   * stopped, and a fault would miss them.
+   */
   aim(fault: ScheduledFault): ScheduledFault {
     const [machine = '', other] = fault.machines
     if (!kindOf(fault).needsNode || other !== undefined) return fault

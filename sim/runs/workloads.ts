@@ -1,5 +1,6 @@
-// The simulated applications of a run. Between begin() and end(), a workload starts and stops nodes, joins and leaves groups, and
-// sends messages. Each content is unique, so that the checker can distinguish messages.
+// The simulated applications of a run. Between begin() and end(), a workload starts and stops
+// nodes, joins and leaves groups, and sends messages. Each content is unique, so that the checker
+// can distinguish messages.
 
 import { utf8 } from '../../protocol/base/bytes.ts'
 import type { Lyre } from '../../src/node/lyre.ts'
@@ -64,7 +65,10 @@ export interface Workload {
   end(): void
 }
 
-/** The size of the payload header: how many more rounds of answers may follow (hops), and a unique number. */
+/**
+ * The size of the payload header: how many more rounds of answers may follow (hops), and a unique
+ * number.
+ */
 const HEAD_BYTES = 9
 /** Boundary sizes for additional frames, at which their encoding changes. */
 const EDGES: readonly number[] = [0, 1, 255, 256, 246, 247, 3_000]
@@ -199,7 +203,10 @@ abstract class TalkingWorkload implements Workload {
     this.#calls.push(runNodes.simulation.schedule(ms, act))
   }
 
-  /** Creates a payload. Most have one frame. Every sixteenth has more, with boundary sizes at which their encoding changes. */
+  /**
+   * Creates a payload. Most have one frame. Every sixteenth has more, with boundary sizes at which
+   * their encoding changes.
+   */
   protected content(random: Random, hops: number): Uint8Array[] {
     const bytes = new Uint8Array(HEAD_BYTES + sizeOf(random))
     const number = ++this.#contentCount
@@ -224,7 +231,9 @@ abstract class TalkingWorkload implements Workload {
     if (!lyre.join(group)) lyre.leave(group)
   }
 
-  /** Answers half of the whispers and a third of the shouts, like the tester of the ZeroMQ guide. */
+  /**
+   * Answers half of the whispers and a third of the shouts, like the tester of the ZeroMQ guide.
+   */
   #answer({ slot, random }: AnsweringNode, event: LyreEvent): void {
     switch (event.type) {
       case 'enter':
@@ -244,7 +253,8 @@ abstract class TalkingWorkload implements Workload {
         const { peer, group, content } = event
         const hops = content[0]?.[0] ?? 0
         if (random.chance(1 / 3)) this.whisper(slot, peer.uuid, random)
-        // On average only one member answers. If a third of a large group did, the number of messages would grow without end.
+        // On average only one member answers. If a third of a large group did, the number of
+        // messages would grow without end.
         const members = Math.max(3, slot.lyre.peersInGroup(group).length)
         if (hops > 0 && random.below(members) === 0) this.shout(slot, group, random, hops - 1)
         break
@@ -285,8 +295,8 @@ class Book extends TalkingWorkload {
       else if (slot.state === 'stopped') runNodes.start(slot, { asNew })
     })
 
-    // In a small network, each node changes its groups every second. A large network is limited to ten changes per second in total, because
-    // joins would otherwise dominate the run.
+    // In a small network, each node changes its groups every second. A large network is limited to
+    // ten changes per second in total, because joins would otherwise dominate the run.
     const gapMs = Math.max(1_000, 100 * runNodes.slots.length)
     for (const { index } of runNodes.slots) {
       this.repeat(`groups of ${index}`, gapMs, (random) => {
@@ -332,7 +342,10 @@ class Sealed extends Book {
   readonly #members = drawRotatedNetwork(this.random.fork('members'))
   readonly #neighbours = drawSealedNetwork(this.random.fork('neighbours'))
 
-  /** Of every five nodes, three are in the main sealed network, one is in the open network, and one is in a neighbouring network. */
+  /**
+   * Of every five nodes, three are in the main sealed network, one is in the open network, and one
+   * is in a neighbouring network.
+   */
   override networkOf(index: number): RunNetwork {
     const place = index % 5
     return place < 3 ? this.#members : place === 3 ? OPEN_NETWORK : this.#neighbours
@@ -348,12 +361,18 @@ class Sealed extends Book {
     super.act(runNodes)
   }
 
-  /** Two in five nodes keep running, to show that outsiders cannot separate them. The checker would excuse an exit soon after a start. */
+  /**
+   * Two in five nodes keep running, to show that outsiders cannot separate them. The checker would
+   * excuse an exit soon after a start.
+   */
   protected override isSteady({ index }: NodeSlot): boolean {
     return index % 5 < 2
   }
 
-  /** Appends a canary frame. The checker verifies that programs without the key never receive it in plaintext. */
+  /**
+   * Appends a canary frame. The checker verifies that programs without the key never receive it in
+   * plaintext.
+   */
   protected override content(random: Random, hops: number): Uint8Array[] {
     return [...super.content(random, hops), utf8(SLOT_HEADER)]
   }
@@ -404,7 +423,8 @@ class Flood extends TalkingWorkload {
         const kind = random.below(4)
         const group = random.pick(GROUPS.slice(0, 3))
         if (slot.asleep || slot.state !== 'started') return
-        // Only the first node sends the large message, because a megabyte is slow to simulate if links split data into single bytes.
+        // Only the first node sends the large message, because a megabyte is slow to simulate if
+        // links split data into single bytes.
         if (kind === 0 && index === 0) this.#large(slot, group)
         else if (kind <= 1) for (const one of this.#groups) this.toggle(slot, one)
         else this.#many(slot, group, random)

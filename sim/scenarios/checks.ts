@@ -47,7 +47,10 @@ export class Checks {
     return Object.fromEntries(checks.map(({ name, isMet }) => [name, isMet]))
   }
 
-  /** Evaluates each `always`, and each `sometimes` that was not true yet. @returns the first failure. */
+  /**
+   * Evaluates each `always`, and each `sometimes` that was not true yet.
+   * @returns the first failure.
+   */
   checkNow(): Broken | undefined {
     for (const check of this.#checks) {
       if (check.kind === 'eventually' || (check.kind === 'sometimes' && check.isMet)) continue
@@ -57,7 +60,10 @@ export class Checks {
     return undefined
   }
 
-  /** Evaluates each `eventually` that was not true yet. @returns the first that is still not. */
+  /**
+   * Evaluates each `eventually` that was not true yet.
+   * @returns the first that is still not.
+   */
   checkEnd(): Broken | undefined {
     const open = this.#checks.filter(({ kind, isMet }) => kind === 'eventually' && !isMet)
     return open.map(evaluate).find((broken) => broken !== undefined)
@@ -80,7 +86,8 @@ function evaluate(check: Check): Broken | undefined {
       ...(stack !== undefined && { stack }),
     }
   }
-  // Treat undefined as false, to allow `copy.state?.isDone` while the copy is down. A forgotten `return` shows as a check never met.
+  // Treat undefined as false, to allow `copy.state?.isDone` while the copy is down. A forgotten
+  // `return` shows as a check never met.
   if (kind === 'sometimes' && result === undefined) return undefined
   if (typeof result !== 'boolean') throw wrongResult(check, result)
   check.isMet ||= result

@@ -8,6 +8,7 @@ export function copyNameOf(node: SimulatedNode): string {
   const { process, options, machine } = node as SimulatedNodeRecord
   if (process.application instanceof ExecutionContext) return process.application.name
 
-  // A process gets its execution context after its first node, which in a project is `MACHINE/PROGRAM`.
+  // A process gets its execution context after its first node, which in a project is
+  // `MACHINE/PROGRAM`.
   return options.name?.startsWith(`${machine}/`) ? options.name : machine
 }

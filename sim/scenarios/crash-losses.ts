@@ -1,4 +1,5 @@
-// Records what was lost in each crash of a run: unfinished calls, and data that was not synced to disk.
+// Records what was lost in each crash of a run: unfinished calls, and data that was not synced to
+// disk.
 
 import { posix } from 'node:path'
 import { LOCK } from '../../src/host/disk/folder-lock.ts'

@@ -1,4 +1,5 @@
-// The device list of a scenario. A scenario has one if a program has roles, or if it calls allow() or disallow().
+// The device list of a scenario. A scenario has one if a program has roles, or if it calls allow()
+// or disallow().
 
 import { KEY_ONLY, OWNER, type Right } from '../../protocol/devices/rights.ts'
 import { UsageError } from '../../src/errors.ts'
@@ -11,7 +12,10 @@ import { drawSimulatedKey } from '../world/ciphers.ts'
 
 type Change = readonly [method: 'allow' | 'disallow', role: string, right: Right, pattern?: string]
 
-/** Collects the roles and rules that a scenario declares, then writes the keys and the device list to the disks. */
+/**
+ * Collects the roles and rules that a scenario declares, then writes the keys and the device list
+ * to the disks.
+ */
 export class ScenarioDeviceList {
   readonly #simulation: Simulation
   readonly #changes: Change[] = []
@@ -40,7 +44,10 @@ export class ScenarioDeviceList {
     this.#changes.push(change)
   }
 
-  /** Registers a copy if it has roles, names or the scenario's key. @throws UsageError if its options are invalid or conflict. */
+  /**
+   * Registers a copy if it has roles, names or the scenario's key.
+   * @throws UsageError if its options are invalid or conflict.
+   */
   addCopy(name: string, node: LyreOptions, { roles, nodes }: SimulatedDevice): void {
     if (roles === undefined && nodes === undefined) {
       if (this.#hasKey(node)) this.#members.set(name, {})
@@ -55,7 +62,11 @@ export class ScenarioDeviceList {
     this.#members.set(name, { roles, nodes })
   }
 
-  /** Puts keys and lists on the disks. @param taken the names of all copies. @throws UsageError if a rule or a name is wrong. */
+  /**
+   * Puts keys and lists on the disks.
+   * @param taken the names of all copies.
+   * @throws UsageError if a rule or a name is wrong.
+   */
   async install(taken: readonly string[]): Promise<void> {
     const members = [...this.#members].filter(([, device]) => !isKeyOnly(device))
     let laptop = 'laptop'
@@ -75,7 +86,10 @@ export class ScenarioDeviceList {
     }
   }
 
-  /** The `networkKey` option for a copy. A device gets the path of the key file, because a node looks for its device key beside it. */
+  /**
+   * The `networkKey` option for a copy. A device gets the path of the key file, because a node
+   * looks for its device key beside it.
+   */
   keyOf(name: string, node: LyreOptions): Pick<LyreOptions, 'networkKey'> {
     if (!this.#isWanted || !this.#members.has(name)) return {}
     // Keep a different key that the scenario has given to the copy since its registration.

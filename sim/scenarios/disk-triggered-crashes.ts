@@ -1,5 +1,6 @@
-// Crashes that are triggered by disk calls. The gap between two calls lasts only milliseconds, so a crash at a random time nearly always
-// misses it. A triggered crash also keeps hitting the same call when the shrinker removes other faults.
+// Crashes that are triggered by disk calls. The gap between two calls lasts only milliseconds, so a
+// crash at a random time nearly always misses it. A triggered crash also keeps hitting the same
+// call when the shrinker removes other faults.
 
 import type { FaultOf, Schedule, ScheduledFault } from '../runs/faults/scheduled-fault.ts'
 import type { Simulation } from '../simulation.ts'
@@ -8,16 +9,25 @@ import type { Random } from '../world/random.ts'
 
 type Crash = FaultOf<'crash'>
 
-/** Counting starts at a disk call not made for this long, so that frequent calls (a log) do not hide rare ones (a snapshot). */
+/**
+ * Counting starts at a disk call not made for this long, so that frequent calls (a log) do not hide
+ * rare ones (a snapshot).
+ */
 const RESTS_MS = [0, 0, 2_500, 7_500]
 /** Replacing a file atomically takes eight calls. */
 const CALLS_MAX = 10
 /** The share of triggered crashes that are armed from time 0, when programs create their files. */
 const EARLY_SHARE = 0.1
-/** The delay from the triggering call to the crash: the resolution of virtual time, so that the crash precedes the next call. */
+/**
+ * The delay from the triggering call to the crash: the resolution of virtual time, so that the
+ * crash precedes the next call.
+ */
 const FIRE_DELAY_MS = 0.001
 
-/** For each crash of a schedule, adds one that disk calls trigger. Programs that use no disk do not notice them. */
+/**
+ * For each crash of a schedule, adds one that disk calls trigger. Programs that use no disk do not
+ * notice them.
+ */
 export function addDiskTriggeredCrashes(
   schedule: Schedule,
   machines: readonly string[],
@@ -40,7 +50,9 @@ export function isDiskTriggered(fault: ScheduledFault): fault is Crash {
   return fault.kind === 'crash' && fault.diskCalls !== undefined
 }
 
-/** Counts the disk calls of a run, and schedules each waiting crash once it has seen enough of them. */
+/**
+ * Counts the disk calls of a run, and schedules each waiting crash once it has seen enough of them.
+ */
 export class CrashTriggers implements HistoryObserver {
   readonly #simulation: Simulation
   readonly #fire: (crash: Crash) => void
@@ -57,7 +69,10 @@ export class CrashTriggers implements HistoryObserver {
     this.#counts = new Map(crashes.map((crash) => [crash, 0]))
   }
 
-  /** Fires a triggered crash at once. Call it after each blocking disk call: those take no virtual time, so a timer would be too late. */
+  /**
+   * Fires a triggered crash at once. Call it after each blocking disk call: those take no virtual
+   * time, so a timer would be too late.
+   */
   fireNow(): void {
     this.#due?.()
   }

@@ -1,5 +1,6 @@
-// The execution context of one simulated process: its clock, its random numbers, and where its errors and its output go.
-// AsyncLocalStorage carries the context through every `await`. The body and the checks of a scenario have a context too.
+// The execution context of one simulated process: its clock, its random numbers, and where its
+// errors and its output go. AsyncLocalStorage carries the context through every `await`. The body
+// and the checks of a scenario have a context too.
 
 import { AsyncLocalStorage, AsyncResource } from 'node:async_hooks'
 import type { NodeClock } from '../../src/base/node-clock.ts'
@@ -18,7 +19,10 @@ export type ExecutionClock = Omit<NodeClock, 'bootId'>
 
 /** The callbacks from contexts to their run. */
 export interface ExecutionHandlers {
-  /** The initial time zone of each context. Undefined if contexts use the real zone and it has no IANA name. */
+  /**
+   * The initial time zone of each context. Undefined if contexts use the real zone and it has no
+   * IANA name.
+   */
   readonly zone: TimeZone | undefined
   readonly jobs: JobTracker
   threw(executionContext: ExecutionContext, error: unknown): void
@@ -35,7 +39,10 @@ export interface ExecutionHandlers {
   beginRealIo(executionContext: ExecutionContext, what: string, canStop?: boolean): void
   /** The context uses a socket of `lyre/zeromq`. */
   useSockets?(): void
-  /** The context used random numbers that the seed does not decide. @param call for example `generatePrime()`. */
+  /**
+   * The context used random numbers that the seed does not decide.
+   * @param call for example `generatePrime()`.
+   */
   drawReal(executionContext: ExecutionContext, call: string): void
   /** The context asked for the date or the time of day. */
   readDate(executionContext: ExecutionContext): void
@@ -49,15 +56,24 @@ export interface ExecutionHandlers {
     method: unknown,
     args: Parameters<typeof fetch>,
   ): Promise<Response> | undefined
-  /** The context began work that a crash can interrupt, such as an append to a feed or a service call. */
+  /**
+   * The context began work that a crash can interrupt, such as an append to a feed or a service
+   * call.
+   */
   begin(executionContext: ExecutionContext, ...work: Parameters<WorkWatcher>): void
   /** The context sends a request, or calls a mock. */
   act(executionContext: ExecutionContext, action: BegunAction): void
-  /** Stops virtual time until real work is done. The run then calls each `done`, in the order of the hold() calls. */
+  /**
+   * Stops virtual time until real work is done. The run then calls each `done`, in the order of the
+   * hold() calls.
+   */
   hold(work: Promise<unknown>, done: () => void): void
 }
 
-/** Detects endless loops: limits on each action while virtual time stands still. A loop reaches them in less than a real second. */
+/**
+ * Detects endless loops: limits on each action while virtual time stands still. A loop reaches them
+ * in less than a real second.
+ */
 const SPINS_MAX = {
   'runs callbacks without a delay': 200_000,
   'queues ticks or microtasks': 500_000,
@@ -131,7 +147,10 @@ export class ExecutionContext {
     return executionContexts.run(this, act)
   }
 
-  /** Calls a callback in this context, as an event loop does: an error that it throws counts as uncaught. */
+  /**
+   * Calls a callback in this context, as an event loop does: an error that it throws counts as
+   * uncaught.
+   */
   enter(callback: () => void): void {
     if (this.isOver) return
     try {
@@ -150,7 +169,10 @@ export class ExecutionContext {
     if (!this.isOver) this.handlers.threw(this, error)
   }
 
-  /** Counts a step of what may be an endless loop. @throws UsageError if there were too many at this virtual time. */
+  /**
+   * Counts a step of what may be an endless loop.
+   * @throws UsageError if there were too many at this virtual time.
+   */
   countSpin(what: keyof typeof SPINS_MAX): void {
     const now = this.clock.now()
     if (now !== this.#spinAt) this.#spinShare = 0

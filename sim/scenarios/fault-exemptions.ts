@@ -1,4 +1,5 @@
-// Applies the option `spare`: removes the machines of a program from the faults that it is exempt from.
+// Applies the option `spare`: removes the machines of a program from the faults that it is exempt
+// from.
 
 import { kindOf } from '../runs/faults/kind-registry.ts'
 import { machinesMinOf } from '../runs/faults/schedule.ts'

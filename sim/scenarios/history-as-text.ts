@@ -77,7 +77,10 @@ function quote(frames: Frames): string {
   return `'${shown}' (${bytes.length} bytes, hash ${hash})`
 }
 
-/** Says in a few lines where two runs of one plan first differ. Undefined if their records are the same. */
+/**
+ * Says in a few lines where two runs of one plan first differ. Undefined if their records are the
+ * same.
+ */
 export function firstDifference(
   one: readonly ScenarioRecord[],
   other: readonly ScenarioRecord[],

@@ -1,5 +1,5 @@
-// Emulates the process.nextTick() queue. Node.js runs ticks before promise callbacks. The simulation calls programs from inside a promise
-// callback, where real ticks would run last.
+// Emulates the process.nextTick() queue. Node.js runs ticks before promise callbacks. The
+// simulation calls programs from inside a promise callback, where real ticks would run last.
 
 import { AsyncResource } from 'node:async_hooks'
 
@@ -7,7 +7,10 @@ import { AsyncResource } from 'node:async_hooks'
 export class Ticks {
   #queue: (() => void)[] | undefined
 
-  /** Queues a tick. @returns false outside of a callback, where the real queue already has the right order. */
+  /**
+   * Queues a tick.
+   * @returns false outside of a callback, where the real queue already has the right order.
+   */
   add(tick: () => void): boolean {
     if (this.#queue === undefined) return false
     const resource = new AsyncResource('TickObject', { requireManualDestroy: true })

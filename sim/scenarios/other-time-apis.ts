@@ -1,4 +1,5 @@
-// Virtualizes the APIs that read the time without Date.now() or performance.now(), such as Temporal and `Event.timeStamp`.
+// Virtualizes the APIs that read the time without Date.now() or performance.now(), such as Temporal
+// and `Event.timeStamp`.
 
 import buffer from 'node:buffer'
 import { currentExecutionContext, type ExecutionContext } from './execution-context.ts'

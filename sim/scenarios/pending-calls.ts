@@ -1,5 +1,5 @@
-// Tracks the pending feed appends and other calls of one process. It adds no handler to their promises, because that would hide unhandled
-// rejections, and change the order of the run.
+// Tracks the pending feed appends and other calls of one process. It adds no handler to their
+// promises, because that would hide unhandled rejections, and change the order of the run.
 
 import { inspect } from 'node:util'
 import { type CallSite, captureSite } from '../../src/base/call-site.ts'
@@ -16,7 +16,10 @@ export interface TrackedCall {
 
 /** How many calls may accumulate before the finished ones are removed. */
 const GATHERED_MIN = 64
-/** Enough frames to get past packages such as fs-extra. Each frame costs time in each call, but only a crash formats them. */
+/**
+ * Enough frames to get past packages such as fs-extra. Each frame costs time in each call, but only
+ * a crash formats them.
+ */
 const FRAMES_MAX = 12
 
 /** The work of one process that may still be under way. */
@@ -38,7 +41,9 @@ export class PendingCalls {
     return call
   }
 
-  /** The unfinished calls that the program itself has made. Those that it did not await come first. */
+  /**
+   * The unfinished calls that the program itself has made. Those that it did not await come first.
+   */
   unfinished(): UnfinishedWork[] {
     this.#removeFinished()
     return this.#calls
@@ -69,7 +74,10 @@ function isPending(promise: Promise<unknown>): boolean {
   return /^[^{]*\{\s*<pending>/.test(text)
 }
 
-/** Detects `await`, then() and Promise.all() with a getter on `constructor`, which they read. Follows catch() and finally() chains. */
+/**
+ * Detects `await`, then() and Promise.all() with a getter on `constructor`, which they read.
+ * Follows catch() and finally() chains.
+ */
 function noticeAwait(promise: Promise<unknown>, call: TrackedCall): void {
   const passOn = (key: 'catch' | 'finally'): PropertyDescriptor => ({
     configurable: true,

@@ -1,4 +1,5 @@
-// What goes into one run of a scenario, and what comes out. Plans and verdicts are plain JSON, so they pass between threads.
+// What goes into one run of a scenario, and what comes out. Plans and verdicts are plain JSON, so
+// they pass between threads.
 
 import type { Moment } from '../../src/node/status/simulation-timeline.ts'
 import type { FetchFault } from '../runs/faults/fault-options.ts'
@@ -9,7 +10,10 @@ import type { WifiSettings } from '../world/wifi/settings.ts'
 import type { ProgramProblem } from './scenario.ts'
 import type { RunTime } from './time/start.ts'
 
-/** A run that measures WiFi airtime with `count` copies of one program. It has no faults and no checks. */
+/**
+ * A run that measures WiFi airtime with `count` copies of one program. It has no faults and no
+ * checks.
+ */
 export interface CapacityTrial {
   readonly program: string
   readonly count: number
@@ -35,9 +39,15 @@ export interface ScenarioPlan {
 
 /** Why a run failed. */
 export interface ScenarioFailure {
-  /** `always` or `eventually`: a check failed. `error`: a program threw an error that nothing caught, or did not start. */
+  /**
+   * `always` or `eventually`: a check failed. `error`: a program threw an error that nothing
+   * caught, or did not start.
+   */
   readonly kind: 'always' | 'eventually' | 'error'
-  /** The name of the check, or for an error a name such as `till does not throw`. Two failures with the same name are the same. */
+  /**
+   * The name of the check, or for an error a name such as `till does not throw`. Two failures with
+   * the same name are the same.
+   */
   readonly check: string
   /** Virtual milliseconds. */
   readonly at: number
@@ -45,7 +55,9 @@ export interface ScenarioFailure {
   readonly text: string
   /** The copy of a program that failed, such as `till-2`. */
   readonly program?: string
-  /** The lines of the stack that are outside of Node.js and the simulator, if something was thrown. */
+  /**
+   * The lines of the stack that are outside of Node.js and the simulator, if something was thrown.
+   */
   readonly stack?: string
   /** The problems that nodes had at that time, if there were any. */
   readonly problems?: readonly ProgramProblem[]
@@ -145,17 +157,29 @@ export interface ScenarioVerdict {
   readonly checks: readonly string[]
   /** For each `sometimes` check, whether it was true in this run. */
   readonly sometimes: Readonly<Record<string, boolean>>
-  /** Warnings about the programs: unrepeatable actions such as real I/O, misspelt options, and loops that still fail. */
+  /**
+   * Warnings about the programs: unrepeatable actions such as real I/O, misspelt options, and loops
+   * that still fail.
+   */
   readonly warnings: readonly string[]
-  /** A tip on how the scenario could cover more of its programs' code. It is not a warning, because nothing is wrong. */
+  /**
+   * A tip on how the scenario could cover more of its programs' code. It is not a warning, because
+   * nothing is wrong.
+   */
   readonly hint?: string
   /** The timers of the programs. Missing unless the run has passed. */
   readonly timers?: readonly TimerResult[]
   /** Missing if all programs are functions. */
   readonly hasFiles?: true
-  /** The calls whose random numbers the seed does not decide, each as a sentence. Missing if there were none. */
+  /**
+   * The calls whose random numbers the seed does not decide, each as a sentence. Missing if there
+   * were none.
+   */
   readonly realRandomness?: readonly string[]
-  /** The faults that took effect. A plan with only these faults repeats the run, unless a crash came between two blocking calls. */
+  /**
+   * The faults that took effect. A plan with only these faults repeats the run, unless a crash came
+   * between two blocking calls.
+   */
   readonly played: Schedule
   readonly plan: ScenarioPlan
 }
@@ -185,7 +209,9 @@ export interface ScenarioWatch {
   progress?(progress: { readonly virtualMs: number; readonly ofMs: number }): void
   /** Receives what happens, in words for people. serveRun() of `lyre/web` shows it. */
   moment?(moment: Moment): void
-  /** Receives the records that firstDifference() compares. This makes the run several times slower. */
+  /**
+   * Receives the records that firstDifference() compares. This makes the run several times slower.
+   */
   record?(record: ScenarioRecord): void
   /** Receives what programs print. Without it, they print nothing. */
   output?(output: ScenarioOutput): void

@@ -1,4 +1,5 @@
-// One copy (instance) of a program on its machine. Each start is a new process with a new node and a new execution context (see execution-context.ts).
+// One copy (instance) of a program on its machine. Each start is a new process with a new node and
+// a new execution context (see execution-context.ts).
 
 import { UsageError } from '../../src/errors.ts'
 import type { Lyre } from '../../src/node/lyre.ts'
@@ -39,7 +40,10 @@ export interface SharedByCopies {
   /** Adds a warning to the result of the run, once. */
   warn(text: string): void
   calm(): boolean
-  /** Called after a program has made a blocking disk call. Fires the crash that this call has triggered, if any. */
+  /**
+   * Called after a program has made a blocking disk call. Fires the crash that this call has
+   * triggered, if any.
+   */
   blocked(): void
   /** True before the first fault, and again once the recovery period (the calm) has begun. */
   isUndisturbed(): boolean
@@ -136,12 +140,16 @@ export class ProgramInstance implements ProgramCopy<unknown> {
     })
   }
 
-  /** Kills the process, so its node sends no goodbye. @returns a function that starts the next process. */
+  /**
+   * Kills the process, so its node sends no goodbye.
+   * @returns a function that starts the next process.
+   */
   crash(by: CrashKind, kept?: KeptIdentity): Repair {
     const { simulation } = this.#shared
     simulation.crash(this.lyre as Lyre, { by })
     this.end()
-    // Restart in a separate step, so that no fault due at the same time hits the node while it starts.
+    // Restart in a separate step, so that no fault due at the same time hits the node while it
+    // starts.
     return () => void simulation.schedule(0, () => this.start(kept))
   }
 
@@ -167,7 +175,8 @@ export class ProgramInstance implements ProgramCopy<unknown> {
         name: node.name ?? name,
       }
       if (crashed === undefined) return simulation.createLyre(options, { machine: name })
-      // Restart with the current options: a process rereads its settings at each start, and an operator may have changed them.
+      // Restart with the current options: a process rereads its settings at each start, and an
+      // operator may have changed them.
       Object.assign((simulation.node(crashed) as SimulatedNodeRecord).options, options)
       return simulation.restart(crashed, kept)
     } catch (error) {
@@ -177,7 +186,8 @@ export class ProgramInstance implements ProgramCopy<unknown> {
   }
 
   #startNode({ lyre, record, executionContext }: CopyProcess): void {
-    // Do nothing if the program has already started the node itself, even if it has stopped the node since.
+    // Do nothing if the program has already started the node itself, even if it has stopped the
+    // node since.
     if (executionContext.isOver || record.port !== undefined) return
     lyre.start().then(
       () => {
@@ -192,7 +202,10 @@ export class ProgramInstance implements ProgramCopy<unknown> {
     )
   }
 
-  /** Retries later, as a service manager does. At time 0 no fault has happened, so an error there means that the options are wrong. */
+  /**
+   * Retries later, as a service manager does. At time 0 no fault has happened, so an error there
+   * means that the options are wrong.
+   */
   #retry(error: unknown): void {
     const { simulation, handlers } = this.#shared
     this.startError = error

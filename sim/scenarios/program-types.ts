@@ -16,49 +16,68 @@ declare global {
   }
 }
 
-/** Answers the requests of fetch() in place of a server. It belongs to the scenario, so no crash touches it. */
+/**
+ * Answers the requests of fetch() in place of a server. It belongs to the scenario, so no crash
+ * touches it.
+ */
 export type FetchHandler = (request: Request) => Response | Promise<Response>
 
 /** What a program gets at each start. */
 export interface ProgramContext {
   /**
-   * A new node with the name of this copy. It starts when the program has returned, so no handler misses an event. To start it earlier,
-   * call `await lyre.start()`. It starts after one virtual second at the latest.
+   * A new node with the name of this copy. It starts when the program has returned, so no handler
+   * misses an event. To start it earlier, call `await lyre.start()`. It starts after one virtual
+   * second at the latest.
    */
   readonly lyre: Lyre
-  /** The disk of the machine. It outlives the process, but a power cut may lose data that was not synced. */
+  /**
+   * The disk of the machine. It outlives the process, but a power cut may lose data that was not
+   * synced.
+   */
   readonly disk: Disk
   /** Whether the faults are over. Begin no new work then, so that `eventually` can become true. */
   calm(): boolean
-  /** The name of this copy, of its machine and of its node: `store`, or with `count`, `till-1`, `till-2` and so on. */
+  /**
+   * The name of this copy, of its machine and of its node: `store`, or with `count`, `till-1`,
+   * `till-2` and so on.
+   */
   readonly name: string
   /** The number of this copy, from 0. */
   readonly index: number
   /** How often this copy ran before. 0 at its first start. */
   readonly restarts: number
-  /** Aborted after the process has ended. Its node, disk and timers are dead by then, so use the signal to update scenario variables. */
+  /**
+   * Aborted after the process has ended. Its node, disk and timers are dead by then, so use the
+   * signal to update scenario variables.
+   */
   readonly signal: AbortSignal
 }
 
 /** The options of a program. */
 export interface ProgramOptions {
-  /** How many copies run, each on its own machine: 1 to 1,000. Default: one, whose name has no number. */
+  /**
+   * How many copies run, each on its own machine: 1 to 1,000. Default: one, whose name has no
+   * number.
+   */
   readonly count?: number | undefined
-  /** The options of its node, as for createLyre(), or a function that returns them for each copy. */
+  /**
+   * The options of its node, as for createLyre(), or a function that returns them for each copy.
+   */
   readonly node?:
     | LyreOptions
     | ((copy: { readonly name: string; readonly index: number }) => LyreOptions)
     | undefined
   /**
-   * Makes each copy's machine a device with the copy's name and these roles. The role `owner` may change the device list. With `key-only`
-   * as its only role, the machine gets the network key but no device key.
+   * Makes each copy's machine a device with the copy's name and these roles. The role `owner` may
+   * change the device list. With `key-only` as its only role, the machine gets the network key but
+   * no device key.
    */
   readonly roles?: readonly string[] | undefined
   /** Further names that the device list allows for its node, besides the name of the copy. */
   readonly nodes?: readonly string[] | undefined
   /**
-   * Mock servers for its fetch(): a handler for each address such as `https://cloud.example/api`, or one for all addresses. Random faults
-   * hit these requests.
+   * Mock servers for its fetch(): a handler for each address such as `https://cloud.example/api`,
+   * or one for all addresses. Random faults hit these requests.
    */
   readonly fetch?: FetchHandler | Readonly<Record<string, FetchHandler>> | undefined
   /** The faults that never hit it, or true for all. Default: none. */
@@ -80,8 +99,8 @@ export interface ProgramCopy<State> {
 /** The copies of a program. */
 export interface Programs<State> {
   /**
-   * The return values of the copies that are running (not starting, paused or down). Their methods and getters see the clock of their own
-   * machine.
+   * The return values of the copies that are running (not starting, paused or down). Their methods
+   * and getters see the clock of their own machine.
    */
   readonly running: readonly State[]
   /** All copies, in the order of their index. */

@@ -1,4 +1,5 @@
-// Notices when a program begins real I/O. Virtual time does not wait for it, so the run cannot be repeated.
+// Notices when a program begins real I/O. Virtual time does not wait for it, so the run cannot be
+// repeated.
 
 import { createHook, type HookCallbacks } from 'node:async_hooks'
 import { currentExecutionContext } from './execution-context.ts'
@@ -29,7 +30,10 @@ const ADVICE: ReadonlyMap<string, string> = new Map([
 
 const NO_WAIT = 'Virtual time does not wait for real I/O, and faults do not reach it.'
 
-/** Reports real I/O to the execution context that begins it. @returns a function that ends this. */
+/**
+ * Reports real I/O to the execution context that begins it.
+ * @returns a function that ends this.
+ */
 export function watchRealIo(): () => void {
   const options: HookCallbacks & { readonly trackPromises: boolean } = {
     // Hooks slow down each promise. Earlier versions of Node.js ignore this option.
@@ -45,7 +49,10 @@ export function watchRealIo(): () => void {
   return () => void hook.disable()
 }
 
-/** The warning about real I/O. @param site the line that began it, if it is known. */
+/**
+ * The warning about real I/O.
+ * @param site the line that began it, if it is known.
+ */
 export function describeRealIo(who: string, what: string, site: string | undefined): string {
   const advice = ADVICE.get(what) ?? 'Give the program a stand-in in the scenario'
   return (

@@ -1,4 +1,5 @@
-// Passes the events of a run to its `ScenarioWatch`. The callbacks run outside of all execution contexts, so their timers and output are real.
+// Passes the events of a run to its `ScenarioWatch`. The callbacks run outside of all execution
+// contexts, so their timers and output are real.
 
 import { basename } from 'node:path'
 import type { MomentKind } from '../../src/node/status/simulation-timeline.ts'

@@ -1,4 +1,5 @@
-// One run of a scenario in this thread: a period with faults (the storm), then a recovery period (the calm). Checks watch its programs.
+// One run of a scenario in this thread: a period with faults (the storm), then a recovery period
+// (the calm). Checks watch its programs.
 
 import { checkType } from '../../src/base/argument-checks.ts'
 import { isOptionWarning, refuseUnknownOptions } from '../../src/base/unknown-options.ts'
@@ -59,19 +60,34 @@ import { installVirtualGlobals } from './virtual-globals.ts'
 
 const STORM_MS = 60_000
 const CALM_MS = 50_000
-/** Grace period for `eventually` after the calm. At any single moment, even a correct program may have a message in flight. */
+/**
+ * Grace period for `eventually` after the calm. At any single moment, even a correct program may
+ * have a message in flight.
+ */
 const GRACE_MS = 5_000
 const SLICE_MS = 1_000
 const TIME_MS_MAX = 1e12
-/** In a capacity trial, each node gets this time to connect to each earlier one, so that the WiFi channel does not saturate. */
+/**
+ * In a capacity trial, each node gets this time to connect to each earlier one, so that the WiFi
+ * channel does not saturate.
+ */
 const CONNECT_MS = 10
-/** The most random jitter that is added to each start, so that the timers of the programs do not fire together. */
+/**
+ * The most random jitter that is added to each start, so that the timers of the programs do not
+ * fire together.
+ */
 const START_GAP_MS = 200
-/** Above this airtime share, the next node's start is delayed, in steps. Once a delay reaches the maximum, later nodes do not wait. */
+/**
+ * Above this airtime share, the next node's start is delayed, in steps. Once a delay reaches the
+ * maximum, later nodes do not wait.
+ */
 const SATURATED_SHARE = 0.9
 const SATURATION_STEP_MS = 200
 const SATURATION_WAIT_MS_MAX = 10_000
-/** A trial ends early once the channel has been saturated this long, or a third of `stormMs` if longer. Saturated runs are slow. */
+/**
+ * A trial ends early once the channel has been saturated this long, or a third of `stormMs` if
+ * longer. Saturated runs are slow.
+ */
 const FULL_MS_MIN = 20_000
 /** The time from the last start to the measurement. */
 const SETTLE_MS = 30_000
@@ -185,7 +201,10 @@ interface RunOptions {
   readonly probed?: readonly JobTimes[]
   /** The virtual time at which to stop early. */
   readonly untilMs?: number
-  /** Called when the faults begin. Lyre's own tests use it to inject faults that a schedule cannot express. */
+  /**
+   * Called when the faults begin. Lyre's own tests use it to inject faults that a schedule cannot
+   * express.
+   */
   readonly begin?: (simulation: Simulation) => void
 }
 
@@ -233,7 +252,10 @@ class ScenarioRun {
   #failure: ScenarioFailure | undefined
   #refusal: UsageError | undefined
   #hint: string | undefined
-  /** The last output that contained a stack trace. Kept because frameworks often print an error instead of rethrowing it. */
+  /**
+   * The last output that contained a stack trace. Kept because frameworks often print an error
+   * instead of rethrowing it.
+   */
   #printed: ScenarioOutput | undefined
   /** How long the WiFi channel has been saturated in a capacity trial. */
   #fullMs = 0
@@ -394,7 +416,10 @@ class ScenarioRun {
     await this.#passUnlessFull(this.#calmAt)
   }
 
-  /** Advances time to `endAt`. A capacity run with several copies of a program ends early if the WiFi stays saturated. */
+  /**
+   * Advances time to `endAt`. A capacity run with several copies of a program ends early if the
+   * WiFi stays saturated.
+   */
   async #passUnlessFull(endAt: number): Promise<void> {
     const simulation = this.#simulation
     const { stormMs, capacity } = this.#plan
@@ -414,7 +439,10 @@ class ScenarioRun {
     await this.#pass(endAt)
   }
 
-  /** Waits until the WiFi channel is no longer saturated, at most SATURATION_WAIT_MS_MAX. @returns the time waited. */
+  /**
+   * Waits until the WiFi channel is no longer saturated, at most SATURATION_WAIT_MS_MAX.
+   * @returns the time waited.
+   */
   async #awaitClearAir(): Promise<number> {
     const simulation = this.#simulation
     let waitedMs = 0
@@ -443,7 +471,8 @@ class ScenarioRun {
       const cancel = simulation.schedule(Math.min(SLICE_MS, endAt - simulation.now), () => {
         isSliceOver = true
       })
-      // The simulation calls this after all events of one instant, so checks see no intermediate state.
+      // The simulation calls this after all events of one instant, so checks see no intermediate
+      // state.
       const isPaused = () => {
         if (this.#held.length > 0) return true
         isEnded = this.#hasRun ? this.#runChecks() || isDone() : this.#isOver
@@ -467,7 +496,8 @@ class ScenarioRun {
   /** @returns whether the run is over. */
   #runChecks(): boolean {
     this.#hasRun = false
-    // This microtask detects that a program has run: the simulation drains microtasks only after calling a program, which few steps do.
+    // This microtask detects that a program has run: the simulation drains microtasks only after
+    // calling a program, which few steps do.
     void Promise.resolve().then(() => {
       this.#hasRun = true
     })
@@ -534,7 +564,8 @@ class ScenarioRun {
         if (!this.#isOver) this.#refusal = error
       },
       print: ({ name }, text) => {
-        // Report misspelt options as warnings of the run, because a sweep hides what programs print.
+        // Report misspelt options as warnings of the run, because a sweep hides what programs
+        // print.
         if (isOptionWarning(text)) this.#warnings.set(text, text.trimEnd())
         if (/\n\s+at /.test(text)) this.#printed = { at: this.#simulation.now, name, text }
         this.#effectCount++

@@ -25,7 +25,10 @@ export class ScenarioDefinition {
   readonly checks = new Checks()
   /** By their names, in the order in which they start. */
   readonly copies = new Map<string, AnyCopy>()
-  /** The programs whose `running` was read. If such a program never returns, `running` is empty and a check may pass vacuously. */
+  /**
+   * The programs whose `running` was read. If such a program never returns, `running` is empty and
+   * a check may pass vacuously.
+   */
   readonly #watched = new Set<string>()
   readonly #shared: SharedByCopies
   readonly #trial: CapacityTrial | undefined
@@ -83,12 +86,18 @@ export class ScenarioDefinition {
     return [...this.copies.values()].some((copy) => copy instanceof FileCopy)
   }
 
-  /** Loads the programs that are files. @throws UsageError if one cannot be loaded. */
+  /**
+   * Loads the programs that are files.
+   * @throws UsageError if one cannot be loaded.
+   */
   load(): Promise<void> {
     return FileCopy.load([...this.copies.values()].filter((copy) => copy instanceof FileCopy))
   }
 
-  /** The first failure after the recovery period. Start failures come first: a check of `running` may pass because a copy is missing. */
+  /**
+   * The first failure after the recovery period. Start failures come first: a check of `running`
+   * may pass because a copy is missing.
+   */
   checkEnd(): Broken | undefined {
     const broken = this.checks.checkEnd()
     for (const copy of this.copies.values()) {
@@ -132,7 +141,10 @@ export class ScenarioDefinition {
     return problems
   }
 
-  /** The warnings about loops whose last round has failed. every() catches their errors, so nothing else would show them. */
+  /**
+   * The warnings about loops whose last round has failed. every() catches their errors, so nothing
+   * else would show them.
+   */
   failingLoops(): string[] {
     const warnings = this.problems()
       .filter(({ code }) => code === 'round-failed')

@@ -1,5 +1,6 @@
-// Makes key generation repeatable, because OpenSSL has its own random generator. Keys that are plain random bytes are derived from the
-// seed. Other uses of that generator are recorded, so that the report can list them if two runs differ.
+// Makes key generation repeatable, because OpenSSL has its own random generator. Keys that are
+// plain random bytes are derived from the seed. Other uses of that generator are recorded, so that
+// the report can list them if two runs differ.
 
 import crypto, { type KeyObject } from 'node:crypto'
 import type { Random } from '../world/random.ts'
@@ -31,10 +32,16 @@ const KEY_BYTES: ReadonlyMap<unknown, number> = new Map([
 const PKCS8 = { type: 'pkcs8', format: 'der' } as const
 const { generateKeyPairSync } = crypto
 
-/** Keys use a separate random stream, so generating one does not change the program's other random numbers. */
+/**
+ * Keys use a separate random stream, so generating one does not change the program's other random
+ * numbers.
+ */
 const randoms = new WeakMap<ExecutionContext, Random>()
 
-/** Call this after the thread-pool functions are replaced, because their wrappers call the originals outside of the execution context. */
+/**
+ * Call this after the thread-pool functions are replaced, because their wrappers call the originals
+ * outside of the execution context.
+ */
 export function replaceKeys(replace: Replace): void {
   replacePairs(replace)
   replace(crypto, 'generateKeySync', (executionContext, _, real) =>
@@ -52,7 +59,8 @@ function replacePairs(replace: Replace): void {
     call: string,
     [type, options]: unknown[],
   ): boolean => {
-    // An encrypted private key cannot be made repeatable, because its encryption uses a random salt.
+    // An encrypted private key cannot be made repeatable, because its encryption uses a random
+    // salt.
     const isPlain = (options as Encodings | undefined)?.privateKeyEncoding?.cipher === undefined
     if (KEY_BYTES.has(type) && isPlain) return true
     executionContext.handlers.drawReal(executionContext, `${call}('${String(type)}')`)

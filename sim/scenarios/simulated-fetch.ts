@@ -1,4 +1,5 @@
-// Simulates fetch(): passes requests to the handlers of a scenario, and their responses back. There is no HTTP on the wire.
+// Simulates fetch(): passes requests to the handlers of a scenario, and their responses back. There
+// is no HTTP on the wire.
 
 import { inspect } from 'node:util'
 import { withSite } from '../../src/base/call-site.ts'
@@ -34,12 +35,22 @@ interface Call {
 
 /** The one-way latency without a fault. */
 const LATENCY_MS = 50
-/** How many requests hit by a fault are kept. The cause of a failure is nearly always among the last. */
+/**
+ * How many requests hit by a fault are kept. The cause of a failure is nearly always among the
+ * last.
+ */
 const HITS_MAX = 5
-/** Stack frames kept per request. The bug is often not at the fetch() itself, but in a caller of the helper around it. */
+/**
+ * Stack frames kept per request. The bug is often not at the fetch() itself, but in a caller of the
+ * helper around it.
+ */
 const SITES_MAX = 3
 
-/** Parses the option `fetch` into its handlers. @returns undefined if it is not set. @throws UsageError if it is invalid. */
+/**
+ * Parses the option `fetch` into its handlers.
+ * @returns undefined if it is not set.
+ * @throws UsageError if it is invalid.
+ */
 export function serversOf({ fetch: given }: Pick<ProgramOptions, 'fetch'>): Servers | undefined {
   if (given === undefined) return undefined
   // Node.js loads these classes at their first use, which must not happen in a simulated process.
@@ -88,7 +99,8 @@ export class SimulatedFetch {
 
   /** Lets a fault hit the requests that begin from now on. */
   disturb(given: FaultOf<'fetch'>): Repair {
-    // Copy the fault to give it its own identity, because a schedule may contain the same object twice.
+    // Copy the fault to give it its own identity, because a schedule may contain the same object
+    // twice.
     const fault = { ...given }
     this.#faults.push(fault)
     return () => {
@@ -120,7 +132,8 @@ export class SimulatedFetch {
 
     const fault = this.#faults.findLast(({ machines }) => machines.includes(name))
     const answer = new Promise<Response>((resolve, reject) => {
-      // Prefer the caller's signal, because `request.signal` stops following it once the Request is garbage-collected.
+      // Prefer the caller's signal, because `request.signal` stops following it once the Request is
+      // garbage-collected.
       const signal = args[1]?.signal ?? request.signal
       const abort = (): unknown => executionContext.isOver || reject(signal.reason)
       signal.addEventListener('abort', abort)
@@ -146,7 +159,8 @@ export class SimulatedFetch {
     })
     if (fault !== undefined) {
       const hit = { at: this.#now, name, text: describe(), how: fault.how, work }
-      // Keep one hit per fault type and stack, so that retries do not evict the first attempt, whose stack shows the original caller.
+      // Keep one hit per fault type and stack, so that retries do not evict the first attempt,
+      // whose stack shows the original caller.
       const others = this.#hits.filter(
         (one) => one.how !== hit.how || one.work.caller.stack !== work.caller.stack,
       )
@@ -160,7 +174,10 @@ export class SimulatedFetch {
     return this.#context.executionContext.clock.now()
   }
 
-  /** Uses the timers of the calling process, so a crash loses a request that is still in flight, and any response. */
+  /**
+   * Uses the timers of the calling process, so a crash loses a request that is still in flight, and
+   * any response.
+   */
   async #exchange({ executionContext, request, handler, fault }: Call): Promise<Response> {
     const heldMs = fault?.how === 'delay' ? fault.at + fault.ms - this.#now : 0
     const travel = (): Promise<void> =>
@@ -177,7 +194,10 @@ export class SimulatedFetch {
     return fault?.how === 'lost' ? Response.error() : response
   }
 
-  /** If the handler throws, the run fails with an error of the scenario, and the program gets no response. */
+  /**
+   * If the handler throws, the run fails with an error of the scenario, and the program gets no
+   * response.
+   */
   #serve(handler: FetchHandler, request: Request): Promise<Response> {
     const { executionContext } = this.#context
     const serve = async (): Promise<Response> => {
@@ -209,7 +229,9 @@ function isBelow(url: string, address: string): boolean {
   return address === '' || (url.startsWith(address) && /^([/?#]|$)/.test(url.slice(address.length)))
 }
 
-/** The error that Node.js's fetch() throws for a network failure. The error code is on its `cause`. */
+/**
+ * The error that Node.js's fetch() throws for a network failure. The error code is on its `cause`.
+ */
 function networkError(fault: FaultOf<'fetch'> | undefined): TypeError {
   const [call, code] = fault?.how === 'lost' ? ['read', 'ECONNRESET'] : ['connect', 'ECONNREFUSED']
   const cause = Object.assign(new Error(`${call} ${code}`), { code })

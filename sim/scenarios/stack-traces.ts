@@ -9,7 +9,10 @@ const CAUSES_MAX = 5
 /** Matches the names of built-in errors, which a subclass inherits unless it sets its own name. */
 const BUILT_IN_NAME = /^(Aggregate|Eval|Range|Reference|Syntax|Type|URI)?Error$/
 
-/** The folders of Lyre's own code, derived from this file's path. It runs from `sim/` in the sources or the build, or from a chunk. */
+/**
+ * The folders of Lyre's own code, derived from this file's path. It runs from `sim/` in the sources
+ * or the build, or from a chunk.
+ */
 const OWN = ((): readonly string[] => {
   const path = placeOf(framesOf(new Error().stack)[0] ?? '').replaceAll('\\', '/')
   const [, build] = /^(.*\/dist\/)(?:[^/]+\/){0,2}[^/]+$/.exec(path) ?? []
@@ -35,7 +38,10 @@ function isOfUser(frame: string): boolean {
   return !OWN.some((folder) => place.startsWith(folder))
 }
 
-/** The frames of an error that are outside of Node.js and Lyre, or all frames if there are none. Undefined without a stack. */
+/**
+ * The frames of an error that are outside of Node.js and Lyre, or all frames if there are none.
+ * Undefined without a stack.
+ */
 export function userStack(error: unknown): string | undefined {
   const frames = framesOf((error as { readonly stack?: unknown } | null | undefined)?.stack)
   const own = frames.filter(isOfUser)
@@ -81,7 +87,10 @@ export function isInPackage({ stack }: { readonly stack?: unknown }): boolean {
   return framesOf(stack).find(isOfUser)?.includes('node_modules') === true
 }
 
-/** Raises Error.stackTraceLimit, so that stacks reach the user's code. @returns a function that restores the limit. */
+/**
+ * Raises Error.stackTraceLimit, so that stacks reach the user's code.
+ * @returns a function that restores the limit.
+ */
 export function deepenStacks(): () => void {
   const before = Error.stackTraceLimit
   Error.stackTraceLimit = Math.max(before, FRAMES_MAX)

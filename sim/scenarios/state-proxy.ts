@@ -1,11 +1,15 @@
-// Exposes a program's state to checks. Its methods run on their own machine's clock even when a check calls them, because a method such as
-// `isLeader()` compares the current time with a time that it read earlier.
+// Exposes a program's state to checks. Its methods run on their own machine's clock even when a
+// check calls them, because a method such as `isLeader()` compares the current time with a time
+// that it read earlier.
 
 import type { ExecutionContext } from './execution-context.ts'
 
 const states = new WeakMap<object, object>()
 
-/** A proxy whose methods and getters run in the execution context. Maps, arrays and other built-in objects read no clock, and stay as they are. */
+/**
+ * A proxy whose methods and getters run in the execution context. Maps, arrays and other built-in
+ * objects read no clock, and stay as they are.
+ */
 export function viewOf<State>(state: State, executionContext: ExecutionContext): State {
   if (typeof state === 'function')
     return inExecutionContext(state, undefined, executionContext) as State
@@ -27,7 +31,10 @@ export function viewOf<State>(state: State, executionContext: ExecutionContext):
   return view
 }
 
-/** Unwraps `this` and the arguments before the call, because private fields cannot be read through a proxy. */
+/**
+ * Unwraps `this` and the arguments before the call, because private fields cannot be read through a
+ * proxy.
+ */
 function inExecutionContext(
   method: object,
   state: object | undefined,

@@ -7,13 +7,19 @@ import type { Job } from './jobs/job.ts'
 
 const DELAY_MS_MAX = 2 ** 31 - 1
 
-/** The timers that a program has converted to numeric ids. The ids are negative, so that they never collide with real timers. */
+/**
+ * The timers that a program has converted to numeric ids. The ids are negative, so that they never
+ * collide with real timers.
+ */
 const numbered = new WeakMap<
   ExecutionContext,
   { readonly timers: Map<number, Timeout>; count: number }
 >()
 
-/** What setTimeout(), setInterval() and setImmediate() return in an execution context. Stacks show its name, as in Node.js. */
+/**
+ * What setTimeout(), setInterval() and setImmediate() return in an execution context. Stacks show
+ * its name, as in Node.js.
+ */
 export class Timeout {
   readonly #executionContext: ExecutionContext
   readonly #callback: () => void
@@ -27,7 +33,10 @@ export class Timeout {
   readonly #isJob: boolean
   #job: Job | undefined
   #cancel: (() => void) | undefined
-  /** A generation counter to ignore stale callbacks, because a callback that came due during a pause can no longer be cancelled. */
+  /**
+   * A generation counter to ignore stale callbacks, because a callback that came due during a pause
+   * can no longer be cancelled.
+   */
   #setCount = 0
   #number: number | undefined
   #hasRef = true
@@ -149,7 +158,10 @@ function abortError({ reason }: AbortSignal): Error {
   return Object.assign(error, { name: 'AbortError', code: 'ABORT_ERR' })
 }
 
-/** Like setTimeout() and setImmediate() of `node:timers/promises`. In a process that has ended, it never settles. */
+/**
+ * Like setTimeout() and setImmediate() of `node:timers/promises`. In a process that has ended, it
+ * never settles.
+ */
 export function wait<Value>(
   executionContext: ExecutionContext,
   kind: 'timeout' | 'immediate',
@@ -170,7 +182,9 @@ export function wait<Value>(
   })
 }
 
-/** Like setInterval() of `node:timers/promises`: a slow reader gets all ticks that it has missed. */
+/**
+ * Like setInterval() of `node:timers/promises`: a slow reader gets all ticks that it has missed.
+ */
 export async function* ticks<Value>(
   executionContext: ExecutionContext,
   { ms, value, signal }: TimerOptions & { readonly ms?: number | undefined; readonly value: Value },

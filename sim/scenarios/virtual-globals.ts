@@ -1,5 +1,6 @@
-// Replaces the timers, clocks and random numbers of this thread by functions that ask for the current execution context. Outside of an execution context
-// they call the real ones. They stay installed, because modules keep the references that they took when they were imported.
+// Replaces the timers, clocks and random numbers of this thread by functions that ask for the
+// current execution context. Outside of an execution context they call the real ones. They stay
+// installed, because modules keep the references that they took when they were imported.
 
 import { AsyncResource } from 'node:async_hooks'
 import nodeCrypto from 'node:crypto'
@@ -32,8 +33,8 @@ const FILE_CHANGES = [
 let isInstalled = false
 
 /**
- * Makes timers, clocks and random numbers virtual for the code of scenarios, and leaves them real for all other code. Call it before
- * you import a scenario. It is idempotent.
+ * Makes timers, clocks and random numbers virtual for the code of scenarios, and leaves them real
+ * for all other code. Call it before you import a scenario. It is idempotent.
  */
 export function installVirtualGlobals(): void {
   if (isInstalled) return
@@ -74,7 +75,8 @@ export function installVirtualGlobals(): void {
 
 /**
  * Replaces a method by one that is virtual in an execution context.
- * @param virtual gets the execution context, the arguments, and a function that calls the real method, by default with the same arguments.
+ * @param virtual gets the execution context, the arguments, and a function that calls the real
+ *   method, by default with the same arguments.
  */
 function replace<Args extends unknown[]>(
   owner: object,
@@ -96,7 +98,10 @@ function replace<Args extends unknown[]>(
   if (!Reflect.set(owner, key, value)) Reflect.defineProperty(owner, key, { value })
 }
 
-/** Replaces a constant property by a getter that returns a virtual value inside an execution context. */
+/**
+ * Replaces a constant property by a getter that returns a virtual value inside an execution
+ * context.
+ */
 function replaceValue(
   owner: object,
   key: string,
@@ -157,7 +162,10 @@ function replaceTimers(): void {
   })
 }
 
-/** Virtualizes `node:timers/promises`. This also covers util.promisify() of the timer functions, which returns the same functions. */
+/**
+ * Virtualizes `node:timers/promises`. This also covers util.promisify() of the timer functions,
+ * which returns the same functions.
+ */
 function replacePromisedTimers(): void {
   type Args = [ms?: number, value?: unknown, options?: TimerOptions]
   replace(promises, 'setTimeout', (executionContext, [ms, value, options]: Args) =>
@@ -189,7 +197,8 @@ function read(executionContext: ExecutionContext, clock: 'now' | 'wall' | 'uptim
 function replaceClocks(): void {
   const RealDate = Date
   replace(RealDate, 'now', (executionContext) => read(executionContext, 'wall'))
-  // Use a proxy, so that `instanceof Date` stays true for dates that were created earlier, or by Node.js.
+  // Use a proxy, so that `instanceof Date` stays true for dates that were created earlier, or by
+  // Node.js.
   globalThis.Date = new Proxy(RealDate, {
     apply: () => String(new Date()),
     construct(target, args, newTarget) {
@@ -249,7 +258,10 @@ function fraction({ random }: ExecutionContext): number {
   return ((random.u32() >>> 5) * 2 ** 26 + (random.u32() >>> 6)) / 2 ** 53
 }
 
-/** Overwrites a buffer with seeded random bytes. The real function fills it first, so that Node.js validates the arguments. */
+/**
+ * Overwrites a buffer with seeded random bytes. The real function fills it first, so that Node.js
+ * validates the arguments.
+ */
 function refill(
   executionContext: ExecutionContext,
   filled: unknown,
@@ -314,7 +326,9 @@ function replaceRandomness(): void {
   )
 }
 
-/** Stops virtual time until real work is done, and then schedules `done` in the execution context. */
+/**
+ * Stops virtual time until real work is done, and then schedules `done` in the execution context.
+ */
 function awaitWork(
   executionContext: ExecutionContext,
   work: Promise<unknown>,
@@ -323,7 +337,9 @@ function awaitWork(
   executionContext.handlers.hold(work, () => executionContext.clock.defer(done))
 }
 
-/** These functions run in the thread pool, and the real time that they take differs from run to run. */
+/**
+ * These functions run in the thread pool, and the real time that they take differs from run to run.
+ */
 function replaceThreadWork(): void {
   const subtle = Object.getPrototypeOf(nodeCrypto.subtle) as object
   for (const key of Object.getOwnPropertyNames(subtle)) {
@@ -335,7 +351,8 @@ function replaceThreadWork(): void {
   }
 
   for (const owner of [zlib, nodeCrypto]) {
-    // Each has a `Sync` variant, except sign() and verify(), which are synchronous without a callback.
+    // Each has a `Sync` variant, except sign() and verify(), which are synchronous without a
+    // callback.
     const isThreaded = (key: string) => `${key}Sync` in owner || key === 'sign' || key === 'verify'
     for (const key of Object.keys(owner).filter(isThreaded)) {
       if (key === 'randomFill') continue
@@ -404,21 +421,24 @@ function replaceProcess(): void {
     throw error
   })
 
-  // Intercepts emit() instead of adding a listener, because the test runner's listeners would also get the rejection and fail the test.
+  // Intercepts emit() instead of adding a listener, because the test runner's listeners would also
+  // get the rejection and fail the test.
   replace(process, 'emit', (executionContext, [event, error], real) => {
     if (event === 'unhandledRejection') executionContext.fail(error)
     else if (event !== 'rejectionHandled') return real()
     return true
   })
 
-  // A simulated process gets no signals, and its listeners would keep each run in memory. once() calls on().
+  // A simulated process gets no signals, and its listeners would keep each run in memory. once()
+  // calls on().
   for (const key of ['on', 'addListener', 'prependListener']) replace(process, key, () => process)
 }
 
 /**
  * Detects the real I/O that real-io-detector.ts cannot handle:
  * - Synchronous writes, which create no async resource, and would outlive power cuts and runs.
- * - zlib streams, whose resource type the synchronous functions share, and sockets, which connect before the hook sees them.
+ * - zlib streams, whose resource type the synchronous functions share, and sockets, which connect
+ *   before the hook sees them.
  */
 function noticeRealWork(): void {
   for (const [owner, keys, what] of [

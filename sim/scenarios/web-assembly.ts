@@ -1,4 +1,5 @@
-// WebAssembly compiles in other threads, for a time that differs from run to run. Execution contexts use the synchronous constructors instead.
+// WebAssembly compiles in other threads, for a time that differs from run to run. Execution
+// contexts use the synchronous constructors instead.
 
 import type { Replace } from './other-time-apis.ts'
 

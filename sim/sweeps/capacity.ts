@@ -1,5 +1,5 @@
-// Searches for the number of copies of a program at which WiFi airtime reaches a given load. Large runs take long, so it interpolates,
-// and extrapolates beyond the largest run.
+// Searches for the number of copies of a program at which WiFi airtime reaches a given load. Large
+// runs take long, so it interpolates, and extrapolates beyond the largest run.
 
 import type { ScenarioVerdict } from '../scenarios/plan-and-result-types.ts'
 import { COUNT_MAX } from '../scenarios/scenario-definition.ts'
@@ -15,15 +15,24 @@ interface Load {
   readonly mean: number
 }
 
-/** The most copies in a run. Run time grows with the fourth power of the count, and few access points admit more stations. */
+/**
+ * The most copies in a run. Run time grows with the fourth power of the count, and few access
+ * points admit more stations.
+ */
 export const PLAYED_MAX = 128
 /** The search ends when a measured load is this close to the target. */
 const CLOSE = 0.01
 /** The search also ends when the count is known to within this fraction. */
 const PRECISION = 0.02
-/** Above this load the channel is saturated, so the load does not show how far demand exceeds capacity. */
+/**
+ * Above this load the channel is saturated, so the load does not show how far demand exceeds
+ * capacity.
+ */
 const FULL = 0.95
-/** The largest factors by which the count grows between runs. Overshooting is costly, because saturated runs are the slowest. */
+/**
+ * The largest factors by which the count grows between runs. Overshooting is costly, because
+ * saturated runs are the slowest.
+ */
 const GROWTH = { small: 4, large: 2 }
 const SMALL_COUNT_MAX = 16
 
@@ -38,7 +47,9 @@ export class CapacitySearch {
     this.#measure = measure
   }
 
-  /** The smallest count whose airtime reaches `share`. Undefined if COUNT_MAX copies stay below it. */
+  /**
+   * The smallest count whose airtime reaches `share`. Undefined if COUNT_MAX copies stay below it.
+   */
   async find(share: number): Promise<number | undefined> {
     if (this.#loads.length === 0) await this.#add(1)
     for (;;) {
@@ -58,7 +69,10 @@ export class CapacitySearch {
     }
   }
 
-  /** Extrapolates a parabola through three runs, because load consists of a constant, a part per node, and a part per pair. */
+  /**
+   * Extrapolates a parabola through three runs, because load consists of a constant, a part per
+   * node, and a part per pair.
+   */
   #estimate(share: number): number | undefined {
     const halfOf = (load: Load) =>
       this.#loads.findLast(({ count }) => 2 * count <= load.count) as Load
@@ -115,7 +129,10 @@ function slopeOf(one: Load, other: Load): number {
   return (other.mean - one.mean) / (other.count - one.count)
 }
 
-/** Linear interpolation: the smallest count at which the line through two measurements reaches `share`. */
+/**
+ * Linear interpolation: the smallest count at which the line through two measurements reaches
+ * `share`.
+ */
 function onLine(one: Load, other: Load, share: number): number {
   const base = other.mean < share ? other : one
   const count = base.count + Math.ceil((share - base.mean) / slopeOf(one, other))

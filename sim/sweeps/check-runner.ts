@@ -138,7 +138,10 @@ function pathOf(file: unknown): string {
   return isAbsolute(path) ? relative('.', path) || '.' : path
 }
 
-/** Finds the worker entry point beside this file. Falls back to the project's Lyre in a bundle, or in an ES module (no `__dirname`). */
+/**
+ * Finds the worker entry point beside this file. Falls back to the project's Lyre in a bundle, or
+ * in an ES module (no `__dirname`).
+ */
 function ownEntry(): string | undefined {
   const beside = typeof __dirname === 'string' ? join(__dirname, '../sim/thread.js') : ''
   return existsSync(beside) ? beside : entryNear(resolve('package.json'))

@@ -7,7 +7,10 @@ import type { UnreachedTimer } from '../scenarios/plan-and-result-types.ts'
 export interface CheckOptions {
   /** The number of seeds to play, starting at seed 1, or a range of seeds. Default: 100. */
   readonly seeds?: number | { readonly first: number; readonly last: number } | undefined
-  /** The time budget in real milliseconds. After it, no new run starts and long runs are interrupted. Default: no limit. */
+  /**
+   * The time budget in real milliseconds. After it, no new run starts and long runs are
+   * interrupted. Default: no limit.
+   */
   readonly budgetMs?: number | undefined
   /** How many runs are played at the same time. Default: one for each processor core. */
   readonly jobs?: number | undefined
@@ -25,9 +28,15 @@ export interface CheckOptions {
   readonly repro?: string | undefined
   /** A file for a JUnit report. Default: none. */
   readonly junit?: string | undefined
-  /** The processor time after which a callback counts as an endless loop. Default: 10,000, and more on a slow machine. */
+  /**
+   * The processor time after which a callback counts as an endless loop. Default: 10,000, and more
+   * on a slow machine.
+   */
   readonly hangMs?: number | undefined
-  /** Ends all runs. check() then rejects with the failures so far, or else with the reason of the signal. */
+  /**
+   * Ends all runs. check() then rejects with the failures so far, or else with the reason of the
+   * signal.
+   */
   readonly signal?: AbortSignal | undefined
 }
 

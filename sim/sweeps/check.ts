@@ -4,9 +4,10 @@ import type { CheckOptions, CheckResult } from './check-types.ts'
 
 /**
  * Plays the scenario of a file with many seeds, in worker threads, as `lyre sim FILE` does.
- * @param file a path, or a URL such as `new URL('./shop.mjs', import.meta.url)`. Its default export is the scenario.
- * @throws Error if a check fails, a run hangs or two runs of a seed differ; the message has the report. UsageError if an option or
- * the scenario is wrong.
+ * @param file a path, or a URL such as `new URL('./shop.mjs', import.meta.url)`. Its default export
+ *   is the scenario.
+ * @throws Error if a check fails, a run hangs or two runs of a seed differ; the message has the
+ *   report. UsageError if an option or the scenario is wrong.
  */
 export async function check(
   file: string | { readonly href: string },

@@ -21,7 +21,8 @@ export class JunitFile {
   readonly #stories = new Map<string, string[]>()
 
   /**
-   * Writes a placeholder report with an error, so that a killed job does not leave the result of an earlier sweep behind.
+   * Writes a placeholder report with an error, so that a killed job does not leave the result of an
+   * earlier sweep behind.
    * @throws UsageError if the file cannot be written.
    */
   constructor(path: string, suite: string) {
@@ -50,7 +51,8 @@ export class JunitFile {
       const type = totals.missed.includes(name) ? 'failure' : 'skipped'
       return { name, problem: { type, text: describeSometimes(totals, name) } }
     })
-    // Report warnings as skipped tests, because CI services show those, while most hide the output of passed tests.
+    // Report warnings as skipped tests, because CI services show those, while most hide the output
+    // of passed tests.
     const warnings = [...totals.warnings].map(
       (text): TestCase => ({ name: `warning: ${text}`, problem: { type: 'skipped', text } }),
     )

@@ -12,7 +12,10 @@ export interface TestCase {
   }
 }
 
-/** Characters that XML 1.0 forbids, even as character references. With the flag `u`, this also matches lone surrogates. */
+/**
+ * Characters that XML 1.0 forbids, even as character references. With the flag `u`, this also
+ * matches lone surrogates.
+ */
 const FORBIDDEN = /[^\t\n\r\x20-\ud7ff\ue000-\ufffd\u{10000}-\u{10ffff}]/gu
 
 /** A report with one suite. */
@@ -20,7 +23,8 @@ export function formatJunit(suite: string, cases: readonly TestCase[], seconds: 
   const count = (type: string) => cases.filter(({ problem }) => problem?.type === type).length
   const totals = `tests="${cases.length}" failures="${count('failure')}" errors="${count('error')}"`
   const time = `time="${seconds.toFixed(3)}"`
-  // All checks share the same runs, so the time is split evenly. Some readers add up the times of the tests, and others require them.
+  // All checks share the same runs, so the time is split evenly. Some readers add up the times of
+  // the tests, and others require them.
   const share = `time="${(seconds / cases.length).toFixed(3)}"`
   const lines = cases.map(({ name, problem }) => {
     const head = `    <testcase classname="${attribute(suite)}" name="${attribute(name)}" ${share}`
@@ -46,7 +50,10 @@ function escaped(text: string): string {
     .replaceAll(/[&<>"\r]/g, reference)
 }
 
-/** Escapes an attribute value, including tabs and line feeds, which parsers would otherwise turn into spaces. */
+/**
+ * Escapes an attribute value, including tabs and line feeds, which parsers would otherwise turn
+ * into spaces.
+ */
 function attribute(text: string): string {
   return escaped(text).replaceAll(/[\t\n]/g, reference)
 }

@@ -35,7 +35,10 @@ export type Outcome<Verdict = AnyVerdict> =
 
 /** What makes the runs of one plan differ. */
 export interface Difference {
-  /** `modules`: runs in fresh threads are identical, so state leaks from earlier runs. `outside`: even runs in fresh threads differ. */
+  /**
+   * `modules`: runs in fresh threads are identical, so state leaks from earlier runs. `outside`:
+   * even runs in fresh threads differ.
+   */
   readonly cause: 'modules' | 'outside'
   /** The first records that differ, if there are any. */
   readonly where: string | undefined
@@ -55,7 +58,10 @@ export interface ShrunkRun<Verdict = AnyVerdict> {
 /** The status of a seed. */
 export type Ending = 'passed' | 'failed' | 'stopped' | 'nondeterministic' | 'interrupted' | 'died'
 
-/** The status of a seed. If two runs of the seed differ, it is `nondeterministic`, whatever their verdicts. */
+/**
+ * The status of a seed. If two runs of the seed differ, it is `nondeterministic`, whatever their
+ * verdicts.
+ */
 export function endingOf(outcome: Outcome): Ending {
   if (outcome.type !== 'ended') return outcome.type
   const { verdict, twin } = outcome

@@ -1,4 +1,5 @@
-// Saves repro files, and finds the scenario that such a file names, also after the project has moved.
+// Saves repro files, and finds the scenario that such a file names, also after the project has
+// moved.
 
 import { existsSync, mkdirSync, readFileSync, realpathSync, writeFileSync } from 'node:fs'
 import { dirname, join, relative, resolve, sep } from 'node:path'
@@ -38,7 +39,10 @@ export interface SavedRun {
 /** Limit for repro files with the same name. */
 const REPROS_MAX = 1_000
 
-/** Creates the folder for repro files, if it is missing. @throws UsageError if that fails. */
+/**
+ * Creates the folder for repro files, if it is missing.
+ * @throws UsageError if that fails.
+ */
 export function createReproFolder(folder: string): void {
   try {
     mkdirSync(folder, { recursive: true })
@@ -68,7 +72,10 @@ export function writeRepro(base: string, repro: object): string {
   throw new Error(`there are ${REPROS_MAX} such files already`)
 }
 
-/** Saves a failed run of a scenario in a folder. @returns the path of the file. */
+/**
+ * Saves a failed run of a scenario in a folder.
+ * @returns the path of the file.
+ */
 export function saveRun(
   folder: string,
   scenario: string,
@@ -128,7 +135,10 @@ export function readRun(
   }
 }
 
-/** Calls `read`, and rethrows any error with the name of the repro file. @throws UsageError if `read` throws. */
+/**
+ * Calls `read`, and rethrows any error with the name of the repro file.
+ * @throws UsageError if `read` throws.
+ */
 export function readingRepro<Result>(file: string, read: () => Result): Result {
   try {
     return read()

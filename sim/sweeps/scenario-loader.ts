@@ -1,5 +1,5 @@
-// Imports a user's file in a worker thread. Threads do not inherit the test runner's compiler, so TypeScript is compiled with one that is
-// installed in the project.
+// Imports a user's file in a worker thread. Threads do not inherit the test runner's compiler, so
+// TypeScript is compiled with one that is installed in the project.
 
 import { spawnSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
@@ -17,7 +17,10 @@ export interface Compiler {
 type Exports = Readonly<Record<string, unknown>>
 type Vite = { runnerImport?(file: string): Promise<{ readonly module: Exports }> }
 
-/** Resolves the specifier `name` as require() would in the file `from`. Undefined if it is not found. */
+/**
+ * Resolves the specifier `name` as require() would in the file `from`. Undefined if it is not
+ * found.
+ */
 export function resolveFrom(from: string, name: string): string | undefined {
   try {
     return createRequire(from).resolve(name)
@@ -26,7 +29,10 @@ export function resolveFrom(from: string, name: string): string | undefined {
   }
 }
 
-/** The compilers to try for a file, in order. Undefined means plain Node.js, which supports only a part of TypeScript. */
+/**
+ * The compilers to try for a file, in order. Undefined means plain Node.js, which supports only a
+ * part of TypeScript.
+ */
 export function compilersFor(file: string): (Compiler | undefined)[] {
   const tsx = resolveFrom(file, 'tsx/esm/api')
   if (tsx !== undefined) {
@@ -53,7 +59,10 @@ export async function importDefault(
   return isCompiled ? exported.default : exported
 }
 
-/** Describes an error of importDefault(). `mayCompile`: another compiler may be able to load the file. */
+/**
+ * Describes an error of importDefault(). `mayCompile`: another compiler may be able to load the
+ * file.
+ */
 export function explainImport(
   file: string,
   error: unknown,
@@ -74,7 +83,10 @@ export function explainImport(
   return { reason: lines.join('\n'), mayCompile }
 }
 
-/** Finds the source line of a syntax error with `node --check`. For an ES module, Node.js prints it only when the process exits. */
+/**
+ * Finds the source line of a syntax error with `node --check`. For an ES module, Node.js prints it
+ * only when the process exits.
+ */
 function syntaxErrorIn(file: string): string[] {
   const { stderr } = spawnSync(process.execPath, ['--check', file], { encoding: 'utf8' })
   return /^.*:\d+\n.*\n.*\^/m.exec(stderr ?? '')?.slice(0, 1) ?? []
@@ -84,12 +96,14 @@ async function importFile(file: string, compiler: Compiler | undefined): Promise
   if (compiler?.name === 'vite') {
     // Vite has this function from version 6.1 on.
     const { runnerImport } = await importPath<Vite>(compiler.path)
-    // Enable source maps first. Otherwise Vite disables them after the import, and stacks show the lines of the compiled code.
+    // Enable source maps first. Otherwise Vite disables them after the import, and stacks show the
+    // lines of the compiled code.
     process.setSourceMapsEnabled(true)
     if (runnerImport !== undefined) return (await runnerImport(file)).module
   }
   if (compiler?.name === 'tsx') {
-    // Point tsx to the tsconfig.json beside the file. By default it uses the one in the working folder, whose `paths` may not apply.
+    // Point tsx to the tsconfig.json beside the file. By default it uses the one in the working
+    // folder, whose `paths` may not apply.
     const tsconfig = join(dirname(file), 'tsconfig.json')
     const { TSX_TSCONFIG_PATH = tsconfig } = process.env
     if (existsSync(tsconfig)) Object.assign(process.env, { TSX_TSCONFIG_PATH })
@@ -100,7 +114,10 @@ async function importFile(file: string, compiler: Compiler | undefined): Promise
   return await importPath(file)
 }
 
-/** Hides import() from bundlers, which would turn it into require() or into a lookup among the bundled files. */
+/**
+ * Hides import() from bundlers, which would turn it into require() or into a lookup among the
+ * bundled files.
+ */
 function importPath<Module = Exports>(path: string): Promise<Module> {
   return new Function('url', 'return import(url)')(pathToFileURL(path).href)
 }

@@ -47,12 +47,15 @@ export interface ExamineOptions {
 }
 
 /**
- * The budget of simulator steps for shrinking one failure, so a long run gets fewer attempts. It counts steps instead of time, so that
- * repro files do not depend on the machine's speed.
+ * The budget of simulator steps for shrinking one failure, so a long run gets fewer attempts. It
+ * counts steps instead of time, so that repro files do not depend on the machine's speed.
  */
 const SHRINK_STEPS_MAX = { scenario: 30_000_000, workload: 1_000_000 }
 
-/** A run shorter than this may finish after the time budget is used up, so that even a tiny budget gives a result. */
+/**
+ * A run shorter than this may finish after the time budget is used up, so that even a tiny budget
+ * gives a result.
+ */
 const LONG_RUN_MS = 5_000
 
 /** One worker slot of a sweep. It plays one run at a time, in parallel with the other runners. */
@@ -68,7 +71,8 @@ export class SeedRunner {
   }
 
   /**
-   * Plays a run. With `twice`, repeats the run in the same thread, without writing to the output streams.
+   * Plays a run. With `twice`, repeats the run in the same thread, without writing to the output
+   * streams.
    * @throws UsageError if the scenario is wrong.
    */
   async play(job: Job, listener: Audience, { twice, isLate }: PlayOptions = {}): Promise<Outcome> {
@@ -186,7 +190,8 @@ export class SeedRunner {
           return failed(played)
         } catch (error) {
           if (!(error instanceof ThreadEnded || error instanceof UsageError)) throw error
-          // Stop shrinking and keep the failure so far. The changed faults may make the program hang, so further attempts would be slow.
+          // Stop shrinking and keep the failure so far. The changed faults may make the program
+          // hang, so further attempts would be slow.
           isDead = true
           return undefined
         }

@@ -1,5 +1,5 @@
-// Plays a run for each seed, several at the same time, and decides which failures are examined. The results do not depend on how
-// many runs are played at once.
+// Plays a run for each seed, several at the same time, and decides which failures are examined. The
+// results do not depend on how many runs are played at once.
 
 import { describeInstant } from '../runs/faults/descriptions.ts'
 import type { Failure } from '../runs/schedule-shrinker.ts'
@@ -13,26 +13,35 @@ import type { WorkerPool } from './worker-pool.ts'
 export interface SweepOptions {
   /** How many runs are played at the same time. */
   readonly runnerCount: number
-  /** The time budget in real milliseconds. After it, long runs are interrupted and no new run starts, except the very first. */
+  /**
+   * The time budget in real milliseconds. After it, long runs are interrupted and no new run
+   * starts, except the very first.
+   */
   readonly budgetMs?: number | undefined
   /** Whether to play each seed twice, and not only some. */
   readonly twice?: boolean | undefined
   /** The most runs that the shrinking of one failure may take. */
   readonly shrinkRunsMax?: number | undefined
   jobOf(seed: number): Job
-  /** Called often while runs are played. @param shrinking the seeds whose failures are being shrunk. */
+  /**
+   * Called often while runs are played.
+   * @param shrinking the seeds whose failures are being shrunk.
+   */
   progress?(shrinking: readonly number[]): void
   /** Gets a failure before it is shrunk. */
   found?(seed: number, failure: Failure): void
-  /** Gets the result of each seed, after `totals` has counted it. The runner waits for the promise. */
+  /**
+   * Gets the result of each seed, after `totals` has counted it. The runner waits for the promise.
+   */
   ended(seed: number, outcome: Outcome): Promise<void> | void
 }
 
 /** One in this many seeds is played twice, to detect nondeterminism. */
 const TWICE_GAP = 50
 /**
- * How many failures of one check are shrunk. Several bugs can break the same check, and some seeds shrink better than others. A workload
- * has ten times as many faults, so only one of its failures is shrunk.
+ * How many failures of one check are shrunk. Several bugs can break the same check, and some seeds
+ * shrink better than others. A workload has ten times as many faults, so only one of its failures
+ * is shrunk.
  */
 const EXAMINED_MAX = { scenario: 3, workload: 1 }
 
@@ -87,14 +96,18 @@ class Sweep {
       const seed = this.#next++
       const outcome = await this.#playSeed(seedRunner, seed)
       if (outcome.type === 'interrupted') break
-      // Stop the sweep: a program that hangs or runs out of memory would do so with most seeds, each time slowly.
+      // Stop the sweep: a program that hangs or runs out of memory would do so with most seeds,
+      // each time slowly.
       if (outcome.type === 'died' && this.#pool.scenario !== undefined) this.#isStopped = true
       this.#totals.add(seed, outcome)
       await this.#options.ended(seed, outcome)
     }
   }
 
-  /** Fails a sweep whose time budget ran out before any run finished, because it has checked nothing completely. */
+  /**
+   * Fails a sweep whose time budget ran out before any run finished, because it has checked nothing
+   * completely.
+   */
   async end(): Promise<void> {
     const { ran, running, seeds } = this.#totals
     if (ran > 0 || this.#pool.isEnded) return
@@ -144,7 +157,10 @@ class Sweep {
     return await seedRunner.explain(outcome)
   }
 
-  /** Decides whether to examine a seed's failure. It waits for earlier seeds, because only each check's lowest failing seeds qualify. */
+  /**
+   * Decides whether to examine a seed's failure. It waits for earlier seeds, because only each
+   * check's lowest failing seeds qualify.
+   */
   async #decide(playing: Promise<Outcome>, earlier: readonly Promise<unknown>[]): Promise<boolean> {
     const outcome = await playing
     const check = outcome.type === 'ended' ? failureOf(outcome.verdict)?.check : undefined

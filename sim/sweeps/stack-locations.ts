@@ -2,7 +2,10 @@
 
 import { userSite } from '../scenarios/stack-traces.ts'
 
-/** Matches the stack frames to hide: those of the inspector's expression, of compilers, and of another copy of Lyre. */
+/**
+ * Matches the stack frames to hide: those of the inspector's expression, of compilers, and of
+ * another copy of Lyre.
+ */
 const FOREIGN =
   /^\s+at .*(<anonymous>:\d|node_modules[\\/](lyre|tsx|vite|esbuild|@tapjs)[\\/]).*$/gm
 

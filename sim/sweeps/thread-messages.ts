@@ -1,4 +1,5 @@
-// What passes between the main thread and a thread that plays runs. The two may belong to different copies of Lyre.
+// What passes between the main thread and a thread that plays runs. The two may belong to different
+// copies of Lyre.
 
 import type { Plan, Progress, Verdict } from '../runs/run.ts'
 import type { RunWifi } from '../runs/wifi.ts'
@@ -13,12 +14,18 @@ import type { Compiler } from './scenario-loader.ts'
 
 export type { ScenarioVerdict }
 
-/** Changes whenever this file, a plan or a verdict changes in a way that an earlier copy of Lyre does not understand. */
+/**
+ * Changes whenever this file, a plan or a verdict changes in a way that an earlier copy of Lyre
+ * does not understand.
+ */
 export const PROTOCOL = 2
 
 /** The numbers in shared memory, by their index. */
 export const SHARED = {
-  /** Batches of lines that the thread has sent and the main thread has not written yet, for backpressure. */
+  /**
+   * Batches of lines that the thread has sent and the main thread has not written yet, for
+   * backpressure.
+   */
   waiting: 0,
   turns: 1,
   seconds: 2,
@@ -47,14 +54,18 @@ export interface ScenarioSettings {
   readonly capacity?: CapacityTrial
 }
 
-/** A run to play: a finished plan, or scenario settings. Only the thread can plan a scenario, because only it knows the machines. */
+/**
+ * A run to play: a finished plan, or scenario settings. Only the thread can plan a scenario,
+ * because only it knows the machines.
+ */
 export type Job =
   | { readonly plan: Plan | ScenarioPlan }
   | { readonly settings: ScenarioSettings & { readonly seed: number } }
 
 /**
- * Lines that a run can write. `trace`: everything that happens. `capture`: the messages between nodes. `log`: their logs.
- * `moments`: for the page. `printed`: what programs print. All except the last are JSON.
+ * Lines that a run can write. `trace`: everything that happens. `capture`: the messages between
+ * nodes. `log`: their logs. `moments`: for the page. `printed`: what programs print. All except the
+ * last are JSON.
  */
 export type Stream = 'trace' | 'capture' | 'log' | 'moments' | 'printed'
 

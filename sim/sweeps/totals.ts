@@ -15,7 +15,10 @@ export interface Seeds {
 /** How many seeds a scenario plays by default. */
 export const SCENARIO_SEEDS = 100
 
-/** The endings that fail a sweep, the worst first. Nondeterminism is the worst, because it makes all other results unrepeatable. */
+/**
+ * The endings that fail a sweep, the worst first. Nondeterminism is the worst, because it makes all
+ * other results unrepeatable.
+ */
 const BAD_ENDINGS = ['nondeterministic', 'failed', 'died'] as const
 
 /** Limit on distinct warnings, because a program may put different text into each one. */
@@ -28,7 +31,10 @@ export class Totals {
   readonly of: number
   /** The seeds that are being played. */
   readonly running = new Map<number, AnyProgress | undefined>()
-  /** For each check of a scenario, and each broken invariant of a workload, the seeds in which it failed. */
+  /**
+   * For each check of a scenario, and each broken invariant of a workload, the seeds in which it
+   * failed.
+   */
   readonly checks = new Map<string, number[]>()
   /** For each `sometimes` check, the number of runs in which it was true. */
   readonly sometimes = new Map<string, number>()
@@ -43,7 +49,10 @@ export class Totals {
   readonly #bad = new Map<Ending, number[]>(BAD_ENDINGS.map((ending) => [ending, []]))
   readonly #timers = new TimerTotals()
   readonly #hash = createHash('sha256')
-  /** The digests of seeds that finished out of order. They wait here so that the hash gets them in seed order. */
+  /**
+   * The digests of seeds that finished out of order. They wait here so that the hash gets them in
+   * seed order.
+   */
   readonly #unhashed = new Map<number, string>()
   #hashedUpTo: number
 
@@ -95,8 +104,9 @@ export class Totals {
   }
 
   /**
-   * The `sometimes` checks that were never true, which fails the sweep. Empty unless there are several seeds and all of them ran and
-   * passed, because a failure ends a run early, and a time budget makes the number of runs depend on the machine's speed.
+   * The `sometimes` checks that were never true, which fails the sweep. Empty unless there are
+   * several seeds and all of them ran and passed, because a failure ends a run early, and a time
+   * budget makes the number of runs depend on the machine's speed.
    */
   get missed(): string[] {
     if (this.of === 1 || this.passed < this.of) return []
@@ -114,7 +124,10 @@ export class Totals {
     return worst ?? (this.missed.length > 0 ? 'failed' : 'passed')
   }
 
-  /** A digest of all digests, in the order of their seeds. Two machines with the same digest had the same runs. */
+  /**
+   * A digest of all digests, in the order of their seeds. Two machines with the same digest had the
+   * same runs.
+   */
   get digest(): string {
     const hash = this.#hash.copy()
     for (const [, line] of [...this.#unhashed].sort(([one], [other]) => one - other)) {

@@ -1,5 +1,5 @@
-// Decides whether a thread hangs. It counts processor time, not real time, so a thread that is starved on a busy machine is not
-// blamed. It has no clock: the caller reports the elapsed time.
+// Decides whether a thread hangs. It counts processor time, not real time, so a thread that is
+// starved on a busy machine is not blamed. It has no clock: the caller reports the elapsed time.
 
 /** What has passed since the last report. */
 export interface Interval {
@@ -13,7 +13,10 @@ export interface Interval {
   readonly seconds: number
 }
 
-/** `loops`: a callback never returns. `crawls`: callbacks run, but a virtual second never ends. `waits`: idle, awaiting something real. */
+/**
+ * `loops`: a callback never returns. `crawls`: callbacks run, but a virtual second never ends.
+ * `waits`: idle, awaiting something real.
+ */
 export type Hang = 'loops' | 'crawls' | 'waits'
 
 /** Time between two reports. */
@@ -40,7 +43,8 @@ export class Watchdog {
   watch(interval: Interval): Hang | undefined {
     const { wallMs, cpuMs, turns, seconds } = interval
     const usedMs = Math.min(cpuMs, wallMs)
-    // A late report means that the machine slept or is overloaded, which says nothing about the thread.
+    // A late report means that the machine slept or is overloaded, which says nothing about the
+    // thread.
     const isIdle = cpuMs < wallMs * IDLE_SHARE && wallMs < 2 * WATCH_GAP_MS
     const isStuck = seconds === this.#last?.seconds
     this.#loopedMs = isStuck && turns === this.#last?.turns ? this.#loopedMs + usedMs : 0

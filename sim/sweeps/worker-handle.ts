@@ -24,7 +24,10 @@ import { stackOf } from './worker-stack.ts'
 /** Receives the output of a run. */
 export interface Audience {
   progress?(progress: AnyProgress): void
-  /** A writer for each output stream. The run blocks while several of the returned promises are pending (backpressure). */
+  /**
+   * A writer for each output stream. The run blocks while several of the returned promises are
+   * pending (backpressure).
+   */
   readonly streams?: Partial<Record<Stream, (text: string) => Promise<void> | void>>
 }
 
@@ -38,7 +41,10 @@ export interface WorkerHandleOptions
   readonly bundled: Map<string, SharedBuild>
   /** Whether to play in the main thread, for a debugger. */
   readonly isLocal?: boolean
-  /** The processor time that one callback of a scenario may take. Default: ten seconds, and more on a slow machine. */
+  /**
+   * The processor time that one callback of a scenario may take. Default: ten seconds, and more on
+   * a slow machine.
+   */
   readonly hangMs: number | undefined
 }
 
@@ -57,12 +63,16 @@ export class ScenarioRefused extends UsageError {
 }
 
 /**
- * The size of V8's young generation. One collection can move a third of it into the old generation. Node.js lets a thread exceed its
- * heap limit by only 16 MiB, and aborts the whole process beyond that.
+ * The size of V8's young generation. One collection can move a third of it into the old generation.
+ * Node.js lets a thread exceed its heap limit by only 16 MiB, and aborts the whole process beyond
+ * that.
  */
 const YOUNG_MIB = 48
 const HANG_MS = 10_000
-/** Scales the hang limit on a slow machine: a callback may take this many times as long as the thread took to start. */
+/**
+ * Scales the hang limit on a slow machine: a callback may take this many times as long as the
+ * thread took to start.
+ */
 const HANG_STARTS = 20
 
 const HANGS: Readonly<Record<Hang, string>> = {
@@ -75,7 +85,10 @@ const HANG_ADVICE = 'If it only needs longer, raise --hang, or hangMs of check()
 
 /** A thread. It does one thing at a time: first it loads, then it plays. */
 export class WorkerHandle {
-  /** Resolves when the thread can play. @throws ScenarioRefused, ThreadEnded */
+  /**
+   * Resolves when the thread can play.
+   * @throws ScenarioRefused, ThreadEnded
+   */
   readonly loaded: Promise<unknown>
   readonly #shared = new Int32Array(new SharedArrayBuffer(4 * Object.keys(SHARED).length))
   readonly #worker: Worker | LocalWorker
@@ -118,7 +131,10 @@ export class WorkerHandle {
     return this.#ended !== undefined
   }
 
-  /** Plays one run. @throws BuildNeeded, ScenarioRefused, ThreadEnded */
+  /**
+   * Plays one run.
+   * @throws BuildNeeded, ScenarioRefused, ThreadEnded
+   */
   async play(job: Job, untilMs: number, listener: Audience): Promise<AnyVerdict> {
     if (this.#ended !== undefined) throw this.#ended
     this.#listener = listener
@@ -156,7 +172,10 @@ export class WorkerHandle {
     })
   }
 
-  /** Starts the hang watchdog, for scenarios only. In a workload with thousands of nodes, a virtual second can take minutes. */
+  /**
+   * Starts the hang watchdog, for scenarios only. In a workload with thousands of nodes, a virtual
+   * second can take minutes.
+   */
   #beginWatch(): void {
     if (this.#options.scenario === undefined || this.#hangMs === undefined) return
     this.#watchdog = new Watchdog(this.#hangMs)
@@ -228,7 +247,10 @@ function startWorker(setup: Setup, { entry, heapMib }: WorkerHandleOptions): Wor
 /** The warnings already shown, because all threads print the same ones. */
 const passedOn = new Set<string>()
 
-/** Forwards warnings about misspelt options to stderr, once each. They come from scenario code outside of its programs. */
+/**
+ * Forwards warnings about misspelt options to stderr, once each. They come from scenario code
+ * outside of its programs.
+ */
 function passOnOptionWarnings(text: string): void {
   for (const line of text.split('\n').filter(isOptionWarning)) {
     if (!passedOn.has(line)) process.stderr.write(`${line}\n`)

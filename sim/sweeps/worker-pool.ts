@@ -1,4 +1,5 @@
-// The threads of one command or one check(): it starts them, shares the memory among them, watches them, and ends them.
+// The threads of one command or one check(): it starts them, shares the memory among them, watches
+// them, and ends them.
 
 import { existsSync, realpathSync, statSync } from 'node:fs'
 import { availableParallelism, totalmem } from 'node:os'
@@ -14,9 +15,15 @@ import { ScenarioRefused, ThreadEnded, WorkerHandle } from './worker-handle.ts'
 
 /** What the threads of a pool play. */
 export interface PoolOptions {
-  /** The worker entry point, which calls playTasks(). A scenario uses the Lyre installed in its own project instead, if there is one. */
+  /**
+   * The worker entry point, which calls playTasks(). A scenario uses the Lyre installed in its own
+   * project instead, if there is one.
+   */
   readonly entry: string | undefined
-  /** The path of the scenario, as the user gave it. Without it, the threads play Lyre's own workloads. */
+  /**
+   * The path of the scenario, as the user gave it. Without it, the threads play Lyre's own
+   * workloads.
+   */
   readonly scenario?: string | undefined
   /** The project file that the user has chosen. If it is also `scenario`, it runs without one. */
   readonly project?: string | undefined
@@ -36,9 +43,15 @@ export interface PoolOptions {
 export const CORES = availableParallelism()
 
 const MIB = 2 ** 20
-/** The share of the machine's memory that all threads may use together. Node.js's default limit is too small for a thousand nodes. */
+/**
+ * The share of the machine's memory that all threads may use together. Node.js's default limit is
+ * too small for a thousand nodes.
+ */
 const MEMORY_SHARE = 0.75
-/** The heap limit for a scenario. A program that leaks reaches it in seconds, without using up the machine's memory. */
+/**
+ * The heap limit for a scenario. A program that leaks reaches it in seconds, without using up the
+ * machine's memory.
+ */
 const SCENARIO_HEAP_MIB = 2_048
 
 /** Starts threads, and ends them. */
@@ -47,7 +60,10 @@ export class WorkerPool {
   readonly #scenario: string | undefined
   readonly #entry: string
   readonly #heapMib: number
-  /** Limit on the process's resident size. It catches leaked buffers, which do not count towards the heap limit. */
+  /**
+   * Limit on the process's resident size. It catches leaked buffers, which do not count towards the
+   * heap limit.
+   */
   readonly #rssBytesMax: number
   readonly #threads = new Set<WorkerHandle>()
   /** The builds that have begun, by their project files. */
@@ -172,7 +188,10 @@ export class WorkerPool {
 
   readonly #abort = (): void => void this.end()
 
-  /** Reports elapsed time to the watchdogs. CPU time is split evenly among busy threads, because Node.js 20 only reports the total. */
+  /**
+   * Reports elapsed time to the watchdogs. CPU time is split evenly among busy threads, because
+   * Node.js 20 only reports the total.
+   */
   #watch(): void {
     const before = this.#watched
     this.#watched = { at: performance.now(), usage: process.cpuUsage() }
@@ -202,7 +221,10 @@ function pathOf(scenario: string): string {
   )
 }
 
-/** The worker entry point of the Lyre copy that `file` imports. Nodes and libraries such as `lyre/files` must come from one copy. */
+/**
+ * The worker entry point of the Lyre copy that `file` imports. Nodes and libraries such as
+ * `lyre/files` must come from one copy.
+ */
 export function entryNear(file: string): string | undefined {
   const manifest = resolveFrom(file, 'lyre/package.json')
   const entry = manifest && join(dirname(manifest), 'dist/sim/thread.js')

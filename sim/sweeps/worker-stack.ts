@@ -2,10 +2,15 @@
 
 import type { Worker } from 'node:worker_threads'
 
-/** How long to wait for a thread's stack. After that, the hang is reported without a source location. */
+/**
+ * How long to wait for a thread's stack. After that, the hang is reported without a source
+ * location.
+ */
 const ANSWER_MS = 3_000
 
-/** The stack of a busy thread. Only the inspector can interrupt it, and not every runtime has one. */
+/**
+ * The stack of a busy thread. Only the inspector can interrupt it, and not every runtime has one.
+ */
 export async function stackOf(worker: Worker): Promise<string> {
   try {
     const { Session } = await import('node:inspector')

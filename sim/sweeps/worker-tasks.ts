@@ -1,5 +1,5 @@
-// Plays runs in a thread, one after the other. A run keeps its thread busy, while the main thread shows the progress, writes lines
-// and reacts to Ctrl-C.
+// Plays runs in a thread, one after the other. A run keeps its thread busy, while the main thread
+// shows the progress, writes lines and reacts to Ctrl-C.
 
 import { isMainThread, parentPort, workerData } from 'node:worker_threads'
 import type { Moment } from '../../src/node/status/simulation-timeline.ts'
@@ -25,7 +25,10 @@ import {
 
 /** Time between two reports of progress. */
 const PROGRESS_GAP_MS = 100
-/** The size of a batch of lines in characters, and how many unwritten batches block the thread (backpressure). */
+/**
+ * The size of a batch of lines in characters, and how many unwritten batches block the thread
+ * (backpressure).
+ */
 const LINES_LENGTH = 100_000
 const LINES_WAITING_MAX = 4
 
@@ -44,7 +47,8 @@ let setup = workerData as Setup
 const now = performance.now.bind(performance)
 
 /**
- * Loads the scenario, if there is one, and plays each task that the main thread sends. Call it in a worker thread.
+ * Loads the scenario, if there is one, and plays each task that the main thread sends. Call it in a
+ * worker thread.
  * @param formatWire makes the lines of the stream `capture`.
  */
 export async function playTasks(formatWire?: (event: WireEvent) => string): Promise<void> {
@@ -152,7 +156,10 @@ async function playScenario(
   )
 }
 
-/** Sends one run's progress and output lines to the main thread. It blocks if the main thread writes them too slowly. */
+/**
+ * Sends one run's progress and output lines to the main thread. It blocks if the main thread writes
+ * them too slowly.
+ */
 class RunOutput {
   /** The lines that are not sent yet. */
   readonly #texts: Map<Stream, string>

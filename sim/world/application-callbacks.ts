@@ -1,9 +1,13 @@
-// Routes every callback from the simulated world through the application of the process, which can then run it in its own context.
+// Routes every callback from the simulated world through the application of the process, which can
+// then run it in its own context.
 
 import type { Host, StreamHandlers } from '../../src/host/host.ts'
 import type { Process } from './network.ts'
 
-/** Wraps a host so that socket callbacks run in the context of the process's application, if any. Process.run() covers other callbacks. */
+/**
+ * Wraps a host so that socket callbacks run in the context of the process's application, if any.
+ * Process.run() covers other callbacks.
+ */
 export function withApplication(host: Host, process: Process): Host {
   const { datagrams, streams, multicastDns } = host
 

@@ -1,5 +1,5 @@
-// Fast, insecure stand-ins for the cryptography of nodes, since no simulated program tries to break it. They still detect a wrong key or a
-// changed byte.
+// Fast, insecure stand-ins for the cryptography of nodes, since no simulated program tries to break
+// it. They still detect a wrong key or a changed byte.
 
 import { concatenate, isEqual, NO_BYTES } from '../../protocol/base/bytes.ts'
 import type { Cipher, Ciphers, KeyPair } from '../../src/host/host.ts'
@@ -87,7 +87,8 @@ function multiply({ secretKey }: KeyPair, point: Uint8Array): Uint8Array | undef
 /** A stand-in for SHA-512, with the same output size. */
 function digest(data: Uint8Array): Uint8Array {
   mixInto(hashWords, NO_BYTES, data)
-  // Combine all words of mix() into each output word, because each of them depends on only an eighth of the input.
+  // Combine all words of mix() into each output word, because each of them depends on only an
+  // eighth of the input.
   const words = new Uint32Array(16).map((_, index) =>
     hashWords.reduce((word, lane) => {
       const product = Math.imul(word ^ lane, 0x9e3779b1)
@@ -106,7 +107,10 @@ function inverted(key: Uint8Array): Uint8Array {
   return key.map((octet) => octet ^ 0xff)
 }
 
-/** XORs the message with a repeating 32-byte pad, so that any plaintext on the wire stands out, and appends an authentication tag. */
+/**
+ * XORs the message with a repeating 32-byte pad, so that any plaintext on the wire stands out, and
+ * appends an authentication tag.
+ */
 function createCipher(allocate: (length: number) => Uint8Array): Cipher {
   return {
     seal(message, nonce, key) {

@@ -1,11 +1,17 @@
-// Virtual time in whole microseconds. A min-heap holds all scheduled entries, ordered by time and then by insertion order. The clock jumps
-// from one entry to the next.
+// Virtual time in whole microseconds. A min-heap holds all scheduled entries, ordered by time and
+// then by insertion order. The clock jumps from one entry to the next.
 
-/** An entry that runs at a certain time. Afterwards it can be scheduled again. Only the clock changes its fields. */
+/**
+ * An entry that runs at a certain time. Afterwards it can be scheduled again. Only the clock
+ * changes its fields.
+ */
 export interface ClockEntry {
   /** The time in microseconds, or Infinity if it is not scheduled. */
   at: number
-  /** The time that determines its place in the heap. It may be earlier than `at`. Infinity if it is not in the heap. */
+  /**
+   * The time that determines its place in the heap. It may be earlier than `at`. Infinity if it is
+   * not in the heap.
+   */
   queuedAt: number
   run(): void
 }
@@ -41,8 +47,8 @@ export class VirtualClock {
   }
 
   /**
-   * Schedules or reschedules an entry. A postponed entry keeps its old place in the heap, which saves work, because timers are postponed
-   * often and rarely fire.
+   * Schedules or reschedules an entry. A postponed entry keeps its old place in the heap, which
+   * saves work, because timers are postponed often and rarely fire.
    */
   set(entry: ClockEntry, atUs: number): void {
     const at = atUs < this.nowUs ? this.nowUs : atUs
@@ -96,7 +102,8 @@ export class VirtualClock {
     const at = this.#ats[0] as number
     const entry = this.#entries[0] as ClockEntry
     this.#pop()
-    // Skip a stale heap item. An entry that was moved to an earlier time is in the heap twice, and has already run.
+    // Skip a stale heap item. An entry that was moved to an earlier time is in the heap twice, and
+    // has already run.
     if (entry.queuedAt !== at) return
     entry.queuedAt = Number.POSITIVE_INFINITY
     if (entry.at > at) {

@@ -1,5 +1,6 @@
-// UDP between machines. For speed, a broadcast is a single clock entry for all receivers with the same link settings. Large runs spend most
-// of their time on delivering beacons, whose number grows with the square of the node count.
+// UDP between machines. For speed, a broadcast is a single clock entry for all receivers with the
+// same link settings. Large runs spend most of their time on delivering beacons, whose number grows
+// with the square of the node count.
 
 import { NetworkError } from '../../src/errors.ts'
 import type {
@@ -203,7 +204,10 @@ class DatagramInFlight implements ClockEntry {
   readonly card: NetworkCard
   /** The subnet of the card when the datagram was sent, because the card may have moved. */
   readonly #subnet: Subnet
-  /** Only for broadcasts: the receivers are all machines on the subnet whose link has these settings. */
+  /**
+   * Only for broadcasts: the receivers are all machines on the subnet whose link has these
+   * settings.
+   */
   #link: PathSettings | undefined
   /** For all other datagrams: the only machine that receives it. */
   #receiver: SimulatedMachine | undefined
@@ -274,7 +278,10 @@ class DatagramInFlight implements ClockEntry {
     this.#cross(channel, 'all', () => this.#travelToAll())
   }
 
-  /** Sends one copy of a broadcast per distinct link setting, because receivers with the same settings get it at the same time. */
+  /**
+   * Sends one copy of a broadcast per distinct link setting, because receivers with the same
+   * settings get it at the same time.
+   */
   #travelToAll(): void {
     const { network } = this.socket.process
     const links = new Set([network.link])
@@ -342,7 +349,10 @@ class DatagramInFlight implements ClockEntry {
     clock.set(this, clock.nowUs + delayUs)
   }
 
-  /** Handles the arrival at a socket. If the receiver's radio is in power saving, delivery waits until the radio wakes up. */
+  /**
+   * Handles the arrival at a socket. If the receiver's radio is in power saving, delivery waits
+   * until the radio wakes up.
+   */
   #arrive(socket: OpenSocket): void {
     const { network, machine } = socket.process
     if (this.#subnet.channel !== undefined) {

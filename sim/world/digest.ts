@@ -1,6 +1,6 @@
-// The digest of a run: SHA-256 over binary records of its history. Two runs with the same digest were identical. Records are hashed in
-// batches of 64 KiB, because each hash call costs a microsecond, but a record only a few nanoseconds. Hashing takes less than 5% of a run
-// (measured).
+// The digest of a run: SHA-256 over binary records of its history. Two runs with the same digest
+// were identical. Records are hashed in batches of 64 KiB, because each hash call costs a
+// microsecond, but a record only a few nanoseconds. Hashing takes less than 5% of a run (measured).
 
 // The simulated world may use this module of Node.js, because a hash is the same in every run.
 import { createHash } from 'node:crypto'
@@ -30,7 +30,8 @@ export class HistoryDigest {
     const words = this.#words
     let size = this.#size
     if (atUs !== this.#atUs) {
-      // Write the time only when it changes, after the marker 0xffff, which is not the kind of any record.
+      // Write the time only when it changes, after the marker 0xffff, which is not the kind of any
+      // record.
       words[size++] = 0xffff
       words[size++] = atUs
       words[size++] = atUs / 0x1_0000_0000
@@ -67,8 +68,10 @@ export class HistoryDigest {
   }
 
   /**
-   * Interns a string and returns its number. The string itself is added to the digest only when it gets that number.
-   * @param kind the first word of the text, if it has several. Looking up two words is faster than joining them.
+   * Interns a string and returns its number. The string itself is added to the digest only when it
+   * gets that number.
+   * @param kind the first word of the text, if it has several. Looking up two words is faster than
+   *   joining them.
    */
   name(rest: string, kind = ''): number {
     let names = this.#names.get(kind)

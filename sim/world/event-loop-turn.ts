@@ -1,9 +1,13 @@
-// Waits for one turn of the real event loop, which drains the microtask queue, so that the application's promises can resolve. A turn takes
-// 2 microseconds (measured with Node.js 20), so a run only takes one if an application may be waiting.
+// Waits for one turn of the real event loop, which drains the microtask queue, so that the
+// application's promises can resolve. A turn takes 2 microseconds (measured with Node.js 20), so a
+// run only takes one if an application may be waiting.
 
 import { scheduler } from 'node:timers/promises'
 
-/** Used instead of setImmediate(), because the fake timers of test runners replace setImmediate() but not scheduler.yield(). */
+/**
+ * Used instead of setImmediate(), because the fake timers of test runners replace setImmediate()
+ * but not scheduler.yield().
+ */
 const yieldReally = scheduler.yield.bind(scheduler)
 
 /** Resolves after all promises that can resolve without virtual time. */

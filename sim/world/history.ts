@@ -1,5 +1,5 @@
-// The history of a run: all datagrams, connections, actions and events of nodes, and faults. The digest covers all of it, and
-// observers receive it.
+// The history of a run: all datagrams, connections, actions and events of nodes, and faults. The
+// digest covers all of it, and observers receive it.
 
 import type { Uuid } from '../../protocol/base/bytes.ts'
 import type { ZreMessage } from '../../protocol/zre/zre.ts'
@@ -31,7 +31,9 @@ export interface SimulatedNode {
   readonly holds: Readonly<Record<'sockets' | 'servers' | 'connections' | 'timers', number>>
 }
 
-/** A datagram. It is `sent` once, and then `delivered` or `dropped` once for each possible receiver. */
+/**
+ * A datagram. It is `sent` once, and then `delivered` or `dropped` once for each possible receiver.
+ */
 export interface DatagramRecord {
   /** Virtual milliseconds, as in all records. */
   readonly at: number
@@ -71,15 +73,19 @@ export interface MessageRecord {
 }
 
 /**
- * A change of a connection. `dialled`: one side connects; `reason` is the endpoint. `accepted`: the other side accepts. `opened`:
- * the first side learns of it. `refused`: it could not connect. `closed`: one record for each side, with its reason. `delayed`:
- * packets were lost, and TCP sends them again at `untilAt`.
+ * A change of a connection. `dialled`: one side connects; `reason` is the endpoint. `accepted`: the
+ * other side accepts. `opened`: the first side learns of it. `refused`: it could not connect.
+ * `closed`: one record for each side, with its reason. `delayed`: packets were lost, and TCP sends
+ * them again at `untilAt`.
  */
 export interface ConnectionRecord {
   readonly at: number
   readonly type: 'dialled' | 'accepted' | 'opened' | 'refused' | 'delayed' | 'closed'
   readonly connection: number
-  /** The side that this record is about. For `dialled`, `opened` and `refused`, the side that connects. */
+  /**
+   * The side that this record is about. For `dialled`, `opened` and `refused`, the side that
+   * connects.
+   */
   readonly node: SimulatedNode
   readonly other: SimulatedNode | undefined
   readonly reason: string
@@ -101,7 +107,10 @@ export interface ActionRecord {
   readonly action: Action
 }
 
-/** An asynchronous call of a program to its disk, when it takes effect; or a change that the test made to a disk. */
+/**
+ * An asynchronous call of a program to its disk, when it takes effect; or a change that the test
+ * made to a disk.
+ */
 export interface DiskRecord {
   readonly at: number
   readonly machine: string
@@ -179,8 +188,8 @@ export interface FaultRecord {
 }
 
 /**
- * Receives the history of a simulation. Implement only the methods that you need; the others cost no time. A method must not
- * change anything in the simulation. If it throws, the run ends.
+ * Receives the history of a simulation. Implement only the methods that you need; the others cost
+ * no time. A method must not change anything in the simulation. If it throws, the run ends.
  */
 export interface HistoryObserver {
   datagram?(record: DatagramRecord): void
@@ -196,7 +205,8 @@ export interface HistoryObserver {
 
 type ObserverMethod = keyof HistoryObserver
 
-// The type codes with which records begin in the digest. Digests may differ between versions of Lyre.
+// The type codes with which records begin in the digest. Digests may differ between versions of
+// Lyre.
 const DATAGRAM = { sent: 1, delivered: 2, dropped: 3 } as const
 const OCTETS = { written: 4, delivered: 5 } as const
 const MESSAGE = { written: 6, delivered: 7 } as const
@@ -227,7 +237,10 @@ export class HistoryRecorder {
     this.#clock = clock
   }
 
-  /** Adds an observer. @returns a function that removes it. */
+  /**
+   * Adds an observer.
+   * @returns a function that removes it.
+   */
   observe(observer: HistoryObserver): () => void {
     this.#setObservers([...this.#observers, observer])
     return () => this.#setObservers(this.#observers.filter((other) => other !== observer))
@@ -240,7 +253,8 @@ export class HistoryRecorder {
     reason = '',
   ): void {
     const { trace } = this
-    // The bytes are hashed only when they are sent. Later records of the datagram need just the receiver and the time.
+    // The bytes are hashed only when they are sent. Later records of the datagram need just the
+    // receiver and the time.
     trace.add(this.#clock.nowUs, DATAGRAM[type], about.datagram, receiver?.index ?? -1)
     if (type === 'sent') trace.addBytes(about.bytes)
     if (this.#datagram.length === 0) return
@@ -368,7 +382,10 @@ export class HistoryRecorder {
     for (const observer of this.#observers) observer.disk?.(record)
   }
 
-  /** Not added to the digest, because the losses follow from the disk calls and the crash, which are in it. */
+  /**
+   * Not added to the digest, because the losses follow from the disk calls and the crash, which are
+   * in it.
+   */
   powerCut({ name }: { readonly name: string }, losses: readonly FileLoss[]): void {
     const record = { at: this.#clock.now, machine: name, losses }
     for (const observer of this.#observers) observer.powerCut?.(record)

@@ -1,4 +1,5 @@
-// The host of a simulated node. Everything except time belongs to a process, which can be paused or crash.
+// The host of a simulated node. Everything except time belongs to a process, which can be paused or
+// crash.
 
 import { bytesToUuid } from '../../protocol/base/bytes.ts'
 import { NetworkError } from '../../src/errors.ts'
@@ -45,7 +46,8 @@ export function createHost(
         return {
           port: server.port,
           close() {
-            // The node is stopping. Wake the loop after each callback, because stop() waits until its connections are closed.
+            // The node is stopping. Wake the loop after each callback, because stop() waits until
+            // its connections are closed.
             if (process.awaited !== 'all') process.awaited = 'end'
             server.close()
           },
@@ -88,7 +90,10 @@ export function createHost(
   }
 }
 
-/** Diagnostics channels without subscribers, because code outside the simulation must not influence a run. */
+/**
+ * Diagnostics channels without subscribers, because code outside the simulation must not influence
+ * a run.
+ */
 const NO_CHANNELS: Host['channels'] = { hasSubscribers: () => false, publish() {} }
 
 /** Looks up the name of a machine. */
@@ -109,7 +114,8 @@ function createClock(process: Process): Required<Clock> {
     bootId: () => bytesToUuid(machine.random.fork(`boot ${boot}`).bytes(16)),
     timer: (callback) => new VirtualTimer(process, clock, callback),
     defer,
-    // Virtual time does not pass during a turn of the event loop, so waiting for a larger batch gains nothing.
+    // Virtual time does not pass during a turn of the event loop, so waiting for a larger batch
+    // gains nothing.
     gather: defer,
   }
 }
@@ -129,7 +135,8 @@ class VirtualTimer implements Timer {
         // After a pause, an earlier queued callback may have cancelled this timer.
         if (this.#at === Number.POSITIVE_INFINITY) return
         const { stopCount } = process.machine.clock
-        // Rearm the timer if it fired early, which happens because the machine's clock stands still during sleep.
+        // Rearm the timer if it fired early, which happens because the machine's clock stands still
+        // during sleep.
         if (stopCount > this.#stopCount && process.now < this.#at) this.set(this.#at)
         else callback()
       }),

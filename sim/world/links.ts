@@ -1,5 +1,6 @@
-// The paths between machines: latency, bandwidth and faults. Each direction is a separate path, and each kind of fault has its own
-// random numbers, so that removing one fault does not change the others.
+// The paths between machines: latency, bandwidth and faults. Each direction is a separate path, and
+// each kind of fault has its own random numbers, so that removing one fault does not change the
+// others.
 
 import { checkInteger, checkNumber } from '../../src/base/argument-checks.ts'
 import { copyOptions } from '../../src/base/copy-options.ts'
@@ -11,21 +12,35 @@ import type { Random } from './random.ts'
 export interface LinkSettings {
   /** Shortest time that data takes, in milliseconds, 0 to 60,000. Default: 0.5. */
   readonly latencyMs: number
-  /** Mean of the random time that is added to `latencyMs`, in milliseconds, 0 to 60,000. Default: 0.2. */
+  /**
+   * Mean of the random time that is added to `latencyMs`, in milliseconds, 0 to 60,000. Default:
+   * 0.2.
+   */
   readonly jitterMs: number
   /** Bytes a second of each connection, from 1. Default: Infinity. */
   readonly bandwidthBytes: number
   /** Maximum bytes of a connection in flight or unread, 1 to 2^30. Default: 262,144. */
   readonly windowBytes: number
-  /** Most bytes that arrive in one piece, 1 to 2^30. With 1, every byte arrives alone. Default: 65,536. */
+  /**
+   * Most bytes that arrive in one piece, 1 to 2^30. With 1, every byte arrives alone. Default:
+   * 65,536.
+   */
   readonly chunkBytes: number
-  /** Larger pieces of a connection vanish without an error, as in a tunnel with a wrong MTU. From 256. Default: Infinity. */
+  /**
+   * Larger pieces of a connection vanish without an error, as in a tunnel with a wrong MTU.
+   * From 256. Default: Infinity.
+   */
   readonly packetBytesMax: number
-  /** Each new connection breaks after this many bytes in one direction. From 1. Default: Infinity. */
+  /**
+   * Each new connection breaks after this many bytes in one direction. From 1. Default: Infinity.
+   */
   readonly connectionBytesMax: number
   /** Probability that a datagram is lost, 0 to 1. Default: 0. */
   readonly loss: number
-  /** Mean time between bursts in which all datagrams are lost, in milliseconds, from 1. Default: Infinity, no bursts. */
+  /**
+   * Mean time between bursts in which all datagrams are lost, in milliseconds, from 1. Default:
+   * Infinity, no bursts.
+   */
   readonly burstGapMs: number
   /** Mean length of these bursts in milliseconds, from 1. Default: 1,000. */
   readonly burstMs: number
@@ -47,7 +62,10 @@ export interface PathSettings extends LinkSettings {
   readonly jitterUs: number
   /** Whether every datagram arrives intact, once and in order. */
   readonly harmless: boolean
-  /** Probability that a packet of a connection is lost. TCP drops damaged packets, so `damage` counts too. */
+  /**
+   * Probability that a packet of a connection is lost. TCP drops damaged packets, so `damage`
+   * counts too.
+   */
   readonly packetLoss: number
   /** Whether packets of a connection may be lost. */
   readonly lossy: boolean
@@ -145,7 +163,10 @@ export class Path {
   #delays: Random | undefined
   #faults: PathFaults | undefined
 
-  /** @param fork creates the random generator for one purpose. It is called lazily, because most paths need none. */
+  /**
+   * @param fork creates the random generator for one purpose. It is called lazily, because most
+   *   paths need none.
+   */
   constructor(
     ends: { readonly from: number; readonly to: number },
     link: PathSettings,
@@ -173,7 +194,8 @@ export class Path {
 }
 
 /**
- * The faults of one path. They are a separate object, because a thousand nodes have a million paths, and most have no faults.
+ * The faults of one path. They are a separate object, because a thousand nodes have a million
+ * paths, and most have no faults.
  */
 class PathFaults {
   readonly #path: Path

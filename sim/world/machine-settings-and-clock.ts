@@ -6,24 +6,31 @@ import { refuseUnknownOptions } from '../../src/base/unknown-options.ts'
 
 /** The settings of a machine. All have defaults. */
 export interface MachineSettings {
-  /** Clock drift in parts per million, -100,000 to 100,000. A positive value makes the clock run fast. Default: 0. */
+  /**
+   * Clock drift in parts per million, -100,000 to 100,000. A positive value makes the clock run
+   * fast. Default: 0.
+   */
   readonly driftPpm: number
   /**
-   * WiFi power saving: datagrams from other machines are held, and delivered together at this interval in milliseconds, 0 to
-   * 60,000. With the option `wifi`, TCP is held too, and broadcasts follow `dtimMs`. Default: 0, no power saving.
+   * WiFi power saving: datagrams from other machines are held, and delivered together at this
+   * interval in milliseconds, 0 to 60,000. With the option `wifi`, TCP is held too, and broadcasts
+   * follow `dtimMs`. Default: 0, no power saving.
    */
   readonly powerSaveMs: number
   /**
-   * The rate between the machine and its access point, 1 to 600 Mb/s, and at most 54 on 802.11g. It needs the option `wifi`.
-   * Default: 0, the usual rate of the standard.
+   * The rate between the machine and its access point, 1 to 600 Mb/s, and at most 54 on 802.11g. It
+   * needs the option `wifi`. Default: 0, the usual rate of the standard.
    */
   readonly wifiRateMbps: number
   /**
-   * How many sockets each process may have, servers and connections included. Above it, outgoing connections fail with
-   * `EMFILE`, and incoming ones are closed without an error. Default: Infinity.
+   * How many sockets each process may have, servers and connections included. Above it, outgoing
+   * connections fail with `EMFILE`, and incoming ones are closed without an error. Default:
+   * Infinity.
    */
   readonly descriptorsMax: number
-  /** Extra time for each fsync, as on a worn SD card, in milliseconds, 0 to 3,600,000. Default: 0. */
+  /**
+   * Extra time for each fsync, as on a worn SD card, in milliseconds, 0 to 3,600,000. Default: 0.
+   */
   readonly syncMs: number
 }
 
@@ -57,7 +64,10 @@ export function resolveMachine(settings: Partial<MachineSettings>): MachineSetti
 /** The wall-clock time at which a simulation begins by default: 1 January 2026. */
 export const EPOCH_MS = 1_767_225_600_000
 
-/** The clocks of a machine: a monotonic one, which may be fast or slow, and a wall clock, which can be set. */
+/**
+ * The clocks of a machine: a monotonic one, which may be fast or slow, and a wall clock, which can
+ * be set.
+ */
 export class MachineClock {
   /** The error of the wall clock. */
   wrongMs = 0
@@ -78,7 +88,10 @@ export class MachineClock {
     this.#startMs = startMs
   }
 
-  /** Boots the machine if it is off, which restarts the uptime. @returns the number of the current boot. */
+  /**
+   * Boots the machine if it is off, which restarts the uptime.
+   * @returns the number of the current boot.
+   */
   boot(nowUs: number): number {
     if (this.#uptimeOffsetMs !== undefined) return this.#bootCount
     this.#uptimeOffsetMs = -this.ms(nowUs)
@@ -115,7 +128,10 @@ export class MachineClock {
     return this.#startMs + Math.floor(nowUs / 1_000 + this.wrongMs)
   }
 
-  /** Makes the monotonic clock skip a sleep: it continues from the reading `ms`, which it showed when the sleep began. */
+  /**
+   * Makes the monotonic clock skip a sleep: it continues from the reading `ms`, which it showed
+   * when the sleep began.
+   */
   standStill(ms: number, nowUs: number): void {
     this.stopCount++
     if (this.#uptimeOffsetMs !== undefined) this.#uptimeOffsetMs += this.ms(nowUs) - ms
@@ -130,7 +146,8 @@ export class MachineClock {
       this.#rate === 1 && this.#sinceUs === 0
         ? Math.ceil(ms * 1_000)
         : this.#sinceUs + Math.ceil(((ms - this.#shownMs) * 1_000) / this.#rate)
-    // Correct rounding errors upwards. A timer that fired early would be set for the same time again.
+    // Correct rounding errors upwards. A timer that fired early would be set for the same time
+    // again.
     while (this.ms(atUs) < ms) atUs++
     return atUs
   }

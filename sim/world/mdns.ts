@@ -1,5 +1,5 @@
-// Multicast DNS between machines. Packets travel as text in broadcasts, so they suffer the same faults as all datagrams.
-// Damaged packets are dropped.
+// Multicast DNS between machines. Packets travel as text in broadcasts, so they suffer the same
+// faults as all datagrams. Damaged packets are dropped.
 
 import { fromUtf8, utf8, Writer } from '../../protocol/base/bytes.ts'
 import type { MdnsPacket } from '../../protocol/discovery/mdns.ts'
@@ -18,7 +18,10 @@ export class VirtualMulticastDnsSocket implements MulticastDnsSocket {
   readonly #process: Process
   readonly #address: Address
   readonly #listener: VirtualDatagramSocket
-  /** The sending socket. It is bound to the interface's address, so that it sends on that interface and fails if the interface is gone. */
+  /**
+   * The sending socket. It is bound to the interface's address, so that it sends on that interface
+   * and fails if the interface is gone.
+   */
   readonly #sender: VirtualDatagramSocket
 
   /** @throws NetworkError if the address or port is not available. */
@@ -54,7 +57,10 @@ export class VirtualMulticastDnsSocket implements MulticastDnsSocket {
   }
 }
 
-/** A packet, and whether it was sent to the multicast group. As on Linux, unicast packets do not arrive here. */
+/**
+ * A packet, and whether it was sent to the multicast group. As on Linux, unicast packets do not
+ * arrive here.
+ */
 interface Envelope {
   readonly packet: MdnsPacket
   readonly isForAll: boolean

@@ -1,5 +1,6 @@
-// Carries messages as objects instead of bytes, which makes large simulations fast. Like ZmtpLink, it writes in order, counts bytes, and
-// applies the same limits. All receivers share one copy of the content.
+// Carries messages as objects instead of bytes, which makes large simulations fast. Like ZmtpLink,
+// it writes in order, counts bytes, and applies the same limits. All receivers share one copy of
+// the content.
 
 import type { Uuid } from '../../protocol/base/bytes.ts'
 import { WireError } from '../../protocol/base/errors.ts'
@@ -23,7 +24,10 @@ import {
 } from '../../src/node/transport/link.ts'
 import type { TcpSocket } from './tcp-connections.ts'
 
-/** The first data of a link, like READY in ZMTP: the node's uuid, and the session that it begins or resumes. */
+/**
+ * The first data of a link, like READY in ZMTP: the node's uuid, and the session that it begins or
+ * resumes.
+ */
 interface Greeting {
   readonly type: 'greeting'
   readonly uuid: Uuid
@@ -33,7 +37,10 @@ interface Greeting {
   readonly continues: boolean
   readonly received: number
   readonly jam: JamClaim | undefined
-  /** Replaces the handshake in which both sides of a sealed network prove that they have the network key. */
+  /**
+   * Replaces the handshake in which both sides of a sealed network prove that they have the network
+   * key.
+   */
   readonly membership: Membership
 }
 
@@ -48,7 +55,10 @@ interface Chunk {
   readonly bytes: number
 }
 
-/** Approximate sizes as ZMTP: of a greeting with READY, a PING, a ROLL without ids, the header of a message, and the header of a frame. */
+/**
+ * Approximate sizes as ZMTP: of a greeting with READY, a PING, a ROLL without ids, the header of a
+ * message, and the header of a frame.
+ */
 const READY_BYTES = 130
 const PING_BYTES = 11
 const ROLL_BYTES = 15
@@ -127,7 +137,10 @@ class MessageLink extends Link {
     this.#queue({ message: undefined, control: greeting, bytes: READY_BYTES })
   }
 
-  /** Handles the peer's greeting. An accepted link sends its own greeting only now, as a real inbox waits for READY first. */
+  /**
+   * Handles the peer's greeting. An accepted link sends its own greeting only now, as a real inbox
+   * waits for READY first.
+   */
   #handleGreeting(theirs: Greeting): LinkEvent {
     const { membership } = this.#options
     if (!membership.sharesKeyWith(theirs.membership)) {
@@ -314,7 +327,10 @@ const LATE: Chunk = {
   bytes: 0,
 }
 
-/** Builds a message from a command. Each type has its own object literal, because a spread would dominate the cost of a small message. */
+/**
+ * Builds a message from a command. Each type has its own object literal, because a spread would
+ * dominate the cost of a small message.
+ */
 function messageOf(command: ZreCommand, sequence: number): ZreMessage {
   switch (command.type) {
     case 'whisper':

@@ -1,4 +1,5 @@
-// The machines of a simulation, their subnets, and partitions. datagrams.ts and tcp-connections.ts carry data between them.
+// The machines of a simulation, their subnets, and partitions. datagrams.ts and tcp-connections.ts
+// carry data between them.
 
 import { isNear } from '../../protocol/base/addresses.ts'
 import { NetworkError, UsageError } from '../../src/errors.ts'
@@ -33,7 +34,10 @@ export interface Subnet {
   /** The prefix length, if the subnet is smaller than a /16. */
   bits?: number
   broadcast: string
-  /** Sockets by UDP port. The lists are copy-on-write, so they are safe to iterate while sockets open and close. */
+  /**
+   * Sockets by UDP port. The lists are copy-on-write, so they are safe to iterate while sockets
+   * open and close.
+   */
   readonly listeners: Map<number, readonly OpenSocket[]>
   hostCount: number
   /** Whether its switch works. Without it, nothing gets from one machine to another. */
@@ -56,7 +60,10 @@ export class NetworkCard {
   readonly name: string
   subnet: Subnet
   address: string
-  /** Whether its cable is plugged in. An unplugged card keeps its address, but is not among the interfaces. */
+  /**
+   * Whether its cable is plugged in. An unplugged card keeps its address, but is not among the
+   * interfaces.
+   */
   isUp = true
 
   constructor(name: string, subnet: Subnet, address: string) {
@@ -83,7 +90,10 @@ export class SimulatedMachine {
   readonly paths: (Path | undefined)[] = []
   readonly clock: MachineClock
   settings: MachineSettings = MACHINE_DEFAULTS
-  /** The wake-up interval of WiFi power saving, in microseconds. Datagrams from other machines arrive only at multiples of it. */
+  /**
+   * The wake-up interval of WiFi power saving, in microseconds. Datagrams from other machines
+   * arrive only at multiples of it.
+   */
   powerSaveUs = 0
   /** Whether it has power. */
   isOn = false
@@ -194,8 +204,8 @@ export class Process {
   /** Its timers. Timers that are not set are removed when the list grows. */
   timers: { readonly at: number }[] = []
   /**
-   * What an application may be waiting for. `all`: any data, on a bare host. `end`: the end of connections and timers, while a
-   * node stops.
+   * What an application may be waiting for. `all`: any data, on a bare host. `end`: the end of
+   * connections and timers, while a node stops.
    */
   awaited: 'all' | 'end' | 'nothing' = 'nothing'
   /** The program that runs beside the node. Only scenarios set it, before the node starts. */
@@ -217,7 +227,8 @@ export class Process {
   }
 
   /**
-   * Whether the process has reached its descriptor limit. Connections that it has not accepted yet do not count.
+   * Whether the process has reached its descriptor limit. Connections that it has not accepted yet
+   * do not count.
    * @param besides how many open sockets to ignore.
    */
   isFull(besides = 0): boolean {
@@ -246,12 +257,18 @@ export class Process {
     this.timers.push(timer)
   }
 
-  /** Call this after data was delivered to the process, because its application may be waiting for it. */
+  /**
+   * Call this after data was delivered to the process, because its application may be waiting for
+   * it.
+   */
   touch(): void {
     if (this.awaited === 'all') this.network.woke()
   }
 
-  /** Continues a paused process: first with the calls that it missed, then with the data that arrived. */
+  /**
+   * Continues a paused process: first with the calls that it missed, then with the data that
+   * arrived.
+   */
   wake(): void {
     this.state = 'running'
     const missed = this.#missed
@@ -262,7 +279,10 @@ export class Process {
     this.touch()
   }
 
-  /** Ends the process without closing its connections. If its machine still runs, the OS answers further data with a reset. */
+  /**
+   * Ends the process without closing its connections. If its machine still runs, the OS answers
+   * further data with a reset.
+   */
   vanish(): void {
     this.state = 'crashed'
     this.machine.processes.delete(this)
@@ -445,7 +465,10 @@ export class SimulatedNetwork {
     return this.#byAddress.get(address)?.card
   }
 
-  /** Chooses the card for data to another machine: one on the same subnet, or any if there are routers. */
+  /**
+   * Chooses the card for data to another machine: one on the same subnet, or any if there are
+   * routers.
+   */
   cardTo({ cards }: SimulatedMachine, far: NetworkCard | undefined): NetworkCard {
     const [first] = cards
     if (cards.length === 1) return first
@@ -500,7 +523,10 @@ export class SimulatedNetwork {
     return true
   }
 
-  /** Creates a subnet with a prefix of this length. @throws UsageError if it exists. */
+  /**
+   * Creates a subnet with a prefix of this length.
+   * @throws UsageError if it exists.
+   */
   createSubnet(name: string, bits: number): void {
     if (this.subnets.has(name)) {
       throw new UsageError(`the subnet ${name} exists already: create it before its first node`)

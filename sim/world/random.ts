@@ -1,6 +1,6 @@
-// Repeatable random numbers: the generator sfc32, seeded by a hash of a seed and names. Each part of a run has its own generator,
-// so that one part does not change the numbers of another. It uses integers only, because engines may round functions of Math
-// differently.
+// Repeatable random numbers: the generator sfc32, seeded by a hash of a seed and names. Each part
+// of a run has its own generator, so that one part does not change the numbers of another. It uses
+// integers only, because engines may round functions of Math differently.
 
 /** A generator of random numbers. The same seed and names give the same numbers. */
 export class Random {
@@ -13,7 +13,11 @@ export class Random {
 
   /** @param seed an integer from 0 to 2^53 - 1. */
   constructor(seed: number)
-  /** Creates a fork. @param key with `lock`, identifies the parent generator. @param name the name of the fork. */
+  /**
+   * Creates a fork.
+   * @param key with `lock`, identifies the parent generator.
+   * @param name the name of the fork.
+   */
   constructor(key: number, lock: number, name: string)
   constructor(seed: number, lock?: number, name = '') {
     const high = lock ?? Math.floor(seed / 0x1_0000_0000)
@@ -80,8 +84,9 @@ export class Random {
   }
 
   /**
-   * An exponentially distributed integer with this mean, rounded down. Uses von Neumann's method, which needs only comparisons: it draws
-   * numbers while they fall. The length of that run decides whether the first number is accepted as the fraction.
+   * An exponentially distributed integer with this mean, rounded down. Uses von Neumann's method,
+   * which needs only comparisons: it draws numbers while they fall. The length of that run decides
+   * whether the first number is accepted as the fraction.
    */
   exponential(mean: number): number {
     for (let whole = 0; ; whole++) {

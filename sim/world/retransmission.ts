@@ -1,9 +1,12 @@
-// Computes when TCP sends lost packets again, as Linux does: the pause doubles after each attempt, and after some time TCP gives
-// up.
+// Computes when TCP sends lost packets again, as Linux does: the pause doubles after each attempt,
+// and after some time TCP gives up.
 
 /** The most bytes in one packet: the limit of Ethernet without the headers of IPv4 and TCP. */
 export const PACKET_BYTES = 1_460
-/** Fast retransmit: TCP notices a loss without a timeout if this many packets arrive after the lost one. */
+/**
+ * Fast retransmit: TCP notices a loss without a timeout if this many packets arrive after the lost
+ * one.
+ */
 const PACKETS_BEHIND = 3
 /** The longest pause between two attempts. */
 export const WAIT_US_MAX = 120_000_000
@@ -21,7 +24,8 @@ export const DATA_RETRY_TIMES: RetryTimes = { firstUs: 200_000, wholeUs: 924_600
 
 /**
  * The time of the next attempt, or of giving up, in microseconds.
- * @param attempts `sinceUs`: the time of the first failed attempt. `roundTripUs`: how long an acknowledgement takes.
+ * @param attempts `sinceUs`: the time of the first failed attempt. `roundTripUs`: how long an
+ *   acknowledgement takes.
  */
 export function nextAttemptUs(
   { firstUs, wholeUs }: RetryTimes,
@@ -49,8 +53,8 @@ export interface DataInFlight {
 }
 
 /**
- * Delivers one packet, filled in order with data that was sent at the same time as `first`. A retransmission at `againUs` takes all data
- * that should have arrived by then.
+ * Delivers one packet, filled in order with data that was sent at the same time as `first`. A
+ * retransmission at `againUs` takes all data that should have arrived by then.
  */
 export function deliverPacket(first: DataInFlight, againUs: number | undefined): void {
   let freeBytes = PACKET_BYTES
@@ -64,7 +68,10 @@ export function deliverPacket(first: DataInFlight, againUs: number | undefined):
   }
 }
 
-/** Whether enough packets follow the lost one to trigger a fast retransmit, so that TCP does not wait for a timeout. */
+/**
+ * Whether enough packets follow the lost one to trigger a fast retransmit, so that TCP does not
+ * wait for a timeout.
+ */
 export function triggersFastRetransmit(first: DataInFlight): boolean {
   let bytes = 0
   for (let data: DataInFlight | undefined = first; data !== undefined; data = data.next) {

@@ -14,11 +14,17 @@ export interface Route {
   readonly near: NetworkCard | typeof INSIDE
   /** The network card on the other side. */
   readonly far: NetworkCard | typeof INSIDE
-  /** Whether no data gets through, because no machine has the address, or because there is no way to it. */
+  /**
+   * Whether no data gets through, because no machine has the address, or because there is no way to
+   * it.
+   */
   readonly isDead: boolean
 }
 
-/** The WiFi station of a machine's network card. Undefined without WiFi, and for a connection within one machine. */
+/**
+ * The WiFi station of a machine's network card. Undefined without WiFi, and for a connection within
+ * one machine.
+ */
 export function stationAt(card: Route['near'], machine: SimulatedMachine): Station | undefined {
   return 'subnet' in card ? card.subnet.channel?.stationOf(machine) : undefined
 }

@@ -30,7 +30,10 @@ export class SimulatedNodeRecord implements SimulatedNode {
     process.node = this
   }
 
-  /** Makes the loop wake after each callback while a logging node or a collector stops, because stop() awaits the log connections. */
+  /**
+   * Makes the loop wake after each callback while a logging node or a collector stops, because
+   * stop() awaits the log connections.
+   */
   await(change: 'start' | 'stop'): void {
     if (this.options.log === undefined && this.logPort === undefined) return
     this.process.awaited = change === 'stop' ? 'end' : 'nothing'

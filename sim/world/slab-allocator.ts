@@ -1,5 +1,6 @@
-// Copies small byte arrays into large shared buffers, as real sockets do. This speeds up message parsing, which creates views: a view of a
-// small buffer costs 400 ns, ten times as much as a view of a large one (measured with Node.js 20).
+// Copies small byte arrays into large shared buffers, as real sockets do. This speeds up message
+// parsing, which creates views: a view of a small buffer costs 400 ns, ten times as much as a view
+// of a large one (measured with Node.js 20).
 
 const SLAB_BYTES = 65_536
 /** Longer pieces get a buffer of their own. */

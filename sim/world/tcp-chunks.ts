@@ -5,7 +5,10 @@ import type { DataInFlight } from './retransmission.ts'
 /** Bytes, or a message of message-link.ts. */
 export type Payload = Uint8Array | object
 
-/** The callbacks of a connection: like StreamHandlers of src/host/host.ts, except that they accept any kind of payload. */
+/**
+ * The callbacks of a connection: like StreamHandlers of src/host/host.ts, except that they accept
+ * any kind of payload.
+ */
 export interface EndHandlers {
   open(): void
   receive(load: Payload, bytes: number): void

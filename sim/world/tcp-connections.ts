@@ -1,5 +1,6 @@
-// TCP between machines, as programs see it. Data arrives in order, and the window is limited. The OS keeps working while its process is
-// paused. A side may learn late or never that the other one is gone. Connections carry bytes or, for message-link.ts, whole messages.
+// TCP between machines, as programs see it. Data arrives in order, and the window is limited. The
+// OS keeps working while its process is paused. A side may learn late or never that the other one
+// is gone. Connections carry bytes or, for message-link.ts, whole messages.
 
 import type { Address, Stream } from '../../src/host/host.ts'
 import type { ClockEntry } from './clock.ts'
@@ -18,10 +19,16 @@ import { type Chunk, type EndHandlers, type Payload, waitingChunk } from './tcp-
 import { isBacklogFull, serverAt } from './tcp-servers.ts'
 import { SEGMENT_BYTES, TcpFlow } from './wifi/tcp.ts'
 
-/** Sentinel for a missing time or number. Infinity would be boxed, which costs memory in each object. */
+/**
+ * Sentinel for a missing time or number. Infinity would be boxed, which costs memory in each
+ * object.
+ */
 const NONE = -1
 
-/** One side of a TCP connection. It holds its sent data until delivery, and is the clock entry for the next arrival. */
+/**
+ * One side of a TCP connection. It holds its sent data until delivery, and is the clock entry for
+ * the next arrival.
+ */
 export class TcpSocket implements ClockEntry, Stream {
   at = Number.POSITIVE_INFINITY
   queuedAt = Number.POSITIVE_INFINITY
@@ -36,7 +43,10 @@ export class TcpSocket implements ClockEntry, Stream {
   readonly #to: Address
   readonly #near: Route['near']
   readonly #far: Route['far']
-  /** Simulates the WiFi transmission, which comes before the delays and faults of the link. Undefined without WiFi. */
+  /**
+   * Simulates the WiFi transmission, which comes before the delays and faults of the link.
+   * Undefined without WiFi.
+   */
   readonly #flow: TcpFlow | undefined
   #handlers: EndHandlers | undefined
   #other: TcpSocket | undefined
@@ -58,7 +68,10 @@ export class TcpSocket implements ClockEntry, Stream {
   #unackedBytes = 0
   /** When the link finishes sending the data queued so far, given its limited bandwidth. */
   #freeUs = 0
-  /** Whether a write was queued in the backlog, so that drain() has to be called once the backlog is empty. */
+  /**
+   * Whether a write was queued in the backlog, so that drain() has to be called once the backlog is
+   * empty.
+   */
   #hasGrown = false
   /** Bytes that were read but not acknowledged. */
   #readBytes = 0
@@ -203,7 +216,10 @@ export class TcpSocket implements ClockEntry, Stream {
 
   // Called by the network.
 
-  /** Resets the connection after `afterBytes` more bytes. Both sides get an error, and data on its way is lost. */
+  /**
+   * Resets the connection after `afterBytes` more bytes. Both sides get an error, and data on its
+   * way is lost.
+   */
   reset(afterBytes = 0): void {
     if (afterBytes > 0) {
       this.#resetBytes = afterBytes
@@ -278,7 +294,8 @@ export class TcpSocket implements ClockEntry, Stream {
     if (type === 'dial' && this.#isAnswerLost()) return this.#lose(type)
     if (!lossy) this.#failedUs = NONE
     while (lossy && chunk.missingBytes > 0) {
-      // Wait for the retransmission that is already scheduled, because the last attempt was not acknowledged.
+      // Wait for the retransmission that is already scheduled, because the last attempt was not
+      // acknowledged.
       if (this.at !== Number.POSITIVE_INFINITY) return false
       const { nowUs } = this.process.network.clock
       if (this.#path.faults.losesPacket(nowUs))
@@ -290,7 +307,10 @@ export class TcpSocket implements ClockEntry, Stream {
     return true
   }
 
-  /** Simulates the ACK of a retransmitted packet, which TCP awaits before it sends more. The ACK may be lost too. */
+  /**
+   * Simulates the ACK of a retransmitted packet, which TCP awaits before it sends more. The ACK may
+   * be lost too.
+   */
   #awaitAnswer(): void {
     if (this.#isAnswerLost()) this.#lose('load')
     else this.#failedUs = NONE
@@ -338,7 +358,10 @@ export class TcpSocket implements ClockEntry, Stream {
     return new TcpFlow({ clock, node, land, isBlocked: () => this.#isBlocked() }, from, to)
   }
 
-  /** Puts data on the link. @returns when it arrives without loss. */
+  /**
+   * Puts data on the link.
+   * @returns when it arrives without loss.
+   */
   #travel(bytes: number): number {
     const { clock } = this.process.network
     const { bandwidthBytes } = this.#path.link
@@ -439,8 +462,8 @@ export class TcpSocket implements ClockEntry, Stream {
   }
 
   /**
-   * The system has accepted the connection, but the process has no socket left for it. The system closes it, and the process
-   * does not notice.
+   * The system has accepted the connection, but the process has no socket left for it. The system
+   * closes it, and the process does not notice.
    */
   #closeUnaccepted(): void {
     this.#launch(this.#unread === undefined ? 'end' : 'reset', undefined, 0)

@@ -1,4 +1,5 @@
-// TCP servers of processes. A server checks its address and port, and keeps connections that its process has not accepted yet.
+// TCP servers of processes. A server checks its address and port, and keeps connections that its
+// process has not accepted yet.
 
 import { NetworkError } from '../../src/errors.ts'
 import type { Address, Stream } from '../../src/host/host.ts'
@@ -70,7 +71,9 @@ export function serverAt(
   return found
 }
 
-/** Whether the listen backlog of a port is full, so that the OS ignores further connection attempts. */
+/**
+ * Whether the listen backlog of a port is full, so that the OS ignores further connection attempts.
+ */
 export function isBacklogFull({ servers }: SimulatedMachine, at: number): boolean {
   for (const { port, waiting } of servers) {
     if (port === at && waiting.size >= BACKLOG_MAX) return true

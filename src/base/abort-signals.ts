@@ -1,10 +1,14 @@
-// Shares one listener per AbortSignal among many waits, because adding a listener scans all existing ones, and Node.js warns above ten.
+// Shares one listener per AbortSignal among many waits, because adding a listener scans all
+// existing ones, and Node.js warns above ten.
 
 import type { NodeClock } from './node-clock.ts'
 
 const callbacksOf = new WeakMap<AbortSignal, Set<() => void>>()
 
-/** Calls back on a future abort of the signal, but not if it is already aborted. @returns a function that unsubscribes. */
+/**
+ * Calls back on a future abort of the signal, but not if it is already aborted.
+ * @returns a function that unsubscribes.
+ */
 export function onAbort(signal: AbortSignal | undefined, callback: () => void): () => void {
   if (signal === undefined) return doNothing
   const callbacks = callbacksOf.get(signal) ?? new Set()

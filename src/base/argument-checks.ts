@@ -1,4 +1,5 @@
-// Checks what programs pass to Lyre. Each function throws a UsageError that names the option and what is wrong with it.
+// Checks what programs pass to Lyre. Each function throws a UsageError that names the option and
+// what is wrong with it.
 
 import { utf8 } from '../../protocol/base/bytes.ts'
 import { fits, TEXT_BYTES_MAX } from '../../protocol/zre/zre.ts'
@@ -41,7 +42,10 @@ export function checkNumber(option: string, value: number, range: NumberRange): 
   throw outside(range, `${option} has to be a number`, value)
 }
 
-/** Checks that an option is an object with named properties. Rejects Maps and arrays, because their entries would be ignored. */
+/**
+ * Checks that an option is an object with named properties. Rejects Maps and arrays, because their
+ * entries would be ignored.
+ */
 export function checkObject<Value extends object>(option: string, value: Value): Value {
   if (typeof value === 'object' && value !== null && !(Symbol.iterator in value)) return value
   throw new UsageError(`${option} has to be an object, such as { key: value }, not ${shown(value)}`)
@@ -53,7 +57,10 @@ export function checkSignal(signal: AbortSignal | undefined): AbortSignal | unde
   throw new UsageError('signal has to be an AbortSignal')
 }
 
-/** Formats a wrong value for an error message. Strings are quoted, so that "7" from an environment variable differs from 7. */
+/**
+ * Formats a wrong value for an error message. Strings are quoted, so that "7" from an environment
+ * variable differs from 7.
+ */
 export function shown(value: unknown, type = 'string'): string {
   if (typeof value === 'string') return `${type === 'string' ? '' : 'the text '}"${value}"`
   if (typeof value !== 'object' || value === null) return String(value)
@@ -89,7 +96,11 @@ export function checkReachable(lyre: unknown, call: string): void {
   )
 }
 
-/** Checks that `lyre` is a node or a wrapper of a node. @param call the function's name, such as `publish()`. @throws UsageError */
+/**
+ * Checks that `lyre` is a node or a wrapper of a node.
+ * @param call the function's name, such as `publish()`.
+ * @throws UsageError
+ */
 export function checkNode(lyre: unknown, call: string): void {
   checkNodeOfAnyCopy(lyre, call)
   checkReachable(lyre, call)

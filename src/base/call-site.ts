@@ -1,4 +1,5 @@
-// Captures the caller's stack for errors that occur later. An error from a timer or a socket has no frame of the program in its stack.
+// Captures the caller's stack for errors that occur later. An error from a timer or a socket has no
+// frame of the program in its stack.
 
 /** The stack at the time of the call. It is formatted only if something fails. */
 export interface CallSite {
@@ -10,7 +11,10 @@ const { captureStackTrace } = Error as {
   readonly captureStackTrace?: (target: object, above?: unknown) => void
 }
 
-/** Captures the current stack. @param above a function on the stack. Its frame and those of its callees are omitted. */
+/**
+ * Captures the current stack.
+ * @param above a function on the stack. Its frame and those of its callees are omitted.
+ */
 export function captureSite(above: unknown = captureSite): CallSite {
   if (captureStackTrace === undefined) return new Error()
   const site: CallSite = {}
@@ -18,7 +22,10 @@ export function captureSite(above: unknown = captureSite): CallSite {
   return site
 }
 
-/** Replaces an error's stack with the captured one. @param title the text after the error's name in the first line of the stack. */
+/**
+ * Replaces an error's stack with the captured one.
+ * @param title the text after the error's name in the first line of the stack.
+ */
 export function withSite<Thrown extends Error>(
   error: Thrown,
   { stack }: CallSite,

@@ -13,7 +13,10 @@ export function isMissing(error: unknown): boolean {
   return codeOf(error) === 'ENOENT' || codeOf(error) === 'ENOTDIR'
 }
 
-/** Converts file data to bytes. @throws UsageError unless `data` is a string or bytes. */
+/**
+ * Converts file data to bytes.
+ * @throws UsageError unless `data` is a string or bytes.
+ */
 export function bytesOf(data: DiskData): Uint8Array {
   if (typeof data === 'string') return new TextEncoder().encode(data)
   if (ArrayBuffer.isView(data)) return new Uint8Array(data.buffer, data.byteOffset, data.byteLength)
@@ -36,7 +39,10 @@ export async function closeAfter<Result>(
 /** This concurrency keeps a disk busy, and needs few file descriptors. */
 const AT_ONCE = 8
 
-/** Calls `act` for several items concurrently. After an error it starts no more calls, and rejects once the running ones have ended. */
+/**
+ * Calls `act` for several items concurrently. After an error it starts no more calls, and rejects
+ * once the running ones have ended.
+ */
 export async function forEachAtOnce<Item>(
   items: Iterable<Item>,
   act: (item: Item) => Promise<unknown>,

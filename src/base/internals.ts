@@ -1,6 +1,9 @@
-// The only access to a node's internals (see src/node/assembly.ts), which the node's public class hides from programs.
+// The only access to a node's internals (see src/node/assembly.ts), which the node's public class
+// hides from programs.
 
-/** Keyed by the node's clock, because a wrapper or proxy of the node exposes the same clock object. */
+/**
+ * Keyed by the node's clock, because a wrapper or proxy of the node exposes the same clock object.
+ */
 const internalsByClock = new WeakMap<object, object>()
 
 /** A node calls this once. */
@@ -10,7 +13,8 @@ export function setInternals(node: { readonly clock: object }, internals: object
 
 /**
  * Returns a node's internals, or undefined if `node` was not created by this copy of Lyre.
- * @typeParam Part an interface that `NodeAssembly` implements. Each caller declares its own, so that it need not import the whole node.
+ * @typeParam Part an interface that `NodeAssembly` implements. Each caller declares its own, so
+ *   that it need not import the whole node.
  */
 export function internalsOf<Part extends object>(node: unknown): Part | undefined {
   return internalsByClock.get(Object(node).clock) as Part | undefined

@@ -14,7 +14,10 @@ export interface ContentLimits {
   readonly messageFramesMax: number
 }
 
-/** The header size of a SHOUT with the longest group name. The header counts towards the message size limit. */
+/**
+ * The header size of a SHOUT with the longest group name. The header counts towards the message
+ * size limit.
+ */
 const HEADER_BYTES_MAX = 7 + TEXT_BYTES_MAX
 
 const NO_CONTENT = 'content has to be a string, a Uint8Array, or an array of these'
@@ -53,7 +56,10 @@ export function framesOf(content: Content, limits: ContentLimits): Frames {
   return frames
 }
 
-/** Accepts a `Uint8Array` of another vm context too, such as a Node-RED function, which `instanceof` does not recognize. */
+/**
+ * Accepts a `Uint8Array` of another vm context too, such as a Node-RED function, which `instanceof`
+ * does not recognize.
+ */
 function uint8Array(value: unknown): Uint8Array | undefined {
   if (value instanceof Uint8Array) return value
   if (Object.prototype.toString.call(value) !== '[object Uint8Array]') return undefined

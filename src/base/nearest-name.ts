@@ -3,7 +3,10 @@
 /** If no name is similar, a message lists all names if there are at most this many. */
 const LISTED_MAX = 8
 
-/** The end of a message about an unknown name. @param noun such as `option`. */
+/**
+ * The end of a message about an unknown name.
+ * @param noun such as `option`.
+ */
 export function suggestName(given: string, names: readonly string[], noun: string): string {
   if (names.length === 1) return `the only ${noun} is ${names[0]}`
   const best = similarNames(given, names)
@@ -26,7 +29,10 @@ function rank(given: string, names: readonly string[]): { name: string; distance
     .sort((one, other) => one.distance - other.distance)
 }
 
-/** The fraction of letters that differ, from 0 to 1. It is capped if one word contains the other, as `beaconPort` contains `port`. */
+/**
+ * The fraction of letters that differ, from 0 to 1. It is capped if one word contains the other, as
+ * `beaconPort` contains `port`.
+ */
 function distanceOf(one: string, other: string): number {
   const [short = '', long = ''] = [one, other].sort((a, b) => a.length - b.length)
   const share = editCountOf(short, long.slice(0, 64)) / Math.max(1, Math.min(64, long.length))

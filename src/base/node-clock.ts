@@ -1,4 +1,5 @@
-// The clock that a node offers to programs. In a simulation it is virtual, so programs that use it can be tested there unchanged.
+// The clock that a node offers to programs. In a simulation it is virtual, so programs that use it
+// can be tested there unchanged.
 
 import { bytesToUuid } from '../../protocol/base/bytes.ts'
 import type { Clock, Host } from '../host/host.ts'
@@ -11,13 +12,19 @@ export interface NodeClock {
   /** The time of day in whole milliseconds since 1970. It may be set to any time. */
   wall(): number
   /**
-   * Milliseconds since the machine booted. Unlike now(), it includes the time that the machine slept, and all processes of one
-   * boot agree on it. Use it for leases and ages.
+   * Milliseconds since the machine booted. Unlike now(), it includes the time that the machine
+   * slept, and all processes of one boot agree on it. Use it for leases and ages.
    */
   uptime(): number
-  /** 32 hexadecimal digits that change when the machine boots. Values of uptime() can be compared only within one boot. */
+  /**
+   * 32 hexadecimal digits that change when the machine boots. Values of uptime() can be compared
+   * only within one boot.
+   */
   bootId(): string
-  /** Calls back once after `ms` milliseconds. @returns a function that prevents it. */
+  /**
+   * Calls back once after `ms` milliseconds.
+   * @returns a function that prevents it.
+   */
   schedule(ms: number, callback: () => void): () => void
   /** Calls back soon, after everything that can be read now has been read. */
   defer(callback: () => void): void
@@ -34,7 +41,10 @@ export function stampOf(clock: NodeClock): Stamp {
   return { bootId: clock.bootId(), uptimeMs: Math.round(clock.uptime()) }
 }
 
-/** A lower bound for the time since a stamp. After a reboot it is just the uptime, because the wall clock may be wrong. */
+/**
+ * A lower bound for the time since a stamp. After a reboot it is just the uptime, because the wall
+ * clock may be wrong.
+ */
 export function msSince({ bootId, uptimeMs }: Stamp, clock: NodeClock): number {
   return Math.max(0, clock.uptime() - (bootId === clock.bootId() ? uptimeMs : 0))
 }
@@ -58,7 +68,10 @@ export function clockOf(host: Host): LentClock {
   }
 }
 
-/** Creates the NodeClock that programs use. @param woke called after each callback, because the callback may have settled a promise. */
+/**
+ * Creates the NodeClock that programs use.
+ * @param woke called after each callback, because the callback may have settled a promise.
+ */
 export function lendClock(clock: LentClock, woke: () => void): NodeClock {
   const awaking = (callback: () => void) => () => {
     callback()

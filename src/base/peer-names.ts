@@ -21,7 +21,10 @@ export function peerNamed(peers: readonly Peer[], name: unknown): Peer {
   )
 }
 
-/** The name of a node that is given as a peer, as the uuid of a present peer, or by name. A node given by name may be absent. */
+/**
+ * The name of a node that is given as a peer, as the uuid of a present peer, or by name. A node
+ * given by name may be absent.
+ */
 export function nameOfNode(
   lyre: { peer(uuid: string): Peer | undefined },
   node: string | Peer,

@@ -3,7 +3,10 @@
 import { NEVER } from '../../protocol/base/time.ts'
 import type { NodeClock } from './node-clock.ts'
 
-/** The clock to which a timer's deadlines refer. `uptime` also counts the time that the machine slept. */
+/**
+ * The clock to which a timer's deadlines refer. `uptime` also counts the time that the machine
+ * slept.
+ */
 export type TimeBase = 'now' | 'uptime'
 
 /** Calls back at one instant. */
@@ -33,7 +36,10 @@ export class ResettableTimer {
     this.#cancel = at === NEVER ? undefined : this.#clock.schedule(this.#msUntil(at), this.#fire)
   }
 
-  /** Sets the timer to `at`, unless it is already due earlier. Cheap enough to call for each message. */
+  /**
+   * Sets the timer to `at`, unless it is already due earlier. Cheap enough to call for each
+   * message.
+   */
   by(at: number): void {
     if (at < this.#at) this.set(at)
   }
@@ -55,7 +61,8 @@ export class ResettableTimer {
 
   #msUntil(at: number): number {
     const ms = Math.max(0, at - this.#clock[this.#base]())
-    // Timers run on now(). For uptime(), round the delay up, so that uptime() advances even if the two clocks round differently.
+    // Timers run on now(). For uptime(), round the delay up, so that uptime() advances even if the
+    // two clocks round differently.
     return this.#base === 'now' ? ms : Math.ceil(ms)
   }
 

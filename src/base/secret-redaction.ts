@@ -1,5 +1,6 @@
-// Redacts keys and tokens in messages. People put them where a path or another argument belongs, and errors repeat arguments. Secrets have
-// no fixed prefix, so this is a heuristic: they look random, while names and paths are made of words.
+// Redacts keys and tokens in messages. People put them where a path or another argument belongs,
+// and errors repeat arguments. Secrets have no fixed prefix, so this is a heuristic: they look
+// random, while names and paths are made of words.
 
 const HIDDEN = '[hidden: may be a secret]'
 
@@ -11,7 +12,10 @@ const WRAPPED =
   /(?<![\w+/])[A-Za-z\d+/]{60,76}(?:(?:\r?\n| |\\n)[A-Za-z\d+/]{60,76}){2,64}(?:(?:\r?\n| |\\n)[A-Za-z\d+/=]+)?/g
 /** 32 bytes or more. Uuids have 16. */
 const HEX = /[\da-f]{64}[\da-f]*/gi
-/** Matches a run of Z85, base64 or base64url characters, including the backslashes with which shells escape them. */
+/**
+ * Matches a run of Z85, base64 or base64url characters, including the backslashes with which shells
+ * escape them.
+ */
 const RUN = /[\w.:+=^!/*?&<>()[\]{}@%$#\\-]+/g
 /** A word, a single-case part of a path or an address, or the punctuation between such parts. */
 const READABLE =
@@ -19,17 +23,24 @@ const READABLE =
 /** The tokens that the web server generates: 16 bytes as base64url. */
 const TOKEN = /(?<![\w-])[\w-]{21}[AQgw](?![\w-])/
 
-/** The form of a secret that stands alone: a token, or 32 bytes as Z85 or base64. A message may add a full stop or colon. */
+/**
+ * The form of a secret that stands alone: a token, or 32 bytes as Z85 or base64. A message may add
+ * a full stop or colon.
+ */
 const ALONE = /^(?:[\w-]+|.{40}|.{43}=)[.:]?$/
 /** Few paths have these. */
 const SYMBOL = /[+=^!*?&<>()[\]{}@%$#]/
 
 const RUN_LENGTH_MIN = 16
-/** The noise score from which a string counts as a secret. The random part of a temporary folder's name scores up to 6. */
+/**
+ * The noise score from which a string counts as a secret. The random part of a temporary folder's
+ * name scores up to 6.
+ */
 const NOISE_MIN = { anywhere: 13, alone: 7, token: 2 }
 
 /**
- * Replaces everything in a text that may be a network key or the token of a page. Lyre's error messages are already redacted.
+ * Replaces everything in a text that may be a network key or the token of a page. Lyre's error
+ * messages are already redacted.
  * @param known secrets to replace whatever they look like.
  */
 export function hideSecrets(text: string, known: readonly string[] = []): string {
@@ -49,12 +60,18 @@ export function isRandom(run: string): boolean {
   return noiseOf(run) >= noiseMin || noiseOf(token) >= NOISE_MIN.token
 }
 
-/** The full stop or colon that ends `run`, if any. In a run of 40 characters it is not punctuation, but may be part of a Z85 key. */
+/**
+ * The full stop or colon that ends `run`, if any. In a run of 40 characters it is not punctuation,
+ * but may be part of a Z85 key.
+ */
 function punctuationAfter(run: string): string {
   return run.length !== 40 && /[.:]$/.test(run) ? run.slice(-1) : ''
 }
 
-/** Scores how random the most random part of a text looks. Characters in readable words lower the score, and all others raise it. */
+/**
+ * Scores how random the most random part of a text looks. Characters in readable words lower the
+ * score, and all others raise it.
+ */
 function noiseOf(text: string): number {
   let most = 0
   let noise = 0

@@ -1,4 +1,5 @@
-// Standard Schema (https://standardschema.dev): what validators such as those of Zod, Valibot and ArkType have in common.
+// Standard Schema (https://standardschema.dev): what validators such as those of Zod, Valibot and
+// ArkType have in common.
 
 import { formatPath } from '../../protocol/base/plain-data.ts'
 import { andMore } from '../../protocol/base/short-lists.ts'
@@ -15,7 +16,10 @@ export interface SchemaIssue {
   readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined
 }
 
-/** A validator of Zod, Valibot, ArkType or any other library with Standard Schema (https://standardschema.dev). */
+/**
+ * A validator of Zod, Valibot, ArkType or any other library with Standard Schema
+ * (https://standardschema.dev).
+ */
 export interface StandardSchema<Input = unknown, Output = Input> {
   readonly '~standard': {
     readonly version: 1

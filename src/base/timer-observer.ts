@@ -1,6 +1,9 @@
 // Shows a simulation the timers that a program sets through its node, so that runs can reach them.
 
-/** Calls back once after `ms` milliseconds. @returns a function that prevents it. */
+/**
+ * Calls back once after `ms` milliseconds.
+ * @returns a function that prevents it.
+ */
 export type ScheduleTimer = (ms: number, callback: () => void) => () => void
 
 let watcher: typeof watchedTimers | undefined

@@ -1,4 +1,5 @@
-// Finds misspelt options. Ignoring one can do harm: `excludes` for `exclude` would share every file of a folder.
+// Finds misspelt options. Ignoring one can do harm: `excludes` for `exclude` would share every file
+// of a folder.
 
 import { RecentMap } from '../../protocol/base/recent-map.ts'
 import { UsageError } from '../errors.ts'
@@ -9,7 +10,10 @@ import { hideSecrets } from './secret-redaction.ts'
 /** An object with a key for each option of a type. The compiler notices if one is missing. */
 export type OptionNames<Options> = Readonly<Record<keyof NonNullable<Options>, unknown>>
 
-/** `OptionNames` for use as a parameter type, without inferring `Options` from the argument. TypeScript 5.3 has no NoInfer. */
+/**
+ * `OptionNames` for use as a parameter type, without inferring `Options` from the argument.
+ * TypeScript 5.3 has no NoInfer.
+ */
 export type NamesFor<Options> = [OptionNames<Options>][Options extends unknown ? 0 : never]
 
 /** The part of a node that is needed to emit the warning. */
@@ -26,7 +30,10 @@ const REPORTED_MAX = 256
 const NO_NODE = {}
 const reportedOf = new WeakMap<object, RecentMap<string, true>>()
 
-/** @param call such as `openFeed()`. @throws UsageError if `options` is no object, or has an unknown key. */
+/**
+ * @param call such as `openFeed()`.
+ * @throws UsageError if `options` is no object, or has an unknown key.
+ */
 export function refuseUnknownOptions<Options extends object>(
   call: string,
   options: Options,
@@ -34,14 +41,15 @@ export function refuseUnknownOptions<Options extends object>(
 ): void {
   const keys = Object.keys(checkObject(`the argument with the options of ${call}`, options))
   const unknown = keys.find((key) => !Object.hasOwn(names, key))
-  // Unknown getters cause only a warning, because a class may have getters that are not meant as options.
+  // Unknown getters cause only a warning, because a class may have getters that are not meant as
+  // options.
   if (unknown === undefined) return void warnOfUnknownOptions(undefined, call, options, names)
   throw new UsageError(`there is no option ${unknown} of ${call}; ${adviceFor(unknown, names)}`)
 }
 
 /**
- * For a released function that accepts any option, and so must not throw. Each mistake is reported once: as the warning
- * `option-unknown`, or on the console if there is no node or no handler.
+ * For a released function that accepts any option, and so must not throw. Each mistake is reported
+ * once: as the warning `option-unknown`, or on the console if there is no node or no handler.
  */
 export function warnOfUnknownOptions<Options extends object | undefined>(
   node: WarnedNode | undefined,
@@ -57,7 +65,11 @@ export function warnOfUnknownOptions<Options extends object | undefined>(
   for (const mistake of mistakesIn(options, names)) report(node, `${call} ignores ${mistake}`)
 }
 
-/** Warns of a handler for an unknown event. It does not throw, because a program may emit its own events. @param owner such as `a map`. */
+/**
+ * Warns of a handler for an unknown event. It does not throw, because a program may emit its own
+ * events.
+ * @param owner such as `a map`.
+ */
 export function warnOfUnknownEvent(
   node: WarnedNode,
   owner: string,
@@ -87,7 +99,8 @@ function mistakesIn(options: unknown, names: object): string[] {
     const given = typeof options === 'object' ? shown(options) : `a ${typeof options}`
     return [`${given}, because it takes an object; ${adviceFor('', names)}`]
   }
-  // Methods are not reported as unknown options, because an AbortController, which has `abort`, may be passed as `{ signal }`.
+  // Methods are not reported as unknown options, because an AbortController, which has `abort`, may
+  // be passed as `{ signal }`.
   const keys = [...Object.keys(options as object), ...gettersOf(options as object)]
   return keys
     .filter((key) => !Object.hasOwn(names, key))

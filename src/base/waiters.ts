@@ -1,5 +1,5 @@
-// Promises of calls that wait for a condition, such as waitForPeers(). The node calls settle() when a condition may have changed, so
-// there is no polling.
+// Promises of calls that wait for a condition, such as waitForPeers(). The node calls settle() when
+// a condition may have changed, so there is no polling.
 
 import { TimeoutError, UsageError } from '../errors.ts'
 import type { Clock } from '../host/host.ts'
@@ -30,7 +30,10 @@ interface Condition<Found> {
   readonly ended?: () => void
 }
 
-/** @returns the timeout. @throws UsageError unless `timeoutMs` is a non-negative number. */
+/**
+ * @returns the timeout.
+ * @throws UsageError unless `timeoutMs` is a non-negative number.
+ */
 export function checkTimeout(timeoutMs: number): number {
   if (timeoutMs >= 0) return Number(timeoutMs)
   throw new UsageError(`timeoutMs has to be a number from 0, not ${String(timeoutMs)}`)
@@ -50,8 +53,8 @@ export class Waiters {
 
   /**
    * Resolves when `poll` returns anything but undefined. `poll` is called now and at each settle().
-   * @throws UsageError if the timeout or the signal is wrong, the signal's reason, or after the timeout what `late` returns. A string from
-   * `late` becomes a TimeoutError.
+   * @throws UsageError if the timeout or the signal is wrong, the signal's reason, or after the
+   *   timeout what `late` returns. A string from `late` becomes a TimeoutError.
    */
   wait<Found>(
     { signal, timeoutMs, site }: WaitLimits,
@@ -107,7 +110,10 @@ export class Waiters {
     for (const waiter of this.#waiters) waiter.attempt()
   }
 
-  /** Rejects all pending promises. It takes a string, because creating an Error up front would slow down stopping an idle node. */
+  /**
+   * Rejects all pending promises. It takes a string, because creating an Error up front would slow
+   * down stopping an idle node.
+   */
   reject(reason: string): void {
     for (const waiter of this.#waiters) waiter.fail(reason)
   }

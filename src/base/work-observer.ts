@@ -1,4 +1,5 @@
-// Tells a simulation about each append and call that a program starts, so that the simulation can list those interrupted by a crash.
+// Tells a simulation about each append and call that a program starts, so that the simulation can
+// list those interrupted by a crash.
 
 /** A callback that receives the arguments of each noteWork() call. */
 export type WorkWatcher = (result: unknown, method: unknown, describe: () => string) => void

@@ -1,7 +1,9 @@
-// The interfaces between a node and its surroundings: time, datagrams, streams, randomness and network interfaces. src/host/system
-// implements them for Node.js, and the simulator has its own implementation. The code of a node works with both.
+// The interfaces between a node and its surroundings: time, datagrams, streams, randomness and
+// network interfaces. src/host/system implements them for Node.js, and the simulator has its own
+// implementation. The code of a node works with both.
 
-// Projects that use Lyre may have neither DOM nor @types/node, so the types that Lyre needs are declared here.
+// Projects that use Lyre may have neither DOM nor @types/node, so the types that Lyre needs are
+// declared here.
 /// <reference lib="esnext.disposable" preserve="true" />
 
 import type { MdnsPacket } from '../../protocol/discovery/mdns.ts'
@@ -36,8 +38,8 @@ export interface Host {
   resolve(name: string): Promise<readonly string[]>
   /**
    * The current network interfaces.
-   * @throws NetworkError if the system does not list them. That can happen at any moment, because listing needs a free file
-   * descriptor.
+   * @throws NetworkError if the system does not list them. That can happen at any moment, because
+   *   listing needs a free file descriptor.
    */
   interfaces(): readonly NetworkInterface[]
   /** Allocates memory. The bytes may have any value until they are written. */
@@ -49,15 +51,19 @@ export interface Host {
   /** Loads the operations for encrypted connections. Nodes that do not encrypt never call it. */
   ciphers(): Promise<Ciphers>
   /**
-   * Reports an error that a handler of the application threw. It becomes an uncaught exception after the node has finished its
-   * work.
+   * Reports an error that a handler of the application threw. It becomes an uncaught exception
+   * after the node has finished its work.
    */
   surface(error: unknown): void
-  /** Calls back at each uncaught exception, and when the process ends. It does not keep the callback alive. */
+  /**
+   * Calls back at each uncaught exception, and when the process ends. It does not keep the callback
+   * alive.
+   */
   watchEnd?(callback: (end: ProcessEnd) => void): void
   /**
    * Keeps telling the machine's updater that a node's event loop runs. Only the programs of
-   * `lyre install` have it. @returns a function that ends the heartbeat.
+   * `lyre install` have it.
+   * @returns a function that ends the heartbeat.
    */
   startHeartbeat?(uuid: string, name: string): () => void
 }
@@ -78,8 +84,9 @@ export interface Clock {
   /** Monotonic time in milliseconds, from an arbitrary start. */
   now(): number
   /**
-   * The time of day in whole milliseconds since 1970. It continues while the machine sleeps, and may be wrong or be set to any
-   * time. Lyre only compares it with now(), and writes it into records for people.
+   * The time of day in whole milliseconds since 1970. It continues while the machine sleeps, and
+   * may be wrong or be set to any time. Lyre only compares it with now(), and writes it into
+   * records for people.
    */
   wall(): number
   /** Milliseconds since the machine booted, including the time that it slept. Default: now(). */
@@ -91,9 +98,10 @@ export interface Clock {
   /** Calls back soon, after everything that can be read now has been read. */
   defer(callback: () => void): void
   /**
-   * Like defer(), for work that is cheaper in batches. If calls follow each other closely, the callback may be delayed for several event
-   * loop turns, as long as `amount` grows in each turn. If a stream handler calls this, and recent delays did not enlarge the batch, the
-   * callback may run as soon as that handler returns.
+   * Like defer(), for work that is cheaper in batches. If calls follow each other closely, the
+   * callback may be delayed for several event loop turns, as long as `amount` grows in each turn.
+   * If a stream handler calls this, and recent delays did not enlarge the batch, the callback may
+   * run as soon as that handler returns.
    */
   gather(callback: () => void, amount: () => number): void
 }
@@ -114,17 +122,26 @@ export interface NetworkInterface {
   readonly address: string
   readonly netmask: string
   readonly loopback: boolean
-  /** Whether the interface supports broadcasts, or for IPv6 multicast to ff02::1. On some systems, loopback does not. */
+  /**
+   * Whether the interface supports broadcasts, or for IPv6 multicast to ff02::1. On some systems,
+   * loopback does not.
+   */
   readonly broadcasts: boolean
-  /** The text behind the `%` of an IPv6 address: the name or number of the interface. Default: its name. */
+  /**
+   * The text behind the `%` of an IPv6 address: the name or number of the interface. Default: its
+   * name.
+   */
   readonly zone?: string
-  /** For a link-local address: the number of its interface. An adapter that is plugged in again gets another one. */
+  /**
+   * For a link-local address: the number of its interface. An adapter that is plugged in again gets
+   * another one.
+   */
   readonly index?: number
 }
 
 /**
- * An IPv4 or IPv6 address with a UDP or TCP port. Port 0 lets the system choose. IPv6 addresses are in canonical form, and
- * link-local ones have their zone: `fe80::1%eth0`.
+ * An IPv4 or IPv6 address with a UDP or TCP port. Port 0 lets the system choose. IPv6 addresses are
+ * in canonical form, and link-local ones have their zone: `fe80::1%eth0`.
  */
 export interface Address {
   readonly address: string
@@ -147,9 +164,10 @@ export interface DatagramOptions extends Address {
   /** Whether the socket may send broadcasts. */
   readonly broadcast: boolean
   /**
-   * A multicast group to join. An IPv4 group is for loopback interfaces without broadcast: it is sent and received only on this
-   * machine. An IPv6 group has a zone: a socket at `::` receives what arrives for the group on that interface, also from this
-   * machine; a socket at any other address sends to the group through that interface, and not beyond its link.
+   * A multicast group to join. An IPv4 group is for loopback interfaces without broadcast: it is
+   * sent and received only on this machine. An IPv6 group has a zone: a socket at `::` receives
+   * what arrives for the group on that interface, also from this machine; a socket at any other
+   * address sends to the group through that interface, and not beyond its link.
    */
   readonly multicast?: string | null
 }
@@ -178,7 +196,10 @@ export interface MulticastDns {
   open(options: MulticastDnsOptions, handlers: MulticastDnsHandlers): Promise<MulticastDnsSocket>
 }
 
-/** The address of the interface, and the port: 5353, or another one to be separate from other programs. */
+/**
+ * The address of the interface, and the port: 5353, or another one to be separate from other
+ * programs.
+ */
 export interface MulticastDnsOptions extends Address {
   /** Parts of names in lower case. Packets without any of them may be dropped unread. */
   readonly labels: readonly string[]
@@ -186,16 +207,22 @@ export interface MulticastDnsOptions extends Address {
 
 /** The callbacks of a socket for multicast DNS. */
 export interface MulticastDnsHandlers {
-  /** A packet arrived, on any interface. This includes our own packets. Invalid packets are not reported. */
+  /**
+   * A packet arrived, on any interface. This includes our own packets. Invalid packets are not
+   * reported.
+   */
   receive(packet: MdnsPacket, from: Address): void
-  /** A packet could not be sent, or the socket has a problem. It stays open, but may no longer work. */
+  /**
+   * A packet could not be sent, or the socket has a problem. It stays open, but may no longer work.
+   */
   fail(error: Error): void
 }
 
 /** An open socket for multicast DNS. Errors when sending are reported to its handlers. */
 export interface MulticastDnsSocket {
   /**
-   * Whether the socket receives only packets to the multicast group, which come from the same link (mdns.md 7). Default: false.
+   * Whether the socket receives only packets to the multicast group, which come from the same link
+   * (mdns.md 7). Default: false.
    */
   readonly isGroupOnly?: boolean
   /** Sends a packet through the interface: to everybody, or only `to` one receiver. */
@@ -204,7 +231,10 @@ export interface MulticastDnsSocket {
   close(): Promise<void>
 }
 
-/** Channels of `node:diagnostics_channel`: other code in this process can subscribe by name without access to the node. */
+/**
+ * Channels of `node:diagnostics_channel`: other code in this process can subscribe by name without
+ * access to the node.
+ */
 export interface Channels {
   /** Whether the channel has subscribers. Check this before you create a message. */
   hasSubscribers(name: string): boolean
@@ -212,8 +242,8 @@ export interface Channels {
 }
 
 /**
- * Small files that outlive the process. The functions are synchronous, because nodes read few files, and only when they are
- * created or started.
+ * Small files that outlive the process. The functions are synchronous, because nodes read few
+ * files, and only when they are created or started.
  */
 export interface Storage {
   /** A folder, which need not exist yet. `~` at the beginning of its path is the home folder. */
@@ -224,34 +254,56 @@ export interface Storage {
 
 /** How a file is written. */
 export interface WriteOptions {
-  /** If true, a new file is readable only by its owner, and an existing file stops being world-readable. Default: false. */
+  /**
+   * If true, a new file is readable only by its owner, and an existing file stops being
+   * world-readable. Default: false.
+   */
   readonly isSecret?: boolean
-  /** Whether everybody may read a new file that is no secret, whatever the umask is. Default: false. */
+  /**
+   * Whether everybody may read a new file that is no secret, whatever the umask is. Default: false.
+   */
   readonly isPublic?: boolean
-  /** The absolute path of a file whose owner, group and mode a new file gets, as far as the system allows that. */
+  /**
+   * The absolute path of a file whose owner, group and mode a new file gets, as far as the system
+   * allows that.
+   */
   readonly like?: string | undefined
 }
 
-/** A folder of small text files. If the folder cannot be used, all methods throw a UsageError whose `cause` has the `code` of the system. */
+/**
+ * A folder of small text files. If the folder cannot be used, all methods throw a UsageError whose
+ * `cause` has the `code` of the system.
+ */
 export interface Folder {
   /** Its absolute path on the disk, with the home folder in place of `~`. */
   readonly path?: string
   /**
-   * @returns undefined if the file is absent, and an empty text if it is larger than 1 MiB. A link that leads nowhere is an error.
+   * @returns undefined if the file is absent, and an empty text if it is larger than 1 MiB. A link
+   *   that leads nowhere is an error.
    */
   read(name: string): string | undefined
   /** The names in the folder: none if it is absent. Custom hosts may lack it. */
   list?(): readonly string[]
-  /** The path of a file with all links resolved. Undefined if it is absent. Custom hosts may lack it. */
+  /**
+   * The path of a file with all links resolved. Undefined if it is absent. Custom hosts may lack
+   * it.
+   */
   realPathOf?(name: string): string | undefined
-  /** When a file was written, in milliseconds since 1970. Undefined if it is absent or no regular file. */
+  /**
+   * When a file was written, in milliseconds since 1970. Undefined if it is absent or no regular
+   * file.
+   */
   writtenAt(name: string): number | undefined
   /**
-   * Replaces a whole file, and creates the folder if needed. Links, owner and mode stay. After a power failure, the file has either
-   * the old or the new text, and the new one once this has returned.
+   * Replaces a whole file, and creates the folder if needed. Links, owner and mode stay. After a
+   * power failure, the file has either the old or the new text, and the new one once this has
+   * returned.
    */
   write(name: string, text: string, options?: WriteOptions): void
-  /** Like write(), but it does not block the process while the disk syncs. A later write of the same file supersedes this write. */
+  /**
+   * Like write(), but it does not block the process while the disk syncs. A later write of the same
+   * file supersedes this write.
+   */
   writeSoon?(name: string, text: string, options?: WriteOptions): Promise<void>
   /**
    * Locks the folder for this process, until the process ends.
@@ -262,7 +314,8 @@ export interface Folder {
   /**
    * Restores missing parts of the lock. Writes do this too.
    * @returns a warning with advice if another process may be using the folder too.
-   * @throws UsageError without a `cause` if the locked folder was moved away, or another process has locked the folder now at its path.
+   * @throws UsageError without a `cause` if the locked folder was moved away, or another process
+   *   has locked the folder now at its path.
    */
   renew?(): string | undefined
 }
@@ -271,7 +324,8 @@ export interface Folder {
 export interface Streams {
   /**
    * Starts a server. `accept` gets each new connection and returns its handlers.
-   * @throws NetworkError if the address or port is not available. If the port is taken, its `cause` has the code `EADDRINUSE`.
+   * @throws NetworkError if the address or port is not available. If the port is taken, its `cause`
+   *   has the code `EADDRINUSE`.
    */
   listen(at: Address, accept: (stream: Stream) => StreamHandlers): Promise<StreamServer>
   /** Begins to connect. The handlers get the result, always after this function has returned. */
@@ -292,8 +346,9 @@ export interface StreamHandlers {
   /** Bytes arrived. The receiver may keep them. */
   receive(bytes: Uint8Array): void
   /**
-   * Optional, saves copies: before each read, the host asks room() for memory, writes the bytes to its beginning, and reports
-   * their number to filled(). If room() returns undefined, the host calls receive() instead.
+   * Optional, saves copies: before each read, the host asks room() for memory, writes the bytes to
+   * its beginning, and reports their number to filled(). If room() returns undefined, the host
+   * calls receive() instead.
    */
   room?(): Uint8Array | undefined
   filled?(count: number): void
@@ -328,11 +383,13 @@ export interface Stream {
 }
 
 /**
- * The files of a machine, real or simulated. The functions have the names and arguments of node:fs/promises, and their errors have
- * the `code` of the system, such as `ENOENT`. A wrong argument is a UsageError.
+ * The files of a machine, real or simulated. The functions have the names and arguments of
+ * node:fs/promises, and their errors have the `code` of the system, such as `ENOENT`. A wrong
+ * argument is a UsageError.
  *
- * A power cut can undo everything that was not synced: the content of a file, and the names in a folder. In a name that is not
- * UTF-8, each wrong byte is a character from U+DC80 to U+DCFF, so that the name can be passed back.
+ * A power cut can undo everything that was not synced: the content of a file, and the names in a
+ * folder. In a name that is not UTF-8, each wrong byte is a character from U+DC80 to U+DCFF, so
+ * that the name can be passed back.
  */
 export interface Disk {
   /** The functions of node:path for this disk. */
@@ -359,12 +416,18 @@ export interface Disk {
   lstat(path: string): Promise<DiskStats>
   /** The names in a folder, sorted. */
   readdir(path: string): Promise<string[]>
-  /** Creates a folder. With `recursive`, it also creates the parents, and the folder may exist. A number is the `mode`. */
+  /**
+   * Creates a folder. With `recursive`, it also creates the parents, and the folder may exist. A
+   * number is the `mode`.
+   */
   mkdir(
     path: string,
     options?: number | { readonly recursive?: boolean; readonly mode?: number },
   ): Promise<void>
-  /** Removes a file or link, or with `recursive` a folder with its content. With `force`, it may be absent. */
+  /**
+   * Removes a file or link, or with `recursive` a folder with its content. With `force`, it may be
+   * absent.
+   */
   rm(
     path: string,
     options?: { readonly recursive?: boolean; readonly force?: boolean },
@@ -373,7 +436,10 @@ export interface Disk {
   unlink(path: string): Promise<void>
   /** Removes an empty folder. */
   rmdir(path: string): Promise<void>
-  /** Moves a file, link or folder. It replaces a file or link at `to` in one step, also in a power cut. */
+  /**
+   * Moves a file, link or folder. It replaces a file or link at `to` in one step, also in a power
+   * cut.
+   */
   rename(from: string, to: string): Promise<void>
   /** Gives a file a second name. */
   link(existing: string, path: string): Promise<void>
@@ -389,18 +455,26 @@ export interface Disk {
   utimes(path: string, atime: number | Date, mtime: number | Date): Promise<void>
   /** Like utimes(), but for a symbolic link and not its target. Custom hosts may lack it. */
   lutimes?: Disk['utimes']
-  /** Like sync() for each path, but faster for many. It may also sync other files. Custom hosts may lack it. */
+  /**
+   * Like sync() for each path, but faster for many. It may also sync other files. Custom hosts may
+   * lack it.
+   */
   syncAll?(paths: readonly string[]): Promise<void>
-  /** Copies a file with its mode, copy-on-write if the disk supports that. Simulated disks and custom hosts may lack it. */
+  /**
+   * Copies a file with its mode, copy-on-write if the disk supports that. Simulated disks and
+   * custom hosts may lack it.
+   */
   cloneFile?(from: string, to: string): Promise<void>
   /**
-   * Says why a reboot loses even the synced files at a path, which need not exist: it is in a tmpfs, on a RAM disk, or under an overlay
-   * that writes to one. Undefined if it is not, or if that is unknown: only Linux reports it. Simulated disks and custom hosts may lack it.
+   * Says why a reboot loses even the synced files at a path, which need not exist: it is in a
+   * tmpfs, on a RAM disk, or under an overlay that writes to one. Undefined if it is not, or if
+   * that is unknown: only Linux reports it. Simulated disks and custom hosts may lack it.
    */
   whyVolatile?(path: string): Promise<string | undefined>
   /**
-   * Calls back after an entry of a folder has changed, with its name if the system tells it. Folders inside need their own call.
-   * Systems can miss changes, as on network drives. Watching does not keep the process alive.
+   * Calls back after an entry of a folder has changed, with its name if the system tells it.
+   * Folders inside need their own call. Systems can miss changes, as on network drives. Watching
+   * does not keep the process alive.
    * @returns a function that ends the calls.
    */
   watch(folder: string, callback: (name: string | undefined) => void): () => void
@@ -408,7 +482,10 @@ export interface Disk {
 
 /** An open file. Its calls run one after the other, in the order in which you make them. */
 export interface DiskFile extends AsyncDisposable {
-  /** Fills a part of `buffer`. It reads fewer bytes only at the end of the file. Without `position`, it continues after the last call. */
+  /**
+   * Fills a part of `buffer`. It reads fewer bytes only at the end of the file. Without `position`,
+   * it continues after the last call.
+   */
   read(
     buffer: Uint8Array,
     offset?: number,
@@ -442,7 +519,10 @@ export interface DiskFile extends AsyncDisposable {
   /** Custom hosts may lack it. */
   chown?(uid: number, gid: number): Promise<void>
   stat(): Promise<DiskStats>
-  /** Resolves when the content would survive a power cut. The name of a new file needs a sync of its folder. */
+  /**
+   * Resolves when the content would survive a power cut. The name of a new file needs a sync of its
+   * folder.
+   */
   sync(): Promise<void>
   /** Like sync(), but the dates of the file may stay unsynced, which is faster. */
   datasync(): Promise<void>
@@ -457,8 +537,9 @@ export type DiskData = Uint8Array | string
 export type DiskEncoding = 'utf8' | 'utf-8' | { readonly encoding: 'utf8' | 'utf-8' }
 
 /**
- * `r` reads. `w` empties or creates a file. `a` writes at the end, and `c` anywhere; both keep the content, or create the file.
- * With `x`, the file must be new. With `+`, it can be both read and written.
+ * `r` reads. `w` empties or creates a file. `a` writes at the end, and `c` anywhere; both keep the
+ * content, or create the file. With `x`, the file must be new. With `+`, it can be both read and
+ * written.
  */
 export type DiskFlags = `${'r' | 'w' | 'wx' | 'a' | 'ax' | 'c'}${'' | '+'}`
 
@@ -466,7 +547,10 @@ export type DiskFlags = `${'r' | 'w' | 'wx' | 'a' | 'ax' | 'c'}${'' | '+'}`
 export interface DiskOpenOptions {
   /** The permissions of a new file, before the umask. Default: 0o666. */
   readonly mode?: number | undefined
-  /** Whether the last name of the path may be a symbolic link. If not, a link fails with `ELOOP`, except on Windows. Default: true. */
+  /**
+   * Whether the last name of the path may be a symbolic link. If not, a link fails with `ELOOP`,
+   * except on Windows. Default: true.
+   */
   readonly followLink?: boolean | undefined
 }
 

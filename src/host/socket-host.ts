@@ -1,15 +1,22 @@
-// What sockets need from a machine. src/host/system implements it for Node.js. Most members are those of a Host.
+// What sockets need from a machine. src/host/system implements it for Node.js. Most members are
+// those of a Host.
 
 import type { Address, Clock, Host, Stream, StreamHandlers } from './host.ts'
 
 /** A TCP address, or the path of a Unix socket. */
 export type StreamAddress = Address | { readonly path: string }
 
-/** The host of ZeroMQ sockets. Its timers, servers and streams must not keep the process alive. Only hold() does. */
+/**
+ * The host of ZeroMQ sockets. Its timers, servers and streams must not keep the process alive. Only
+ * hold() does.
+ */
 export interface SocketHost
   extends Pick<Host, 'resolve' | 'interfaces' | 'allocate' | 'random' | 'ciphers'> {
   readonly clock: Pick<Clock, 'now' | 'timer' | 'defer'>
-  /** The total time for which the event loop has been busy. Absent on a host that never blocks, such as a simulated one. */
+  /**
+   * The total time for which the event loop has been busy. Absent on a host that never blocks, such
+   * as a simulated one.
+   */
   readonly busyMs?: () => number
   /** Returns a path for `ipc://*`. A host without this function has no paths as addresses. */
   readonly freePath?: () => string
@@ -17,7 +24,11 @@ export interface SocketHost
   readonly faultOfPath?: (path: string) => string | undefined
   /** A host without it has `inproc` only within a thread. */
   readonly threads?: SocketThreads
-  /** Starts a server. @throws Error with the `code` of the system if `isUrgent` is set and the failure is known at once. */
+  /**
+   * Starts a server.
+   * @throws Error with the `code` of the system if `isUrgent` is set and the failure is known at
+   *   once.
+   */
   listen(
     at: StreamAddress,
     options: ListenOptions,
@@ -28,21 +39,33 @@ export interface SocketHost
   /** Keeps the process alive until each hold() has been matched by a release(). */
   hold(): void
   release(): void
-  /** Calls the handlers when the program becomes idle or exits. @returns a function that unsubscribes. */
+  /**
+   * Calls the handlers when the program becomes idle or exits.
+   * @returns a function that unsubscribes.
+   */
   watchProgram(handlers: ProgramHandlers): () => void
-  /** Prints a warning for the user. @param isUrgent whether the event loop may never run again. */
+  /**
+   * Prints a warning for the user.
+   * @param isUrgent whether the event loop may never run again.
+   */
   warn(message: string, isUrgent?: boolean): void
 }
 
 export interface StreamOptions {
-  /** How long TCP is idle before its first keepalive, or 0 for the default of the system. Undefined: no keepalive. */
+  /**
+   * How long TCP is idle before its first keepalive, or 0 for the default of the system. Undefined:
+   * no keepalive.
+   */
   readonly keepaliveMs: number | undefined
 }
 
 /** A server at `::` also accepts IPv4. */
 export interface ListenOptions extends StreamOptions {
   readonly backlog: number
-  /** Whether the caller needs the port or the failure at once. A host that cannot do that reports both later. */
+  /**
+   * Whether the caller needs the port or the failure at once. A host that cannot do that reports
+   * both later.
+   */
   readonly isUrgent: boolean
 }
 
@@ -58,14 +81,20 @@ export interface SocketServer {
 /** Accepts a stream that is already open, and returns its handlers. */
 export type StreamTaker = (stream: Stream) => StreamHandlers
 
-/** Opens a stream to the thread that has bound an `inproc` name. The stream closes if the name has been unbound meanwhile. */
+/**
+ * Opens a stream to the thread that has bound an `inproc` name. The stream closes if the name has
+ * been unbound meanwhile.
+ */
 export type ThreadDial = (take: StreamTaker) => void
 
 /** The names that the threads of a process share. */
 export interface SocketThreads {
   /** Whether the process goes on when this thread ends. */
   isWorker(): boolean
-  /** Lets other threads dial a name. @returns a function that withdraws the name, and leaves existing streams open. */
+  /**
+   * Lets other threads dial a name.
+   * @returns a function that withdraws the name, and leaves existing streams open.
+   */
   offer(name: string, take: StreamTaker): () => void
   /**
    * Calls `find` asynchronously each time another thread is found to have bound the name.
@@ -73,7 +102,10 @@ export interface SocketThreads {
    * @returns a function that stops the search.
    */
   seek(name: string, find: (dial: ThreadDial | undefined) => void): () => void
-  /** Registers that this thread has a ZAP handler. @returns a function that unregisters it. */
+  /**
+   * Registers that this thread has a ZAP handler.
+   * @returns a function that unregisters it.
+   */
   claimHandler(): () => void
   /** Whether another thread has a ZAP handler. It may wait for a busy thread. */
   hasHandler(): Promise<boolean>

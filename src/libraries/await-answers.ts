@@ -1,4 +1,5 @@
-// Lets a library wait for the answers of all members of a group, and name the members that have not answered.
+// Lets a library wait for the answers of all members of a group, and name the members that have not
+// answered.
 
 import { listFirst } from '../../protocol/base/short-lists.ts'
 import type { Synced } from '../../protocol/peers/member-sync.ts'
@@ -28,7 +29,8 @@ export async function awaitAnswers(
 }
 
 /**
- * Explains why the result of a sync may be incomplete, as in `door-1 has not answered`. Undefined if it is complete.
+ * Explains why the result of a sync may be incomplete, as in `door-1 has not answered`. Undefined
+ * if it is complete.
  * @param hasAnswered whether a missing node has answered after the wait.
  */
 export function doubtOf(

@@ -1,5 +1,5 @@
-// The internal interface from the libraries to the node, and the helpers that they share. docs/internals.md says how to use them. The
-// package does not export it.
+// The internal interface from the libraries to the node, and the helpers that they share.
+// docs/internals.md says how to use them. The package does not export it.
 
 import type { PeerValue } from '../../protocol/values/peer-values.ts'
 import { internalsOf } from '../base/internals.ts'
@@ -83,18 +83,25 @@ export { Scope } from './scope.ts'
 export type { StallDetector } from './stuck-work-detector.ts'
 export type { Lyre }
 
-/** Keeps separate state for each node. @returns a function that returns the state of a node, and creates it at the first call. */
+/**
+ * Keeps separate state for each node.
+ * @returns a function that returns the state of a node, and creates it at the first call.
+ */
 export function perNode<State>(create: (lyre: Lyre) => State): (lyre: Lyre) => State {
   const states = new WeakMap<object, State>()
   return (lyre) => {
-    // Key by the node's internals, so that a wrapper object gets the same state as the node that it wraps.
+    // Key by the node's internals, so that a wrapper object gets the same state as the node that it
+    // wraps.
     const node = internalsOf(lyre) ?? lyre
     if (!states.has(node)) states.set(node, create(lyre))
     return states.get(node) as State
   }
 }
 
-/** Like `lyre.values()`, but without the warning `list-incomplete`, because the library follows later changes itself. */
+/**
+ * Like `lyre.values()`, but without the warning `list-incomplete`, because the library follows
+ * later changes itself.
+ */
 export function knownValues(lyre: Lyre, key?: string): PeerValue[] {
   return listsOf(lyre).peek(() => lyre.values(key))
 }

@@ -1,4 +1,5 @@
-// The lifetime and cleanup of one resource that a library has opened: a role, a feed, a bridge, a share, a watcher.
+// The lifetime and cleanup of one resource that a library has opened: a role, a feed, a bridge, a
+// share, a watcher.
 
 import type { EventEmitter } from 'eventemitter3'
 import type { Uuid } from '../../protocol/base/bytes.ts'
@@ -18,13 +19,16 @@ import { type WarningCode, type WarningOptions, Warnings } from '../node/reporti
 import type { MetricSource } from '../node/status/library-metrics.ts'
 import { StallDetector, type StallProblem } from './stuck-work-detector.ts'
 
-/** How long started() waits for a stopped node to be started. waitForPeers() uses the same limit. */
+/**
+ * How long started() waits for a stopped node to be started. waitForPeers() uses the same limit.
+ */
 const START_WAIT_MS = 10_000
 const START_CHECK_MS = 1_000
 
 /**
- * Collects the cleanup functions ("undos") of a resource, and calls them in reverse order when it closes. It closes on close(), when its
- * signal is aborted, and when its node stops. The node's stop() waits for that.
+ * Collects the cleanup functions ("undos") of a resource, and calls them in reverse order when it
+ * closes. It closes on close(), when its signal is aborted, and when its node stops. The node's
+ * stop() waits for that.
  */
 export class Scope {
   readonly lyre: Lyre
@@ -39,7 +43,10 @@ export class Scope {
   #isHeld = false
   #isClosed = false
 
-  /** A scope that stays open while its node is stopped, for resources that continue after the next start. */
+  /**
+   * A scope that stays open while its node is stopped, for resources that continue after the next
+   * start.
+   */
   static overRestarts(lyre: Lyre, signal?: AbortSignal): Scope {
     return new Scope(lyre, signal, true)
   }
@@ -63,7 +70,10 @@ export class Scope {
     if (signal?.aborted) this.end(signal.reason)
   }
 
-  /** Aborted when the resource has to end. While run() or a beforeStop() hook is in progress, the abort comes before the scope closes. */
+  /**
+   * Aborted when the resource has to end. While run() or a beforeStop() hook is in progress, the
+   * abort comes before the scope closes.
+   */
   get signal(): AbortSignal {
     return this.#ending.signal
   }
@@ -82,7 +92,10 @@ export class Scope {
     }
   }
 
-  /** Runs the main job of the resource. The scope stays open until the job has ended or the node has stopped, and then closes. */
+  /**
+   * Runs the main job of the resource. The scope stays open until the job has ended or the node has
+   * stopped, and then closes.
+   */
   async run<Result>(job: () => Promise<Result>): Promise<Result> {
     this.#isHeld = true
     try {
@@ -98,7 +111,8 @@ export class Scope {
   /**
    * Waits until the node is started, or the scope has to end.
    * @param failure the first part of the error message.
-   * @throws UsageError if the node stays stopped for 10 seconds, because the process would otherwise exit silently.
+   * @throws UsageError if the node stays stopped for 10 seconds, because the process would
+   *   otherwise exit silently.
    */
   started(failure: string): Promise<void> {
     const { lyre } = this
@@ -122,7 +136,8 @@ export class Scope {
   }
 
   /**
-   * Calls `undo` when the scope closes, or at once if it is closed. If it returns a promise, run() and stop() wait for that.
+   * Calls `undo` when the scope closes, or at once if it is closed. If it returns a promise, run()
+   * and stop() wait for that.
    * @returns a function that calls it now instead.
    */
   own(undo: () => unknown): () => void {
@@ -133,7 +148,8 @@ export class Scope {
   }
 
   /**
-   * Adds an event handler to a node or a channel until the scope closes. On a node, it runs before the program's own handlers.
+   * Adds an event handler to a node or a channel until the scope closes. On a node, it runs before
+   * the program's own handlers.
    * @returns a function that removes the handler.
    */
   on<Events extends EventEmitter.ValidEventTypes, Type extends EventEmitter.EventNames<Events>>(
@@ -144,7 +160,10 @@ export class Scope {
     return this.own(listen(emitter, type, handler))
   }
 
-  /** Opens a channel of the node. @throws UsageError if the name is wrong, or if the node is in too many groups. */
+  /**
+   * Opens a channel of the node.
+   * @throws UsageError if the name is wrong, or if the node is in too many groups.
+   */
   channel(name: string): Channel {
     const channel = this.lyre.channel(name)
     this.own(() => channel.close())
@@ -158,7 +177,10 @@ export class Scope {
     return timer
   }
 
-  /** Calls `callback` once after `ms`, unless the scope closes first. @returns a function that cancels the timer. */
+  /**
+   * Calls `callback` once after `ms`, unless the scope closes first.
+   * @returns a function that cancels the timer.
+   */
   after(ms: number, callback: () => void): () => void {
     const cancel = this.own(
       this.lyre.clock.schedule(ms, () => {
@@ -169,12 +191,18 @@ export class Scope {
     return cancel
   }
 
-  /** Calls back in a later turn of the event loop, unless the scope closes first. Use it for handlers of programs, which may throw. */
+  /**
+   * Calls back in a later turn of the event loop, unless the scope closes first. Use it for
+   * handlers of programs, which may throw.
+   */
   defer(callback: () => void): void {
     this.lyre.clock.defer(() => this.#isClosed || callback())
   }
 
-  /** Tracks the peers whose send queues are congested. @param free called when the queue of such a peer has drained, or it has exited. */
+  /**
+   * Tracks the peers whose send queues are congested.
+   * @param free called when the queue of such a peer has drained, or it has exited.
+   */
   slowPeers(free: (uuid: Uuid) => void): SlowPeers {
     return new SlowPeers(this.lyre, (uuid) => this.#isClosed || free(uuid))
   }
@@ -183,23 +211,35 @@ export class Scope {
     this.own(this.lyre.addMetrics(source))
   }
 
-  /** Lets the resource send or save what it has queued. The node, and the closing of the scope, wait for the hook. */
+  /**
+   * Lets the resource send or save what it has queued. The node, and the closing of the scope, wait
+   * for the hook.
+   */
   beforeStop(hook: StopHook): void {
     if (this.#stopHooks === undefined) this.own(this.lyre.beforeStop(hook))
     else this.#stopHooks.push(hook)
   }
 
-  /** Registers a participant in the node's shutdown until the scope closes, for steps that beforeStop() does not cover. */
+  /**
+   * Registers a participant in the node's shutdown until the scope closes, for steps that
+   * beforeStop() does not cover.
+   */
   joinStop(participant: StopParticipant): void {
     this.own(joinStop(this.lyre, participant))
   }
 
-  /** Reports a failure: emits a rate-limited warning, also after close(), and raises a problem that expires after 50 s. */
+  /**
+   * Reports a failure: emits a rate-limited warning, also after close(), and raises a problem that
+   * expires after 50 s.
+   */
   warn(code: WarningCode, text: string, options?: WarningOptions): void {
     this.#warnings.warn(code, text, options)
   }
 
-  /** Reports a lasting fault: emits a rate-limited warning, and raises a problem until clear() or close(). */
+  /**
+   * Reports a lasting fault: emits a rate-limited warning, and raises a problem until clear() or
+   * close().
+   */
   raise(code: WarningCode, text: string, options?: WarningOptions): void {
     this.#warnings.raise(code, text, options)
   }
@@ -214,7 +254,9 @@ export class Scope {
     this.#warnings.emit(code, text, options)
   }
 
-  /** Ends a problem and resets its rate limit, so that the next warning about it is emitted at once. */
+  /**
+   * Ends a problem and resets its rate limit, so that the next warning about it is emitted at once.
+   */
   clear(code: string, topic?: string): void {
     this.#warnings.clear(code, topic)
   }
@@ -224,7 +266,10 @@ export class Scope {
     this.#warnings.end(code, topic)
   }
 
-  /** Creates a stall detector, which raises a problem while work waits and none finishes. Close it if the work ends before the scope. */
+  /**
+   * Creates a stall detector, which raises a problem while work waits and none finishes. Close it
+   * if the work ends before the scope.
+   */
   progress(problem: StallProblem): StallDetector {
     const progress = new StallDetector(this.lyre.clock, this.#warnings, problem)
     const forget = this.own(() => progress.close())

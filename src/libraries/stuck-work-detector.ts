@@ -11,7 +11,10 @@ export interface StallProblem {
   readonly text: string
 }
 
-/** Long enough for normal delays: a worn SD card needs seconds for one fsync, and an access point pauses for seconds. */
+/**
+ * Long enough for normal delays: a worn SD card needs seconds for one fsync, and an access point
+ * pauses for seconds.
+ */
 const STUCK_MS = 30_000
 
 /** The progress of one kind of work. */
@@ -47,7 +50,10 @@ export class StallDetector {
     if (this.#waitingCount++ === 0) this.advance()
   }
 
-  /** Records that some work has finished, which restarts the stall timer. Cheap enough to call for each message. */
+  /**
+   * Records that some work has finished, which restarts the stall timer. Cheap enough to call for
+   * each message.
+   */
   advance(): void {
     this.#movedAt = this.#clock.now()
     if (this.#isStuck) this.#warnings.end(this.#problem.code, this.#problem.subject)

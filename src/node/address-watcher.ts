@@ -1,6 +1,7 @@
-// Chooses the interfaces of a node, opens an inbox on each, and follows changes. Every two seconds it compares the addresses of the
-// machine, and detects whether the machine or the process slept: operating systems do not report that.
-// A lost address may return within seconds, so its connections are kept for a while, unless another address has replaced it.
+// Chooses the interfaces of a node, opens an inbox on each, and follows changes. Every two seconds
+// it compares the addresses of the machine, and detects whether the machine or the process slept:
+// operating systems do not report that. A lost address may return within seconds, so its
+// connections are kept for a while, unless another address has replaced it.
 
 import { isLinkLocal } from '../../protocol/base/addresses.ts'
 import {
@@ -42,7 +43,10 @@ export interface AddressWatcherOptions {
 
 /** Opens and closes inboxes, as the mesh does. */
 export interface Inboxes {
-  /** Opens an inbox at this address, unless one is open there. @returns its port. */
+  /**
+   * Opens an inbox at this address, unless one is open there.
+   * @returns its port.
+   */
   listen(address: string, ports: PortRange): Promise<number>
   /** Accepts no more connections at this address. Existing connections stay open. */
   unlisten(address: string): void
@@ -70,14 +74,25 @@ export interface Move {
 
 type Unlisted = NonNullable<InterfaceChoice['unlisted']>
 
-/** How often to poll the addresses. Listing them takes a tenth of a millisecond, and they seldom change. */
+/**
+ * How often to poll the addresses. Listing them takes a tenth of a millisecond, and they seldom
+ * change.
+ */
 const CHECK_INTERVAL_MS = 2_000
-/** The shortest delay that counts as a sleep. A shorter one means that the process was only busy. */
+/**
+ * The shortest delay that counts as a sleep. A shorter one means that the process was only busy.
+ */
 const SLEEP_MIN_MS = 5_000
-/** How long a lost address is kept, because a cable may be plugged in again, or WiFi may roam to another access point. */
+/**
+ * How long a lost address is kept, because a cable may be plugged in again, or WiFi may roam to
+ * another access point.
+ */
 const GRACE_MS = 10_000
 
-/** The state of a node that has had no interface since its start. This endpoint is never announced to peers. */
+/**
+ * The state of a node that has had no interface since its start. This endpoint is never announced
+ * to peers.
+ */
 const OFFLINE: AddressState = {
   choice: { chosen: [], skipped: [] },
   places: [],
@@ -123,9 +138,11 @@ export class AddressWatcher {
   }
 
   /**
-   * Opens an inbox on each interface. With `awaitInterface`, it warns and waits for a fitting interface. Otherwise, if the machine is
-   * offline, it warns and returns a state without addresses.
-   * @throws UsageError if no interface has the wanted name, NetworkError if no inbox can be opened; the reason of `signal` or abandon().
+   * Opens an inbox on each interface. With `awaitInterface`, it warns and waits for a fitting
+   * interface. Otherwise, if the machine is offline, it warns and returns a state without
+   * addresses.
+   * @throws UsageError if no interface has the wanted name, NetworkError if no inbox can be opened;
+   *   the reason of `signal` or abandon().
    */
   async open(signal?: AbortSignal, warn?: (warning: WarningEvent) => void): Promise<AddressState> {
     const abort = () => this.abandon(signal?.reason)
@@ -143,7 +160,8 @@ export class AddressWatcher {
           if (!this.#options.awaitInterface) {
             if (!isOffline(this.#interfaces, this.#options.interfaces)) throw error
             this.#situation = OFFLINE
-            // Retry at each check, because a listed address may become usable while the list stays the same.
+            // Retry at each check, because a listed address may become usable while the list stays
+            // the same.
             this.#isPartial = error instanceof NetworkError
             warnOf('no-interface', 'the node joins the network when an interface comes up')
             return OFFLINE
@@ -190,7 +208,8 @@ export class AddressWatcher {
   }
 
   /**
-   * Compares the addresses of the machine with those at the last check. Does nothing before pollTimeout().
+   * Compares the addresses of the machine with those at the last check. Does nothing before
+   * pollTimeout().
    * @param heard see {@link InterfaceChoice}.
    */
   check(now: number, heard: readonly string[] = []): AddressCheck | undefined {
@@ -215,7 +234,10 @@ export class AddressWatcher {
     return this.#isDueNow ? this.#checkedAt : this.#checkedAt + CHECK_INTERVAL_MS
   }
 
-  /** Moves the inboxes to the machine's current addresses. If no address fits, the node keeps its old ones. */
+  /**
+   * Moves the inboxes to the machine's current addresses. If no address fits, the node keeps its
+   * old ones.
+   */
   async follow(): Promise<Move> {
     const interfaces = this.#list()
     const before = this.addressState
@@ -228,7 +250,8 @@ export class AddressWatcher {
     }
 
     for (const { chosen } of before.places) {
-      // A socket at a link-local address is tied to the interface index, so it has to be reopened if that changes.
+      // A socket at a link-local address is tied to the interface index, so it has to be reopened
+      // if that changes.
       const now = interfaces.find(({ address }) => address === chosen.address)
       if (now === undefined || now.index === chosen.index) continue
       isBack = true
@@ -256,7 +279,10 @@ export class AddressWatcher {
     return { ...choice, unlisted: { ...unlisted, msAgo: this.#host.clock.now() - at } }
   }
 
-  /** Lists the interfaces, or returns the last list on failure. Listing needs a file descriptor, and those may run out for a moment. */
+  /**
+   * Lists the interfaces, or returns the last list on failure. Listing needs a file descriptor, and
+   * those may run out for a moment.
+   */
   #list(): readonly NetworkInterface[] {
     try {
       this.#interfaces = this.#host.interfaces()
@@ -329,7 +355,8 @@ export class AddressWatcher {
     for (const { chosen } of before) {
       const { address } = chosen
       if (interfaces.some((found) => found.address === address)) {
-        // The machine still has the address, but the node chose a better one. Existing connections still work.
+        // The machine still has the address, but the node chose a better one. Existing connections
+        // still work.
         if (!places.some((place) => place.chosen.address === address)) {
           this.#inboxes.unlisten(address)
         }
@@ -362,7 +389,10 @@ function isAbsent(error: unknown): error is Error {
   return cause instanceof Error && 'code' in cause && cause.code === 'EADDRNOTAVAIL'
 }
 
-/** Whether an address may have replaced another. Link-local addresses exist beside other ones, so they only replace each other. */
+/**
+ * Whether an address may have replaced another. Link-local addresses exist beside other ones, so
+ * they only replace each other.
+ */
 function isInPlaceOf(found: NetworkInterface, gone: NetworkInterface): boolean {
   const isAlike = found.name === gone.name && found.family === gone.family
   return isAlike && isLinkLocal(found.address) === isLinkLocal(gone.address)

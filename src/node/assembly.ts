@@ -1,4 +1,5 @@
-// Wires up the parts of a node. Plain Zyre needs only the peer state machine (Harmony), its driver, the commands and the dispatcher.
+// Wires up the parts of a node. Plain Zyre needs only the peer state machine (Harmony), its driver,
+// the commands and the dispatcher.
 
 import { v4 } from 'uuid'
 import { bytesToUuid, type Uuid } from '../../protocol/base/bytes.ts'
@@ -51,7 +52,10 @@ import type { WithValues } from './values/hidden-subscriptions.ts'
 import { OWN_CHANGE } from './values/own-value-listeners.ts'
 import { Values } from './values/values.ts'
 
-/** The internals of one node. Libraries and features reach them with internalsOf(), each through its own interface. */
+/**
+ * The internals of one node. Libraries and features reach them with internalsOf(), each through its
+ * own interface.
+ */
 export class NodeAssembly
   implements
     WithDescriber,
@@ -71,7 +75,10 @@ export class NodeAssembly
   readonly hooks: SimulationHooks | undefined
   readonly settings: Settings
   readonly uuid: Uuid
-  /** The option `name`, or its default. Peers may see a different name if the device list renames the node. */
+  /**
+   * The option `name`, or its default. Peers may see a different name if the device list renames
+   * the node.
+   */
   readonly givenName: string
   readonly harmony: Harmony
   readonly driver: Driver
@@ -93,7 +100,10 @@ export class NodeAssembly
   // Features that depend on options.
   /** The state folder. */
   readonly identity: State | undefined
-  /** Undefined without a state folder, with `allowVolatile`, or if the disk cannot detect volatile folders. */
+  /**
+   * Undefined without a state folder, with `allowVolatile`, or if the disk cannot detect volatile
+   * folders.
+   */
   readonly volatile: VolatileFolders | undefined
   readonly device: DeviceNode | undefined
 
@@ -194,7 +204,10 @@ export class NodeAssembly
     return this.channels
   }
 
-  /** Returns the live values. The first call creates them, which makes the node exchange values with its peers. */
+  /**
+   * Returns the live values. The first call creates them, which makes the node exchange values with
+   * its peers.
+   */
   openValues(): Values {
     this.values ??= new Values({
       clock: this.host.clock,

@@ -16,7 +16,10 @@ interface CommandsNode {
   readonly hooks: SimulationHooks | undefined
 }
 
-/** The commands of a node, such as join. Unlike the methods of `Lyre`, they also accept channel groups, and check no rights. */
+/**
+ * The commands of a node, such as join. Unlike the methods of `Lyre`, they also accept channel
+ * groups, and check no rights.
+ */
 export class Commands {
   readonly #harmony: Harmony
   readonly #driver: Driver

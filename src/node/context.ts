@@ -23,7 +23,9 @@ export interface NodeContext {
   readonly harmony: Harmony
   /** What is wrong right now. */
   readonly problems: Problems
-  /** Checks whether a reboot would lose the state folder. Undefined if there is nothing to report. */
+  /**
+   * Checks whether a reboot would lose the state folder. Undefined if there is nothing to report.
+   */
   readonly volatile?: NodePart | undefined
   /** The parts that only a node with a device key has. */
   readonly deviceParts?: readonly NodePart[] | undefined

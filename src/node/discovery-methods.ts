@@ -1,4 +1,5 @@
-// Creates the discovery methods that the settings ask for (beacons, scan, mDNS, gossip, seeds), and connects them to Harmony.
+// Creates the discovery methods that the settings ask for (beacons, scan, mDNS, gossip, seeds), and
+// connects them to Harmony.
 
 import type { Uuid } from '../../protocol/base/bytes.ts'
 import { parseEndpoint } from '../../protocol/base/endpoints.ts'
@@ -25,7 +26,10 @@ import type { OutsiderKind } from './security/membership.ts'
 
 /** The callbacks of discovery. */
 export interface DiscoveriesHandlers extends PartHandlers {
-  /** A neighbour's beacon arrived on an unused interface, whose address heardAddresses() now includes. */
+  /**
+   * A neighbour's beacon arrived on an unused interface, whose address heardAddresses() now
+   * includes.
+   */
   readonly heardElsewhere: () => void
   /** A neighbour cannot talk with this node because of the network key. */
   readonly outsider: (kind: OutsiderKind, address: string) => void
@@ -41,7 +45,10 @@ export interface DiscoveriesDiagnostics {
   readonly seeds: readonly SeedDiagnostics[]
 }
 
-/** The rate limits of the warning `not-dialled`: once an hour per node, and at most WITHHELD_MAX a minute. */
+/**
+ * The rate limits of the warning `not-dialled`: once an hour per node, and at most WITHHELD_MAX a
+ * minute.
+ */
 const WITHHELD_QUIET_MS = 3_600_000
 const WITHHELD_MAX = 4
 /** A round of a scan takes 13 s on a network with 256 addresses. */
@@ -82,7 +89,8 @@ export class Discoveries implements NodePart<DiscoveriesDiagnostics> {
     this.#mdns = settings.mdns ? this.#createMdns() : undefined
     this.#gossip = this.#createGossip()
     this.#seeds = this.#createSeeds()
-    // Start the scan first: if it refuses the subnet and fails the start, the node has not announced itself yet.
+    // Start the scan first: if it refuses the subnet and fails the start, the node has not
+    // announced itself yet.
     const all = [this.#scan, this.#beacon, this.#mdns, this.#gossip, this.#seeds]
     this.#used = all.filter((discovery) => discovery !== undefined)
     for (const discovery of this.#used) await discovery.start(at)
@@ -102,7 +110,10 @@ export class Discoveries implements NodePart<DiscoveriesDiagnostics> {
     harmony.handleSearch({ ways, ms }, this.#handlers.now())
   }
 
-  /** Whether the hubs and seeds of the options have answered or failed. Until then, more nodes may turn up (members.md 5.4). */
+  /**
+   * Whether the hubs and seeds of the options have answered or failed. Until then, more nodes may
+   * turn up (members.md 5.4).
+   */
   contacts(): SyncContacts {
     const isUntried = ({ remembered, state, lastReason }: SeedDiagnostics): boolean =>
       !remembered && lastReason === null && state !== 'entered' && state !== 'self'
@@ -127,7 +138,8 @@ export class Discoveries implements NodePart<DiscoveriesDiagnostics> {
   }
 
   async follow(at: Whereabouts, { isElsewhere, isBack }: AddressChange): Promise<void> {
-    // Update the listeners on unused interfaces, such as container bridges, which may have changed even if ours have not.
+    // Update the listeners on unused interfaces, such as container bridges, which may have changed
+    // even if ours have not.
     if (!isElsewhere) await this.#beacon?.overhear(at.unused ?? [])
     for (const discovery of this.#used) {
       if (isElsewhere || discovery.isPartial) await discovery.start(at)
@@ -160,7 +172,10 @@ export class Discoveries implements NodePart<DiscoveriesDiagnostics> {
     return at
   }
 
-  /** The local addresses of interfaces that are the only ones on which some neighbour's beacons arrive. */
+  /**
+   * The local addresses of interfaces that are the only ones on which some neighbour's beacons
+   * arrive.
+   */
   heardAddresses(): readonly string[] {
     return this.#beacon?.heardAddresses() ?? []
   }

@@ -1,4 +1,5 @@
-// Routes the events of a node: first to its features, then to the streams and handlers of the program.
+// Routes the events of a node: first to its features, then to the streams and handlers of the
+// program.
 
 import { OWNED_BYTES_MIN, ownFrame } from '../../protocol/base/frame-ownership.ts'
 import { channelOfGroup } from '../../protocol/channels/channels.ts'
@@ -44,7 +45,10 @@ export class Dispatcher {
   readonly #lyre: PublicNode
   readonly #node: DispatchingNode
   readonly #streams = new Set<EventStream>()
-  /** The last warning that emit() dispatched. handleWarning() skips it, because the streams and the log already have it. */
+  /**
+   * The last warning that emit() dispatched. handleWarning() skips it, because the streams and the
+   * log already have it.
+   */
   #ownWarning: WarningEvent | undefined
 
   constructor(lyre: PublicNode, node: DispatchingNode) {
@@ -82,7 +86,10 @@ export class Dispatcher {
     hooks?.handleEmitted(warning)
   }
 
-  /** Passes an event of the driver to the features first. The program does not get the events that a feature consumes. */
+  /**
+   * Passes an event of the driver to the features first. The program does not get the events that a
+   * feature consumes.
+   */
   dispatch(given: LyreEvent): void {
     this.#node.heardEvents.handleEvent(given)
     if (given.type === 'enter') this.#node.siblings?.handleEnter(given.peer.uuid)
@@ -122,7 +129,10 @@ export class Dispatcher {
     return this.#lyre.listenerCount(type) + this.#node.listeners.countOf(type) + this.#streams.size
   }
 
-  /** Whether to hide an event from the program: a join or leave of a channel's group, or a shout whose sender lacks the right. */
+  /**
+   * Whether to hide an event from the program: a join or leave of a channel's group, or a shout
+   * whose sender lacks the right.
+   */
   #isHidden(event: LyreEvent): boolean {
     if (event.type === 'join' || event.type === 'leave')
       return channelOfGroup(event.group) !== undefined
@@ -144,12 +154,14 @@ export class Dispatcher {
     // A stream that a handler of `stop` opens is for the next start, so it must not end here.
     const ending = event.type === 'stop' ? [...this.#streams] : undefined
     if (this.#streams.size > 0) for (const stream of this.#streams) stream.push(event)
-    // `heard` decides whether to wake a simulation. An exit counts if there are channels, because their handlers have already run.
+    // `heard` decides whether to wake a simulation. An exit counts if there are channels, because
+    // their handlers have already run.
     let heard =
       this.#streams.size > 0 || (this.#node.channels !== undefined && event.type === 'exit')
     if (event.type === 'warning') this.#ownWarning = event
     try {
-      // The cast is needed because TypeScript cannot tell that the event name and the event are the same member of the union.
+      // The cast is needed because TypeScript cannot tell that the event name and the event are the
+      // same member of the union.
       if (this.#lyre.emit(event.type, event as never)) heard = true
     } catch (error) {
       this.#node.host.surface(error)

@@ -1,5 +1,6 @@
-// Runs a node. Harmony decides, and the driver carries that out: it dials and writes through the mesh, emits events to the application,
-// and calls the other parts of the node. There is no promise between the bytes of a message and its event.
+// Runs a node. Harmony decides, and the driver carries that out: it dials and writes through the
+// mesh, emits events to the application, and calls the other parts of the node. There is no promise
+// between the bytes of a message and its event.
 
 import { NEVER } from '../../protocol/base/time.ts'
 import { channelOfGroup } from '../../protocol/channels/channels.ts'
@@ -84,9 +85,14 @@ export class Driver {
   /** Set while the node looks for its first interface. */
   #opening: AddressWatcher | undefined
   #isDraining = false
-  /** The earliest timeout of all parts. It is cached, so that they are not polled for each message. */
+  /**
+   * The earliest timeout of all parts. It is cached, so that they are not polled for each message.
+   */
   #partsAt = NEVER
-  /** The last time passed to Harmony. It has no initializer, because V8 would then allocate a heap number for each message. */
+  /**
+   * The last time passed to Harmony. It has no initializer, because V8 would then allocate a heap
+   * number for each message.
+   */
   #lastNow: number
   /** How many more commands may reuse `#lastNow` before the clock is read again. */
   #commandCount = 0
@@ -128,12 +134,18 @@ export class Driver {
     })
   }
 
-  /** The actual state on the network. Unlike `state`, it stays `started` until the goodbye, also during the hooks of beforeStop(). */
+  /**
+   * The actual state on the network. Unlike `state`, it stays `started` until the goodbye, also
+   * during the hooks of beforeStop().
+   */
   get phase(): Diagnostics['state'] {
     return this.#phase
   }
 
-  /** The public state: the target of the last start() or stop(), and whether the node has reached it. */
+  /**
+   * The public state: the target of the last start() or stop(), and whether the node has reached
+   * it.
+   */
   get state(): Diagnostics['state'] {
     const isEnding = this.#endings.size > 0
     if (this.#lastStart === undefined) return isEnding ? 'stopping' : 'stopped'
@@ -179,8 +191,8 @@ export class Driver {
   }
 
   /**
-   * A cached time for whispers and shouts, because reading the clock takes as long as sending a small message. The time only matters if a
-   * mailbox is too full.
+   * A cached time for whispers and shouts, because reading the clock takes as long as sending a
+   * small message. The time only matters if a mailbox is too full.
    */
   commandTime(): number {
     if (this.#commandCount-- > 0) return this.#lastNow
@@ -224,7 +236,10 @@ export class Driver {
 
   // Starting and stopping.
 
-  /** Joins the network, after earlier calls are done. @throws UsageError or NetworkError if an address or port is unavailable. */
+  /**
+   * Joins the network, after earlier calls are done.
+   * @throws UsageError or NetworkError if an address or port is unavailable.
+   */
   start(signal?: AbortSignal): Promise<void> {
     const call = { signal }
     this.startCount++
@@ -232,7 +247,10 @@ export class Driver {
     return this.#jobs.take(() => this.#open(call))
   }
 
-  /** Says goodbye and closes everything, after earlier calls are done. An aborted `signal` ends `lingerMs` at once. */
+  /**
+   * Says goodbye and closes everything, after earlier calls are done. An aborted `signal` ends
+   * `lingerMs` at once.
+   */
   stop(linger: Linger, work: Work): Promise<void> {
     if (this.#lastStart !== undefined) this.#endings.add(linger)
     this.#lastStart = undefined
@@ -314,7 +332,10 @@ export class Driver {
     })
   }
 
-  /** Stops a node whose start has not succeeded, because loops, streams and libraries may be waiting for it. */
+  /**
+   * Stops a node whose start has not succeeded, because loops, streams and libraries may be waiting
+   * for it.
+   */
   async #closeUnstarted(linger: Linger): Promise<void> {
     await this.shutdown.flushUnstarted(linger)
     this.#emitStop(linger)
@@ -335,7 +356,10 @@ export class Driver {
     this.#arm()
   }
 
-  /** Executes all effects of Harmony. Effects that a handler causes meanwhile are picked up by the running loop. */
+  /**
+   * Executes all effects of Harmony. Effects that a handler causes meanwhile are picked up by the
+   * running loop.
+   */
   #drain(): void {
     if (this.#isDraining) return
     this.#isDraining = true
@@ -389,7 +413,10 @@ export class Driver {
     }
   }
 
-  /** Passes a peer event to the parts and then to the application, so that the log shows it before the application's reaction. */
+  /**
+   * Passes a peer event to the parts and then to the application, so that the log shows it before
+   * the application's reaction.
+   */
   #dispatchPeer(event: PeerChange): void {
     const now = this.now()
     if (!('group' in event) || isOfApplication(event.group)) {
@@ -468,7 +495,10 @@ export class Driver {
     }
   }
 
-  /** The time to pass to Harmony for a read: `readAt`, clamped so that Harmony's time never goes back. */
+  /**
+   * The time to pass to Harmony for a read: `readAt`, clamped so that Harmony's time never goes
+   * back.
+   */
   #since(readAt: number): number {
     if (readAt > this.#lastNow) this.#lastNow = readAt
     return this.#lastNow
@@ -514,7 +544,10 @@ export class Driver {
 
   // Changes of the machine.
 
-  /** Checks the addresses of the machine, if it is time to. @returns how long the machine slept. */
+  /**
+   * Checks the addresses of the machine, if it is time to.
+   * @returns how long the machine slept.
+   */
   #checkAddresses(session: Session, now: number): number {
     const { discoveries, list } = this.#parts
     const checkResult = session.watcher.check(now, discoveries.heardAddresses())
@@ -557,7 +590,10 @@ export class Driver {
 /** How many commands share one reading of the clock. */
 const COMMANDS_AT_ONCE = 32
 
-/** Whether a group belongs to the application and not to a channel. Logs and metrics leave out the groups of channels. */
+/**
+ * Whether a group belongs to the application and not to a channel. Logs and metrics leave out the
+ * groups of channels.
+ */
 function isOfApplication(group: string): boolean {
   return channelOfGroup(group) === undefined
 }

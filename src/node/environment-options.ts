@@ -1,4 +1,5 @@
-// Lets environment variables override the options of a node. They are the same variables that back the command's network flags.
+// Lets environment variables override the options of a node. They are the same variables that back
+// the command's network flags.
 
 import { UsageError } from '../errors.ts'
 import {
@@ -41,7 +42,8 @@ export function withVariables(
 
   const isOpen = take('LYRE_OPEN', parseSwitch)
   let options = copyNodeOptions(given)
-  // An option such as `remember` may be invalid until a variable is applied, so a variable is blamed only for an error that it causes.
+  // An option such as `remember` may be invalid until a variable is applied, so a variable is
+  // blamed only for an error that it causes.
   let fault = faultOf(options)
 
   const rows = Object.values<TextOption>(TEXT_OPTIONS)

@@ -1,5 +1,6 @@
-// The options of a node that flags and environment variables can set, and their parsers. startLyre() and the command share this file, so a
-// variable means the same for both. The command loads it for --version too, so it must not import the node.
+// The options of a node that flags and environment variables can set, and their parsers.
+// startLyre() and the command share this file, so a variable means the same for both. The command
+// loads it for --version too, so it must not import the node.
 
 import { unquoted } from '../base/boolean-settings.ts'
 import { copyOptions } from '../base/copy-options.ts'
@@ -18,7 +19,10 @@ export interface TextOption {
   readonly variable: string
   /** The text of --help. */
   readonly what: string
-  /** Parses one value; resolveOptions() validates it later. Undefined for a boolean switch. @throws UsageError */
+  /**
+   * Parses one value; resolveOptions() validates it later. Undefined for a boolean switch.
+   * @throws UsageError
+   */
   readonly parse?: (text: string) => unknown
   /** The flag can be given several times, and the variable is a list. */
   readonly repeats?: true
@@ -170,7 +174,10 @@ export type TextSettings = {
   readonly [Key in keyof typeof TEXT_OPTIONS]?: ValueOf<(typeof TEXT_OPTIONS)[Key]>
 }
 
-/** Returns a copy of `options` in which the option of one TEXT_OPTIONS row is set to `value`. @param options a plain object. */
+/**
+ * Returns a copy of `options` in which the option of one TEXT_OPTIONS row is set to `value`.
+ * @param options a plain object.
+ */
 export function withOption(
   options: LyreOptions,
   { option }: TextOption,
@@ -181,12 +188,18 @@ export function withOption(
   return { ...options, log }
 }
 
-/** Quotes are not stripped from these variables: a secret can contain any character, and a shell parses the quotes of a command. */
+/**
+ * Quotes are not stripped from these variables: a secret can contain any character, and a shell
+ * parses the quotes of a command.
+ */
 const VERBATIM = /_(PASSWORD|TOKEN|THEN)$/
 /** Names that people guess for LYRE_KEY_FILE. */
 const STRAY_KEY = /^LYRE_(NETWORK_?)?KEY(_?(FILE|PATH))?$/
 
-/** Call it before a node starts without a key. @throws UsageError if a misnamed variable shows that the user meant to give a key. */
+/**
+ * Call it before a node starts without a key.
+ * @throws UsageError if a misnamed variable shows that the user meant to give a key.
+ */
 export function refuseStrayKey(variables: Environment): void {
   const stray = Object.keys(variables).find(
     (name) => STRAY_KEY.test(name) && readVariable(variables, name) !== undefined,
@@ -210,8 +223,9 @@ export function withoutReturn(text: string): string {
 }
 
 /**
- * Whether Kubernetes or Docker set a variable to describe a service called `lyre`. Kubernetes sets LYRE_PORT=tcp://10.43.7.9:5671,
- * and links of Docker also set LYRE_NAME=/web/lyre. Their other variables have names that no flag has.
+ * Whether Kubernetes or Docker set a variable to describe a service called `lyre`. Kubernetes sets
+ * LYRE_PORT=tcp://10.43.7.9:5671, and links of Docker also set LYRE_NAME=/web/lyre. Their other
+ * variables have names that no flag has.
  */
 function isAboutService(variable: string, value: string): boolean {
   if (variable.endsWith('_PORT')) return /^(tcp|udp|sctp):\/\//.test(value)
@@ -219,12 +233,18 @@ function isAboutService(variable: string, value: string): boolean {
   return service !== undefined && variable === `${service.toUpperCase().replaceAll('-', '_')}_NAME`
 }
 
-/** The values between commas, without the spaces and quotes around them. `\,` is a comma inside a value. */
+/**
+ * The values between commas, without the spaces and quotes around them. `\,` is a comma inside a
+ * value.
+ */
 export function splitList(text: string): string[] {
   return text.split(/(?<!\\),/).map((value) => unquoted(value).replaceAll('\\,', ','))
 }
 
-/** Parses the variable of a flag that repeats. Empty items are ignored, like an empty variable. @throws UsageError */
+/**
+ * Parses the variable of a flag that repeats. Empty items are ignored, like an empty variable.
+ * @throws UsageError
+ */
 export function parseList<Value>(text: string, parse: (text: string) => Value): Value[] {
   const values = splitList(text).filter((value) => value !== '')
   if (values.length === 0) throw new UsageError('A list needs at least one value.')
@@ -260,7 +280,10 @@ const UNITS: ReadonlyMap<string, number> = new Map([
   ['d', 86_400_000],
 ])
 
-/** A duration in milliseconds. @throws UsageError */
+/**
+ * A duration in milliseconds.
+ * @throws UsageError
+ */
 export function parseDuration(text: string): number {
   const [, digits, unit = ''] = /^(\d+(?:\.\d+)?)(\D+)$/.exec(text) ?? []
   const size = UNITS.get(unit)

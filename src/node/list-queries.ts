@@ -1,5 +1,5 @@
-// Queries for lists that peers contribute to, such as values or servers. find() waits for the complete list; snapshot() returns at once,
-// and warns if its result turns out to be incomplete.
+// Queries for lists that peers contribute to, such as values or servers. find() waits for the
+// complete list; snapshot() returns at once, and warns if its result turns out to be incomplete.
 
 import { NEVER } from '../../protocol/base/time.ts'
 import { groupOfChannel, idleGroupOf } from '../../protocol/channels/channels.ts'
@@ -15,8 +15,9 @@ export interface FindOptions {
   /** Ends the wait, which then fails with the signal's reason. */
   readonly signal?: AbortSignal | undefined
   /**
-   * The longest time to wait, in milliseconds. The result then names the missing nodes. By default the wait ends after 10 s without
-   * progress in reaching a missing node, and after a minute at the latest.
+   * The longest time to wait, in milliseconds. The result then names the missing nodes. By default
+   * the wait ends after 10 s without progress in reaching a missing node, and after a minute at the
+   * latest.
    */
   readonly timeoutMs?: number | undefined
 }
@@ -35,7 +36,9 @@ export interface List<Item> {
   readonly findName: string
   /** The channel over which the items arrive. Without one, any node may have some. */
   readonly channel?: string
-  /** The items that are known now. The first call makes the node join the exchange of these items. */
+  /**
+   * The items that are known now. The first call makes the node join the exchange of these items.
+   */
   read(): Item[]
   /** Whether the program learns of later items by events. */
   isFollowed?(): boolean
@@ -45,7 +48,10 @@ export interface List<Item> {
 export interface ListsNode {
   readonly clock: Clock
   isStarted(): boolean
-  /** Whether a list is complete. `early`: the node has only just started. `short`: answers are known to be missing. */
+  /**
+   * Whether a list is complete. `early`: the node has only just started. `short`: answers are known
+   * to be missing.
+   */
   stateOf(channel: string | undefined): 'settled' | 'early' | 'short'
   sync(options: SyncOptions & FindOptions, site: CallSite): Promise<Synced>
   warnOfUnknownOptions(call: string, options: FindOptions): void
@@ -55,7 +61,10 @@ export interface ListsNode {
   warn(warning: WarningEvent): void
 }
 
-/** A program that repeats a query within this time is polling and will see later items, so it gets no warning. */
+/**
+ * A program that repeats a query within this time is polling and will see later items, so it gets
+ * no warning.
+ */
 const POLL_MS = 5_000
 
 /** The node internals that listsOf() needs. */
@@ -71,7 +80,10 @@ export function listsOf(node: { readonly clock: object }): Lists {
 /** The lists of one node. */
 export class Lists {
   readonly #node: ListsNode
-  /** The lists that the program has asked for, each with a function that cancels the pending warning about its first snapshot. */
+  /**
+   * The lists that the program has asked for, each with a function that cancels the pending warning
+   * about its first snapshot.
+   */
   readonly #asked = new Map<string, (() => void) | undefined>()
   #isPeeking = false
   /** Whether a sync() without a group filter has completed. */
@@ -88,7 +100,10 @@ export class Lists {
     return synced
   }
 
-  /** Declares that this node only sends queries in a channel, so that peers neither wait for its answers nor report it as missing. */
+  /**
+   * Declares that this node only sends queries in a channel, so that peers neither wait for its
+   * answers nor report it as missing.
+   */
   setIdle(channel: string, isIdle: boolean): void {
     this.#node.setMember(idleGroupOf(groupOfChannel(channel)), isIdle)
   }
@@ -106,10 +121,14 @@ export class Lists {
     return { items: this.peek(list.read), ...synced }
   }
 
-  /** The items that are known now. If that is too early and the program does not ask again, it gets a warning. */
+  /**
+   * The items that are known now. If that is too early and the program does not ask again, it gets
+   * a warning.
+   */
   snapshot<Item>(list: List<Item>): Item[] {
     const items = this.peek(list.read)
-    // Before start(), programs call a list only to join its exchange, so there is nothing to warn of.
+    // Before start(), programs call a list only to join its exchange, so there is nothing to warn
+    // of.
     if (this.#isPeeking || !this.#node.isStarted()) return items
     if (this.#asked.has(list.snapshotName)) this.#asked.get(list.snapshotName)?.()
     else this.#watch(list, items.length)
@@ -148,7 +167,8 @@ export class Lists {
     const timer = node.clock.timer(() => check(false))
     const removeHook = node.beforeStop(() => check(true))
     timer.set(node.clock.now() + POLL_MS)
-    // A second call in the same turn of the event loop cannot see more items, so it does not count as polling.
+    // A second call in the same turn of the event loop cannot see more items, so it does not count
+    // as polling.
     node.clock.defer(() => isOver || this.#asked.set(list.snapshotName, end))
   }
 }

@@ -1,4 +1,5 @@
-// The public class of a node. It checks the arguments of a program, and passes them to the parts that assembly.ts has put together.
+// The public class of a node. It checks the arguments of a program, and passes them to the parts
+// that assembly.ts has put together.
 
 import { EventEmitter } from 'eventemitter3'
 import { isUuid, type Uuid } from '../../protocol/base/bytes.ts'
@@ -67,18 +68,25 @@ import { VALUES_CHANNEL } from './values/values.ts'
 type Handler<Type extends keyof LyreEvents> = EventEmitter.EventListener<LyreEvents, Type>
 
 /**
- * A node of a local network. Create it with createLyre(), or in a test with `simulation.createLyre()`.
- * It emits {@link LyreEvents}: `lyre.on('shout', ({ peer, group, content }) => ...)`.
+ * A node of a local network. Create it with createLyre(), or in a test with
+ * `simulation.createLyre()`. It emits {@link LyreEvents}:
+ * `lyre.on('shout', ({ peer, group, content }) => ...)`.
  */
 export class Lyre extends EventEmitter<LyreEvents> {
-  /** Time and timers of this node. In a simulation they are virtual, so a program that uses them can be tested there. */
+  /**
+   * Time and timers of this node. In a simulation they are virtual, so a program that uses them can
+   * be tested there.
+   */
   readonly clock: NodeClock
   readonly #node: NodeAssembly
   readonly #harmony: Harmony
   readonly #driver: Driver
   readonly #commands: Commands
   readonly #events: Dispatcher
-  /** Set if createSibling() made this node: the siblings of its parent, and its own entry among them. */
+  /**
+   * Set if createSibling() made this node: the siblings of its parent, and its own entry among
+   * them.
+   */
   #family: { readonly siblings: Siblings; readonly node: SiblingNode } | undefined
 
   /** @throws UsageError if an option is wrong. */
@@ -93,40 +101,48 @@ export class Lyre extends EventEmitter<LyreEvents> {
   }
 
   /**
-   * The identity of this node: 32 lower-case hexadecimal digits. It is random for each object, unless `keepUuid` is set.
+   * The identity of this node: 32 lower-case hexadecimal digits. It is random for each object,
+   * unless `keepUuid` is set.
    */
   get uuid(): Uuid {
     return this.#node.uuid
   }
 
   /**
-   * The name that peers see: the option `name`, or the first six digits of the uuid. In a network that enforces its list of devices, a
-   * name that the list does not give to this machine has `DEVICE/` before it.
+   * The name that peers see: the option `name`, or the first six digits of the uuid. In a network
+   * that enforces its list of devices, a name that the list does not give to this machine has
+   * `DEVICE/` before it.
    */
   get name(): string {
     return this.#node.membership.gate?.ownName(this.#node.givenName) ?? this.#node.givenName
   }
 
-  /** This machine in the list of devices. Undefined without a device key, or if that is not listed. */
+  /**
+   * This machine in the list of devices. Undefined without a device key, or if that is not listed.
+   */
   get device(): Device | undefined {
     return this.#node.membership.gate?.own
   }
 
   /**
-   * The headers that peers see. With the option `state`, they include `X-LYRE-ID`, the stable id, and
-   * `X-LYRE-INCARNATION`, the number of starts.
+   * The headers that peers see. With the option `state`, they include `X-LYRE-ID`, the stable id,
+   * and `X-LYRE-INCARNATION`, the number of starts.
    */
   get headers(): Headers {
     return this.#driver.headers
   }
 
-  /** A 32-digit hexadecimal id that is the same for all starts with one `state` folder, or one sibling `identity`. Else undefined. */
+  /**
+   * A 32-digit hexadecimal id that is the same for all starts with one `state` folder, or one
+   * sibling `identity`. Else undefined.
+   */
   get stableId(): string | undefined {
     return this.#node.identity?.id ?? this.#node.settings.headers[ID_HEADER]
   }
 
   /**
-   * The files of this machine. In a simulation they are virtual and can lose power, so a program that uses them can be tested there.
+   * The files of this machine. In a simulation they are virtual and can lose power, so a program
+   * that uses them can be tested there.
    * @throws UsageError if the host of this node has no disk.
    */
   get disk(): Disk {
@@ -136,10 +152,12 @@ export class Lyre extends EventEmitter<LyreEvents> {
   }
 
   /**
-   * Creates a folder for a library or program in the state folder, so that it survives a power cut. It may exist already.
+   * Creates a folder for a library or program in the state folder, so that it survives a power cut.
+   * It may exist already.
    * @param name 1 to 100 lower-case letters, digits, `_` and `-`, such as `acme-scores`.
    * @returns its absolute path on {@link Lyre.disk}.
-   * @throws UsageError if the name is wrong or the node has no option `state`; the errors of the disk.
+   * @throws UsageError if the name is wrong or the node has no option `state`; the errors of the
+   *   disk.
    */
   async stateFolder(name: string): Promise<string> {
     if (typeof name !== 'string' || !/^[\da-z_-]{1,100}$/.test(name)) {
@@ -163,7 +181,9 @@ export class Lyre extends EventEmitter<LyreEvents> {
     return disk.path.join(await disk.realpath(diskPath), name)
   }
 
-  /** A random number from 0 to below 1, like that of `Math`. In a simulation it depends on the seed. */
+  /**
+   * A random number from 0 to below 1, like that of `Math`. In a simulation it depends on the seed.
+   */
   random(): number {
     const fractionOf = (fraction: number, byte: number) => (fraction + byte) / 256
     return this.#node.host.random(6).reduce(fractionOf, 0)
@@ -185,7 +205,9 @@ export class Lyre extends EventEmitter<LyreEvents> {
     return { ...this.#node.settings.limits }
   }
 
-  /** The options `evasiveTimeoutMs`, `silentTimeoutMs` and `expiredTimeoutMs`, with their defaults. */
+  /**
+   * The options `evasiveTimeoutMs`, `silentTimeoutMs` and `expiredTimeoutMs`, with their defaults.
+   */
   get timeouts(): Readonly<
     Record<'evasiveTimeoutMs' | 'silentTimeoutMs' | 'expiredTimeoutMs', number>
   > {
@@ -193,12 +215,18 @@ export class Lyre extends EventEmitter<LyreEvents> {
     return { evasiveTimeoutMs, silentTimeoutMs, expiredTimeoutMs }
   }
 
-  /** The machine as this node sees it: its clock, sockets and storage. In a simulation they are virtual. */
+  /**
+   * The machine as this node sees it: its clock, sockets and storage. In a simulation they are
+   * virtual.
+   */
   get host(): Host {
     return this.#node.host
   }
 
-  /** Whether the node runs. The value reflects the last start() or stop() call at once: after `stop(); start()` it is `starting`. */
+  /**
+   * Whether the node runs. The value reflects the last start() or stop() call at once: after
+   * `stop(); start()` it is `starting`.
+   */
   get state(): 'stopped' | 'starting' | 'started' | 'stopping' {
     return this.#driver.state
   }
@@ -208,17 +236,22 @@ export class Lyre extends EventEmitter<LyreEvents> {
     return this.#node.membership.isSealed
   }
 
-  /** The endpoint that peers connect to, `tcp://HOST:PORT`. Undefined unless started, and `tcp://0.0.0.0:0` until the machine has an interface. */
+  /**
+   * The endpoint that peers connect to, `tcp://HOST:PORT`. Undefined unless started, and
+   * `tcp://0.0.0.0:0` until the machine has an interface.
+   */
   get endpoint(): string | undefined {
     return this.#driver.endpoint
   }
 
   /**
-   * Joins the network. Resolves once other nodes can find this one. A started node stays as it is. If the machine has no
-   * interface, the node starts with the warning `no-interface`, and joins when one comes up.
-   * @param options if `signal` is aborted, the node stops again and start() rejects with the signal's reason.
-   * @throws UsageError if no interface fits the option `interface` or `scan`, or if this is a sibling whose parent does not run;
-   * NetworkError if a port is in use.
+   * Joins the network. Resolves once other nodes can find this one. A started node stays as it is.
+   * If the machine has no interface, the node starts with the warning `no-interface`, and joins
+   * when one comes up.
+   * @param options if `signal` is aborted, the node stops again and start() rejects with the
+   *   signal's reason.
+   * @throws UsageError if no interface fits the option `interface` or `scan`, or if this is a
+   *   sibling whose parent does not run; NetworkError if a port is in use.
    */
   async start(options: { readonly signal?: AbortSignal | undefined } = {}): Promise<void> {
     warnOfUnknownOptions(this, 'start()', options, { signal: true })
@@ -243,11 +276,12 @@ export class Lyre extends EventEmitter<LyreEvents> {
   }
 
   /**
-   * Sends what is queued, says goodbye, leaves the network and emits `stop`. The node no longer keeps the process alive. You
-   * can start it again; it is then in the same groups. Its siblings stop with it. It also ends a start() that waits for an
-   * interface.
-   * @param options `lingerMs`: how long to wait for peers that read slowly and for the hooks of beforeStop(), in milliseconds.
-   * Default: 1,000, after up to 30,000 for a running handler of a feed. An aborted `signal` ends this wait at once.
+   * Sends what is queued, says goodbye, leaves the network and emits `stop`. The node no longer
+   * keeps the process alive. You can start it again; it is then in the same groups. Its siblings
+   * stop with it. It also ends a start() that waits for an interface.
+   * @param options `lingerMs`: how long to wait for peers that read slowly and for the hooks of
+   *   beforeStop(), in milliseconds. Default: 1,000, after up to 30,000 for a running handler of a
+   *   feed. An aborted `signal` ends this wait at once.
    * @throws UsageError if an option is wrong. The node then runs on.
    */
   async stop(
@@ -274,8 +308,9 @@ export class Lyre extends EventEmitter<LyreEvents> {
   }
 
   /**
-   * Creates another node in this process and this network, to stand for something that cannot run Lyre, such as a browser tab or a
-   * device. Call its start() while this node runs. It then meets this node and all its peers, also later ones, and stops with it.
+   * Creates another node in this process and this network, to stand for something that cannot run
+   * Lyre, such as a browser tab or a device. Call its start() while this node runs. It then meets
+   * this node and all its peers, also later ones, and stops with it.
    * @throws UsageError if an option is wrong.
    */
   createSibling(options: SiblingOptions = {}): Lyre {
@@ -309,9 +344,10 @@ export class Lyre extends EventEmitter<LyreEvents> {
   }
 
   /**
-   * Lets a library send what it has queued. Each stop() of a started or starting node calls all hooks while the peers are still here, and
-   * waits for their promises before it says goodbye. If a hook throws or takes nine tenths of `lingerMs`, the node emits the warning
-   * `stop-hook-failed` and stops all the same.
+   * Lets a library send what it has queued. Each stop() of a started or starting node calls all
+   * hooks while the peers are still here, and waits for their promises before it says goodbye. If a
+   * hook throws or takes nine tenths of `lingerMs`, the node emits the warning `stop-hook-failed`
+   * and stops all the same.
    * @returns a function that removes the hook.
    * @throws UsageError if `hook` is no function.
    */
@@ -321,10 +357,12 @@ export class Lyre extends EventEmitter<LyreEvents> {
   }
 
   /**
-   * Calls `round` now, and then every `ms` milliseconds, until `signal` is aborted or the node stops. Rounds never overlap, and
-   * stop() lets the last one end before it closes libraries such as feeds. If a round throws, the node emits the warning
-   * `round-failed`, and the next round comes as usual.
-   * @param options `name`: the loop's name in problem reports. Default: a name such as `every(5000)`.
+   * Calls `round` now, and then every `ms` milliseconds, until `signal` is aborted or the node
+   * stops. Rounds never overlap, and stop() lets the last one end before it closes libraries such
+   * as feeds. If a round throws, the node emits the warning `round-failed`, and the next round
+   * comes as usual.
+   * @param options `name`: the loop's name in problem reports. Default: a name such as
+   *   `every(5000)`.
    * @returns a promise that resolves when the loop has ended, and never rejects.
    * @throws UsageError if an argument is wrong.
    */
@@ -355,7 +393,11 @@ export class Lyre extends EventEmitter<LyreEvents> {
     return this.#commands.join(group)
   }
 
-  /** Leaves a group. @returns false if the node is not in it. @throws UsageError if the name is wrong. */
+  /**
+   * Leaves a group.
+   * @returns false if the node is not in it.
+   * @throws UsageError if the name is wrong.
+   */
   leave(group: string): boolean {
     checkGroup(group)
     return channelOfGroup(group) === undefined && this.#commands.leave(group)
@@ -365,9 +407,10 @@ export class Lyre extends EventEmitter<LyreEvents> {
    * Sends a message to one peer.
    * @param peer the peer, its uuid or its name.
    * @param content do not change a Uint8Array after this call: it is sent without a copy.
-   * @returns 1 if the message was queued. 0 if the peer is not here, or if its queue exceeded a limit such as
-   * `limits.queueBytesMax`; the peer then exits with cause `limit`.
-   * @throws UsageError if no peer or several have that name, or if the content exceeds `limits.messageBytesMax` or `messageFramesMax`.
+   * @returns 1 if the message was queued. 0 if the peer is not here, or if its queue exceeded a
+   *   limit such as `limits.queueBytesMax`; the peer then exits with cause `limit`.
+   * @throws UsageError if no peer or several have that name, or if the content exceeds
+   *   `limits.messageBytesMax` or `messageFramesMax`.
    */
   whisper(peer: Uuid | string | Peer, content: Content): number {
     const target = typeof peer === 'string' ? peer : peer?.uuid
@@ -379,7 +422,10 @@ export class Lyre extends EventEmitter<LyreEvents> {
     return count > 0 || isUuid(uuid) ? count : this.whisper(peerNamed(this.peers(), uuid), content)
   }
 
-  /** Any string with the length of a uuid is treated as one, because checking its digits is too slow. */
+  /**
+   * Any string with the length of a uuid is treated as one, because checking its digits is too
+   * slow.
+   */
   #uuidOf(peer: Uuid | string | Peer): Uuid {
     const target = typeof peer === 'string' ? peer : peer?.uuid
     return target?.length === UUID_DIGITS ? target : peerNamed(this.peers(), peer).uuid
@@ -388,13 +434,16 @@ export class Lyre extends EventEmitter<LyreEvents> {
   /**
    * Sends a message to all peers in a group. The node itself need not be in the group.
    * @param content do not change a Uint8Array after this call: it is sent without a copy.
-   * @returns the number of peers for which the message was queued. Peers that miss it because of the option `overflow` do not
-   * count. 0 if this device lacks the right `shout` for the group, which is also the warning `forbidden`.
-   * @throws UsageError if the name of the group is wrong, or if the content exceeds a limit, as in whisper().
+   * @returns the number of peers for which the message was queued. Peers that miss it because of
+   *   the option `overflow` do not count. 0 if this device lacks the right `shout` for the group,
+   *   which is also the warning `forbidden`.
+   * @throws UsageError if the name of the group is wrong, or if the content exceeds a limit, as in
+   *   whisper().
    */
   shout(group: string, content: Content): number {
     const frames = framesOf(content, this.#node.settings.limits)
-    // Check suspicious names even if the group has members: a peer's invalid UTF-8 can decode to a name that is too long or empty.
+    // Check suspicious names even if the group has members: a peer's invalid UTF-8 can decode to a
+    // name that is too long or empty.
     if (group === '' || group?.length > TEXT_BYTES_MAX / 3) checkGroup(group)
     if (
       this.#node.rights.hasDevices &&
@@ -410,8 +459,9 @@ export class Lyre extends EventEmitter<LyreEvents> {
   }
 
   /**
-   * Opens a protocol of your own among the peers that open it too, apart from the groups and messages of the application. The same
-   * name returns the same channel until it is closed. This also works before start().
+   * Opens a protocol of your own among the peers that open it too, apart from the groups and
+   * messages of the application. The same name returns the same channel until it is closed. This
+   * also works before start().
    * @param name 1 to 200 bytes of UTF-8 without control characters, such as `acme/scores`.
    * @throws UsageError if the name is wrong, or if the node is in too many groups.
    */
@@ -420,10 +470,11 @@ export class Lyre extends EventEmitter<LyreEvents> {
   }
 
   /**
-   * Publishes a value about this node to all present and future peers, until the node stops. This also works before start(), and the values
-   * are published again after the next start.
+   * Publishes a value about this node to all present and future peers, until the node stops. This
+   * also works before start(), and the values are published again after the next start.
    * @param value a Uint8Array, or data that JSON can hold. Undefined deletes the value.
-   * @throws UsageError if an argument is wrong, or above 256 values or 64 KiB for all of them with their keys.
+   * @throws UsageError if an argument is wrong, or above 256 values or 64 KiB for all of them with
+   *   their keys.
    */
   set(key: string, value: unknown, options: ValueOptions = {}): void {
     if (options === null) checkObject('options', options)
@@ -433,9 +484,9 @@ export class Lyre extends EventEmitter<LyreEvents> {
   }
 
   /**
-   * The peers' values that this node has now: those of a key, of a pattern such as `room/*`, or all that it subscribes to. The node begins
-   * to exchange values at its first call of set(), values(), want() or `on('value')`, and they arrive a moment later. Use findValues() to
-   * wait for them.
+   * The peers' values that this node has now: those of a key, of a pattern such as `room/*`, or all
+   * that it subscribes to. The node begins to exchange values at its first call of set(), values(),
+   * want() or `on('value')`, and they arrive a moment later. Use findValues() to wait for them.
    */
   values<Value = unknown>(key?: string): PeerValue<Value>[] {
     return this.#node.openLists().snapshot(this.#listOfValues<Value>(key))
@@ -465,10 +516,13 @@ export class Lyre extends EventEmitter<LyreEvents> {
   }
 
   /**
-   * Asks peers for more values than the option `want` names. Their present values follow a moment later. Subscriptions add up, so a library
-   * can call this for its own keys without affecting those of the application.
-   * @param keys a key, a pattern such as `room/*` in which `*` stands for any text, or a list of these.
-   * @returns a function that withdraws the subscription. Values that no other subscription matches are then gone for this node.
+   * Asks peers for more values than the option `want` names. Their present values follow a moment
+   * later. Subscriptions add up, so a library can call this for its own keys without affecting
+   * those of the application.
+   * @param keys a key, a pattern such as `room/*` in which `*` stands for any text, or a list of
+   *   these.
+   * @returns a function that withdraws the subscription. Values that no other subscription matches
+   *   are then gone for this node.
    * @throws UsageError if a key is wrong, or above 128 different subscriptions.
    */
   want(keys: string | readonly string[]): () => void {
@@ -481,7 +535,10 @@ export class Lyre extends EventEmitter<LyreEvents> {
     return this.#node.openValues().own()
   }
 
-  /** Calls the handlers of an event. A `warning` that a library emits also reaches events() and the log. */
+  /**
+   * Calls the handlers of an event. A `warning` that a library emits also reaches events() and the
+   * log.
+   */
   override emit<Type extends keyof LyreEvents>(
     type: Type,
     ...args: EventEmitter.EventArgs<LyreEvents, Type>
@@ -524,8 +581,8 @@ export class Lyre extends EventEmitter<LyreEvents> {
   }
 
   /**
-   * Connects to a node that cannot be found by beacons. The node tries again until the peer enters or `expiredTimeoutMs` have
-   * passed. If you do not know the uuid, use the option `seeds`.
+   * Connects to a node that cannot be found by beacons. The node tries again until the peer enters
+   * or `expiredTimeoutMs` have passed. If you do not know the uuid, use the option `seeds`.
    * @throws UsageError if the uuid or the endpoint is malformed, or if this node is not started.
    */
   requirePeer(input: { readonly uuid: Uuid; readonly endpoint: string }): void {
@@ -562,9 +619,10 @@ export class Lyre extends EventEmitter<LyreEvents> {
   }
 
   /**
-   * The peer with this stable id, which stays the same when the peer restarts with another uuid. If several peers claim the
-   * id, this returns the one with the most starts. An id is no proof of identity: any node can claim it. With an enforced list
-   * of devices, an id that several devices claim finds no peer.
+   * The peer with this stable id, which stays the same when the peer restarts with another uuid. If
+   * several peers claim the id, this returns the one with the most starts. An id is no proof of
+   * identity: any node can claim it. With an enforced list of devices, an id that several devices
+   * claim finds no peer.
    */
   peerByStableId(id: string): Peer | undefined {
     const startsOf = ({ headers }: Peer) => Number(headers[INCARNATION_HEADER]) || 0
@@ -601,8 +659,8 @@ export class Lyre extends EventEmitter<LyreEvents> {
    * Waits until at least `count` peers are here, or in `group` if you pass one.
    * @param options `timeoutMs`: how long to wait, in milliseconds. Default: forever.
    * @returns these peers.
-   * @throws TimeoutError after `timeoutMs`, or if the node stops; UsageError if start() is not called within 10 seconds; the
-   * signal's reason if it is aborted.
+   * @throws TimeoutError after `timeoutMs`, or if the node stops; UsageError if start() is not
+   *   called within 10 seconds; the signal's reason if it is aborted.
    */
   async waitForPeers(
     count: number,
@@ -643,11 +701,13 @@ export class Lyre extends EventEmitter<LyreEvents> {
   }
 
   /**
-   * Waits until this node has met all nodes that its peers know, and they have answered all that it has sent. After that, peers() and
-   * shout() leave out only the nodes that the result names. A timeout is no error, because the result says who is missing.
-   * @param options `group`: wait only for the members of this group. `name`: wait only for nodes with this name.
-   * @throws UsageError if an option is wrong, or if start() is not called within 10 seconds; TimeoutError if the node stops; the
-   * signal's reason if it is aborted.
+   * Waits until this node has met all nodes that its peers know, and they have answered all that it
+   * has sent. After that, peers() and shout() leave out only the nodes that the result names. A
+   * timeout is no error, because the result says who is missing.
+   * @param options `group`: wait only for the members of this group. `name`: wait only for nodes
+   *   with this name.
+   * @throws UsageError if an option is wrong, or if start() is not called within 10 seconds;
+   *   TimeoutError if the node stops; the signal's reason if it is aborted.
    */
   async synced(
     options: FindOptions & {
@@ -680,17 +740,19 @@ export class Lyre extends EventEmitter<LyreEvents> {
   }
 
   /**
-   * Whether a long queue waits for `peer`, for a peer in `group`, or for any peer. If so, await drained() before you send more.
-   * A queue is long from a quarter of `limits.queueBytesMax` (at most 1 MiB) or of `limits.queueMessagesMax` (at most 4,096
-   * messages). Evasive and silent peers only count if you name them as `peer`, because in a group they would hold up all others.
-   * The call is cheap enough to make after each message.
+   * Whether a long queue waits for `peer`, for a peer in `group`, or for any peer. If so, await
+   * drained() before you send more. A queue is long from a quarter of `limits.queueBytesMax` (at
+   * most 1 MiB) or of `limits.queueMessagesMax` (at most 4,096 messages). Evasive and silent peers
+   * only count if you name them as `peer`, because in a group they would hold up all others. The
+   * call is cheap enough to make after each message.
    * @throws UsageError if `peer` is a name that no peer or several have.
    */
   congested(
     options: { readonly peer?: Uuid | Peer | undefined; readonly group?: string | undefined } = {},
   ): boolean {
     const { peer, group } = options ?? {}
-    // Loops call this for each message, so check for misspelt options only if neither `peer` nor `group` is set.
+    // Loops call this for each message, so check for misspelt options only if neither `peer` nor
+    // `group` is set.
     if (peer === undefined && group === undefined)
       warnOfUnknownOptions(this, 'congested()', options, QUEUE_OPTIONS)
     return this.#isCongested(peer, group)
@@ -701,8 +763,9 @@ export class Lyre extends EventEmitter<LyreEvents> {
   }
 
   /**
-   * Waits until congested() is false for the same `peer` or `group`. Await this after every few messages of a loop, so that no
-   * peer exceeds `limits.queueBytesMax` and is dropped. Also resolves if the peer exits or the node stops.
+   * Waits until congested() is false for the same `peer` or `group`. Await this after every few
+   * messages of a loop, so that no peer exceeds `limits.queueBytesMax` and is dropped. Also
+   * resolves if the peer exits or the node stops.
    * @param options `timeoutMs`: how long to wait, in milliseconds. Default: forever.
    * @throws TimeoutError after `timeoutMs`; the signal's reason if it is aborted.
    */
@@ -728,9 +791,10 @@ export class Lyre extends EventEmitter<LyreEvents> {
   }
 
   /**
-   * All events from now on: `for await (const event of lyre.events({ signal }))`. The loop ends after `stop`, or when the
-   * signal is aborted. If the loop reads too slowly, it misses events and gets an `overrun` with their number. Live values are among
-   * the events once the node takes part: call values() before.
+   * All events from now on: `for await (const event of lyre.events({ signal }))`. The loop ends
+   * after `stop`, or when the signal is aborted. If the loop reads too slowly, it misses events and
+   * gets an `overrun` with their number. Live values are among the events once the node takes part:
+   * call values() before.
    */
   events(
     options: { readonly signal?: AbortSignal | undefined } = {},
@@ -741,9 +805,10 @@ export class Lyre extends EventEmitter<LyreEvents> {
   }
 
   /**
-   * Logs a text for the collectors on the network, if {@link Lyre.logLevel} includes `level`. Before start() and after stop(),
-   * records are kept and sent after the next start().
-   * @param fields an object, which may hold errors. Above 16,384 bytes of JSON, the largest fields are shortened.
+   * Logs a text for the collectors on the network, if {@link Lyre.logLevel} includes `level`.
+   * Before start() and after stop(), records are kept and sent after the next start().
+   * @param fields an object, which may hold errors. Above 16,384 bytes of JSON, the largest fields
+   *   are shortened.
    * @throws UsageError if an argument has the wrong type.
    */
   log(level: LogLevel, text: string, fields?: LogFields): void {
@@ -758,14 +823,17 @@ export class Lyre extends EventEmitter<LyreEvents> {
     this.#driver.log.level = checkLogLevel(level)
   }
 
-  /** What is wrong with this node right now, the worst first. The event `problem` reports each change. */
+  /**
+   * What is wrong with this node right now, the worst first. The event `problem` reports each
+   * change.
+   */
   problems(): Problem[] {
     return this.#node.problems.list()
   }
 
   /**
-   * Begins a problem of your program, which `lyre status`, the page and the metrics show. Another call with the same code and subject
-   * only changes its text.
+   * Begins a problem of your program, which `lyre status`, the page and the metrics show. Another
+   * call with the same code and subject only changes its text.
    * @param code 1 to 100 lower-case letters, digits and `-`, such as `probe-unplugged`.
    * @param text the cause and the remedy.
    * @returns a function that ends the problem.
@@ -776,8 +844,8 @@ export class Lyre extends EventEmitter<LyreEvents> {
   }
 
   /**
-   * Reports the problem `disk-volatile` if a reboot would lose what is saved at this path, unless `allowVolatile` is set. Lyre does this
-   * for the state folder and for updates.
+   * Reports the problem `disk-volatile` if a reboot would lose what is saved at this path, unless
+   * `allowVolatile` is set. Lyre does this for the state folder and for updates.
    * @returns a function that ends the problem.
    * @throws UsageError if the path is no string.
    */
@@ -791,7 +859,8 @@ export class Lyre extends EventEmitter<LyreEvents> {
   }
 
   /**
-   * Asks all peers, also later ones, what is wrong with them, until the watch is closed. This also works before start().
+   * Asks all peers, also later ones, what is wrong with them, until the watch is closed. This also
+   * works before start().
    * @throws UsageError if the node is in too many groups.
    */
   watchStatus(): StatusWatch {
@@ -804,14 +873,17 @@ export class Lyre extends EventEmitter<LyreEvents> {
   }
 
   /**
-   * The current counters, gauges and histograms of this node by name, as plain JSON. Per-peer histograms are only recorded from the first
-   * call on.
+   * The current counters, gauges and histograms of this node by name, as plain JSON. Per-peer
+   * histograms are only recorded from the first call on.
    */
   metrics(): Metrics {
     return withSources(this.#driver.metrics(), this.#node.metricSources)
   }
 
-  /** For libraries: metrics() asks `source` for samples of the metrics in METRICS. @returns a function that ends this. */
+  /**
+   * For libraries: metrics() asks `source` for samples of the metrics in METRICS.
+   * @returns a function that ends this.
+   */
   addMetrics(source: MetricSource): () => void {
     this.#node.metricSources.add(source)
     return () => void this.#node.metricSources.delete(source)
@@ -823,7 +895,9 @@ export class Lyre extends EventEmitter<LyreEvents> {
   }
 }
 
-/** The options that both congested() and drained() accept, because loops pass one object to both. */
+/**
+ * The options that both congested() and drained() accept, because loops pass one object to both.
+ */
 const QUEUE_OPTIONS = { peer: true, group: true, signal: true, timeoutMs: true }
 
 const UUID_DIGITS = 32

@@ -37,7 +37,10 @@ type PartFields = Pick<
   'beacon' | 'gossip' | 'mdns' | 'scan' | 'seeds' | 'identity' | 'log' | 'security'
 >
 
-/** All parts that the settings of a node ask for. driver.ts calls them through `list`, and a few also by name. */
+/**
+ * All parts that the settings of a node ask for. driver.ts calls them through `list`, and a few
+ * also by name.
+ */
 export class NodeParts {
   readonly list: readonly NodePart<Partial<Diagnostics>>[]
   readonly discoveries: Discoveries
@@ -84,7 +87,8 @@ export class NodeParts {
       new DeliveryProblems(problems, () => harmony.jams(), handlers.warn),
       missing,
       ...(node.deviceParts ?? []),
-      // These follow the state folder (`identity`), because they use it from their start to their stop.
+      // These follow the state folder (`identity`), because they use it from their start to their
+      // stop.
       identity && new ExpectedPeers(identity, missing, handlers.clock),
       this.status,
       // Starts after discovery, because its record `start` says that others can find the node.
@@ -147,7 +151,10 @@ function createLog(
   )
 }
 
-/** Wraps a callback of the application, so that its errors become uncaught exceptions and do not disrupt the node. */
+/**
+ * Wraps a callback of the application, so that its errors become uncaught exceptions and do not
+ * disrupt the node.
+ */
 function guarded<Value>(host: Host, callback: (value: Value) => void): (value: Value) => void {
   return (value) => {
     try {

@@ -1,5 +1,5 @@
-// The single timer of a node. If it fires late because the process was blocked, messages that have arrived meanwhile are read first.
-// Otherwise their senders would count as silent.
+// The single timer of a node. If it fires late because the process was blocked, messages that have
+// arrived meanwhile are read first. Otherwise their senders would count as silent.
 
 import { NEVER } from '../../protocol/base/time.ts'
 import type { Clock, Timer } from '../host/host.ts'
@@ -13,7 +13,10 @@ export class NodeTimer {
   readonly #timer: Timer
   readonly #fire: (lateMs: number) => void
   #setTo = NEVER
-  /** The deadline for measuring lateness: `#setTo`, or the time of set() if `#setTo` had already passed. */
+  /**
+   * The deadline for measuring lateness: `#setTo`, or the time of set() if `#setTo` had already
+   * passed.
+   */
   #dueAt = NEVER
   #isReading = false
   #isClosed = false
@@ -27,7 +30,8 @@ export class NodeTimer {
   /** @param now the current time, or a little less. */
   set(at: number, now: number): void {
     if (at === this.#setTo || this.#isClosed) return
-    // After a block, the overdue timer is about to fire. Setting it again would hide how late it is.
+    // After a block, the overdue timer is about to fire. Setting it again would hide how late it
+    // is.
     if (now - this.#dueAt >= STANDSTILL_MS) return
     this.#setTo = at
     this.#dueAt = at > now ? at : this.#clock.now()

@@ -16,7 +16,10 @@ export type Round = (context: { readonly signal: AbortSignal }) => unknown
 /** What the loop needs of its node. */
 type LoopNode = RunningNode & WarningNode & { readonly clock: NodeClock }
 
-/** A round counts as stuck once it exceeds both this time and this multiple of the interval or of the longest round so far. */
+/**
+ * A round counts as stuck once it exceeds both this time and this multiple of the interval or of
+ * the longest round so far.
+ */
 const STUCK_MS_MIN = 30_000
 const STUCK_FACTOR = 3
 /** A failed round raises no problem if the next one succeeds within this time. */
@@ -89,7 +92,8 @@ async function run(
     },
   }
 
-  // A round such as saveFeed() is meant to run until its signal is aborted, so it is not stuck. The loop only restarts it after an error.
+  // A round such as saveFeed() is meant to run until its signal is aborted, so it is not stuck. The
+  // loop only restarts it after an error.
   const runsOn = (): boolean => hasTakenSignal && !hasSucceeded
   const stuck = new ResettableTimer(clock, () => {
     if (runsOn()) {

@@ -1,4 +1,5 @@
-// The subset of the class `Lyre` that the parts of a node use. They cannot import the class, because it imports them.
+// The subset of the class `Lyre` that the parts of a node use. They cannot import the class,
+// because it imports them.
 
 import type { EventEmitter } from 'eventemitter3'
 import type { Uuid } from '../../protocol/base/bytes.ts'

@@ -98,13 +98,20 @@ export interface Settings {
   readonly limits: LyreLimits
 }
 
-/** Copies the options of a node with copyOptions(). @throws UsageError if an option is unknown. */
+/**
+ * Copies the options of a node with copyOptions().
+ * @throws UsageError if an option is unknown.
+ */
 export function copyNodeOptions(options: LyreOptions): LyreOptions {
   refuseUnknownOptions('a node', options, OPTIONS)
   return copyOptions(options, OPTIONS)
 }
 
-/** Validates options and adds defaults. @param stableId for a sibling, which has no state folder. @throws UsageError if one is wrong. */
+/**
+ * Validates options and adds defaults.
+ * @param stableId for a sibling, which has no state folder.
+ * @throws UsageError if one is wrong.
+ */
 export function resolveOptions(given: LyreOptions, stableId?: string): Settings {
   const options = copyNodeOptions(given)
   const { mailboxPort = 0 } = options
@@ -262,7 +269,8 @@ function resolveHeaders(
     headers[key] = value
   }
 
-  // If two nodes have the same stable id and start count, peers probe whether the earlier one is still alive (harmony.md 9.2).
+  // If two nodes have the same stable id and start count, peers probe whether the earlier one is
+  // still alive (harmony.md 9.2).
   if (stableId !== undefined)
     Object.assign(headers, { [ID_HEADER]: stableId, [INCARNATION_HEADER]: '1' })
   return Object.freeze(headers)
@@ -365,7 +373,10 @@ function resolveGossipBind(given: string | undefined): Settings['gossipBind'] {
   )
 }
 
-/** Parses an address to listen at: `tcp://ADDRESS:PORT`, with `*` for all addresses or any port. @returns undefined if it is wrong. */
+/**
+ * Parses an address to listen at: `tcp://ADDRESS:PORT`, with `*` for all addresses or any port.
+ * @returns undefined if it is wrong.
+ */
 export function bindOf(given: string): Address | undefined {
   const [, host = '', digits] = BIND.exec(given) ?? []
   const address = host === '*' ? '0.0.0.0' : host.replace(/[[\]]/g, '')

@@ -1,5 +1,5 @@
-// Siblings are extra nodes that a parent node creates in its own process and network, for example for browser tabs. They connect to the
-// peers of the parent, and stop with it.
+// Siblings are extra nodes that a parent node creates in its own process and network, for example
+// for browser tabs. They connect to the peers of the parent, and stop with it.
 
 import { NIL, v5 } from 'uuid'
 import { type Uuid, utf8 } from '../../protocol/base/bytes.ts'
@@ -14,23 +14,31 @@ import type { NetworkKey } from './security/network-key.ts'
 import type { Settings } from './settings.ts'
 import type { SimulationHooks } from './simulation-hooks.ts'
 
-/** The options of createSibling(). The sibling has the interfaces, the key, the timeouts and the limits of its parent. */
+/**
+ * The options of createSibling(). The sibling has the interfaces, the key, the timeouts and the
+ * limits of its parent.
+ */
 export interface SiblingOptions extends Pick<LyreOptions, 'name' | 'headers' | 'want'> {
   /**
-   * Any text that names what the sibling stands for. Siblings with the same text have the same stable id, so peers take the later
-   * one for a restart of the earlier one. Default: no stable id.
+   * Any text that names what the sibling stands for. Siblings with the same text have the same
+   * stable id, so peers take the later one for a restart of the earlier one. Default: no stable id.
    */
   readonly identity?: string | undefined
   /**
-   * Whether it sends no beacons and does not dial the other siblings, so that many siblings need few sockets. Default: false.
+   * Whether it sends no beacons and does not dial the other siblings, so that many siblings need
+   * few sockets. Default: false.
    */
   readonly lightweight?: boolean | undefined
   /**
-   * In a network with a key for each device: the sibling has only those rights of this machine that the role of this name has too,
-   * and cannot use the listed names of its nodes. Default: it has all rights of its parent.
+   * In a network with a key for each device: the sibling has only those rights of this machine that
+   * the role of this name has too, and cannot use the listed names of its nodes. Default: it has
+   * all rights of its parent.
    */
   readonly via?: Via | undefined
-  /** A wrapper of `lyre.host`, for example one that holds back timers and data. Default: the host of the parent. */
+  /**
+   * A wrapper of `lyre.host`, for example one that holds back timers and data. Default: the host of
+   * the parent.
+   */
   readonly host?: Host | undefined
 }
 
@@ -73,7 +81,10 @@ const OPTIONS: OptionNames<SiblingOptions> = {
 /** The running siblings of one node. */
 export class Siblings {
   readonly #parent: ParentNode
-  /** The running siblings. Each has a redial timer on its own clock, so that it dials nobody while its host sleeps. */
+  /**
+   * The running siblings. Each has a redial timer on its own clock, so that it dials nobody while
+   * its host sleeps.
+   */
   readonly #running = new Map<Uuid, { readonly node: SiblingNode; readonly timer: Timer }>()
   /** How many calls of the parent's stop() are still running. */
   #stopCount = 0
@@ -82,7 +93,10 @@ export class Siblings {
     this.#parent = parent
   }
 
-  /** A sibling begins to start. @throws UsageError unless the parent runs. */
+  /**
+   * A sibling begins to start.
+   * @throws UsageError unless the parent runs.
+   */
   add(node: SiblingNode): void {
     if (this.#stopCount > 0 || !this.#parent.isStarted()) {
       throw new UsageError('a sibling runs only while its parent does: start the parent first')
@@ -191,7 +205,10 @@ export function optionsOfSibling(
   } satisfies OptionNames<Omit<LyreOptions, NotInherited>>
 }
 
-/** The stable id for the option `identity`. @throws UsageError if that is wrong. */
+/**
+ * The stable id for the option `identity`.
+ * @throws UsageError if that is wrong.
+ */
 export function stableIdOf({ identity }: SiblingOptions): string | undefined {
   if (identity === undefined) return undefined
   if (typeof identity === 'string') return v5(utf8(identity), NIL).replaceAll('-', '')

@@ -1,14 +1,21 @@
-// How a simulation replaces the mesh of a node and observes its application (docs/adr/0005). Interfaces only.
+// How a simulation replaces the mesh of a node and observes its application (docs/adr/0005).
+// Interfaces only.
 
 import type { Uuid } from '../../protocol/base/bytes.ts'
 import type { Frames } from '../../protocol/zre/zre.ts'
 import type { LyreEvent } from './reporting/events.ts'
 import type { Mesh, MeshHandlers, MeshOptions } from './transport/mesh.ts'
 
-/** The public members of a mesh. A simulation can have its own, which passes messages on without encoding them. */
+/**
+ * The public members of a mesh. A simulation can have its own, which passes messages on without
+ * encoding them.
+ */
 export type Links = Pick<Mesh, keyof Mesh>
 
-/** A call of the application that had an effect. `start`: the node is started. `stop`: it is about to stop. */
+/**
+ * A call of the application that had an effect. `start`: the node is started. `stop`: it is about
+ * to stop.
+ */
 export type Action =
   | { readonly type: 'start' | 'stop' }
   | { readonly type: 'join' | 'leave'; readonly group: string }
@@ -36,6 +43,9 @@ export interface SimulationHooks {
   handleEvent(event: LyreEvent): void
   /** Called after the application got the event. */
   handleEmitted(event: LyreEvent): void
-  /** The application has something to do: it handles an event, or a promise for which it waits is settled. */
+  /**
+   * The application has something to do: it handles an event, or a promise for which it waits is
+   * settled.
+   */
   handleWake(): void
 }

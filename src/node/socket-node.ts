@@ -27,7 +27,8 @@ export function createSocketNode(lyre: PublicNode, parts: SocketNodeParts): Sock
   const addresses = () => homes()?.flatMap(({ endpoint }) => hostOf(endpoint) ?? [])
   const rights = Rights.of(lyre)
 
-  // The handshake proves the device, not the uuid. Each side checks the rights of both, so that both can name the missing rule.
+  // The handshake proves the device, not the uuid. Each side checks the rights of both, so that
+  // both can name the missing rule.
   const termsOf = (name: string, own: 'bind' | 'connect', other: 'bind' | 'connect'): Terms => ({
     permits(device) {
       const refusals = [rights.refusal({ device }, other, name), rights.refusal(lyre, own, name)]
@@ -66,7 +67,8 @@ export function createSocketNode(lyre: PublicNode, parts: SocketNodeParts): Sock
     },
     warn: (text) => warnings.warn('socket-unreachable', text),
     raise(code, text, subject) {
-      // Several sockets can have the same problem, so each gets its own topic and can end it separately.
+      // Several sockets can have the same problem, so each gets its own topic and can end it
+      // separately.
       const topic = `${++problemCount}`
       const severity = code === 'socket-unbound' ? 'warning' : 'problem'
       warnings.note(code, text, { subject, topic, severity })

@@ -1,6 +1,7 @@
-// The state folder of a node: its identity, the number of its starts and, with the option `remember`, its last peers. A damaged file
-// is replaced and reported in diagnostics(). A folder that cannot be written is a problem, and is tried again. Only a wrong path, or a folder of
-// a running node, is an error.
+// The state folder of a node: its identity, the number of its starts and, with the option
+// `remember`, its last peers. A damaged file is replaced and reported in diagnostics(). A folder
+// that cannot be written is a problem, and is tried again. Only a wrong path, or a folder of a
+// running node, is an error.
 
 import { isUuid, type Uuid } from '../../protocol/base/bytes.ts'
 import { parseEndpoint } from '../../protocol/base/endpoints.ts'
@@ -31,11 +32,17 @@ const EXPECTED = 'lyre-expected.json'
 const LOG = 'lyre-log.json'
 const LOCK_TOPIC = 'lock'
 const PEERS_MAX = 64
-/** The delay before the remembered peers are saved, so that one write covers the many peers that often enter at once. */
+/**
+ * The delay before the remembered peers are saved, so that one write covers the many peers that
+ * often enter at once.
+ */
 const WRITE_AFTER_MS = 5_000
 const RETRY_MS = 30_000
 const PROBLEMS_MAX = 16
-/** Error codes that mean that the path is right, but the disk is read-only, full or worn out, or another user owns the folder. */
+/**
+ * Error codes that mean that the path is right, but the disk is read-only, full or worn out, or
+ * another user owns the folder.
+ */
 const REFUSALS: readonly unknown[] = [
   'EROFS',
   'ENOSPC',
@@ -52,14 +59,18 @@ export class State implements NodePart<{ readonly identity: StateDiagnostics }> 
   /** The uuid of the first node that used this folder. Nodes with `keepUuid` reuse it. */
   readonly uuid: Uuid
   /**
-   * With `keepUuid`, the epoch of the log: the current time, but always above the last epoch, because the clock may repeat after a boot.
+   * With `keepUuid`, the epoch of the log: the current time, but always above the last epoch,
+   * because the clock may repeat after a boot.
    */
   readonly epoch: number | undefined
   readonly #path: string
   readonly #folder: Folder
   readonly #storage: Storage
   readonly #problems: string[] = []
-  /** Keyed by stable id or endpoint, with the most recently seen peer last. Undefined without `remember`. */
+  /**
+   * Keyed by stable id or endpoint, with the most recently seen peer last. Undefined without
+   * `remember`.
+   */
   readonly #peers: RecentMap<string, RememberedPeer> | undefined
   #incarnation: number
   /** The start count that is saved in the folder. */
@@ -173,7 +184,10 @@ export class State implements NodePart<{ readonly identity: StateDiagnostics }> 
     return canWait || this.#save(LOG, text)
   }
 
-  /** Calls `use` while holding the lock on the folder, also if this node is not started. Does nothing if another node holds it. */
+  /**
+   * Calls `use` while holding the lock on the folder, also if this node is not started. Does
+   * nothing if another node holds it.
+   */
   borrow(use: () => void): void {
     let release = (): void => {}
     try {
@@ -196,7 +210,10 @@ export class State implements NodePart<{ readonly identity: StateDiagnostics }> 
     this.#save(FORMER_KEY, fileOf('former-key', { publicKey }))
   }
 
-  /** Claims the folder and counts the start. @throws UsageError if another node uses the folder. */
+  /**
+   * Claims the folder and counts the start.
+   * @throws UsageError if another node uses the folder.
+   */
   prepare(): void {
     this.#failure ??= this.#unsaved
     try {
@@ -207,8 +224,8 @@ export class State implements NodePart<{ readonly identity: StateDiagnostics }> 
     }
     this.#isStarted = true
     this.#checkAt = -NEVER
-    // Reread the count, because another node may have used the folder meanwhile. Count only saved starts, or the next process would seem to
-    // be older than this one (harmony.md 9.1).
+    // Reread the count, because another node may have used the folder meanwhile. Count only saved
+    // starts, or the next process would seem to be older than this one (harmony.md 9.1).
     const count = Math.max(this.#readOptional(STARTS, asCount) ?? 0, this.#savedCount) + 1
     this.#incarnation = count
     if (this.#save(STARTS, fileOf('starts', { count, epoch: this.epoch }))) this.#savedCount = count
@@ -303,7 +320,10 @@ export class State implements NodePart<{ readonly identity: StateDiagnostics }> 
     }
   }
 
-  /** Two nodes may start with a new folder at the same time: the second one takes the identity of the first. */
+  /**
+   * Two nodes may start with a new folder at the same time: the second one takes the identity of
+   * the first.
+   */
   #createIdentity(fresh: { readonly id: string; readonly uuid: Uuid }): typeof fresh {
     const release = this.#folder.claim()
     try {
@@ -344,7 +364,10 @@ export class State implements NodePart<{ readonly identity: StateDiagnostics }> 
     this.#saveSoon(PEERS, fileOf('peers', { peers: [...(this.#peers?.values() ?? [])] }))
   }
 
-  /** Writes in the background if possible, because one fsync can block for longer than a leader's lease or the timeouts of peers. */
+  /**
+   * Writes in the background if possible, because one fsync can block for longer than a leader's
+   * lease or the timeouts of peers.
+   */
   #saveSoon(name: string, text: string): void {
     const canWait = this.#release !== undefined && this.#folder.writeSoon !== undefined
     this.#unwritten.delete(name)
@@ -387,7 +410,10 @@ export class State implements NodePart<{ readonly identity: StateDiagnostics }> 
     this.#nodeProblems?.raise(this, 'state-unwritten', text, { topic: IDENTITY })
   }
 
-  /** Renews the lock, because a cleanup job or a restored backup may remove it while the node writes nothing for months. */
+  /**
+   * Renews the lock, because a cleanup job or a restored backup may remove it while the node writes
+   * nothing for months.
+   */
   #checkLock(): void {
     const before = this.#lockFailure
     try {

@@ -21,7 +21,10 @@ export interface SyncingNode {
 /** How often a wait polls the node if no event comes. */
 const STEP_MS = 100
 
-/** Waits until the node is in sync, or until `timeoutMs` has passed. @throws TimeoutError if the node stops; the signal's reason. */
+/**
+ * Waits until the node is in sync, or until `timeoutMs` has passed.
+ * @throws TimeoutError if the node stops; the signal's reason.
+ */
 export async function awaitSync(
   { clock, harmony, driver, waiters }: SyncingNode,
   options: SyncOptions,
@@ -35,7 +38,8 @@ export async function awaitSync(
   let result: Synced | undefined
   let isDue = false
 
-  // Each step runs in a later turn of the event loop, so that libraries have first sent their reactions to an event.
+  // Each step runs in a later turn of the event loop, so that libraries have first sent their
+  // reactions to an event.
   const timer = clock.timer(() => {
     const now = driver.now()
     const { isFinal, isComplete, missing } = sync.step(driver.contacts(), now)
@@ -64,8 +68,8 @@ export async function awaitSync(
 const START_WAIT_MS = 10_000
 
 /**
- * Waits until the node is started. While it is stopped, a timer keeps the process from exiting silently. Each call of start() restarts that
- * timer, because programs retry a failed start.
+ * Waits until the node is started. While it is stopped, a timer keeps the process from exiting
+ * silently. Each call of start() restarts that timer, because programs retry a failed start.
  * @returns what is left of `timeoutMs`.
  */
 export async function awaitStart(

@@ -30,7 +30,9 @@ import type { ValueOptions } from './values/values.ts'
 export type TypedValue<Keys, Pattern = '*'> = Omit<PeerValue, 'key' | 'value'> &
   KeyedValue<Keys, PatternsAt<Keys, Pattern>>
 
-/** A change of a peer's validated value. Checking `key` narrows the types of `value` and `previous`. */
+/**
+ * A change of a peer's validated value. Checking `key` narrows the types of `value` and `previous`.
+ */
 export type TypedValueEvent<Keys> = {
   [Name in NamesOf<Keys>]: Omit<ValueEvent, 'key' | 'value' | 'previous'> & {
     readonly key: KeysMatching<Name>
@@ -41,17 +43,28 @@ export type TypedValueEvent<Keys> = {
   }
 }[NamesOf<Keys>]
 
-/** The result of typedValues(). Its methods are those of the node, for the keys that have a validator. */
+/**
+ * The result of typedValues(). Its methods are those of the node, for the keys that have a
+ * validator.
+ */
 export interface TypedValues<Keys> {
-  /** Undefined deletes the value. @throws UsageError if the key has no validator, or if the value is invalid. */
+  /**
+   * Undefined deletes the value.
+   * @throws UsageError if the key has no validator, or if the value is invalid.
+   */
   set<Key extends KeyOf<Keys>>(
     key: Key,
     value: InputAt<Keys, Key> | undefined,
     options?: ValueOptions,
   ): void
-  /** The valid values of peers: those of a key, of a pattern such as `room/*`, or all. @throws UsageError if the key has no validator. */
+  /**
+   * The valid values of peers: those of a key, of a pattern such as `room/*`, or all.
+   * @throws UsageError if the key has no validator.
+   */
   values<Pattern extends PatternOf<Keys> = '*'>(key?: Pattern): TypedValue<Keys, Pattern>[]
-  /** Like values(), but waits until all nodes have answered. The result names those that have not. */
+  /**
+   * Like values(), but waits until all nodes have answered. The result names those that have not.
+   */
   findValues<Pattern extends PatternOf<Keys> = '*'>(
     key?: Pattern,
     options?: FindOptions,
@@ -67,8 +80,9 @@ export interface TypedValues<Keys> {
 }
 
 /**
- * The live values of a node with types: `typedValues(lyre, { limit: z.number(), 'room/*': z.string() })`. A value of a peer that
- * fails its validator is hidden, and the node warns with `value-invalid`.
+ * The live values of a node with types:
+ * `typedValues(lyre, { limit: z.number(), 'room/*': z.string() })`. A value of a peer that fails
+ * its validator is hidden, and the node warns with `value-invalid`.
  * @throws UsageError if a pattern or a validator is wrong.
  */
 export function typedValues<Keys extends KeySchemas>(lyre: Lyre, keys: Keys): TypedValues<Keys> {
@@ -123,7 +137,9 @@ class NodeValues extends ValidatedValues {
   }
 }
 
-/** Peers validate a value after its JSON round trip, in which a Date becomes a string, for example. */
+/**
+ * Peers validate a value after its JSON round trip, in which a Date becomes a string, for example.
+ */
 function asReceived(value: unknown): unknown {
   try {
     return decodeValue(encodeValueOrThrow(value))

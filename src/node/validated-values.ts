@@ -67,7 +67,10 @@ export class ValidatedValues {
     return this
   }
 
-  /** Whether this is a single key rather than a pattern. @throws UsageError if it is a key without a validator. */
+  /**
+   * Whether this is a single key rather than a pattern.
+   * @throws UsageError if it is a key without a validator.
+   */
   protected isKey(pattern: string): boolean {
     if (typeof pattern === 'string' && pattern.includes('*')) return false
     this.#validators.checkKey(pattern)

@@ -1,4 +1,7 @@
-/** The page and /lyre.js in Firefox and WebKit. The other files of this folder test the details, in Chromium. */
+/**
+ * The page and /lyre.js in Firefox and WebKit. The other files of this folder test the details, in
+ * Chromium.
+ */
 
 import t from 'tap'
 import { text } from '../../src/index.ts'

@@ -1,4 +1,7 @@
-/** The command as a process: start, streams, signals and exit codes, once for each kind of subcommand. */
+/**
+ * The command as a process: start, streams, signals and exit codes, once for each kind of
+ * subcommand.
+ */
 
 import { closeSync, existsSync, openSync, readFileSync } from 'node:fs'
 import t from 'tap'

@@ -1,4 +1,7 @@
-/** Files that format version 1 of Lyre wrote are read whole. ../fixtures/samples/README.md lists the other samples. */
+/**
+ * Files that format version 1 of Lyre wrote are read whole. ../fixtures/samples/README.md lists the
+ * other samples.
+ */
 
 import { cpSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'

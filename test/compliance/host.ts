@@ -1,6 +1,6 @@
 /**
- * The contract of src/host/host.ts as a suite of tests. Run it on each new kind of Host: code that uses a Host must not notice a
- * difference.
+ * The contract of src/host/host.ts as a suite of tests. Run it on each new kind of Host: code that
+ * uses a Host must not notice a difference.
  */
 
 import type { Test } from 'tap'
@@ -417,7 +417,10 @@ export class End {
     return concat(...this.chunks)
   }
 
-  /** Waits for the end. @returns its reason. */
+  /**
+   * Waits for the end.
+   * @returns its reason.
+   */
   async closed(): Promise<string> {
     const told = await this.heard.next('the end', (item) => item.startsWith('close '))
     return told.slice('close '.length)

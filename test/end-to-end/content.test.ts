@@ -1,4 +1,6 @@
-/** Whole nodes on loopback: messages arrive unchanged and in order, whatever their size and number. */
+/**
+ * Whole nodes on loopback: messages arrive unchanged and in order, whatever their size and number.
+ */
 
 import t from 'tap'
 import { text } from '../../src/index.ts'

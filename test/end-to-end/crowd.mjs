@@ -1,7 +1,8 @@
 /**
- * Many nodes in one process: `node crowd.mjs '{"count":50,"total":100,"beaconPort":12345}'`, of `total` nodes in the network.
- * It prints {"event":"entered"} when each of its nodes sees all others in the group. After a line on stdin, each node shouts
- * once, and {"event":"heard"} reports what arrived. After another line all nodes stop, and the process ends.
+ * Many nodes in one process: `node crowd.mjs '{"count":50,"total":100,"beaconPort":12345}'`, of
+ * `total` nodes in the network. It prints {"event":"entered"} when each of its nodes sees all
+ * others in the group. After a line on stdin, each node shouts once, and {"event":"heard"} reports
+ * what arrived. After another line all nodes stop, and the process ends.
  */
 
 import { createInterface } from 'node:readline'

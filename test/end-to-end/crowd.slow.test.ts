@@ -1,6 +1,7 @@
 /**
- * Many nodes in two processes on loopback form a full mesh, in which each node gets each shout once.
- * `LYRE_NODES=50 npm test -- test/end-to-end/crowd.slow.test.ts` starts 50 nodes in each process instead of 10.
+ * Many nodes in two processes on loopback form a full mesh, in which each node gets each shout
+ * once. `LYRE_NODES=50 npm test -- test/end-to-end/crowd.slow.test.ts` starts 50 nodes in each
+ * process instead of 10.
  */
 
 import t from 'tap'

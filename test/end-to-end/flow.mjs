@@ -1,11 +1,13 @@
 /**
  * Two roles for flow.slow.test.ts, each in its own process:
- * `node flow.mjs '{"listeners":29,"beaconPort":12345}'` starts nodes in group FLOW that count received shouts. After each
- * line on stdin they print {"event":"heard","counts":[...]}. With "unread", each has an event stream that is never read. With
- * "blocksUntil":"/a/file", the handler of each shout blocks the whole process until that file exists.
- * `node flow.mjs '{"sender":{"peers":30,"bytes":1024,"waits":false},"beaconPort":12345,"options":{...}}'` starts one node that
- * shouts as fast as it can, for the time given on stdin ({"ms":3000}), or with {"until":"limit"} until a peer exits with that
- * cause. It shouts at least once. Then it prints {"event":"sent"} with the resources that it used.
+ * `node flow.mjs '{"listeners":29,"beaconPort":12345}'` starts nodes in group FLOW that count
+ * received shouts. After each line on stdin they print {"event":"heard","counts":[...]}. With
+ * "unread", each has an event stream that is never read. With "blocksUntil":"/a/file", the handler
+ * of each shout blocks the whole process until that file exists. `node flow.mjs
+ * '{"sender":{"peers":30,"bytes":1024,"waits":false},"beaconPort":12345,"options":{...}}'` starts
+ * one node that shouts as fast as it can, for the time given on stdin ({"ms":3000}), or with
+ * {"until":"limit"} until a peer exits with that cause. It shouts at least once. Then it prints
+ * {"event":"sent"} with the resources that it used.
  */
 
 import { existsSync } from 'node:fs'

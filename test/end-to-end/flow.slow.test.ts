@@ -11,7 +11,10 @@ import { createNode, createNodes, freePort, type Node } from '../support/nodes.t
 const SCRIPT = new URL('./flow.mjs', import.meta.url)
 const NODE = new URL('./node.mjs', import.meta.url)
 const MIB = 2 ** 20
-/** The options and the flag of Node.js that docs/reference/raspberry-pi.md recommends for a Raspberry Pi. */
+/**
+ * The options and the flag of Node.js that docs/reference/raspberry-pi.md recommends for a
+ * Raspberry Pi.
+ */
 const PI = {
   limits: {
     queueBytesMax: MIB,
@@ -63,7 +66,8 @@ for (const [bytes, waits] of [
     await sender.next('ready')
 
     stalled.kill('SIGSTOP')
-    // A sender that does not wait continues until the stalled peer exits, which may take long on a busy machine.
+    // A sender that does not wait continues until the stalled peer exits, which may take long on a
+    // busy machine.
     sender.send({ ms: SEND_MS, ...(!waits && { until: 'limit' }) })
     const { rssMax, exits, messages } = await sender.next('sent')
 
@@ -76,7 +80,8 @@ for (const [bytes, waits] of [
     const exitCount = Object.values(exits).reduce((sum: number, count) => sum + Number(count), 0)
     if (waits) t.ok(exitCount <= 1)
     else t.ok(exits.limit >= 1, 'the one that does not read has gone')
-    // A sender that never waits also overflows the queues of the others, which may then have heard nothing so far.
+    // A sender that never waits also overflows the queues of the others, which may then have heard
+    // nothing so far.
     if (waits) t.ok(Math.min(...(await sums([listeners]))) > 0, 'all others have heard it')
     await t.resolves(allHear(sender, listeners), 'all others hear it while one is stalled')
 
@@ -165,7 +170,9 @@ t.test('a group with a policy keeps a peer that does not read', async (t) => {
   t.match(messages(), { lost: 0, sent: messages().confirmed + messages().dropped })
 })
 
-/** Alice in this process, and nodes with these names in their own processes. All are in group FLOW. */
+/**
+ * Alice in this process, and nodes with these names in their own processes. All are in group FLOW.
+ */
 async function aliceAnd(
   t: Test,
   names: readonly string[],
@@ -229,7 +236,8 @@ t.test('drained() waits for a stopped peer only until that is evasive', async (t
   const [bob, carol] = ['bob', 'carol'].map((name) => lyre.peersByName(name)[0]?.uuid ?? '')
 
   others[1]?.kill('SIGSTOP')
-  // Sent in one turn, so that no deadline passes: more than the systems buffer, and less than the limit.
+  // Sent in one turn, so that no deadline passes: more than the systems buffer, and less than the
+  // limit.
   for (let count = 0; count < 24; count++) lyre.whisper(carol ?? '', new Uint8Array(MIB))
   t.ok(lyre.congested({ peer: carol ?? '' }))
 

@@ -1,6 +1,6 @@
 /**
- * Whole nodes on loopback without beacons find each other by gossip, while hubs restart and clients lie. W9 to W23 are
- * weaknesses of C Zyre's gossip, as in weaknesses.slow.test.ts.
+ * Whole nodes on loopback without beacons find each other by gossip, while hubs restart and clients
+ * lie. W9 to W23 are weaknesses of C Zyre's gossip, as in weaknesses.slow.test.ts.
  */
 
 import dns from 'node:dns'

@@ -1,7 +1,7 @@
 /**
- * Nodes in the network namespace of this process: `node ipv6.mjs OPTIONS...`, with the options of createLyre(). They print
- * their events as lines of JSON, with the name of the node in `by`, and their diagnostics after 50 beacons of others. They stop
- * when stdin ends.
+ * Nodes in the network namespace of this process: `node ipv6.mjs OPTIONS...`, with the options of
+ * createLyre(). They print their events as lines of JSON, with the name of the node in `by`, and
+ * their diagnostics after 50 beacons of others. They stop when stdin ends.
  */
 
 import { createLyre, text } from '../../dist/src/index.js'

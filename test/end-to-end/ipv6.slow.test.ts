@@ -1,6 +1,7 @@
 /**
- * Whole nodes with IPv6, in their own network namespace: on Linux, loopback has no IPv6 multicast without a route, and a test
- * must not change the routes of its machine. test/network/ has tests with several machines.
+ * Whole nodes with IPv6, in their own network namespace: on Linux, loopback has no IPv6 multicast
+ * without a route, and a test must not change the routes of its machine. test/network/ has tests
+ * with several machines.
  */
 
 import { spawnSync } from 'node:child_process'

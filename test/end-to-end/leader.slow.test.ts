@@ -1,6 +1,7 @@
 /**
- * `lyre leader` and its watchdog as real processes. A busy machine can lose a lease at any time, so each test also holds
- * if its command runs again. A subcommand has `exited` only when all processes that share its output have ended.
+ * `lyre leader` and its watchdog as real processes. A busy machine can lose a lease at any time, so
+ * each test also holds if its command runs again. A subcommand has `exited` only when all processes
+ * that share its output have ended.
  */
 
 import { once } from 'node:events'

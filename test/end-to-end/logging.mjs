@@ -1,7 +1,9 @@
 /**
- * A node that logs and shouts without a pause, in its own process: `node logging.mjs '{"name":"ada","peers":2}'`. Its argument
- * has the options of createLyre(), the number of peers and the length of texts. On stdin, `go` starts it, `stop` ends it and prints
- * how much it sent and logged, and `ask` prints how many shouts came from each peer, and the state of its log.
+ * A node that logs and shouts without a pause, in its own process:
+ * `node logging.mjs '{"name":"ada","peers":2}'`. Its argument has the options of createLyre(), the
+ * number of peers and the length of texts. On stdin, `go` starts it, `stop` ends it and prints how
+ * much it sent and logged, and `ask` prints how many shouts came from each peer, and the state of
+ * its log.
  */
 
 import { createInterface } from 'node:readline'

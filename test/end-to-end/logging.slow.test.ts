@@ -1,6 +1,7 @@
 /**
- * Logs of whole nodes under load, while collectors and nodes are killed or stall. Shouts arrive undisturbed. For each collector,
- * the received records and the reported gaps add up to all records.
+ * Logs of whole nodes under load, while collectors and nodes are killed or stall. Shouts arrive
+ * undisturbed. For each collector, the received records and the reported gaps add up to all
+ * records.
  */
 
 import t, { type Test } from 'tap'

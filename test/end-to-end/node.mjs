@@ -1,7 +1,8 @@
 /**
- * A node in its own process: `node node.mjs '{"name":"bob","beaconPort":12345}'`, with the options of createLyre() and
- * `throws`, the type of an event whose handler throws. It prints its events as lines of JSON and executes lines of stdin:
- * {"call":"shout","args":["CHAT","hello"]}. It never calls exit(), so it ends when nothing keeps it alive.
+ * A node in its own process: `node node.mjs '{"name":"bob","beaconPort":12345}'`, with the options
+ * of createLyre() and `throws`, the type of an event whose handler throws. It prints its events as
+ * lines of JSON and executes lines of stdin: {"call":"shout","args":["CHAT","hello"]}. It never
+ * calls exit(), so it ends when nothing keeps it alive.
  */
 
 import { createInterface } from 'node:readline'

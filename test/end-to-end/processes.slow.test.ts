@@ -1,4 +1,7 @@
-/** Nodes in their own processes on loopback: one is killed or suspended, and the other notices in time. */
+/**
+ * Nodes in their own processes on loopback: one is killed or suspended, and the other notices in
+ * time.
+ */
 
 import t, { type Test } from 'tap'
 import type { LyreOptions } from '../../src/index.ts'

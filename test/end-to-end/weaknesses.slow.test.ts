@@ -1,8 +1,9 @@
 /**
- * Messages that crash or mislead C Zyre, sent to whole nodes on loopback by plain connections. They are refused or
- * ignored, and counted by reason, while alice and bob continue. W1 to W22 number these weaknesses. W1, W3 to W6, W13 and
- * the limits of W18 are in test/protocol/. Those of gossip are in gossip.test.ts and test/interop/gossip.test.ts. The other numbers are
- * about CURVE and elections.
+ * Messages that crash or mislead C Zyre, sent to whole nodes on loopback by plain connections. They
+ * are refused or ignored, and counted by reason, while alice and bob continue. W1 to W22 number
+ * these weaknesses. W1, W3 to W6, W13 and the limits of W18 are in test/protocol/. Those of gossip
+ * are in gossip.test.ts and test/interop/gossip.test.ts. The other numbers are about CURVE and
+ * elections.
  */
 
 import dns from 'node:dns'

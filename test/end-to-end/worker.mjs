@@ -1,6 +1,6 @@
 /**
- * `node worker.mjs PORT`: a command for `lyre leader run`, with a child. Both ignore SIGTERM, and are connected to the test for as long
- * as they live.
+ * `node worker.mjs PORT`: a command for `lyre leader run`, with a child. Both ignore SIGTERM, and
+ * are connected to the test for as long as they live.
  */
 
 import { spawn } from 'node:child_process'

@@ -1,4 +1,7 @@
-/** The same random scripts on `lyre/zeromq` and on libzmq. Wherever libzmq delivers in every run, Lyre delivers or warns. */
+/**
+ * The same random scripts on `lyre/zeromq` and on libzmq. Wherever libzmq delivers in every run,
+ * Lyre delivers or warns.
+ */
 
 import { fileURLToPath } from 'node:url'
 import t from 'tap'

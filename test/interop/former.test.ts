@@ -1,4 +1,7 @@
-/** The libraries beside those of commit 08de43b. Their tests share a process, so that it is built once. */
+/**
+ * The libraries beside those of commit 08de43b. Their tests share a process, so that it is built
+ * once.
+ */
 
 import './former/calls.ts'
 import './former/files.ts'

@@ -1,5 +1,6 @@
-// A zgossip actor of czmq for tests: gossip bind|connect ENDPOINT. It publishes each line `KEY VALUE` of stdin, and prints each
-// tuple that it receives as a line of JSON, after a line that says it is ready. It ends with stdin.
+// A zgossip actor of czmq for tests: gossip bind|connect ENDPOINT. It publishes each line
+// `KEY VALUE` of stdin, and prints each tuple that it receives as a line of JSON, after a line that
+// says it is ready. It ends with stdin.
 
 #include <czmq.h>
 

@@ -1,4 +1,7 @@
-/** Our gossip with czmq's zgossip actor as hub and as client. A small C program, compiled here, runs the actor. */
+/**
+ * Our gossip with czmq's zgossip actor as hub and as client. A small C program, compiled here, runs
+ * the actor.
+ */
 
 import t, { type Test } from 'tap'
 import { createLyre, type Lyre, type LyreOptions } from '../../dist/src/index.js'
@@ -57,7 +60,8 @@ t.test('a hub of czmq sends us new tuples after idle seconds, too (W17)', { skip
   const alice = node(t, 'alice', { gossipConnect: endpoint })
   await alice.start()
   await hub.next('deliver', { key: alice.uuid.toUpperCase() })
-  // Our echo is the last message that the hub sends. It forgets a client that is quiet for a second.
+  // Our echo is the last message that the hub sends. It forgets a client that is quiet for a
+  // second.
   const idleMs = () => alice.diagnostics().gossip?.last.known?.msAgo ?? 0
   await eventually('some seconds are idle', () => idleMs() >= 2_500)
   hub.type(`${KEY} ${NOBODY}`)

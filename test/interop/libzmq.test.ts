@@ -1,4 +1,7 @@
-/** Our ZMTP with libzmq over TCP: each of our socket types with its counterpart, and either side connects. */
+/**
+ * Our ZMTP with libzmq over TCP: each of our socket types with its counterpart, and either side
+ * connects.
+ */
 
 import t, { type Test } from 'tap'
 import { curveKeyPair, Dealer, Publisher, Router, type Socket, Subscriber } from 'zeromq'

@@ -1,6 +1,7 @@
-// A SUB or XPUB of libzmq for tests: log sub|xpub bind|connect ENDPOINT. It prints received messages as lines of JSON with
-// hexadecimal digits, after a line with its endpoint. An XPUB sends each line of stdin. A SUB subscribes to the topic
-// after a +, and cancels the one after a -. It ends with stdin.
+// A SUB or XPUB of libzmq for tests: log sub|xpub bind|connect ENDPOINT. It prints received
+// messages as lines of JSON with hexadecimal digits, after a line with its endpoint. An XPUB sends
+// each line of stdin. A SUB subscribes to the topic after a +, and cancels the one after a -. It
+// ends with stdin.
 
 #include <stdio.h>
 #include <string.h>

@@ -1,6 +1,7 @@
 /**
- * Our logs with libzmq: its SUB collects the log of a node, and our collector reads its PUB. Each runs with the libzmq of
- * zeromq.js, and with that of the system in a small C program. The last tests replay data of a peer that speaks ZMTP 3.0.
+ * Our logs with libzmq: its SUB collects the log of a node, and our collector reads its PUB. Each
+ * runs with the libzmq of zeromq.js, and with that of the system in a small C program. The last
+ * tests replay data of a peer that speaks ZMTP 3.0.
  */
 
 import { execFileSync } from 'node:child_process'

@@ -1,6 +1,7 @@
 /**
- * The built entry `lyre/zeromq` with pyzmq as the other side. One process of Python serves all tests, and one process of each runtime.
- * `LYRE_OTHER_RUNTIMES` names runtimes beside Node.js that run TypeScript, one command a line.
+ * The built entry `lyre/zeromq` with pyzmq as the other side. One process of Python serves all
+ * tests, and one process of each runtime. `LYRE_OTHER_RUNTIMES` names runtimes beside Node.js that
+ * run TypeScript, one command a line.
  */
 
 import { readFileSync } from 'node:fs'
@@ -35,7 +36,9 @@ const RUNTIMES = [
     .map((line) => line.trim().split(/\s+/)),
 ]
 
-/** Each runs twice: its name begins with Lyre or with pyzmq, and that side is the first argument. */
+/**
+ * Each runs twice: its name begins with Lyre or with pyzmq, and that side is the first argument.
+ */
 const CASES: [string, Case][] = [
   ...MECHANISMS.map((mechanism): [string, Case] => [
     `serves ${mechanism.name}, and its ZAP handler refuses one client`,

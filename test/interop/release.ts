@@ -23,8 +23,8 @@ export function buildRelease(t: Pick<Test, 'teardown'>, commit: string): string 
     )
   }
   run(`git archive ${commit} | tar -x -C ${folder}`, ROOT)
-  // Only their builds need terser and range-parser, which are among our development dependencies for this reason.
-  // They also inline tweetnacl.
+  // Only their builds need terser and range-parser, which are among our development dependencies
+  // for this reason. They also inline tweetnacl.
   symlinkSync(join(ROOT, 'node_modules'), join(folder, 'node_modules'))
   // Their types were checked when they were released.
   run("sed -i 's/tsc -p/tsc --noCheck -p/g' package.json && npm run build", folder)

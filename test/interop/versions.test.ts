@@ -1,6 +1,7 @@
 /**
- * Nodes of an earlier version and of this one in one network on loopback, as processes of `lyre pipe`. An earlier node cannot
- * continue a contact over another connection (harmony.md 5.7), so a broken connection is an exit on both sides.
+ * Nodes of an earlier version and of this one in one network on loopback, as processes of
+ * `lyre pipe`. An earlier node cannot continue a contact over another connection (harmony.md 5.7),
+ * so a broken connection is an exit on both sides.
  */
 
 import t, { type Test } from 'tap'
@@ -38,7 +39,10 @@ function otherOf(version: Version): Version {
   return version === 'former' ? 'current' : 'former'
 }
 
-/** All events of a node about others as text: `enter former`, `join former CHAT`, `exit former goodbye`. */
+/**
+ * All events of a node about others as text: `enter former`, `join former CHAT`,
+ * `exit former goodbye`.
+ */
 function storyOf(node: Child): string[] {
   const words = ({ event, name, group, cause }: Line) => [event, name, group, cause]
   return node.heard.items

@@ -1,25 +1,27 @@
 /**
- * A zyre.js node in its own process, on loopback or the interface in ZYRE_INTERFACE. Like `lyre pipe`, it reads a JSON command
- * from each line of stdin and prints its events as lines of JSON, so tests can control both in the same way.
+ * A zyre.js node in its own process, on loopback or the interface in ZYRE_INTERFACE. Like
+ * `lyre pipe`, it reads a JSON command from each line of stdin and prints its events as lines of
+ * JSON, so tests can control both in the same way.
  *
  *   node zyre-node.mjs [--zmtp-3.0] NAME BEACON_PORT [GROUP...]
  *
  * With --zmtp-3.0 it uses libzmq 4.3.2, the last version without PING.
  *
- * Commands: {"join":"G"} {"leave":"G"} {"shout":"G","content":C} {"whisper":"UUID or name","content":C}
- * {"peers":true} {"stop":true}, where C is a string or {"base64":"..."}. The end of stdin also stops the node.
- * Events: start, enter, exit, expired, join, leave, whisper, shout, stop, error; replies: peers.
+ * Commands: {"join":"G"} {"leave":"G"} {"shout":"G","content":C} {"whisper":"UUID or
+ * name","content":C} {"peers":true} {"stop":true}, where C is a string or {"base64":"..."}. The end
+ * of stdin also stops the node. Events: start, enter, exit, expired, join, leave, whisper, shout,
+ * stop, error; replies: peers.
  *
- * Differences of zyre.js 1.3.0 that tests depend on: a message has one content frame; it reports `join`
- * for the groups of a HELLO before `enter`; it reports `expired` and then `exit`; it counts
+ * Differences of zyre.js 1.3.0 that tests depend on: a message has one content frame; it reports
+ * `join` for the groups of a HELLO before `enter`; it reports `expired` and then `exit`; it counts
  * sequences modulo 65,535; on stop it sends the port-0 beacon and no GOODBYE.
  */
 
 import { createRequire } from 'node:module'
 import { createInterface } from 'node:readline'
 
-// zyre.js needs zeromq 5, which has no binaries for Node.js 20. zeromq 6 contains a compatible module,
-// which this loader returns for the name that zyre.js requires.
+// zyre.js needs zeromq 5, which has no binaries for Node.js 20. zeromq 6 contains a compatible
+// module, which this loader returns for the name that zyre.js requires.
 const require = createRequire(import.meta.url)
 const args = process.argv.slice(2)
 const isOld = args[0] === '--zmtp-3.0'
@@ -27,8 +29,9 @@ const zeromq5 = require(isOld ? 'zeromq-4.3.2/v5-compat' : 'zeromq/v5-compat')
 const id = require.resolve('zeromq')
 require.cache[id] = { id, loaded: true, exports: zeromq5 }
 
-// zeromq 6 unbinds in another thread, while a pending receive uses the socket in this one. Sockets of libzmq are not
-// thread-safe, so that can abort the process. zyre.js unbinds only right before close(), which also frees the port.
+// zeromq 6 unbinds in another thread, while a pending receive uses the socket in this one. Sockets
+// of libzmq are not thread-safe, so that can abort the process. zyre.js unbinds only right before
+// close(), which also frees the port.
 zeromq5.Socket.prototype.unbind = function (_address, callback) {
   process.nextTick(callback)
   return this
@@ -47,8 +50,9 @@ const node = new Zyre({
   name,
   iface: process.env.ZYRE_INTERFACE ?? '127.0.0.1',
   bport: Number(beaconPort),
-  // zyre.js looks for a free port from here on and binds it later. Different first ports keep two nodes that start
-  // at the same time from choosing the same one. All are below the range of ephemeral ports.
+  // zyre.js looks for a free port from here on and binds it later. Different first ports keep two
+  // nodes that start at the same time from choosing the same one. All are below the range of
+  // ephemeral ports.
   port: firstPort,
   binterval: 250,
   headers: { 'X-SOFTWARE': 'zyre.js' },

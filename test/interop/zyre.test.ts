@@ -1,4 +1,6 @@
-/** The built Lyre and zyre.js, an independent ZRE node that uses libzmq, in one network on loopback. */
+/**
+ * The built Lyre and zyre.js, an independent ZRE node that uses libzmq, in one network on loopback.
+ */
 
 import t, { type Test } from 'tap'
 import { createLyre, type LyreEvent, type LyreOptions, text } from '../../dist/src/index.js'

@@ -148,7 +148,8 @@ t.test('the ACLs of the guide allow what two sites and Home Assistant need', asy
 })
 
 t.test('a broker without MQTT 5 is named as the cause', async (t) => {
-  // mosquitto cannot be told to refuse MQTT 5. This is the answer that MQTT 3.1.1 prescribes, in its section 3.1.2.2.
+  // mosquitto cannot be told to refuse MQTT 5. This is the answer that MQTT 3.1.1 prescribes, in
+  // its section 3.1.2.2.
   const server = createServer((socket) => {
     socket.on('error', () => {}).once('data', () => socket.end(Uint8Array.of(0x20, 2, 0, 1)))
   })

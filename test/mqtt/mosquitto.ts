@@ -1,4 +1,7 @@
-/** A real mosquitto on loopback, with `mosquitto_sub` and `mosquitto_pub` as the other side. All end with their test. */
+/**
+ * A real mosquitto on loopback, with `mosquitto_sub` and `mosquitto_pub` as the other side. All end
+ * with their test.
+ */
 
 import { type ChildProcess, execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -181,7 +184,10 @@ export async function startBroker(t: Owner, options: BrokerOptions = {}): Promis
   return broker
 }
 
-/** Creates a CA in a folder, and certificates of it: `NAME.crt` and `NAME.key` for `ca`, `broker` and `client`. */
+/**
+ * Creates a CA in a folder, and certificates of it: `NAME.crt` and `NAME.key` for `ca`, `broker`
+ * and `client`.
+ */
 export async function createCertificates(cwd: string): Promise<void> {
   const create = (name: string, ...more: string[]) => {
     const key = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256', '-nodes']

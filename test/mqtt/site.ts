@@ -30,7 +30,10 @@ export class Site {
     return node
   }
 
-  /** Calls `lyre mqtt` in this process. @param flags words between spaces. */
+  /**
+   * Calls `lyre mqtt` in this process.
+   * @param flags words between spaces.
+   */
   bridge(url: string, flags = '', variables: Variables = {}): Command {
     return callCommand(this.#t, this.#args(url, flags), { variables })
   }
@@ -50,7 +53,10 @@ export async function createSite(t: Test, name = 'house'): Promise<Site> {
   return new Site(t, name, await freePort())
 }
 
-/** Serves a lamp. @returns the calls that it gets. */
+/**
+ * Serves a lamp.
+ * @returns the calls that it gets.
+ */
 export function serveLamp(lyre: Lyre): unknown[] {
   const calls: unknown[] = []
   serve(lyre, LAMP, {

@@ -20,7 +20,10 @@ function shoutsOf({ heard }: Node, name: string): string[] {
   )
 }
 
-/** Waits until one of two bridges is connected and the other stands by. @returns them in this order. */
+/**
+ * Waits until one of two bridges is connected and the other stands by.
+ * @returns them in this order.
+ */
 async function settle(bridges: Command[]): Promise<Command[]> {
   const find = (state: string) => bridges.find(({ lines }) => lines.items.at(-1)?.includes(state))
   const both = () => ['is connected', 'stands by'].flatMap((state) => find(state) ?? [])
@@ -46,7 +49,8 @@ t.test('three sites with two bridges each get 10,000 shouts once and in order', 
   const [house, ...others] = await Promise.all(names.map(startSite))
   for (const node of others) await sees(node, 'house/radio', 'on', true)
 
-  // If this process stands still for seconds, a bridge loses its turn. Then shouts may be lost, but still not repeated.
+  // If this process stands still for seconds, a bridge loses its turn. Then shouts may be lost, but
+  // still not repeated.
   const countStates = () => bridges.flatMap(({ lines }) => lines.items).length
   const stateCount = countStates()
   const hasFailedOver = () => countStates() > stateCount

@@ -14,7 +14,10 @@ const REPLY = ['-D', 'publish', 'response-topic', 'answers']
 
 t.jobs = 4
 
-/** Lets the proxy for inbound shouts meet a node. Its first shout waits only 2 s for that, which a busy machine may exceed. */
+/**
+ * Lets the proxy for inbound shouts meet a node. Its first shout waits only 2 s for that, which a
+ * busy machine may exceed.
+ */
 async function meetProxy(broker: Broker, { lyre }: Node): Promise<void> {
   await broker.publish('lyre/house/shout/EMPTY', 'hello')
   const hasMet = () => lyre.peersByName('mqtt').length > 0 && lyre.peersInGroup('CHAT').length > 0

@@ -1,4 +1,6 @@
-/** Contacts between two machines continue while connections break, or if only one side can connect. */
+/**
+ * Contacts between two machines continue while connections break, or if only one side can connect.
+ */
 
 import t, { type Test } from 'tap'
 import { type Link, type Machine, Network } from './network.ts'

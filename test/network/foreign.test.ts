@@ -66,8 +66,9 @@ function hears(child: Child, name: string): Promise<void> {
   )
 }
 
-// C Zyre uses either beacons or gossip, and has no Debian package. Its gossip comes from czmq, and npm has zyre.js.
-// So one zyre.js uses beacons, and another one, whose beacons are lost, is published by czmq.
+// C Zyre uses either beacons or gossip, and has no Debian package. Its gossip comes from czmq, and
+// npm has zyre.js. So one zyre.js uses beacons, and another one, whose beacons are lost, is
+// published by czmq.
 t.test(
   'nodes with beacons and nodes with gossip are peers at the same time',
   { buffered: true, skip: withoutZyre() },

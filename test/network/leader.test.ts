@@ -5,7 +5,9 @@ import t from 'tap'
 import { MAIN } from '../support/command.ts'
 import { Network } from './network.ts'
 
-/** Holds a lock for as long as it or its child lives, and reports whether another command had it. */
+/**
+ * Holds a lock for as long as it or its child lives, and reports whether another command had it.
+ */
 const COMMAND = `exec 9>"$0"; flock -n 9 && alone=true || alone=false
 echo "{\\"event\\":\\"work\\",\\"alone\\":$alone,\\"term\\":$LYRE_TERM}"; sleep 600; :`
 

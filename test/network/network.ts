@@ -1,6 +1,7 @@
 /**
- * Networks for tests: each machine is a network namespace, and each segment is a bridge in another one. Their names are in a /run
- * that only this run sees (see `run` beside this file), and they are removed after the test.
+ * Networks for tests: each machine is a network namespace, and each segment is a bridge in another
+ * one. Their names are in a /run that only this run sees (see `run` beside this file), and they are
+ * removed after the test.
  */
 
 import { execFileSync } from 'node:child_process'
@@ -107,7 +108,9 @@ export class Machine {
     enter(this.#namespace, 'iptables', '-A', 'INPUT', ...what, '-j', 'DROP')
   }
 
-  /** A firewall accepts no TCP connection any more. `REJECT` refuses them, `DROP` does not answer. */
+  /**
+   * A firewall accepts no TCP connection any more. `REJECT` refuses them, `DROP` does not answer.
+   */
   refuseConnections(how: 'DROP' | 'REJECT'): void {
     const reset = how === 'REJECT' ? ['--reject-with', 'tcp-reset'] : []
     const what = ['-p', 'tcp', '--syn', '!', '-i', 'lo']
@@ -125,7 +128,10 @@ export class Machine {
     enter(this.#namespace, 'ss', '--kill', '--tcp', 'state', 'established')
   }
 
-  /** A firewall answers all TCP packets with resets. @returns a function that ends this. */
+  /**
+   * A firewall answers all TCP packets with resets.
+   * @returns a function that ends this.
+   */
   resetPackets(): () => void {
     const rule = [
       'INPUT',
@@ -144,7 +150,10 @@ export class Machine {
     return () => enter(this.#namespace, 'iptables', '-D', ...rule)
   }
 
-  /** A firewall drops all packets of the connections that exist now, without a sign. New connections work. */
+  /**
+   * A firewall drops all packets of the connections that exist now, without a sign. New connections
+   * work.
+   */
   dropConnections(): void {
     const list = [netOf(this.#namespace), 'ss', '-Htn', 'state', 'established']
     const ports = execFileSync('nsenter', list, { encoding: 'utf8' }).matchAll(/:(\d+) +\S+:(\d+)/g)

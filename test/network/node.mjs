@@ -1,6 +1,7 @@
 /**
- * A node that talks: `node node.mjs '{"name":"alice"}'`, with the options of createLyre(). It prints its events as lines of JSON,
- * except whispers, which it counts, and executes lines of stdin such as {"call":"talk"}:
+ * A node that talks: `node node.mjs '{"name":"alice"}'`, with the options of createLyre(). It
+ * prints its events as lines of JSON, except whispers, which it counts, and executes lines of stdin
+ * such as {"call":"talk"}:
  *
  * talk      whispers a number to each peer every 20 ms: 1, 2, 3, ... for each of them separately
  * pour      whispers numbers with up to 300 KB to each of its present peers, as fast as they read

@@ -34,7 +34,8 @@ async function createPair(t: Test): Promise<Pair> {
 }
 
 /**
- * Waits after a disturbance until both nodes talk again and every message has arrived or is reported as lost.
+ * Waits after a disturbance until both nodes talk again and every message has arrived or is
+ * reported as lost.
  * @returns how many numbers were lost.
  */
 async function recover(

@@ -1,4 +1,7 @@
-/** Machines on several segments: which ones a node uses, which peers it finds, and how it continues when a segment is cut. */
+/**
+ * Machines on several segments: which ones a node uses, which peers it finds, and how it continues
+ * when a segment is cut.
+ */
 
 import t from 'tap'
 import { Network } from './network.ts'
@@ -130,7 +133,8 @@ t.test(
     const b = network.machine('b')
     const box = network.machine('box')
 
-    // All of these exist before the real network, and come first in any order of names and addresses.
+    // All of these exist before the real network, and come first in any order of names and
+    // addresses.
     a.bridge('br-1234567890ab', '10.18.0.1/16')
     a.plug(docker, { name: 'docker0', address: '10.0.0.1/16' })
     for (const [index, name] of ['br-0123456789ab', 'tun0', 'veth12ab', 'virbr0'].entries()) {

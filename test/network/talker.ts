@@ -5,7 +5,10 @@ import type { Diagnostics, LyreEvent } from '../../src/index.ts'
 import type { Child, Line } from '../support/child.ts'
 import { eventually } from '../support/heard.ts'
 
-/** The numbers received from a peer: the count, the highest, and how many came twice or out of order. */
+/**
+ * The numbers received from a peer: the count, the highest, and how many came twice or out of
+ * order.
+ */
 export interface Story {
   readonly count: number
   readonly last: number
@@ -130,7 +133,10 @@ export async function pour(one: Talker, other: Talker): Promise<void> {
   await hearEachOther(one, other)
 }
 
-/** Resolves once each has received a number that was sent after this call. @returns the longest pause since this call. */
+/**
+ * Resolves once each has received a number that was sent after this call.
+ * @returns the longest pause since this call.
+ */
 export async function hearEachOther(one: Talker, other: Talker): Promise<number> {
   for (const node of [one, other]) node.call('mark')
   const before = [await one.report(), await other.report()]
@@ -148,8 +154,8 @@ export async function hearEachOther(one: Talker, other: Talker): Promise<number>
 }
 
 /**
- * Both stop sending and wait until nothing is on its way. Each number came once and in order, except those that were reported
- * as lost.
+ * Both stop sending and wait until nothing is on its way. Each number came once and in order,
+ * except those that were reported as lost.
  * @returns how many numbers of both are missing.
  */
 export async function settle(t: Test, one: Talker, other: Talker): Promise<number> {

@@ -200,8 +200,8 @@ t.test('hubs can be killed one after another', { buffered: true }, async (t) => 
 })
 
 /**
- * Whether none of them is a peer, or held by gossip. Gossip remembers for a while that a node is gone, and dials it
- * once or twice.
+ * Whether none of them is a peer, or held by gossip. Gossip remembers for a while that a node is
+ * gone, and dials it once or twice.
  */
 function forgets(...gone: readonly Talker[]): Parameters<Talker['waits']>[1] {
   return ({ diagnostics: { peers, gossip } }) =>

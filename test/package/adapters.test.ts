@@ -1,4 +1,7 @@
-/** The adapters for other packages: they use the copy that the program has, and say which package is missing. */
+/**
+ * The adapters for other packages: they use the copy that the program has, and say which package is
+ * missing.
+ */
 
 import { once } from 'node:events'
 import { readFileSync, symlinkSync } from 'node:fs'

@@ -1,4 +1,7 @@
-/** Two nodes on loopback that greet each other. Tests run this in each runtime and with each way to load the package. */
+/**
+ * Two nodes on loopback that greet each other. Tests run this in each runtime and with each way to
+ * load the package.
+ */
 
 const PATIENCE_MS = 120_000
 /** Whether the nodes encrypt. */

@@ -1,4 +1,7 @@
-/** Lyre can be installed from its sources: by git, from a checkout, and without development dependencies. */
+/**
+ * Lyre can be installed from its sources: by git, from a checkout, and without development
+ * dependencies.
+ */
 
 import { cpSync, existsSync, readdirSync, readFileSync, utimesSync } from 'node:fs'
 import { join } from 'node:path'

@@ -14,7 +14,10 @@ import { NODE_EXTRA_CA_CERTS } from '../support/plain-children.mjs'
 
 /** The root of the checkout. */
 export const ROOT = fileURLToPath(new URL('../..', import.meta.url))
-/** Long enough for an emulated processor on a busy machine, and for the files that CI runs at the lowest priority. */
+/**
+ * Long enough for an emulated processor on a busy machine, and for the files that CI runs at the
+ * lowest priority.
+ */
 export const TIMEOUT_MS = 1_200_000
 
 /** The output of conversation.cjs. */
@@ -30,7 +33,10 @@ export function temporaryFolder(t: Pick<Test, 'teardown'>): string {
   return folder
 }
 
-/** Runs a program to its end, without the variable by which npm would take this checkout for its project. */
+/**
+ * Runs a program to its end, without the variable by which npm would take this checkout for its
+ * project.
+ */
 export async function runProgram(
   folder: string,
   program: string,
@@ -45,7 +51,10 @@ export async function runProgram(
   )
 }
 
-/** Runs a program that has to succeed. @returns its standard output. */
+/**
+ * Runs a program that has to succeed.
+ * @returns its standard output.
+ */
 export async function succeed(
   folder: string,
   program: string,
@@ -56,7 +65,10 @@ export async function succeed(
   return stdout
 }
 
-/** Packs the build, unless `.ci/run` has done so and set `LYRE_TARBALL`. @returns the path of the tarball. */
+/**
+ * Packs the build, unless `.ci/run` has done so and set `LYRE_TARBALL`.
+ * @returns the path of the tarball.
+ */
 export async function pack(t: Pick<Test, 'teardown'>): Promise<string> {
   const { LYRE_TARBALL } = process.env
   if (LYRE_TARBALL) return LYRE_TARBALL

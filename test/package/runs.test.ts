@@ -1,7 +1,8 @@
 /**
- * The package runs without a warning in an empty CommonJS project and in an empty ESM project. `LYRE_OTHER_NODEJS` names other
- * versions and processors, one command a line, as for test/sim/digest.slow.test.ts; `.ci/run` provides them if possible.
- * `LYRE_OTHER_RUNTIMES` names commands that run a program with a runtime other than Node.js.
+ * The package runs without a warning in an empty CommonJS project and in an empty ESM project.
+ * `LYRE_OTHER_NODEJS` names other versions and processors, one command a line, as for
+ * test/sim/digest.slow.test.ts; `.ci/run` provides them if possible. `LYRE_OTHER_RUNTIMES` names
+ * commands that run a program with a runtime other than Node.js.
  */
 
 import { readFileSync } from 'node:fs'

@@ -138,7 +138,8 @@ t.test('another copy of the command plays a scenario in TypeScript, with tsx', a
 
 t.test('a bundler makes a program one independent file', async (t) => {
   const folder = temporaryFolder(t)
-  // The package for multicast DNS requires built-in modules, which fails in an ES module of esbuild without extra settings.
+  // The package for multicast DNS requires built-in modules, which fails in an ES module of esbuild
+  // without extra settings.
   const withoutMdns = SPOKEN.replace('"mdns":true', '"mdns":false')
   for (const [bundler, project, source, target, spoken] of [
     ['esbuild', commonjs, 'require.cjs', 'esbuild.cjs', SPOKEN],

@@ -1,6 +1,6 @@
 /**
- * The types of the package work for each supported kind of file, module resolution and compiler, all with
- * `strict` and without skipLibCheck, and with neither DOM nor `@types/node`.
+ * The types of the package work for each supported kind of file, module resolution and compiler,
+ * all with `strict` and without skipLibCheck, and with neither DOM nor `@types/node`.
  */
 
 import { readFileSync, symlinkSync } from 'node:fs'

@@ -1,4 +1,7 @@
-/** A program with the validators of Zod, Valibot and ArkType. Above each mistake stands a part of the message that the compiler gives. */
+/**
+ * A program with the validators of Zod, Valibot and ArkType. Above each mistake stands a part of
+ * the message that the compiler gives.
+ */
 
 import { type } from 'arktype'
 import { createLyre, typedValues } from 'lyre'

@@ -1,4 +1,7 @@
-/** The commands that readers copy from the README and the guide have subcommands and flags that exist. */
+/**
+ * The commands that readers copy from the README and the guide have subcommands and flags that
+ * exist.
+ */
 
 import { readFileSync } from 'node:fs'
 import t from 'tap'
@@ -6,7 +9,10 @@ import { lyre } from '../support/command.ts'
 import { MANUAL } from '../support/manual.ts'
 
 const ROOT = new URL('../..', import.meta.url)
-/** A subcommand, perhaps a word that is its second one, and the rest up to a comment or another command. */
+/**
+ * A subcommand, perhaps a word that is its second one, and the rest up to a comment or another
+ * command.
+ */
 const COMMAND = /(?:^|[\s`/(])lyre ([a-z]+)( [a-z]+\b)?([^`#|&\n]*)/gm
 
 const helps = new Map<string, string>()

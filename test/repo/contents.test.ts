@@ -1,4 +1,6 @@
-/** The README and the contents of the guide repeat what the pages say. These tests keep them equal. */
+/**
+ * The README and the contents of the guide repeat what the pages say. These tests keep them equal.
+ */
 
 import { readdirSync, readFileSync } from 'node:fs'
 import t from 'tap'

@@ -1,10 +1,11 @@
 /**
- * Checks the pages for users: their programs compile and print the stated output, and everything in the API is
- * on the page about the API.
+ * Checks the pages for users: their programs compile and print the stated output, and everything in
+ * the API is on the page about the API.
  *
- * A `ts` block with an import begins a program, and the blocks below continue it. Each block without a program above it
- * is a program of its own, with the code in GIVEN before it. A program with `//> text` behind a line is run, in its own
- * networks, and has to print exactly those texts in that order.
+ * A `ts` block with an import begins a program, and the blocks below continue it. Each block
+ * without a program above it is a program of its own, with the code in GIVEN before it. A program
+ * with `//> text` behind a line is run, in its own networks, and has to print exactly those texts
+ * in that order.
  */
 
 import { execFile } from 'node:child_process'
@@ -60,7 +61,10 @@ function programsOf(path: string, page: string): Program[] {
 /** All compilations share the same declarations. */
 const declarations = new Map<string, ts.SourceFile | undefined>()
 
-/** The errors of the compiler with the settings of the project, except that a program may have unused names. */
+/**
+ * The errors of the compiler with the settings of the project, except that a program may have
+ * unused names.
+ */
 function complaintsOf(programs: readonly Program[]): string[] {
   const { config } = ts.readConfigFile(`${ROOT}/tsconfig.json`, ts.sys.readFile)
   const { options } = ts.parseJsonConfigFileContent(config, ts.sys, ROOT)
@@ -97,7 +101,10 @@ function promisesOf({ text }: Program): string[] {
   return [...text.matchAll(/\/\/> (.*)$/gm)].map(([, promise = '']) => promise)
 }
 
-/** Runs a program as a user of the package would. @returns its output. */
+/**
+ * Runs a program as a user of the package would.
+ * @returns its output.
+ */
 async function run(t: Test, { text }: Program): Promise<string[]> {
   const networks = new Map<string, number>()
   for (const [, port = ''] of text.matchAll(/beaconPort: (567\d)/g)) {

@@ -1,4 +1,7 @@
-/** Each rule of .dependency-cruiser.mjs finds a planted import. A rule with a wrong pattern would pass every tree. */
+/**
+ * Each rule of .dependency-cruiser.mjs finds a planted import. A rule with a wrong pattern would
+ * pass every tree.
+ */
 
 import { spawnSync } from 'node:child_process'
 import { mkdirSync, writeFileSync } from 'node:fs'

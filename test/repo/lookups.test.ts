@@ -1,6 +1,7 @@
 /**
- * Every plain object has `constructor`, `__proto__` and `toString`, so a table finds something for these words.
- * A table that any string can index has to be a Map. For all other tables, the compiler checks the key.
+ * Every plain object has `constructor`, `__proto__` and `toString`, so a table finds something for
+ * these words. A table that any string can index has to be a Map. For all other tables, the
+ * compiler checks the key.
  */
 
 import { readdirSync, readFileSync } from 'node:fs'

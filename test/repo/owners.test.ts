@@ -1,4 +1,7 @@
-/** Each piece of the state of a peer has one owner (docs/internals.md). Its parts have private fields, and this checks the others. */
+/**
+ * Each piece of the state of a peer has one owner (docs/internals.md). Its parts have private
+ * fields, and this checks the others.
+ */
 
 import { readdirSync, readFileSync } from 'node:fs'
 import t from 'tap'

@@ -80,7 +80,10 @@ class Network {
     ends[index % ends.length]?.cut(notice)
   }
 
-  /** Drops what TCP still repeats over connections that were cut, because each late packet would be a sign of life. */
+  /**
+   * Drops what TCP still repeats over connections that were cut, because each late packet would be
+   * a sign of life.
+   */
   finishCuts(): void {
     for (const { faulty } of this.members) {
       for (const end of faulty.ends) if (this.#silentCuts.has(end.connection)) end.cut('nobody')
@@ -97,7 +100,10 @@ class Network {
     socket.send(beacon, { address: to.address, port: BEACON_PORT })
   }
 
-  /** Each node must see all others with their groups. Each whisper must arrive once and in order, or count as lost. */
+  /**
+   * Each node must see all others with their groups. Each whisper must arrive once and in order, or
+   * count as lost.
+   */
   complaints(): string[] {
     const complaints: string[] = []
     for (const { lyre, said, faulty } of this.members) {

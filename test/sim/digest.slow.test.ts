@@ -1,7 +1,8 @@
 /**
- * The same seed is the same run on other versions of Node.js and other processors. `LYRE_OTHER_NODEJS` names them, one command to
- * a line, such as `/opt/node-24/bin/node`, or `qemu-aarch64-static -L /usr/aarch64-linux-gnu /opt/arm64/bin/node`; `.ci/run`
- * gets them where it can.
+ * The same seed is the same run on other versions of Node.js and other processors.
+ * `LYRE_OTHER_NODEJS` names them, one command to a line, such as `/opt/node-24/bin/node`, or
+ * `qemu-aarch64-static -L /usr/aarch64-linux-gnu /opt/arm64/bin/node`; `.ci/run` gets them where it
+ * can.
  */
 
 import { execFile } from 'node:child_process'

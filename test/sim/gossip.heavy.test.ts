@@ -1,4 +1,7 @@
-/** Subnets without a common broadcast, in virtual time: a gossip hub connects them, also with loss, crashes and partitions. */
+/**
+ * Subnets without a common broadcast, in virtual time: a gossip hub connects them, also with loss,
+ * crashes and partitions.
+ */
 
 import t from 'tap'
 import { Simulation } from '../../sim/index.ts'

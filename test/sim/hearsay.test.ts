@@ -1,4 +1,7 @@
-/** Somebody who repeats the beacons of a peer from another address, while the network fails for some seconds. */
+/**
+ * Somebody who repeats the beacons of a peer from another address, while the network fails for some
+ * seconds.
+ */
 
 import t from 'tap'
 import { Simulation } from '../../sim/index.ts'

@@ -1,4 +1,7 @@
-/** Nodes without beacons that restart elsewhere, in virtual time: seeds, stable identities and remembered peers. */
+/**
+ * Nodes without beacons that restart elsewhere, in virtual time: seeds, stable identities and
+ * remembered peers.
+ */
 
 import t from 'tap'
 import { Simulation } from '../../sim/index.ts'

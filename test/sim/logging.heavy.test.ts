@@ -1,4 +1,7 @@
-/** Simulated collectors: they get all logs, also after faults, and the same seed repeats a run with logs. */
+/**
+ * Simulated collectors: they get all logs, also after faults, and the same seed repeats a run with
+ * logs.
+ */
 
 import t from 'tap'
 import {

@@ -1,6 +1,6 @@
 /**
- * Tests the checker: it has to find each mutant, as one of the invariants that the mutant breaks. Nodes without a defect have to
- * pass the same runs.
+ * Tests the checker: it has to find each mutant, as one of the invariants that the mutant breaks.
+ * Nodes without a defect have to pass the same runs.
  */
 
 import t from 'tap'

@@ -1,6 +1,6 @@
 /**
- * Nodes with defects that the checker has to find. Each mutant replaces methods of classes that all nodes of this process share,
- * so the product needs no hooks for them.
+ * Nodes with defects that the checker has to find. Each mutant replaces methods of classes that all
+ * nodes of this process share, so the product needs no hooks for them.
  */
 
 import { Harmony } from '../../protocol/peers/harmony.ts'

@@ -26,7 +26,8 @@ t.test('a run with a drawn key can be repeated, and each call draws another key'
 })
 
 /**
- * Creates bob behind a program through which everybody has to connect to him. It lets the test change what others send.
+ * Creates bob behind a program through which everybody has to connect to him. It lets the test
+ * change what others send.
  */
 async function createBob(
   simulation: Simulation,

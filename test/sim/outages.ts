@@ -1,11 +1,17 @@
-/** Takes a way of discovery through an outage in the simulator, and measures how long the nodes then need to meet. */
+/**
+ * Takes a way of discovery through an outage in the simulator, and measures how long the nodes then
+ * need to meet.
+ */
 
 import type { Simulation } from '../../sim/index.ts'
 import type { Lyre, LyreOptions } from '../../src/index.ts'
 
 const SEED_PORT = 5681
 
-/** The options of each way for the node with this index, among `count`. Each machine has the name `m` and its index. */
+/**
+ * The options of each way for the node with this index, among `count`. Each machine has the name
+ * `m` and its index.
+ */
 export const WAYS = {
   beacons: () => ({}),
   scan: () => ({ scan: true }),
@@ -21,7 +27,10 @@ export const WAYS = {
 
 export type Way = keyof typeof WAYS
 
-/** How an outage begins. Each function returns the one that ends it. The last two begin before the nodes start. */
+/**
+ * How an outage begins. Each function returns the one that ends it. The last two begin before the
+ * nodes start.
+ */
 export const OUTAGES = {
   network: switchOff,
   machine: (simulation, nodes) => simulation.partition([nodes.slice(1, 2)]),
@@ -63,7 +72,10 @@ export function createNodes(simulation: Simulation, way: Way, count: number): Ly
   )
 }
 
-/** @returns the milliseconds until each node has all others as peers, in steps of 100. Infinity after ten minutes. */
+/**
+ * @returns the milliseconds until each node has all others as peers, in steps of 100. Infinity
+ *   after ten minutes.
+ */
 export async function meet(simulation: Simulation, nodes: readonly Lyre[]): Promise<number> {
   for (let ms = 0; ms < 600_000; ms += 100) {
     if (nodes.every((node) => node.peers().length === nodes.length - 1)) return ms
@@ -72,7 +84,9 @@ export async function meet(simulation: Simulation, nodes: readonly Lyre[]): Prom
   return Number.POSITIVE_INFINITY
 }
 
-/** Starts the nodes, and takes them through an outage. It has just ended when the promise resolves. */
+/**
+ * Starts the nodes, and takes them through an outage. It has just ended when the promise resolves.
+ */
 export async function interrupt(
   simulation: Simulation,
   nodes: readonly Lyre[],

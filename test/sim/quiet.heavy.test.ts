@@ -1,4 +1,7 @@
-/** What nodes write besides the messages of their programs, and that a slow link keeps its connections. */
+/**
+ * What nodes write besides the messages of their programs, and that a slow link keeps its
+ * connections.
+ */
 
 import t from 'tap'
 import { Simulation } from '../../sim/index.ts'
@@ -6,7 +9,9 @@ import { Told } from '../support/simulation.ts'
 
 const FAST_WIFI = { bandwidthBytes: 100_000, chunkBytes: 8_000 }
 
-/** Nodes that have met. `writes()` counts what is written to all connections within some seconds. */
+/**
+ * Nodes that have met. `writes()` counts what is written to all connections within some seconds.
+ */
 async function village(count: number, links = {}, options = {}) {
   const simulation = new Simulation({ seed: 3, fidelity: 'wire', links })
   const lyres = Array.from({ length: count }, (_, index) =>
@@ -61,7 +66,8 @@ t.test('a hub passes the renewals of a second on in one write (gossip.md 4.4)', 
     },
   })
   await simulation.run(20_000)
-  // Each client also gets a PONG every 2 s, and the hub's own lease. Single renewals would be 3 more.
+  // Each client also gets a PONG every 2 s, and the hub's own lease. Single renewals would be 3
+  // more.
   t.ok(count / 20 / 30 < 2.5, `${count / 20 / 30} a second for each client`)
 })
 

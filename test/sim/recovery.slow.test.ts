@@ -1,10 +1,16 @@
-/** The times of recovery in docs/guide/benchmarks.md. With LYRE_RUNS, each way gets each kind of outage for an hour, too. */
+/**
+ * The times of recovery in docs/guide/benchmarks.md. With LYRE_RUNS, each way gets each kind of
+ * outage for an hour, too.
+ */
 
 import t from 'tap'
 import { Simulation } from '../../sim/index.ts'
 import { createNodes, interrupt, meet, OUTAGES, type Outage, type Way } from './outages.ts'
 
-/** Seconds: after an outage, after a switch that comes late, and after a late link between two groups. */
+/**
+ * Seconds: after an outage, after a switch that comes late, and after a late link between two
+ * groups.
+ */
 const LIMITS: Readonly<Record<Way, readonly [number, number, number]>> = {
   beacons: [3, 2, 2],
   scan: [8, 25, 120],

@@ -1,4 +1,7 @@
-/** Machines with several interfaces, unplugged cables, sleeping laptops, and datagrams with wrong addresses. */
+/**
+ * Machines with several interfaces, unplugged cables, sleeping laptops, and datagrams with wrong
+ * addresses.
+ */
 
 import t from 'tap'
 import { encodeBeacon, type Peer, parseEndpoint } from '../../protocol/index.ts'

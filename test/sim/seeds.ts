@@ -6,7 +6,10 @@ import type { RunOptions } from '../../sim/index.ts'
 export type KeptSeed = RunOptions & { readonly found: string }
 
 const MS = 150_000
-/** The swarm of the time when most of these were found. Newer kinds of faults would change these runs. */
+/**
+ * The swarm of the time when most of these were found. Newer kinds of faults would change these
+ * runs.
+ */
 const FIRST = 'swarm,drift=0,descriptors=0,powersave=0,stutter=0,throws=0,reader=0'
 
 export const SEEDS: readonly KeptSeed[] = [

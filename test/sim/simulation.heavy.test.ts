@@ -1,4 +1,7 @@
-/** The same seed repeats a simulation. Observers change nothing, and one different byte changes the digest. */
+/**
+ * The same seed repeats a simulation. Observers change nothing, and one different byte changes the
+ * digest.
+ */
 
 import t from 'tap'
 import { type HistoryObserver, Simulation } from '../../sim/index.ts'

@@ -1,6 +1,6 @@
 /**
- * Finds out what happened from saved logs alone, by the rules of docs/guide/logs.md, "What happened?". Each run has
- * one fault. Its logs are saved as `lyre log --save` does, and read again.
+ * Finds out what happened from saved logs alone, by the rules of docs/guide/logs.md, "What
+ * happened?". Each run has one fault. Its logs are saved as `lyre log --save` does, and read again.
  */
 
 import t, { type Test } from 'tap'
@@ -20,7 +20,10 @@ type Happened = 'slow' | 'clock' | 'killed' | 'power' | 'asleep' | 'partition' |
 const FAR_MS = 50
 /** No clock goes wrong by itself by this much between two records. */
 const SET_MS = 1_000
-/** Nodes look for silent peers once a second, so what happens to several pairs at once is reported within this time. */
+/**
+ * Nodes look for silent peers once a second, so what happens to several pairs at once is reported
+ * within this time.
+ */
 const ONCE_MS = 1_500
 
 /** The records of one node. */
@@ -106,7 +109,10 @@ function isGone(node: NodeLog, records: readonly RecordLine[]): boolean {
   return about(node, records, 'exit').some((line) => fieldOf(line, 'cause') !== 'goodbye')
 }
 
-/** Most nodes that lost it never missed it before: its system told them that nobody listens any more. */
+/**
+ * Most nodes that lost it never missed it before: its system told them that nobody listens any
+ * more.
+ */
 function isKilled(node: NodeLog, records: readonly RecordLine[]): boolean {
   return about(node, records, 'exit').length > 2 * about(node, records, 'evasive').length
 }
@@ -124,8 +130,8 @@ function about(
 }
 
 /**
- * Whether a whole group was cut off, or one connection. A partition interrupts at least one connection for each other node, all
- * at once.
+ * Whether a whole group was cut off, or one connection. A partition interrupts at least one
+ * connection for each other node, all at once.
  */
 function cutOf(quiet: readonly RecordLine[], nodeCount: number): 'partition' | 'link' | undefined {
   const episodes: RecordLine[][] = []
@@ -159,7 +165,10 @@ async function saved(t: Test, lines: readonly LogLine[]): Promise<LogLine[]> {
   return read
 }
 
-/** Drawn power cuts may be over before peers miss the machine, and then they look like a killed program. */
+/**
+ * Drawn power cuts may be over before peers miss the machine, and then they look like a killed
+ * program.
+ */
 const POWER_CUTS = [6_000, 10_000, 20_000, 45_000].map((ms, seat) => {
   return { kind: 'crash', at: 10_000 + 21_300 * seat, ms, machines: [`seat-${seat}`], by: 'power' }
 })

@@ -88,7 +88,10 @@ t.test(
   },
 )
 
-/** Four nodes on each of two subnets, and a router that repeats multicast DNS between them while it is on. */
+/**
+ * Four nodes on each of two subnets, and a router that repeats multicast DNS between them while it
+ * is on.
+ */
 async function twoSubnets(simulation: Simulation) {
   const router = { isOn: true }
   const sockets: MulticastDnsSocket[] = []

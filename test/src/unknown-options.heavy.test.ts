@@ -1,4 +1,7 @@
-/** Each function that takes options gets a misspelt one. The functions of a tab are in test/web/unknown-options.test.ts. */
+/**
+ * Each function that takes options gets a misspelt one. The functions of a tab are in
+ * test/web/unknown-options.test.ts.
+ */
 
 import { Registry } from 'prom-client'
 import t from 'tap'

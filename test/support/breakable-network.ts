@@ -14,7 +14,10 @@ export interface Cut {
   readonly direction: Direction
   /** How many bytes get through in that direction before it breaks. */
   readonly bytes: number
-  /** Whether both sides get a reset (RST). Otherwise they get everything that was forwarded, and an end (FIN). */
+  /**
+   * Whether both sides get a reset (RST). Otherwise they get everything that was forwarded, and an
+   * end (FIN).
+   */
   readonly resets: boolean
 }
 

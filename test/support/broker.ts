@@ -6,7 +6,9 @@ import { matches } from '../../protocol/mqtt/topics.ts'
 const failure = (code, message) => Object.assign(new Error(message), { code })
 
 export class Broker {
-  /** Everything that was published, with `text`, `retain`, `properties` and the client id as `from`. */
+  /**
+   * Everything that was published, with `text`, `retain`, `properties` and the client id as `from`.
+   */
   log = []
   /** If it is set, clients need it. */
   password: string | undefined
@@ -26,11 +28,20 @@ export class Broker {
   sendsForWildcards = true
   /** Whether messages keep their properties. Between two brokers with MQTT 3.1.1, they do not. */
   keepsProperties = true
-  /** While so many packets are on their way to a client, further ones are dropped. mosquitto also drops answers then. */
+  /**
+   * While so many packets are on their way to a client, further ones are dropped. mosquitto also
+   * drops answers then.
+   */
   queueMax = Infinity
-  /** Decides whether a packet to a client is dropped. `kind` is `message`, `stored`, `puback`, `suback` or `unsuback`. */
+  /**
+   * Decides whether a packet to a client is dropped. `kind` is `message`, `stored`, `puback`,
+   * `suback` or `unsuback`.
+   */
   drops = (_packet: { to: string; kind: string; topic: string }) => false
-  /** What clients have sent, as `ID publish TOPIC`, `ID subscribe FILTER` or `ID unsubscribe FILTER`. */
+  /**
+   * What clients have sent, as `ID publish TOPIC`, `ID subscribe FILTER` or
+   * `ID unsubscribe FILTER`.
+   */
   requests: string[] = []
   /** The most messages of QoS 1 that one client had without a confirmation. */
   unconfirmedMax = 0
@@ -122,7 +133,10 @@ export class Broker {
     for (const read of unread) read()
   }
 
-  /** Ends a connection and sends its will, as after a kill or the keepalive. A crash in the simulation does not do that. */
+  /**
+   * Ends a connection and sends its will, as after a kill or the keepalive. A crash in the
+   * simulation does not do that.
+   */
   cut(clientId: string, reasonCode?: number) {
     const client = this.#clients.get(clientId)
     if (client !== undefined) this.#drop(client, { hasWill: true, reasonCode })

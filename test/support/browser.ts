@@ -1,4 +1,7 @@
-/** A real Chromium, and a node that serves pages to it. `LYRE_CHROMIUM` names a browser that is not on the PATH. */
+/**
+ * A real Chromium, and a node that serves pages to it. `LYRE_CHROMIUM` names a browser that is not
+ * on the PATH.
+ */
 
 import { existsSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
@@ -10,7 +13,9 @@ import { createNodes, freePort } from './nodes.ts'
 /** A name of loopback that browsers treat like an address in a LAN: it is no secure context. */
 export const LAN_NAME = 'lyre.test'
 
-/** Starts a browser for one test. Errors of its pages, and requests to other servers, fail the test. */
+/**
+ * Starts a browser for one test. Errors of its pages, and requests to other servers, fail the test.
+ */
 export async function openBrowser(t: Test) {
   const { PATH = '', LYRE_CHROMIUM } = process.env
   const executablePath =

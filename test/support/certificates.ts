@@ -7,7 +7,11 @@ export const NEEDS_OPENSSL = {
   skip: spawnSync('openssl', ['version']).status !== 0 && 'openssl is not installed',
 }
 
-/** Writes a certificate that signs itself. @param hosts as in `DNS:box.test,IP:127.0.0.1`. @returns options of serveWeb(). */
+/**
+ * Writes a certificate that signs itself.
+ * @param hosts as in `DNS:box.test,IP:127.0.0.1`.
+ * @returns options of serveWeb().
+ */
 export function makeCertificate(folder: string, name: string, hosts?: string) {
   const cert = join(folder, `${name}.crt`)
   const certKey = join(folder, `${name}.key`)

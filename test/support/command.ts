@@ -1,5 +1,6 @@
 /**
- * The `lyre` command, called in this process with a simulated network or on loopback, or as a process. It ends with the test.
+ * The `lyre` command, called in this process with a simulated network or on loopback, or as a
+ * process. It ends with the test.
  */
 
 import { type ChildProcess, spawn } from 'node:child_process'
@@ -19,7 +20,8 @@ import { Child } from './child.ts'
 import { Heard } from './heard.ts'
 import { freePort } from './nodes.ts'
 
-// The person who runs the tests may have a network key, which commands would use. Shells and browsers write to this folder.
+// The person who runs the tests may have a network key, which commands would use. Shells and
+// browsers write to this folder.
 const CONFIG = mkdtempSync(join(tmpdir(), 'lyre-config-'))
 Object.assign(process.env, { XDG_CONFIG_HOME: CONFIG })
 process.on('exit', () => rmSync(CONFIG, { recursive: true, force: true, maxRetries: 3 }))
@@ -99,9 +101,10 @@ export function startWithOutput(
 }
 
 /**
- * Starts `lyre ARGUMENTS` on a terminal with this many columns, created by `script` of util-linux. Its first output is the
- * path of the terminal.
- * @param options `told`: whether the command gets a SIGHUP when its terminal closes, as the leader of a session does.
+ * Starts `lyre ARGUMENTS` on a terminal with this many columns, created by `script` of util-linux.
+ * Its first output is the path of the terminal.
+ * @param options `told`: whether the command gets a SIGHUP when its terminal closes, as the leader
+ *   of a session does.
  */
 export function startOnTerminal(
   t: Pick<Test, 'teardown'>,
@@ -142,7 +145,10 @@ export async function network(): Promise<string[]> {
 
 /** The surroundings of a called command, besides its arguments. */
 export interface Given {
-  /** The simulated network. By default the command uses the real one, which a test keeps on loopback. */
+  /**
+   * The simulated network. By default the command uses the real one, which a test keeps on
+   * loopback.
+   */
   readonly simulation?: Simulation
   /** Another clock for the real network. */
   readonly network?: Network
@@ -153,7 +159,10 @@ export interface Given {
   readonly variables?: Readonly<Record<string, string>>
 }
 
-/** Calls `lyre ARGUMENTS` in this process, with the streams, signals and exit code of a child process. */
+/**
+ * Calls `lyre ARGUMENTS` in this process, with the streams, signals and exit code of a child
+ * process.
+ */
 class CalledProcess extends EventEmitter {
   readonly stdin = new PassThrough()
   readonly stdout = new PassThrough()
@@ -187,7 +196,10 @@ class CalledProcess extends EventEmitter {
   }
 }
 
-/** Advances virtual time until the command has ended. The subcommand is loaded in real time, before it creates its node. */
+/**
+ * Advances virtual time until the command has ended. The subcommand is loaded in real time, before
+ * it creates its node.
+ */
 async function callIn(
   simulation: Simulation,
   args: readonly string[],

@@ -72,7 +72,9 @@ export function commandOf(mechanism: Mechanism): Command {
   return command
 }
 
-/** Passes commands until both sides wait. `change` may change each of them, and is told its name. */
+/**
+ * Passes commands until both sides wait. `change` may change each of them, and is told its name.
+ */
 export function shake(
   client: Mechanism,
   server: Mechanism,

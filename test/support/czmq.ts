@@ -1,4 +1,7 @@
-/** The zgossip actor of czmq as a process: a small C program (test/interop/gossip.c), compiled if possible. */
+/**
+ * The zgossip actor of czmq as a process: a small C program (test/interop/gossip.c), compiled if
+ * possible.
+ */
 
 import { execFileSync } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
@@ -9,7 +12,10 @@ import type { Test } from 'tap'
 
 const SOURCE = fileURLToPath(new URL('../interop/gossip.c', import.meta.url))
 
-/** Compiles the program for a test. @returns its path; undefined without a compiler or czmq. */
+/**
+ * Compiles the program for a test.
+ * @returns its path; undefined without a compiler or czmq.
+ */
 export function compileGossip(t: Pick<Test, 'teardown'>): string | undefined {
   const folder = mkdtempSync(join(tmpdir(), 'lyre-gossip-'))
   t.teardown(() => rmSync(folder, { recursive: true }))

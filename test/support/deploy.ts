@@ -3,7 +3,10 @@
 import { Simulation } from '../../sim/index.ts'
 import { deploy, deployBack, publish, updates } from '../../src/libraries/files/index.ts'
 
-/** The trial fails if `app/main` has "broken" or "not NAME", and the check fails 15 s after a start if it has "dies". */
+/**
+ * The trial fails if `app/main` has "broken" or "not NAME", and the check fails 15 s after a start
+ * if it has "dies".
+ */
 export async function createSite(names, { seed = 1 } = {}) {
   const simulation = new Simulation({ seed })
   const networkKey = await simulation.createNetworkKey()
@@ -63,7 +66,10 @@ export async function createSite(names, { seed = 1 } = {}) {
       }
       return lyre
     },
-    /** Deploys from a new laptop, which then leaves. Without files, it goes back. @returns the rollout, or the error. */
+    /**
+     * Deploys from a new laptop, which then leaves. Without files, it goes back.
+     * @returns the rollout, or the error.
+     */
     async deploy(files, more = {}) {
       const lyre = await site.laptop(files)
       const options = { probationMs: 0, waitMs: 60_000, ...more }
@@ -75,7 +81,10 @@ export async function createSite(names, { seed = 1 } = {}) {
       await simulation.runUntil(lyre.stop())
       return result
     },
-    /** Shares from a node that is always called `ada`. @returns that node, which stays. */
+    /**
+     * Shares from a node that is always called `ada`.
+     * @returns that node, which stays.
+     */
     async share(text, clockErrorMs = 0) {
       const lyre = await site.node('ada')
       simulation.setWallClock(lyre, clockErrorMs)

@@ -1,4 +1,7 @@
-/** A network with a key for each device, whose machines are admitted without a pairing. It works in a simulation and on this machine. */
+/**
+ * A network with a key for each device, whose machines are admitted without a pairing. It works in
+ * a simulation and on this machine.
+ */
 
 import { toHex } from '../../protocol/base/bytes.ts'
 import type { Right } from '../../protocol/devices/rights.ts'
@@ -33,7 +36,10 @@ export function simulatedDevices(simulation: Simulation, { enforce = true } = {}
   return found({ hostOf, keyPathOf: () => '/etc/lyre/network.key', createLyre: create }, enforce)
 }
 
-/** Each device has a folder with its name in `folder`. Pass `interface` and `beaconPort` to its nodes. */
+/**
+ * Each device has a folder with its name in `folder`. Pass `interface` and `beaconPort` to its
+ * nodes.
+ */
 export function realDevices(folder: string, { enforce = true } = {}) {
   const keyPathOf = (machine: string) => `${folder}/${machine}/network.key`
   return found(
@@ -65,7 +71,10 @@ async function found(machines: Machines, enforce: boolean) {
     hostOf,
     /** Gives a machine only the network key. */
     giveKey,
-    /** Admits a machine, which gets the list as it is now. @returns its id. */
+    /**
+     * Admits a machine, which gets the list as it is now.
+     * @returns its id.
+     */
     admit(
       name: string,
       { roles = [] as string[], nodes = [] as string[], replace = false } = {},
@@ -84,7 +93,10 @@ async function found(machines: Machines, enforce: boolean) {
       writeDeviceKey(hostOf(name).storage, path, { ...pair, network })
       return toHex(pair.publicKey)
     },
-    /** Changes the list on the disk of the laptop. For running nodes, use devices() with a node of the laptop. */
+    /**
+     * Changes the list on the disk of the laptop. For running nodes, use devices() with a node of
+     * the laptop.
+     */
     allow: (role: string, right: Right, pattern = '*') => editor.allow(role, right, pattern),
     disallow: (role: string, right: Right, pattern = '*') => editor.disallow(role, right, pattern),
     /** Creates a node on a machine. By default it has the name of the machine. */

@@ -8,7 +8,10 @@ import type { Session } from './webdriver.ts'
 /** The key Enter, in a text that is typed. */
 export const ENTER = '\uE007'
 
-/** Starts a browser. @returns a function that opens a page. Only the latest page can be used. */
+/**
+ * Starts a browser.
+ * @returns a function that opens a page. Only the latest page can be used.
+ */
 export async function driveBrowser(
   t: Pick<Test, 'teardown'>,
   { start, type }: (typeof OTHER_BROWSERS)[keyof typeof OTHER_BROWSERS],
@@ -38,7 +41,10 @@ export class DrivenTab {
     return this.#session('ExecuteScript', { script, args })
   }
 
-  /** Waits for a visible element that matches the selector and has the text. @returns its id. */
+  /**
+   * Waits for a visible element that matches the selector and has the text.
+   * @returns its id.
+   */
   async find(selector: string, text = ''): Promise<string> {
     const search = `[...document.querySelectorAll(args[0])]
       .find((element) => element.getClientRects().length > 0 && element.textContent.includes(args[1])) ?? null`

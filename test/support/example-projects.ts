@@ -32,7 +32,10 @@ export function copyExample(name: 'greenhouse' | 'starter', folder: string): str
   return join(folder, 'lyre.jsonc')
 }
 
-/** Builds a copy without tsc, which takes seconds. @returns its project file. */
+/**
+ * Builds a copy without tsc, which takes seconds.
+ * @returns its project file.
+ */
 export function compileGreenhouse(): string {
   const folder = mkdtempSync(join(tmpdir(), 'lyre-greenhouse-'))
   process.once('exit', () => rmSync(folder, { recursive: true }))

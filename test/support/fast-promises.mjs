@@ -1,7 +1,8 @@
 /**
- * tap follows each promise with an asynchronous hook, only to give an uncaught error to the test that caused it. That takes up to a
- * third of the time of a long simulation, so their files run without the hook. An uncaught error then ends the process of the
- * file with its stack, and the file fails. This module has to load before tap.
+ * tap follows each promise with an asynchronous hook, only to give an uncaught error to the test
+ * that caused it. That takes up to a third of the time of a long simulation, so their files run
+ * without the hook. An uncaught error then ends the process of the file with its stack, and the
+ * file fails. This module has to load before tap.
  */
 
 import hooks from 'node:async_hooks'

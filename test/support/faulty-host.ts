@@ -1,4 +1,7 @@
-/** A simulated host with two faults that the simulator lacks: connections that break for one side only, and addresses that cannot be dialled. */
+/**
+ * A simulated host with two faults that the simulator lacks: connections that break for one side
+ * only, and addresses that cannot be dialled.
+ */
 
 import type { Clock, Host, Stream, StreamHandlers } from '../../src/host/host.ts'
 

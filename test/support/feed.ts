@@ -1,6 +1,7 @@
 /**
- * Three ways to split a stream: a decoder must give the same result however TCP splits the bytes. Every chunk
- * is an array of its own, so that no decoder works only because two chunks share memory.
+ * Three ways to split a stream: a decoder must give the same result however TCP splits the bytes.
+ * Every chunk is an array of its own, so that no decoder works only because two chunks share
+ * memory.
  */
 
 export type ThreeFeeds<T> = {
@@ -8,7 +9,9 @@ export type ThreeFeeds<T> = {
   readonly whole: T
   /** One chunk for each byte. */
   readonly byOctet: T
-  /** All bytes, then the tail in the same chunk: the beginning of the next message on the stream. */
+  /**
+   * All bytes, then the tail in the same chunk: the beginning of the next message on the stream.
+   */
   readonly withTail: T
 }
 

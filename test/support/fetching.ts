@@ -10,7 +10,10 @@ export async function firstOffer(lyre: Lyre, group: string): Promise<Offer> {
   return offer
 }
 
-/** Fetches the first offer into a new folder, as `lyre fetch` does. @returns false if its holders have left or moved on. */
+/**
+ * Fetches the first offer into a new folder, as `lyre fetch` does.
+ * @returns false if its holders have left or moved on.
+ */
 export async function fetchOnce(lyre: Lyre, group: string): Promise<boolean> {
   const offer = await firstOffer(lyre, group)
   try {

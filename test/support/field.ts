@@ -1,7 +1,8 @@
 /**
- * Four faults of ordinary networks, for any random scenario: two machines that cannot reach each other while all others can, a machine
- * that nobody can dial, processes that compute for seconds, and many short-lived visitors. They have their own random numbers, and a
- * scenario that plays without them keeps its runs.
+ * Four faults of ordinary networks, for any random scenario: two machines that cannot reach each
+ * other while all others can, a machine that nobody can dial, processes that compute for seconds,
+ * and many short-lived visitors. They have their own random numbers, and a scenario that plays
+ * without them keeps its runs.
  */
 
 import type { Test } from 'tap'
@@ -49,7 +50,8 @@ export interface FieldOptions {
   /** The options of a visitor's node. */
   readonly visitor?: (machine: string) => LyreOptions
   /**
-   * Uses the library with a node that is not started yet. An error fails the run, unless the visitor was ended before.
+   * Uses the library with a node that is not started yet. An error fails the run, unless the
+   * visitor was ended before.
    * @param signal aborted when its process has ended.
    * @returns whether the library did what the visitor came for.
    */
@@ -87,7 +89,10 @@ export class Field {
     }
   }
 
-  /** No further visitor comes, and no process begins to compute. The firewall stays, and in half of the runs the pair stays apart. */
+  /**
+   * No further visitor comes, and no process begins to compute. The firewall stays, and in half of
+   * the runs the pair stays apart.
+   */
   calm(): void {
     this.#isCalm = true
     if (!this.#staysApart) this.reconnect()
@@ -130,7 +135,10 @@ export class Field {
     })
   }
 
-  /** A firewall drops or rejects all dials to one machine, and at times also to a laptop that visits. Their own dials pass. */
+  /**
+   * A firewall drops or rejects all dials to one machine, and at times also to a laptop that
+   * visits. Their own dials pass.
+   */
   #blockDials({ machines }: FieldOptions, random: Random): void {
     const names = [random.pick(machines), ...VISITORS.slice(0, random.below(2))]
     const detour = random.chance(0.5) ? { address: NOWHERE } : { port: CLOSED_PORT }
@@ -152,7 +160,10 @@ export class Field {
     this.#simulation.observe({ fault: ({ fault }) => fault.type === 'create' && guard(fault.node) })
   }
 
-  /** A process begins to compute in the handler of its next event, so its answers wait too. An idle one begins after a second. */
+  /**
+   * A process begins to compute in the handler of its next event, so its answers wait too. An idle
+   * one begins after a second.
+   */
   async #keepBusy({ machines, stormMs }: FieldOptions, random: Random): Promise<void> {
     const simulation = this.#simulation
     const machine = random.pick(machines)
@@ -204,7 +215,10 @@ export class Field {
   }
 }
 
-/** Like playSeeds(), with the faults of each seed. Unless `LYRE_SEEDS` names only a few, it asserts that each fault had an effect. */
+/**
+ * Like playSeeds(), with the faults of each seed. Unless `LYRE_SEEDS` names only a few, it asserts
+ * that each fault had an effect.
+ */
 export async function playInField(
   t: Pick<Test, 'pass' | 'fail' | 'ok'>,
   seeds: readonly number[],
@@ -222,12 +236,18 @@ export async function playInField(
   t.ok(isComplete, `each fault had an effect: ${JSON.stringify(sums)}`)
 }
 
-/** The function of a scenario gets `field` only from failureInField(), and calls it after it has added its programs. */
+/**
+ * The function of a scenario gets `field` only from failureInField(), and calls it after it has
+ * added its programs.
+ */
 export interface FieldTools extends ScenarioTools {
   field?(options: Omit<FieldOptions, 'stormMs'>): Field
 }
 
-/** Runs a scenario under its own faults and those of the field. @returns what has failed, if anything. */
+/**
+ * Runs a scenario under its own faults and those of the field.
+ * @returns what has failed, if anything.
+ */
 export async function failureInField(
   { define, options }: Scenario,
   { seed, field, calmMs }: { seed: number; field: Field; calmMs?: number },

@@ -1,4 +1,7 @@
-/** Simulates other file systems: functions of node:fs that behave like theirs until the end of the test. */
+/**
+ * Simulates other file systems: functions of node:fs that behave like theirs until the end of the
+ * test.
+ */
 
 import fs from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'

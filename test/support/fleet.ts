@@ -1,4 +1,7 @@
-/** A simulated network whose nodes have something for each list, and the questions that a new node can ask about it. */
+/**
+ * A simulated network whose nodes have something for each list, and the questions that a new node
+ * can ask about it.
+ */
 
 import { Simulation } from '../../sim/index.ts'
 import { findFeeds, openFeed } from '../../src/libraries/feeds/index.ts'

@@ -1,4 +1,6 @@
-/** The folders of tests. supervisor.ts removes them when all that their test has started has ended. */
+/**
+ * The folders of tests. supervisor.ts removes them when all that their test has started has ended.
+ */
 
 import { existsSync, mkdtempSync, realpathSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
@@ -8,10 +10,14 @@ import { memoryOf } from '../../src/host/system/memory-file-systems.ts'
 
 const folders = new WeakMap<object, string[]>()
 
-// Nodes report a state folder that is in memory, as /tmp is on many systems. /var/tmp has to survive a reboot.
+// Nodes report a state folder that is in memory, as /tmp is on many systems. /var/tmp has to
+// survive a reboot.
 if (memoryOf(tmpdir()) && existsSync('/var/tmp')) Object.assign(process.env, { TMPDIR: '/var/tmp' })
 
-/** An empty folder. Unlike `t.testdir()`, it is a new one at each call, and lies outside of the project. */
+/**
+ * An empty folder. Unlike `t.testdir()`, it is a new one at each call, and lies outside of the
+ * project.
+ */
 export function newFolder(t: object): string {
   return removeAfter(t, realpathSync(mkdtempSync(join(tmpdir(), 'lyre-'))))
 }

@@ -4,7 +4,10 @@ import fs from 'node:fs'
 import type { Test } from 'tap'
 import { failure, replaceFiles } from './files.ts'
 
-/** Until the end of the test, a write at a position is cut at this size of the file, and the next one fails. */
+/**
+ * Until the end of the test, a write at a position is cut at this size of the file, and the next
+ * one fails.
+ */
 export function limitFiles(t: Pick<Test, 'teardown'>, bytesMax: number): void {
   const { writeSync } = fs
   const limited = (file, bytes, offset, length, position) => {

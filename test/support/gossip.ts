@@ -1,4 +1,7 @@
-/** Gossip in memory: our tables, and hubs that behave as czmq's was observed to do. Time is a number. */
+/**
+ * Gossip in memory: our tables, and hubs that behave as czmq's was observed to do. Time is a
+ * number.
+ */
 
 import { decodeGossip, encodeGossip, type GossipMessage } from '../../protocol/discovery/gossip.ts'
 import {
@@ -86,7 +89,10 @@ export class TableMember implements Member {
   }
 }
 
-/** A hub of czmq: it has no leases, never forgets a tuple, forgets a client after a quiet second, and believes the last value. */
+/**
+ * A hub of czmq: it has no leases, never forgets a tuple, forgets a client after a quiet second,
+ * and believes the last value.
+ */
 export class CzmqMember implements Member {
   readonly tuples = new Map<string, string>()
   readonly #circle: Circle

@@ -102,7 +102,9 @@ export function deedsOf(
   }: {
     readonly now: number
     readonly stalled?: ReadonlySet<ConnectionId>
-    /** Connections whose messages are kept, as a mesh does for peers that can continue a contact. */
+    /**
+     * Connections whose messages are kept, as a mesh does for peers that can continue a contact.
+     */
     readonly tokens?: ReadonlyMap<ConnectionId, ContactToken>
   },
 ): Deed[] {
@@ -124,7 +126,10 @@ export function deedsOf(
   return deeds
 }
 
-/** An effect as one line: `dial 1 tcp://10.0.0.1:49152`, `send 1 hello 1`, `close -1`, `join p1 CHAT`. */
+/**
+ * An effect as one line: `dial 1 tcp://10.0.0.1:49152`, `send 1 hello 1`, `close -1`,
+ * `join p1 CHAT`.
+ */
 export function line(effect: Deed): string {
   switch (effect.type) {
     case 'dial':
@@ -163,7 +168,10 @@ function event(given: PeerEvent): string {
   return words.join(' ')
 }
 
-/** A started Harmony with its own time. Its methods return effects as lines, without traces and measurements. */
+/**
+ * A started Harmony with its own time. Its methods return effects as lines, without traces and
+ * measurements.
+ */
 export class Machine {
   now = 0
   readonly harmony: Harmony
@@ -272,7 +280,10 @@ export class Machine {
     return lines
   }
 
-  /** Peer `n` enters in the same way, and is a Lyre node that can continue its contact. By default, it is an earlier version. */
+  /**
+   * Peer `n` enters in the same way, and is a Lyre node that can continue its contact. By default,
+   * it is an earlier version.
+   */
   enterLyre(
     peer: number,
     hello: Partial<Hello> = {},

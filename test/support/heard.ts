@@ -1,8 +1,11 @@
-/** Waiting for events instead of for time. Each wait has a limit, and its error lists the events that came instead. */
+/**
+ * Waiting for events instead of for time. Each wait has a limit, and its error lists the events
+ * that came instead.
+ */
 
 /**
- * Long enough for a busy machine, so a test that reaches it has failed. With 40 processes on two processors, a process needs
- * 20 s until its first output.
+ * Long enough for a busy machine, so a test that reaches it has failed. With 40 processes on two
+ * processors, a process needs 20 s until its first output.
  */
 const BOUND_MS = 60_000
 

@@ -1,7 +1,8 @@
 /**
- * Properties, checked by fast-check, with one TAP line each. A failure shows how to repeat it: the seed, the
- * path and the smallest counterexample. `LYRE_SEED=7 npm test` repeats a run, `LYRE_RUNS=10000` runs
- * longer. Each run draws a fresh seed, except in CI, where no commit should depend on chance.
+ * Properties, checked by fast-check, with one TAP line each. A failure shows how to repeat it: the
+ * seed, the path and the smallest counterexample. `LYRE_SEED=7 npm test` repeats a run,
+ * `LYRE_RUNS=10000` runs longer. Each run draws a fresh seed, except in CI, where no commit should
+ * depend on chance.
  */
 
 import {
@@ -18,8 +19,8 @@ const RUNS_DEFAULT = 200
 const SEED_OF_CI = 1
 
 /**
- * Asserts that `holder` accepts all values of `arbitrary`. It rejects a value by returning false or throwing,
- * and any other result is accepted. `name` is a sentence, as for any other test.
+ * Asserts that `holder` accepts all values of `arbitrary`. It rejects a value by returning false or
+ * throwing, and any other result is accepted. `name` is a sentence, as for any other test.
  */
 export function holds<T>(
   t: Pick<Test, 'pass' | 'fail'>,

@@ -1,4 +1,7 @@
-/** An installer on a simulated machine, which gets its versions from the test in place of an updater. */
+/**
+ * An installer on a simulated machine, which gets its versions from the test in place of an
+ * updater.
+ */
 
 import { createHash } from 'node:crypto'
 import { Simulation } from '../../sim/index.ts'
@@ -13,7 +16,10 @@ import { VersionStore } from '../../src/libraries/updates/machine/version-store.
 
 export const hash = (bytes) => new Uint8Array(createHash('sha256').update(bytes).digest())
 
-/** The offer of a publisher that knows the current version. With `data`, a list or `{ data, notData }`, it is a new deploy. */
+/**
+ * The offer of a publisher that knows the current version. With `data`, a list or
+ * `{ data, notData }`, it is a new deploy.
+ */
 function laterThan({ current }, value, data) {
   const at = Math.max(value.at, (current?.at ?? 0) + 1)
   const mark = at.toString(16).padStart(16, '0')
@@ -90,7 +96,10 @@ export async function createMachine({ seed = 1, home = '.lyre-0123abcd', ...opti
       const { pending } = installer.state
       if (pending !== undefined) await run(installer.resume(pending))
     },
-    /** Publishes these texts. @returns the key and the value of the offer. */
+    /**
+     * Publishes these texts.
+     * @returns the key and the value of the offer.
+     */
     async publish(files) {
       const folder = `/${++count}`
       for (const [name, text] of Object.entries(files)) {

@@ -1,4 +1,7 @@
-/** One end of a ZMTP connection: our ZmtpConnection over a socket. Tests can read its events, and send invalid data. */
+/**
+ * One end of a ZMTP connection: our ZmtpConnection over a socket. Tests can read its events, and
+ * send invalid data.
+ */
 
 import { once } from 'node:events'
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'

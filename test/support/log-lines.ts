@@ -5,7 +5,10 @@ import { EPOCH, NODE } from './log.ts'
 
 type RecordLine = Extract<LogLine, { event: 'record' }>
 
-/** A record with this sequence. Its time is that many milliseconds after EPOCH, and its text is the sequence. */
+/**
+ * A record with this sequence. Its time is that many milliseconds after EPOCH, and its text is the
+ * sequence.
+ */
 export function recordLine(
   sequence: number,
   record: Partial<LogLineRecord> = {},

@@ -1,4 +1,7 @@
-/** Logs on a simulated machine: senders and receivers with their own timers, and plain ZMTP connections. */
+/**
+ * Logs on a simulated machine: senders and receivers with their own timers, and plain ZMTP
+ * connections.
+ */
 
 import type { CollectedEvent } from '../../protocol/index.ts'
 import type { Host } from '../../src/host/host.ts'

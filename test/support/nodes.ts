@@ -74,12 +74,16 @@ export async function createNodes<const Names extends readonly string[]>(
   return nodes as unknown as { [Index in keyof Names]: Node }
 }
 
-/** Tests draw their ports from this range. The next one of the same size has the locks, and also ends below the ephemeral ports. */
+/**
+ * Tests draw their ports from this range. The next one of the same size has the locks, and also
+ * ends below the ephemeral ports.
+ */
 const PORTS = { first: 12_000, count: 10_000 }
 
 /**
- * A port that is free for UDP and TCP. No other test gets it while this process lives, also not in another run: it would be free
- * until its first use, and nodes that share a beacon port find each other.
+ * A port that is free for UDP and TCP. No other test gets it while this process lives, also not in
+ * another run: it would be free until its first use, and nodes that share a beacon port find each
+ * other.
  */
 export async function freePort(): Promise<number> {
   for (;;) {

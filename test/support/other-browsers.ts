@@ -1,4 +1,7 @@
-/** Firefox and WebKitGTK as Debian has them. Playwright drives only its own builds of these, so they are driven by WebDriver. */
+/**
+ * Firefox and WebKitGTK as Debian has them. Playwright drives only its own builds of these, so they
+ * are driven by WebDriver.
+ */
 
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -123,7 +126,10 @@ async function freeTcpPort(): Promise<number> {
   return port
 }
 
-/** Functions that start a browser for a test, and the kind of window that it opens for a page. A second tab of WebKitGTK is not drawn. */
+/**
+ * Functions that start a browser for a test, and the kind of window that it opens for a page. A
+ * second tab of WebKitGTK is not drawn.
+ */
 export const OTHER_BROWSERS = {
   Firefox: { start: startFirefox, type: 'tab' },
   WebKit: { start: startWebKit, type: 'window' },

@@ -1,4 +1,7 @@
-/** Helpers for tests of the patterns of sockets. A message is written as its frames with `|` between them. */
+/**
+ * Helpers for tests of the patterns of sockets. A message is written as its frames with `|` between
+ * them.
+ */
 
 import type { PatternOptions } from '../../protocol/sockets/pattern.ts'
 import type { Frames, Pipe } from '../../protocol/sockets/pipe.ts'

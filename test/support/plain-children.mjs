@@ -1,6 +1,7 @@
 /**
- * .taprc loads this before each file of tests, so that child processes and threads start as they do for users. With the hooks of
- * tap, each would start up to seconds later, read all source maps, and write to .tap/.
+ * .taprc loads this before each file of tests, so that child processes and threads start as they do
+ * for users. With the hooks of tap, each would start up to seconds later, read all source maps, and
+ * write to .tap/.
  */
 
 import { syncBuiltinESMExports } from 'node:module'
@@ -14,7 +15,8 @@ import 'tap'
 processOnSpawn.removeAllListeners()
 delete process.env.NODE_OPTIONS
 
-// The flags of this process load the hooks and the compilers. Subcommands pass them to their children, and a thread would inherit them.
+// The flags of this process load the hooks and the compilers. Subcommands pass them to their
+// children, and a thread would inherit them.
 process.execArgv = []
 threads.Worker = class extends threads.Worker {
   constructor(file, options) {
@@ -23,6 +25,9 @@ threads.Worker = class extends threads.Worker {
 }
 syncBuiltinESMExports()
 
-/** Node.js reads these certificates at each start, which can take longer than all else. Only npm needs them. */
+/**
+ * Node.js reads these certificates at each start, which can take longer than all else. Only npm
+ * needs them.
+ */
 export const { NODE_EXTRA_CA_CERTS } = process.env
 delete process.env.NODE_EXTRA_CA_CERTS

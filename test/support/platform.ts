@@ -1,4 +1,7 @@
-/** What differs between the systems on which the tests run. A `NEEDS_` value is the options of a test that is skipped elsewhere. */
+/**
+ * What differs between the systems on which the tests run. A `NEEDS_` value is the options of a
+ * test that is skipped elsewhere.
+ */
 
 import { lstatSync, mkdtempSync, rmSync, statSync, symlinkSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -34,7 +37,10 @@ export const LOOPBACK_BROADCAST = /darwin|bsd/.test(process.platform)
 /** Where nodes on loopback send their beacons. */
 export const LOOPBACK_BEACONS = LOOPBACK_BROADCAST ?? BEACON_MULTICAST
 
-/** Matches the error code of a socket that wants to share a UDP port which another socket holds alone. */
+/**
+ * Matches the error code of a socket that wants to share a UDP port which another socket holds
+ * alone.
+ */
 export const PORT_NOT_SHARED = IS_WINDOWS ? /EACCES|EADDRINUSE/ : /EADDRINUSE/
 
 /** Asserts that only its owner can read and write the file. */

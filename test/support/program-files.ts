@@ -3,7 +3,11 @@ import { dirname, join } from 'node:path'
 import { newFolder } from './folders.ts'
 import { play } from './scenarios.ts'
 
-/** Writes a project. @param files a text stands for `main.mjs`. @returns the path of the first file. */
+/**
+ * Writes a project.
+ * @param files a text stands for `main.mjs`.
+ * @returns the path of the first file.
+ */
 export function writeProject(t, files) {
   const folder = newFolder(t)
   const all = typeof files === 'string' ? { 'main.mjs': files } : files
@@ -16,7 +20,8 @@ export function writeProject(t, files) {
 
 /**
  * Runs a file as the program `ada`.
- * @param options those of the program, and `schedule` with the faults. `more` gets the tools of the scenario and the program.
+ * @param options those of the program, and `schedule` with the faults. `more` gets the tools of the
+ *   scenario and the program.
  * @returns the verdict, with the copy and its output.
  */
 export async function playFile(file, { schedule = [], more = () => {}, ...options } = {}) {

@@ -1,4 +1,7 @@
-/** Plain ZMTP connections on a simulated machine, which send what a test wants, and a host that records dials. */
+/**
+ * Plain ZMTP connections on a simulated machine, which send what a test wants, and a host that
+ * records dials.
+ */
 
 import type { Test } from 'tap'
 import type { SocketType } from '../../protocol/index.ts'

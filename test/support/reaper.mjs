@@ -1,6 +1,7 @@
 /**
- * A process that kills the children of a file of tests, and their descendants, when that file's process has ended in any way.
- * It reads a line `+PID` for each child that starts, and `-PID` for each that ends.
+ * A process that kills the children of a file of tests, and their descendants, when that file's
+ * process has ended in any way. It reads a line `+PID` for each child that starts, and `-PID` for
+ * each that ends.
  */
 
 import { spawnSync } from 'node:child_process'

@@ -10,7 +10,10 @@ export interface Relay {
   readonly mailboxPort: number
   /** The endpoint to which others connect. The node has to `advertise` it. */
   readonly endpoint: string
-  /** Closes all forwarded connections. @returns their number. */
+  /**
+   * Closes all forwarded connections.
+   * @returns their number.
+   */
   cut(): number
   /** Everything that it has forwarded, in both directions. */
   readonly heard: Buffer

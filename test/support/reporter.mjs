@@ -1,11 +1,15 @@
 /**
- * The reporter of .taprc: TAP without the assertions that passed. It leaves a line for each process, the failures, what tests print,
- * and the totals. tap's own reporters draw the screen again for each assertion, also where there is no terminal.
+ * The reporter of .taprc: TAP without the assertions that passed. It leaves a line for each
+ * process, the failures, what tests print, and the totals. tap's own reporters draw the screen
+ * again for each assertion, also where there is no terminal.
  */
 
 import { Transform } from 'node:stream'
 
-/** Lines of TAP that report no problem. The results and totals of the whole run are not indented, so they stay. */
+/**
+ * Lines of TAP that report no problem. The results and totals of the whole run are not indented, so
+ * they stay.
+ */
 const ROUTINE = /^(\s*|TAP version \d+|\s*\d+\.\.\d+.*|\s*# Subtest.*|\s+(ok \d+|#).*)$/
 
 // biome-ignore lint/style/noDefaultExport: tap loads the default export.

@@ -1,4 +1,6 @@
-/** A simulated network with a key for each device, whose owner changes the list while programs run. */
+/**
+ * A simulated network with a key for each device, whose owner changes the list while programs run.
+ */
 
 import type { Test } from 'tap'
 import { Simulation } from '../../sim/index.ts'

@@ -1,6 +1,7 @@
 /**
- * Knows which test has started each thing that keeps the process alive: sockets, servers, children, threads, watchers, timers, and
- * calls of the file system. A thing belongs to the test in whose asynchronous context it was created, also if tests run in parallel.
+ * Knows which test has started each thing that keeps the process alive: sockets, servers, children,
+ * threads, watchers, timers, and calls of the file system. A thing belongs to the test in whose
+ * asynchronous context it was created, also if tests run in parallel.
  */
 
 import { AsyncResource, createHook, executionAsyncResource } from 'node:async_hooks'
@@ -24,14 +25,18 @@ const KINDS = new Map([
   ['Immediate', 'an immediate'],
 ])
 
-/** A longer timer is not waited for, because it would slow down the tests, and no test would fail. */
+/**
+ * A longer timer is not waited for, because it would slow down the tests, and no test would fail.
+ */
 const SHORT_TIMER_MS = 1_000
 
 const OWNER = Symbol('owner')
 
 interface Resource {
   [OWNER]?: object | undefined
-  /** Calls of the file system have none. It is false after `unref()`, and undefined after the close. */
+  /**
+   * Calls of the file system have none. It is false after `unref()`, and undefined after the close.
+   */
   hasRef?(): boolean | undefined
   /** The length of a timer. It is -1 after `clearTimeout()`. */
   _idleTimeout?: number
@@ -59,7 +64,8 @@ export const tracking = createHook({
     const kind = KINDS.get(type)
     // The virtual timers of scenarios have the same type as real ones.
     if (kind === undefined || resource instanceof AsyncResource) return
-    // Simulations create many immediates, and a stack is expensive. One that is left was created while `leftRunning()` waited.
+    // Simulations create many immediates, and a stack is expensive. One that is left was created
+    // while `leftRunning()` waited.
     const hasOrigin = type !== 'Immediate' || waitingCount > 0
     things.set(id, { kind, resource, origin: hasOrigin ? captureOrigin() : {} })
   },
@@ -74,7 +80,8 @@ export function assign(context: object, owner: object): void {
 }
 
 /**
- * Waits until the things of some owners have ended, because a close takes some turns. Call it in a context of another owner.
+ * Waits until the things of some owners have ended, because a close takes some turns. Call it in a
+ * context of another owner.
  * @returns the things that still run, each with the place that started it.
  */
 export async function leftRunning(
@@ -84,7 +91,8 @@ export async function leftRunning(
   const deadline = performance.now() + boundMs
   waitingCount++
   for (;;) {
-    // The callbacks of promises may start more, and Node.js reports the end of a thing before the next immediate.
+    // The callbacks of promises may start more, and Node.js reports the end of a thing before the
+    // next immediate.
     await setImmediate()
     const left = [...things.values()].filter(
       ({ resource }) => isWanted(resource[OWNER]) && isAlive(resource),

@@ -9,7 +9,10 @@ const SIM = new URL('../../dist/sim/index.mjs', import.meta.url).href
 /** A check that two crashes of one machine break. */
 export const RESTARTS = "always('one restart', () => nodes.running.every((node) => node < 2))"
 
-/** Writes a scenario of two nodes, with code in its module, in its program and as its checks. @returns its path. */
+/**
+ * Writes a scenario of two nodes, with code in its module, in its program and as its checks.
+ * @returns its path.
+ */
 export function scenarioFile(t, { top = '', main = '', checks = "always('true', () => true)" }) {
   const file = join(newFolder(t), 'scenario.mjs')
   const text = `import { check, scenario } from '${SIM}'

@@ -6,7 +6,10 @@ export function play(define, schedule = [], { watch = {}, seed = 1, calmMs = 10_
   return runScenario(scenario(define), { seed, stormMs: 0, calmMs, schedule }, watch)
 }
 
-/** Runs a scenario under the faults that a seed draws. @returns what has failed, if anything. */
+/**
+ * Runs a scenario under the faults that a seed draws.
+ * @returns what has failed, if anything.
+ */
 export async function failureOf(played, seed) {
   return (await runScenario(played, planScenario(played, { seed }))).failure
 }
@@ -20,7 +23,10 @@ export async function findFailure(played, last) {
   return undefined
 }
 
-/** Runs one program called `ada`. @returns the verdict. */
+/**
+ * Runs one program called `ada`.
+ * @returns the verdict.
+ */
 export function playProgram(main, schedule = [], options = {}) {
   const define = ({ program, always }) => {
     program('ada', main)
@@ -43,7 +49,10 @@ export function fault(kind, at, ms, more = {}) {
   return { ...how, at, ms, machines: ['ada'], ...more }
 }
 
-/** Adds the check that each problem ends with its cause. Losses stay, and so does the report of a crash loop. */
+/**
+ * Adds the check that each problem ends with its cause. Losses stay, and so does the report of a
+ * crash loop.
+ */
 export function checkProblemsEnd({ eventually, problems }) {
   const stays = ({ count, code }) => count !== null || code === 'peer-restarting'
   eventually('no problem is left', () => problems().every(stays))

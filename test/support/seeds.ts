@@ -1,6 +1,6 @@
 /**
- * The seeds of random scenarios. Each scenario plays a fixed sample, so that no commit depends on chance. `LYRE_SEEDS=1..2000` plays
- * these seeds in its place, and `LYRE_SEEDS=7` plays one.
+ * The seeds of random scenarios. Each scenario plays a fixed sample, so that no commit depends on
+ * chance. `LYRE_SEEDS=1..2000` plays these seeds in its place, and `LYRE_SEEDS=7` plays one.
  */
 
 import { relative } from 'node:path'
@@ -20,7 +20,8 @@ export function chooseSeeds(sampleSize: number, given = process.env['LYRE_SEEDS'
 
 /**
  * Makes one assertion for each seed, and goes on after a failure.
- * @param play fails by throwing, or by returning what is wrong. Undefined and an empty list mean that nothing is.
+ * @param play fails by throwing, or by returning what is wrong. Undefined and an empty list mean
+ *   that nothing is.
  */
 export async function playSeeds(
   t: Pick<Test, 'pass' | 'fail'>,

@@ -1,4 +1,6 @@
-/** Publishers and machines that update `/opt`, in a simulated network with a key for each device. */
+/**
+ * Publishers and machines that update `/opt`, in a simulated network with a key for each device.
+ */
 
 import { Simulation } from '../../sim/index.ts'
 import { devices } from '../../src/libraries/devices/index.ts'
@@ -8,7 +10,10 @@ import { simulatedDevices } from './devices.ts'
 /** The name of the offer. */
 export const APP = 'shop/app'
 
-/** `builder` and `thief` may share and update, `reader` may only share, and `pi1` and `pi2` may do neither. */
+/**
+ * `builder` and `thief` may share and update, `reader` may only share, and `pi1` and `pi2` may do
+ * neither.
+ */
 export async function createSignedFleet({ seed = 1, enforce = true } = {}) {
   const simulation = new Simulation({ seed })
   const network = await simulatedDevices(simulation, { enforce })
@@ -66,7 +71,10 @@ export async function createSignedFleet({ seed = 1, enforce = true } = {}) {
       await wait(edit(devices(laptop)))
       await simulation.run(1_000)
     },
-    /** A member without the right `update`, which keeps all offers that it sees, and can send them again. */
+    /**
+     * A member without the right `update`, which keeps all offers that it sees, and can send them
+     * again.
+     */
     async record() {
       const lyre = await fleet.start('reader')
       const seen = []

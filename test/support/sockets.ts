@@ -1,4 +1,7 @@
-/** Helpers for tests of lyre/zeromq. Each test has a context of its own, and its sockets are closed after it. */
+/**
+ * Helpers for tests of lyre/zeromq. Each test has a context of its own, and its sockets are closed
+ * after it.
+ */
 
 import { once } from 'node:events'
 import { connect, type Socket as Tcp } from 'node:net'

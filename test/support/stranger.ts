@@ -53,7 +53,9 @@ export class Inbox {
   }
 }
 
-/** Both directions between a stranger and a node: it sends over `mailbox` and receives over `inbox`. */
+/**
+ * Both directions between a stranger and a node: it sends over `mailbox` and receives over `inbox`.
+ */
 export interface Stranger {
   readonly uuid: string
   readonly name: string

@@ -3,7 +3,10 @@
 import { readdirSync } from 'node:fs'
 import { sep } from 'node:path'
 
-/** A file belongs to the first folder that contains it. The suite of `cli/subcommands` is `cli-subcommands.test.ts`. */
+/**
+ * A file belongs to the first folder that contains it. The suite of `cli/subcommands` is
+ * `cli-subcommands.test.ts`.
+ */
 const FOLDERS = [
   'cli/subcommands',
   'cli',

@@ -1,8 +1,11 @@
 /**
- * .taprc loads this before each file of tests. test/repo/supervisor.test.ts proves what it adds to tap:
+ * .taprc loads this before each file of tests. test/repo/supervisor.test.ts proves what it adds to
+ * tap:
  *
- * - A test ends in this order: all teardowns, the wait for all that it has started, the removal of its folders.
- * - A test fails if a teardown throws or hangs. A quick test also fails if it leaves something running.
+ * - A test ends in this order: all teardowns, the wait for all that it has started, the removal of
+ *   its folders.
+ * - A test fails if a teardown throws or hangs. A quick test also fails if it leaves something
+ *   running.
  * - A failure is printed at once. tap prints it only after all earlier files have ended.
  * - The process ends after its last test or at its time limit, and its children end with it.
  */
@@ -16,13 +19,18 @@ import root, { type Test } from 'tap'
 import { removeAfter, removeFolders } from './folders.ts'
 import { assign, leftRunning, tracking } from './running.ts'
 
-/** How long a teardown may take, and then what is still closing. It is long enough for a busy machine. A test can set `patienceMs`. */
+/**
+ * How long a teardown may take, and then what is still closing. It is long enough for a busy
+ * machine. A test can set `patienceMs`.
+ */
 const PATIENCE_MS = 30_000
 
 const [, FILE = ''] = process.argv
 const PROJECT = fileURLToPath(new URL('../..', import.meta.url))
 
-/** Other tests may share browsers, brokers and nodes, which outlive the test that first uses them. */
+/**
+ * Other tests may share browsers, brokers and nodes, which outlive the test that first uses them.
+ */
 const IS_QUICK = !/^test.(browser|interop|mqtt|network|package|systemd)\b|\.slow\.test\.ts$/.test(
   relative(PROJECT, FILE),
 )
@@ -88,7 +96,10 @@ async function within(boundMs: number, run: () => Promise<unknown>): Promise<voi
   await Promise.race([run(), bound]).finally(() => clearTimeout(timer))
 }
 
-/** Fails a test that has made its last assertion. tap takes no more of them, but prints the options of a failed test. */
+/**
+ * Fails a test that has made its last assertion. tap takes no more of them, but prints the options
+ * of a failed test.
+ */
 function fail(test: Test, what: string, details: string): void {
   print(test, what, details)
   test.options[what] = details
@@ -114,7 +125,8 @@ function placeOf({ options: { at } }: Test): string {
 
 /** tap would wait until nothing keeps the process alive. */
 async function endAfterLastTest(): Promise<void> {
-  // The file is loading already, and may add more tests until it has loaded. tap reports its errors.
+  // The file is loading already, and may add more tests until it has loaded. tap reports its
+  // errors.
   await import(pathToFileURL(FILE).href).catch(() => {})
   while (!root.idle) await new Promise((resolve) => root.once('idle', resolve))
   if (!root.ended) root.end()

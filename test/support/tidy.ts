@@ -1,12 +1,16 @@
-// The rules of the project that Biome cannot check, as pure functions: they take a path and its text, and return complaints with
-// the right alternative. test/repo/tidy.test.ts shows that each of them finds a violation, and then checks the whole tree.
+// The rules of the project that Biome cannot check, as pure functions: they take a path and its
+// text, and return complaints with the right alternative. test/repo/tidy.test.ts shows that each of
+// them finds a violation, and then checks the whole tree.
 
 import { basename, dirname, join, normalize } from 'node:path/posix'
 
 export type File = { readonly path: string; readonly text: string }
 
 const SOURCE = /^(protocol|src|project|json|sim|web|cli)\//
-/** Code that gets time and random numbers from the Host. biome.json denies the same files their globals. */
+/**
+ * Code that gets time and random numbers from the Host. biome.json denies the same files their
+ * globals.
+ */
 const PURE =
   /^(protocol|src(?!\/(host\/system|libraries\/zeromq(?!\/sockets\/))\/)|sim(?!\/(scenarios|sweeps)\/)|web\/shared)\//
 
@@ -124,7 +128,10 @@ export function checkScripts(
     .map((name) => `${path} says npm run ${name}, which package.json does not have`)
 }
 
-/** Finds source files that are never imported, and files of protocol/ without a test in test/protocol/. */
+/**
+ * Finds source files that are never imported, and files of protocol/ without a test in
+ * test/protocol/.
+ */
 export function checkOrphans(files: readonly File[]): string[] {
   const sources = files.filter(
     ({ path }) =>
@@ -151,8 +158,9 @@ export function checkOrphans(files: readonly File[]): string[] {
 }
 
 /**
- * Checks specifications and code against each other: a page needs its code, a rule (`- **2.1** ...`) its test, and
- * each reference (`beacon.md 2.1`, `beacon.md 2.1, 2.3 and 4.1`) an existing rule.
+ * Checks specifications and code against each other: a page needs its code, a rule
+ * (`- **2.1** ...`) its test, and each reference (`beacon.md 2.1`, `beacon.md 2.1, 2.3 and 4.1`) an
+ * existing rule.
  */
 export function checkRules(files: readonly File[]): string[] {
   const pages = files.filter(({ path }) => /^protocol\/.+\.md$/.test(path))

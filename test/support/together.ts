@@ -1,6 +1,6 @@
 /**
- * Runs the tests of a folder in one process. Loading tap and the sources takes a process more than a second, which is longer than
- * the tests of most files take.
+ * Runs the tests of a folder in one process. Loading tap and the sources takes a process more than
+ * a second, which is longer than the tests of most files take.
  */
 
 import { relative } from 'node:path'
@@ -10,7 +10,10 @@ import { filesOfSuite } from './suites.ts'
 
 const PROJECT = new URL('../../', import.meta.url)
 
-/** Runs the files of a suite one after the other. @param suite the URL of a file in test/suites/. */
+/**
+ * Runs the files of a suite one after the other.
+ * @param suite the URL of a file in test/suites/.
+ */
 export async function runTogether(suite: string): Promise<void> {
   const path = relative(fileURLToPath(PROJECT), fileURLToPath(suite))
   for (const file of filesOfSuite(path)) await run(file)

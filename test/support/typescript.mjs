@@ -1,6 +1,7 @@
 /**
- * .taprc loads this after tsx, to compile the project's own TypeScript in its place. tsx always sets `keepNames` of esbuild, which
- * defines a property on each new closure and slows down simulations. tsx still resolves the imports, and loads all other files.
+ * .taprc loads this after tsx, to compile the project's own TypeScript in its place. tsx always
+ * sets `keepNames` of esbuild, which defines a property on each new closure and slows down
+ * simulations. tsx still resolves the imports, and loads all other files.
  */
 
 import { createHash, randomUUID } from 'node:crypto'
@@ -11,7 +12,10 @@ import { isMainThread } from 'node:worker_threads'
 import { transformSync, version } from 'esbuild'
 
 const PROJECT = new URL('../../', import.meta.url).href
-/** One file for each source and version of Node.js. It begins with the hash of all that the code was made from. */
+/**
+ * One file for each source and version of Node.js. It begins with the hash of all that the code was
+ * made from.
+ */
 const CACHE = new URL('dist-test/', PROJECT)
 const OPTIONS = {
   loader: 'ts',

@@ -56,7 +56,10 @@ export async function createFleet({ seed = 1, ...options } = {}) {
       fleet.bob = simulation.restart(fleet.bob)
       await fleet.start(more)
     },
-    /** Offers these texts as the next version, or the folder of an earlier call again. @returns that folder. */
+    /**
+     * Offers these texts as the next version, or the folder of an earlier call again.
+     * @returns that folder.
+     */
     async offer(files, publisher = ada) {
       const folder = typeof files === 'string' ? files : `/${++count}`
       for (const [name, text] of typeof files === 'string' ? [] : Object.entries(files)) {

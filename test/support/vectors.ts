@@ -1,6 +1,7 @@
 /**
- * The vectors of test/fixtures/vectors/: bytes captured from foreign nodes, with the source of each.
- * They are evidence: add new ones, never edit them, and never write them with our own encoder.
+ * The vectors of test/fixtures/vectors/: bytes captured from foreign nodes, with the source of
+ * each. They are evidence: add new ones, never edit them, and never write them with our own
+ * encoder.
  */
 
 import { readFileSync } from 'node:fs'

@@ -5,7 +5,10 @@ import { endpointOf, helloOf, line, Machine, uuidOf } from './harmony.ts'
 
 export const NEW = { reportsProgress: true }
 
-/** A node whose peers 1, 2, ... send a beacon each second, and answer PINGs of ZMTP except over `dead` connections. */
+/**
+ * A node whose peers 1, 2, ... send a beacon each second, and answer PINGs of ZMTP except over
+ * `dead` connections.
+ */
 export class Village {
   readonly machine = new Machine()
   readonly dead = new Set<number>()

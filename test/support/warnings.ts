@@ -2,7 +2,10 @@
 
 import type { Test } from 'tap'
 
-/** @returns the texts that `process.emitWarning()` gets until the test ends. None of them is printed. */
+/**
+ * @returns the texts that `process.emitWarning()` gets until the test ends. None of them is
+ *   printed.
+ */
 export function catchWarnings(t: Pick<Test, 'teardown'>): string[] {
   const texts: string[] = []
   const { emitWarning } = process

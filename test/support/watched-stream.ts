@@ -1,4 +1,7 @@
-/** A simulated connection whose writes a test can count and delay, and whose reads it can cut into pieces. */
+/**
+ * A simulated connection whose writes a test can count and delay, and whose reads it can cut into
+ * pieces.
+ */
 
 import type { TcpSocket } from '../../sim/world/tcp-connections.ts'
 import type { Stream, StreamHandlers } from '../../src/host/host.ts'

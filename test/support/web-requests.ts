@@ -18,7 +18,10 @@ export const POST = JSON.stringify({
   commands: [],
 })
 
-/** A spelling of loopback that the server takes for an address in a LAN. The test resolves it, because not every system does. */
+/**
+ * A spelling of loopback that the server takes for an address in a LAN. The test resolves it,
+ * because not every system does.
+ */
 export function elsewhere(t: Test): string {
   const short = '127.1'
   const { lookup } = dns

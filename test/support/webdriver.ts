@@ -1,4 +1,7 @@
-/** The commands of WebDriver that tests need, over HTTP or over Marionette, which is built into Firefox. */
+/**
+ * The commands of WebDriver that tests need, over HTTP or over Marionette, which is built into
+ * Firefox.
+ */
 
 import { once } from 'node:events'
 import { connect } from 'node:net'
@@ -18,7 +21,10 @@ const ROUTES = {
   CloseWindow: 'DELETE /window',
 }
 
-/** Runs a command in a session. `id` names an element. @returns its value. */
+/**
+ * Runs a command in a session. `id` names an element.
+ * @returns its value.
+ */
 export type Session = (
   command: keyof typeof ROUTES,
   parameters?: { readonly id?: string; readonly [name: string]: unknown },

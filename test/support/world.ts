@@ -1,6 +1,6 @@
 /**
- * One machine of the simulator, for tests of single parts of src/. Data takes no time on it, so tests can name exact times. Its hosts
- * record what passes, and inject what the test sets.
+ * One machine of the simulator, for tests of single parts of src/. Data takes no time on it, so
+ * tests can name exact times. Its hosts record what passes, and inject what the test sets.
  */
 
 import type { MdnsPacket } from '../../protocol/index.ts'
@@ -53,7 +53,10 @@ export class World {
   readonly names = new Map<string, string[]>()
   /** What the hosts list. By default only loopback. */
   interfaces: readonly NetworkInterface[]
-  /** The errors of listing the interfaces, of opening a socket for multicast DNS, and of each write to storage. */
+  /**
+   * The errors of listing the interfaces, of opening a socket for multicast DNS, and of each write
+   * to storage.
+   */
   interfacesError: Error | undefined
   mdnsError: Error | undefined
   storageError: Error | undefined
@@ -93,7 +96,10 @@ export class World {
     return this.#process.now
   }
 
-  /** The clocks jump, as for a process that did not run. Timers that it missed fire in the next advance(). */
+  /**
+   * The clocks jump, as for a process that did not run. Timers that it missed fire in the next
+   * advance().
+   */
   set now(ms: number) {
     const { clock } = this.#process.machine
     clock.wrongMs += ms - this.now
@@ -161,7 +167,10 @@ export class World {
     while (this.ring(endAt))
   }
 
-  /** Goes on to the next timer, and fires it. @returns false if there is none until `endAt`, which is then the time. */
+  /**
+   * Goes on to the next timer, and fires it.
+   * @returns false if there is none until `endAt`, which is then the time.
+   */
   ring(endAt: number): boolean {
     // The simulator does not know of jumps, so it gets the times again.
     for (const [timer, at] of this.#timers) timer.set(at)
@@ -179,7 +188,9 @@ export class World {
     await this.#host.streams.listen({ address: '0.0.0.0', port }, () => deaf)
   }
 
-  /** Injects a datagram into all sockets at its port, or into the members of its multicast group. */
+  /**
+   * Injects a datagram into all sockets at its port, or into the members of its multicast group.
+   */
   broadcast(bytes: Uint8Array, to: { port: number; address?: string }, from: Address): void {
     for (const [handlers, options] of this.#sockets) {
       if (options.port !== to.port || !hears(options, to.address)) continue
@@ -268,7 +279,10 @@ export class World {
     return stream
   }
 
-  /** The simulator has neither IPv6 nor the invented networks, so datagrams are broadcasts on loopback, with translated addresses. */
+  /**
+   * The simulator has neither IPv6 nor the invented networks, so datagrams are broadcasts on
+   * loopback, with translated addresses.
+   */
   async #openSocket(options: DatagramOptions, handlers: DatagramHandlers) {
     const receive = (bytes: Uint8Array, { port }: Address) => {
       const { address, multicast } = this.#senders.get(port) as DatagramOptions
@@ -313,7 +327,9 @@ export class World {
   }
 }
 
-/** Whether a socket gets the datagrams for a multicast group. Without a group, they are broadcasts. */
+/**
+ * Whether a socket gets the datagrams for a multicast group. Without a group, they are broadcasts.
+ */
 function hears({ address, multicast }: DatagramOptions, group: string | undefined): boolean {
   return group === undefined ? address !== '::' : multicast === group
 }

@@ -90,7 +90,10 @@ export function fill(connection: ZmtpConnection, octets: Uint8Array, now = 0): s
   return told
 }
 
-/** An event as one line: `ready 01`, `message 6162 - 63`, `pong 78`, `subscribe aa`, `closed zmtp.md 2.1`. */
+/**
+ * An event as one line: `ready 01`, `message 6162 - 63`, `pong 78`, `subscribe aa`,
+ * `closed zmtp.md 2.1`.
+ */
 export function plain(event: KeptEvent | ZmtpEvent): string {
   switch (event.type) {
     case 'ready':
@@ -111,7 +114,10 @@ export function plain(event: KeptEvent | ZmtpEvent): string {
   }
 }
 
-/** Passes data between two sides in both directions until both are quiet. @returns their events. */
+/**
+ * Passes data between two sides in both directions until both are quiet.
+ * @returns their events.
+ */
 export function exchange(
   [left, right]: readonly [ZmtpConnection, ZmtpConnection],
   now = 0,

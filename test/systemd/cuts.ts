@@ -14,7 +14,10 @@ const EXAMINE = fileURLToPath(new URL('./examine-disk', import.meta.url))
 /** The services start as soon as there is a generation, and then need these. */
 const NEEDED = ['application', 'service', 'updates', 'key']
 
-/** @param disks from before a successful `lyre install` until its end. The laptop still has that project. */
+/**
+ * @param disks from before a successful `lyre install` until its end. The laptop still has that
+ *   project.
+ */
 export async function checkCuts(t: Test, laptop: Laptop, disks: readonly string[]): Promise<void> {
   // The disk gets the project read-only, and it is built already.
   write(laptop.project, { 'built.jsonc': laptop.read('lyre.jsonc').replace('"build": "tsc",', '') })
@@ -49,7 +52,10 @@ export async function checkCuts(t: Test, laptop: Laptop, disks: readonly string[
   }
 }
 
-/** The middle of the widest gap between the moments so far. Gaps in which a part changes count more, because faults hide there. */
+/**
+ * The middle of the widest gap between the moments so far. Gaps in which a part changes count more,
+ * because faults hide there.
+ */
 function chooseMoment(seen: ReadonlyMap<number, Parts>): number {
   const moments = [...seen.keys()].sort((one, other) => one - other)
   const gaps = moments.slice(1).map((to, index) => {

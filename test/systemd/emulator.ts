@@ -1,4 +1,7 @@
-/** One process of QEMU under software emulation, from the start of a machine to the loss of its power. */
+/**
+ * One process of QEMU under software emulation, from the start of a machine to the loss of its
+ * power.
+ */
 
 import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
@@ -6,7 +9,10 @@ import type { Test } from 'tap'
 import { type Child, type Line, startProgram } from '../support/child.ts'
 import { eventually } from '../support/heard.ts'
 
-/** The longest wait for one step. A boot takes about a minute on an idle core, and many times as long on a busy one. */
+/**
+ * The longest wait for one step. A boot takes about a minute on an idle core, and many times as
+ * long on a busy one.
+ */
 export const STEP_MS = 900_000
 
 export interface Hardware {
@@ -23,7 +29,10 @@ export interface Hardware {
   readonly memory?: string
 }
 
-/** Creates a disk that starts as `base`, and keeps all changes to itself. @returns its path. */
+/**
+ * Creates a disk that starts as `base`, and keeps all changes to itself.
+ * @returns its path.
+ */
 export function addLayer(base: string, path: string): string {
   const format = base.endsWith('.img') ? 'raw' : 'qcow2'
   execFileSync('qemu-img', ['create', '-q', '-f', 'qcow2', '-F', format, '-b', base, path])

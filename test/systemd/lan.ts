@@ -1,4 +1,7 @@
-/** The network of the machines: a switch with a DHCP server, inside the namespace of `test/network/run`. The test is the laptop. */
+/**
+ * The network of the machines: a switch with a DHCP server, inside the namespace of
+ * `test/network/run`. The test is the laptop.
+ */
 
 import { execFileSync } from 'node:child_process'
 import { mkdirSync, writeFileSync } from 'node:fs'

@@ -1,4 +1,7 @@
-/** A machine with Debian 13 that stands in for a Raspberry Pi. `pi-2` has the disk `nvm.img`, the others `debian.img`. */
+/**
+ * A machine with Debian 13 that stands in for a Raspberry Pi. `pi-2` has the disk `nvm.img`, the
+ * others `debian.img`.
+ */
 
 import { existsSync, readFileSync, renameSync } from 'node:fs'
 import { join } from 'node:path'
@@ -27,7 +30,10 @@ export class Pi {
     this.#console = join(lan.folder, `${this.name}.console`)
   }
 
-  /** Starts it as it is after its first boot. That boot is kept with the images, so it happens only once. */
+  /**
+   * Starts it as it is after its first boot. That boot is kept with the images, so it happens only
+   * once.
+   */
   async startFresh(): Promise<void> {
     const { images } = this.#lan
     const disk = join(images, `${this.name}.qcow2`)

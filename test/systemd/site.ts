@@ -63,7 +63,10 @@ export async function endsWith(t: Test, typed: Typed, wanted: number): Promise<s
   return output
 }
 
-/** Waits until the command has printed this. @throws Error if it ends first. */
+/**
+ * Waits until the command has printed this.
+ * @throws Error if it ends first.
+ */
 async function printed(typed: Typed, pattern: RegExp): Promise<RegExpExecArray> {
   await eventually(`${pattern}`, () => typed.hasEnded || pattern.test(typed.output), STEP_MS)
   const match = pattern.exec(typed.output)

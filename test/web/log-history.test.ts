@@ -1,4 +1,6 @@
-/** The history of the log at the server, the list that a tab makes of it, and the fields of a row. */
+/**
+ * The history of the log at the server, the list that a tab makes of it, and the fields of a row.
+ */
 
 import t from 'tap'
 import { partsOf, summaryOf } from '../../web/page/log/fields.ts'

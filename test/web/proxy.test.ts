@@ -1,4 +1,7 @@
-/** The web server gets requests as proxies pass them on. test/browser/hosting.test.ts has a real nginx. */
+/**
+ * The web server gets requests as proxies pass them on. test/browser/hosting.test.ts has a real
+ * nginx.
+ */
 
 import { connect } from 'node:net'
 import { text } from 'node:stream/consumers'

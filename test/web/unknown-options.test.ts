@@ -1,4 +1,7 @@
-/** Each function of /lyre.js that takes options gets a misspelt one. The client runs in Node.js here, beside a real server. */
+/**
+ * Each function of /lyre.js that takes options gets a misspelt one. The client runs in Node.js
+ * here, beside a real server.
+ */
 
 import { once } from 'node:events'
 import t from 'tap'

@@ -1,6 +1,7 @@
 /**
- * Makes a process old before it is measured. V8 lays out the objects of a class by those that it has seen, so code can become slower
- * once peers have come and gone and their objects were collected.
+ * Makes a process old before it is measured. V8 lays out the objects of a class by those that it
+ * has seen, so code can become slower once peers have come and gone and their objects were
+ * collected.
  */
 
 import { once } from 'node:events'
@@ -57,7 +58,10 @@ export async function visitSockets(): Promise<void> {
   await once(server.close(), 'close')
 }
 
-/** Repeats a visit, with full collections after each. A process that is quiet or runs for long has them by itself. */
+/**
+ * Repeats a visit, with full collections after each. A process that is quiet or runs for long has
+ * them by itself.
+ */
 export async function age(visit: () => Promise<void>): Promise<void> {
   for (let count = 0; count < VISITS; count++) {
     await visit()
@@ -67,8 +71,8 @@ export async function age(visit: () => Promise<void>): Promise<void> {
 }
 
 /**
- * Lets peers visit a started node. That ages all nodes of the process, as long as none of them has another peer. The visitors have a
- * process of their own, so that their objects do not count here.
+ * Lets peers visit a started node. That ages all nodes of the process, as long as none of them has
+ * another peer. The visitors have a process of their own, so that their objects do not count here.
  * @param meanwhile runs during each visit.
  */
 export function ageNode(
@@ -92,7 +96,10 @@ export function ageNode(
   })
 }
 
-/** Ages the process with a node of its own, for measured nodes that start later or would meet too early. */
+/**
+ * Ages the process with a node of its own, for measured nodes that start later or would meet too
+ * early.
+ */
 export async function ageProcess(
   create: (options: LyreOptions) => Lyre,
   visitor?: Visitor,

@@ -1,6 +1,7 @@
 /**
- * The limit for the start of a mesh: plain sockets. Each member dials each other one, and they exchange as many bytes in as many steps
- * as two nodes do: a greeting and a READY in both directions, then a HELLO of the caller.
+ * The limit for the start of a mesh: plain sockets. Each member dials each other one, and they
+ * exchange as many bytes in as many steps as two nodes do: a greeting and a READY in both
+ * directions, then a HELLO of the caller.
  */
 
 import { once } from 'node:events'

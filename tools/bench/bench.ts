@@ -1,4 +1,7 @@
-/** `npm run bench -- [BENCHMARK] [ARGUMENTS]` starts one benchmark, with the flags of Node.js and the namespaces that it needs. */
+/**
+ * `npm run bench -- [BENCHMARK] [ARGUMENTS]` starts one benchmark, with the flags of Node.js and
+ * the namespaces that it needs.
+ */
 
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -66,7 +69,10 @@ ${[...BENCHMARKS]
   .join('\n')}
 `
 
-/** Runs a command until it ends, and passes on the signals that end us. @returns its exit code. */
+/**
+ * Runs a command until it ends, and passes on the signals that end us.
+ * @returns its exit code.
+ */
 async function run([file = '', ...args]: readonly string[]): Promise<number> {
   const child = spawn(file, args, { stdio: 'inherit' })
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {

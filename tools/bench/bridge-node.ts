@@ -1,4 +1,7 @@
-/** One process of `npm run bench -- mqtt`. Its argument is a task as JSON, and it answers with lines of JSON. */
+/**
+ * One process of `npm run bench -- mqtt`. Its argument is a task as JSON, and it answers with lines
+ * of JSON.
+ */
 
 import type { Socket } from 'node:net'
 import { createLyre, type Lyre, type LyreOptions } from 'lyre'
@@ -10,8 +13,8 @@ import { fail, obey, tell } from './contender.ts'
 /** What a process does. */
 export interface BridgeTask {
   /**
-   * `bare` publishes with mqtt.js alone. `sensor` is a node that shouts, and `bridge` is one bridge. `sites` has the nodes of several
-   * sites with their bridges.
+   * `bare` publishes with mqtt.js alone. `sensor` is a node that shouts, and `bridge` is one
+   * bridge. `sites` has the nodes of several sites with their bridges.
    */
   readonly role: 'bare' | 'sensor' | 'bridge' | 'sites'
   readonly url: string
@@ -78,7 +81,10 @@ async function startBridge(lyre: Lyre, site: string): Promise<void> {
   await bridgeMqtt(lyre, options)
 }
 
-/** Tells the memory and the processor time of this process, and the bytes of its connections to the broker. */
+/**
+ * Tells the memory and the processor time of this process, and the bytes of its connections to the
+ * broker.
+ */
 function report(): void {
   const { user, system } = process.cpuUsage()
   globalThis.gc?.()

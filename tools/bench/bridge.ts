@@ -1,6 +1,6 @@
 /**
- * Measures the bridge with mosquitto on loopback: `npm run bench -- mqtt`. This process is the subscriber. Each case has a new broker
- * and new processes.
+ * Measures the bridge with mosquitto on loopback: `npm run bench -- mqtt`. This process is the
+ * subscriber. Each case has a new broker and new processes.
  */
 
 import { once } from 'node:events'
@@ -25,7 +25,10 @@ interface Trial {
 
 const SHOUT_BYTES = 100
 const SHOUT_TOPIC = 'lyre/house/node/sensor/shout/BENCH'
-/** A sender gets so many batches ahead of the subscriber, so that neither the bridge nor the broker has to drop a message. */
+/**
+ * A sender gets so many batches ahead of the subscriber, so that neither the bridge nor the broker
+ * has to drop a message.
+ */
 const WINDOW = { batches: 4, messages: 1_000 }
 const SITES = 20
 const NODES = 50
@@ -75,7 +78,10 @@ async function trial<Result>(measure: (trial: Trial) => Promise<Result>): Promis
   })
 }
 
-/** Resolves to the seconds after which `count` topics of a filter have got this payload. @param begin is called after the subscription. */
+/**
+ * Resolves to the seconds after which `count` topics of a filter have got this payload.
+ * @param begin is called after the subscription.
+ */
 async function timeUntil(
   { connect }: Trial,
   { filter, payload, count = 1 }: { filter: string; payload: string; count?: number },
@@ -106,7 +112,10 @@ async function reportOf(program: Program): Promise<{ cpuMs: number; heap: number
   return { cpuMs, heap: heapBytes, bytes: count }
 }
 
-/** Messages a second. The subscriber only counts bytes, because mqtt.js reads more slowly than it writes. */
+/**
+ * Messages a second. The subscriber only counts bytes, because mqtt.js reads more slowly than it
+ * writes.
+ */
 async function rateOf({ connect }: Trial, sender: Program): Promise<number> {
   const client = await connect({ keepalive: 0 })
   await client.subscribeAsync(SHOUT_TOPIC)
@@ -174,7 +183,10 @@ async function startSites({ start }: Trial, count: number): Promise<Program[]> {
   return programs
 }
 
-/** Tells all programs a word. @returns the seconds until a subscriber has this reading of `count` nodes. */
+/**
+ * Tells all programs a word.
+ * @returns the seconds until a subscriber has this reading of `count` nodes.
+ */
 function spread(
   trial: Trial,
   programs: readonly Program[],

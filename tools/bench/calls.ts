@@ -1,6 +1,7 @@
 /**
- * Compares calls of a service with bare whispers between two processes on loopback: `npm run bench -- calls`. Both are measured in turns
- * in the same run, because a busy machine is slower for all. Prints the median of the rounds.
+ * Compares calls of a service with bare whispers between two processes on loopback:
+ * `npm run bench -- calls`. Both are measured in turns in the same run, because a busy machine is
+ * slower for all. Prints the median of the rounds.
  */
 
 import { type ChildProcess, fork } from 'node:child_process'
@@ -32,7 +33,10 @@ function median(values: readonly number[]): number {
   return values.toSorted((one, other) => one - other)[values.length >> 1] as number
 }
 
-/** Microseconds of processor time that both processes have used. It hardly depends on what else the machine does. */
+/**
+ * Microseconds of processor time that both processes have used. It hardly depends on what else the
+ * machine does.
+ */
 async function usedBy(child: ChildProcess): Promise<number> {
   child.send('used')
   const [theirs] = await once(child, 'message')

@@ -1,6 +1,7 @@
 /**
- * The cases: what is measured, for which contenders, and the goals of Lyre. In comparisons, "better" means more messages a
- * second, less time or less memory, so a ratio above 1 always means that Lyre wins.
+ * The cases: what is measured, for which contenders, and the goals of Lyre. In comparisons,
+ * "better" means more messages a second, less time or less memory, so a ratio above 1 always means
+ * that Lyre wins.
  */
 
 import { COLLECTED_TRIPS, LOAD } from './contender.ts'
@@ -26,7 +27,9 @@ export interface Metric {
   readonly better: 'more' | 'less'
 }
 
-/** Lyre must be this many times better than that contender, or its own value must not exceed this. */
+/**
+ * Lyre must be this many times better than that contender, or its own value must not exceed this.
+ */
 export interface Goal {
   readonly contender: string
   readonly unit: string
@@ -51,7 +54,10 @@ interface Case {
   readonly about: string
   /** None if no content is sent. */
   readonly sizes: readonly number[]
-  /** Only curves: the numbers of peers, nodes or groups, in ascending order. The trial gets them as its size. */
+  /**
+   * Only curves: the numbers of peers, nodes or groups, in ascending order. The trial gets them as
+   * its size.
+   */
   readonly counts?: readonly number[]
   /** The contenders besides Lyre. */
   readonly rivals: readonly string[]
@@ -328,8 +334,8 @@ export const CASES: Readonly<Record<string, Case>> = {
 export const USUAL: readonly string[] = Object.keys(CASES).filter((name) => !(name in CURVES))
 
 /**
- * The goals of a commit. They compare only with the limit in the same run, so that a busy machine does not make them fail.
- * All margins are here.
+ * The goals of a commit. They compare only with the limit in the same run, so that a busy machine
+ * does not make them fail. All margins are here.
  */
 const GATE: readonly {
   readonly name: string

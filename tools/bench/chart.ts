@@ -1,7 +1,7 @@
 /**
- * Draws a run: bars on a logarithmic scale, with panels for one-way rates, other streams and round trips. There is a
- * group of bars for each case and size. Above each bar is how many times better Lyre is. Colours and text are readable on white
- * and on black backgrounds.
+ * Draws a run: bars on a logarithmic scale, with panels for one-way rates, other streams and round
+ * trips. There is a group of bars for each case and size. Above each bar is how many times better
+ * Lyre is. Colours and text are readable on white and on black backgrounds.
  */
 
 import { OURS } from './cases.ts'

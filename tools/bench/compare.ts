@@ -1,7 +1,8 @@
 /**
- * Compares the speed of Lyre with others in the same run: `npm run bench`, or `npm run bench -- --help`. Only ratios
- * are meaningful, because a busy machine may be a third slower an hour later, for all contenders. The exit
- * code is 0 if every contender gave a result, no message was lost and, with `--gate`, all checks passed.
+ * Compares the speed of Lyre with others in the same run: `npm run bench`, or
+ * `npm run bench -- --help`. Only ratios are meaningful, because a busy machine may be a third
+ * slower an hour later, for all contenders. The exit code is 0 if every contender gave a result, no
+ * message was lost and, with `--gate`, all checks passed.
  */
 
 import { execFileSync } from 'node:child_process'
@@ -82,7 +83,8 @@ function packLyre(): string {
 }
 
 /**
- * The contenders. Without names, they include all rivals that can be measured, and it prints why others cannot.
+ * The contenders. Without names, they include all rivals that can be measured, and it prints why
+ * others cannot.
  * @throws Error if a named rival cannot be measured.
  */
 function invite(rivals: readonly string[] | undefined, lyres: readonly string[]): Contestant[] {

@@ -1,8 +1,9 @@
 /**
- * Code that the programs of all contenders share, so that all are measured in the same way. A contender defines how it opens
- * listening ends and calling ends, and how an end sends. The roles below define what is sent when, and what
- * is counted. A program gets its task as its argument, reads words from stdin and prints lines of JSON. It
- * ends with its stdin. libzmq.c and zenoh.c do the same in C.
+ * Code that the programs of all contenders share, so that all are measured in the same way. A
+ * contender defines how it opens listening ends and calling ends, and how an end sends. The roles
+ * below define what is sent when, and what is counted. A program gets its task as its argument,
+ * reads words from stdin and prints lines of JSON. It ends with its stdin. libzmq.c and zenoh.c do
+ * the same in C.
  */
 
 import { createRequire } from 'node:module'
@@ -16,8 +17,9 @@ import { RIVALS } from './paths.ts'
 /** The task of one program. */
 export interface Task {
   /**
-   * A listener counts its messages or sends them back. A caller sends without end, sends without end and logs half
-   * of the time, or waits for each answer and measures either the time or the full collections.
+   * A listener counts its messages or sends them back. A caller sends without end, sends without
+   * end and logs half of the time, or waits for each answer and measures either the time or the
+   * full collections.
    */
   readonly role: 'hear' | 'echo' | 'send' | 'turn' | 'log' | 'ping' | 'collect'
   readonly bytes: number
@@ -49,7 +51,10 @@ export interface Task {
 export interface End {
   /** The endpoint of a listening end. */
   readonly address: string
-  /** Sends to all ends at the other side. Its promise is awaited before the next message, as the documentation advises. */
+  /**
+   * Sends to all ends at the other side. Its promise is awaited before the next message, as the
+   * documentation advises.
+   */
   send(content: Uint8Array): Promise<unknown> | undefined
   /** Starts or ends logging. Only for Lyre. */
   log?(isOn: boolean): void
@@ -78,14 +83,22 @@ const PING_MS = 1_500
 export const COLLECTED_TRIPS = 10_000
 /** A receiver without messages for this long gets no more. */
 const STALLED_MS = 20_000
-/** Intervals with and without a log alternate, so that a busy machine affects both in the same way. */
+/**
+ * Intervals with and without a log alternate, so that a busy machine affects both in the same way.
+ */
 const MOMENTS = 200
 const MOMENT_MS = 25
 const SETTLE_MS = 25
-/** A sender that never has to wait yields to the event loop after this time, so that it can be stopped. */
+/**
+ * A sender that never has to wait yields to the event loop after this time, so that it can be
+ * stopped.
+ */
 const BREATH_MS = 5
 
-/** Messages sent besides round trips, at a steady rate that all contenders can reach: ten a millisecond. */
+/**
+ * Messages sent besides round trips, at a steady rate that all contenders can reach: ten a
+ * millisecond.
+ */
 export const LOAD = { bytes: 1_024, perMs: 10 }
 const LOAD_MARK = 0x4c
 const MARK = 0x2a
@@ -225,7 +238,8 @@ async function logging(contender: Contender, task: Task): Promise<void> {
         // The order alternates, so that neither is always first.
         const isOn = index % 4 === 1 || index % 4 === 2
         end.log?.(isOn)
-        // The collector connects again and gets the kept records. That is a cost of switching, not of logging.
+        // The collector connects again and gets the kept records. That is a cost of switching, not
+        // of logging.
         await sleep(SETTLE_MS)
 
         const from = performance.now()
@@ -252,7 +266,10 @@ async function onePerTurn(end: End, payload: Uint8Array, stopped: () => boolean)
   return count
 }
 
-/** Sends received messages back, and with `loaded` others as well. One at a time, because some contenders cannot do more. */
+/**
+ * Sends received messages back, and with `loaded` others as well. One at a time, because some
+ * contenders cannot do more.
+ */
 async function echo(contender: Contender, task: Task): Promise<void> {
   const load = Buffer.alloc(LOAD.bytes, LOAD_MARK)
   const waiting: Uint8Array[] = []

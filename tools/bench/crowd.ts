@@ -1,8 +1,8 @@
 /**
- * A thousand nodes in one process, each with its own inbox, built only from the codecs of Lyre. They
- * say HELLO, wait for that of the measured node, answer its PINGs, and send a beacon once a second, spread evenly.
- * Whole nodes would also connect to each other, with half a million connections. For the limit, there are also peers with two
- * plain connections.
+ * A thousand nodes in one process, each with its own inbox, built only from the codecs of Lyre.
+ * They say HELLO, wait for that of the measured node, answer its PINGs, and send a beacon once a
+ * second, spread evenly. Whole nodes would also connect to each other, with half a million
+ * connections. For the limit, there are also peers with two plain connections.
  */
 
 import { createSocket } from 'node:dgram'
@@ -23,7 +23,9 @@ export interface CrowdTask {
   readonly lyre: string
 }
 
-/** How many members enter at the same time. The node limits this, and has more work than the crowd. */
+/**
+ * How many members enter at the same time. The node limits this, and has more work than the crowd.
+ */
 const ENTERING_MAX = 40
 const BEACON_MS = 1_000
 const BEACON_TICK_MS = 5
@@ -93,7 +95,9 @@ class Link {
   }
 }
 
-/** A node of the crowd. Resolves to its beacon once it has received the HELLO of the measured node. */
+/**
+ * A node of the crowd. Resolves to its beacon once it has received the HELLO of the measured node.
+ */
 async function enter(index: number): Promise<Uint8Array> {
   const uuid = index.toString(16).padStart(32, '0')
   const server = createServer({ noDelay: true }).listen(0, '127.0.0.1')

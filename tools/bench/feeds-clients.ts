@@ -1,4 +1,7 @@
-/** The writer and the reader of each system in `npm run bench -- feeds`. Readers are durable, and confirm each entry. */
+/**
+ * The writer and the reader of each system in `npm run bench -- feeds`. Readers are durable, and
+ * confirm each entry.
+ */
 
 import { join } from 'node:path'
 import { createLyre } from 'lyre'
@@ -16,7 +19,10 @@ export interface Place {
 export interface Client {
   /** Lets connections come and go. */
   age(place: Place): Promise<void>
-  /** @returns a function that resolves when the system has accepted an entry. From now on, entries wait for the reader. */
+  /**
+   * @returns a function that resolves when the system has accepted an entry. From now on, entries
+   *   wait for the reader.
+   */
   openWriter(place: Place): Promise<(entry: Uint8Array) => Promise<unknown>>
   /** @returns a function that begins to read. */
   openReader(place: Place, hear: (entry: Uint8Array) => void): Promise<() => Promise<unknown>>

@@ -1,4 +1,7 @@
-/** One process of `npm run bench -- feeds`. Its argument is a task as JSON, and it answers with lines of JSON. */
+/**
+ * One process of `npm run bench -- feeds`. Its argument is a task as JSON, and it answers with
+ * lines of JSON.
+ */
 
 import { addBallast } from './aging.ts'
 import { COMPILED_MS, fail, obey, tell } from './contender.ts'
@@ -8,8 +11,9 @@ import { CLIENTS, type Place } from './feeds-clients.ts'
 export interface FeedTask extends Place {
   readonly client: keyof typeof CLIENTS
   /**
-   * `safe` and `read` measure a rate: an entry is in flight until it is accepted, or until the reader in this process has it too.
-   * `fill` appends entries, `hold` only offers those of its folder, and `drain` reads them.
+   * `safe` and `read` measure a rate: an entry is in flight until it is accepted, or until the
+   * reader in this process has it too. `fill` appends entries, `hold` only offers those of its
+   * folder, and `drain` reads them.
    */
   readonly role: 'safe' | 'read' | 'fill' | 'hold' | 'drain'
   readonly inFlight: number
@@ -33,7 +37,10 @@ function nextEntry(): Buffer {
   return entry
 }
 
-/** Checks that entries come once and in order. @returns the number of the entry. */
+/**
+ * Checks that entries come once and in order.
+ * @returns the number of the entry.
+ */
 function count(entry: Uint8Array): number {
   const number = new DataView(entry.buffer, entry.byteOffset).getUint32(0)
   if (number !== heardCount) fail(`entry ${number} arrived instead of ${heardCount}`)

@@ -1,4 +1,6 @@
-/** The systems of `npm run bench -- feeds`, and the commands that start their brokers on loopback. */
+/**
+ * The systems of `npm run bench -- feeds`, and the commands that start their brokers on loopback.
+ */
 
 import { existsSync, writeFileSync } from 'node:fs'
 import { userInfo } from 'node:os'
@@ -13,7 +15,10 @@ export interface System {
   readonly client: keyof typeof CLIENTS
   /** Whether an accepted entry survives a power cut. */
   readonly isSynced: boolean
-  /** Writes the settings of its broker. @returns the command that starts it. */
+  /**
+   * Writes the settings of its broker.
+   * @returns the command that starts it.
+   */
   readonly broker?: (place: Place) => readonly string[]
 }
 

@@ -1,6 +1,6 @@
 /**
- * Measures feeds beside brokers on loopback: `npm run bench -- feeds`. The systems take turns, each trial has new processes and a new
- * folder, and the figures are medians of the rounds.
+ * Measures feeds beside brokers on loopback: `npm run bench -- feeds`. The systems take turns, each
+ * trial has new processes and a new folder, and the figures are medians of the rounds.
  */
 
 import { mkdtempSync, rmSync } from 'node:fs'

@@ -1,10 +1,16 @@
-/** One node of `npm run bench -- files`: `files-node.js share|fetch|look PATH`. It reports to its parent. */
+/**
+ * One node of `npm run bench -- files`: `files-node.js share|fetch|look PATH`. It reports to its
+ * parent.
+ */
 
 import { createLyre } from 'lyre'
 import { offers, publish } from 'lyre/files'
 import { ageProcess } from './aging.ts'
 
-/** What a node says when it is ready, after each MiB, when it has everything, when it sees a version, and when it is asked. */
+/**
+ * What a node says when it is ready, after each MiB, when it has everything, when it sees a
+ * version, and when it is asked.
+ */
 export interface FilesReport {
   readonly event: 'ready' | 'checked' | 'piece' | 'done' | 'asked' | 'changed'
   /** How much of the file it has. */

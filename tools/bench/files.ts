@@ -48,7 +48,9 @@ function createFile(name: string, bytes: number): void {
   shell(`[ -e ${name} ] || { head -c ${bytes} /dev/urandom >${name}; sync ${name}; }`)
 }
 
-/** Creates a folder like node_modules, unless it exists: files of up to 8 KiB, 20 in each folder. */
+/**
+ * Creates a folder like node_modules, unless it exists: files of up to 8 KiB, 20 in each folder.
+ */
 function createTree(name: string, count: number): void {
   if (mkdirSync(join(folder, name), { recursive: true }) === undefined) return
   for (let file = 0; file < count; file++) {
@@ -178,7 +180,10 @@ async function swarm(): Promise<Record<string, number>> {
   }
 }
 
-/** Both servers are running, and nothing else waits for the disk. Lyre's time begins when the receiver sees the offer. */
+/**
+ * Both servers are running, and nothing else waits for the disk. Lyre's time begins when the
+ * receiver sees the offer.
+ */
 async function small(): Promise<Record<string, number>> {
   createTree('tree', SMALL_FILES)
   limit('tbf rate 1gbit burst 128k latency 10ms')

@@ -1,6 +1,7 @@
 /*
- * libzmq in C: a DEALER sends to a ROUTER, each message a header of 8 bytes and the content, with the defaults of
- * the library, in blocking calls. Its task, its answers and its counts are those of contender.ts.
+ * libzmq in C: a DEALER sends to a ROUTER, each message a header of 8 bytes and the content, with
+ * the defaults of the library, in blocking calls. Its task, its answers and its counts are those of
+ * contender.ts.
  *
  *   libzmq hear|echo|send|ping BYTES LOADED SEALED [ENDPOINT]
  */
@@ -9,7 +10,10 @@
 
 #include "contender.h"
 
-/* Content of this size or more is sent by reference. The library copies smaller content faster than it counts references. */
+/*
+ * Content of this size or more is sent by reference. The library copies smaller content faster than
+ * it counts references.
+ */
 #define REFERENCE_BYTES 4096
 
 static const uint8_t HEADER[8];
@@ -58,7 +62,10 @@ static void send_content(uint8_t *content, size_t size)
         fail("could not send");
 }
 
-/* Waits for a message until the timeout of the socket. Its content is in *content; false if there was none. */
+/*
+ * Waits for a message until the timeout of the socket. Its content is in *content; false if there
+ * was none.
+ */
 static int hear_content(zmq_msg_t *from, zmq_msg_t *content, int routed)
 {
     if (routed && zmq_msg_recv(from, mailbox, 0) < 0)

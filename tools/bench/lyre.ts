@@ -1,6 +1,7 @@
 /**
- * Lyre as users run it: the packed build, its public API and default limits. Each node has its own network on loopback and
- * gets the endpoints of the others, so that a hundred listeners in one process do not connect to each other.
+ * Lyre as users run it: the packed build, its public API and default limits. Each node has its own
+ * network on loopback and gets the endpoints of the others, so that a hundred listeners in one
+ * process do not connect to each other.
  */
 
 import { once } from 'node:events'
@@ -72,7 +73,10 @@ const SUBSCRIPTION =
   `${'00'.repeat(32)}04190552454144590b536f636b65742d5479706500000003535542` +
   '000501aaa20203'
 
-/** A collector that subscribes and reads nothing. @returns its endpoint. */
+/**
+ * A collector that subscribes and reads nothing.
+ * @returns its endpoint.
+ */
 async function collect(): Promise<string> {
   const server = createServer((socket) => {
     socket.on('error', () => {})

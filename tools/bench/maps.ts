@@ -1,6 +1,7 @@
 /**
- * A full map on loopback and a real disk, with and without signatures: how long it takes to write, to fetch and to open again, and
- * its heap. Both nodes share this process. `npm run bench -- maps` runs it.
+ * A full map on loopback and a real disk, with and without signatures: how long it takes to write,
+ * to fetch and to open again, and its heap. Both nodes share this process. `npm run bench -- maps`
+ * runs it.
  */
 
 import { mkdtempSync, rmSync } from 'node:fs'

@@ -1,6 +1,7 @@
 /**
- * mqtt.js with the broker aedes in its own process. Callers publish at QoS 0 to a topic of the listeners,
- * and the other way round on another topic. Each `publishAsync` is awaited, because nothing else shows how much waits.
+ * mqtt.js with the broker aedes in its own process. Callers publish at QoS 0 to a topic of the
+ * listeners, and the other way round on another topic. Each `publishAsync` is awaited, because
+ * nothing else shows how much waits.
  */
 
 import { once } from 'node:events'

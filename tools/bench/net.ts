@@ -1,8 +1,8 @@
 /**
- * The limit: `node:net` with only the frames of ZMTP around each message, a header of 8 bytes and the content. The
- * sender fills chunks of 64 KiB and writes one when it is full or the turn ends. The receiver reads frames from `data`
- * events, without copies. It has no handshake, no peers and no limits, so JavaScript that does more on `data` events cannot be
- * faster.
+ * The limit: `node:net` with only the frames of ZMTP around each message, a header of 8 bytes and
+ * the content. The sender fills chunks of 64 KiB and writes one when it is full or the turn ends.
+ * The receiver reads frames from `data` events, without copies. It has no handshake, no peers and
+ * no limits, so JavaScript that does more on `data` events cannot be faster.
  */
 
 import { once } from 'node:events'
@@ -99,7 +99,10 @@ function read(socket: Socket, hear: (content: Uint8Array) => void): void {
   })
 }
 
-/** Reads all complete frames. @returns where the first incomplete one begins, and its size as far as that is known. */
+/**
+ * Reads all complete frames.
+ * @returns where the first incomplete one begins, and its size as far as that is known.
+ */
 function readFrames(
   bytes: Buffer,
   hear: (content: Uint8Array) => void,

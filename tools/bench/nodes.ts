@@ -1,7 +1,7 @@
 /**
- * Whole nodes without messages: how soon they all know each other, and the memory and processor time that one of them needs for
- * each peer. Also, as the limit, a program that only has two plain connections for each peer. crowd.ts simulates
- * the peers.
+ * Whole nodes without messages: how soon they all know each other, and the memory and processor
+ * time that one of them needs for each peer. Also, as the limit, a program that only has two plain
+ * connections for each peer. crowd.ts simulates the peers.
  */
 
 import { once } from 'node:events'

@@ -1,4 +1,7 @@
-/** Places in the checkout. The benchmarks run compiled in dist-bench/bench/, which has only their JavaScript. */
+/**
+ * Places in the checkout. The benchmarks run compiled in dist-bench/bench/, which has only their
+ * JavaScript.
+ */
 
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'

@@ -1,6 +1,7 @@
 /**
- * The processes of a run. Each gets words, prints lines of JSON, and is ended by its pid, whatever happens. A program
- * that is too late, reports a failure or exits causes an error with the reason, so a run never hangs.
+ * The processes of a run. Each gets words, prints lines of JSON, and is ended by its pid, whatever
+ * happens. A program that is too late, reports a failure or exits causes an error with the reason,
+ * so a run never hangs.
  */
 
 import { type ChildProcess, spawn } from 'node:child_process'

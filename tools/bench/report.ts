@@ -1,7 +1,8 @@
 /**
- * Rounds and their results. A round measures each contender once, one after the other, and the next round
- * begins with another one, so that a busy machine affects all of them. Ratios are taken within a round, and the result
- * is their median. The ratio of medians would compare a quiet moment with a busy one.
+ * Rounds and their results. A round measures each contender once, one after the other, and the next
+ * round begins with another one, so that a busy machine affects all of them. Ratios are taken
+ * within a round, and the result is their median. The ratio of medians would compare a quiet moment
+ * with a busy one.
  */
 
 import { type Contest, type Goal, type Metric, OURS } from './cases.ts'
@@ -42,7 +43,10 @@ export interface Spread {
   readonly max: number
 }
 
-/** Measures all contests `rounds` times. `earlier` has previous results, in which a curve may have begun. */
+/**
+ * Measures all contests `rounds` times. `earlier` has previous results, in which a curve may have
+ * begun.
+ */
 export async function compete(
   contest: Contest,
   { rounds, earlier }: { readonly rounds: number; readonly earlier: readonly Outcome[] },

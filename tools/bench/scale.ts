@@ -1,7 +1,7 @@
 /**
- * The cost of a node for each peer and group, in the simulator: whole nodes that exchange messages instead of bytes, so
- * that a thousand of them fit into one process, and only their own work is measured. All values are processor time, which a
- * busy machine changes least.
+ * The cost of a node for each peer and group, in the simulator: whole nodes that exchange messages
+ * instead of bytes, so that a thousand of them fit into one process, and only their own work is
+ * measured. All values are processor time, which a busy machine changes least.
  */
 
 import { join } from 'node:path'
@@ -24,7 +24,9 @@ const FOUND_MS = 60_000
 const SETTLE_MS = 2_000
 const IDLE_SECONDS = 5
 const WARM_COUNT = 100
-/** Small meshes, and few groups, are measured repeatedly until there were this many pairs or joins. */
+/**
+ * Small meshes, and few groups, are measured repeatedly until there were this many pairs or joins.
+ */
 const PAIRS = 10_000
 const JOINS = 1_000
 /** The peers that receive each join. Two of them are in all groups, too. */
@@ -35,7 +37,9 @@ const SHOUTS_AT_ONCE = 100
 const task: ScaleTask = JSON.parse(process.argv[2] ?? '{}')
 process.on('uncaughtException', fail)
 
-/** Starts this many nodes, waits until all know each other, and measures the time in microseconds. */
+/**
+ * Starts this many nodes, waits until all know each other, and measures the time in microseconds.
+ */
 async function meshOf(
   count: number,
 ): Promise<{ readonly simulation: Simulation; readonly lyres: readonly Lyre[]; us: number }> {
@@ -75,7 +79,10 @@ async function mesh(count: number): Promise<readonly number[]> {
   return [startUs / pairs / rounds, idleUs / pairs / rounds / IDLE_SECONDS]
 }
 
-/** For each group and each peer: the cost of a join. Then, for each SHOUT, the cost of sending it to two members. */
+/**
+ * For each group and each peer: the cost of a join. Then, for each SHOUT, the cost of sending it to
+ * two members.
+ */
 async function groups(count: number): Promise<readonly number[]> {
   const { simulation, lyres } = await meshOf(1 + PEERS)
   const [one, ...members] = lyres.slice(0, 3) as [Lyre, ...Lyre[]]

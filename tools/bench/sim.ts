@@ -1,12 +1,13 @@
 /**
- * The speed of the simulator: `npm run bench -- sim`, or `npm run bench -- sim --nodes 100 --fidelity message --seconds 60`.
- * Each line is the median of some runs, with the digest on: virtual seconds for each second of real time and of
- * processor time, which a busy machine changes less, and the number of events. First come whole runs, as `lyre sim --faults none`
- * runs them, with all checkers. With `--bare`, only the core runs, with an observer of all events. Then comes a full mesh, and
- * last the figures of scenarios (sweeps.ts).
+ * The speed of the simulator: `npm run bench -- sim`, or
+ * `npm run bench -- sim --nodes 100 --fidelity message --seconds 60`. Each line is the median of
+ * some runs, with the digest on: virtual seconds for each second of real time and of processor
+ * time, which a busy machine changes less, and the number of events. First come whole runs, as
+ * `lyre sim --faults none` runs them, with all checkers. With `--bare`, only the core runs, with an
+ * observer of all events. Then comes a full mesh, and last the figures of scenarios (sweeps.ts).
  *
- * `--lyre DIR` compares this build with another one: a package or its dist/. Each round measures both, each in a new process, and
- * the result is the median of the ratios within the rounds.
+ * `--lyre DIR` compares this build with another one: a package or its dist/. Each round measures
+ * both, each in a new process, and the result is the median of the ratios within the rounds.
  */
 
 import { execFile } from 'node:child_process'
@@ -49,7 +50,8 @@ function readOptions() {
         mesh: { type: 'boolean', default: false },
         lyre: { type: 'string' },
         help: { type: 'boolean', default: false },
-        // Measures this build once and prints the figures as JSON: what each process of a comparison does.
+        // Measures this build once and prints the figures as JSON: what each process of a
+        // comparison does.
         entry: { type: 'string' },
       },
     })
@@ -109,7 +111,10 @@ const CHECKED_CASES: readonly Case[] = [
 
 const GROUPS = Array.from({ length: 10 }, (_, index) => `GROUP${index}`)
 
-/** Nodes that start, stop, join, leave and whisper, as in the tester of the ZeroMQ guide, and also shout. */
+/**
+ * Nodes that start, stop, join, leave and whisper, as in the tester of the ZeroMQ guide, and also
+ * shout.
+ */
 class Crowd {
   readonly #simulation: Simulation
   readonly #random: Random

@@ -1,4 +1,7 @@
-/** Prints the processor time in which a new process loads an entry and creates its first socket: `sockets-import ENTRY`. */
+/**
+ * Prints the processor time in which a new process loads an entry and creates its first socket:
+ * `sockets-import ENTRY`.
+ */
 
 import { createRequire } from 'node:module'
 

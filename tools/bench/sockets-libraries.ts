@@ -25,7 +25,10 @@ export const SOCKET_RIVALS = new Map<string, () => Library | string>([
   ['libzmq', findLibzmq],
 ])
 
-/** Lyre in that copy of dist/. @throws Error if it has no sockets. */
+/**
+ * Lyre in that copy of dist/.
+ * @throws Error if it has no sockets.
+ */
 export function lyreIn(folder: string, name = nameOfLyre(folder)): Library {
   const entry = resolve(folder, 'src/zeromq/index.js')
   if (!existsSync(entry)) throw new Error(`there is no build of lyre/zeromq in ${folder}`)

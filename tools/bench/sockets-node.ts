@@ -1,6 +1,6 @@
 /**
- * A program of sockets-task.ts for Lyre and zeromq.js: `sockets-node ENTRY ARGUMENTS`. Each `send` and `receive` is awaited, and
- * all options have their defaults.
+ * A program of sockets-task.ts for Lyre and zeromq.js: `sockets-node ENTRY ARGUMENTS`. Each `send`
+ * and `receive` is awaited, and all options have their defaults.
  */
 
 import { once } from 'node:events'

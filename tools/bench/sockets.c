@@ -1,4 +1,7 @@
-/* A program of sockets-task.ts for libzmq in C, with blocking calls and the defaults of the library. */
+/*
+ * A program of sockets-task.ts for libzmq in C, with blocking calls and the defaults of the
+ * library.
+ */
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -6,7 +9,10 @@
 #include <time.h>
 #include <zmq.h>
 
-/* Content of this size or more is sent by reference. The library copies smaller content faster than it counts references. */
+/*
+ * Content of this size or more is sent by reference. The library copies smaller content faster than
+ * it counts references.
+ */
 #define REFERENCE_BYTES 4096
 
 static void *sock;

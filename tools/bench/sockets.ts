@@ -1,7 +1,8 @@
 /**
- * Measures `lyre/zeromq` beside zeromq.js, pyzmq and libzmq in C on loopback: `npm run bench -- sockets`. The libraries take turns,
- * each trial has new processes that warm up first, and the figures are medians of the rounds. The cost is the processor time of both
- * sides, which depends little on what else the machine does.
+ * Measures `lyre/zeromq` beside zeromq.js, pyzmq and libzmq in C on loopback:
+ * `npm run bench -- sockets`. The libraries take turns, each trial has new processes that warm up
+ * first, and the figures are medians of the rounds. The cost is the processor time of both sides,
+ * which depends little on what else the machine does.
  */
 
 import { join } from 'node:path'

@@ -1,4 +1,5 @@
-// The figures of `lyre sim FILE`, with the shop of the tests: five nodes for 110 virtual seconds, correct or with one of three bugs.
+// The figures of `lyre sim FILE`, with the shop of the tests: five nodes for 110 virtual seconds,
+// correct or with one of three bugs.
 
 import { spawnSync } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
@@ -24,7 +25,10 @@ const FEW = 3
 /** The longer sweep of the memory figure has so many times the seeds. */
 const LONGER = 10
 
-/** Measures and prints. @returns whether the correct shop passed, and each repro file repeated its digest. */
+/**
+ * Measures and prints.
+ * @returns whether the correct shop passed, and each repro file repeated its digest.
+ */
 export function benchSweeps(seeds: number, runs: number): boolean {
   const folder = mkdtempSync(join(tmpdir(), 'lyre-bench-'))
   try {

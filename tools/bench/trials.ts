@@ -1,6 +1,7 @@
 /**
- * A trial of one contender: new processes, one value for each metric, and nothing left behind. Sender and
- * receiver are different processes. A rate counts only if the receiver got exactly the messages that were sent.
+ * A trial of one contender: new processes, one value for each metric, and nothing left behind.
+ * Sender and receiver are different processes. A rate counts only if the receiver got exactly the
+ * messages that were sent.
  */
 
 import { spawnSync } from 'node:child_process'
@@ -68,7 +69,10 @@ const PACKAGES: Readonly<Record<string, readonly string[]>> = {
 /** All names that `--rival` accepts. */
 export const RIVAL_NAMES: readonly string[] = [...Object.keys(PACKAGES)]
 
-/** Lyre in the build in that folder: a package, or its dist/. @throws Error if there is none. */
+/**
+ * Lyre in the build in that folder: a package, or its dist/.
+ * @throws Error if there is none.
+ */
 export function lyreIn(folder: string, name: string): Contestant {
   const entries = ['dist/src/index.js', 'src/index.js'].map((path) => resolve(folder, path))
   const entry = entries.find(existsSync)
@@ -87,7 +91,10 @@ export function nameOfLyre(folder: string): string {
   return `lyre:${basename(basename(path) === 'dist' ? dirname(path) : path)}`
 }
 
-/** A rival that can be measured here, or the reason why it cannot. @throws Error for an unknown name. */
+/**
+ * A rival that can be measured here, or the reason why it cannot.
+ * @throws Error for an unknown name.
+ */
 export function rival(name: string): Contestant | string {
   const packages = PACKAGES[name]
   if (packages === undefined) {
@@ -106,7 +113,10 @@ export function rival(name: string): Contestant | string {
   return { ...contestant, broker: [process.execPath, programPath('mqtt'), 'broker'] }
 }
 
-/** Compiles the program in C of that name, if there are a compiler and the library. @returns also the version of the library, or what is missing. */
+/**
+ * Compiles the program in C of that name, if there are a compiler and the library.
+ * @returns also the version of the library, or what is missing.
+ */
 export function compile(
   name: string,
   { flags, advice } = LIBZMQ,
@@ -178,7 +188,10 @@ export interface Scene {
   readonly aged?: boolean
 }
 
-/** Messages a second, received by all listeners together. Also the sender's processor time for each, without that of the kernel. */
+/**
+ * Messages a second, received by all listeners together. Also the sender's processor time for each,
+ * without that of the kernel.
+ */
 export function streamTrial(contestant: Contestant, scene: Scene): Promise<Values> {
   return withPrograms(async (start) => {
     const { listener, caller } = await open(contestant, scene, start)
@@ -210,7 +223,10 @@ export async function collectionsTrial(contestant: Contestant, bytes: number): P
   return { 'when new': await countOf(false), 'when aged': await countOf(true) }
 }
 
-/** The time and the memory that a sensor has needed when its node has started, beyond those of bare Node.js. */
+/**
+ * The time and the memory that a sensor has needed when its node has started, beyond those of bare
+ * Node.js.
+ */
 export async function launchTrial({ lyre = '' }: Contestant): Promise<Values> {
   const entry = pathToFileURL(join(dirname(lyre), 'index.mjs')).href
   const launch = (...args: string[]) =>
@@ -254,8 +270,8 @@ export function roundTripTrial(contestant: Contestant, scene: Scene): Promise<Va
 }
 
 /**
- * The seconds from the first start until each node knows all others, with half of them in each of two processes, and
- * the processor time of both for each peer of each node.
+ * The seconds from the first start until each node knows all others, with half of them in each of
+ * two processes, and the processor time of both for each peer of each node.
  */
 export function startTrial({ lyre }: Contestant, total: number): Promise<Values> {
   return withPrograms(async (start) => {
@@ -287,7 +303,10 @@ export function meetingTrial({ lyre = '' }: Contestant, sealed: boolean): Promis
   })
 }
 
-/** Measures in the simulator, by unit: a full mesh of this many nodes, or a node in this many groups. */
+/**
+ * Measures in the simulator, by unit: a full mesh of this many nodes, or a node in this many
+ * groups.
+ */
 export function scaleTrial(
   { lyre = '' }: Contestant,
   { units, ...own }: Omit<ScaleTask, 'lyre'> & { readonly units: readonly string[] },

@@ -1,7 +1,7 @@
 /**
- * Live values on loopback: how soon a newcomer has those of 100 nodes, and the processor time of a node that receives 10 changes a
- * second from each of 50. The owners share one process, and do not know each other: only the other process is measured.
- * `npm run bench -- values` runs it.
+ * Live values on loopback: how soon a newcomer has those of 100 nodes, and the processor time of a
+ * node that receives 10 changes a second from each of 50. The owners share one process, and do not
+ * know each other: only the other process is measured. `npm run bench -- values` runs it.
  */
 
 import { fork } from 'node:child_process'

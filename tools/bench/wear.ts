@@ -1,6 +1,7 @@
 /**
- * How much a feed with one entry a second writes to an SD card: `npm run bench -- wear`. Each writer has its own ext4 image, whose
- * sectors Linux counts. The images are mounted in a private namespace, which needs root.
+ * How much a feed with one entry a second writes to an SD card: `npm run bench -- wear`. Each
+ * writer has its own ext4 image, whose sectors Linux counts. The images are mounted in a private
+ * namespace, which needs root.
  */
 
 import { execFileSync } from 'node:child_process'
@@ -30,7 +31,10 @@ const folder = mkdtempSync(join(tmpdir(), 'lyre-bench-'))
 const shell = (line: string) => execFileSync('sh', ['-ec', line], { cwd: folder, encoding: 'utf8' })
 process.once('exit', () => rmSync(folder, { recursive: true, force: true }))
 
-/** Mounts a new image. @returns a function that reads how many bytes were written to it. */
+/**
+ * Mounts a new image.
+ * @returns a function that reads how many bytes were written to it.
+ */
 function mountImage(name: string): () => number {
   const device = shell(`mkdir ${name}; truncate -s 1G ${name}.img
     mkfs.ext4 -q -b 4096 -E lazy_itable_init=0,lazy_journal_init=0 ${name}.img

@@ -1,4 +1,7 @@
-/** Measures the page in Chromium while 200 nodes talk and change their values: `npm run bench -- web [PATH OF CHROMIUM]`. */
+/**
+ * Measures the page in Chromium while 200 nodes talk and change their values:
+ * `npm run bench -- web [PATH OF CHROMIUM]`.
+ */
 
 import { createLyre } from 'lyre'
 import { serveWeb } from 'lyre/web'
@@ -19,7 +22,8 @@ const countFrames = (meanwhile: string): string => `new Promise((resolve) => {
   count(0)
 })`
 
-// The page cannot tell whether its peers know each other, and a full mesh would take the processor from the browser.
+// The page cannot tell whether its peers know each other, and a full mesh would take the processor
+// from the browser.
 const network = { interface: '127.0.0.1', beacon: false }
 const host = createLyre(network)
 for (const group of GROUPS) host.join(group)

@@ -1,4 +1,7 @@
-/** How many idle nodes on one simulated access point survive their boot and outages, for each way of discovery. */
+/**
+ * How many idle nodes on one simulated access point survive their boot and outages, for each way of
+ * discovery.
+ */
 
 import type { Lyre, LyreOptions } from 'lyre'
 import { Simulation } from 'lyre/sim'

@@ -1,7 +1,8 @@
 /**
- * Many nodes on one simulated access point: `npm run bench -- wifi`. `figures` prints the load of idle nodes and of sensors,
- * `start` how soon nodes meet that start at once, and `table` and `recovery` the tables of docs/guide/benchmarks.md.
- * Everything runs in virtual time, so the results are the same on each machine.
+ * Many nodes on one simulated access point: `npm run bench -- wifi`. `figures` prints the load of
+ * idle nodes and of sensors, `start` how soon nodes meet that start at once, and `table` and
+ * `recovery` the tables of docs/guide/benchmarks.md. Everything runs in virtual time, so the
+ * results are the same on each machine.
  */
 
 import { execFile } from 'node:child_process'
@@ -31,7 +32,10 @@ const PARTS = {
   recovery: printRecovery,
 }
 
-/** Starts nodes one after the other, and lets them settle. @param connectMs the time for each new pair, so that the air is not jammed. */
+/**
+ * Starts nodes one after the other, and lets them settle.
+ * @param connectMs the time for each new pair, so that the air is not jammed.
+ */
 async function startAll(
   simulation: Simulation,
   lyres: readonly Lyre[],

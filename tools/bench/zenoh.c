@@ -1,6 +1,7 @@
 /*
- * zenoh in C: two sessions in peer mode, with one TCP connection over loopback and no scouting. A publisher blocks instead of
- * dropping, and sends round trips at once instead of in batches. Its task, its answers and its counts are those of contender.ts.
+ * zenoh in C: two sessions in peer mode, with one TCP connection over loopback and no scouting. A
+ * publisher blocks instead of dropping, and sends round trips at once instead of in batches. Its
+ * task, its answers and its counts are those of contender.ts.
  *
  *   zenoh hear|echo|send|ping BYTES LOADED ENDPOINT
  */
@@ -10,7 +11,10 @@
 
 #include "contender.h"
 
-/* Shared memory would bypass TCP for large messages. A peer listens at all interfaces unless its list is empty. */
+/*
+ * Shared memory would bypass TCP for large messages. A peer listens at all interfaces unless its
+ * list is empty.
+ */
 #define CONFIG \
     "{mode:'peer',%s:{endpoints:['%s']},%s:{endpoints:[]}," \
     "scouting:{multicast:{enabled:false},gossip:{enabled:false}},transport:{shared_memory:{enabled:false}}}"

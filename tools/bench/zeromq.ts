@@ -1,7 +1,8 @@
 /**
- * zeromq.js 6, the binding of libzmq for Node.js. A Dealer sends to a Router, each message a header of 8 bytes and the
- * content. Each `send` is awaited and messages are read with `for await`, as its documentation says. High-water marks have their
- * defaults, without which the memory of a sender could grow without end.
+ * zeromq.js 6, the binding of libzmq for Node.js. A Dealer sends to a Router, each message a header
+ * of 8 bytes and the content. Each `send` is awaited and messages are read with `for await`, as its
+ * documentation says. High-water marks have their defaults, without which the memory of a sender
+ * could grow without end.
  */
 
 import { type Contender, type End, type Hear, rivals, serve } from './contender.ts'

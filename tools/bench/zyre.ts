@@ -1,7 +1,7 @@
 /**
- * zyre.js 1.3, a ZRE node that uses libzmq, with beacons on loopback. It does not report how much waits for a peer, and
- * queues without limit. So receivers acknowledge from time to time, and senders stay within a window,
- * as an application would have to do.
+ * zyre.js 1.3, a ZRE node that uses libzmq, with beacons on loopback. It does not report how much
+ * waits for a peer, and queues without limit. So receivers acknowledge from time to time, and
+ * senders stay within a window, as an application would have to do.
  */
 
 import { type Contender, type End, fail, type Hear, rivals, serve, type Task } from './contender.ts'
@@ -30,8 +30,8 @@ type ZyreClass = new (options: {
   readonly port: number
 }) => Zyre
 
-// zyre.js needs zeromq 5, which has no binaries for current versions of Node.js. zeromq 6 contains a compatible module,
-// which we return for the name that zyre.js requires.
+// zyre.js needs zeromq 5, which has no binaries for current versions of Node.js. zeromq 6 contains
+// a compatible module, which we return for the name that zyre.js requires.
 const zeromq5: unknown = rivals('zeromq/v5-compat')
 const cached = rivals.cache[rivals.resolve('zeromq')]
 if (cached !== undefined) cached.exports = zeromq5
@@ -42,12 +42,18 @@ const ACKNOWLEDGEMENT = Buffer.from('ok')
 const WINDOW_MESSAGES = 4_000
 const WINDOW_BYTES = 16 * 2 ** 20
 const FOUND_MS = 60_000
-/** zyre.js looks for a free port and binds it later, so nodes that start together get different first ports. */
+/**
+ * zyre.js looks for a free port and binds it later, so nodes that start together get different
+ * first ports.
+ */
 const INBOX_OFFSET = 200
 /** Visitors have ports of their own, so that they meet no measured node. */
 const VISIT_OFFSET = 400
 
-/** How many messages a sender may be ahead of the slowest receiver, and how often receivers acknowledge. */
+/**
+ * How many messages a sender may be ahead of the slowest receiver, and how often receivers
+ * acknowledge.
+ */
 function windowOf(bytes: number): { readonly size: number; readonly every: number } {
   const every = Math.ceil(Math.min(WINDOW_MESSAGES, WINDOW_BYTES / bytes) / 4)
   return { size: 4 * every, every }

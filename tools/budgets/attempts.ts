@@ -3,7 +3,10 @@
 import { compareWithBudget } from './comparing.ts'
 import type { Figures, Sheet } from './sheet.ts'
 
-/** Measures again while a figure is worse than its budget allows. @returns the least value of each figure, with five digits. */
+/**
+ * Measures again while a figure is worse than its budget allows.
+ * @returns the least value of each figure, with five digits.
+ */
 export async function measureBest(
   sheet: Sheet,
   attemptCount: number,

@@ -1,4 +1,5 @@
-// A budget may get worse only by a commit that says why. This file reads the history for commits that do not.
+// A budget may get worse only by a commit that says why. This file reads the history for commits
+// that do not.
 
 import { spawnSync } from 'node:child_process'
 import { findLoosenings } from './comparing.ts'
@@ -41,7 +42,9 @@ function findLooseningsOf(root: string, commit: string, path: string): string[] 
   return others.some((found) => found.length === 0) ? [] : first.map((text) => `${path}: ${text}`)
 }
 
-/** A published commit cannot be amended, so a later one may give the reason together with its hash. */
+/**
+ * A published commit cannot be amended, so a later one may give the reason together with its hash.
+ */
 function hasReason(root: string, commit: string): boolean {
   const reasons = (...range: string[]) =>
     git(root, 'log', '--format=%B', ...range)?.match(REASON) ?? []

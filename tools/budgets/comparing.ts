@@ -3,8 +3,9 @@
 import { type Figures, limitOf, marginOf, type Sheet } from './sheet.ts'
 
 /**
- * `kept`: within its margin. `better`: good enough to lower the budget. `known`: it misses its budget, as listed. `worse`: beyond its
- * margin. `mended`: listed as known, but it meets its budget. `new`: it has no budget. `gone`: a budget without a figure.
+ * `kept`: within its margin. `better`: good enough to lower the budget. `known`: it misses its
+ * budget, as listed. `worse`: beyond its margin. `mended`: listed as known, but it meets its
+ * budget. `new`: it has no budget. `gone`: a budget without a figure.
  */
 export type Verdict = 'kept' | 'better' | 'known' | 'worse' | 'mended' | 'new' | 'gone'
 

@@ -3,7 +3,10 @@
 import type { Verdict } from './comparing.ts'
 import type { Entry, Figures, Sheet } from './sheet.ts'
 
-/** What becomes of a figure that got worse. `refuse`: nothing. `accept`: it is the new budget. `known`: it is listed as a known miss. */
+/**
+ * What becomes of a figure that got worse. `refuse`: nothing. `accept`: it is the new budget.
+ * `known`: it is listed as a known miss.
+ */
 export type Worse = 'refuse' | 'accept' | 'known'
 
 export function updateSheet(
@@ -22,7 +25,10 @@ export function updateSheet(
   return { ...sheet, figures: Object.fromEntries(entries) }
 }
 
-/** Lowers budgets to the figures of another build. Known misses stay, because they describe this checkout. */
+/**
+ * Lowers budgets to the figures of another build. Known misses stay, because they describe this
+ * checkout.
+ */
 export function adoptBetter(sheet: Sheet, figures: Figures): Sheet {
   const entries = Object.entries(sheet.figures).map(([name, entry]) => {
     return [name, { ...entry, budget: Math.min(entry.budget, figures[name] ?? entry.budget) }]

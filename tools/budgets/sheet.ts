@@ -1,6 +1,9 @@
 // A sheet is one of the files in figures/: the budgets of one part, and their margins.
 
-/** Measured values by the name of their figure. The last word of a name is its kind, as in `whisper calls`. Less is always better. */
+/**
+ * Measured values by the name of their figure. The last word of a name is its kind, as in
+ * `whisper calls`. Less is always better.
+ */
 export type Figures = Readonly<Record<string, number>>
 
 /** How far a figure may exceed its budget. The two fields add up. */

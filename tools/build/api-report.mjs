@@ -1,5 +1,5 @@
-// Writes docs/api-report/: the declarations of all that each entry exports, so that a change of the API shows in a diff.
-// With --check it writes nothing, and fails if a report is out of date.
+// Writes docs/api-report/: the declarations of all that each entry exports, so that a change of the
+// API shows in a diff. With --check it writes nothing, and fails if a report is out of date.
 
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'

@@ -8,15 +8,19 @@ const ENTRY = 'src/index.ts'
 /** What the smallest program needs. */
 const CREATE = 'src/create.ts'
 
-/** Sockets, their CURVE and `lyre --help` must not load a node. So the modules that they share with it have chunks of their own. */
+/**
+ * Sockets, their CURVE and `lyre --help` must not load a node. So the modules that they share with
+ * it have chunks of their own.
+ */
 const WITHOUT_NODE = {
   shared: ['src/libraries/zeromq/index.ts'],
   common: ['protocol/security/curve.ts', 'cli/main.ts'],
 }
 
 /**
- * The parts that a program asks for by an option. Each is loaded when a node is created or started, with all that only it imports. A
- * running node loads none, because the files of Lyre may have been replaced since the start.
+ * The parts that a program asks for by an option. Each is loaded when a node is created or started,
+ * with all that only it imports. A running node loads none, because the files of Lyre may have been
+ * replaced since the start.
  */
 const ON_DEMAND = {
   state: ['src/node/state-folder.ts'],
@@ -38,7 +42,10 @@ const ON_DEMAND = {
 }
 const CLASS_NAME = /^[A-Z][a-z]/
 
-/** Puts the modules of the main entry into a few chunks, and requires those of `ON_DEMAND` on first use. */
+/**
+ * Puts the modules of the main entry into a few chunks, and requires those of `ON_DEMAND` on first
+ * use.
+ */
 export function nodeChunks() {
   let parts
   const isOnDemand = ({ moduleIds }) => Object.hasOwn(ON_DEMAND, parts.get(moduleIds[0]))
@@ -51,11 +58,13 @@ export function nodeChunks() {
     },
     outputOptions: (options) => ({
       ...options,
-      // They lie beside the entry, because Node.js resolves a path once for each folder that requires it.
+      // They lie beside the entry, because Node.js resolves a path once for each folder that
+      // requires it.
       manualChunks: (id) => (parts.has(id) ? chunkOf(id, parts.get(id)) : undefined),
       onlyExplicitManualChunks: true,
     }),
-    // A part imports from the node that loads it. That is no cycle at run time, because the node has been loaded by then.
+    // A part imports from the node that loads it. That is no cycle at run time, because the node
+    // has been loaded by then.
     onLog: (_, { code }) => code !== 'CIRCULAR_CHUNK',
     generateBundle(_, bundle) {
       const source = forBundlers(bundle['src/index.js'])
@@ -68,7 +77,8 @@ export function nodeChunks() {
         const file = posix.join(chunk.fileName, '..', path)
         if (!isOnDemand(chunks[file])) return line
 
-        // A node creates its parts when it starts, but could read a constant or call a function at any time.
+        // A node creates its parts when it starts, but could read a constant or call a function at
+        // any time.
         const other = chunk.importedBindings[file].find((each) => !CLASS_NAME.test(each))
         if (isOfNode(chunk) && other !== undefined) {
           this.error(
@@ -85,8 +95,8 @@ export function nodeChunks() {
 }
 
 /**
- * The main entry for bundlers, which take a CommonJS file whole or not at all. It hands on each export from the file that defines it, so
- * the bundle of a sensor has no pairing and no collector.
+ * The main entry for bundlers, which take a CommonJS file whole or not at all. It hands on each
+ * export from the file that defines it, so the bundle of a sensor has no pairing and no collector.
  */
 function forBundlers({ code, exports }) {
   const lines = exports.map((name) => {
@@ -100,13 +110,19 @@ function forBundlers({ code, exports }) {
   return lines.join('')
 }
 
-/** `lyre/protocol` must not load the layers above it, so each part that it may import has a chunk for each layer. */
+/**
+ * `lyre/protocol` must not load the layers above it, so each part that it may import has a chunk
+ * for each layer.
+ */
 function chunkOf(id, part) {
   const isOfProtocol = part !== 'extras' && id.startsWith(resolve('protocol') + sep)
   return `src/${isOfProtocol ? 'protocol' : 'src'}-${part}`
 }
 
-/** Gives each module of the main entry to the first part that imports it. So a part needs only earlier ones. */
+/**
+ * Gives each module of the main entry to the first part that imports it. So a part needs only
+ * earlier ones.
+ */
 function partsOf(context) {
   const left = importsOf(context, [ENTRY], [])
   const parts = new Map()
@@ -119,7 +135,8 @@ function partsOf(context) {
   for (const [part, paths] of Object.entries(WITHOUT_NODE))
     take(part, importsOf(context, paths, []))
 
-  // What only the entry imports gets one file, which bundlers can leave out. The rest would need further files at each start.
+  // What only the entry imports gets one file, which bundlers can leave out. The rest would need
+  // further files at each start.
   const otherEntries = [...context.getModuleIds()].filter((id) => {
     const { isEntry, dynamicImporters } = context.getModuleInfo(id)
     return id.endsWith('.ts') && id !== resolve(ENTRY) && (isEntry || dynamicImporters.length > 0)
@@ -134,7 +151,8 @@ function partsOf(context) {
     take(part, importsOf(context, paths, roots))
   }
 
-  // The entry itself stays small: an import makes Node.js scan it for exports, and a long scan starts V8's optimizer, which costs 7 MiB.
+  // The entry itself stays small: an import makes Node.js scan it for exports, and a long scan
+  // starts V8's optimizer, which costs 7 MiB.
   take('extras', [...left])
   return parts
 }

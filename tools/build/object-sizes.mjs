@@ -1,14 +1,18 @@
 // Keeps the objects of large classes fast in a process that runs for long (docs/adr/0007).
 //
-// V8 fixes the size of a class's objects when it creates the seventh. If it has collected all earlier ones by then, it leaves no room for
-// fields, and later objects with more than 15 of them are hash tables. So the first object of a class is followed by six blank ones.
+// V8 fixes the size of a class's objects when it creates the seventh. If it has collected all
+// earlier ones by then, it leaves no room for fields, and later objects with more than 15 of them
+// are hash tables. So the first object of a class is followed by six blank ones.
 
 /** A class with fewer fields needs nothing, unless it has subclasses that add theirs. */
 const FIELDS_MIN = 13
 /** Foreign classes whose constructors need no arguments, and have no effects. */
 const FOREIGN_BASE = /\bEventEmitter$|net\.Socket$/
 
-/** A blank object runs only the constructor of the base. The promise holds the first object until its subclass has added all fields. */
+/**
+ * A blank object runs only the constructor of the base. The promise holds the first object until
+ * its subclass has added all fields.
+ */
 const HELPERS = [
   'class Blank {}',
   'const sizedClasses = new WeakSet();',

@@ -1,6 +1,7 @@
 /**
- * Keeps the script `prepare` out of the packed package.json, because npm warns of it when somebody installs the file. A checkout and an
- * installation from git need that script. npm calls this with `before` and `after` around `npm pack` and `npm publish`.
+ * Keeps the script `prepare` out of the packed package.json, because npm warns of it when somebody
+ * installs the file. A checkout and an installation from git need that script. npm calls this with
+ * `before` and `after` around `npm pack` and `npm publish`.
  */
 
 import { existsSync, readFileSync, renameSync, statSync, utimesSync, writeFileSync } from 'node:fs'

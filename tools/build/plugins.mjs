@@ -16,8 +16,9 @@ export function typeScript({ version }) {
 }
 
 /**
- * V8 keeps the source of each file, comments included, and with one character beyond Latin-1, that takes twice the memory. esbuild drops
- * the comments in classes only together with the white space, so a second pass lays the code out again.
+ * V8 keeps the source of each file, comments included, and with one character beyond Latin-1, that
+ * takes twice the memory. esbuild drops the comments in classes only together with the white space,
+ * so a second pass lays the code out again.
  */
 async function compile(source) {
   const options = { target: 'node20.19', charset: 'ascii' }
@@ -26,7 +27,10 @@ async function compile(source) {
   return (await transform(code, options)).code
 }
 
-/** Where a bundler makes an ES module of Lyre, there is no `require` for the modules of Node.js, but this function of `process`. */
+/**
+ * Where a bundler makes an ES module of Lyre, there is no `require` for the modules of Node.js, but
+ * this function of `process`.
+ */
 export function builtins() {
   return {
     name: 'builtins',
@@ -41,8 +45,8 @@ export function builtins() {
 }
 
 /**
- * Loads a package with a require() that stands where its import() stood. Rollup would put it into a callback, and bundlers accept a
- * missing optional package only directly inside `try`.
+ * Loads a package with a require() that stands where its import() stood. Rollup would put it into a
+ * callback, and bundlers accept a missing optional package only directly inside `try`.
  */
 export function optionalPackages() {
   return {
@@ -58,8 +62,8 @@ export function optionalPackages() {
 }
 
 /**
- * Writes what package.json names beside the CommonJS entries. The ES module of a library hands on the CommonJS one, so that a process
- * has one Lyre, however it is loaded.
+ * Writes what package.json names beside the CommonJS entries. The ES module of a library hands on
+ * the CommonJS one, so that a process has one Lyre, however it is loaded.
  */
 export function entryFiles({ libraries, standIns, version }) {
   return {
@@ -109,7 +113,10 @@ export function typeOnlyExports() {
   }
 }
 
-/** TypeScript reads the imports of a `.d.mts` file as those of an ES module. So the declarations of an adapter have that ending too. */
+/**
+ * TypeScript reads the imports of a `.d.mts` file as those of an ES module. So the declarations of
+ * an adapter have that ending too.
+ */
 export function moduleDeclarations(names) {
   return {
     name: 'module-declarations',
@@ -125,7 +132,10 @@ export function moduleDeclarations(names) {
   }
 }
 
-/** Writes which sources each file has, so that tests can see what a program loads. The package leaves it out. */
+/**
+ * Writes which sources each file has, so that tests can see what a program loads. The package
+ * leaves it out.
+ */
 export function sourceList() {
   return {
     name: 'source-list',

@@ -1,6 +1,7 @@
 /**
- * npm runs this after `npm install` in a checkout, before `npm start`, before it packs Lyre, and when somebody installs it from git. Builds dist/ if it
- * is missing or older than a source. `npm install --omit=dev` leaves out TypeScript: then this script builds nothing and succeeds.
+ * npm runs this after `npm install` in a checkout, before `npm start`, before it packs Lyre, and
+ * when somebody installs it from git. Builds dist/ if it is missing or older than a source.
+ * `npm install --omit=dev` leaves out TypeScript: then this script builds nothing and succeeds.
  */
 
 import { spawnSync } from 'node:child_process'

@@ -1,4 +1,7 @@
-/** The pages of the reference that are generated from the code. `npm run tables` writes them, and a test keeps them current. */
+/**
+ * The pages of the reference that are generated from the code. `npm run tables` writes them, and a
+ * test keeps them current.
+ */
 
 import { readFileSync } from 'node:fs'
 import { relative } from 'node:path/posix'

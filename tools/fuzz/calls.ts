@@ -1,4 +1,7 @@
-/** Messages of calls and of live values: any frames are a message or are refused, and intact data arrive as they are. */
+/**
+ * Messages of calls and of live values: any frames are a message or are refused, and intact data
+ * arrive as they are.
+ */
 
 import { isDeepStrictEqual } from 'node:util'
 import {

@@ -133,7 +133,9 @@ class ZreTrial implements Trial {
   end(): void {}
 }
 
-/** A message that was read is written the same, unless its text was no UTF-8 or a header came twice. */
+/**
+ * A message that was read is written the same, unless its text was no UTF-8 or a header came twice.
+ */
 function checkZre(frames: Frames): void {
   let message: ZreMessage | undefined
   ruleOf(() => {
@@ -335,7 +337,10 @@ class Reading {
     this.read()
   }
 
-  /** Writes data to where the reader wants it. @returns how many bytes fitted. */
+  /**
+   * Writes data to where the reader wants it.
+   * @returns how many bytes fitted.
+   */
   fill(octets: Uint8Array, { early = false, rests = false } = {}): number {
     const room = this.over ? undefined : this.#reader.room()
     if (room === undefined) {
@@ -365,7 +370,8 @@ class Reading {
         else break
       }
     })
-    // The room for an incomplete frame begins with this size, and grows with the received bytes (zmtp.md 3.8).
+    // The room for an incomplete frame begins with this size, and grows with the received bytes
+    // (zmtp.md 3.8).
     const sizeMax = Math.max(65_536, 2 * this.fed) + this.fed
     if (reader.size > sizeMax) throw new Error('more waits than came')
     if (rule === undefined) return

@@ -1,4 +1,7 @@
-/** Commands of `lyre pipe` and of tabs, at nodes in a simulated network. None throws, now or in a timer, and each gets its reply. */
+/**
+ * Commands of `lyre pipe` and of tabs, at nodes in a simulated network. None throws, now or in a
+ * timer, and each gets its reply.
+ */
 
 import { PipeSession } from '../../cli/subcommands/pipe/session.ts'
 import { formatLine, type JsonLine } from '../../json/event-lines.ts'
@@ -15,7 +18,10 @@ import { damage, drawData } from './json-texts.ts'
 import type { Random } from './random.ts'
 import { expect, type Target } from './trial.ts'
 
-/** Longer than any command of a case waits by itself. A call of the page looks for its service for 5 s. */
+/**
+ * Longer than any command of a case waits by itself. A call of the page looks for its service for 5
+ * s.
+ */
 const CALM_MS = 6_000
 const ECHO = defineService<Record<string, (...args: unknown[]) => unknown>>('echo')
 const LAMP = defineService<{ set(on: boolean): unknown }>('lamp')

@@ -1,6 +1,7 @@
 /**
- * The lines and blocks of a file that V8 has run. Its precise coverage counts blocks of the compiled file, and the source map
- * gives their place in the source. It covers only files loaded after startCoverage().
+ * The lines and blocks of a file that V8 has run. Its precise coverage counts blocks of the
+ * compiled file, and the source map gives their place in the source. It covers only files loaded
+ * after startCoverage().
  */
 
 import { readFileSync } from 'node:fs'

@@ -1,6 +1,7 @@
 /**
- * Two connections with CURVE, and somebody without a key between them, who drops, changes, repeats and invents frames. Nothing that
- * arrives may be anything but what the other side sent, in order and once.
+ * Two connections with CURVE, and somebody without a key between them, who drops, changes, repeats
+ * and invents frames. Nothing that arrives may be anything but what the other side sent, in order
+ * and once.
  */
 
 import { CurveClient, CurveServer } from '../../protocol/security/curve.ts'

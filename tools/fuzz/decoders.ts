@@ -6,7 +6,10 @@ import { hex, ruleOf, type Tally, type Target } from './trial.ts'
 
 const draft = new Draft()
 
-/** A target whose steps do not depend on each other. @param step throws if a rule is broken. */
+/**
+ * A target whose steps do not depend on each other.
+ * @param step throws if a rule is broken.
+ */
 export function statelessTarget(
   name: string,
   step: (random: Random, tally: Tally) => void,

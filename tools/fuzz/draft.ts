@@ -1,6 +1,7 @@
 /**
- * Bytes that a stranger might send: valid ones from the grammar and from vectors, and ways to damage them. A Draft is
- * reused, so results are copied, because machines keep views of their input.
+ * Bytes that a stranger might send: valid ones from the grammar and from vectors, and ways to
+ * damage them. A Draft is reused, so results are copied, because machines keep views of their
+ * input.
  */
 
 import { loadVectors } from '../../test/support/vectors.ts'

@@ -37,7 +37,10 @@ import type { Random } from './random.ts'
 import { expect, same, type Tally, type Target, type Trial } from './trial.ts'
 
 const PEERS = ['a', 'b', 'c']
-/** The numbers of a case begin after one of these. The last is near the highest that a message can have. */
+/**
+ * The numbers of a case begin after one of these. The last is near the highest that a message can
+ * have.
+ */
 const BASES = [0, 0, 0, 2 ** 32, 2 ** 50 - 12]
 const DELIVERIES_MAX = 1_000
 

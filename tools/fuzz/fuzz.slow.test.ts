@@ -1,4 +1,5 @@
-// A short run of the fuzzer with a fixed seed, and inputs that failed before. `npm run fuzz` runs longer.
+// A short run of the fuzzer with a fixed seed, and inputs that failed before. `npm run fuzz` runs
+// longer.
 
 import t from 'tap'
 import { fromHex, loadVectors } from '../../test/support/vectors.ts'

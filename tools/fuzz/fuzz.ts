@@ -1,7 +1,8 @@
 /**
- * `npm run fuzz` sends random input to decoders, machines, commands and whole nodes, for the given time, on one core, with a heap
- * of 256 MB and without sockets. It prints each failure with the command that repeats it. At the end it prints the number of inputs, their rate, the
- * share that came after READY, and code that was never run.
+ * `npm run fuzz` sends random input to decoders, machines, commands and whole nodes, for the given
+ * time, on one core, with a heap of 256 MB and without sockets. It prints each failure with the
+ * command that repeats it. At the end it prints the number of inputs, their rate, the share that
+ * came after READY, and code that was never run.
  */
 
 import { parseArgs } from 'node:util'

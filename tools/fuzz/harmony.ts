@@ -1,6 +1,7 @@
 /**
  * Harmony with random events, for longer than the properties in test/protocol/. Whatever happens,
- * the events of each peer keep their order, closed connections are not used, limits hold, and nothing is left at the end.
+ * the events of each peer keep their order, closed connections are not used, limits hold, and
+ * nothing is left at the end.
  */
 
 import { HARMONY_LIMITS, type PeerEvent } from '../../protocol/index.ts'
@@ -43,12 +44,14 @@ const CONTENT = [Uint8Array.of(1, 2, 3)]
 const WAITS = [0, 1, 50, 100, 250, 500, 1_000, 1_500, 3_000, 7_000, 30_000]
 const NEVER = Number.POSITIVE_INFINITY
 const NO_WIRE: Wire = { outputBytes: 0, send() {} }
-/** The whole state is checked once in this number of steps, because that takes longer than a step. */
+/**
+ * The whole state is checked once in this number of steps, because that takes longer than a step.
+ */
 const CHECK_EACH = 16
 
 /**
- * The parts of Harmony that this target uses. The type is its own, so that the fuzzer also runs earlier versions:
- * members that a version may lack are optional.
+ * The parts of Harmony that this target uses. The type is its own, so that the fuzzer also runs
+ * earlier versions: members that a version may lack are optional.
  */
 type Machine = {
   start(endpoint: string): void

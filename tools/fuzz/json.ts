@@ -1,4 +1,7 @@
-/** The measure, the reader and the writer of JSON, and data on the command line, each beside JSON.parse(). */
+/**
+ * The measure, the reader and the writer of JSON, and data on the command line, each beside
+ * JSON.parse().
+ */
 
 import { isDeepStrictEqual } from 'node:util'
 import { parseData } from '../../json/argument-parser.ts'
@@ -82,7 +85,10 @@ function attempt<Result>(read: () => Result): Result | Error {
   }
 }
 
-/** As in JsonSize: an empty array or object counts as if it had one item, and an object counts three more. */
+/**
+ * As in JsonSize: an empty array or object counts as if it had one item, and an object counts three
+ * more.
+ */
 function sizeOf(data: unknown): { values: number; depth: number } {
   if (typeof data !== 'object' || data === null) return { values: 0, depth: 0 }
   const sizes = Object.values(data).map(sizeOf)

@@ -1,4 +1,7 @@
-/** Logs: reading and writing records of strangers, a collector that receives them, and a publisher with several collectors. */
+/**
+ * Logs: reading and writing records of strangers, a collector that receives them, and a publisher
+ * with several collectors.
+ */
 
 import {
   decodeLog,
@@ -41,7 +44,10 @@ export const logTarget: Target = {
   },
 }
 
-/** A record that was read is written the same, unless its text was no UTF-8 or its JSON has another form. */
+/**
+ * A record that was read is written the same, unless its text was no UTF-8 or its JSON has another
+ * form.
+ */
 function checkFrame(frame: Uint8Array): LogRecord | undefined {
   let record: LogRecord | undefined
   ruleOf(() => {

@@ -1,7 +1,7 @@
 /**
- * A whole node on a simulated machine, with an honest Lyre peer, and attackers that complete the handshake,
- * say HELLO, enter, and then send random data over both connections. The honest peer must stay, and all messages
- * between it and the node must arrive once, in order and unchanged.
+ * A whole node on a simulated machine, with an honest Lyre peer, and attackers that complete the
+ * handshake, say HELLO, enter, and then send random data over both connections. The honest peer
+ * must stay, and all messages between it and the node must arrive once, in order and unchanged.
  */
 
 import { uuidToBytes } from '../../protocol/base/bytes.ts'
@@ -92,7 +92,9 @@ class Attacker {
   }
 }
 
-/** Numbered messages between two honest nodes in one direction. The number determines the content. */
+/**
+ * Numbered messages between two honest nodes in one direction. The number determines the content.
+ */
 class Talk {
   #saidCount = 0
   #heardCount = 0
@@ -344,7 +346,8 @@ class NodeTrial implements Trial {
     this.#connect(attacker)
     draft.clear()
     writeGreeting(draft, random.once(16) ? 0 : 1)
-    // A node that was connected before may continue its contact, claim that, or send something else.
+    // A node that was connected before may continue its contact, claim that, or send something
+    // else.
     const goesOn = last > 0 && random.once(4)
     if (goesOn) attacker.sequence = random.once(8) ? random.below(20) : last
     const sequence = goesOn && !random.once(4) ? attacker.sequence : undefined

@@ -1,4 +1,7 @@
-/** Signed offers and the values of machines: whatever is accepted can be passed on without a change of what was signed. */
+/**
+ * Signed offers and the values of machines: whatever is accepted can be passed on without a change
+ * of what was signed.
+ */
 
 import { toHex, utf8 } from '../../protocol/base/bytes.ts'
 import { type OfferValue, readOffer, writeOffer } from '../../protocol/files/files.ts'

@@ -1,6 +1,6 @@
 /**
- * Repeatable random numbers: xoroshiro64** with 64 bits of state, seeded again at each step of a case. So a step draws the
- * same numbers if earlier steps are left out to reduce a failure.
+ * Repeatable random numbers: xoroshiro64** with 64 bits of state, seeded again at each step of a
+ * case. So a step draws the same numbers if earlier steps are left out to reduce a failure.
  */
 
 export class Random {

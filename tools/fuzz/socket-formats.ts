@@ -1,4 +1,7 @@
-/** What sockets read beside ZMTP: addresses, topics, the commands of PLAIN, and the replies of ZAP handlers. */
+/**
+ * What sockets read beside ZMTP: addresses, topics, the commands of PLAIN, and the replies of ZAP
+ * handlers.
+ */
 
 import { fromUtf8, NO_BYTES, utf8 } from '../../protocol/base/bytes.ts'
 import { PlainClient, PlainServer } from '../../protocol/security/plain.ts'
@@ -98,7 +101,10 @@ export const plainTarget: Target = statelessTarget('plain', (random, tally) => {
   expect(client.peer !== undefined && server.peer !== undefined, 'four commands end the handshake')
 })
 
-/** Passes the next command, perhaps changed. @returns whether it was unchanged. */
+/**
+ * Passes the next command, perhaps changed.
+ * @returns whether it was unchanged.
+ */
 function pass(random: Random, tally: Tally, from: Mechanism, to: Mechanism): boolean {
   const body = from.pollCommand() ?? NO_BYTES
   const input = inputOf(random, tally, body, 4)

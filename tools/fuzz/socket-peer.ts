@@ -1,4 +1,7 @@
-/** A peer of a whole socket. It is honest, it changes its bytes, or it sends without a valid password. */
+/**
+ * A peer of a whole socket. It is honest, it changes its bytes, or it sends without a valid
+ * password.
+ */
 
 import { concatenate, fromUtf8, NO_BYTES, utf8 } from '../../protocol/base/bytes.ts'
 import { PlainClient, PlainServer } from '../../protocol/security/plain.ts'

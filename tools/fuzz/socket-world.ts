@@ -59,7 +59,10 @@ export class MockStream implements Stream {
     if (owesDrain && !this.isClosed) this.handlers?.drain()
   }
 
-  /** Passes bytes of the peer as a real stream does, into the memory of the socket if that has some. @returns the rest. */
+  /**
+   * Passes bytes of the peer as a real stream does, into the memory of the socket if that has some.
+   * @returns the rest.
+   */
   deliver(bytes: Uint8Array): Uint8Array {
     const room = this.handlers?.room?.()
     const count = Math.min(bytes.length, room?.length ?? NEVER)

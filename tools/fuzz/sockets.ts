@@ -26,7 +26,10 @@ export const socketsTarget: Target = {
   begin: (random, tally) => new SocketTrial(random, tally),
 }
 
-/** Dialling and ZAP need promises between the steps. So a step only draws its seed, and end() plays all of them. */
+/**
+ * Dialling and ZAP need promises between the steps. So a step only draws its seed, and end() plays
+ * all of them.
+ */
 class SocketTrial implements Trial {
   readonly over = false
   readonly #tally: Tally

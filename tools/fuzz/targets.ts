@@ -90,7 +90,10 @@ export function targetOf(number: number): Target {
 
 const random = new Random()
 
-/** Millions of WireErrors occur, and their stacks would take most of the time. So errors have none unless one is examined. */
+/**
+ * Millions of WireErrors occur, and their stacks would take most of the time. So errors have none
+ * unless one is examined.
+ */
 export async function withoutStacks<T>(act: () => Promise<T>): Promise<T> {
   const { stackTraceLimit } = Error
   Error.stackTraceLimit = 0
@@ -101,7 +104,10 @@ export async function withoutStacks<T>(act: () => Promise<T>): Promise<T> {
   }
 }
 
-/** Runs one case, and throws if a rule is broken. `steps`: runs only these. @returns the steps that were run. */
+/**
+ * Runs one case, and throws if a rule is broken. `steps`: runs only these.
+ * @returns the steps that were run.
+ */
 export async function runCase(
   { seed, number, target = targetOf(number) }: Case,
   { tally, steps }: { readonly tally: Tally; readonly steps?: readonly number[] | undefined },

@@ -35,7 +35,10 @@ export interface Target {
   readonly share: number
   readonly stepsMax: number
   begin(random: Random, tally: Tally): Trial | Promise<Trial>
-  /** Gives a new machine an input that once failed: a datagram, a stream, or the frames of a message. */
+  /**
+   * Gives a new machine an input that once failed: a datagram, a stream, or the frames of a
+   * message.
+   */
   replay?(octets: Uint8Array): void | Promise<void>
 }
 

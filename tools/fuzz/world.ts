@@ -1,4 +1,7 @@
-/** The world of test/support/world.ts without promises and without records, so that it can run a million steps. */
+/**
+ * The world of test/support/world.ts without promises and without records, so that it can run a
+ * million steps.
+ */
 
 import { World } from '../../test/support/world.ts'
 import { expect } from './trial.ts'

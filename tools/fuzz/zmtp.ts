@@ -1,6 +1,7 @@
 /**
- * ZmtpConnection, accepting and dialling. Two connections get the same bytes, one of them in other pieces, and must
- * report the same events. A third one, of the other kind, reads the answers of the first.
+ * ZmtpConnection, accepting and dialling. Two connections get the same bytes, one of them in other
+ * pieces, and must report the same events. A third one, of the other kind, reads the answers of the
+ * first.
  */
 
 import { COMMAND_BYTES_MAX } from '../../protocol/zmtp/frame-reader.ts'

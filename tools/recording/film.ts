@@ -1,7 +1,7 @@
 /**
- * Draws terminals over time as one animated SVG, with CSS keyframes, the fonts of the reader and no scripts. Each row of a
- * terminal is a strip of its contents, one below the other, and a window shows one at a time. If motion is reduced or not
- * supported, the last picture is shown.
+ * Draws terminals over time as one animated SVG, with CSS keyframes, the fonts of the reader and no
+ * scripts. Each row of a terminal is a strip of its contents, one below the other, and a window
+ * shows one at a time. If motion is reduced or not supported, the last picture is shown.
  */
 
 /** Adjacent letters of the same style. */
@@ -43,7 +43,8 @@ const STYLE = [
 
 /**
  * Draws terminals side by side.
- * @param options `columns` and `rows` of each; `ms`: the length of a loop; `text`: the description for screen readers.
+ * @param options `columns` and `rows` of each; `ms`: the length of a loop; `text`: the description
+ *   for screen readers.
  */
 export function film(
   reels: readonly Reel[],

@@ -1,6 +1,6 @@
 /**
- * Takes the picture of the README: `npm run picture` writes docs/page.png. It runs the greenhouse for a minute, and opens its real
- * page in Chromium. Arguments go to `lyre dev`.
+ * Takes the picture of the README: `npm run picture` writes docs/page.png. It runs the greenhouse
+ * for a minute, and opens its real page in Chromium. Arguments go to `lyre dev`.
  * `LYRE_CHROMIUM` names a browser other than Debian's.
  */
 

@@ -1,7 +1,8 @@
 /**
- * Records a chat of two people for the guide: `npm run recording` writes docs/recording.svg. It runs two real shells on
- * terminals, and the built `lyre`, in a network of their own, which `unshare` creates. Only the
- * typing is simulated. The pictures and their times come from the terminals.
+ * Records a chat of two people for the guide: `npm run recording` writes docs/recording.svg. It
+ * runs two real shells on terminals, and the built `lyre`, in a network of their own, which
+ * `unshare` creates. Only the typing is simulated. The pictures and their times come from the
+ * terminals.
  */
 
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process'

@@ -1,5 +1,5 @@
-// Builds the guide, the reference and the API into static pages in dist-site/pages/. It fails if a link is dead.
-// `LYRE_SITE_BASE=/lyre/` is for a site that is not at the root of its host.
+// Builds the guide, the reference and the API into static pages in dist-site/pages/. It fails if a
+// link is dead. `LYRE_SITE_BASE=/lyre/` is for a site that is not at the root of its host.
 
 import { execSync } from 'node:child_process'
 import {

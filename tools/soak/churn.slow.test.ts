@@ -1,6 +1,7 @@
 /**
- * A short soak: processes of nodes that are killed, suspended and restarted, and a node that sees another enter and leave
- * repeatedly. `npm run soak` does the same for minutes. `LYRE_SEED=7` repeats the actions, but not their timing.
+ * A short soak: processes of nodes that are killed, suspended and restarted, and a node that sees
+ * another enter and leave repeatedly. `npm run soak` does the same for minutes. `LYRE_SEED=7`
+ * repeats the actions, but not their timing.
  */
 
 import t from 'tap'

@@ -1,7 +1,8 @@
 /**
- * Controls processes with many nodes in phases of faults and calm. During faults, nodes start, stop, join, leave, shout
- * and whisper by a seed, while processes are killed, paused or stopped, and restarted. A calm ends when all
- * running nodes agree on their peers, and have received a shout of each other. No step waits for a fixed time.
+ * Controls processes with many nodes in phases of faults and calm. During faults, nodes start,
+ * stop, join, leave, shout and whisper by a seed, while processes are killed, paused or stopped,
+ * and restarted. A calm ends when all running nodes agree on their peers, and have received a shout
+ * of each other. No step waits for a fixed time.
  */
 
 import type { Test } from 'tap'
@@ -48,13 +49,16 @@ export type Outcome = {
   readonly faults: readonly string[]
 }
 
-/** Faults of a process: killed; paused for longer than evasive; paused until it expires; killed while paused; stopped. */
+/**
+ * Faults of a process: killed; paused for longer than evasive; paused until it expires; killed
+ * while paused; stopped.
+ */
 const TROUBLES = ['kill', 'doze', 'sleep', 'die asleep', 'end'] as const
 type Trouble = (typeof TROUBLES)[number]
 
 /**
- * Shorter than the defaults, so that each happens often. The last one must be
- * longer than a crowd needs to start on a busy machine, because nodes drop peers that they cannot reach within it.
+ * Shorter than the defaults, so that each happens often. The last one must be longer than a crowd
+ * needs to start on a busy machine, because nodes drop peers that they cannot reach within it.
  */
 function timeoutsOf(nodeCount: number) {
   const expiredTimeoutMs = nodeCount > 50 ? 15_000 : 8_000
@@ -153,7 +157,10 @@ class Run {
   readonly #options: ChurnOptions
   readonly #random: Random
   readonly #crowds = new Map<string, Crowd>()
-  /** The last event of each peer, reported by the observer. That is the first node of a process without faults. */
+  /**
+   * The last event of each peer, reported by the observer. That is the first node of a process
+   * without faults.
+   */
   readonly #observed = new Map<string, string>()
   /** Processes and nodes that had a fault in this phase. */
   readonly #disturbed = new Set<string>()
@@ -182,7 +189,8 @@ class Run {
   async phase(index: number): Promise<Phase> {
     this.#disturbed.clear()
     const troubled = [...this.#crowds.values()].filter(({ role }) => role !== 'steady')
-    // The faults rotate, so that two phases have all of them, and two processes never have the same one.
+    // The faults rotate, so that two phases have all of them, and two processes never have the same
+    // one.
     const troubles = troubled.map(({ role }, place) => {
       const trouble = TROUBLES[(3 * index + place + this.#options.seed) % TROUBLES.length] ?? 'kill'
       return { role, trouble }
@@ -296,7 +304,10 @@ class Run {
     crowd.kill('SIGCONT')
   }
 
-  /** Pauses a process until the observer has reported one of these events about its first node, which never stops. */
+  /**
+   * Pauses a process until the observer has reported one of these events about its first node,
+   * which never stops.
+   */
   async #stopped(crowd: Crowd, types: readonly string[]): Promise<void> {
     const steady = this.#crowd('steady')
     const first = `${crowd.name}/0.1`
@@ -329,7 +340,10 @@ class Run {
     if (crowd.errors !== '') this.#fault(`${crowd.name} complained: ${crowd.errors}`)
   }
 
-  /** Starts all nodes, and waits until they agree and have received a shout of each other. Faults may interrupt a roll call. */
+  /**
+   * Starts all nodes, and waits until they agree and have received a shout of each other. Faults
+   * may interrupt a roll call.
+   */
   async #settle(): Promise<void> {
     const calm = await this.#each((crowd) => this.#answer(crowd, 'calm', 'calm'))
     for (const { stopped } of calm) for (const name of stopped) this.#disturbed.add(name)
@@ -353,7 +367,8 @@ class Run {
   async #report(): Promise<Record<string, number>> {
     const counts: Record<string, number> = {}
     const lines = await this.#each((crowd) => this.#answer(crowd, 'report', 'reported'))
-    // `A B`: A dropped B, because it could not reach it in time. B had already entered, and saw A exit.
+    // `A B`: A dropped B, because it could not reach it in time. B had already entered, and saw A
+    // exit.
     const gaveUp = new Set<string>()
     const names = new Map(this.#nodes.map(({ uuid, name }) => [uuid, name]))
     for (const line of lines) {
@@ -402,7 +417,10 @@ const SEEN = [
   'exit expired',
 ]
 
-/** Problems of a run as a whole: memory that grows from phase to phase, and events that never occurred. */
+/**
+ * Problems of a run as a whole: memory that grows from phase to phase, and events that never
+ * occurred.
+ */
 export function checkPhases(phases: readonly Phase[]): string[] {
   const faults: string[] = []
   for (const [kind, share, spareBytes] of [

@@ -1,7 +1,8 @@
 /**
- * A process with many nodes: `node crowd.js '{"process":"restless.1","count":50,...}'`. It executes lines of
- * stdin and prints the results as lines of JSON. A broken rule is a line {"event":"fault"}. It calls exit()
- * only if its parent is gone, and otherwise ends when nothing keeps it alive.
+ * A process with many nodes: `node crowd.js '{"process":"restless.1","count":50,...}'`. It executes
+ * lines of stdin and prints the results as lines of JSON. A broken rule is a line
+ * {"event":"fault"}. It calls exit() only if its parent is gone, and otherwise ends when nothing
+ * keeps it alive.
  */
 
 import { readdirSync } from 'node:fs'
@@ -42,7 +43,10 @@ type Seat = {
   turn: Promise<void>
 }
 
-/** The awaited condition, and what is missing as text. The text is limited, because listing everything is slow. */
+/**
+ * The awaited condition, and what is missing as text. The text is limited, because listing
+ * everything is slow.
+ */
 type Goal = { readonly event: string; readonly missing: () => Iterable<string> }
 
 const EVENTS = [
@@ -217,7 +221,8 @@ function same(left: readonly string[], right: readonly string[]): boolean {
 function agree(nodes: readonly Resident[]): void {
   const living = new Set(nodes.map(({ uuid }) => uuid))
   for (const { observer } of seats) observer.forget(living)
-  // For each node: the socket for beacons, the inbox, and one connection in each direction to each other node.
+  // For each node: the socket for beacons, the inbox, and one connection in each direction to each
+  // other node.
   const most = baseDescriptors + DESCRIPTORS_SPARE + seats.length * (3 + 2 * nodes.length)
   function* missing(): Iterable<string> {
     for (const seat of seats) yield* disagreement(seat, nodes)

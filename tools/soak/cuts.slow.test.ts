@@ -1,4 +1,7 @@
-/** Two nodes whose connections break at any byte, hundreds of times. `LYRE_SEED=7` repeats a failure. */
+/**
+ * Two nodes whose connections break at any byte, hundreds of times. `LYRE_SEED=7` repeats a
+ * failure.
+ */
 
 import t from 'tap'
 import { systemHost } from '../../src/host/system/index.ts'

@@ -1,4 +1,6 @@
-/** One node stays, while another one enters, talks and leaves repeatedly. Nothing of it may be left. */
+/**
+ * One node stays, while another one enters, talks and leaves repeatedly. Nothing of it may be left.
+ */
 
 import { readdirSync } from 'node:fs'
 import { createLyre, type Lyre } from 'lyre'
@@ -89,7 +91,9 @@ function sampleOf(cycle: number): Sample {
   return { cycle, heapUsed, arrayBuffers, descriptors }
 }
 
-/** Problems after this number of cycles. Memory must not grow between a fifth of them and the last. */
+/**
+ * Problems after this number of cycles. Memory must not grow between a fifth of them and the last.
+ */
 export function grown(outcome: CyclesOutcome, count: number): string[] {
   const { samples, counts, peersLeft, connectionsLeft } = outcome
   const faults: string[] = []
@@ -111,5 +115,8 @@ export function grown(outcome: CyclesOutcome, count: number): string[] {
   return faults
 }
 
-/** Far above the noise of garbage collection, and far below 240 cycles that each keep a record or a buffer. */
+/**
+ * Far above the noise of garbage collection, and far below 240 cycles that each keep a record or a
+ * buffer.
+ */
 const GROWTH_BYTES_MAX = 2 ** 21

@@ -1,4 +1,6 @@
-/** The sensor and the server of the soak of memory, each a process: `devices.js ROLE PORT KEY_FILE`. */
+/**
+ * The sensor and the server of the soak of memory, each a process: `devices.js ROLE PORT KEY_FILE`.
+ */
 
 import { readFileSync } from 'node:fs'
 import { createLyre, NetworkKey } from 'lyre'

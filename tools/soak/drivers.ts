@@ -77,7 +77,10 @@ function commandsOf(id: number): object[] {
   ]
 }
 
-/** A new tab joins, and sends `count` shouts, calls that fail and wrong commands. Then it leaves. @returns how many calls have failed. */
+/**
+ * A new tab joins, and sends `count` shouts, calls that fail and wrong commands. Then it leaves.
+ * @returns how many calls have failed.
+ */
 export async function playTab(link: string, count: number): Promise<number> {
   const { origin, hash } = new URL(link)
   const headers = { authorization: `Bearer ${hash.slice('#token='.length)}` }

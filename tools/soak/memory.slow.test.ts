@@ -1,4 +1,6 @@
-/** Processes with small heaps: a short sample of `npm run soak -- memory`, and the longest messages. */
+/**
+ * Processes with small heaps: a short sample of `npm run soak -- memory`, and the longest messages.
+ */
 
 import { spawn } from 'node:child_process'
 import t from 'tap'

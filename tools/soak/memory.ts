@@ -1,6 +1,7 @@
 /**
- * A sensor, a server with tabs, and `lyre pipe`, each a process with a limited heap, in a sealed network on loopback. They exchange
- * messages, values and calls that fail in every way. Between the rounds, each collects its garbage and tells what remains.
+ * A sensor, a server with tabs, and `lyre pipe`, each a process with a limited heap, in a sealed
+ * network on loopback. They exchange messages, values and calls that fail in every way. Between the
+ * rounds, each collects its garbage and tells what remains.
  */
 
 import { type ChildProcess, fork } from 'node:child_process'
@@ -20,7 +21,10 @@ const GROWTH_BYTES_MAX = 2 * 2 ** 20
 const ROOT = new URL('.', import.meta.resolve('lyre/package.json'))
 
 export interface MemoryOptions {
-  /** The messages, and the failed calls, of the sensor and again of the pipe. Tabs send a tenth of that. */
+  /**
+   * The messages, and the failed calls, of the sensor and again of the pipe. Tabs send a tenth of
+   * that.
+   */
   readonly count: number
   readonly heapMb: number
   readonly beaconPort: number
@@ -28,7 +32,10 @@ export interface MemoryOptions {
 
 type Uses = Readonly<Record<string, NodeJS.MemoryUsage>>
 
-/** @returns the faults. @throws if a process ends. */
+/**
+ * @returns the faults.
+ * @throws if a process ends.
+ */
 export async function memorySoak(
   { count, heapMb, beaconPort }: MemoryOptions,
   report: (uses: Uses, round: number) => void,

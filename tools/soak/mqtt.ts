@@ -1,6 +1,7 @@
 /**
- * Two sites link each other through a real mosquitto, and one of them shows devices. Random faults hit each party while values
- * change. Afterwards the broker and both sites have to agree with the truth.
+ * Two sites link each other through a real mosquitto, and one of them shows devices. Random faults
+ * hit each party while values change. Afterwards the broker and both sites have to agree with the
+ * truth.
  */
 
 import { setTimeout as sleep } from 'node:timers/promises'

@@ -61,7 +61,8 @@ t.test('a run without a fault passes', async (t) => {
   t.same(faultsOf(...first, ...quiet, LINK, ...second, exit('stop'), { type: 'stop' }), [])
   // The peer's contact with us ended and began again, while ours with it continued.
   t.same(faultsOf(ENTER, whisper(1, 1), shout(1), whisper(2, 2), shout(7)), [])
-  // Messages that waited in its first contact follow in its second, although an earlier one is lost.
+  // Messages that waited in its first contact follow in its second, although an earlier one is
+  // lost.
   t.same(faultsOf(ENTER, whisper(1, 1), LINK, ENTER, whisper(4, 1), whisper(5, 2, 2)), [])
   t.same(faultsOf(ENTER, whisper(1, 1), LINK, ENTER, whisper(9, 2, null)), [])
   // The first message was kept from an earlier contact, and those before it are lost.

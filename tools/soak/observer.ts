@@ -1,6 +1,7 @@
 /**
- * Checks all events of one node by the rules of docs/reference/api.md: their order in a contact, and
- * that content comes once, in order and without gaps. It numbers the messages of its own node, so that others can check them.
+ * Checks all events of one node by the rules of docs/reference/api.md: their order in a contact,
+ * and that content comes once, in order and without gaps. It numbers the messages of its own node,
+ * so that others can check them.
  */
 
 import { type Lyre, type LyreEvent, type Peer, text } from 'lyre'
@@ -29,10 +30,15 @@ type Contact = {
 type Head = {
   /** Counts the whispers to that uuid, or the shouts to that group, over all contacts. */
   readonly number: number
-  /** Only whispers: the index of the contact in which it was sent, and the number of the first whisper in that contact. */
+  /**
+   * Only whispers: the index of the contact in which it was sent, and the number of the first
+   * whisper in that contact.
+   */
   readonly contact: number
   readonly first: number
-  /** Only whispers: how many messages to that uuid were reported as lost; null if that is unknown. */
+  /**
+   * Only whispers: how many messages to that uuid were reported as lost; null if that is unknown.
+   */
   readonly lost: number | null
   readonly size: number
   /** Only shouts: the roll call that they answer. */
@@ -50,11 +56,17 @@ export class Observer {
   readonly exits = new Map<string, number>()
   readonly #lyre: Pick<Lyre, 'shout' | 'whisper'>
   readonly #fault: (text: string) => void
-  /** The highest received number of each uuid and sequence. No number may come again in a later contact. */
+  /**
+   * The highest received number of each uuid and sequence. No number may come again in a later
+   * contact.
+   */
   readonly #highest = new Map<string, Map<string, number>>()
   /** How often we whispered to a uuid, or shouted to a group. */
   readonly #sent = new Map<string, number>()
-  /** How many messages to a uuid its exits reported as lost, and how many of its whispers are missing. */
+  /**
+   * How many messages to a uuid its exits reported as lost, and how many of its whispers are
+   * missing.
+   */
   readonly #lost = new Map<string, number | null>()
   readonly #missing = new Map<string, number>()
   /** The newest contact of each uuid in which it sent a whisper. */
@@ -183,8 +195,9 @@ export class Observer {
   }
 
   /**
-   * Each node whispers in its handler of enter. While our contact with it continues, its contact with us may end and begin
-   * again (harmony.md 5.2), and meanwhile it cannot shout to us. An exit has told it how many messages are missing.
+   * Each node whispers in its handler of enter. While our contact with it continues, its contact
+   * with us may end and begin again (harmony.md 5.2), and meanwhile it cannot shout to us. An exit
+   * has told it how many messages are missing.
    */
   #whispered(
     { peer }: { readonly peer: Peer },
@@ -208,7 +221,8 @@ export class Observer {
     if (index <= newest) return
     this.#newest.set(peer.uuid, index)
 
-    // A kept message may follow without earlier ones of its own contact, whose exit was not reported then.
+    // A kept message may follow without earlier ones of its own contact, whose exit was not
+    // reported then.
     const missing = missed + Math.max(0, first - highest - 1)
     if (lost !== null && missing > lost) {
       this.#fault(`${told}: ${missing} are missing, and exits told of ${lost}`)

@@ -1,4 +1,7 @@
-/** Loaded into each process of the soak of memory with `--import`. It tells the parent its memory, and ends when the parent does. */
+/**
+ * Loaded into each process of the soak of memory with `--import`. It tells the parent its memory,
+ * and ends when the parent does.
+ */
 
 process.on('message', (message) => {
   if (message !== 'measure') return

@@ -1,17 +1,21 @@
 /**
- * Many nodes for many minutes: `npm run soak -- --minutes 5 --seed 7 --nodes 50 --cycles 10000`. First, random faults hit two
- * processes with many nodes and a few with one node (churn.ts). Then one node sees another enter and leave repeatedly
- * (cycles.ts). Last comes the soak of memory, unless `--messages` is 0. The exit code is 0 if there was no fault.
+ * Many nodes for many minutes: `npm run soak -- --minutes 5 --seed 7 --nodes 50 --cycles 10000`.
+ * First, random faults hit two processes with many nodes and a few with one node (churn.ts). Then
+ * one node sees another enter and leave repeatedly (cycles.ts). Last comes the soak of memory,
+ * unless `--messages` is 0. The exit code is 0 if there was no fault.
  *
- * `npm run soak -- cuts --cuts 10000 --seed 7` instead breaks the connections of two nodes that talk (cuts.ts).
+ * `npm run soak -- cuts --cuts 10000 --seed 7` instead breaks the connections of two nodes that
+ * talk (cuts.ts).
  *
- * `npm run soak -- memory --messages 1000000 --heap 256` lets a sensor, a server with tabs and `lyre pipe` exchange messages, values and
- * failed calls in a sealed network, and fails if the memory of one of them grows (memory.ts).
+ * `npm run soak -- memory --messages 1000000 --heap 256` lets a sensor, a server with tabs and
+ * `lyre pipe` exchange messages, values and failed calls in a sealed network, and fails if the
+ * memory of one of them grows (memory.ts).
  *
- * `npm run soak -- mqtt --runs 200 --seed 1` hits two bridges, their nodes and a real mosquitto with faults, and fails unless each value and
- * each presence is right 30 s later (mqtt.ts).
+ * `npm run soak -- mqtt --runs 200 --seed 1` hits two bridges, their nodes and a real mosquitto
+ * with faults, and fails unless each value and each presence is right 30 s later (mqtt.ts).
  *
- * `npm run soak -- sockets --minutes 5 --seed 7` lets the sockets of `lyre/zeromq` talk among broken connections and bad peers (sockets.ts).
+ * `npm run soak -- sockets --minutes 5 --seed 7` lets the sockets of `lyre/zeromq` talk among
+ * broken connections and bad peers (sockets.ts).
  */
 
 import { parseArgs } from 'node:util'
@@ -98,7 +102,10 @@ function printTable(rows: readonly [string, string][]): void {
   for (const [name, value] of rows) console.log(`  ${name.padEnd(16)}${value}`)
 }
 
-/** After this number of cuts, new nodes begin with another seed. In every second round only one of them can dial. */
+/**
+ * After this number of cuts, new nodes begin with another seed. In every second round only one of
+ * them can dial.
+ */
 const CUTS_AT_ONCE = 1_000
 
 async function cutsOnly(): Promise<string[]> {

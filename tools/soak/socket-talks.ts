@@ -1,4 +1,7 @@
-/** Honest sockets in each pattern: one that is bound for the whole soak, and clients that come and go. */
+/**
+ * Honest sockets in each pattern: one that is bound for the whole soak, and clients that come and
+ * go.
+ */
 
 import type { AnySocketType } from '../../protocol/zmtp/mechanism.ts'
 import * as zmq from '../../src/libraries/zeromq/index.ts'
@@ -51,11 +54,17 @@ export interface Talk {
   readonly server: zmq.Socket
   /** Runs until the server is closed. */
   serve(ledger: Ledger): Promise<void>
-  /** Creates a client. @returns it, and a function that sends or receives once. */
+  /**
+   * Creates a client.
+   * @returns it, and a function that sends or receives once.
+   */
   join(ledger: Ledger, number: number): [zmq.Socket, () => Promise<void>]
 }
 
-/** Only clients check the order. A server has a pipe for each connection, and may read the rest of a broken one later. */
+/**
+ * Only clients check the order. A server has a pipe for each connection, and may read the rest of a
+ * broken one later.
+ */
 export function createTalks(): Talk[] {
   return [pipeline(), routing('NULL'), routing('CURVE'), requests(), publishing()]
 }

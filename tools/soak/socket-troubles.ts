@@ -33,7 +33,8 @@ function announcement(random: Random): Uint8Array {
 }
 
 /**
- * Starts peers that send noise, stop in the handshake, announce huge frames, or ask for PONGs and all topics. None of them reads.
+ * Starts peers that send noise, stop in the handshake, announce huge frames, or ask for PONGs and
+ * all topics. None of them reads.
  * @param type the type that they claim.
  * @returns a function that ends them.
  */

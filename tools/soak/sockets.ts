@@ -1,6 +1,7 @@
 /**
- * Real sockets on loopback, in rounds. In each round, clients come and go behind a relay that breaks their connections, while other peers
- * misbehave. Honest peers have to make progress, keep their order and get nothing twice. Memory has to stay within its budget.
+ * Real sockets on loopback, in rounds. In each round, clients come and go behind a relay that
+ * breaks their connections, while other peers misbehave. Honest peers have to make progress, keep
+ * their order and get nothing twice. Memory has to stay within its budget.
  */
 
 import { setFlagsFromString } from 'node:v8'
@@ -49,7 +50,10 @@ interface Stage {
   readonly relay: Relay
 }
 
-/** @returns the faults. @throws if a call of a socket fails, or if the budget is not given back. */
+/**
+ * @returns the faults.
+ * @throws if a call of a socket fails, or if the budget is not given back.
+ */
 export async function socketsSoak(
   { seed, roundsMin, minutes }: SocketsOptions,
   report: (round: SocketsRound) => void,

@@ -1,4 +1,6 @@
-/** Two nodes on a network that a test can break. They talk without a pause, and check every message. */
+/**
+ * Two nodes on a network that a test can break. They talk without a pause, and check every message.
+ */
 
 import type { Host } from '../../src/host/host.ts'
 import { type LyreEvent, type LyreOptions, text } from '../../src/index.ts'
@@ -66,7 +68,10 @@ export class Speakers {
     this.#talks = [this.alice.talk(this.bob.lyre.uuid), this.bob.talk(this.alice.lyre.uuid)]
   }
 
-  /** The nodes stop sending. @returns all faults, once every message is confirmed. */
+  /**
+   * The nodes stop sending.
+   * @returns all faults, once every message is confirmed.
+   */
   async settle(): Promise<string[]> {
     const { alice, bob } = this
     const faults: string[] = []

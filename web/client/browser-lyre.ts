@@ -1,4 +1,5 @@
-// The node API in a browser tab. The server runs the real node, so methods that change something return promises.
+// The node API in a browser tab. The server runs the real node, so methods that change something
+// return promises.
 
 import { EventEmitter } from 'eventemitter3'
 import { toBase64 } from '../../protocol/base/base64.ts'
@@ -49,14 +50,20 @@ export interface ConnectionState {
 export type BrowserEvents = Omit<LyreEvents, 'start'> & {
   /** A message was too large for a tab. */
   overrun: (event: OverrunEvent) => void
-  /** The connection to the server broke or came back. With a `refusal`, it stays broken and the node stops. */
+  /**
+   * The connection to the server broke or came back. With a `refusal`, it stays broken and the node
+   * stops.
+   */
   connection: (event: ConnectionState) => void
 }
 
 /** The result of join(), also out of Vue's `ref()`, whose type drops the private members. */
 export type JoinedTab = Pick<BrowserLyre, keyof BrowserLyre>
 
-/** For each BrowserLyre, an adapter with the clock that warnOfUnknownOptions() needs and BrowserLyre does not expose. */
+/**
+ * For each BrowserLyre, an adapter with the clock that warnOfUnknownOptions() needs and BrowserLyre
+ * does not expose.
+ */
 const warningNodes = new WeakMap<JoinedTab, WarningNode>()
 
 /** Gives the maps of a tab access to its connection, so that they can send their own commands. */
@@ -114,7 +121,10 @@ export class BrowserLyre extends EventEmitter<BrowserEvents> {
     })
   }
 
-  /** Makes this tab a peer. @throws UsageError if an option is wrong, or if the server refuses. */
+  /**
+   * Makes this tab a peer.
+   * @throws UsageError if an option is wrong, or if the server refuses.
+   */
   static async join(options: JoinOptions = {}): Promise<BrowserLyre> {
     if (typeof options !== 'object' || !Array.isArray(options.groups ?? [])) {
       throw new UsageError("join() takes options such as { name: 'ada', groups: ['CHAT'] }")
@@ -170,12 +180,18 @@ export class BrowserLyre extends EventEmitter<BrowserEvents> {
     this.#groups.delete(group)
   }
 
-  /** Sends to all peers in a group. Await it in a loop. @returns for how many peers it was queued. */
+  /**
+   * Sends to all peers in a group. Await it in a loop.
+   * @returns for how many peers it was queued.
+   */
   shout(group: string, content: Content): Promise<number> {
     return this.#send({ shout: group }, content)
   }
 
-  /** Sends to a peer, its uuid or its unique name. @returns 1, or 0 if it is not here. */
+  /**
+   * Sends to a peer, its uuid or its unique name.
+   * @returns 1, or 0 if it is not here.
+   */
   whisper(peer: Peer | string, content: Content): Promise<number> {
     return this.#send({ whisper: typeof peer === 'string' ? peer : peer.uuid }, content)
   }
@@ -218,7 +234,10 @@ export class BrowserLyre extends EventEmitter<BrowserEvents> {
     return [...this.#groups]
   }
 
-  /** Waits until at least `count` peers are here, or in `group`. @throws TimeoutError after `timeoutMs`. */
+  /**
+   * Waits until at least `count` peers are here, or in `group`.
+   * @throws TimeoutError after `timeoutMs`.
+   */
   async waitForPeers(
     count: number,
     options: { readonly group?: string; readonly timeoutMs?: number } = {},
@@ -232,7 +251,10 @@ export class BrowserLyre extends EventEmitter<BrowserEvents> {
     return peers
   }
 
-  /** All events from now on, for `for await`. The loop ends after `stop`, or when the signal is aborted. */
+  /**
+   * All events from now on, for `for await`. The loop ends after `stop`, or when the signal is
+   * aborted.
+   */
   events(
     options: { readonly signal?: AbortSignal | undefined } = {},
   ): AsyncIterableIterator<LyreEvent | OverrunEvent> {
@@ -355,7 +377,10 @@ function toJson(value: unknown): unknown {
   return value instanceof Uint8Array ? { base64: toBase64(value) } : value
 }
 
-/** Makes a copy, because the value is published again after a long sleep. @throws UsageError if JSON would lose a part of it. */
+/**
+ * Makes a copy, because the value is published again after a long sleep.
+ * @throws UsageError if JSON would lose a part of it.
+ */
 export function valueToJson(value: unknown): unknown {
   if (typeof value === 'object' && value !== null && isBytes(value))
     return { base64: toBase64(value) }

@@ -1,4 +1,5 @@
-// A map in a tab: the methods of `lyre/maps` on top of a local replica, with the validators of the option `keys`.
+// A map in a tab: the methods of `lyre/maps` on top of a local replica, with the validators of the
+// option `keys`.
 
 import { matches } from '../../protocol/base/glob-patterns.ts'
 import { isBytes } from '../../protocol/base/plain-data.ts'
@@ -29,8 +30,8 @@ import { replyWithin } from './reply-timeouts.ts'
 const WAIT_MS = 30_000
 
 /**
- * A map in a tab. It has no disk, so its writes resolve when a holder (a node that stores the map) has saved them. It closes when the tab
- * stops.
+ * A map in a tab. It has no disk, so its writes resolve when a holder (a node that stores the map)
+ * has saved them. It closes when the tab stops.
  */
 export interface BrowserMap<
   Keys extends KeySchemas = KeySchemas,
@@ -44,7 +45,10 @@ export interface BrowserMap<
     entries: readonly Pick<MapEntry, 'key' | 'value'>[],
     options?: Pick<MapWaitOptions, 'timeoutMs'>,
   ): Promise<MapCheck>
-  /** Resolves when the named holders, or all present ones, have the writes on their disks. @throws MapTimeoutError */
+  /**
+   * Resolves when the named holders, or all present ones, have the writes on their disks.
+   * @throws MapTimeoutError
+   */
   synced(options?: Pick<MapSyncOptions, 'nodes' | 'timeoutMs'>): Promise<void>
 }
 
@@ -55,8 +59,8 @@ export function openMap<Keys extends KeySchemas>(
   options: { readonly keys: Keys; readonly defaults: true },
 ): Promise<BrowserMap<Keys, true>>
 /**
- * Opens a map in this tab. It resolves when the tab has all entries, or when the server has found no holder for three seconds:
- * `status().isCaughtUp` tells which.
+ * Opens a map in this tab. It resolves when the tab has all entries, or when the server has found
+ * no holder for three seconds: `status().isCaughtUp` tells which.
  * @throws UsageError if an argument is wrong, or if the server has reached its limit of open maps.
  */
 export function openMap<Keys extends KeySchemas = KeySchemas>(
@@ -181,7 +185,10 @@ class TabMap implements BrowserMap {
     return { key, value: json, isBytes: isBytes(Object(value)) }
   }
 
-  /** Updates run one at a time, because the replica shows a write only after the server has confirmed it. */
+  /**
+   * Updates run one at a time, because the replica shows a write only after the server has
+   * confirmed it.
+   */
   async update<Value>(key: string, change: (value: Value) => Value): Promise<void> {
     this.#checkWritable(key)
     if (typeof change !== 'function') throw new UsageError('update() needs a function')

@@ -16,7 +16,10 @@ import { callsOf } from './tab-calls.ts'
 /** The result of typedValues(). Its methods are those of the tab, for keys with a validator. */
 export interface BrowserValues<Keys> extends Pick<TypedValues<Keys>, 'values'> {
   readonly lyre: JoinedTab
-  /** Undefined deletes the value. @throws UsageError if the key or the value is invalid. */
+  /**
+   * Undefined deletes the value.
+   * @throws UsageError if the key or the value is invalid.
+   */
   set<Key extends KeyOf<Keys>>(
     key: Key,
     value: InputAt<Keys, Key> | undefined,

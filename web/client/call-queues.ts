@@ -1,4 +1,5 @@
-// Keeps the calls of a tab in order and within their timeouts, although validators may be asynchronous.
+// Keeps the calls of a tab in order and within their timeouts, although validators may be
+// asynchronous.
 
 import { onAbort } from '../../src/base/abort-signals.ts'
 import { isPromise } from '../../src/base/standard-schema.ts'
@@ -15,7 +16,9 @@ export interface ValidatorLimits {
   readonly late?: () => Error
 }
 
-/** The result of a validator. If that is a promise, it rejects at the latest on timeout or abort. */
+/**
+ * The result of a validator. If that is a promise, it rejects at the latest on timeout or abort.
+ */
 export function withDeadline(
   valid: unknown,
   { signal, ms = DELAY_MAX_MS, late }: ValidatorLimits,

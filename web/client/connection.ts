@@ -1,5 +1,5 @@
-// The connection of a tab to its server. Commands and lines (replies and events) have sequence numbers, so that a failed request neither
-// loses nor duplicates any.
+// The connection of a tab to its server. Commands and lines (replies and events) have sequence
+// numbers, so that a failed request neither loses nor duplicates any.
 
 import { jsonExcess, measureJson } from '../../protocol/base/json-size.ts'
 import { NetworkError, UsageError } from '../../src/errors.ts'
@@ -21,11 +21,17 @@ import { findToken, ROOT } from './server-url-and-token.ts'
 import { checkServerVersion } from './server-version.ts'
 
 const COMMANDS_MAX = 100_000
-/** The character limit for batching commands into a post. Posts double as heartbeats, and a closing tab can send at most 64 KiB. */
+/**
+ * The character limit for batching commands into a post. Posts double as heartbeats, and a closing
+ * tab can send at most 64 KiB.
+ */
 const BATCH_LENGTH = 20_000
 /** The slowest expected upload rate. A slower post times out and is sent again. */
 const CHARACTERS_PER_MS = 50
-/** A placeholder that keeps the sequence number of a command that cannot be sent. The server's error reply to it is ignored. */
+/**
+ * A placeholder that keeps the sequence number of a command that cannot be sent. The server's error
+ * reply to it is ignored.
+ */
 const NO_COMMAND = '0'
 /** The message with which open commands fail when the tab stops. */
 export const HAS_LEFT = 'this tab has left: join() again'
@@ -76,12 +82,17 @@ export class Connection {
     this.#listen()
   }
 
-  /** The server's clock. It is known from the first heartbeat on, and is reset with each session. */
+  /**
+   * The server's clock. It is known from the first heartbeat on, and is reset with each session.
+   */
   get clock(): ServerClock {
     return this.#session.clock
   }
 
-  /** Sends a command after all earlier commands. @param isBackground if true, settled() does not wait for the reply. */
+  /**
+   * Sends a command after all earlier commands.
+   * @param isBackground if true, settled() does not wait for the reply.
+   */
   request<Result>(command: TabLine, isBackground = false): Promise<Result> {
     const reply = new Promise<Result>((resolve, reject) => {
       this.#closing.signal.throwIfAborted()
@@ -92,7 +103,8 @@ export class Connection {
           `a tab sends at most ${POST_LENGTH_MAX} characters at once, not ${json.length}`,
         )
       }
-      // The server would refuse the whole post. The brackets add the two levels of nesting that a post has.
+      // The server would refuse the whole post. The brackets add the two levels of nesting that a
+      // post has.
       const size = measureJson(new TextEncoder().encode(`[[${json}]]`))
       const excess = jsonExcess(size, POST_BYTES_MAX)
       if (excess !== undefined) throw new UsageError(`a tab cannot send this: it has ${excess}`)
@@ -118,7 +130,10 @@ export class Connection {
     await this.#fetch(this.#nextBatch(true), true).catch(() => {})
   }
 
-  /** Sends the last post by beacon and by fetch(): Firefox often drops a closing tab's fetch(), and WebKit's beacon omits proxy logins. */
+  /**
+   * Sends the last post by beacon and by fetch(): Firefox often drops a closing tab's fetch(), and
+   * WebKit's beacon omits proxy logins.
+   */
   #sendGoodbye(): void {
     this.#stopListening()
     const batch = this.#nextBatch(true)
@@ -127,7 +142,8 @@ export class Connection {
       new URL(`.${GOODBYE_PATH}`, ROOT),
       new Blob([body], { type: 'application/json' }),
     )
-    // The server refuses the duplicate post. A new tab sends only the beacon, because the server would run its commands twice.
+    // The server refuses the duplicate post. A new tab sends only the beacon, because the server
+    // would run its commands twice.
     if (!this.#session.isNew) this.#fetch(batch, true).catch(() => {})
   }
 
@@ -146,7 +162,9 @@ export class Connection {
     this.#resetSilenceTimer()
   }
 
-  /** Reconnects after a long silence, because a phone may kill the shared worker without an error. */
+  /**
+   * Reconnects after a long silence, because a phone may kill the shared worker without an error.
+   */
   #resetSilenceTimer(): void {
     clearTimeout(this.#timer)
     this.#timer = setTimeout(() => this.#listen(), 2 * SILENCE_MS)
@@ -223,7 +241,10 @@ export class Connection {
     }
   }
 
-  /** Fails the longest command after a proxy has refused a post as too large. The other commands are sent again. */
+  /**
+   * Fails the longest command after a proxy has refused a post as too large. The other commands are
+   * sent again.
+   */
   #dropLongest(batch: readonly string[]): void {
     const { commands, replies, first } = this.#session
     const longest = batch.reduce((a, b) => (b.length > a.length ? b : a), NO_COMMAND)

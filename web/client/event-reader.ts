@@ -1,4 +1,5 @@
-// Reads the server-sent events of a browser, and passes each line to its tab. It uses fetch(), because EventSource cannot send a token.
+// Reads the server-sent events of a browser, and passes each line to its tab. It uses fetch(),
+// because EventSource cannot send a token.
 
 import {
   BEAT_MS,
@@ -8,7 +9,10 @@ import {
   TOKEN_HEADER,
 } from '../shared/tab-protocol.ts'
 
-/** Data of the server, or a notice that the stream has broken. `refusal` is set if another attempt is useless. */
+/**
+ * Data of the server, or a notice that the stream has broken. `refusal` is set if another attempt
+ * is useless.
+ */
 export type StreamMessage = StreamData | { readonly refusal: string | undefined }
 /** Receives each StreamMessage as JSON, which a worker can forward unchanged. */
 export type StreamListener = (json: string) => void

@@ -3,7 +3,10 @@
 import { EventReader, type StreamListener } from './event-reader.ts'
 import { ROOT } from './server-url-and-token.ts'
 
-/** A global key, so that the two copies of this code, in Lyre's page and in `/lyre.js`, share one event stream. */
+/**
+ * A global key, so that the two copies of this code, in Lyre's page and in `/lyre.js`, share one
+ * event stream.
+ */
 const READERS = Symbol.for(`lyre readers ${ROOT}`)
 const shared = globalThis as { [READERS]?: Map<string, EventReader> }
 shared[READERS] ??= new Map()

@@ -62,14 +62,18 @@ export function join(options?: JoinOptions): Promise<BrowserLyre> {
     .finally(() => clearTimeout(timer))
 }
 
-/** Returns the methods of a service. Each call goes to `peer`, or to the least busy one that serves it. */
+/**
+ * Returns the methods of a service. Each call goes to `peer`, or to the least busy one that serves
+ * it.
+ */
 export function use<Methods extends object>(
   lyre: JoinedTab,
   service: AnyService<Methods>,
   options: UseOptions = {},
 ): Remote<Methods> {
   warnInTab(lyre, 'use()', options, { peer: true, ...ALL_OPTIONS })
-  // Forward only the known options, because the node on the server would warn of the unknown ones again.
+  // Forward only the known options, because the node on the server would warn of the unknown ones
+  // again.
   const { peer, timeoutMs, findMs, signal } = options
   return callsOfTab(lyre).remote(
     service,
@@ -94,7 +98,8 @@ export function all<Methods extends object>(
 }
 
 /**
- * Lets peers call the methods of `handlers` in this tab. Without `onError`, their errors go to the console.
+ * Lets peers call the methods of `handlers` in this tab. Without `onError`, their errors go to the
+ * console.
  * @throws UsageError if it serves the service already, or can only read.
  */
 export function serve<Methods extends object, Called extends object = Methods>(
@@ -103,8 +108,12 @@ export function serve<Methods extends object, Called extends object = Methods>(
   handlers: Implementation<Methods>,
   options?: ServeOptions,
 ): Serving
-// This overload stays last, because Parameters<typeof serve> sees only the last overload, and programs that use service() may rely on it.
-/** Serves a result of service(). @deprecated Use defineService() and callContext(). */
+// This overload stays last, because Parameters<typeof serve> sees only the last overload, and
+// programs that use service() may rely on it.
+/**
+ * Serves a result of service().
+ * @deprecated Use defineService() and callContext().
+ */
 export function serve<Methods extends object>(
   lyre: JoinedTab,
   service: Service<Methods>,
@@ -125,7 +134,8 @@ export function serve(
 }
 
 /**
- * The caller and the signal of the call that is being handled. Browsers cannot follow an `await`, so call it before the first one.
+ * The caller and the signal of the call that is being handled. Browsers cannot follow an `await`,
+ * so call it before the first one.
  * @throws UsageError at any other time.
  */
 export function callContext(): CallContext {

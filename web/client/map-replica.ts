@@ -1,4 +1,5 @@
-// The replica of a map in a browser. It follows the map at the server, also across sleeps and restarts.
+// The replica of a map in a browser. It follows the map at the server, also across sleeps and
+// restarts.
 
 import { MapError, type MapFailure, MapTimeoutError } from '../../src/libraries/maps/errors.ts'
 import type { MapEntry, MapStatus } from '../../src/libraries/maps/types.ts'
@@ -10,11 +11,17 @@ import type { TabLine } from '../shared/tab-protocol.ts'
 const RETRY_MS = 2_000
 
 export interface CopyHandlers {
-  /** Sends a command to the server. @param isBackground if true, a tab that is leaving does not wait for the reply. */
+  /**
+   * Sends a command to the server.
+   * @param isBackground if true, a tab that is leaving does not wait for the reply.
+   */
   request<Result>(command: TabLine, isBackground: boolean): Promise<Result>
   /** The value of a deleted key is undefined. */
   change(entry: MapEntry): void
-  /** The server has answered. @param error why the copy is not up to date. */
+  /**
+   * The server has answered.
+   * @param error why the copy is not up to date.
+   */
   answered(error: Error | undefined): void
 }
 
@@ -26,7 +33,10 @@ export class MapCopy {
   /** The entries by key. `expiresAt` is a time of `performance.now()`. */
   readonly #entries = new Map<string, MapEntry & { readonly expiresAt: number }>()
   #cursor: MapCursor | undefined
-  /** Keys from before a server restart that the server has not sent again. They are deleted once it has caught up. */
+  /**
+   * Keys from before a server restart that the server has not sent again. They are deleted once it
+   * has caught up.
+   */
   #unconfirmed = new Set<string>()
   /** The keys that this replica has written since its last `mapSynced` command. */
   readonly #written = new Set<unknown>()
@@ -57,7 +67,10 @@ export class MapCopy {
     return expiresInMs > 0 ? { ...entry, expiresInMs } : undefined
   }
 
-  /** Fetches changes until the replica has caught up with the server. @param waits whether to long-poll if nothing has changed. */
+  /**
+   * Fetches changes until the replica has caught up with the server.
+   * @param waits whether to long-poll if nothing has changed.
+   */
   async update(waits = false): Promise<void> {
     for (let hasMore = true; hasMore && !this.#isClosed; waits = false) {
       const after = this.#cursor
@@ -77,7 +90,8 @@ export class MapCopy {
         await this.update(true)
       } catch (error) {
         if (this.#isClosed) return
-        // The tab reports a lost connection itself. Compares the name, because the page's bundle has its own NetworkError class.
+        // The tab reports a lost connection itself. Compares the name, because the page's bundle
+        // has its own NetworkError class.
         if ((error as Error).name !== 'NetworkError') this.#handlers.answered(error as Error)
         this.#retry = setTimeout(() => void this.follow(), RETRY_MS)
         return
@@ -85,14 +99,18 @@ export class MapCopy {
     }
   }
 
-  /** Sends a command that changes the map, and then fetches the change into the replica. @throws the errors of the map. */
+  /**
+   * Sends a command that changes the map, and then fetches the change into the replica.
+   * @throws the errors of the map.
+   */
   async change(command: TabLine): Promise<void> {
     const { key } = command
     const earlier = 'mapSynced' in command ? new Set(this.#written) : undefined
     if (earlier === undefined) this.#written.add(key)
     await this.ask(command, false).catch((error: unknown) => {
       const isConflict = error instanceof MapError && error.reason === 'conflict'
-      // Ignore conflicts on keys that this tab did not write. All tabs write through one node, which reports the conflicts of them all.
+      // Ignore conflicts on keys that this tab did not write. All tabs write through one node,
+      // which reports the conflicts of them all.
       if (!isConflict || !earlier || error.keys.some((lost) => earlier.has(lost))) throw error
     })
     for (const one of earlier ?? []) this.#written.delete(one)
@@ -101,8 +119,8 @@ export class MapCopy {
   }
 
   /**
-   * The first stranded values (whose writers lack the right) on the nodes that store the map. They never enter the replica, because any
-   * device can offer such entries.
+   * The first stranded values (whose writers lack the right) on the nodes that store the map. They
+   * never enter the replica, because any device can offer such entries.
    */
   async fetchStranded(): Promise<MapEntry[]> {
     return (await this.ask<ChangedEntry[]>({ mapStranded: this.name }, true)).map(entryOf)
@@ -113,7 +131,10 @@ export class MapCopy {
     clearTimeout(this.#retry)
   }
 
-  /** Sends any command of the map. @throws the errors of the map. */
+  /**
+   * Sends any command of the map.
+   * @throws the errors of the map.
+   */
   async ask<Result>(command: TabLine, isBackground: boolean): Promise<Result> {
     const reply = await this.#handlers.request<Result | MapRefusal>(command, isBackground)
     const { failure } = (reply ?? {}) as Partial<MapRefusal>

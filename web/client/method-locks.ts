@@ -1,5 +1,6 @@
-// Serializes the handlers of a `oneAtATime` method in the tab. The tab's node on the server cannot do this: it does not see when the
-// handler of a cancelled call ends, and a new node may replace it meanwhile.
+// Serializes the handlers of a `oneAtATime` method in the tab. The tab's node on the server cannot
+// do this: it does not see when the handler of a cancelled call ends, and a new node may replace it
+// meanwhile.
 
 import { onAbort } from '../../src/base/abort-signals.ts'
 import { whyBlocked } from '../../src/libraries/services/errors.ts'
@@ -19,7 +20,8 @@ export class TabMethodLocks {
   readonly #locks = new Map<string, MethodLock>()
 
   /**
-   * Tries to lock a method for a call. It is synchronous, so that no later call overtakes one whose method is free.
+   * Tries to lock a method for a call. It is synchronous, so that no later call overtakes one whose
+   * method is free.
    * @param method such as `motor.move`.
    * @param ended resolves when the handler of the call has ended.
    * @returns whether the method was free.
@@ -36,7 +38,10 @@ export class TabMethodLocks {
     return true
   }
 
-  /** After take() has failed, waits for the end of the running handler. @throws the reason of the signal. */
+  /**
+   * After take() has failed, waits for the end of the running handler.
+   * @throws the reason of the signal.
+   */
   async wait(method: string, { signal }: CallContext): Promise<void> {
     const lock = this.#locks.get(method) as MethodLock
     const warn = (): void => console.warn(`lyre: ${whyBlocked(method, lock.callerName)}`)

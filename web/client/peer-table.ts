@@ -1,4 +1,5 @@
-// The peers and live values that a tab knows. It turns lines of the server into the events that programs in Node.js get.
+// The peers and live values that a tab knows. It turns lines of the server into the events that
+// programs in Node.js get.
 
 import type { Peer } from '../../protocol/peers/peer-record.ts'
 import type { PeerValue } from '../../protocol/values/peer-values.ts'

@@ -5,7 +5,10 @@ import { DELAY_MAX_MS, withDeadline } from './call-queues.ts'
 /** The server reports a timeout with its cause, so the tab gives that report a moment to arrive. */
 const GRACE_MS = 100
 
-/** Calls back when the server's reply is overdue. @returns a function that prevents it. */
+/**
+ * Calls back when the server's reply is overdue.
+ * @returns a function that prevents it.
+ */
 export function whenOverdue(timeoutMs: number, callback: (text: string) => void): () => void {
   const ms = timeoutMs + GRACE_MS
   const timer = ms < DELAY_MAX_MS ? setTimeout(() => callback(textOf(timeoutMs)), ms) : undefined

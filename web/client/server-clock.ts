@@ -1,9 +1,13 @@
-// A tab's estimate of the server's `clock.uptime()`. It is unaffected by delayed messages and by the tab's wall clock.
+// A tab's estimate of the server's `clock.uptime()`. It is unaffected by delayed messages and by
+// the tab's wall clock.
 
 /** The clock of the tab may run faster than that of the server, by less than this fraction. */
 const DRIFT = 0.001
 
-/** Estimates the server's clock. Timestamps can only arrive late, so the one that is furthest ahead is the most accurate. */
+/**
+ * Estimates the server's clock. Timestamps can only arrive late, so the one that is furthest ahead
+ * is the most accurate.
+ */
 export class ServerClock {
   readonly #ownNow: () => number
   #serverAt = Number.NEGATIVE_INFINITY

@@ -1,4 +1,5 @@
-// Where the server of a tab is, and its token. A proxy may put several servers below paths of one site.
+// Where the server of a tab is, and its token. A proxy may put several servers below paths of one
+// site.
 
 /** The server's root URL, with a trailing slash. Frameworks also load this without a page. */
 export const ROOT: URL = findRoot(import.meta.url, globalThis.location?.href ?? 'file:///')
@@ -27,7 +28,10 @@ export function storageKey(name: string): string {
   return name + ROOT.pathname.slice(0, -1)
 }
 
-/** The token of the link. The browser keeps it, so that other pages of the same server need none in their links. */
+/**
+ * The token of the link. The browser keeps it, so that other pages of the same server need none in
+ * their links.
+ */
 export function findToken(): string {
   const key = storageKey('lyre-token')
   let token = tokenInLink()
@@ -56,7 +60,10 @@ function tokenInLink(): string | undefined {
   return /(?:[#&]|^#\/\?)token=([\w-]+)/.exec(location.hash)?.[1]
 }
 
-/** Reloads the page if the URL has a new token. The token is in the fragment, so the browser does not reload by itself. */
+/**
+ * Reloads the page if the URL has a new token. The token is in the fragment, so the browser does
+ * not reload by itself.
+ */
 function followNewLink(): void {
   if ((tokenInLink() ?? usedToken) !== usedToken) location.reload()
 }

@@ -2,13 +2,19 @@
 
 /** Fits React's `useSyncExternalStore`, and is a store of Svelte. Its functions need no `this`. */
 export interface Store<Snapshot> {
-  /** Calls the listener at once, and after changes. @returns a function that unsubscribes. */
+  /**
+   * Calls the listener at once, and after changes.
+   * @returns a function that unsubscribes.
+   */
   readonly subscribe: (listener: (snapshot: Snapshot) => void) => () => void
   /** Returns the same object until the state changes. */
   readonly getSnapshot: () => Snapshot
 }
 
-/** Begins to call `changed` for each change. @returns a function that reads the state. */
+/**
+ * Begins to call `changed` for each change.
+ * @returns a function that reads the state.
+ */
 type Observe<Snapshot> = (changed: () => void) => () => Snapshot
 
 const stores = new WeakMap<object, Map<string, Store<unknown>>>()

@@ -206,7 +206,10 @@ function logFailure(
   console.warn(`lyre: the handler of ${service}.${method} failed`, error)
 }
 
-/** Wraps a stream so that each next() runs in the call's context, because a generator's body runs only when a value is requested. */
+/**
+ * Wraps a stream so that each next() runs in the call's context, because a generator's body runs
+ * only when a value is requested.
+ */
 function inContext(
   values: AsyncIterable<unknown>,
   served: ServedService,
@@ -221,7 +224,9 @@ function inContext(
   }
 }
 
-/** Adds the call and its call site to Lyre's own errors. Errors of the application stay unchanged. */
+/**
+ * Adds the call and its call site to Lyre's own errors. Errors of the application stay unchanged.
+ */
 function explained(error: unknown, request: CallTarget, site: CallSite): unknown {
   const isOurs = [CallError, NetworkError, TimeoutError, UsageError].some(
     (Class) => error instanceof Class,

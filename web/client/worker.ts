@@ -1,4 +1,5 @@
-// The shared worker that reads events for all tabs, because a browser opens only six connections per server. `self.name` is the token.
+// The shared worker that reads events for all tabs, because a browser opens only six connections
+// per server. `self.name` is the token.
 
 import { EventReader } from './event-reader.ts'
 

@@ -11,7 +11,10 @@ import { label, plain } from './text-formatting.ts'
 const STORAGE_KEY = storageKey('lyre-chat')
 const LINES_MAX = 300
 const FRAME_BYTES_MAX = 16_000
-/** For this long after joining, joins are not announced, because they come from peers that were already there. */
+/**
+ * For this long after joining, joins are not announced, because they come from peers that were
+ * already there.
+ */
 const MEETING_MS = 3_000
 
 export interface ChatLine {
@@ -86,7 +89,8 @@ export class ChatSession {
       const receivers = lyre
         ?.peers()
         .filter(({ uuid, groups }) => (partner ? uuid === partner.uuid : groups.includes(room)))
-      // Make the user choose the partner again, because a node that returns under the same name may be another person.
+      // Make the user choose the partner again, because a node that returns under the same name may
+      // be another person.
       if (partner && !count)
         line.problem = `Not sent: ${label(partner.name)} is not here. If it returns, choose it again`
       else line.problem = count && receivers?.some(isReader) ? '' : 'No one is there to read it'
@@ -108,7 +112,8 @@ export class ChatSession {
     lyre.on('leave', ({ peer, group }) => group === this.room && notice(peer, 'left'))
     lyre.on('exit', ({ peer, cause }) => {
       if (cause === 'stop') return
-      // A tab that was disconnected loses all peers at once, even its server. One notice replaces their exits.
+      // A tab that was disconnected loses all peers at once, even its server. One notice replaces
+      // their exits.
       if (lyre.peers().length === 0) {
         joinedAt = Date.now()
         this.#add({ kind: 'notice', text: 'The connection was lost. You may have missed messages' })
@@ -147,7 +152,10 @@ function isReader({ headers }: Peer): boolean {
   return !(VISITOR_HEADER in headers)
 }
 
-/** Runs `act` on sessionStorage, which keeps a reloaded tab in the chat. Returns undefined if the user has blocked storage. */
+/**
+ * Runs `act` on sessionStorage, which keeps a reloaded tab in the chat. Returns undefined if the
+ * user has blocked storage.
+ */
 function remembered<Result>(act: (storage: Storage) => Result): Result | undefined {
   try {
     return act(sessionStorage)

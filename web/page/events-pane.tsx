@@ -13,7 +13,8 @@ export function EventsPane({ pageState, viewModel }: PaneProps): VNode {
 
   const events = (held ?? viewModel.events).filter((event) => {
     if (event.kind !== 'message') return true
-    // Value events, the only messages without a receiver, are hidden unless a node is chosen. A few sensors would flood the list.
+    // Value events, the only messages without a receiver, are hidden unless a node is chosen. A few
+    // sensors would flood the list.
     const isValue = !viewModel.run && (event.group ?? event.peer) === undefined
     return withMessages && (!isValue || node !== undefined)
   })

@@ -6,7 +6,10 @@ import { ROOT } from '../client/server-url-and-token.ts'
 import type { Invitation } from '../shared/view-model.ts'
 import { Icon, IconButton } from './shared-components.tsx'
 
-/** Whether the page was opened on loopback. If not, it came through a proxy, whose URL only the browser knows. */
+/**
+ * Whether the page was opened on loopback. If not, it came through a proxy, whose URL only the
+ * browser knows.
+ */
 const IS_LOCAL = /^(localhost|127\.[\d.]+|\[::1\])$/.test(ROOT.hostname)
 
 export function Invite({ invitation }: { readonly invitation: Invitation | null }): VNode {

@@ -1,4 +1,5 @@
-// The list of nodes, or the details of one. It has everything that the picture shows, also for keyboards and screen readers.
+// The list of nodes, or the details of one. It has everything that the picture shows, also for
+// keyboards and screen readers.
 
 import { Fragment, type VNode } from 'preact'
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
@@ -89,7 +90,10 @@ function summaryOf({ kind, condition, groups }: ViewNode): string {
   return kind === 'host' ? 'serves this page' : plain(groups.join(', '), 80)
 }
 
-/** Moves the focus between nodes with the arrow keys, so that the whole list needs only one tab stop. */
+/**
+ * Moves the focus between nodes with the arrow keys, so that the whole list needs only one tab
+ * stop.
+ */
 function moveFocus(event: KeyboardEvent): void {
   const item = (event.target as Element).parentElement!
   const targets: Readonly<Record<string, Element | null | undefined>> = {

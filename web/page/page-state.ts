@@ -26,7 +26,10 @@ const OFFSET_NOISE_MS = 100
 
 export class PageState {
   viewModel: PageViewModel | undefined
-  /** Added to a time of the view model, this gives the browser's wall-clock time. The clock of the server may be wrong. */
+  /**
+   * Added to a time of the view model, this gives the browser's wall-clock time. The clock of the
+   * server may be wrong.
+   */
   clockOffsetMs = 0
   isConnected = true
   refusal: string | undefined
@@ -75,7 +78,10 @@ export class PageState {
     return this.#large.matches || this.pane === this.middle ? this.middle : undefined
   }
 
-  /** Whether a side pane is visible. On a large screen, choosing a node also shows the pane `nodes`, which has its details. */
+  /**
+   * Whether a side pane is visible. On a large screen, choosing a node also shows the pane `nodes`,
+   * which has its details.
+   */
   shows(side: Side): boolean {
     if (!this.#large.matches) return this.pane === side
     return this.sides.includes(side) || (side === 'nodes' && this.node !== undefined)
@@ -117,7 +123,8 @@ export class PageState {
 
   /** Takes a dead node off all pages, or all dead nodes for `*`. */
   dismiss(node: string): void {
-    // If the request fails, the node stays, and the header already shows that the connection is lost.
+    // If the request fails, the node stays, and the header already shows that the connection is
+    // lost.
     this.request({ dismiss: node }).catch(() => {})
     if (node === this.node) this.choose(undefined)
   }

@@ -72,7 +72,10 @@ export function Dot({
   return <span class={`dot ${kind} ${condition}`} />
 }
 
-/** One line with an ellipsis in the middle if it does not fit, because long keys often differ only at their end. */
+/**
+ * One line with an ellipsis in the middle if it does not fit, because long keys often differ only
+ * at their end.
+ */
 export function Clipped({ text }: { readonly text: string }): VNode {
   const [, start, end] = /^(.{12,}?)(.{10})$/su.exec(text) ?? []
   if (start === undefined) return <bdi>{text}</bdi>
@@ -116,7 +119,10 @@ export function Unanswered({ viewModel }: { readonly viewModel: ViewModel }): VN
   return <p class="hint warn">This may be incomplete: no answer from {names.join(', ')}.</p>
 }
 
-/** Renders text without line breaks inside hyphenated words such as names and flags, unless they are too long for a phone. */
+/**
+ * Renders text without line breaks inside hyphenated words such as names and flags, unless they are
+ * too long for a phone.
+ */
 export function Unbroken({ text }: { readonly text: string }): VNode {
   const parts = text.split(/(?<!\S)((?=\S*-)\S{2,24})(?!\S)/)
   return (

@@ -19,7 +19,10 @@ const DIGITS_MAX = 12
 const collator = new Intl.Collator('en', { numeric: true })
 export const inOrder: (one: string, other: string) => number = collator.compare
 
-/** Truncates and sanitizes a peer's string: removes control and bidi characters, and long runs of combining marks. */
+/**
+ * Truncates and sanitizes a peer's string: removes control and bidi characters, and long runs of
+ * combining marks.
+ */
 export function plain(text: string, lengthMax = 4_000): string {
   const cut =
     text.length > lengthMax ? `${text.slice(0, lengthMax - 1).replace(/\p{Cs}$/u, '')}…` : text
@@ -28,7 +31,10 @@ export function plain(text: string, lengthMax = 4_000): string {
     .replace(/(\p{M}{4})\p{M}+/gu, '$1')
 }
 
-/** The name of a node or a group in one line. A long one loses its middle, because names often differ only at their end. */
+/**
+ * The name of a node or a group in one line. A long one loses its middle, because names often
+ * differ only at their end.
+ */
 export function label(name: string, lengthMax = 60): string {
   const line = plain(name).replace(/\s+/g, ' ').trim() || '(no name)'
   if (line.length <= lengthMax) return line
@@ -84,7 +90,10 @@ export function runTime(at: number, withMs = true): string {
   return (hours > 0 ? `${hours}:` : '') + new Date(at).toISOString().slice(14, withMs ? 23 : 19)
 }
 
-/** The largest groups with their member counts, sorted by name. The server's own node is not counted, because it may join all groups. */
+/**
+ * The largest groups with their member counts, sorted by name. The server's own node is not
+ * counted, because it may join all groups.
+ */
 export function groupsOf(nodes: readonly ViewNode[], countMax: number): [string, number][] {
   const counts = new Map<string, number>()
   for (const { groups, kind, condition } of nodes) {

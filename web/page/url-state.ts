@@ -1,5 +1,5 @@
-// Keeps the state of the page in the URL, for Back, a reload and bookmarks. The state goes into the fragment, beside the token, because a
-// proxy logs a query and limits its length.
+// Keeps the state of the page in the URL, for Back, a reload and bookmarks. The state goes into the
+// fragment, beside the token, because a proxy logs a query and limits its length.
 
 import { LEVELS, SEARCH_LENGTH_MAX } from '../shared/log.ts'
 import { operatorOf, TOPICS } from './operations/operations-state.ts'
@@ -17,12 +17,18 @@ const START = {
   sort: 'node',
   level: 'info',
 } as const
-/** The defaults for a simulated run. It has no overview, and its graph needs the lists of nodes and events. */
+/**
+ * The defaults for a simulated run. It has no overview, and its graph needs the lists of nodes and
+ * events.
+ */
 const RUN_START = { ...START, view: 'map', middle: 'map', open: 'nodes events' } as const
 
 export class UrlState {
   readonly #pageState: PageState
-  /** Which part of the URL still has to be applied. After Back it is only `place`, so that the view changes but no plot closes. */
+  /**
+   * Which part of the URL still has to be applied. After Back it is only `place`, so that the view
+   * changes but no plot closes.
+   */
   #unread: 'all' | 'place' | undefined = 'all'
 
   constructor(pageState: PageState) {
@@ -34,7 +40,10 @@ export class UrlState {
     })
   }
 
-  /** Syncs the URL and the page in both directions. Call it only once the page state has a view model. */
+  /**
+   * Syncs the URL and the page in both directions. Call it only once the page state has a view
+   * model.
+   */
   align(): void {
     const had = new URLSearchParams(location.hash.slice(1))
     const unread = this.#unread
@@ -70,7 +79,10 @@ export class UrlState {
     })
   }
 
-  /** Opens the side panes that the URL lists, and also the pane that it links to, as the QR code links to the chat. */
+  /**
+   * Opens the side panes that the URL lists, and also the pane that it links to, as the QR code
+   * links to the chat.
+   */
   #readSides(fields: URLSearchParams): void {
     const { pane, node } = this.#pageState
     const open = (fields.get('open') ?? this.#start.open).split(' ')
@@ -121,7 +133,10 @@ export class UrlState {
   }
 }
 
-/** A change of this key adds a history entry. It omits the node's id, which changes at a restart without any user action. */
+/**
+ * A change of this key adds a history entry. It omits the node's id, which changes at a restart
+ * without any user action.
+ */
 function placeOf(fields: URLSearchParams): string {
   return `${fields.get('view')} ${fields.has('node')}`
 }

@@ -1,4 +1,5 @@
-// Types of the module that tools/build/page.mjs generates. The page's files are embedded in a module, so that bundlers include them.
+// Types of the module that tools/build/page.mjs generates. The page's files are embedded in a
+// module, so that bundlers include them.
 
 declare module '#built' {
   /** The files of the page, by path. */

@@ -26,9 +26,10 @@ export interface RunServer extends Pick<WebServer, 'url' | 'port' | 'close'>, As
 }
 
 /**
- * Serves a page that shows the network of a node, with a chat. Browsers become peers by `/lyre.js`. The server closes when the node
- * stops.
- * @throws UsageError if an option is wrong, NetworkError if the address or the port is not available.
+ * Serves a page that shows the network of a node, with a chat. Browsers become peers by `/lyre.js`.
+ * The server closes when the node stops.
+ * @throws UsageError if an option is wrong, NetworkError if the address or the port is not
+ *   available.
  */
 export async function serveWeb(lyre: Lyre, options: WebOptions = {}): Promise<WebServer> {
   checkReachable(lyre, 'serveWeb()')

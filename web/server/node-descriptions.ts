@@ -21,7 +21,9 @@ export class NodeDescriptions {
     this.#lyre = lyre
   }
 
-  /** The description of a peer or of the server's node. It stays the same object until it changes. */
+  /**
+   * The description of a peer or of the server's node. It stays the same object until it changes.
+   */
   get(uuid: string): Description | undefined {
     try {
       this.#watch ??= watchDescriptions(this.#lyre)

@@ -10,16 +10,21 @@ import { rootOf } from './http/addresses.ts'
 export interface ListenOptions {
   /** The TCP port. 0 is any free one. Default: 5680, or any free one if that is taken. */
   readonly port?: number | undefined
-  /** The address to listen at. `0.0.0.0` lets phones and other machines open the page. Default: `127.0.0.1`. */
+  /**
+   * The address to listen at. `0.0.0.0` lets phones and other machines open the page. Default:
+   * `127.0.0.1`.
+   */
   readonly host?: string | undefined
   /**
-   * The secret in the link: 16 to 128 letters, digits, `-` and `_`. Pass one to keep links valid after a restart. Default: a random one,
-   * and none on loopback in an open network without `aliases` or `cert`.
+   * The secret in the link: 16 to 128 letters, digits, `-` and `_`. Pass one to keep links valid
+   * after a restart. Default: a random one, and none on loopback in an open network without
+   * `aliases` or `cert`.
    */
   readonly token?: string | undefined
   /**
-   * More names, addresses or URLs under which browsers reach this server. Behind a proxy, give the URL of the page, such as
-   * `https://home.example/lyre/`. Links and the QR code have the first URL.
+   * More names, addresses or URLs under which browsers reach this server. Behind a proxy, give the
+   * URL of the page, such as `https://home.example/lyre/`. Links and the QR code have the first
+   * URL.
    */
   readonly aliases?: readonly string[] | undefined
   /**
@@ -27,7 +32,10 @@ export interface ListenOptions {
    * `http://homeassistant.local:8123`. Default: none.
    */
   readonly frameOrigins?: readonly string[] | undefined
-  /** The path of a certificate with its chain, as PEM. The server then has HTTPS, and notices when the file is renewed. */
+  /**
+   * The path of a certificate with its chain, as PEM. The server then has HTTPS, and notices when
+   * the file is renewed.
+   */
   readonly cert?: string | undefined
   /** The path of the private key of `cert`, as PEM. Default: `cert`. */
   readonly certKey?: string | undefined
@@ -37,7 +45,10 @@ export interface ListenOptions {
 export interface WebOptions extends ListenOptions {
   /** Lets the page of a sealed network reach other machines without HTTPS. Default: false. */
   readonly inTheClear?: boolean | undefined
-  /** A page of your own, or a folder with an `index.html`. It is served at `/app/`, also to browsers without the token. */
+  /**
+   * A page of your own, or a folder with an `index.html`. It is served at `/app/`, also to browsers
+   * without the token.
+   */
   readonly app?: string | undefined
   /** The group in which the chat begins. Default: `CHAT`. */
   readonly room?: string | undefined
@@ -53,7 +64,10 @@ export interface WebServer extends AsyncDisposable {
   readonly url: string
   /** The link to the chat, or to your own page. */
   readonly joinUrl: string
-  /** The QR code of `joinUrl`, as rows of `0` (light) and `1` (dark). Undefined if only this machine can open it. */
+  /**
+   * The QR code of `joinUrl`, as rows of `0` (light) and `1` (dark). Undefined if only this machine
+   * can open it.
+   */
   readonly code: readonly string[] | undefined
   readonly port: number
   /** Lets all tabs leave, and stops listening. */

@@ -28,7 +28,8 @@ export function writeRangeHead(
     return { start: 0, length: 0 }
   }
 
-  // Check If-Match, which some download managers send when they resume, so that they never join parts of two versions.
+  // Check If-Match, which some download managers send when they resume, so that they never join
+  // parts of two versions.
   if (!needed.split(',').some((tag) => ['*', etag].includes(tag.trim()))) return refuse(412)
 
   const isRanged = method === 'GET' && etag !== undefined && wanted === etag
@@ -46,7 +47,10 @@ export function writeRangeHead(
   return { start, length }
 }
 
-/** @returns undefined for several ranges or an invalid one, which a server may answer with the whole content. */
+/**
+ * @returns undefined for several ranges or an invalid one, which a server may answer with the whole
+ *   content.
+ */
 function readRange(text: string, bytes: number): Part | undefined {
   const [, first, last] = /^bytes=[\s,]*(\d*)-(\d*)[\s,]*$/i.exec(text) ?? []
   if (first) {
@@ -54,7 +58,8 @@ function readRange(text: string, bytes: number): Part | undefined {
     const end = last ? Number(last) : Number.POSITIVE_INFINITY
     return end < start ? undefined : { start, length: Math.min(end + 1, bytes) - start }
   }
-  // Ignore a suffix range of an empty file: it means the whole file, but Content-Range cannot express an empty range.
+  // Ignore a suffix range of an empty file: it means the whole file, but Content-Range cannot
+  // express an empty range.
   if (!last || (bytes === 0 && Number(last) > 0)) return undefined
   const length = Math.min(Number(last), bytes)
   return { start: bytes - length, length }

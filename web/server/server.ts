@@ -41,8 +41,8 @@ export async function openServer(subject: PageSubject, options: WebOptions): Pro
   const isSealed = Boolean(lyre?.diagnostics().security)
   if (isSealed && !options.inTheClear) checkEncrypted(host, addresses)
 
-  // Loopback needs no token in an open network, where any local user could run a node anyway. An alias or a certificate implies remote
-  // access.
+  // Loopback needs no token in an open network, where any local user could run a node anyway. An
+  // alias or a certificate implies remote access.
   const isOpen = isLoopback(host) && !isSealed && aliases.length === 0 && !addresses.isSecure
   const token = options.token ?? (isOpen ? undefined : drawToken())
   const app = options.app === undefined ? undefined : await findApp(options.app)
@@ -124,7 +124,10 @@ function codeOf(url: string): string[] {
   return encodeQr(url, { border: 3 }).data.map((row) => row.map(Number).join(''))
 }
 
-/** Draws again if hideSecrets() would not redact the token, because it looks like a word and could then appear in errors. */
+/**
+ * Draws again if hideSecrets() would not redact the token, because it looks like a word and could
+ * then appear in errors.
+ */
 function drawToken(): string {
   const token = randomBytes(16).toString('base64url')
   return hideSecrets(token) === token ? drawToken() : token

@@ -1,17 +1,24 @@
-// Tracks whether all nodes have answered, so that the page never presents data that has not arrived yet as absent.
+// Tracks whether all nodes have answered, so that the page never presents data that has not arrived
+// yet as absent.
 
 import type { Lyre } from '../../src/index.ts'
 import { listen } from '../../src/node/reporting/library-listeners.ts'
 import type { Answers } from '../shared/view-model.ts'
 
-/** While a tab is open, synced() is repeated after this time, because a node that only the server cannot reach causes no event. */
+/**
+ * While a tab is open, synced() is repeated after this time, because a node that only the server
+ * cannot reach causes no event.
+ */
 const COMPLETE_MS = 30_000
 /** The shorter interval while nodes are missing. */
 const INCOMPLETE_MS = 2_000
 const NAMES_MAX = 100
 const EARLY: Answers = { isEarly: true, missing: [] }
 
-/** Calls synced() when it is created, and after each start of the node. Create it after the node has subscribed to what the page shows. */
+/**
+ * Calls synced() when it is created, and after each start of the node. Create it after the node has
+ * subscribed to what the page shows.
+ */
 export class SyncMonitor {
   readonly #lyre: Lyre
   readonly #unlisten: () => void

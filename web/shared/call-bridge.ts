@@ -1,4 +1,5 @@
-// Carries calls between a tab and its node. Both ends use this class, because a tab can call and serve.
+// Carries calls between a tab and its node. Both ends use this class, because a tab can call and
+// serve.
 
 import { onAbort } from '../../src/base/abort-signals.ts'
 import { type Answer, AnswerFiller } from '../../src/libraries/services/answer.ts'
@@ -10,12 +11,18 @@ import { type ErrorData, errorFromData, errorToData, pack, unpack } from './json
 /** The flow-control window: how many values of a stream may be unacknowledged. */
 const WINDOW = 16
 
-/** One message of a call. The caller sends `call`, `taken` and `cancel`, and the callee sends the other steps. */
+/**
+ * One message of a call. The caller sends `call`, `taken` and `cancel`, and the callee sends the
+ * other steps.
+ */
 export interface CallStep {
   readonly step: 'call' | 'taken' | 'cancel' | 'result' | 'stream' | 'value' | 'end' | 'error'
   readonly id: number
   readonly data: string
-  /** Large binary parts of `data`, as base64. Only the server sends them, because they would exceed the size limit of a tab's post. */
+  /**
+   * Large binary parts of `data`, as base64. Only the server sends them, because they would exceed
+   * the size limit of a tab's post.
+   */
   readonly frames?: readonly string[]
 }
 
@@ -41,14 +48,20 @@ export interface BridgeOptions {
   readonly accept?: (value: unknown, isStream: boolean) => unknown
   /** Completes the error with which the call fails. */
   readonly explain?: (error: unknown) => unknown
-  /** Starts a timer for the first answer of the other end. @returns a function that stops it. */
+  /**
+   * Starts a timer for the first answer of the other end.
+   * @returns a function that stops it.
+   */
   readonly startTimer?: (fail: (error: Error) => void) => () => void
 }
 
 /** What one end does with the calls of the other one. */
 export interface BridgeHandlers {
   readonly send: (step: CallStep) => void
-  /** @param ended resolves when the result has settled and its stream has ended, also if the call was cancelled. */
+  /**
+   * @param ended resolves when the result has settled and its stream has ended, also if the call
+   *   was cancelled.
+   */
   readonly run: (call: BridgedCall, signal: AbortSignal, ended: Promise<void>) => unknown
   /** Running a call or sending its result has failed. */
   readonly failed?: (error: unknown, call: BridgedCall) => void
@@ -65,7 +78,10 @@ export class CallBridge {
     this.#handlers = handlers
   }
 
-  /** Calls the other end. @param prepare returns the call, or throws its error. */
+  /**
+   * Calls the other end.
+   * @param prepare returns the call, or throws its error.
+   */
   call(prepare: () => BridgedCall | Promise<BridgedCall>, options: BridgeOptions): Answer {
     const { signal, accept = (value) => value, explain = (error) => error } = options
     const id = ++this.#count
@@ -122,7 +138,10 @@ export class CallBridge {
     return filler.answer
   }
 
-  /** Handles a step from the other end. @param handled called when the step is fully processed: for `call`, when the call has ended. */
+  /**
+   * Handles a step from the other end.
+   * @param handled called when the step is fully processed: for `call`, when the call has ended.
+   */
   handleStep(message: CallStep, handled: () => void = () => {}): void {
     const { step, id } = message
     if (step === 'call' && !this.#incoming.has(id)) {

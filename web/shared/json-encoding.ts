@@ -16,7 +16,10 @@ export interface ErrorData {
   readonly peer?: Peer | undefined
 }
 
-/** Binary data beyond this total goes into separate frames, because one non-Latin-1 character doubles the memory of the JSON string. */
+/**
+ * Binary data beyond this total goes into separate frames, because one non-Latin-1 character
+ * doubles the memory of the JSON string.
+ */
 const INLINE_BYTES_MAX = 4_194_304
 const CLASSES = new Map<string, new (message: string) => Error>([
   ['ERR_LYRE_USAGE', UsageError],
@@ -24,7 +27,10 @@ const CLASSES = new Map<string, new (message: string) => Error>([
   ['ERR_LYRE_NETWORK', NetworkError],
 ])
 
-/** Decodes an object of the form `{ [key]: base64 }` to bytes. Any other value is returned unchanged. */
+/**
+ * Decodes an object of the form `{ [key]: base64 }` to bytes. Any other value is returned
+ * unchanged.
+ */
 export function bytesIn(value: unknown, key: string): unknown {
   const base64 = (value as Readonly<Record<string, unknown>> | null | undefined)?.[key]
   if (typeof base64 !== 'string' || Object.keys(value as object).length > 1) return value
@@ -37,7 +43,8 @@ export function bytesIn(value: unknown, key: string): unknown {
 
 /**
  * Encodes arguments or a result as JSON, with bytes at any depth.
- * @param frames collects large binary data as base64. The JSON then has an index into `frames` instead.
+ * @param frames collects large binary data as base64. The JSON then has an index into `frames`
+ *   instead.
  * @throws TypeError if the value cannot be serialized.
  */
 export function pack(value: unknown, isExact = false, frames?: string[]): string {

@@ -12,7 +12,10 @@ export const PAGE_ROWS_MAX = 200
 export interface LogFilter {
   /** This level and more severe ones. */
   readonly level: LogLevel
-  /** Only rows of the node with this name. It is a name instead of a uuid, so that the filter survives a restart of the node. */
+  /**
+   * Only rows of the node with this name. It is a name instead of a uuid, so that the filter
+   * survives a restart of the node.
+   */
   readonly node?: string | undefined
   /** A row has to contain all of these words. */
   readonly search: string
@@ -65,7 +68,10 @@ export interface LogExcerpt {
 
 /** The reply to a query. */
 export interface LogPage extends LogExcerpt {
-  /** Identifies the server's history. It changes when the server starts a new one or drops a level, which invalidates earlier replies. */
+  /**
+   * Identifies the server's history. It changes when the server starts a new one or drops a level,
+   * which invalidates earlier replies.
+   */
   readonly history: string
   readonly lastId: number
   /** The time of day at the server, without the jumps of its clock. */

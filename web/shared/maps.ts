@@ -1,10 +1,14 @@
-// What a browser and its server exchange about maps. The browser has a copy, and asks for the changes since its last query.
+// What a browser and its server exchange about maps. The browser has a copy, and asks for the
+// changes since its last query.
 
 import type { MapCheck, MapEntry, MapStatus } from '../../src/libraries/maps/types.ts'
 
 /** The position of a replica in the server's log of changes. */
 export interface MapCursor {
-  /** A random id that changes each time the server opens the map. If it differs, the server resends all changes from the start. */
+  /**
+   * A random id that changes each time the server opens the map. If it differs, the server resends
+   * all changes from the start.
+   */
   readonly opening: string
   /** The number of the last change that the copy has. */
   readonly count: number
@@ -41,10 +45,14 @@ export interface KeysCheck extends MapCheck {
   readonly unused: readonly string[]
 }
 
-/** The reply to `{ readValue: TEXT, expires: TEXT }`: what a user has typed into the form of a map. */
+/**
+ * The reply to `{ readValue: TEXT, expires: TEXT }`: what a user has typed into the form of a map.
+ */
 export interface TypedValue {
   readonly value: unknown
   readonly expiresMs?: number | undefined
-  /** Set if the value was probably meant as something else. It continues a sentence about the value. */
+  /**
+   * Set if the value was probably meant as something else. It continues a sentence about the value.
+   */
   readonly doubt?: string | undefined
 }

@@ -21,7 +21,10 @@ export interface ServiceRow {
   readonly nodes: readonly ServiceNode[]
 }
 
-/** A node's progress with the latest version of an offer. `full`: the node is waiting for free disk space. */
+/**
+ * A node's progress with the latest version of an offer. `full`: the node is waiting for free disk
+ * space.
+ */
 export type MemberState = 'failed' | 'full' | 'behind' | 'fetching' | 'trying' | 'done'
 
 /** The latest version of an offer. */
@@ -70,7 +73,10 @@ export interface DescriptionRow extends Omit<Description, 'values'> {
   readonly nodes: readonly string[]
 }
 
-/** The data of the Operate view. The reply to `{ overview: true }` has only changed fields. A string says why a list is unavailable. */
+/**
+ * The data of the Operate view. The reply to `{ overview: true }` has only changed fields. A string
+ * says why a list is unavailable.
+ */
 export interface Overview {
   readonly services: readonly ServiceRow[] | string
   readonly offers: readonly OfferRow[] | string
@@ -82,7 +88,10 @@ export interface Overview {
   readonly isEarly: boolean
 }
 
-/** Identifies a version of an offer. If `name` and `from` are given, it also matches a later version that has replaced this one. */
+/**
+ * Identifies a version of an offer. If `name` and `from` are given, it also matches a later version
+ * that has replaced this one.
+ */
 export interface OfferKey {
   readonly id: string
   readonly group: string
@@ -103,7 +112,10 @@ export type OfferMembers = readonly MemberRow[]
 
 /** The value of the command `invoke`. Its reply is a CallReply. */
 export interface Invocation {
-  /** The tab chooses it. `{ nextOf: id }` asks for the next value of a stream, and `{ cancelCall: id }` ends the call. */
+  /**
+   * The tab chooses it. `{ nextOf: id }` asks for the next value of a stream, and
+   * `{ cancelCall: id }` ends the call.
+   */
   readonly id: number
   readonly service: string
   readonly method: string
@@ -124,7 +136,10 @@ export interface ShownValue {
   readonly note?: string | undefined
 }
 
-/** The next step of a call. After a `value`, the stream has more. `doubts` are warnings about the arguments: nothing was called. */
+/**
+ * The next step of a call. After a `value`, the stream has more. `doubts` are warnings about the
+ * arguments: nothing was called.
+ */
 export type CallReply =
   | { readonly step: 'doubts'; readonly doubts: readonly string[] }
   | { readonly step: 'result'; readonly value: ShownValue | null }

@@ -8,7 +8,9 @@ export const POST_PATH = '/lyre/post'
 export const GOODBYE_PATH = '/lyre/goodbye'
 /** The header with the token. `Authorization` may belong to a proxy that asks for a password. */
 export const TOKEN_HEADER = 'lyre-token'
-/** Only responses of the server have this header. Error pages and login pages of a proxy lack it. */
+/**
+ * Only responses of the server have this header. Error pages and login pages of a proxy lack it.
+ */
 export const SERVER_HEADER = 'lyre-server'
 /** Raise it when the client begins to rely on something new of the server. */
 export const TAB_VERSION = 1
@@ -47,7 +49,10 @@ export interface TabPost {
   readonly token?: string
 }
 
-/** The data of a server-sent event: a beat with the `clock.uptime()` of the server, or a line for one tab. */
+/**
+ * The data of a server-sent event: a beat with the `clock.uptime()` of the server, or a line for
+ * one tab.
+ */
 export type StreamData =
   | { readonly stream: string; readonly now?: number }
   | { readonly tab: string; readonly number: number; readonly line: TabLine }

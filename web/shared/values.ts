@@ -1,4 +1,5 @@
-// How the table of values and their history travel to a tab. Times are on the clock of `ViewModel.now`.
+// How the table of values and their history travel to a tab. Times are on the clock of
+// `ViewModel.now`.
 
 /** How a node wants a number to be shown. */
 export interface Format {
@@ -7,7 +8,10 @@ export interface Format {
   readonly decimals?: number | undefined
 }
 
-/** Whether a string is a decimal number, as devices write it. A string with a leading zero, such as `007`, is a code and no number. */
+/**
+ * Whether a string is a decimal number, as devices write it. A string with a leading zero, such as
+ * `007`, is a code and no number.
+ */
 export function isDecimal(text: string): boolean {
   return /^\s*[+-]?(0|[1-9]\d*)(\.\d+)?(e[+-]?\d+)?\s*$/i.test(text)
 }
@@ -19,19 +23,28 @@ export interface ValueRow extends Format {
   readonly node: string
   /** The key, and the path of the field: `climate.humidity`. */
   readonly key: string
-  /** The length of the value's own key within `key`, before the field path. Needed because keys can contain dots too. */
+  /**
+   * The length of the value's own key within `key`, before the field path. Needed because keys can
+   * contain dots too.
+   */
   readonly keyLength: number
   /** The title in the metadata of its validator. */
   readonly title?: string | undefined
   readonly text: string
   /** Missing if the present value is no number. */
   readonly number?: number | undefined
-  /** The revision of its line, which grows when the past of the line changes. Missing if there is nothing to plot. */
+  /**
+   * The revision of its line, which grows when the past of the line changes. Missing if there is
+   * nothing to plot.
+   */
   readonly line?: number | undefined
   readonly setAt: number
 }
 
-/** How far a tab's copy of the table is synced. The server scans the rows in id order, in repeated passes, and sends the changed ones. */
+/**
+ * How far a tab's copy of the table is synced. The server scans the rows in id order, in repeated
+ * passes, and sends the changed ones.
+ */
 export interface TableCursor {
   /** The tab has all changes up to this version. */
   readonly version: number
@@ -48,7 +61,10 @@ export const TABLE_START: TableCursor = { version: 0, passVersion: 0, nextId: 0,
 
 /** What has changed since a cursor. */
 export interface TableChanges {
-  /** If true, the tab must discard its rows before it applies these changes, as when it was away too long. */
+  /**
+   * If true, the tab must discard its rows before it applies these changes, as when it was away too
+   * long.
+   */
   readonly isReset: boolean
   readonly removed: readonly number[]
   readonly rows: readonly ValueRow[]
@@ -62,10 +78,16 @@ export const STEPS_MAX = 400
 /** The most lines in one query. */
 export const LINES_MAX = 1_024
 
-/** Asks for the history of a row, from step `first` until step `last` or now. Step n begins at n times `stepMs`. */
+/**
+ * Asks for the history of a row, from step `first` until step `last` or now. Step n begins at n
+ * times `stepMs`.
+ */
 export type LineQuery = readonly [row: number, stepMs: number, first: number, last?: number]
 
-/** Part of a plot line. `numbers` has two per step: the minimum and the maximum, in the order they occurred. Null: there was no value. */
+/**
+ * Part of a plot line. `numbers` has two per step: the minimum and the maximum, in the order they
+ * occurred. Null: there was no value.
+ */
 export type LinePart = readonly [
   row: number,
   stepMs: number,

@@ -47,7 +47,10 @@ export interface ViewNode {
   readonly kind: 'program' | 'browser' | 'host'
   readonly groups: readonly string[]
   readonly device?: ViewDevice
-  /** In a real network, a dead node stays until it returns or is dismissed. `hasLeft`: it said goodbye. */
+  /**
+   * In a real network, a dead node stays until it returns or is dismissed. `hasLeft`: it said
+   * goodbye.
+   */
   readonly death?: { readonly at: number; readonly hasLeft: boolean }
 }
 
@@ -88,7 +91,10 @@ export interface FailedUpdate {
   readonly at: number
 }
 
-/** The connection between two nodes. `weak`: one does not hear the other. `cut`: a fault separates them. */
+/**
+ * The connection between two nodes. `weak`: one does not hear the other. `cut`: a fault separates
+ * them.
+ */
 export type ViewLink = readonly [one: string, other: string, state: 'up' | 'weak' | 'cut']
 
 /** A line in the list of events. */
@@ -144,7 +150,10 @@ export interface RunPosition {
   readonly step: number
   /** The faults at this time. */
   readonly faults: readonly string[]
-  /** The ids of the nodes on each side of the partitions at this time. Nodes that reach all others are on no side. */
+  /**
+   * The ids of the nodes on each side of the partitions at this time. Nodes that reach all others
+   * are on no side.
+   */
   readonly sides: readonly (readonly string[])[]
   /** Null while the run is being computed. */
   readonly result: RunResult | null
@@ -154,7 +163,10 @@ export interface RunPosition {
 
 /** Whether the server has heard all nodes. */
 export interface Answers {
-  /** Whether the server still waits for their first answers, so that an empty list means nothing yet. */
+  /**
+   * Whether the server still waits for their first answers, so that an empty list means nothing
+   * yet.
+   */
   readonly isEarly: boolean
   /** The nodes that are known to be there, and have not answered. */
   readonly missing: readonly Pick<ViewNode, 'id' | 'name'>[]
@@ -162,7 +174,10 @@ export interface Answers {
 
 /** Everything on the page, except the chat. */
 export interface ViewModel {
-  /** The time of values, problems and deaths. It never jumps back, and has nothing to do with the time of day. */
+  /**
+   * The time of values, problems and deaths. It never jumps back, and has nothing to do with the
+   * time of day.
+   */
   readonly now: number
   readonly table?: TableChanges
   readonly lines?: readonly LinePart[]
@@ -170,11 +185,17 @@ export interface ViewModel {
   readonly controls?: readonly Control[]
   /** The problems that each node reports. Undefined for a simulated run. */
   readonly statuses?: readonly NodeStatus[]
-  /** Peers' reports of crashes, deduplicated, with the node's name as `subject`. Omits absences of silent or dead nodes. None in a run. */
+  /**
+   * Peers' reports of crashes, deduplicated, with the node's name as `subject`. Omits absences of
+   * silent or dead nodes. None in a run.
+   */
   readonly crashes?: readonly ViewProblem[]
   /** The file updates that have failed on running nodes. Undefined for a simulated run. */
   readonly failedUpdates?: readonly FailedUpdate[]
-  /** The devices in the device list that have no node here, except owners and dismissed devices. Send a device's id to dismiss it. */
+  /**
+   * The devices in the device list that have no node here, except owners and dismissed devices.
+   * Send a device's id to dismiss it.
+   */
   readonly missingDevices?: readonly ViewDevice[]
   /** Which nodes have not answered the server yet. Undefined for a simulated run. */
   readonly answers?: Answers
@@ -205,7 +226,10 @@ export interface PageFacts {
   readonly canAct: boolean
 }
 
-/** Whether an event involves the chosen node or, if none is chosen, the chosen group. @param members the node ids in that group. */
+/**
+ * Whether an event involves the chosen node or, if none is chosen, the chosen group.
+ * @param members the node ids in that group.
+ */
 export function concerns(
   event: Pick<Moment, 'node' | 'peer' | 'group'>,
   { node, group }: ViewQuery,

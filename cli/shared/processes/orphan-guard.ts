@@ -17,7 +17,10 @@ export interface OrphanGuard {
   release(): void
 }
 
-/** @param file the entry file of `lyre`. @param mark the result of createMarker(). */
+/**
+ * @param file the entry file of `lyre`.
+ * @param mark the result of createMarker().
+ */
 export function startGuard(file: string, mark: string): OrphanGuard {
   const sweeper = [process.execPath, ...process.execArgv, file, 'leader', 'sweep', mark]
   const guard = HAS_GROUPS

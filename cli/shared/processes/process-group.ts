@@ -6,7 +6,8 @@ import { spawnSync } from 'node:child_process'
 export const HAS_GROUPS = process.platform !== 'win32'
 
 /**
- * Sends a signal to the process group led by `pid`; signal 0 only tests for it. On Windows, any real signal kills the process tree at once.
+ * Sends a signal to the process group led by `pid`; signal 0 only tests for it. On Windows, any
+ * real signal kills the process tree at once.
  * @returns whether the group had a process.
  */
 export function signalGroup(pid: number, signal: NodeJS.Signals | 0): boolean {

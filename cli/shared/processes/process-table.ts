@@ -31,7 +31,8 @@ function readRow(name: string): ProcessRow[] {
   const [state, parent, group, session] = fields
   const threadCount = fields[17]
   const startedAt = fields[19]
-  // Skip zombies, which a container without init never reaps. State Z with several threads means that only the main thread has ended.
+  // Skip zombies, which a container without init never reaps. State Z with several threads means
+  // that only the main thread has ended.
   if (stat === '' || (state === 'Z' && Number(threadCount) <= 1)) return []
   return [
     {

@@ -1,4 +1,5 @@
-// A command and all its descendants, including those that have left its process group, as under timeout, `set -m` or setsid.
+// A command and all its descendants, including those that have left its process group, as under
+// timeout, `set -m` or setsid.
 
 import { randomBytes } from 'node:crypto'
 import { HAS_GROUPS, signalGroup } from './process-group.ts'
@@ -11,12 +12,18 @@ export const SIGNALLED = 128
 /** Killing is repeated up to this many times, because processes can fork during a round. */
 const KILL_ROUNDS_MAX = 20
 
-/** A random name for the environment variable that marks the processes of one run. A nested `lyre leader run` adds its own. */
+/**
+ * A random name for the environment variable that marks the processes of one run. A nested
+ * `lyre leader run` adds its own.
+ */
 export function createMarker(): string {
   return `LYRE_RUN_${randomBytes(8).toString('hex').toUpperCase()}`
 }
 
-/** Whether a string came from createMarker(). Any other string could match the environment of unrelated processes. */
+/**
+ * Whether a string came from createMarker(). Any other string could match the environment of
+ * unrelated processes.
+ */
 export function isMarker(text: string): boolean {
   return /^LYRE_RUN_[\dA-F]{16}$/.test(text)
 }
@@ -51,7 +58,8 @@ export class ProcessTree {
   }
 
   /**
-   * Sends SIGKILL to all processes. It does not wait, because a killed process runs no more code, even if it hangs in the kernel.
+   * Sends SIGKILL to all processes. It does not wait, because a killed process runs no more code,
+   * even if it hangs in the kernel.
    * @returns the pids that survive, because they belong to another user.
    */
   kill(): number[] {
@@ -69,7 +77,10 @@ export class ProcessTree {
     return refused
   }
 
-  /** @returns undefined if the system cannot list processes. On Windows, signalGroup() finds the descendants instead. */
+  /**
+   * @returns undefined if the system cannot list processes. On Windows, signalGroup() finds the
+   *   descendants instead.
+   */
   #members(): ProcessRow[] | undefined {
     const rows = HAS_GROUPS ? listProcesses() : undefined
     if (rows === undefined) return undefined

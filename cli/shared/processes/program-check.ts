@@ -5,7 +5,10 @@ import { delimiter, resolve } from 'node:path'
 import { UsageError } from '../../../src/index.ts'
 import type { ProcessIo } from '../process-io.ts'
 
-/** Does nothing on Windows, whose lookup differs. @throws UsageError */
+/**
+ * Does nothing on Windows, whose lookup differs.
+ * @throws UsageError
+ */
 export function checkProgram(program: string, { PATH }: ProcessIo['variables']): void {
   if (process.platform === 'win32') return
   const folders = program.includes('/') ? ['.'] : (PATH ?? '/usr/bin:/bin').split(delimiter)

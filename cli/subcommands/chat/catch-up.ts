@@ -5,7 +5,10 @@ import { BoundedCache } from '../../shared/bounded-cache.ts'
 import type { AgedLine } from './earlier-lines-codec.ts'
 import type { RecentRoomLines, StoredLine } from './recent-lines.ts'
 
-/** How long to collect `has` replies before choosing the member with the most lines. A late member is asked only if it has more lines. */
+/**
+ * How long to collect `has` replies before choosing the member with the most lines. A late member
+ * is asked only if it has more lines.
+ */
 const CHOICE_MS = 300
 /** If a member has not sent its lines within this time, the next member is asked. */
 const ANSWER_TIMEOUT_MS = 3_000
@@ -20,19 +23,28 @@ export interface CatchUpOptions {
   readonly recentLines: RecentRoomLines
   /** @returns whether the member is in the channel. */
   send(uuid: string, type: 'ask' | 'get'): boolean
-  /** Resolves when everything that the members have sent so far has arrived. Rejects on abort, and if the node stops. */
+  /**
+   * Resolves when everything that the members have sent so far has arrived. Rejects on abort, and
+   * if the node stops.
+   */
   synced(signal: AbortSignal): Promise<unknown>
   /** Shows lines that a member remembers. */
   show(source: Peer, lines: readonly StoredLine[]): void
 }
 
 interface Member {
-  /** When the member's `has` reply arrived. From then on the member is connected to this chat, so its new lines arrive directly. */
+  /**
+   * When the member's `has` reply arrived. From then on the member is connected to this chat, so
+   * its new lines arrive directly.
+   */
   answeredAt?: number
   state: 'met' | 'asked' | 'counted' | 'awaited' | 'done'
   /** How many lines the member has stored. */
   count: number
-  /** Whether the member was here before. It may have other lines than this chat then, even if it has no more. */
+  /**
+   * Whether the member was here before. It may have other lines than this chat then, even if it has
+   * no more.
+   */
   readonly isBack: boolean
 }
 
@@ -51,7 +63,10 @@ export class CatchUp {
     this.#options = options
   }
 
-  /** Adds a member of the room, and asks how many lines it has. Call it again when that member enters the channel. */
+  /**
+   * Adds a member of the room, and asks how many lines it has. Call it again when that member
+   * enters the channel.
+   */
   meet(uuid: string): void {
     const { send } = this.#options
     const isBack = this.#former.get(uuid) === true
@@ -61,7 +76,10 @@ export class CatchUp {
     if (member.state === 'met' && this.#getsLeft > 0 && send(uuid, 'ask')) member.state = 'asked'
   }
 
-  /** Removes a member. If it was the last one, catching up starts over, because this chat may miss lines while it is alone. */
+  /**
+   * Removes a member. If it was the last one, catching up starts over, because this chat may miss
+   * lines while it is alone.
+   */
   part(uuid: string): void {
     if (!this.#members.delete(uuid)) return
     this.#former.set(uuid, true)

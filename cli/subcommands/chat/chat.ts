@@ -1,4 +1,5 @@
-// `lyre chat`: starts and stops the node and the terminal. conversation.ts handles the messages and commands.
+// `lyre chat`: starts and stops the node and the terminal. conversation.ts handles the messages and
+// commands.
 
 import { createLyre, type Lyre } from '../../../src/index.ts'
 import { type NodeSettings, nodeOptions } from '../../shared/flags.ts'
@@ -16,7 +17,10 @@ import { InputHistory } from './input-history.ts'
 const RETURN_TIMEOUT_MS = 3_000
 /** Without a terminal, how long the first line waits for a peer to join the room. */
 const FIRST_PEER_TIMEOUT_MS = 5_000
-/** How long a script waits for nodes outside the room. Shorter than the wait for members, because most scripts do not need these nodes. */
+/**
+ * How long a script waits for nodes outside the room. Shorter than the wait for members, because
+ * most scripts do not need these nodes.
+ */
 const OTHERS_TIMEOUT_MS = 2_000
 /** Without a terminal, how long to wait at exit for the messages to be confirmed. */
 const CONFIRM_TIMEOUT_MS = 5_000
@@ -59,7 +63,10 @@ export interface ChatOptions {
   readonly liveOnly?: boolean
   readonly intro?: string
   readonly leave?: () => Promise<void>
-  /** Whether the chat is interactive. By default, whether standard input and output are both a terminal. */
+  /**
+   * Whether the chat is interactive. By default, whether standard input and output are both a
+   * terminal.
+   */
   readonly interactive?: boolean
   /** Opens the terminal; by default that of the process. */
   readonly openTerminal?: (
@@ -71,9 +78,10 @@ export interface ChatOptions {
 /**
  * Starts a node, lets a person or a program chat through it, and stops it.
  * @param create creates the node, and a new node after each /nick.
- * @param options `groups` are joined, and lines go to the first. `intro` is printed once the node has started. `leave` is called at the
- * end, before the node is stopped.
- * @returns the exit code: 1 if a program's command failed or its message reached nobody, or if the output cannot be written any more.
+ * @param options `groups` are joined, and lines go to the first. `intro` is printed once the node
+ *   has started. `leave` is called at the end, before the node is stopped.
+ * @returns the exit code: 1 if a program's command failed or its message reached nobody, or if the
+ *   output cannot be written any more.
  * @throws UsageError if the history or the transcript cannot be used.
  */
 export function runChat(create: (name?: string) => Lyre, options: ChatOptions): Promise<number> {
@@ -90,7 +98,10 @@ class Chat {
   #lyre: Lyre
   /** Settles when all events of our node have been shown. */
   #shown: Promise<void> = Promise.resolve()
-  /** Set while input is paused. Typed lines and shortcuts are queued in `#held` until this promise settles. */
+  /**
+   * Set while input is paused. Typed lines and shortcuts are queued in `#held` until this promise
+   * settles.
+   */
   #pausing: Promise<void> | undefined
   readonly #held: (() => void)[] = []
   #failure: unknown
@@ -149,7 +160,8 @@ class Chat {
       // The others get a goodbye even if the terminal fails.
       await this.#pausing
       await leave?.()
-      // Leave the groups first: other chats treat a goodbye from a current member as a possible /nick, and delay the report.
+      // Leave the groups first: other chats treat a goodbye from a current member as a possible
+      // /nick, and delay the report.
       for (const group of this.#lyre.ownGroups()) this.#lyre.leave(group)
       await this.#lyre.stop()
     }
@@ -174,7 +186,8 @@ class Chat {
           return this.#pausing ?? this.#drained()
         },
         typing: () => {
-          // Ignore typing while input is queued, because handleTyping() would change the recipient of a queued /reply.
+          // Ignore typing while input is queued, because handleTyping() would change the recipient
+          // of a queued /reply.
           if (this.#held.length === 0) conversation.handleTyping()
         },
         unreadable: (why) => {
@@ -194,13 +207,19 @@ class Chat {
     return terminal
   }
 
-  /** Backpressure: a program can write faster than peers read, and a peer is dropped when its send queue overflows. */
+  /**
+   * Backpressure: a program can write faster than peers read, and a peer is dropped when its send
+   * queue overflows.
+   */
   #drained(): Promise<void> | undefined {
     if (!this.#lyre.congested()) return undefined
     return this.#lyre.drained({ signal: this.#left.signal }).catch(() => undefined)
   }
 
-  /** Keeps input in order: if a room switch overtook a queued line, that line would go to the wrong people. */
+  /**
+   * Keeps input in order: if a room switch overtook a queued line, that line would go to the wrong
+   * people.
+   */
   #inOrder(act: () => void): void {
     if (this.#pausing === undefined) act()
     else this.#held.push(act)
@@ -262,7 +281,8 @@ class Chat {
     this.#conversation.endRenaming(peers)
   }
 
-  // A script writes its lines at once and exits, so the chat waits for peers at the start and for confirmations at the end.
+  // A script writes its lines at once and exits, so the chat waits for peers at the start and for
+  // confirmations at the end.
 
   async #waitForPeers(): Promise<void> {
     const lyre = this.#lyre

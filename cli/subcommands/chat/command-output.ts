@@ -89,7 +89,10 @@ export function describeTopic(group: string, topic: Topic | undefined): string {
   return `topic of ${sanitize(group)}, set by ${sanitize(topic.by)}: ${sanitize(topic.text)}`
 }
 
-/** A hint for each existing group that differs only in case or a leading `#`. Unlike in IRC, `ops`, `OPS` and `#ops` are three groups. */
+/**
+ * A hint for each existing group that differs only in case or a leading `#`. Unlike in IRC, `ops`,
+ * `OPS` and `#ops` are three groups.
+ */
 export function describeLookalikes(lyre: Lyre, group: string): string[] {
   const fold = (name: string): string => name.replace(/^#/, '').normalize().toLowerCase()
   return sorted([...new Set([...lyre.ownGroups(), ...lyre.peerGroups()])])

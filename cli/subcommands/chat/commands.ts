@@ -88,7 +88,10 @@ export function isIndentedCommand(line: string, among: readonly CommandName[] = 
   )
 }
 
-/** Whether a text has several lines and does not begin like a command or its escape. Pasted code often begins with slashes. */
+/**
+ * Whether a text has several lines and does not begin like a command or its escape. Pasted code
+ * often begins with slashes.
+ */
 export function isBlockOfText(text: string): boolean {
   return /^\/.*\n\s*\S/s.test(text) && !/^\/\/?[a-z]+\s/i.test(text)
 }
@@ -100,7 +103,10 @@ export interface Addressee {
   readonly handle: string
 }
 
-/** Splits a line into the peers named at its start and the remaining text. Several peers match if they share a name. */
+/**
+ * Splits a line into the peers named at its start and the remaining text. Several peers match if
+ * they share a name.
+ */
 export function findAddressees(
   line: string,
   addressees: readonly Addressee[],

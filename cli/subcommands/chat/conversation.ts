@@ -1,5 +1,6 @@
-// Turns events into displayed lines, and typed lines into messages and commands. A terminal shows only the current room, with times, and
-// announces only people in our rooms. Non-interactive output includes everything. chat.ts starts and stops the node.
+// Turns events into displayed lines, and typed lines into messages and commands. A terminal shows
+// only the current room, with times, and announces only people in our rooms. Non-interactive output
+// includes everything. chat.ts starts and stops the node.
 
 import { encodeLine, eventToJson, type JsonLine } from '../../../json/event-lines.ts'
 import {
@@ -73,7 +74,10 @@ export interface ConversationOptions {
   readonly liveOnly: boolean
   /** The file to which the conversation is appended. */
   readonly transcript?: string | undefined
-  /** Restarts the node under a new name. @throws UsageError if the name is invalid. */
+  /**
+   * Restarts the node under a new name.
+   * @throws UsageError if the name is invalid.
+   */
   nick(name: string): void
   /** Queues typed lines until `work` is done. */
   pause(work: Promise<void>): void
@@ -153,7 +157,8 @@ export class Conversation {
     this.sent.enter(lyre)
     this.#received.enter(lyre)
     this.#status.enter(lyre)
-    // The deliveries listen to the node themselves, because handleEvent() misses events if the output is read slowly.
+    // The deliveries listen to the node themselves, because handleEvent() misses events if the
+    // output is read slowly.
     this.deliveries.watch(lyre)
     for (const group of lyre.ownGroups()) {
       this.#rooms.add(group)
@@ -161,7 +166,8 @@ export class Conversation {
       void this.unreached.find(lyre, group)
     }
     if (!this.#options.liveOnly) {
-      // Show earlier lines only on a terminal, because a program could mistake an old line for a new command.
+      // Show earlier lines only on a terminal, because a program could mistake an old line for a
+      // new command.
       const show = this.#options.interactive ? this.#showEarlier.bind(this) : undefined
       this.#earlier = new EarlierLines(lyre, { show, former: this.#earlier })
     }
@@ -204,7 +210,10 @@ export class Conversation {
 
   // Renaming. It needs a new node, because a node sends its name only once.
 
-  /** Call it before /nick stops our node. Remembers the peers' groups, so that their rejoining is not announced. */
+  /**
+   * Call it before /nick stops our node. Remembers the peers' groups, so that their rejoining is
+   * not announced.
+   */
   beginRenaming(): void {
     this.#renaming = true
     for (const { uuid, groups } of this.#lyre.peers()) this.#returning.set(uuid, new Set(groups))
@@ -227,7 +236,8 @@ export class Conversation {
   // Events.
 
   handleEvent(given: ChatEvent): void {
-    // `lost` also counts internal messages about files, so limit it to the messages that the person wrote.
+    // `lost` also counts internal messages about files, so limit it to the messages that the person
+    // wrote.
     const event =
       given.type === 'exit'
         ? { ...given, lost: Math.min(given.lost, this.deliveries.lostAt(given.peer.uuid)) }
@@ -259,7 +269,10 @@ export class Conversation {
     if (event.type === 'enter' || event.type === 'join') this.#reportNamesake(event.peer)
   }
 
-  /** Reports quiet peers that respond again, and departed peers that have not returned. Neither has an event, so call it once a second. */
+  /**
+   * Reports quiet peers that respond again, and departed peers that have not returned. Neither has
+   * an event, so call it once a second.
+   */
   pollPresence(now: number): void {
     this.#reportDepartures(now)
     for (const peer of this.#absentPeers.takeReturned(this.#lyre)) {
@@ -294,7 +307,8 @@ export class Conversation {
     const text = this.#formatter.describe(event)
     if (this.#options.json) return text
     if (event.type === 'stop') return this.#renaming ? undefined : text
-    // Hide `list-incomplete`: the chat waits for complete lists itself, and the advice is meant for programmers.
+    // Hide `list-incomplete`: the chat waits for complete lists itself, and the advice is meant for
+    // programmers.
     if (event.type === 'warning')
       return event.afterGoodbye || event.code === 'list-incomplete' ? undefined : text
     if (event.type === 'exit') return this.#describeExit(event, { text, now })
@@ -363,7 +377,8 @@ export class Conversation {
 
   handleLine(line: string): void {
     try {
-      // Do not send an indented command to the room: it could be a /msg with a secret. A script may pass on any other text.
+      // Do not send an indented command to the room: it could be a /msg with a secret. A script may
+      // pass on any other text.
       if (isIndentedCommand(line, this.#options.interactive ? undefined : PRIVATE_COMMANDS)) {
         throw new UsageError(
           'nothing is sent: remove the space before the command, or begin with //',
@@ -721,12 +736,18 @@ export class Conversation {
 
   // Output.
 
-  /** Stores a line in its room (by default the current room), and prints it if that room is the current one. */
+  /**
+   * Stores a line in its room (by default the current room), and prints it if that room is the
+   * current one.
+   */
   #post(
     text: string,
     about: {
       readonly group?: string | undefined
-      /** The private room that stores a whisper. Whispers are printed at once, whichever room is current. */
+      /**
+       * The private room that stores a whisper. Whispers are printed at once, whichever room is
+       * current.
+       */
       readonly room?: string | undefined
       readonly message?: boolean
       readonly named?: boolean

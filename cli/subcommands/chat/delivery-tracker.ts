@@ -1,10 +1,12 @@
-// Tracks whether each chat message has reached at least one peer. A peer reads messages in order, so it is enough to track the last message
-// to each set of recipients.
+// Tracks whether each chat message has reached at least one peer. A peer reads messages in order,
+// so it is enough to track the last message to each set of recipients.
 
 import type { Lyre, Peer } from '../../../src/index.ts'
 import { BoundedCache } from '../../shared/bounded-cache.ts'
 
-/** For how many exited peers the count of lost messages is kept, so that the chat can show it later. */
+/**
+ * For how many exited peers the count of lost messages is kept, so that the chat can show it later.
+ */
 const SETTLED_MAX = 1_024
 /** How often the node is asked what its peers have confirmed. */
 const CHECK_MS = 1_000
@@ -22,9 +24,15 @@ export interface Outcome {
 export class ChatDeliveryTracker {
   /** How many messages each peer was sent, by uuid. */
   readonly #counts = new Map<string, number>()
-  /** How many of the last messages each peer may not have read, by uuid. It has no entry for a peer that has read all. */
+  /**
+   * How many of the last messages each peer may not have read, by uuid. It has no entry for a peer
+   * that has read all.
+   */
   readonly #unread = new Map<string, number>()
-  /** For each set of recipients, maps each recipient that still awaits settle() to the number of the set's last message. */
+  /**
+   * For each set of recipients, maps each recipient that still awaits settle() to the number of the
+   * set's last message.
+   */
   readonly #open = new Map<string, Map<string, number>>()
   readonly #lostCounts = new BoundedCache<string, number>(SETTLED_MAX)
   #sent = 0
@@ -35,7 +43,8 @@ export class ChatDeliveryTracker {
   /** Follows what the peers of a started node confirm, and settles those that exit. */
   watch(lyre: Lyre): void {
     lyre.on('exit', ({ peer, lost }) => this.settle(peer.uuid, lost))
-    // The node counts its own messages about files too. Without this check, the loss of one would be blamed on a line that was read long ago.
+    // The node counts its own messages about files too. Without this check, the loss of one would
+    // be blamed on a line that was read long ago.
     void lyre.every(CHECK_MS, () => {
       if (this.#unread.size === 0) return
       for (const { uuid, waiting, unconfirmed } of lyre.diagnostics().peers) {
@@ -68,7 +77,8 @@ export class ChatDeliveryTracker {
 
   /**
    * Finalizes the counts of a peer, when it exits or the chat ends.
-   * @param unconfirmed how many of the node's messages it may not have read, including those about files.
+   * @param unconfirmed how many of the node's messages it may not have read, including those about
+   *   files.
    */
   settle(uuid: string, unconfirmed: number): void {
     const count = this.#counts.get(uuid) ?? 0
@@ -98,7 +108,9 @@ export class ChatDeliveryTracker {
   }
 }
 
-/** How many messages each peer has not read yet, by uuid. Some nodes never confirm what they read. */
+/**
+ * How many messages each peer has not read yet, by uuid. Some nodes never confirm what they read.
+ */
 export function unreadCounts(lyre: Lyre): [uuid: string, count: number][] {
   return lyre
     .diagnostics()

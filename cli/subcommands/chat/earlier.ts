@@ -1,4 +1,5 @@
-// Earlier lines: a chat remembers what was shouted in its rooms, and passes it on to latecomers over a channel. Spec: earlier.md.
+// Earlier lines: a chat remembers what was shouted in its rooms, and passes it on to latecomers
+// over a channel. Spec: earlier.md.
 
 import type { Channel, Lyre, Peer } from '../../../src/index.ts'
 import { beginningOf, shortened } from '../../shared/event-formatter.ts'
@@ -8,7 +9,10 @@ import { RecentRoomLines, type StoredLine } from './recent-lines.ts'
 
 const CHANNEL = 'lyre/chat'
 
-/** Shows lines of a room that this chat has missed. @param source the member that supplied them. */
+/**
+ * Shows lines of a room that this chat has missed.
+ * @param source the member that supplied them.
+ */
 export type ShowEarlier = (group: string, source: Peer, lines: readonly AgedLine[]) => void
 
 interface Room {
@@ -27,8 +31,8 @@ export class EarlierLines {
 
   /**
    * Attaches to a started node and its groups, until the node stops.
-   * @param options without `show`, the chat stores lines for others but requests none. `former` is the instance from before /nick, whose
-   *   lines are taken over.
+   * @param options without `show`, the chat stores lines for others but requests none. `former` is
+   *   the instance from before /nick, whose lines are taken over.
    */
   constructor(
     lyre: Lyre,
@@ -61,7 +65,10 @@ export class EarlierLines {
     }
   }
 
-  /** Starts storing the lines of a room that the node has joined, and fetches the missed ones if `show` was given. */
+  /**
+   * Starts storing the lines of a room that the node has joined, and fetches the missed ones if
+   * `show` was given.
+   */
   join(room: string, recentLines = new RecentRoomLines()): void {
     const lyre = this.#lyre
     const show = this.#show

@@ -1,4 +1,5 @@
-// Keeps what is typed in a file for later sessions. Each entry is a line of JSON, because an entry can have line feeds.
+// Keeps what is typed in a file for later sessions. Each entry is a line of JSON, because an entry
+// can have line feeds.
 
 import { isUtf8 } from 'node:buffer'
 import { appendFileSync, chmodSync, readFileSync, statSync } from 'node:fs'
@@ -13,7 +14,10 @@ const FILE_BYTES_MAX = 64_000_000
 const SPARE_LINES = 100
 const PRIVATE = { mode: 0o600 }
 
-/** A history file. Call close() at the end. It is opened for each entry, because another session may have replaced it. */
+/**
+ * A history file. Call close() at the end. It is opened for each entry, because another session may
+ * have replaced it.
+ */
 export class InputHistory {
   readonly #path: string
   readonly #failed: (message: string) => void
@@ -24,8 +28,10 @@ export class InputHistory {
 
   /**
    * Opens the file, or creates it so that only its owner can read it.
-   * @param failed called if the end of the file is damaged, and once if the file cannot be written later.
-   * @throws UsageError if the file cannot be used, or was written by another program. It is not changed then.
+   * @param failed called if the end of the file is damaged, and once if the file cannot be written
+   *   later.
+   * @throws UsageError if the file cannot be used, or was written by another program. It is not
+   *   changed then.
    */
   constructor(path: string, failed: (message: string) => void) {
     this.#path = resolve(path)
@@ -40,7 +46,8 @@ export class InputHistory {
       chmodSync(path, PRIVATE.mode)
       this.#lines = lines
       this.#lineCount = lines.length
-      // Rewrite the file if it differs, as when an editor saved it in another encoding: UTF-8 lines cannot be appended to that.
+      // Rewrite the file if it differs, as when an editor saved it in another encoding: UTF-8 lines
+      // cannot be appended to that.
       if (!bytes.equals(Buffer.from(format(lines)))) this.#rewrite()
       if (isCut) failed(`the damaged last line of ${path} was left out`)
     } catch (error) {
@@ -80,7 +87,10 @@ export class InputHistory {
     }
   }
 
-  /** Trims the file to its newest lines. It is read again first, because other sessions may have added lines. */
+  /**
+   * Trims the file to its newest lines. It is read again first, because other sessions may have
+   * added lines.
+   */
   #trim(): void {
     this.#lines = parse(readFileSync(this.#path)).lines
     this.#rewrite()
@@ -117,7 +127,10 @@ function parse(bytes: Buffer): { readonly lines: string[]; readonly isCut: boole
   return { lines: lines.slice(-HISTORY_LINES_MAX), isCut }
 }
 
-/** Drops a last line that has zero bytes or a cut character, but only in a file that we wrote: a UTF-16 file has zeros throughout. */
+/**
+ * Drops a last line that has zero bytes or a cut character, but only in a file that we wrote: a
+ * UTF-16 file has zeros throughout.
+ */
 function withoutDamage(bytes: Buffer): Buffer {
   const isOurs = (bytes[0] === 0x22 && bytes[1] !== 0) || bytes.every((byte) => byte === 0)
   const end = bytes.lastIndexOf('\n') + 1

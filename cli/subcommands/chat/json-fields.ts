@@ -2,7 +2,10 @@
 
 import { text } from '../../../src/index.ts'
 
-/** Parses a message as a JSON object. Returns an empty object if the message is too long or malformed. */
+/**
+ * Parses a message as a JSON object. Returns an empty object if the message is too long or
+ * malformed.
+ */
 export function fieldsOf(
   [frame]: readonly Uint8Array[],
   bytesMax: number,

@@ -15,14 +15,20 @@ export function addresseesOf(
   return peers.map((peer) => ({ peer, handle: formatter.nameOf(peer) }))
 }
 
-/** Matches people before visitors, because a visitor such as `lyre send` often has the name of its user. */
+/**
+ * Matches people before visitors, because a visitor such as `lyre send` often has the name of its
+ * user.
+ */
 export function matchPeople(context: ChatContext, line: string): ReturnType<typeof findAddressees> {
   const people = findAddressees(line, addresseesOf(context))
   if (people.peers.length > 0) return people
   return findAddressees(line, addresseesOf(context, context.lyre.peers()))
 }
 
-/** Splits a line into the peer named at its start and the remaining text. Prints an error unless exactly one peer matches. */
+/**
+ * Splits a line into the peer named at its start and the remaining text. Prints an error unless
+ * exactly one peer matches.
+ */
 export function findPerson(
   context: ChatContext,
   line: string,

@@ -1,4 +1,5 @@
-// Private rooms share one map with group rooms. Their keys are longer than any group name, so the two cannot collide.
+// Private rooms share one map with group rooms. Their keys are longer than any group name, so the
+// two cannot collide.
 
 const START = '@'.repeat(256)
 

@@ -40,9 +40,14 @@ export class ReceivedFiles {
   readonly #rooms = new Map<string | undefined, RoomOffers>()
   /** The confirmation prompt that is waiting for an answer. */
   #question: Question | undefined
-  /** The name and target folder of each saved offer. Saving a later version to the same folder replaces the files. */
+  /**
+   * The name and target folder of each saved offer. Saving a later version to the same folder
+   * replaces the files.
+   */
   readonly #saved = new Set<string>()
-  /** The versions that were saved from rooms. A plain /get skips them; `/get FILE` saves them again. */
+  /**
+   * The versions that were saved from rooms. A plain /get skips them; `/get FILE` saves them again.
+   */
   readonly #done = new Set<string>()
   #runningCount = 0
 
@@ -83,7 +88,8 @@ export class ReceivedFiles {
 
   /**
    * Asks whether to save files. A second /get without arguments confirms the pending prompt.
-   * @param from a peer selects that peer's private offers. A group selects the group's offers and all private ones.
+   * @param from a peer selects that peer's private offers. A group selects the group's offers and
+   *   all private ones.
    * @param typed the name of an offer, a folder, or both.
    */
   async get(from: Peer | string | undefined, typed: string): Promise<void> {
@@ -111,7 +117,8 @@ export class ReceivedFiles {
 
   async #ask(from: Peer | string | undefined, typed: string): Promise<void> {
     const { notice, nameOf } = this.#options
-    // Open an empty prompt first: a script sends its "yes" even if no offer is found, and that line must not go to the room.
+    // Open an empty prompt first: a script sends its "yes" even if no offer is found, and that line
+    // must not go to the room.
     this.#question = this.#options.interactive ? undefined : { folder: '', found: [] }
 
     const all = await this.#findOffers(from)
@@ -228,7 +235,10 @@ export class ReceivedFiles {
     notice(`${name} is in ${sanitize(folder)}`)
   }
 
-  /** Also forgets the versions that others have replaced, so that a file is new when its sender goes back to one of them. */
+  /**
+   * Also forgets the versions that others have replaced, so that a file is new when its sender goes
+   * back to one of them.
+   */
   #markDone(offer: Offer): void {
     const latest = new Set(listOffers(this.#lyre).map(versionOf))
     for (const version of this.#done) if (!latest.has(version)) this.#done.delete(version)
@@ -252,8 +262,9 @@ export class ReceivedFiles {
 }
 
 /**
- * Whether a download can still finish. If no one has the whole offer, the receivers may have all pieces between them. Their parts may also
- * be the same ones, and then they would wait for each other for ever.
+ * Whether a download can still finish. If no one has the whole offer, the receivers may have all
+ * pieces between them. Their parts may also be the same ones, and then they would wait for each
+ * other for ever.
  */
 function canFinish(lyre: Lyre, offer: Offer, ownBytes: number | undefined): boolean {
   const { name, bytes, peers, fleet } = offer

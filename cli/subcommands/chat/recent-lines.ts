@@ -19,7 +19,10 @@ export interface StoredLine {
 export class RecentRoomLines {
   #lines: StoredLine[] = []
   #bytes = 0
-  /** The time of the newest evicted line. merge() skips older lines, because they may have been shown already. */
+  /**
+   * The time of the newest evicted line. merge() skips older lines, because they may have been
+   * shown already.
+   */
   #forgottenAt = Number.NEGATIVE_INFINITY
 
   get lines(): readonly StoredLine[] {
@@ -34,8 +37,8 @@ export class RecentRoomLines {
   }
 
   /**
-   * Merges the lines of another chat, without duplicates. Shouts have no ids, so each known line is matched to the nearest offered line
-   * with the same author and text.
+   * Merges the lines of another chat, without duplicates. Shouts have no ids, so each known line is
+   * matched to the nearest offered line with the same author and text.
    * @param isWanted says whether to keep a line that is new.
    * @returns the new lines, in the given order.
    */

@@ -1,4 +1,5 @@
-// Checks the right to write in a room. Topics are sent over a channel, where the right `shout` is not enforced automatically.
+// Checks the right to write in a room. Topics are sent over a channel, where the right `shout` is
+// not enforced automatically.
 
 import type { Lyre, Peer } from '../../../src/index.ts'
 import { devices, hasDevices } from '../../../src/libraries/devices/index.ts'

@@ -1,4 +1,5 @@
-// Tracks the files offered in one chat room, or privately to this user, and announces those whose /send message the user has missed.
+// Tracks the files offered in one chat room, or privately to this user, and announces those whose
+// /send message the user has missed.
 
 import type { Lyre, Peer } from '../../../src/index.ts'
 import {
@@ -16,7 +17,10 @@ import { formatSize } from '../../terminal/transfer-progress.ts'
 
 /** How many offers of a room are kept. */
 export const OFFERS_MAX = 256
-/** New offers are announced in a batch after this delay, unless the sender's own /send message has arrived meanwhile. */
+/**
+ * New offers are announced in a batch after this delay, unless the sender's own /send message has
+ * arrived meanwhile.
+ */
 const ANNOUNCE_MS = 1_500
 const LINES_MAX = 10
 const OFFER_LINE = /^\/me offers .*; \/get saves it$/s
@@ -47,11 +51,17 @@ export class RoomOffers {
   /** When each sender last announced an offer itself, by name. */
   readonly #announcedAt = new BoundedCache<string, number>(OFFERS_MAX)
   readonly #end: () => void
-  /** Whether all nodes have answered a search for offers once. Later offers are pushed, so no further search is needed. */
+  /**
+   * Whether all nodes have answered a search for offers once. Later offers are pushed, so no
+   * further search is needed.
+   */
   #isComplete = false
   #cancelAnnouncing: (() => void) | undefined
 
-  /** @param group undefined for the private offers. @throws UsageError if the room cannot have files. */
+  /**
+   * @param group undefined for the private offers.
+   * @throws UsageError if the room cannot have files.
+   */
   constructor(lyre: Lyre, group: string | undefined, options: RoomOffersOptions) {
     this.#lyre = lyre
     this.#group = group
@@ -71,7 +81,10 @@ export class RoomOffers {
     }
   }
 
-  /** Waits for the offers that were published before this chat started, and reports the nodes that have not answered. */
+  /**
+   * Waits for the offers that were published before this chat started, and reports the nodes that
+   * have not answered.
+   */
   async complete(): Promise<void> {
     if (this.#isComplete) return
     // This fails only if the node stops, and then the result is not needed.
@@ -95,7 +108,8 @@ export class RoomOffers {
     const shown = [...this.#offers].filter(
       (offer) => latest.has(keyOf(offer)) && this.#isShown(offer),
     )
-    // After a restart, a sender's new offer is unrelated to its earlier one, which the people who saved it still pass on.
+    // After a restart, a sender's new offer is unrelated to its earlier one, which the people who
+    // saved it still pass on.
     const current = new Set(shown.filter(hasSender).map(titleOf))
     return sortedOffers(shown.filter((offer) => hasSender(offer) || !current.has(titleOf(offer))))
   }
@@ -112,14 +126,16 @@ export class RoomOffers {
   }
 
   #isShown({ from, peers }: Offer): boolean {
-    // Peers that have saved an offer also serve it, so check the original sender first: it may be ignored.
+    // Peers that have saved an offer also serve it, so check the original sender first: it may be
+    // ignored.
     const senders = peers.filter(({ name }) => name === from)
     return (senders.length > 0 ? senders : peers).some((peer) => !this.#options.isIgnored(peer))
   }
 
   #add(offer: Offer): void {
     const all = [...this.#offers]
-    // An offer without peers is evicted only at the limit, because its sender may just be unreachable for a while.
+    // An offer without peers is evicted only at the limit, because its sender may just be
+    // unreachable for a while.
     const spare =
       all.length < OFFERS_MAX ? undefined : (all.find((old) => !this.#isShown(old)) ?? all[0])
     const old = all.find((one) => keyOf(one) === keyOf(offer)) ?? spare

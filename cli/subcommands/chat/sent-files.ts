@@ -10,7 +10,10 @@ import { describeOmissions } from '../files/formatting.ts'
 import { offerLine } from './room-offers.ts'
 import { pathOf, splitPaths, unquote } from './typed-paths.ts'
 
-/** Limit for open offers, because each one uses a live value, and a node has a limited number of those. */
+/**
+ * Limit for open offers, because each one uses a live value, and a node has a limited number of
+ * those.
+ */
 const OFFERS_MAX = 64
 /** Limit for the name of an offer. */
 const NAME_LENGTH_MAX = 100
@@ -20,7 +23,9 @@ interface Sent {
   readonly to: string | Peer
   /** The path of the files. It may contain wildcards. */
   readonly path: string
-  /** What the path matched when the user typed it. A file that matches only later was never sent. */
+  /**
+   * What the path matched when the user typed it. A file that matches only later was never sent.
+   */
   readonly matches: readonly string[]
   /** The name of the offer. A later offer with the same name is a new version. */
   readonly name: string
@@ -55,7 +60,9 @@ export class SentFiles {
     this.#options = options
   }
 
-  /** Attaches to a started node. After /nick, this publishes the open offers again on the new node. */
+  /**
+   * Attaches to a started node. After /nick, this publishes the open offers again on the new node.
+   */
   enter(lyre: Lyre): void {
     this.#lyre = lyre
     const former = new Set(this.#sent)
@@ -67,7 +74,8 @@ export class SentFiles {
       if (typeof sent.to === 'string' || lyre.peer(sent.to.uuid) !== undefined) renew(sent)
     }
     lyre.on('enter', ({ peer }) => this.#offeredTo(peer.uuid).forEach(renew))
-    // Withdraw only after a goodbye or a restart. After other exit causes, the same node may reconnect.
+    // Withdraw only after a goodbye or a restart. After other exit causes, the same node may
+    // reconnect.
     lyre.on('exit', ({ peer, cause }) => {
       if (cause === 'goodbye' || cause === 'restart') this.withdrawFrom(peer.uuid)
     })
@@ -197,7 +205,8 @@ export class SentFiles {
         return state === 'done' ? `${peer.name} has ${share.name}` : []
       })
 
-    // Do not report peers that saved the same file before this offer: they may have deleted it since.
+    // Do not report peers that saved the same file before this offer: they may have deleted it
+    // since.
     let reported = describe()
     if (reported.length > 0) sent.state = 'saved'
 
@@ -241,7 +250,10 @@ function isFor({ to }: Sent, uuid: string | undefined): boolean {
   return typeof to !== 'string' && to.uuid === uuid
 }
 
-/** The name of an offer. If the names of its files are too long together, it says how many files there are. */
+/**
+ * The name of an offer. If the names of its files are too long together, it says how many files
+ * there are.
+ */
 function offerNameOf(paths: readonly string[]): string {
   const all = paths.map((path) => basename(path)).join(', ')
   if (all.length <= NAME_LENGTH_MAX) return all

@@ -8,7 +8,10 @@ const CHANNEL = 'lyre/chat/status'
 
 /** The changes that a person should see. */
 export interface StatusHandlers {
-  /** Called when a topic changes. @param from undefined if our own user set it. */
+  /**
+   * Called when a topic changes.
+   * @param from undefined if our own user set it.
+   */
   topic(room: string, topic: Topic, from: Peer | undefined): void
   /** @param reason undefined if the person has come back. */
   away(peer: Peer, reason: string | undefined): void
@@ -42,7 +45,10 @@ export class ChatStatus {
     for (const peer of channel.peers()) this.#greet(peer)
   }
 
-  /** Why the person at this chat is away. Empty if they gave no reason, and undefined if they are here. */
+  /**
+   * Why the person at this chat is away. Empty if they gave no reason, and undefined if they are
+   * here.
+   */
   get away(): string | undefined {
     return this.#away
   }
@@ -67,7 +73,11 @@ export class ChatStatus {
     return this.#topics.get(room)
   }
 
-  /** Sets and sends the topic of a room. @returns the recipients. @throws UsageError if the text is too long. */
+  /**
+   * Sets and sends the topic of a room.
+   * @returns the recipients.
+   * @throws UsageError if the text is too long.
+   */
   setTopic(room: string, text: string): Peer[] {
     const topic = {
       text: oneLine(text, 'a topic'),
@@ -106,7 +116,8 @@ export class ChatStatus {
     const known = this.#topics.get(room)
     const by = isNew ? peer.name : message.by
     const isChanged = text !== (known?.text ?? '')
-    // Raise the version of a newly set topic, so that it wins even if its author had not yet received our current version.
+    // Raise the version of a newly set topic, so that it wins even if its author had not yet
+    // received our current version.
     const version = Math.max(message.version, isNew && isChanged ? this.#nextVersion(room) : 0)
     const topic = { text, by, version }
     if (known !== undefined && !replaces(topic, known)) return

@@ -21,7 +21,10 @@ export function unquote(typed: string): string {
   return quoted ?? (process.platform === 'win32' ? typed : typed.replace(/\\(.)/g, '$1'))
 }
 
-/** Resolves a typed path, and expands `~` as a shell does. @throws UsageError if the current folder was removed. */
+/**
+ * Resolves a typed path, and expands `~` as a shell does.
+ * @throws UsageError if the current folder was removed.
+ */
 export function pathOf(typed: string): string {
   try {
     return resolve(expand(typed))
@@ -40,7 +43,8 @@ export function isPath(typed: string): boolean {
 }
 
 /**
- * Splits a text into several paths, but only if they exist, because a single name can have spaces too.
+ * Splits a text into several paths, but only if they exist, because a single name can have spaces
+ * too.
  * @throws UsageError if only some of them exist.
  */
 export function splitPaths(typed: string): string[] {
@@ -53,18 +57,27 @@ export function splitPaths(typed: string): string[] {
   throw new UsageError(`nothing is sent, because there is no file ${sanitize(absent)}${hint}`)
 }
 
-/** Whether a path could also be a person's name: a plain word or a folder that does not begin like a path. */
+/**
+ * Whether a path could also be a person's name: a plain word or a folder that does not begin like a
+ * path.
+ */
 export function couldBeName(word: string): boolean {
   if (/^([/\\.~'"]|[a-z]:)/i.test(word)) return false
   return !/[/\\.*?]/.test(word) || isPath(`${word}/`)
 }
 
-/** Whether the first word looks like a file name such as `plan.pdf`, and the whole text is not an existing folder. */
+/**
+ * Whether the first word looks like a file name such as `plan.pdf`, and the whole text is not an
+ * existing folder.
+ */
 export function isFileName(typed: string): boolean {
   return /^[^/\\]+\.[a-z]\w*(\s|$)/i.test(unquote(typed)) && !isPath(`${unquote(typed)}/`)
 }
 
-/** Splits `FILE FOLDER` after the longest match in `names`, because both can contain spaces. Without a match, the text is the folder. */
+/**
+ * Splits `FILE FOLDER` after the longest match in `names`, because both can contain spaces. Without
+ * a match, the text is the folder.
+ */
 export function splitName(
   typed: string,
   names: readonly string[],

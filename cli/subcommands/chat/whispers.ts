@@ -1,4 +1,5 @@
-// Lines for one person: /whisper, /reply, and the private rooms of /query. On the wire they are all plain whispers.
+// Lines for one person: /whisper, /reply, and the private rooms of /query. On the wire they are all
+// plain whispers.
 
 import type { Peer } from '../../../src/index.ts'
 import { sanitize } from '../../terminal/control-characters.ts'
@@ -30,14 +31,20 @@ export class Whispers {
   readonly #partners = new Map<string, Partner>()
   #openedCount = 0
   #whisperer: string | undefined
-  /** The uuid of the last whisperer at the time when the user began the current line. /reply refuses to go to anybody else. */
+  /**
+   * The uuid of the last whisperer at the time when the user began the current line. /reply refuses
+   * to go to anybody else.
+   */
   #meant: string | undefined
 
   constructor(options: WhispersOptions) {
     this.#options = options
   }
 
-  /** A whisper has arrived. @returns the private room with its sender, if there is one. */
+  /**
+   * A whisper has arrived.
+   * @returns the private room with its sender, if there is one.
+   */
   handleWhisper({ uuid }: Peer): string | undefined {
     this.#whisperer = uuid
     return this.roomWith(uuid)
@@ -67,8 +74,8 @@ export class Whispers {
   }
 
   /**
-   * Finds or opens the room with the person whose name a line begins with. A wrong name gets a room too, because the next lines would
-   * otherwise go to a whole group.
+   * Finds or opens the room with the person whose name a line begins with. A wrong name gets a room
+   * too, because the next lines would otherwise go to a whole group.
    * @returns the room, and the rest of the line.
    */
   open(line: string): { readonly room: string; readonly text: string } {
@@ -85,14 +92,20 @@ export class Whispers {
     return { room, text: found?.text ?? line.slice(word.length).trim() }
   }
 
-  /** Closes a private room. @returns the uuid of its partner. */
+  /**
+   * Closes a private room.
+   * @returns the uuid of its partner.
+   */
   close(room: string): string | undefined {
     const uuid = this.#partners.get(room)?.uuid
     this.#partners.delete(room)
     return uuid
   }
 
-  /** The partner in a private room. If they have left, this prints a notice: a peer with the same name may be somebody else. */
+  /**
+   * The partner in a private room. If they have left, this prints a notice: a peer with the same
+   * name may be somebody else.
+   */
   partnerIn(room: string): Peer | undefined {
     const peer = this.#peerOf(this.#partners.get(room))
     if (peer !== undefined) return peer

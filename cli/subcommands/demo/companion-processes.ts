@@ -42,7 +42,9 @@ export class CompanionProcesses {
     this.#failed = failed
   }
 
-  /** Closes their standard input, which asks them to leave. Kills those that do not leave in time. */
+  /**
+   * Closes their standard input, which asks them to leave. Kills those that do not leave in time.
+   */
   async end(): Promise<void> {
     this.#failed = undefined
     for (const { stdin } of this.#children) stdin?.end()

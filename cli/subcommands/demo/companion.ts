@@ -1,5 +1,5 @@
-// One of the two companions in the demonstration: a node in a process of its own. It greets everybody who joins, answers messages, and
-// leaves when somebody says goodbye.
+// One of the two companions in the demonstration: a node in a process of its own. It greets
+// everybody who joins, answers messages, and leaves when somebody says goodbye.
 
 import { createLyre, type Lyre, type Peer, text } from '../../../src/index.ts'
 import { type NodeSettings, nodeOptions, withName, withNetwork } from '../../shared/flags.ts'
@@ -14,7 +14,10 @@ export const COMPANIONS = ['orpheus', 'sappho'] as const
 const [LEADER, SINGER] = COMPANIONS
 /** A header that marks companions. */
 const COMPANION_HEADER = 'lyre-demo'
-/** How long a companion waits before leaving, so that its last message is confirmed. Nodes ask for confirmations within 100 ms. */
+/**
+ * How long a companion waits before leaving, so that its last message is confirmed. Nodes ask for
+ * confirmations within 100 ms.
+ */
 const FAREWELL_MS = 300
 
 /** Declares the flags and the action of `lyre companion`. */
@@ -23,7 +26,10 @@ export function declare(subcommand: Subcommand): void {
   subcommand.setAction(runCompanion)
 }
 
-/** Runs until it has said goodbye, a signal arrives, or standard input closes, which means that the demo has ended. */
+/**
+ * Runs until it has said goodbye, a signal arrives, or standard input closes, which means that the
+ * demo has ended.
+ */
 async function runCompanion(settings: NodeSettings, { input, signal }: ProcessIo): Promise<number> {
   const lyre = createLyre({
     ...nodeOptions(settings),

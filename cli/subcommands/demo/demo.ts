@@ -1,5 +1,6 @@
-// `lyre demo`: a chat on this machine with two companions, each in a process of its own. They find each other by beacons and talk over
-// TCP, as on any network. Without a terminal, it plays a conversation.
+// `lyre demo`: a chat on this machine with two companions, each in a process of its own. They find
+// each other by beacons and talk over TCP, as on any network. Without a terminal, it plays a
+// conversation.
 
 import { createSocket } from 'node:dgram'
 import { createLyre } from '../../../src/index.ts'
@@ -40,7 +41,10 @@ Examples:
   subcommand.setAction(demonstrate)
 }
 
-/** Runs the demo. Without a terminal, the exit code is 1 if a line of the scripted conversation did not arrive. */
+/**
+ * Runs the demo. Without a terminal, the exit code is 1 if a line of the scripted conversation did
+ * not arrive.
+ */
 async function demonstrate(settings: NodeSettings, { signal }: ProcessIo): Promise<number> {
   const port = settings.port ?? (await findPort())
   const name = settings.name ?? 'guest'
@@ -72,7 +76,10 @@ async function demonstrate(settings: NodeSettings, { signal }: ProcessIo): Promi
   }
 }
 
-/** Finds a free beacon port. It is below the ephemeral range, which begins at 32,768, so the system will not assign it meanwhile. */
+/**
+ * Finds a free beacon port. It is below the ephemeral range, which begins at 32,768, so the system
+ * will not assign it meanwhile.
+ */
 async function findPort(): Promise<number> {
   for (let attempt = 0; attempt < 100; attempt++) {
     const port = 20_000 + Math.floor(Math.random() * 12_000)

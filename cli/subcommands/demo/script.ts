@@ -1,5 +1,5 @@
-// The demonstration without a terminal plays a conversation. It sends messages, shows the events, and checks that every expected line
-// arrives.
+// The demonstration without a terminal plays a conversation. It sends messages, shows the events,
+// and checks that every expected line arrives.
 
 import { setTimeout as pause } from 'node:timers/promises'
 import { eventToJson, formatLine, type JsonLine } from '../../../json/event-lines.ts'
@@ -172,7 +172,10 @@ class Script {
     this.#arrived()
   }
 
-  /** Plays all steps. @returns the reason if it had to stop early. */
+  /**
+   * Plays all steps.
+   * @returns the reason if it had to stop early.
+   */
   async play(): Promise<string | undefined> {
     try {
       for (const step of this.#steps) {

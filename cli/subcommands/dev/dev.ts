@@ -65,7 +65,10 @@ async function develop(settings: DevSettings, io: ProcessIo): Promise<number> {
   }
 }
 
-/** Creates the folder, and locks it as a node locks its state. @returns what unlocks it. */
+/**
+ * Creates the folder, and locks it as a node locks its state.
+ * @returns what unlocks it.
+ */
 function claimFolder(project: Project): () => void {
   const folder = devFolderOf(project)
   mkdirSync(folder, { recursive: true })

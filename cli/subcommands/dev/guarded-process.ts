@@ -15,7 +15,10 @@ export interface GuardedProcess {
   end(signal: 'SIGTERM' | 'SIGKILL'): void
 }
 
-/** @param file the entry file of `lyre`. @param print gets each line of its output. */
+/**
+ * @param file the entry file of `lyre`.
+ * @param print gets each line of its output.
+ */
 export function startProcess(
   { args, cwd, env }: Launch,
   file: string,

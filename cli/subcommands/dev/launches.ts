@@ -26,7 +26,10 @@ export interface LaunchPlan {
   readonly notes: readonly string[]
 }
 
-/** @param added the values of --with. @throws UsageError if one of them is no program. */
+/**
+ * @param added the values of --with.
+ * @throws UsageError if one of them is no program.
+ */
 export function checkAdded({ programs }: Project, added: readonly string[]): void {
   const names = programs.map(({ name }) => name)
   const unknown = added.find((name) => !names.includes(name))
@@ -34,7 +37,10 @@ export function checkAdded({ programs }: Project, added: readonly string[]): voi
     throw new UsageError(`--with ${unknown} names no program. The programs: ${names.join(', ')}`)
 }
 
-/** Also creates the files and folders that the programs need. @param added the values of --with. */
+/**
+ * Also creates the files and folders that the programs need.
+ * @param added the values of --with.
+ */
 export function prepareLaunches(
   project: Project,
   added: readonly string[],

@@ -57,7 +57,10 @@ for (const [owner, name] of [[fs, 'readFileSync'], [fs, 'readFile'], [fs.promise
 const { loadEnvFile } = process
 process.loadEnvFile = (path = '.env') => loadEnvFile(hide(path))`
 
-/** Writes the script. @returns the value of NODE_OPTIONS that loads it. */
+/**
+ * Writes the script.
+ * @returns the value of NODE_OPTIONS that loads it.
+ */
 export function writePreload(project: Project): string {
   const folder = devFolderOf(project)
   const mocks = project.mocks.map(({ kind, original, replacement }) => [

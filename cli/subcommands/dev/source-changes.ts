@@ -47,7 +47,10 @@ export class SourceChanges {
     this.#buildEchoes = 0
   }
 
-  /** Takes a scan between builds. @returns the files that call for a build. */
+  /**
+   * Takes a scan between builds.
+   * @returns the files that call for a build.
+   */
   takeEdits(sources: Sources, now: number): string[] {
     const before = this.#sources
     const changed = differences(before, sources, 'hash')

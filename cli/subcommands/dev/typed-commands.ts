@@ -5,7 +5,10 @@ import type { Supervisor } from './supervisor.ts'
 export const TYPING_HELP =
   'type "off NAME" or "on NAME" for a machine or program, "list" or "restart". Ctrl-C ends this'
 
-/** @param rebuild asks for a build and a restart. @returns the lines of the answer. */
+/**
+ * @param rebuild asks for a build and a restart.
+ * @returns the lines of the answer.
+ */
 export async function executeLine(
   line: string,
   supervisor: Supervisor,

@@ -1,4 +1,5 @@
-// `lyre devices`: shows the device list. Its subcommands create the list, change a device, and replace owners.
+// `lyre devices`: shows the device list. Its subcommands create the list, change a device, and
+// replace owners.
 
 import { UsageError } from '../../../src/index.ts'
 import {

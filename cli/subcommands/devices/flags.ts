@@ -29,7 +29,10 @@ export function withList(command: Command, ms = CONFIRM_MS): Command {
   return withNetwork(withJson(withWait(command, 'how long to wait for other devices', { ms })))
 }
 
-/** Adds --role and --node. @param prefix is prepended to their help texts. */
+/**
+ * Adds --role and --node.
+ * @param prefix is prepended to their help texts.
+ */
 export function withDescription(command: Command, prefix = ''): Command {
   return command
     .option(

@@ -15,7 +15,10 @@ export function describeAdmitted({ name, roles }: Admitted): string {
   return `${name} (${roles.join(', ') || 'no role'})`
 }
 
-/** Admits machines until the invitation is used up. @returns 1 if the time runs out first. */
+/**
+ * Admits machines until the invitation is used up.
+ * @returns 1 if the time runs out first.
+ */
 export async function serveInvitation(
   path: string,
   options: AdmitOptions,

@@ -1,4 +1,5 @@
-// Changes the device list through a short-lived node, and reports which devices have saved the change.
+// Changes the device list through a short-lived node, and reports which devices have saved the
+// change.
 
 import { TimeoutError, UsageError } from '../../../src/index.ts'
 import {
@@ -20,7 +21,10 @@ export interface ListVisit extends Visit {
   readonly waiting: SpreadOptions
 }
 
-/** Starts a node, and first syncs with the devices that are online, so that our change does not conflict with theirs. */
+/**
+ * Starts a node, and first syncs with the devices that are online, so that our change does not
+ * conflict with theirs.
+ */
 export function visitDevices(
   settings: ListSettings,
   io: ProcessIo,
@@ -47,8 +51,10 @@ export function visitDevices(
 
 /**
  * Waits for a change of the device list to propagate, and prints the result.
- * @param done the success message. @param reply the value of `reply` in the JSON line.
- * @returns the exit code: 0 if another device has saved the change and all online devices have confirmed it, otherwise 1.
+ * @param done the success message.
+ * @param reply the value of `reply` in the JSON line.
+ * @returns the exit code: 0 if another device has saved the change and all online devices have
+ *   confirmed it, otherwise 1.
  */
 export async function report(
   context: VisitHooks,

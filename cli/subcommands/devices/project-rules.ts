@@ -62,7 +62,8 @@ export async function addRulesForDeploy(
 
 /**
  * Starts the node, and gets the latest list from the devices.
- * @returns undefined with one shared key. @throws UsageError if the devices refuse this computer.
+ * @returns undefined with one shared key.
+ * @throws UsageError if the devices refuse this computer.
  */
 export async function readList(
   { lyre, signal, warn }: Visit,

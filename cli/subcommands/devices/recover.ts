@@ -1,4 +1,5 @@
-// `lyre devices recover`: makes this machine an owner with the recovery key, and removes owners that are lost.
+// `lyre devices recover`: makes this machine an owner with the recovery key, and removes owners
+// that are lost.
 
 import { TimeoutError, UsageError } from '../../../src/index.ts'
 import { openRecovery, type Recovery } from '../../../src/libraries/devices/index.ts'
@@ -116,7 +117,10 @@ function recover(settings: RecoverSettings, io: ProcessIo): Promise<number> {
   })
 }
 
-/** @returns the ids of the changes to void, or undefined if there is neither --drop nor a terminal to ask on. */
+/**
+ * @returns the ids of the changes to void, or undefined if there is neither --drop nor a terminal
+ *   to ask on.
+ */
 async function decide(
   { changes, absent }: Recovery,
   { drop, keep = [], without = [] }: RecoverSettings,

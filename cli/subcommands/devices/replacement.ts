@@ -5,7 +5,11 @@ import { reviewMaps } from '../map/unauthorized-entries.ts'
 import type { ListSettings } from './flags.ts'
 import { report, visitDevices } from './list-change.ts'
 
-/** Propagates the revocation of the replaced key, and re-signs the map entries that the key had signed. @returns the exit code. */
+/**
+ * Propagates the revocation of the replaced key, and re-signs the map entries that the key had
+ * signed.
+ * @returns the exit code.
+ */
 export function finishReplacement(
   settings: ListSettings,
   io: ProcessIo,

@@ -1,5 +1,6 @@
-// `lyre doctor` turns the diagnostics of its node and the facts about the machine into findings. These functions are pure. Findings
-// that need only a node come from findingsOf() of the API. This file adds those that need facts about the machine.
+// `lyre doctor` turns the diagnostics of its node and the facts about the machine into findings.
+// These functions are pure. Findings that need only a node come from findingsOf() of the API. This
+// file adds those that need facts about the machine.
 
 import { andMore } from '../../../protocol/base/short-lists.ts'
 import { type Evidence, type Finding, findingsOf, worstFirst } from '../../../src/index.ts'
@@ -22,7 +23,10 @@ export interface StartFailure {
   readonly code: string
   /** The process that is using the port, if known. */
   readonly portOwner?: string | undefined
-  /** The endpoint at which `doctor` connected to that process, to find out whether it is a node or a hub. */
+  /**
+   * The endpoint at which `doctor` connected to that process, to find out whether it is a node or a
+   * hub.
+   */
   readonly portOwnerAt?: string | undefined
 }
 
@@ -59,7 +63,9 @@ const PEER_FILES = 2
 const PEERS_MAX = 1_024
 const LATE_MS = 500
 const JUMPED_MS = 500
-/** A clock that shows an earlier year is wrong. Machines whose clock has no battery start in 1970. */
+/**
+ * A clock that shows an earlier year is wrong. Machines whose clock has no battery start in 1970.
+ */
 const YEAR_MIN = 2_024
 
 /** All findings, the worst first. */
@@ -108,7 +114,9 @@ function ofKey({ sealing }: Examined): Diagnosis[] {
   ]
 }
 
-/** The diagnostics without the connections that `doctor` made to find out which program uses a port. */
+/**
+ * The diagnostics without the connections that `doctor` made to find out which program uses a port.
+ */
 function withoutProbes(node: Evidence, { failures }: Examined): Evidence {
   const isAsked = ({ endpoint }: { readonly endpoint: string }) =>
     !failures.some(({ portOwnerAt }) => portOwnerAt === endpoint)

@@ -1,4 +1,5 @@
-// `lyre doctor`: runs a node for some seconds, examines the machine meanwhile, and reports problems with their remedies.
+// `lyre doctor`: runs a node for some seconds, examines the machine meanwhile, and reports problems
+// with their remedies.
 
 import {
   hideSecrets,
@@ -119,7 +120,10 @@ export function doctor(
   })
 }
 
-/** Starts the node. If a port or a feature is not available, it retries with a node that does not need it. */
+/**
+ * Starts the node. If a port or a feature is not available, it retries with a node that does not
+ * need it.
+ */
 async function open(
   { lyre: first, signal, network }: Visit,
   settings: DoctorSettings,
@@ -179,8 +183,9 @@ const ANY: ReadonlyMap<string, string> = new Map([
 ])
 
 /**
- * The node options for a retry without the resource that failed, or undefined if nothing more can be left out. The retry connects to a port
- * that was in use, because the port may belong to the node that the user wants to diagnose.
+ * The node options for a retry without the resource that failed, or undefined if nothing more can
+ * be left out. The retry connects to a port that was in use, because the port may belong to the
+ * node that the user wants to diagnose.
  */
 function without(
   options: LyreOptions,
@@ -198,7 +203,8 @@ function without(
       return {
         ...rest,
         ...(gossipBind !== undefined && { gossipBind }),
-        // Do not advertise this endpoint: it belongs to the program that is using the port, and peers would confuse our node with it.
+        // Do not advertise this endpoint: it belongs to the program that is using the port, and
+        // peers would confuse our node with it.
         advertise: undefined,
         seeds: [rest.seeds ?? [], portOwnerAt ?? []].flat(),
       }
@@ -217,12 +223,18 @@ function without(
   }
 }
 
-/** Waits in short steps, so that time in which the process is stalled and receives nothing does not count as listening. */
+/**
+ * Waits in short steps, so that time in which the process is stalled and receives nothing does not
+ * count as listening.
+ */
 async function listen({ pause }: Visit, ms: number): Promise<void> {
   for (let leftMs = ms; leftMs > 0; leftMs -= TICK_MS) await pause(Math.min(leftMs, TICK_MS))
 }
 
-/** Measures the event loop lag, and the drift between the wall clock and the monotonic clock, while `act` runs. */
+/**
+ * Measures the event loop lag, and the drift between the wall clock and the monotonic clock, while
+ * `act` runs.
+ */
 async function measureLag(
   act: () => Promise<void> | undefined,
 ): Promise<Pick<Examined, 'lateMs' | 'jumpedMs'>> {

@@ -1,11 +1,15 @@
-// Reads the identity in the --state folder, so that `lyre doctor` can report a folder that was copied from another node.
+// Reads the identity in the --state folder, so that `lyre doctor` can report a folder that was
+// copied from another node.
 
 import { homedir } from 'node:os'
 import { join } from 'node:path'
 import type { Evidence } from '../../../src/index.ts'
 import type { Machine } from './machine-facts.ts'
 
-/** Adds the identity of the state folder to the evidence, unless the only peer with that identity runs on this machine. */
+/**
+ * Adds the identity of the state folder to the evidence, unless the only peer with that identity
+ * runs on this machine.
+ */
 export function withIdentity(
   node: Evidence,
   folder: string | undefined,

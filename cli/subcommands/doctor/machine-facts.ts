@@ -1,5 +1,5 @@
-// `lyre doctor` gathers facts about the machine from its files and tools. It needs no root and changes nothing. A test gives it
-// another machine. diagnosis.ts turns the facts into findings.
+// `lyre doctor` gathers facts about the machine from its files and tools. It needs no root and
+// changes nothing. A test gives it another machine. diagnosis.ts turns the facts into findings.
 
 import { execFile } from 'node:child_process'
 import { readdirSync, readFileSync } from 'node:fs'

@@ -1,4 +1,5 @@
-// Adapts the remedies of `lyre doctor` to other systems. By default they name Linux tools, because most nodes run on Linux.
+// Adapts the remedies of `lyre doctor` to other systems. By default they name Linux tools, because
+// most nodes run on Linux.
 
 /** The ports that a remedy is about. */
 export interface Ports {

@@ -1,5 +1,6 @@
-// Queues concurrent `lyre feed append` processes that share one state folder. A process that is only waiting for readers hands the folder
-// to the next process, which then delivers the entries of both.
+// Queues concurrent `lyre feed append` processes that share one state folder. A process that is
+// only waiting for readers hands the folder to the next process, which then delivers the entries of
+// both.
 
 import { createHash } from 'node:crypto'
 import { formatDuration } from '../../shared/flags.ts'
@@ -7,13 +8,22 @@ import type { ProcessIo } from '../../shared/process-io.ts'
 import { pauseOrThrow, type Visit } from '../../shared/subcommand-runner.ts'
 import { type FeedSettings, isFolderInUse, visitFeeds } from './settings.ts'
 
-/** How long to wait for another process to release the state folder, on top of the time that it spends waiting for readers. */
+/**
+ * How long to wait for another process to release the state folder, on top of the time that it
+ * spends waiting for readers.
+ */
 const FOLDER_WAIT_MS = 30_000
 const RETRY_MS = 250
-/** How often to check whether another process is waiting for the folder. Also the minimum time to find readers before handing it over. */
+/**
+ * How often to check whether another process is waiting for the folder. Also the minimum time to
+ * find readers before handing it over.
+ */
 const POLL_MS = 500
 
-/** Like visitFeeds(), but retries while another process initializes a new folder, during which no node can be created. */
+/**
+ * Like visitFeeds(), but retries while another process initializes a new folder, during which no
+ * node can be created.
+ */
 export async function visitWhenFree(
   settings: FeedSettings,
   io: ProcessIo,
@@ -36,9 +46,10 @@ export async function visitWhenFree(
 }
 
 /**
- * Starts the node as soon as its state folder is free. The timeout restarts whenever the folder changes hands, so the queue can have any
- * length.
- * @param waitMs how long this process would wait for readers. The other processes are assumed to wait about as long.
+ * Starts the node as soon as its state folder is free. The timeout restarts whenever the folder
+ * changes hands, so the queue can have any length.
+ * @param waitMs how long this process would wait for readers. The other processes are assumed to
+ *   wait about as long.
  */
 export async function startWhenFree(visit: Visit, feed: string, waitMs: number): Promise<void> {
   const { lyre, network, signal, warn } = visit
@@ -66,7 +77,10 @@ export async function startWhenFree(visit: Visit, feed: string, waitMs: number):
   await withMarker(visit, feed, (path) => lyre.disk.unlink(path))
 }
 
-/** Calls back once when another process is waiting for the folder. @returns a function that ends the watch. */
+/**
+ * Calls back once when another process is waiting for the folder.
+ * @returns a function that ends the watch.
+ */
 export function onQueue(visit: Visit, feed: string, callback: () => void): () => void {
   const { lyre, network } = visit
   let isOver = false
@@ -83,7 +97,10 @@ export function onQueue(visit: Visit, feed: string, callback: () => void): () =>
   }
 }
 
-/** Runs `act` on the empty marker file that signals a waiting process. @returns false if that fails, or if the node has no folder. */
+/**
+ * Runs `act` on the empty marker file that signals a waiting process.
+ * @returns false if that fails, or if the node has no folder.
+ */
 async function withMarker(
   { lyre }: Visit,
   feed: string,

@@ -1,4 +1,5 @@
-// `lyre feed append`: adds a value, or each line of standard input, and then gives other nodes time to fetch the entries.
+// `lyre feed append`: adds a value, or each line of standard input, and then gives other nodes time
+// to fetch the entries.
 
 import { parseData } from '../../../json/argument-parser.ts'
 import { andMore } from '../../../protocol/base/short-lists.ts'
@@ -38,7 +39,10 @@ interface AppendSettings extends FeedSettings {
 type Append = (line: string) => Promise<void>
 
 const WAIT_MS = 5_000
-/** The default wait with --confirm. Readers confirm entries without --peer only when they save their position, every few seconds. */
+/**
+ * The default wait with --confirm. Readers confirm entries without --peer only when they save their
+ * position, every few seconds.
+ */
 const CONFIRM_MS = 15_000
 /** The largest entry. */
 const LINE_BYTES_MAX = 262_144
@@ -149,7 +153,8 @@ async function appendValues(
   })
   if (!isOffline) return code
 
-  // Store the entries without a network, so that a missing WiFi adapter does not lose a sensor reading.
+  // Store the entries without a network, so that a missing WiFi adapter does not lose a sensor
+  // reading.
   return visitFeeds(withoutNetwork(settings), io, async (visit) => {
     await startWhenFree(visit, name, wait)
     return act(visit, 0)
@@ -208,7 +213,8 @@ async function* linesOf(
 }
 
 /**
- * Lines that arrive together share one fsync. A bad line or a full disk does not end the command, because later lines may succeed.
+ * Lines that arrive together share one fsync. A bad line or a full disk does not end the command,
+ * because later lines may succeed.
  * @returns whether all lines were appended.
  */
 async function appendLines(
@@ -250,7 +256,8 @@ async function appendLines(
 
 /**
  * Waits until a reader or a keeper has fetched the entries.
- * @returns false on timeout, on a signal, or if another process takes over; the error if entries were deleted first.
+ * @returns false on timeout, on a signal, or if another process takes over; the error if entries
+ *   were deleted first.
  */
 async function handOver(
   feed: Feed,
@@ -264,7 +271,8 @@ async function handOver(
   const endWatch = isInMemory ? undefined : onQueue(visit, feed.name, () => leaving.abort())
 
   try {
-    // Also wait in find() until all nodes have answered the beacon, so that the fastest reader does not end the command early.
+    // Also wait in find() until all nodes have answered the beacon, so that the fastest reader does
+    // not end the command early.
     await Promise.all([
       feed.fetched({ signal, timeoutMs }),
       find(lyre, { network, timeoutMs, signal, poll: () => lyre.peers()[0] }).catch(() => {}),

@@ -24,7 +24,10 @@ import { isFolderInUse, isForbidden } from './settings.ts'
 /** The flags of `lyre feed forget`. */
 type ForgetSettings = NodeSettings & MinimumWaitSettings
 
-/** A node that still lists the reader after this time is reported as a failure. Nodes publish their status within a second. */
+/**
+ * A node that still lists the reader after this time is reported as a failure. Nodes publish their
+ * status within a second.
+ */
 const CONFIRM_MS = 4_000
 const POLL_MS = 100
 
@@ -63,7 +66,8 @@ async function forget(
     )
   } catch (error) {
     if (!isFolderInUse(error)) throw error
-    // A running node holds the state folder, so retry without the folder and reach that node as a peer.
+    // A running node holds the state folder, so retry without the folder and reach that node as a
+    // peer.
     const { state: _, remember: __, ...rest } = settings
     return await forget(rest, io, name, word)
   }

@@ -168,7 +168,10 @@ function jsonOf(
   return formatLine({ event: 'entry', time: Date.now(), ...entry })
 }
 
-/** Formats an entry with its full value. Nothing is truncated, because each entry is printed only once. */
+/**
+ * Formats an entry with its full value. Nothing is truncated, because each entry is printed only
+ * once.
+ */
 function lineOf({ writtenAt, writer, to, isRevoked, value }: FeedEntry): string {
   const isPlain = typeof value === 'string' && !/[\n\r]/.test(value)
   const shown = isPlain ? `${value}\n` : `${JSON.stringify(valueToJson(value))}\n`

@@ -1,4 +1,5 @@
-// The flags that the subcommands of `lyre feed` share, and the node and the feed that they describe.
+// The flags that the subcommands of `lyre feed` share, and the node and the feed that they
+// describe.
 
 import type { Command } from 'commander'
 import { type Lyre, type LyreOptions, UsageError } from '../../../src/index.ts'
@@ -42,7 +43,10 @@ export type FeedFlag = readonly [flags: string, what: string, parse?: (text: str
 export const KEEPER_FLAG: FeedFlag = ['--keeper', 'also store copies for absent readers']
 
 const BYTES_MIN = 65_536
-/** These warnings are not printed, because the subcommands already report them as a gap and as an error. */
+/**
+ * These warnings are not printed, because the subcommands already report them as a gap and as an
+ * error.
+ */
 const REPORTED_BY_SUBCOMMANDS: readonly string[] = ['feed-gap', 'feed-full']
 
 const STORE_FLAGS: readonly FeedFlag[] = [
@@ -75,7 +79,10 @@ function parseWhenFull(text: string): FeedOptions['whenFull'] {
   throw new UsageError('It has to be delete or refuse.')
 }
 
-/** Adds flags whose variables are the same for all subcommands of `lyre feed`, such as LYRE_FEED_MAX. */
+/**
+ * Adds flags whose variables are the same for all subcommands of `lyre feed`, such as
+ * LYRE_FEED_MAX.
+ */
 function withFeedFlags(command: Command, flags: readonly FeedFlag[]): Command {
   for (const [flag, what, parse] of flags) {
     const option = new SharedFlag(flag, what, ['feed'])

@@ -1,4 +1,5 @@
-// `lyre feed status`: lists the feeds that peers have open, with their sizes and the backlog of each reader.
+// `lyre feed status`: lists the feeds that peers have open, with their sizes and the backlog of
+// each reader.
 
 import { findFeeds, type PeerFeedStatus } from '../../../src/libraries/feeds/index.ts'
 import {
@@ -64,7 +65,8 @@ function showStatus(
       .filter((feed) => name === undefined || feed.name === name)
       .map((feed) => ({
         ...feed,
-        // With --peer, keep the matching readers of every node, because a reader's backlog is reported by the writers.
+        // With --peer, keep the matching readers of every node, because a reader's backlog is
+        // reported by the writers.
         readers: feed.readers
           .filter(({ name }) => isChosen(feed.peer, settings) || isNameChosen(lyre, name, settings))
           .sort((a, b) => compareTexts(a.name, b.name)),

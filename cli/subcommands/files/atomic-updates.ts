@@ -19,7 +19,10 @@ import type { Fetches, FetchSettings } from './fetch-progress.ts'
 import { runTrial } from './trial-command.ts'
 
 const TRIAL_MS = 60_000
-/** Disables the library's trial timeout. runTrial() has its own, so that it can report the output of a command that hangs. */
+/**
+ * Disables the library's trial timeout. runTrial() has its own, so that it can report the output of
+ * a command that hangs.
+ */
 const NO_LIMIT_MS = 2 ** 31 - 1
 
 interface AtomicOptions extends Pick<ProcessIo, 'variables'>, Pick<UpdateOptions, 'accept'> {

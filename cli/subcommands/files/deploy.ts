@@ -52,7 +52,10 @@ interface DeploySettings extends NodeSettings {
   readonly exclude?: readonly string[]
   readonly data?: readonly string[]
   readonly notData?: readonly string[]
-  /** Whether to send the application's packages too. If undefined, they are sent when a machine asks for them. */
+  /**
+   * Whether to send the application's packages too. If undefined, they are sent when a machine asks
+   * for them.
+   */
   readonly packages?: boolean
   readonly withoutPackages?: boolean
   readonly withoutNode?: true

@@ -49,7 +49,10 @@ export interface FetchSettings extends NodeSettings, WaitSettings {
 const TICK_MS = 1_000
 /** If no data arrives for this long, the command prints why the fetch is stalled. */
 const WAITING_MS = 10_000
-/** How many fetches may wait for a holder to return. Bounded, because peers can create any number of offers. */
+/**
+ * How many fetches may wait for a holder to return. Bounded, because peers can create any number of
+ * offers.
+ */
 const ORPHANS_MAX = 64
 /** How many entries the text output lists. JSON output has all. */
 const ENTRIES_MAX = 100
@@ -63,7 +66,10 @@ interface RunningFetch {
   movedAt: number
   /** The last printed reason for the current stall. */
   reported: 'full' | 'waiting' | undefined
-  /** Whether the atomic update of this offer is waiting for disk space, before or after the transfer. */
+  /**
+   * Whether the atomic update of this offer is waiting for disk space, before or after the
+   * transfer.
+   */
   needsSpace?: boolean
 }
 
@@ -84,7 +90,8 @@ export class Fetches {
     this.#settings = settings
     this.#to = to
     this.#progress = new ProgressBar(visit.network)
-    // Forward the abort with one listener, because AbortSignal.any() would leak memory in the signal for each fetch.
+    // Forward the abort with one listener, because AbortSignal.any() would leak memory in the
+    // signal for each fetch.
     visit.signal.addEventListener('abort', () => {
       for (const { giveUp } of this.#running.values()) giveUp.abort(visit.signal.reason)
     })
@@ -102,13 +109,19 @@ export class Fetches {
     this.#pending.add(pending)
   }
 
-  /** Waits for all fetches. @returns whether all succeeded. */
+  /**
+   * Waits for all fetches.
+   * @returns whether all succeeded.
+   */
   async done(): Promise<boolean> {
     for (const pending of this.#pending) await pending
     return !this.#hasFailed
   }
 
-  /** Starts showing the progress of a fetch. @returns the signal that aborts the fetch. */
+  /**
+   * Starts showing the progress of a fetch.
+   * @returns the signal that aborts the fetch.
+   */
   begin(offer: Offer): AbortSignal {
     const { signal, network } = this.#visit
     const { name, bytes: total } = offer

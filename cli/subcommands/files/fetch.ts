@@ -191,7 +191,8 @@ function fetch(
 
     offers(lyre, group, (offer) => {
       if (!accept(offer)) return
-      // Do not collect offers with --watch, because each would keep its manifest in memory until the command ends.
+      // Do not collect offers with --watch, because each would keep its manifest in memory until
+      // the command ends.
       if (!settings.watch) found.push(offer)
       if (list !== true && atomic === undefined) fetches.add(offer)
       else if (list && settings.watch) show(visit, offer)
@@ -222,7 +223,8 @@ function fetch(
       const isDoubtful = missing.length > 0 || (found.length > 0 && synced.missing.length === 0)
       if (!synced.isComplete && isDoubtful) warn(describeMissing({ isComplete: false, missing }))
 
-      // Wait for the work even if no offer was found, because an interrupted trial is repeated even without a peer.
+      // Wait for the work even if no offer was found, because an interrupted trial is repeated even
+      // without a peer.
       if (found.length === 0) await work.done()
       signal.throwIfAborted()
       if (found.length === 0) {
@@ -270,7 +272,10 @@ function explainNoOffer(
   printError(`${why}, or wait longer with --wait while it reads large files`, hintsOfSearch(lyre))
 }
 
-/** The silent members that may be publishers. Others can be ignored: `lyre watch`, for example, joins every group but offers nothing. */
+/**
+ * The silent members that may be publishers. Others can be ignored: `lyre watch`, for example,
+ * joins every group but offers nothing.
+ */
 async function publishersAmong({ lyre, signal }: Visit, members: readonly Peer[]): Promise<Peer[]> {
   if (members.length === 0) return []
   const { missing } = await findOffers(lyre, { signal })

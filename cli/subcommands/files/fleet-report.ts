@@ -82,7 +82,8 @@ export class FleetReport {
       this.#reported.clear()
     }
 
-    // Do not report a rival with our own stable id (a clone), because one of the two nodes soon switches to another series.
+    // Do not report a rival with our own stable id (a clone), because one of the two nodes soon
+    // switches to another series.
     const isClone = lyre.stableId !== undefined && rival?.headers['X-LYRE-ID'] === lyre.stableId
     if (rival !== undefined && rival.uuid !== this.#rival && !isClone) {
       const who = sanitize(rival.name)

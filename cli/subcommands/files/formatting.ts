@@ -34,7 +34,10 @@ export function shortOf(id: string | undefined): string {
   return id?.slice(0, VERSION_LENGTH) ?? '-'
 }
 
-/** A row for each machine. @param missing the expected names that match no known machine. */
+/**
+ * A row for each machine.
+ * @param missing the expected names that match no known machine.
+ */
 export function tableOfMachines(
   machines: readonly { name: string; version: string | undefined; state: string }[],
   missing: readonly string[],

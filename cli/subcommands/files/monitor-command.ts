@@ -1,4 +1,5 @@
-// Runs the command of `lyre fetch --monitor`. A program that crashes before it starts its node cannot report that, so the updater does.
+// Runs the command of `lyre fetch --monitor`. A program that crashes before it starts its node
+// cannot report that, so the updater does.
 
 import { exec } from 'node:child_process'
 import type { Lyre } from '../../../src/index.ts'
@@ -9,7 +10,10 @@ const INTERVAL_MS = 20_000
 /** Three runs in a row have to fail, because an update and its rollback restart the program too. */
 const FAILING_MS = 50_000
 
-/** Runs the command until the node stops, and reports the problem `monitor-failed` while it keeps failing. */
+/**
+ * Runs the command until the node stops, and reports the problem `monitor-failed` while it keeps
+ * failing.
+ */
 export function monitor(lyre: Lyre, command: string, variables: ProcessIo['variables']): void {
   let endProblem = (): void => {}
   const round = async ({ signal }: { readonly signal: AbortSignal }): Promise<void> => {

@@ -6,7 +6,10 @@ import { sanitize } from '../../terminal/control-characters.ts'
 
 const LINES_MAX = 8
 const LINE_LENGTH_MAX = 240
-/** Length limit for the extract. Two of them, for a failed version and its failed rollback, have to fit into one reply of a machine. */
+/**
+ * Length limit for the extract. Two of them, for a failed version and its failed rollback, have to
+ * fit into one reply of a machine.
+ */
 const LENGTH_MAX = 700
 const SEPARATOR = ' | '
 /** Matches blank lines and Node.js stack frames, which would crowd out the error message. */
@@ -24,7 +27,9 @@ export function ownLocationIn(output: string): string | undefined {
     .find((location) => !location.includes('node_modules'))
 }
 
-/** The last meaningful lines, joined into one. Secrets are masked, because peers receive the text. */
+/**
+ * The last meaningful lines, joined into one. Secrets are masked, because peers receive the text.
+ */
 export function lastLinesOf(output: string): string {
   const lines = hideSecrets(stripVTControlCharacters(output))
     .split(/[\r\n]/)

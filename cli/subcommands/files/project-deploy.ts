@@ -64,7 +64,10 @@ export async function checkMachines(
   return expected
 }
 
-/** @returns warnings. @throws UsageError */
+/**
+ * @returns warnings.
+ * @throws UsageError
+ */
 function reviewMachines(
   project: Project,
   machines: readonly MachineComparison[],

@@ -1,4 +1,5 @@
-// Shows the progress of `lyre share` and `lyre deploy` in reading their files, which takes a while for large files.
+// Shows the progress of `lyre share` and `lyre deploy` in reading their files, which takes a while
+// for large files.
 
 import type { ReadProgress } from '../../../src/libraries/files/index.ts'
 import type { Visit } from '../../shared/subcommand-runner.ts'

@@ -153,7 +153,10 @@ export class RolloutReport {
     )
   }
 
-  /** A check may pass although the program hangs. Without a check, nothing has waited for the program's start. */
+  /**
+   * A check may pass although the program hangs. Without a check, nothing has waited for the
+   * program's start.
+   */
   #warnOfVanished(machines: readonly RolloutMachine[]): void {
     const { lyre, warn } = this.#visit
     const now = lyre.peers()

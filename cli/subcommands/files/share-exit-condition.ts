@@ -29,7 +29,8 @@ export interface GoalStatus {
 /** Compares the fleet with the goal. */
 export function goalStatusOf(fleet: readonly FleetMember[], goal: Goal): GoalStatus {
   const { count = 0, expect = [], wait } = goal
-  // Without --wait and --expect, keep waiting for a failed machine, because its user may fix the cause and fetch again.
+  // Without --wait and --expect, keep waiting for a failed machine, because its user may fix the
+  // cause and fetch again.
   const isPatient = wait === undefined && expect.length === 0
   const isDone = ({ state }: FleetMember) => state === 'done'
   const isOver = (member: FleetMember) =>
@@ -58,7 +59,10 @@ export function goalStatusOf(fleet: readonly FleetMember[], goal: Goal): GoalSta
   }
 }
 
-/** The members that match a name, including clones. Skips the stale members that older Lyre versions leave behind when they restart. */
+/**
+ * The members that match a name, including clones. Skips the stale members that older Lyre versions
+ * leave behind when they restart.
+ */
 function membersCalled(name: string, fleet: readonly FleetMember[]): FleetMember[] {
   const all = fleet.filter(({ peer }) => matchesPeer(peer, name))
   const current = all.filter(

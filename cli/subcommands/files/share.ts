@@ -96,7 +96,8 @@ function share(
     let share: Share | undefined
     lyre.on('warning', ({ code, text }) => {
       if (code !== 'offer-failed') return
-      // The text report already names each failed machine, so skip the duplicate warning. JSON output has both.
+      // The text report already names each failed machine, so skip the duplicate warning. JSON
+      // output has both.
       const isAbout = ({ peer, state }: FleetMember) =>
         state === 'failed' && text.startsWith(`${peer.name} has not got `)
       if (settings.json || !share?.fleet.some(isAbout)) printError(sanitize(text), [])
@@ -111,7 +112,8 @@ function share(
 
     const report = new FleetReport(visit, share)
     const { fleet, isLate } = await follow(visit, { share, report, goal })
-    // Warnings are emitted in a later tick of the event loop, and should be printed before the result.
+    // Warnings are emitted in a later tick of the event loop, and should be printed before the
+    // result.
     await new Promise<void>((resolve) => lyre.clock.defer(resolve))
 
     const status = goalStatusOf(fleet, goal)
@@ -135,7 +137,10 @@ function share(
   })
 }
 
-/** Syncs the list of devices first, because this machine may have been granted the right to share while it was off. */
+/**
+ * Syncs the list of devices first, because this machine may have been granted the right to share
+ * while it was off.
+ */
 async function syncDeviceList({ lyre, signal }: Visit): Promise<void> {
   await lyre.start({ signal })
   await lyre.synced({ signal })

@@ -11,23 +11,31 @@ import { lastLinesOf } from './output-tail.ts'
 
 /** A shell exits with 128 + N if signal N has killed its program. */
 const SIGNALLED = 128
-/** If a signal kills the command, wait this long for our own signal: a system shutdown signals both within this time. */
+/**
+ * If a signal kills the command, wait this long for our own signal: a system shutdown signals both
+ * within this time.
+ */
 const SHUTDOWN_MS = 1_000
-/** How long to wait for remaining output. The stream never ends if the command has left a daemon running. */
+/**
+ * How long to wait for remaining output. The stream never ends if the command has left a daemon
+ * running.
+ */
 const OUTPUT_MS = 1_000
 const OUTPUT_LENGTH_MAX = 16_384
 const STDERR = 2
 /**
- * Shell code that sends the shell's output to standard error, and through tee a copy to descriptor 4. A direct pipe to this process would
- * break at our exit and kill the command's daemons, whereas tee keeps running. Without a folder for temporary files, no copy is made.
+ * Shell code that sends the shell's output to standard error, and through tee a copy to
+ * descriptor 4. A direct pipe to this process would break at our exit and kill the command's
+ * daemons, whereas tee keeps running. Without a folder for temporary files, no copy is made.
  */
 const COPIED = `if { command -v tee && lyre_pipe=$(mktemp -u) && mkfifo -m 600 "$lyre_pipe"; } >/dev/null 2>&1; then
   ( { trap '' PIPE; tee /dev/fd/5 5>&1 >&2 2>/dev/null 4>&- | cat >&4 2>/dev/null; } <"$lyre_pipe" & )
   exec >"$lyre_pipe" 2>&1; rm -f "$lyre_pipe"
 fi`
 /**
- * Shell code that runs the command in `$0`, and a guard that waits for a line on descriptor 3. If this process is killed, the pipe closes
- * and the guard kills the command. Otherwise the command would run without a time limit, concurrently with the repeated trial.
+ * Shell code that runs the command in `$0`, and a guard that waits for a line on descriptor 3. If
+ * this process is killed, the pipe closes and the guard kills the command. Otherwise the command
+ * would run without a time limit, concurrently with the repeated trial.
  */
 const GUARDED = `( (read -r line <&3 || kill -KILL 0) >/dev/null 2>&1 4>&- & ); exec 3<&-
 ${COPIED}
@@ -41,8 +49,9 @@ interface TrialCommand {
 }
 
 /**
- * Runs a trial command. Names from peers are passed only as environment variables. The command's output goes to standard error, so that it
- * does not mix with lines of JSON. Daemons that the command starts are not waited for, and outlive this process.
+ * Runs a trial command. Names from peers are passed only as environment variables. The command's
+ * output goes to standard error, so that it does not mix with lines of JSON. Daemons that the
+ * command starts are not waited for, and outlive this process.
  * @throws Error with the last lines of output, if the command fails.
  */
 export async function runTrial(
@@ -91,7 +100,8 @@ export async function runTrial(
     clearTimeout(timer)
     if (code === 0) return
 
-    // The command was killed by a signal. Wait briefly for our own abort, so that a system shutdown does not count as a failed trial.
+    // The command was killed by a signal. Wait briefly for our own abort, so that a system shutdown
+    // does not count as a failed trial.
     if (!isLate && (code === null || code > SIGNALLED))
       await sleep(SHUTDOWN_MS, undefined, { signal })
     if (copy)

@@ -1,9 +1,13 @@
-// Finds the machines of a rollout whose disk is volatile, so that they lose the update at the next boot.
+// Finds the machines of a rollout whose disk is volatile, so that they lose the update at the next
+// boot.
 
 import type { StatusWatch } from '../../../src/index.ts'
 import type { RolloutMachine } from '../../../src/libraries/files/index.ts'
 
-/** Remembers what peers have reported about their disks, because a machine may leave before the rollout ends. */
+/**
+ * Remembers what peers have reported about their disks, because a machine may leave before the
+ * rollout ends.
+ */
 export class VolatileMachines {
   /** By uuid, the texts of the problem `disk-volatile`. */
   readonly #texts = new Map<string, string[]>()

@@ -25,7 +25,10 @@ const TOOLS: Entries = {
   typescript: '~6.0.3',
 }
 
-/** @returns undefined if there is no such file. @throws UsageError if it is damaged. */
+/**
+ * @returns undefined if there is no such file.
+ * @throws UsageError if it is damaged.
+ */
 export function readManifest(file: string): Manifest | undefined {
   if (!existsSync(file)) return undefined
 
@@ -44,7 +47,10 @@ export function rangeOf(manifest: Manifest, name: string): string | undefined {
   return manifest.dependencies?.[name] ?? manifest.devDependencies?.[name]
 }
 
-/** Scripts and packages that the project has stay as they are. @param lyre Lyre's range. */
+/**
+ * Scripts and packages that the project has stay as they are.
+ * @param lyre Lyre's range.
+ */
 export function extendManifest(manifest: Manifest, build: string, lyre: string): Manifest {
   const missing = (packages: Entries): Entries =>
     Object.fromEntries(Object.entries(packages).filter(([name]) => !rangeOf(manifest, name)))

@@ -1,4 +1,5 @@
-// Decides how a machine joins the network: it keeps its existing keys, receives the network key, or is admitted as a device.
+// Decides how a machine joins the network: it keeps its existing keys, receives the network key, or
+// is admitted as a device.
 
 import { readFileSync } from 'node:fs'
 import {
@@ -57,7 +58,8 @@ export async function readMembership(flags: InstallFlags, io: ProcessIo): Promis
   if (given !== undefined) {
     await visit(networkFlags(flags), io, async ({ lyre, signal }) => {
       if (!hasDevices(lyre)) return 0
-      // Sync the device list first, because another owner may have assigned a name or revoked a key.
+      // Sync the device list first, because another owner may have assigned a name or revoked a
+      // key.
       if (!local && !flags.dryRun) await lyre.start({ signal }).then(() => lyre.synced({ signal }))
       listed = devices(lyre).list()
       return 0
@@ -74,13 +76,20 @@ export async function readMembership(flags: InstallFlags, io: ProcessIo): Promis
   return { key, devices: listed?.devices, revoked: listed?.revoked ?? [] }
 }
 
-/** The flags for this command's own node. --group is removed, because it applies only to the installed machines. */
+/**
+ * The flags for this command's own node. --group is removed, because it applies only to the
+ * installed machines.
+ */
 export function networkFlags(flags: InstallFlags): Omit<InstallFlags, 'group'> {
   const { group: _, ...others } = flags
   return others
 }
 
-/** Plans how a machine joins the network. @param name its name, unless it is already a listed device. @throws Error if it cannot join. */
+/**
+ * Plans how a machine joins the network.
+ * @param name its name, unless it is already a listed device.
+ * @throws Error if it cannot join.
+ */
 export function planAdmission(
   flags: InstallFlags,
   membership: Membership,

@@ -28,7 +28,10 @@ export function checkPrograms(
   }
 }
 
-/** Uploads the entries to the target machine. @throws Error if a file has changed since it was listed. */
+/**
+ * Uploads the entries to the target machine.
+ * @throws Error if a file has changed since it was listed.
+ */
 export async function send(
   target: Target,
   entries: readonly VersionEntry[],

@@ -1,5 +1,5 @@
-// The bootstrap script that is piped to a machine's shell over ssh. It finds Node.js, becomes root, and runs the copy of Lyre that is sent
-// after the script.
+// The bootstrap script that is piped to a machine's shell over ssh. It finds Node.js, becomes root,
+// and runs the copy of Lyre that is sent after the script.
 
 import { readFileSync } from 'node:fs'
 import { gzipSync } from 'node:zlib'
@@ -13,7 +13,10 @@ export const PASSWORD_PROMPT = `${PREFIX}password`
 const NO_NODE =
   'found no Node.js 20.19 or newer. On Debian 13, run there: sudo apt-get update && sudo apt-get install --no-install-recommends nodejs. On Debian 12, use the packages of NodeSource or the official build'
 const NO_SUDO = 'the user is not root, and there is no sudo: install sudo, or connect as root@HOST'
-/** Where to find Node.js: first the system copy, which gets security updates. nvm is listed, as non-interactive shells do not load it. */
+/**
+ * Where to find Node.js: first the system copy, which gets security updates. nvm is listed, as
+ * non-interactive shells do not load it.
+ */
 const PLACES = [
   '/usr/local/bin/node',
   '/usr/bin/node',
@@ -34,7 +37,10 @@ const PLACES = [
 /** A Node.js script that prints the real path of Node.js, or fails if its version is too old. */
 const PROBE =
   'var v = process.versions.node.split("."); if (v[0] * 1000 + +v[1] < 20019) process.exit(1); console.log(process.execPath)'
-/** A Node.js script that unpacks Lyre into a temporary folder and runs it. Arguments: the size of the pack, and the application's name. */
+/**
+ * A Node.js script that unpacks Lyre into a temporary folder and runs it. Arguments: the size of
+ * the pack, and the application's name.
+ */
 const UNPACK = `
   const [, size, app] = process.argv, chunks = []; let left = +size;
   process.stdin.on("data", function take(chunk) {
@@ -56,8 +62,8 @@ export function packLyre(folder: string): Uint8Array {
 }
 
 /**
- * Builds the bootstrap script. It is wrapped in braces, so that the shell reads all of it before running any. Send nothing else until the
- * first reply, because the shell would consume that too.
+ * Builds the bootstrap script. It is wrapped in braces, so that the shell reads all of it before
+ * running any. Send nothing else until the first reply, because the shell would consume that too.
  */
 export function bootstrapOf(app: string, pack: Uint8Array): string {
   const fail = (error: string): string =>

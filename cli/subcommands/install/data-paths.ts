@@ -6,7 +6,8 @@ import { UsageError } from '../../../src/index.ts'
 
 /**
  * @param typed relative to the folder, to the working folder or to the parent of the folder.
- * @returns a path such as `./dist/data/`. @throws UsageError if it is not inside the folder.
+ * @returns a path such as `./dist/data/`.
+ * @throws UsageError if it is not inside the folder.
  */
 export function portableDataPath(folder: string, typed: string): string {
   const portable = typed.replaceAll(sep, '/')

@@ -1,4 +1,5 @@
-// Keeps a machine from joining the fleet of another project. Only the name of the folder and the group tell two applications apart.
+// Keeps a machine from joining the fleet of another project. Only the name of the folder and the
+// group tell two applications apart.
 
 import { findOffers, type VersionMetadata } from '../../../src/libraries/files/index.ts'
 import { describeMissing } from '../../shared/incomplete-results.ts'
@@ -18,7 +19,8 @@ export interface Newcomer {
 
 /**
  * Looks at the group that a machine is about to join.
- * @returns warnings. @throws Error if the group has a deploy, unless the user has named it.
+ * @returns warnings.
+ * @throws Error if the group has a deploy, unless the user has named it.
  */
 export async function checkFleet(
   { lyre, signal }: Pick<Visit, 'lyre' | 'signal'>,

@@ -24,7 +24,10 @@ export interface Health {
   readonly warnings: readonly string[]
 }
 
-/** The problems that even a healthy program reports while its peers on other machines are not installed yet. */
+/**
+ * The problems that even a healthy program reports while its peers on other machines are not
+ * installed yet.
+ */
 const ABOUT_OTHERS = [
   'no-majority',
   'no-leader',
@@ -90,7 +93,10 @@ export async function awaitHealth(
   return check()
 }
 
-/** A warning if the named machines run different versions. A new machine may fetch the last deploy from machines not yet installed. */
+/**
+ * A warning if the named machines run different versions. A new machine may fetch the last deploy
+ * from machines not yet installed.
+ */
 export function describeSplit(
   all: readonly Pick<PeerStatus, 'peer' | 'version'>[],
   names: ReadonlySet<string>,

@@ -107,7 +107,8 @@ async function installHosts(
     const results = new Map<string, Result>()
     let untouched: string[] = []
     try {
-      // Install the hosts sequentially, because ssh and sudo may prompt, and a fleet should not restart all at once.
+      // Install the hosts sequentially, because ssh and sudo may prompt, and a fleet should not
+      // restart all at once.
       for (const host of flags.local ? [HERE] : hosts) {
         try {
           const result = await setUp(host)
@@ -163,7 +164,10 @@ async function installHosts(
   })
 }
 
-/** @returns the name of the application, and its folder. @throws UsageError */
+/**
+ * @returns the name of the application, and its folder.
+ * @throws UsageError
+ */
 function checkUsage(
   flags: InstallFlags,
   hosts: readonly string[],

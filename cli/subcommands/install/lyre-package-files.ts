@@ -1,4 +1,5 @@
-// Lists the files that the command `lyre` needs to run, with its packages. They become the updater's own copy of Lyre.
+// Lists the files that the command `lyre` needs to run, with its packages. They become the
+// updater's own copy of Lyre.
 
 import { existsSync, readdirSync, readFileSync, realpathSync } from 'node:fs'
 import { createRequire } from 'node:module'
@@ -7,7 +8,11 @@ import { UsageError } from '../../../src/index.ts'
 
 const NEEDED = /\.([cm]?js|json)$/
 
-/** The folder of Lyre's npm package. @param file the entry file of `lyre`. @throws UsageError if that file is a bundle. */
+/**
+ * The folder of Lyre's npm package.
+ * @param file the entry file of `lyre`.
+ * @throws UsageError if that file is a bundle.
+ */
 export function packageOf(file: string): string {
   const real = realpathSync(file)
   const suffix = sep + join('dist', 'src', 'cli', 'main.js')
@@ -17,7 +22,10 @@ export function packageOf(file: string): string {
   )
 }
 
-/** Maps the relative name of each file to copy (with `/` as separator) to its source path. @param top the only subfolder to include. */
+/**
+ * Maps the relative name of each file to copy (with `/` as separator) to its source path.
+ * @param top the only subfolder to include.
+ */
 export function ownFiles(folder: string, top = 'dist'): Map<string, string> {
   const manifest = join(folder, 'package.json')
   const names = readdirSync(join(folder, top), { recursive: true, encoding: 'utf8' })

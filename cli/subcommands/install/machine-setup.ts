@@ -104,7 +104,10 @@ const WAIT_MS = 60_000
 const PROBATION_MS = 30_000
 const REPLACEMENT_MS = 5_000
 const ALLOW_VOLATILE = TEXT_OPTIONS.allowVolatile.variable
-/** The flags that the services get too. Nodes find each other only if they use the same port and ways of discovery. */
+/**
+ * The flags that the services get too. Nodes find each other only if they use the same port and
+ * ways of discovery.
+ */
 const PASSED_ON: Readonly<Record<PassedOn, true>> = {
   port: true,
   mdns: true,
@@ -131,7 +134,10 @@ type NotPassedOn =
 /** All other flags of a node, so a new one compiles only once it is in one of the three lists. */
 type PassedOn = Exclude<keyof typeof TEXT_OPTIONS, (typeof ADDRESSES)[number] | NotPassedOn>
 
-/** Installs one machine. @throws Error whose first line is the cause, followed by details. */
+/**
+ * Installs one machine.
+ * @throws Error whose first line is the cause, followed by details.
+ */
 export async function install(given: Setup, membership: Membership): Promise<Result> {
   const setup = { ...given, flags: flagsOf(given) }
   const { app, flags, names, print, warn } = setup
@@ -207,7 +213,10 @@ function flagsOf({ app, flags, described }: Setup): InstallFlags {
   }
 }
 
-/** Decides the settings, and changes nothing. @throws Error if the machine would lose something. */
+/**
+ * Decides the settings, and changes nothing.
+ * @throws Error if the machine would lose something.
+ */
 export async function planMachine(setup: Setup, findings: Findings): Promise<SettingsPlan> {
   const { app, folder, flags, described, io } = setup
   const saved = inheritSettings(setup, findings)
@@ -245,7 +254,10 @@ export async function planMachine(setup: Setup, findings: Findings): Promise<Set
   return { settings: { ...settings, exclude }, steps, warnings: [...renaming, ...warnings] }
 }
 
-/** Prints the link of each dashboard. @returns the links. */
+/**
+ * Prints the link of each dashboard.
+ * @returns the links.
+ */
 async function showLinks(
   { target, app, print, warn }: Setup,
   settings: Settings,
@@ -394,7 +406,10 @@ async function warnOfUnwatched({ target, app, warn }: Setup, settings: Settings)
     warn(`--restart-blocked does nothing for ${unit} until it starts a node with startLyre()`)
 }
 
-/** Removes the installation from one machine. @throws Error like install(). */
+/**
+ * Removes the installation from one machine.
+ * @throws Error like install().
+ */
 export async function remove(setup: Setup): Promise<Result> {
   const { target, app, flags, print } = setup
   const { units } = await inspect(setup)
@@ -454,7 +469,9 @@ function sentFilesOf(flags: InstallFlags, settings: Settings): string[] {
   return flags.settingsOnly ? [] : filesOf(settings)
 }
 
-/** Names the programs that seem to be hidden from all other machines. Their text cannot prove it. */
+/**
+ * Names the programs that seem to be hidden from all other machines. Their text cannot prove it.
+ */
 function loopbackWarnings(folder: string, flags: InstallFlags, settings: Settings): string[] {
   // The variable replaces the option of a program.
   if (settings.variables.some(([name]) => name === 'LYRE_INTERFACE')) return []
@@ -488,7 +505,10 @@ function stateWarnings(app: string, saved: Changes, settings: Settings): string[
   })
 }
 
-/** Names what may keep the programs from their peers or leave them open, although this computer reaches the machine. */
+/**
+ * Names what may keep the programs from their peers or leave them open, although this computer
+ * reaches the machine.
+ */
 function networkWarnings({ folder, flags }: Setup, settings: Settings): string[] {
   const variables = new Map(settings.variables)
   const withheld = ADDRESSES.filter((key) => flags[key] !== undefined)
@@ -601,7 +621,10 @@ async function verify(
   io.signal.throwIfAborted()
 }
 
-/** Compares the versions of the installed machines. @returns a warning if they differ. */
+/**
+ * Compares the versions of the installed machines.
+ * @returns a warning if they differ.
+ */
 export async function compare(
   flags: InstallFlags,
   io: ProcessIo,

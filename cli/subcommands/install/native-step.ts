@@ -12,7 +12,10 @@ export function describeBuilds({ missing }: NativePlan): string[] {
   ]
 }
 
-/** @returns warnings. @throws Error whose first line names the command that helps. */
+/**
+ * @returns warnings.
+ * @throws Error whose first line names the command that helps.
+ */
 export async function buildOn(target: Target, { facts, missing }: NativePlan): Promise<string[]> {
   const needed = facts.native?.map(({ id }) => id) ?? []
   return needed.length === 0 ? [] : await target.build(missing, needed)

@@ -74,7 +74,8 @@ export async function prepareList(
 
 /**
  * Takes the names and roles of moved programs from their former machines, and does --prune.
- * @param agreed the result of prepareList(). @returns the exit code.
+ * @param agreed the result of prepareList().
+ * @returns the exit code.
  */
 export async function finishList(
   context: Visit,

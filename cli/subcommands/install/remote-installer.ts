@@ -1,4 +1,5 @@
-// The hidden `lyre installer APP`, which `lyre install` starts on a machine over ssh. It answers calls of the installer, as JSON lines.
+// The hidden `lyre installer APP`, which `lyre install` starts on a machine over ssh. It answers
+// calls of the installer, as JSON lines.
 
 import { createInterface } from 'node:readline'
 import type { ProcessIo } from '../../shared/process-io.ts'

@@ -133,7 +133,10 @@ export function programFactsOf(
   return { programs: [...new Set(filesOf(settings))], ...(usesMain && { defaultMain }) }
 }
 
-/** Parses --program: either `NAME=FILE ARGUMENTS`, or comma-separated names. @throws UsageError */
+/**
+ * Parses --program: either `NAME=FILE ARGUMENTS`, or comma-separated names.
+ * @throws UsageError
+ */
 export function parsePrograms(text: string): Program[] {
   const [, name, command] = /^([^=]*)=(.*)$/s.exec(text) ?? []
   const programs =
@@ -144,7 +147,10 @@ export function parsePrograms(text: string): Program[] {
   throw new UsageError(`The name of a program has ${PLAIN_NAME_RULE}.`)
 }
 
-/** Reads a file and its arguments. Quotes keep spaces in a word, and nothing else is special. @throws UsageError */
+/**
+ * Reads a file and its arguments. Quotes keep spaces in a word, and nothing else is special.
+ * @throws UsageError
+ */
 export function parseCommand(text: string): string[] {
   const [file, ...args] = splitWords(parseLine(text))
   if (file) return [file.replaceAll(sep, '/').replace(/^\.\//, ''), ...args]

@@ -1,4 +1,5 @@
-// Reaches the installer of another machine through the system's ssh, so that the keys and the configuration of the user apply.
+// Reaches the installer of another machine through the system's ssh, so that the keys and the
+// configuration of the user apply.
 
 import { spawn } from 'node:child_process'
 import { createInterface } from 'node:readline'
@@ -39,7 +40,10 @@ const ERROR_LINES_MAX = 20
 const SSH_FAILED = 255
 const NOT_STARTED = 'cannot start the installer with ssh and sudo'
 
-/** Uses one connection, so ssh asks for a password or passphrase at most once. @throws Error with the last error lines of ssh or sudo. */
+/**
+ * Uses one connection, so ssh asks for a password or passphrase at most once.
+ * @throws Error with the last error lines of ssh or sudo.
+ */
 export async function connect(host: string, options: SshOptions): Promise<Target> {
   const { app, pack, variables, signal, askPassword } = options
   const flags = ['-T', ...KEEP_ALIVE, ...(options.isBatch ? BATCH_MODE : [])]

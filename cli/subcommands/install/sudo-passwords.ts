@@ -1,4 +1,5 @@
-// Asks for the sudo password. The password of one machine is tried on the next, because a fleet usually shares one password.
+// Asks for the sudo password. The password of one machine is tried on the next, because a fleet
+// usually shares one password.
 
 import { createInterface } from 'node:readline'
 import { Writable } from 'node:stream'
@@ -16,7 +17,10 @@ export class Passwords {
     this.#io = io
   }
 
-  /** @param attempt 1, and one more after each wrong password for this host. @throws Error if there is no answer. */
+  /**
+   * @param attempt 1, and one more after each wrong password for this host.
+   * @throws Error if there is no answer.
+   */
   async ask(host: string, attempt: number): Promise<string> {
     if (attempt === 1 && this.#last !== undefined) return this.#last
     const { input, signal } = this.#io
@@ -37,7 +41,10 @@ export class Passwords {
     this.#prompts?.close()
   }
 
-  /** Prompts without echo. Releases the terminal afterwards, because ssh may prompt for the next machine. */
+  /**
+   * Prompts without echo. Releases the terminal afterwards, because ssh may prompt for the next
+   * machine.
+   */
   async #askHidden(question: string): Promise<string> {
     const { input, errors, signal } = this.#io
     const output = new Writable({ write: (_chunk, _encoding, done) => done() })

@@ -1,4 +1,5 @@
-// Shared by `lyre leader run` and `vote`: runs a node that takes part in an election, and reports leaders and warnings.
+// Shared by `lyre leader run` and `vote`: runs a node that takes part in an election, and reports
+// leaders and warnings.
 
 import { type Lyre, UsageError } from '../../../src/index.ts'
 import { type Leader, vote, watchLeader } from '../../../src/libraries/leaders/index.ts'
@@ -34,7 +35,8 @@ export function votersOf({ voters }: RoleSettings): readonly string[] | 'none' {
 
 /**
  * Starts the node, and reports leaders and warnings until `work` is done.
- * @param options `print` writes a line of text. `work` takes part in the role, and ends when the node stops.
+ * @param options `print` writes a line of text. `work` takes part in the role, and ends when the
+ *   node stops.
  */
 export async function takePart(
   { lyre, output, signal, printJson, warn }: Visit,

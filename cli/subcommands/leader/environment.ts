@@ -3,7 +3,10 @@
 import type { Environment } from '../../../src/node/flag-options.ts'
 import { childVariablesOf } from '../../shared/child-environment.ts'
 
-/** The child's variables, with LYRE_LEADER and LYRE_TERM added. @param leader `state` is the --state folder as it was typed. */
+/**
+ * The child's variables, with LYRE_LEADER and LYRE_TERM added.
+ * @param leader `state` is the --state folder as it was typed.
+ */
 export function environmentOf(
   variables: Environment,
   leader: {

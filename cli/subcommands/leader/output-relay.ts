@@ -1,5 +1,6 @@
-// `lyre leader run` writes its output through the watchdog. Writing directly could block while the stream shared with the child command is
-// full, and then the node could not renew its lease. A worker thread would not help, because a blocked thread prevents exit.
+// `lyre leader run` writes its output through the watchdog. Writing directly could block while the
+// stream shared with the child command is full, and then the node could not renew its lease. A
+// worker thread would not help, because a blocked thread prevents exit.
 
 import { write } from 'node:fs'
 import { Writable } from 'node:stream'
@@ -12,7 +13,11 @@ import { POLL_MS, type WriteFailure } from './watchdog-messages.ts'
 /** After a signal, the reader has this long to take the last lines. */
 const LAST_LINES_MS = 1_000
 
-/** Has the watchdog write a text. @returns false if the watchdog is gone. @throws the system error of a failed write. */
+/**
+ * Has the watchdog write a text.
+ * @returns false if the watchdog is gone.
+ * @throws the system error of a failed write.
+ */
 type Forward = (fd: 1 | 2, text: string) => Promise<boolean>
 
 /** Takes the place of standard output or standard error. */
@@ -29,7 +34,8 @@ export class Relay extends Writable {
 
   override _write(text: string, _encoding: string, done: (error?: Error | null) => void): void {
     const { fd } = this.#stream
-    // Skip the write if close() has given up and destroyed this stream, because the write would block.
+    // Skip the write if close() has given up and destroyed this stream, because the write would
+    // block.
     const writeHere = () => void (this.destroyed || this.#stream.write(text, done))
     // Write directly to a Windows console, because only the Node.js stream converts text for it.
     if ((fd !== 1 && fd !== 2) || (process.platform === 'win32' && isatty(fd))) writeHere()

@@ -90,7 +90,8 @@ function contend(
     }
 
     const work = async () => {
-      // Loop to contend again, because the command ends before the term does if a lease renewal reaches the watchdog too late.
+      // Loop to contend again, because the command ends before the term does if a lease renewal
+      // reaches the watchdog too late.
       while (!signal.aborted) await whileLeader(lyre, role, lead, { voters, leaseMs, signal })
     }
 

@@ -1,19 +1,31 @@
-// The IPC messages between `lyre leader run` and its watchdog process, and the clock that they share.
+// The IPC messages between `lyre leader run` and its watchdog process, and the clock that they
+// share.
 
 import { uptime } from 'node:os'
 
-/** How often both processes poll the clock. They cannot use one long timer, because timers pause while the machine sleeps. */
+/**
+ * How often both processes poll the clock. They cannot use one long timer, because timers pause
+ * while the machine sleeps.
+ */
 export const POLL_MS = 50
-/** The resolution of the system uptime: 10 to 16 ms on Linux and Windows, and one second elsewhere. */
+/**
+ * The resolution of the system uptime: 10 to 16 ms on Linux and Windows, and one second elsewhere.
+ */
 const STEP_MS = ['linux', 'android', 'win32'].includes(process.platform) ? 20 : 1_000
 
-/** A time in milliseconds on two system-wide clocks: `monotonic` is precise, and `uptime` includes system sleep. */
+/**
+ * A time in milliseconds on two system-wide clocks: `monotonic` is precise, and `uptime` includes
+ * system sleep.
+ */
 export interface Instant {
   readonly monotonic: number
   readonly uptime: number
 }
 
-/** How long the command may run. The times count from `from`, so a delayed message cannot extend them. */
+/**
+ * How long the command may run. The times count from `from`, so a delayed message cannot extend
+ * them.
+ */
 export interface Allowance {
   readonly from: Instant
   /** Milliseconds until SIGTERM. */

@@ -1,5 +1,5 @@
-// The parent's handle on the watchdog: starts it, and sends it the command's deadlines. If the watchdog dies or hangs, the parent kills the
-// command itself.
+// The parent's handle on the watchdog: starts it, and sends it the command's deadlines. If the
+// watchdog dies or hangs, the parent kills the command itself.
 
 import { type ChildProcess, spawn } from 'node:child_process'
 import { isatty } from 'node:tty'
@@ -20,7 +20,10 @@ import {
 
 /** The watchdog of one `lyre leader run`. Call close() at the end. */
 export class WatchdogProcess {
-  /** Resolves when the watchdog accepts requests. That takes seconds on a small machine, so the node waits for it before it contends. */
+  /**
+   * Resolves when the watchdog accepts requests. That takes seconds on a small machine, so the node
+   * waits for it before it contends.
+   */
   readonly ready: Promise<void>
   /** Resolves with the reason when the watchdog has exited. The command has been killed by then. */
   readonly ended: Promise<string>
@@ -62,12 +65,16 @@ export class WatchdogProcess {
     })
   }
 
-  /** Runs the command for one term. @param clock the node's clock. */
+  /**
+   * Runs the command for one term.
+   * @param clock the node's clock.
+   */
   async run(job: Job, leadership: Leadership, clock: Lyre['clock']): Promise<Ending> {
     const { signal, lease, onRenew } = leadership
 
     const allow = (): Allowance => {
-      // Read the clocks in this order, so that a pause between the two readings shortens the allowed time.
+      // Read the clocks in this order, so that a pause between the two readings shortens the
+      // allowed time.
       const from = instant()
       const now = clock.uptime()
       const { endsAt, promisesEndAt } = lease()
@@ -95,7 +102,11 @@ export class WatchdogProcess {
     }
   }
 
-  /** Has the watchdog write a text, one at a time per stream. @returns false if the watchdog is gone. @throws the write's error. */
+  /**
+   * Has the watchdog write a text, one at a time per stream.
+   * @returns false if the watchdog is gone.
+   * @throws the write's error.
+   */
   async write(fd: 1 | 2, text: string): Promise<boolean> {
     if (this.#isGone) return false
     const result = await new Promise<WriteFailure | boolean>((resolve) => {
@@ -115,7 +126,8 @@ export class WatchdogProcess {
   #send(request: WatchdogRequest): void {
     // Ignore send errors: `ended` reports a dead watchdog.
     this.#process.send(request, () => {})
-    // Resume the watchdog in case it got SIGSTOP. It would otherwise neither start nor end the command, while this node keeps the role.
+    // Resume the watchdog in case it got SIGSTOP. It would otherwise neither start nor end the
+    // command, while this node keeps the role.
     if (HAS_GROUPS) this.#process.kill('SIGCONT')
   }
 

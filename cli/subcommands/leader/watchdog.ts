@@ -1,5 +1,5 @@
-// The watchdog: a process in a session of its own, which runs the command of `lyre leader run`. It ends the command when the lease
-// runs out, also if its parent was killed or stopped.
+// The watchdog: a process in a session of its own, which runs the command of `lyre leader run`. It
+// ends the command when the lease runs out, also if its parent was killed or stopped.
 
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -27,10 +27,14 @@ interface Run {
   isUnwanted: boolean
 }
 
-/** The watchdog's main loop: handles requests until the parent disconnects. @throws UsageError if the parent is not `lyre leader run`. */
+/**
+ * The watchdog's main loop: handles requests until the parent disconnects.
+ * @throws UsageError if the parent is not `lyre leader run`.
+ */
 export async function watch(_settings: object, { file }: ProcessIo): Promise<number> {
   if (process.send === undefined) throw new UsageError('only lyre leader run starts the watchdog')
-  // Ignore these signals: a service manager sends them to all processes of a service, and the watchdog has to outlive the command.
+  // Ignore these signals: a service manager sends them to all processes of a service, and the
+  // watchdog has to outlive the command.
   for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP']) {
     process.removeAllListeners(name).on(name, () => {})
   }
@@ -60,7 +64,8 @@ export async function watch(_settings: object, { file }: ProcessIo): Promise<num
   if (run !== undefined) run.isUnwanted = true
   await running
 
-  // With a write pending, kill this process, because exit() would hang on the pool thread that is blocked in the write.
+  // With a write pending, kill this process, because exit() would hang on the pool thread that is
+  // blocked in the write.
   if (writes.size > 0) process.kill(process.pid, 'SIGKILL')
   return 0
 }
@@ -82,7 +87,10 @@ function report(message: WatchdogReport): void {
   process.send?.(message, undefined, undefined, () => {})
 }
 
-/** Runs the command in its own session, until all its processes have ended. @param file the entry file of `lyre`. */
+/**
+ * Runs the command in its own session, until all its processes have ended.
+ * @param file the entry file of `lyre`.
+ */
 async function supervise(
   { command, variables, mark, output }: Job,
   run: Run,
@@ -123,7 +131,11 @@ async function supervise(
   }
 }
 
-/** Sends SIGTERM, and later SIGKILL. Polls in between, because only direct children report their exit. @returns the surviving pids. */
+/**
+ * Sends SIGTERM, and later SIGKILL. Polls in between, because only direct children report their
+ * exit.
+ * @returns the surviving pids.
+ */
 async function endProcesses(processes: ProcessTree, run: Run): Promise<number[]> {
   const graceEndsAt = performance.now() + GRACE_MS
   processes.terminate()

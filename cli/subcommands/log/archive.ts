@@ -1,5 +1,6 @@
-// A folder of logs: files with lines of JSON. A new file begins when the last one is large or old. Each process writes its own
-// files and never changes older ones. If it is killed, only the last line can be incomplete, and readers skip that with a notice.
+// A folder of logs: files with lines of JSON. A new file begins when the last one is large or old.
+// Each process writes its own files and never changes older ones. If it is killed, only the last
+// line can be incomplete, and readers skip that with a notice.
 
 import {
   closeSync,
@@ -34,13 +35,17 @@ export interface Rotation {
 export const ROTATION: Rotation = { bytesMax: 64 * 1_048_576, ageMaxMs: 86_400_000 }
 
 /**
- * Matches the name of a log file: its number, and the time of its first line. Files are ordered by number, because the clock may have been
- * wrong. The pattern is not anchored, because compression and rotation tools extend the name.
+ * Matches the name of a log file: its number, and the time of its first line. Files are ordered by
+ * number, because the clock may have been wrong. The pattern is not anchored, because compression
+ * and rotation tools extend the name.
  */
 const NAME = /(?<!\d)(\d{8,})-\d{8}T\d{6}Z.*\.ndjson/
 /** Limit for a line when reading. Valid records are always shorter. */
 export const LINE_BYTES_MAX = 1_048_576
-/** Limit for names, addresses, levels and events. Valid ones are shorter, and readers keep many of them in memory. */
+/**
+ * Limit for names, addresses, levels and events. Valid ones are shorter, and readers keep many of
+ * them in memory.
+ */
 const NAME_LENGTH_MAX = 255
 
 /** Adds lines to a folder. */
@@ -85,7 +90,10 @@ export class LogArchive {
     })
   }
 
-  /** Fsyncs the file. @returns false if that has failed for any line since the last call. */
+  /**
+   * Fsyncs the file.
+   * @returns false if that has failed for any line since the last call.
+   */
   sync(): boolean {
     this.#syncFile()
     const isSynced = !this.#hasSyncFailed
@@ -114,7 +122,10 @@ export class LogArchive {
     }
   }
 
-  /** Starts a new file if this one is too large, too old, or was moved or deleted. If that fails, it keeps the old file where possible. */
+  /**
+   * Starts a new file if this one is too large, too old, or was moved or deleted. If that fails, it
+   * keeps the old file where possible.
+   */
   #rotate(): void {
     const { bytes, begunAt, descriptor, path } = this.#file
     const { bytesMax, ageMaxMs } = this.#rotation
@@ -172,7 +183,10 @@ export function findFile(path: FilePath): Stats | undefined {
   }
 }
 
-/** Creates a folder and its parents, one by one, because a recursive mkdirSync() never returns in places such as /proc. */
+/**
+ * Creates a folder and its parents, one by one, because a recursive mkdirSync() never returns in
+ * places such as /proc.
+ */
 export function makeFolder(folder: string): void {
   const parent = dirname(folder)
   if (!existsSync(folder) && parent !== folder && !existsSync(parent)) makeFolder(parent)
@@ -184,7 +198,10 @@ export function makeFolder(folder: string): void {
   }
 }
 
-/** Creates the next log file. If another process has just taken the same name, it tries the next number. */
+/**
+ * Creates the next log file. If another process has just taken the same name, it tries the next
+ * number.
+ */
 function begin(folder: string): File {
   const last = readdirSync(folder).reduce((last, name) => Math.max(last, numberOf(name) ?? 0), 0)
   for (let number = last + 1; ; number++) {
@@ -212,7 +229,10 @@ export function hasLogs(folder: FilePath): boolean {
   return isFolder && readdirSync(folder).some((name) => numberOf(name) !== undefined)
 }
 
-/** Parses a line. @returns undefined if it is not a log record. */
+/**
+ * Parses a line.
+ * @returns undefined if it is not a log record.
+ */
 export function parseLine(text: string): LogLine | undefined {
   const line = parseSavedObject(text, LINE_BYTES_MAX)
   return isLine(line) ? line : undefined

@@ -1,10 +1,13 @@
-// Counts the records that --since or --until leave out only because two clocks disagree. The saved time is that of the collector,
-// and nothing in a log says which of the two clocks was right.
+// Counts the records that --since or --until leave out only because two clocks disagree. The saved
+// time is that of the collector, and nothing in a log says which of the two clocks was right.
 
 import type { LogLine } from '../../../src/index.ts'
 import { filterOf, type LogFilter } from './settings.ts'
 
-/** Smaller clock offsets are ignored, because they only shift records across the edge of the time range. */
+/**
+ * Smaller clock offsets are ignored, because they only shift records across the edge of the time
+ * range.
+ */
 const OFFSET_MIN_MS = 60_000
 
 /** Counts the records that one query omits because of clock offsets. */

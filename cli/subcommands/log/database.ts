@@ -1,5 +1,5 @@
-// A database of logs, with the SQLite of Node.js. Nodes number their records, so a record that is added twice is stored once.
-// schema.ts has the tables.
+// A database of logs, with the SQLite of Node.js. Nodes number their records, so a record that is
+// added twice is stored once. schema.ts has the tables.
 
 import {
   closeSync,
@@ -48,7 +48,10 @@ type RecordLine = Extract<LogLine, { event: 'record' }>
 const MAGIC = 'SQLite format 3\0'
 /** Rows per query. Even this many of the largest records fit into a small heap. */
 const PAGE_COUNT = 32
-/** How many counters #count() keeps. It needs one per node and level to number the records of protocol version 1. */
+/**
+ * How many counters #count() keeps. It needs one per node and level to number the records of
+ * protocol version 1.
+ */
 const ALIKE_MAX = 16_384
 /** SQLITE_READONLY and SQLITE_CANTOPEN. */
 const UNWRITABLE = [8, 14]
@@ -94,7 +97,10 @@ export function isLocked(error: unknown): boolean {
 export class LogDatabase {
   readonly #database: Database
   readonly #inserts: Partial<Record<Table, Statement>> = {}
-  /** For protocol version 1: the latest timestamp of each node and level, and how many records have it. */
+  /**
+   * For protocol version 1: the latest timestamp of each node and level, and how many records have
+   * it.
+   */
   readonly #alike = new BoundedCache<string, { time: number; count: number }>(ALIKE_MAX)
   /** SQLite changes this number when another program writes. */
   readonly #dataVersion: number
@@ -114,15 +120,19 @@ export class LogDatabase {
     return LogDatabase.#open(path, SCHEMA)
   }
 
-  /** Opens a database to read it without changing it. @throws UsageError as open() does. */
+  /**
+   * Opens a database to read it without changing it.
+   * @throws UsageError as open() does.
+   */
   static read(path: string): LogDatabase {
     try {
       return LogDatabase.#open(path, undefined)
     } catch (error) {
       if (!needsFiles(error)) throw error
     }
-    // SQLite needs to create files beside a database to read it, unless it is opened as immutable. But that mode ignores the records in the
-    // WAL, and Node.js 22.13 does not support it. A temporary copy works in both cases.
+    // SQLite needs to create files beside a database to read it, unless it is opened as immutable.
+    // But that mode ignores the records in the WAL, and Node.js 22.13 does not support it. A
+    // temporary copy works in both cases.
     const real = realpathSync(path)
     if (hasChanges(real)) return LogDatabase.#readCopy(real)
     const url = pathToFileURL(real)
@@ -143,7 +153,8 @@ export class LogDatabase {
       copyFileSync(path, copy)
       if (hasChanges(path)) copyFileSync(`${path}-wal`, `${copy}-wal`)
       const database = LogDatabase.#open(copy, undefined, path)
-      // Delete the copy while it is open, so that nothing remains if the process is killed. Windows allows that only after closing.
+      // Delete the copy while it is open, so that nothing remains if the process is killed. Windows
+      // allows that only after closing.
       if (process.platform === 'win32') database.#closed = remove
       else remove()
       return database
@@ -175,7 +186,10 @@ export class LogDatabase {
     }
   }
 
-  /** Adds lines, except gaps without an epoch. @returns the number of new records. */
+  /**
+   * Adds lines, except gaps without an epoch.
+   * @returns the number of new records.
+   */
   add(lines: readonly LogLine[]): number {
     let added = 0
     this.#database.exec('BEGIN IMMEDIATE')
@@ -205,7 +219,10 @@ export class LogDatabase {
     return this.#unreadableCount
   }
 
-  /** All lines in the order of their time, in batches. Gaps and restarts come before the records of the same time. */
+  /**
+   * All lines in the order of their time, in batches. Gaps and restarts come before the records of
+   * the same time.
+   */
   *lines(): Generator<LogLine[], void> {
     this.#unreadableCount = 0
     const isUpgraded = hasTable(this.#database, 'notices')
@@ -231,7 +248,8 @@ export class LogDatabase {
   }
 
   /**
-   * Copies the write-ahead log (WAL) into the database file, even if that file was moved. `TRUNCATE` also empties the WAL.
+   * Copies the write-ahead log (WAL) into the database file, even if that file was moved.
+   * `TRUNCATE` also empties the WAL.
    * @returns false if records remain only in the WAL, because of another program or an error.
    */
   checkpoint(mode: 'PASSIVE' | 'TRUNCATE'): boolean {
@@ -244,7 +262,10 @@ export class LogDatabase {
     }
   }
 
-  /** Whether another program has changed the database so that it fits into a file of this size, as VACUUM does. */
+  /**
+   * Whether another program has changed the database so that it fits into a file of this size, as
+   * VACUUM does.
+   */
   hasShrunkTo(bytes: number): boolean {
     try {
       const needed = this.#pragma('page_count') * this.#pragma('page_size')
@@ -282,7 +303,8 @@ export class LogDatabase {
   }
 
   *#pages(table: Table, hasStableIds: boolean): Generator<LogLine[], undefined> {
-    // Another program may have written oversized values. The query replaces them, so that they are never loaded.
+    // Another program may have written oversized values. The query replaces them, so that they are
+    // never loaded.
     const columns = [...COLUMNS[table], ...(hasStableIds ? ['stable_id'] : [])].map(
       (name) => `iif(length(${name}) > ${LINE_BYTES_MAX}, x'', ${name}) AS ${name}`,
     )
@@ -302,7 +324,10 @@ export class LogDatabase {
     }
   }
 
-  /** @param values the values of the columns from `event` onwards. @returns 1 if the row is new. */
+  /**
+   * @param values the values of the columns from `event` onwards.
+   * @returns 1 if the row is new.
+   */
   #insert(table: Table, { time, node }: LogLine, values: readonly Value[]): number {
     const columns = ['stable_id', ...COLUMNS[table]]
     this.#inserts[table] ??= this.#database.prepare(
@@ -322,7 +347,10 @@ export class LogDatabase {
     ]
   }
 
-  /** Records of protocol version 1 have no sequence numbers, so this numbers those with the same timestamp. */
+  /**
+   * Records of protocol version 1 have no sequence numbers, so this numbers those with the same
+   * timestamp.
+   */
   #count(key: string, time: number): { readonly epoch: number; readonly sequence: number } {
     let alike = this.#alike.get(key)
     if (alike?.time !== time) {
@@ -333,7 +361,10 @@ export class LogDatabase {
   }
 }
 
-/** Hides the warning of some Node.js versions that SQLite is experimental. Users of the command need not know that. */
+/**
+ * Hides the warning of some Node.js versions that SQLite is experimental. Users of the command need
+ * not know that.
+ */
 function sqlite(): Sqlite {
   const { emitWarning } = process
   process.emitWarning = () => {}
@@ -353,7 +384,10 @@ function hasTable(database: Database, table: Table): boolean {
   return database.prepare(FIND_TABLE).all(table).length > 0
 }
 
-/** Upgrades the schema. Another process may do so at the same time, so it checks again inside the transaction. */
+/**
+ * Upgrades the schema. Another process may do so at the same time, so it checks again inside the
+ * transaction.
+ */
 function upgrade(database: Database): void {
   if (hasTable(database, 'notices')) return
   database.exec('BEGIN IMMEDIATE')

@@ -4,7 +4,10 @@ import type { LogLine } from '../../../src/index.ts'
 import { BoundedCache } from '../../shared/bounded-cache.ts'
 import { type Range, Ranges } from './range-set.ts'
 
-/** Cache size for record streams (one per node run and log level), and separately for the counts of nodes. */
+/**
+ * Cache size for record streams (one per node run and log level), and separately for the counts of
+ * nodes.
+ */
 const TRACKS_MAX = 4_096
 /** A stream with more ranges than this is reset. */
 const RANGES_MAX = 256

@@ -1,5 +1,5 @@
-// Reads the files of a log folder, also after logrotate or a user has compressed or renamed them. Every non-empty file is either read or
-// reported, whatever its name.
+// Reads the files of a log folder, also after logrotate or a user has compressed or renamed them.
+// Every non-empty file is either read or reported, whatever its name.
 
 import { isUtf8 } from 'node:buffer'
 import {
@@ -43,7 +43,9 @@ export interface Reading {
   hasRemarks?: boolean
   /** Why the first undecodable line is not text, if there is one. */
   reason?: string
-  /** The first damaged line, and the total number of damaged lines, including incomplete last lines. */
+  /**
+   * The first damaged line, and the total number of damaged lines, including incomplete last lines.
+   */
   damage?: { readonly first: Damage; count: number }
   /** For each file that was not read to its end, the reason and the remedy. */
   readonly failures: string[]
@@ -74,7 +76,8 @@ export function filesOf(path: string, target?: string): FilePath[] {
     .filter(({ file }) => !target || resolve(String(mainOf(file))) !== resolve(target))
     .map(({ file, number = 0 }) => ({ file, number, changedAt: findFile(file)?.mtimeMs ?? 0 }))
   if (files.length === 0) throw new UsageError(`there are no logs in ${path}`)
-  // Break ties by modification time, because the parts that logrotate makes of one file have the same number.
+  // Break ties by modification time, because the parts that logrotate makes of one file have the
+  // same number.
   files.sort((one, other) => one.number - other.number || one.changedAt - other.changedAt)
   return files.map(({ file }) => file)
 }
@@ -117,7 +120,10 @@ export async function* readFiles(
   }
 }
 
-/** @param isLog false if the file may not be a log. Its unreadable lines then count as damage only if it also contains a valid line. */
+/**
+ * @param isLog false if the file may not be a log. Its unreadable lines then count as damage only
+ *   if it also contains a valid line.
+ */
 async function* readFile(
   path: FilePath,
   reading: Reading,
@@ -185,7 +191,10 @@ function addFindings(all: Findings, { unreadable, reason, damage }: Findings): v
   all.damage.count += damage.count
 }
 
-/** The decompressor for Zstandard or Brotli. readEntries() handles gzip itself, and reports unsupported formats. */
+/**
+ * The decompressor for Zstandard or Brotli. readEntries() handles gzip itself, and reports
+ * unsupported formats.
+ */
 function unpackerOf(file: string, beginning: string): Transform | undefined {
   if (beginning.startsWith(ZSTANDARD)) return createZstdDecompress?.()
   return file.endsWith('.br') ? zlib.createBrotliDecompress() : undefined

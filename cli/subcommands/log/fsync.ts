@@ -3,7 +3,10 @@
 import { closeSync, fsyncSync, openSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 
-/** Errors to ignore: Windows and some file systems cannot fsync a folder, and a parent folder may be unreadable. */
+/**
+ * Errors to ignore: Windows and some file systems cannot fsync a folder, and a parent folder may be
+ * unreadable.
+ */
 const UNSUPPORTED: readonly unknown[] = ['EINVAL', 'ENOTSUP', 'EISDIR', 'EPERM', 'EACCES', 'EROFS']
 
 /** Syncs a file that another descriptor has written. */

@@ -1,5 +1,5 @@
-// Reads saved logs as one history: the records of all nodes in the order of their time, each once, with the gaps between them. It
-// reads in batches, so the logs can be larger than the memory.
+// Reads saved logs as one history: the records of all nodes in the order of their time, each once,
+// with the gaps between them. It reads in batches, so the logs can be larger than the memory.
 
 import { statSync } from 'node:fs'
 import { type LogLine, UsageError } from '../../../src/index.ts'
@@ -33,8 +33,8 @@ interface Source {
 
 /**
  * Reads a folder of logs, a file in it, or a database.
- * @param options `printError` reports unreadable files and lines. `warn` reports an incomplete last line, files that are not logs, and
- * records that are out of order.
+ * @param options `printError` reports unreadable files and lines. `warn` reports an incomplete last
+ *   line, files that are not logs, and records that are out of order.
  * @throws UsageError if there is no record; the signal's reason on abort.
  */
 export async function* readHistory(
@@ -140,7 +140,10 @@ function open(path: string, target: string | undefined): Source {
   }
 }
 
-/** Wraps `printError` to track the exit code, which is 1 if readHistory() had to leave something out. */
+/**
+ * Wraps `printError` to track the exit code, which is 1 if readHistory() had to leave something
+ * out.
+ */
 export function trackFailures(printError: (why: string) => void): {
   readonly printError: (why: string) => void
   code(): number

@@ -1,5 +1,5 @@
-// Sorts saved lines by time, and removes duplicates. It detects gaps and restarts itself, because it sees more records than any single
-// collector did.
+// Sorts saved lines by time, and removes duplicates. It detects gaps and restarts itself, because
+// it sees more records than any single collector did.
 
 import { heapBytesOf } from '../../../json/saved-json.ts'
 import { type LogLine, UsageError } from '../../../src/index.ts'
@@ -8,7 +8,10 @@ import { LateLines } from './late-lines.ts'
 import { type Range, Ranges } from './range-set.ts'
 import { RestartDetector, type Run } from './restart-detection.ts'
 
-/** The size of the sort window, in lines. A record that is more than half a window from its sorted position is late. */
+/**
+ * The size of the sort window, in lines. A record that is more than half a window from its sorted
+ * position is late.
+ */
 const SORTED_COUNT = 32_768
 /** Heap limit for the sort window. With large lines, the window holds fewer than SORTED_COUNT. */
 const SORTED_BYTES_MAX = 50_331_648
@@ -16,7 +19,10 @@ const SORTED_BYTES_MAX = 50_331_648
 const TRACKS_MAX = 32_768
 /** Limit for the gaps of one stream. More would not fit into a small heap. */
 const GAPS_MAX = 1_000_000
-/** A backward step in time up to this size counts as a correction of the clock estimate, and does not reorder a stream's records. */
+/**
+ * A backward step in time up to this size counts as a correction of the clock estimate, and does
+ * not reorder a stream's records.
+ */
 const CORRECTION_MAX_MS = 1_000
 
 /** The sequence numbers of one log level in one run of a node. */
@@ -48,7 +54,10 @@ export class HistorySorter {
   readonly #restartDetector = new RestartDetector()
   #entries: Entry[] = []
   #bytes = 0
-  /** Detects late lines with half the sort window, because the two passes do not sort at the same positions. */
+  /**
+   * Detects late lines with half the sort window, because the two passes do not sort at the same
+   * positions.
+   */
   readonly #lateLines = new LateLines(SORTED_COUNT / 2, SORTED_BYTES_MAX / 2)
   #givenMs = Number.NEGATIVE_INFINITY
   #misplacedCount = 0
@@ -59,8 +68,8 @@ export class HistorySorter {
   }
 
   /**
-   * The first pass, over the same lines that take() gets later. It ensures that a record saved hours late is sorted correctly, and is not
-   * reported as lost.
+   * The first pass, over the same lines that take() gets later. It ensures that a record saved
+   * hours late is sorted correctly, and is not reported as lost.
    */
   survey(lines: readonly LogLine[]): void {
     for (const line of lines) {
@@ -69,7 +78,10 @@ export class HistorySorter {
     }
   }
 
-  /** Second pass: adds lines. @returns the lines whose position is final. */
+  /**
+   * Second pass: adds lines.
+   * @returns the lines whose position is final.
+   */
   take(lines: readonly LogLine[]): LogLine[] {
     for (const line of lines) this.#add(line)
     if (this.#entries.length < SORTED_COUNT && this.#bytes < SORTED_BYTES_MAX) return []
@@ -131,7 +143,10 @@ export class HistorySorter {
     this.#bytes += bytes
   }
 
-  /** Removes the first `count` entries from the sort window, and returns their records with gaps and restarts inserted. */
+  /**
+   * Removes the first `count` entries from the sort window, and returns their records with gaps and
+   * restarts inserted.
+   */
   #give(count: number): LogLine[] {
     const lines: LogLine[] = []
     for (const { line, bytes, run, track, timeMs } of this.#entries.splice(0, count)) {
@@ -162,7 +177,10 @@ function place(track: Track, sequence: number, time: number): number | undefined
   return track.lastMs
 }
 
-/** The lost sequence numbers that this line reveals and that were not reported yet: from a saved gap, or from the hole before a record. */
+/**
+ * The lost sequence numbers that this line reveals and that were not reported yet: from a saved
+ * gap, or from the hole before a record.
+ */
 function lossesOf({ saved, lost }: Track, line: LogLine): Range[] {
   let range: Range | undefined
   if (line.event === 'gap') range = [line.sequence, line.sequence + line.count]

@@ -1,12 +1,18 @@
-// Finds lines that were saved too late for the sliding sort window, such as the last records of a node that was off for a day.
+// Finds lines that were saved too late for the sliding sort window, such as the last records of a
+// node that was off for a day.
 
 import { heapBytesOf } from '../../../json/saved-json.ts'
 import type { LogLine } from '../../../src/index.ts'
 
-/** Memory limit for the collected late lines. Beyond it, late lines stay at their saved position. */
+/**
+ * Memory limit for the collected late lines. Beyond it, late lines stay at their saved position.
+ */
 const LATE_BYTES_MAX = 16_777_216
 
-/** Collects late lines in the first pass over the logs, and returns them at the right time in the second. */
+/**
+ * Collects late lines in the first pass over the logs, and returns them at the right time in the
+ * second.
+ */
 export class LateLines {
   readonly #countMax: number
   readonly #bytesMax: number
@@ -24,7 +30,11 @@ export class LateLines {
     this.#bytesMax = bytesMax
   }
 
-  /** Collects a late line. @param isMovable false if the second pass could not recognize it as a duplicate at its saved position. */
+  /**
+   * Collects a late line.
+   * @param isMovable false if the second pass could not recognize it as a duplicate at its saved
+   *   position.
+   */
   survey(line: LogLine, isMovable: boolean): void {
     const { time } = line
     const bytes = heapBytesOf(line)
@@ -44,7 +54,9 @@ export class LateLines {
     }
   }
 
-  /** Removes the late lines up to a time, and returns them in the order in which they were saved. */
+  /**
+   * Removes the late lines up to a time, and returns them in the order in which they were saved.
+   */
   takeUntil(timeMs: number): LogLine[] {
     const due = this.#late.filter(({ time }) => time <= timeMs)
     if (due.length > 0) this.#late = this.#late.filter(({ time }) => time > timeMs)

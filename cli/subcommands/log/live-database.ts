@@ -1,5 +1,6 @@
-// The SQLite database of a running collector. SQLite writes to a write-ahead log (WAL) first, and keeps writing to a file that was deleted
-// or moved. So this checkpoints regularly, stats the path before each write, and reopens the database if the file has changed.
+// The SQLite database of a running collector. SQLite writes to a write-ahead log (WAL) first, and
+// keeps writing to a file that was deleted or moved. So this checkpoints regularly, stats the path
+// before each write, and reopens the database if the file has changed.
 
 import {
   closeSync,
@@ -22,11 +23,13 @@ import { type StoreCounts, type StoreHandlers, WriteFailures } from './write-fai
 /** The clock of the stores. */
 export type Timers = Pick<Network, 'now' | 'schedule'>
 
-/** The interval for checkpoints, which also fsync the main file, and for retrying a locked database. */
+/**
+ * The interval for checkpoints, which also fsync the main file, and for retrying a locked database.
+ */
 const TICK_MS = 2_000
 /**
- * How long written lines stay in memory. A move to another disk copies and then deletes the file, and the copy lacks the lines written
- * meanwhile.
+ * How long written lines stay in memory. A move to another disk copies and then deletes the file,
+ * and the copy lacks the lines written meanwhile.
  */
 const RECENT_MS = 30_000
 const RECENT_BYTES_MAX = 16_777_216
@@ -38,9 +41,15 @@ const SIDECARS = ['-wal', '-shm']
 
 interface Opened {
   readonly database: LogDatabase
-  /** The real path of the database, with symlinks resolved. SQLite keeps its sidecar files beside it. */
+  /**
+   * The real path of the database, with symlinks resolved. SQLite keeps its sidecar files beside
+   * it.
+   */
   readonly path: string
-  /** Used to detect that the file was unlinked. Closing it would release SQLite's POSIX locks, so it is closed last. */
+  /**
+   * Used to detect that the file was unlinked. Closing it would release SQLite's POSIX locks, so it
+   * is closed last.
+   */
   readonly descriptor: number
   /** The inode of each of SIDECARS. */
   readonly sidecars: readonly (number | undefined)[]
@@ -64,7 +73,10 @@ export class LiveDatabase {
   readonly #recent = new Backlog(RECENT_BYTES_MAX)
   /** Undefined while it cannot be opened. */
   #opened: Opened | undefined
-  /** Moved databases whose last checkpoint is blocked by a reader, each with the number of lines that exist only there. */
+  /**
+   * Moved databases whose last checkpoint is blocked by a reader, each with the number of lines
+   * that exist only there.
+   */
   readonly #moved = new Map<Opened, number>()
   /** The stats of the main file and the WAL after the last write. */
   #files: readonly (Stats | undefined)[] = []
@@ -92,7 +104,10 @@ export class LiveDatabase {
     this.#plan()
   }
 
-  /** Fsyncs the written lines. @returns false if that fails, or if lines still wait. */
+  /**
+   * Fsyncs the written lines.
+   * @returns false if that fails, or if lines still wait.
+   */
   sync(): boolean {
     this.#write()
     const opened = this.#opened
@@ -122,7 +137,10 @@ export class LiveDatabase {
     this.#completeMoved(() => true)
   }
 
-  /** Checkpoints and closes the moved databases. @param isLastChance whether to close one even if its checkpoint is incomplete. */
+  /**
+   * Checkpoints and closes the moved databases.
+   * @param isLastChance whether to close one even if its checkpoint is incomplete.
+   */
   #completeMoved(isLastChance: (opened: Opened) => boolean): void {
     for (const [opened, count] of this.#moved) {
       const isWhole = opened.database.checkpoint('PASSIVE')
@@ -232,7 +250,8 @@ export class LiveDatabase {
   }
 
   #open(): Opened {
-    // If the file was moved back, close its old connection first, so that it is not open twice with two write-ahead logs.
+    // If the file was moved back, close its old connection first, so that it is not open twice with
+    // two write-ahead logs.
     this.#completeMoved(({ descriptor }) => fstatSync(descriptor).ino === findFile(this.#path)?.ino)
     const database = LogDatabase.open(this.#path)
     try {
@@ -271,7 +290,10 @@ function close({ database, descriptor }: Opened): void {
   closeSync(descriptor)
 }
 
-/** Deletes the -wal and -shm files. A new database at this path would otherwise share them with readers of the old one. */
+/**
+ * Deletes the -wal and -shm files. A new database at this path would otherwise share them with
+ * readers of the old one.
+ */
 function removeSidecars({ path, sidecars }: Opened): void {
   for (const [index, suffix] of SIDECARS.entries()) {
     if (findFile(path + suffix)?.ino === sidecars[index]) rmSync(path + suffix, { force: true })

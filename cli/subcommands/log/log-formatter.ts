@@ -1,4 +1,5 @@
-// Describes log records for people: in columns, with a colour for each node, and with missing records and wrong clocks.
+// Describes log records for people: in columns, with a colour for each node, and with missing
+// records and wrong clocks.
 
 import { uncoloured } from '../../../json/strip-ansi.ts'
 import type { LogLine, LogLineNode } from '../../../src/index.ts'
@@ -9,7 +10,10 @@ import { formatPreciseDuration } from '../../terminal/durations.ts'
 import { fill } from '../../terminal/table.ts'
 import { splitStacks } from './stack-traces.ts'
 
-/** Smaller clock offsets are not shown, because the estimate includes network delay, and protocol version 1 has only whole seconds. */
+/**
+ * Smaller clock offsets are not shown, because the estimate includes network delay, and protocol
+ * version 1 has only whole seconds.
+ */
 const OFFSET_MIN_MS = 50
 const OFFSET_V1_MIN_MS = 2_000
 const LEVEL_WIDTH = 7
@@ -113,7 +117,10 @@ export class LogFormatter {
 
 type RecordLine = Extract<LogLine, { event: 'record' }>
 
-/** Describes the error of a clock. @param offsetMs how far the clock is behind. */
+/**
+ * Describes the error of a clock.
+ * @param offsetMs how far the clock is behind.
+ */
 export function clockOf(offsetMs: number): string {
   if (Math.abs(offsetMs) < OFFSET_MIN_MS) return 'its clock is right'
   return `its clock is ${formatPreciseDuration(Math.abs(offsetMs))} ${offsetMs > 0 ? 'behind' : 'ahead'}`

@@ -1,4 +1,5 @@
-// `lyre log`: collects the logs of all nodes that send theirs, and shows and saves them. Records are saved before they are shown.
+// `lyre log`: collects the logs of all nodes that send theirs, and shows and saves them. Records
+// are saved before they are shown.
 
 import { heapBytesOf } from '../../../json/saved-json.ts'
 import type { Collector, LoggingNodeDiagnostics, LogLine } from '../../../src/index.ts'
@@ -49,7 +50,10 @@ interface LogSettings extends NodeSettings, LogFilter, StoreSettings {
   readonly hold?: number
 }
 
-/** Limits for the lines queued for a slow reader of the output. Further lines are saved and counted, but not shown. */
+/**
+ * Limits for the lines queued for a slow reader of the output. Further lines are saved and counted,
+ * but not shown.
+ */
 const WAITING_MAX = 10_000
 const WAITING_BYTES_MAX = 33_554_432
 const NAME_LENGTH_MAX = 40
@@ -152,7 +156,8 @@ async function collect(settings: LogSettings, io: ProcessIo): Promise<number> {
   let isSaved = false
   const code = await perform(settings, io, async (context) => {
     const { print, printJson } = context
-    // When saving, use the process's signal: the context's signal also aborts if the output is closed, which must not stop saving.
+    // When saving, use the process's signal: the context's signal also aborts if the output is
+    // closed, which must not stop saving.
     const { signal } = saves ? io : context
     context.signal.addEventListener('abort', () => {
       if (!signal.aborted) context.warn('the output is closed; saving continues')

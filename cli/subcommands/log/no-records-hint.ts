@@ -10,7 +10,8 @@ import { sanitize } from '../../terminal/control-characters.ts'
 export const ALONE_MS = 5_000
 
 /**
- * Calls `explain` if no record arrives within ALONE_MS of the first peer. Without peers, the node itself warns.
+ * Calls `explain` if no record arrives within ALONE_MS of the first peer. Without peers, the node
+ * itself warns.
  * @returns a function that cancels the timer, which would otherwise keep the process alive.
  */
 export function explainSilence(

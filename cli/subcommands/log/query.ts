@@ -21,7 +21,10 @@ interface ImportSettings {
   readonly json?: true
 }
 
-/** Shows the saved records that the flags choose. It ends with 0 also if there are none, and with 1 if some cannot be read. */
+/**
+ * Shows the saved records that the flags choose. It ends with 0 also if there are none, and with 1
+ * if some cannot be read.
+ */
 export function query(settings: QuerySettings, io: ProcessIo, path: string): Promise<number> {
   return perform(settings, io, async ({ print, printJson, output, printError, warn, signal }) => {
     // On a terminal, the records themselves show the progress.

@@ -13,7 +13,10 @@ export class Ranges {
     return this.#edges.length / 2
   }
 
-  /** Adds numbers. @returns those that are new. */
+  /**
+   * Adds numbers.
+   * @returns those that are new.
+   */
   add(range: Range): Range[] {
     const added = this.lacking(range)
     if (added.length === 0) return added
@@ -36,7 +39,10 @@ export class Ranges {
     return parts
   }
 
-  /** The gap between `number` and the previous range. Undefined unless `number` starts a range, and a previous range exists. */
+  /**
+   * The gap between `number` and the previous range. Undefined unless `number` starts a range, and
+   * a previous range exists.
+   */
   holeBefore(number: number): Range | undefined {
     const count = this.#countUpTo(number)
     const from = this.#edges[count - 2]

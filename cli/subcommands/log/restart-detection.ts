@@ -1,5 +1,5 @@
-// The runs of the nodes in saved logs, and which of them are restarts. A run has one uuid and one epoch. Runs belong to the same
-// node if they have the same uuid or the same stable id.
+// The runs of the nodes in saved logs, and which of them are restarts. A run has one uuid and one
+// epoch. Runs belong to the same node if they have the same uuid or the same stable id.
 
 import type { LogLine } from '../../../src/index.ts'
 import { BoundedCache } from '../../shared/bounded-cache.ts'
@@ -34,7 +34,10 @@ export class RestartDetector {
   readonly #stableIds = new BoundedCache<string, string>(RUNS_MAX)
   readonly #byNode = new BoundedCache<string, NodeRuns>(RUNS_MAX)
 
-  /** Learns from a line, in any order and any number of times. @returns its run, if the line names one. */
+  /**
+   * Learns from a line, in any order and any number of times.
+   * @returns its run, if the line names one.
+   */
   learn(line: LogLine): Run | undefined {
     const { time, node } = line
     const { uuid } = node
@@ -66,7 +69,10 @@ export class RestartDetector {
     return run
   }
 
-  /** Call it for each line in sorted order. @returns whether to insert a restart before the line. */
+  /**
+   * Call it for each line in sorted order.
+   * @returns whether to insert a restart before the line.
+   */
   begin(run: Run): boolean {
     if (run.hasBegun) return false
     run.hasBegun = true
@@ -85,7 +91,10 @@ export class RestartDetector {
   }
 }
 
-/** The stable id of a node, if the line has it. Older Lyre versions send it only in the fields of their `start` record. */
+/**
+ * The stable id of a node, if the line has it. Older Lyre versions send it only in the fields of
+ * their `start` record.
+ */
 export function stableIdOf(line: LogLine): string | undefined {
   const isStart = line.event === 'record' && line.record.event === 'start'
   const { stableId: field } = (isStart ? line.record.fields : undefined) ?? {}
@@ -93,7 +102,10 @@ export function stableIdOf(line: LogLine): string | undefined {
   return typeof stableId === 'string' && stableId.length <= ID_LENGTH_MAX ? stableId : undefined
 }
 
-/** Whether two runs with the same stable id overlap in time under different uuids, which means that a state folder was copied. */
+/**
+ * Whether two runs with the same stable id overlap in time under different uuids, which means that
+ * a state folder was copied.
+ */
 function areCopies(one: Run, other: Run): boolean {
   return one.uuid !== other.uuid && one.fromMs < other.toMs && other.fromMs < one.toMs
 }

@@ -1,4 +1,5 @@
-// The tables of a database of logs. Users write their own queries, so tables and columns are only ever added.
+// The tables of a database of logs. Users write their own queries, so tables and columns are only
+// ever added.
 
 /** The initial schema, before UPGRADE. */
 export const SCHEMA = `
@@ -26,8 +27,9 @@ CREATE TABLE IF NOT EXISTS records (
 CREATE INDEX IF NOT EXISTS records_by_time ON records (time, id);`
 
 /**
- * The schema upgrade: adds stable ids, and the gaps and restarts that the collector has reported. The view `gaps` lists, for each level,
- * the sequence numbers that are known to exist but have no record.
+ * The schema upgrade: adds stable ids, and the gaps and restarts that the collector has reported.
+ * The view `gaps` lists, for each level, the sequence numbers that are known to exist but have no
+ * record.
  */
 export const UPGRADE = `
 ALTER TABLE records ADD COLUMN stable_id TEXT;

@@ -34,7 +34,10 @@ const SIZE_UNITS: ReadonlyMap<string, number> = new Map([
   ['G', 2 ** 30],
 ])
 
-/** A flag that the subcommands of `lyre log` share. Its variable is LYRE_LOG_ and the name of the flag. */
+/**
+ * A flag that the subcommands of `lyre log` share. Its variable is LYRE_LOG_ and the name of the
+ * flag.
+ */
 export function logOption<Value>(
   command: Command,
   flags: string,
@@ -46,7 +49,10 @@ export function logOption<Value>(
   return command.addOption(option)
 }
 
-/** Adds --peer and --level. @param usual the level that the subcommand shows by default. */
+/**
+ * Adds --peer and --level.
+ * @param usual the level that the subcommand shows by default.
+ */
 export function withNodes(command: Command, usual = 'all'): Command {
   withPeerFilter(command, 'records of', { alias: '--node <peer>', prefix: ['log'] })
   // LYRE_LOG_LEVEL is the variable of --log-level, which sets what a node logs itself.
@@ -79,8 +85,8 @@ export function withTopics(command: Command): Command {
 }
 
 /**
- * Returns a predicate that selects the lines to show. Gaps pass the event, group and text filters, because the missing records might have
- * matched.
+ * Returns a predicate that selects the lines to show. Gaps pass the event, group and text filters,
+ * because the missing records might have matched.
  * @throws UsageError if no record can match.
  */
 export function filterOf(filter: LogFilter): (line: LogLine) => boolean {
@@ -121,7 +127,10 @@ function levelOf(level: string): number {
   return Object.hasOwn(LOG_LEVELS, level) ? LOG_LEVELS[level as LogLevel] : Number(level)
 }
 
-/** Whether `called` identifies the node. A node without a uuid also matches its hash, because that is what the output shows. */
+/**
+ * Whether `called` identifies the node. A node without a uuid also matches its hash, because that
+ * is what the output shows.
+ */
 function isNodeCalled(node: LogLine['node'], called: string): boolean {
   const hash = node.uuid === undefined ? node.hash?.toString(16).padStart(4, '0') : undefined
   return hash === called || node.stableId === called || matchesPeer(node, called)
@@ -147,7 +156,8 @@ export function parseAge(text: string): number {
 function parseTime(text: string): number {
   if (/^[\d.]+(ms|s|m|h|d)$/.test(text)) return Date.now() - parseDuration(text)
   const [day = ''] = /^\d{4}-\d\d-\d\d/.exec(text) ?? []
-  // Work around Date.parse(), which reads a date without a time as UTC, and accepts February 30 as a day in March.
+  // Work around Date.parse(), which reads a date without a time as UTC, and accepts February 30 as
+  // a day in March.
   const time = Date.parse(text === day ? `${day}T00:00` : text)
   if (!Number.isNaN(time) && new Date(day).getUTCDate() === Number(day.slice(-2))) return time
   throw new InvalidArgumentError(

@@ -7,7 +7,10 @@ import { sanitize } from '../../terminal/control-characters.ts'
 const FRAME = /\n[ \t]+(at |File ")/
 const INDENT = '    '
 
-/** @returns the record without its stack traces, and the traces as lines. A trace from a field is prefixed with that field's path. */
+/**
+ * @returns the record without its stack traces, and the traces as lines. A trace from a field is
+ *   prefixed with that field's path.
+ */
 export function splitStacks(record: LogLineRecord): {
   readonly record: LogLineRecord
   readonly stacks: readonly string[]

@@ -1,5 +1,5 @@
-// `lyre log stats`: shows, for each node of saved logs, its records and their rate, gaps, lost peers with the reasons, and round-trip
-// times.
+// `lyre log stats`: shows, for each node of saved logs, its records and their rate, gaps, lost
+// peers with the reasons, and round-trip times.
 
 import { type LogFields, type LogLine, UsageError } from '../../../src/index.ts'
 import { BoundedCache, dropOldest } from '../../shared/bounded-cache.ts'
@@ -24,14 +24,20 @@ const NAME_LENGTH_MAX = 40
 const KEY_LENGTH_MAX = 64
 /** Further events or causes of a node are counted as `other`. */
 const KEYS_MAX = 256
-/** The statistics of more nodes would not fit into a small heap. Each start without --state counts as a new node. */
+/**
+ * The statistics of more nodes would not fit into a small heap. Each start without --state counts
+ * as a new node.
+ */
 const NODES_MAX = 50_000
 /** This many recent runs stay unmerged while the logs are read, because they may get more lines. */
 const OPEN_RUNS = 4_096
 /** How many peers are remembered per node, to detect flapping. */
 const PEERS_MAX = 4_096
 
-/** The flags of `lyre log stats`. It has no filter for events or groups, because filtered records would look like gaps. */
+/**
+ * The flags of `lyre log stats`. It has no filter for events or groups, because filtered records
+ * would look like gaps.
+ */
 interface StatsSettings extends Pick<LogFilter, 'peer' | 'level' | 'since' | 'until'> {
   readonly json?: true
 }
@@ -57,7 +63,8 @@ export function stats(settings: StatsSettings, io: ProcessIo, path: string): Pro
     })) {
       for (const line of lines) {
         const id = idOf(line.node)
-        // Read the stable id before filtering, because a record that is filtered out may still contain it.
+        // Read the stable id before filtering, because a record that is filtered out may still
+        // contain it.
         const stableId = stableIdOf(line)
         if (stableId !== undefined) stableIds.set(id, stableId)
         if (!isWanted(line)) {
@@ -101,8 +108,8 @@ function mergeEarlierRuns(
 }
 
 /**
- * Merges the statistics of runs with the same stable id. Runs that overlap in time indicate a copied state folder, so they stay separate,
- * unless the later run is marked as a restart.
+ * Merges the statistics of runs with the same stable id. Runs that overlap in time indicate a
+ * copied state folder, so they stay separate, unless the later run is marked as a restart.
  */
 function mergeRuns(
   nodes: Iterable<NodeStats>,
@@ -110,7 +117,8 @@ function mergeRuns(
 ): NodeStats[] {
   const latest = new Map<string, NodeStats>()
   const joined: NodeStats[] = []
-  // Sort by start time, because the last records of a run may be saved long after those of the next run.
+  // Sort by start time, because the last records of a run may be saved long after those of the next
+  // run.
   for (const node of [...nodes].sort((one, other) => one.fromMs - other.fromMs || 0)) {
     node.stableId ??= stableIds.get(node.id)
     const { stableId } = node
@@ -257,7 +265,10 @@ class NodeStats {
     this.peak = Math.max(this.peak, ++this.#secondCount)
   }
 
-  /** Collects round-trip times and event loop lag. A `status` record summarizes many round trips; other records have one. */
+  /**
+   * Collects round-trip times and event loop lag. A `status` record summarizes many round trips;
+   * other records have one.
+   */
   #measure(fields: LogFields, event: string): void {
     const { roundTrips } = this
     const ofSome = (key: string) => (typeof fields[key] === 'number' ? fields[key] : undefined)
@@ -284,7 +295,9 @@ class NodeStats {
   }
 }
 
-/** Truncates a text. The result is copied, because a substring would keep the whole text in memory. */
+/**
+ * Truncates a text. The result is copied, because a substring would keep the whole text in memory.
+ */
 function shortened(text: string): string {
   return text.length <= KEY_LENGTH_MAX ? text : structuredClone(text.slice(0, KEY_LENGTH_MAX))
 }

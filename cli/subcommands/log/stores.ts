@@ -1,5 +1,6 @@
-// The stores in which `lyre log` saves records. A failure is printed on standard error, and reported as a problem of the collector's node.
-// If every store has lost lines, nodes keep their records, and send them again later.
+// The stores in which `lyre log` saves records. A failure is printed on standard error, and
+// reported as a problem of the collector's node. If every store has lost lines, nodes keep their
+// records, and send them again later.
 
 import type { Collector, LogLine } from '../../../src/index.ts'
 import type { VisitHooks } from '../../shared/subcommand-runner.ts'
@@ -19,10 +20,15 @@ export interface StoreSettings {
   readonly sqlite?: string
 }
 
-/** A place where records are saved. add() never throws, because collecting continues after an error. */
+/**
+ * A place where records are saved. add() never throws, because collecting continues after an error.
+ */
 interface Store {
   add(lines: readonly LogLine[]): void
-  /** Fsyncs the store. @returns whether all lines are on the disk, except those already counted as lost. */
+  /**
+   * Fsyncs the store.
+   * @returns whether all lines are on the disk, except those already counted as lost.
+   */
   sync(): boolean
   readonly counts: StoreCounts
   close(): void
@@ -31,7 +37,10 @@ interface Store {
 type StoreContext = Pick<VisitHooks, 'printError' | 'warn'> & { readonly network: Timers }
 type Keeper = Pick<Collector, 'lyre' | 'keeps'>
 
-/** Nodes are asked to resend their records once a store has worked for this long. The delay doubles after each new failure. */
+/**
+ * Nodes are asked to resend their records once a store has worked for this long. The delay doubles
+ * after each new failure.
+ */
 const RETRY_MS_MIN = 5_000
 const RETRY_MS_MAX = 300_000
 
@@ -40,7 +49,10 @@ export class Stores {
   readonly #stores: { readonly path: string; readonly store: Store }[] = []
   readonly #collector: Keeper
   readonly #context: StoreContext
-  /** The stores that are considered complete, each with its count of lost lines when it was added. A higher count means a new loss. */
+  /**
+   * The stores that are considered complete, each with its count of lost lines when it was added. A
+   * higher count means a new loss.
+   */
   readonly #whole = new Map<Store, number>()
   #hasFailed = false
   #retryMs = RETRY_MS_MIN
@@ -116,7 +128,10 @@ export class Stores {
     this.#planRetry()
   }
 
-  /** Schedules a request for nodes to resend their records. If no line arrives before then, the resent lines test whether saving works. */
+  /**
+   * Schedules a request for nodes to resend their records. If no line arrives before then, the
+   * resent lines test whether saving works.
+   */
   #planRetry(): void {
     const { network } = this.#context
     this.#trustAll()

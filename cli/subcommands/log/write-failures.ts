@@ -1,4 +1,5 @@
-// Counts the lines that a store has saved and lost, and reports when saving fails and when it recovers.
+// Counts the lines that a store has saved and lost, and reports when saving fails and when it
+// recovers.
 
 /** Callbacks for failures and other changes of a store. */
 export interface StoreHandlers {
@@ -6,7 +7,10 @@ export interface StoreHandlers {
   failed(error: Error): void
   /** Saving works again. `count` lines were lost since failed(). */
   recovered(count: number): void
-  /** Somebody has deleted, moved, replaced or truncated the file `former`. Later lines go into `next`. */
+  /**
+   * Somebody has deleted, moved, replaced or truncated the file `former`. Later lines go into
+   * `next`.
+   */
   replaced?(former: string, next: string): void
   /** Lines have waited for some time, because another program has locked the store. */
   locked?(): void
@@ -18,7 +22,10 @@ export interface StoreCounts {
   readonly lost: number
 }
 
-/** Saving counts as recovered only this long after the last error, because a full disk may still accept a short line. */
+/**
+ * Saving counts as recovered only this long after the last error, because a full disk may still
+ * accept a short line.
+ */
 const RECOVERY_MS = 1_000
 
 /** Watches the writes of one store. */

@@ -1,4 +1,5 @@
-// `lyre map adopt` and `lyre map drop`: import or delete a map that a node has quarantined because it was saved in another network.
+// `lyre map adopt` and `lyre map drop`: import or delete a map that a node has quarantined because
+// it was saved in another network.
 
 import { isDeepStrictEqual } from 'node:util'
 import { UsageError } from '../../../src/index.ts'
@@ -55,7 +56,8 @@ function adopt(settings: WriteSettings, io: ProcessIo, name: string): Promise<nu
     const reached = await reachMap(context, name, settings.wait)
     const { map } = reached
     const known = new Map((await map.review({ signal })).map(({ key, value }) => [key, value]))
-    // Adopt deletions as well as values, so that a machine with an older copy does not bring deleted keys back.
+    // Adopt deletions as well as values, so that a machine with an older copy does not bring
+    // deleted keys back.
     const writes = held.entries.filter(({ key }) => !known.has(key))
     const left = held.entries.flatMap(({ key, value }) =>
       known.has(key) && !isDeepStrictEqual(known.get(key), value) ? key : [],
@@ -84,7 +86,10 @@ function drop(settings: NodeSettings, io: ProcessIo, name: string): Promise<numb
   })
 }
 
-/** Reads the quarantined map from the --state folder. @throws UsageError if the map is not there, or the folder cannot be read. */
+/**
+ * Reads the quarantined map from the --state folder.
+ * @throws UsageError if the map is not there, or the folder cannot be read.
+ */
 async function findHeld({ lyre }: Visit, { state }: NodeSettings, name: string): Promise<HeldMap> {
   if (state === undefined) {
     throw new UsageError('name the state folder of the program that has the map: --state FOLDER')

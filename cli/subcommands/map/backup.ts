@@ -18,7 +18,10 @@ export interface Backup {
   readonly strandedKeys: readonly string[]
 }
 
-/** @returns undefined unless it is a reply of `lyre map get`. @throws UsageError if it is wrong. */
+/**
+ * @returns undefined unless it is a reply of `lyre map get`.
+ * @throws UsageError if it is wrong.
+ */
 export function backupOf(json: unknown): Backup | undefined {
   const { reply, entries, stranded } = Object(json)
   if (reply !== 'get' || !Array.isArray(entries)) return undefined

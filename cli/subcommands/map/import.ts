@@ -23,7 +23,10 @@ import {
   writeAll,
 } from './write-helpers.ts'
 
-/** Length limit for a backup. A map has at most 16 MiB, but JSON escapes and indentation can multiply that. */
+/**
+ * Length limit for a backup. A map has at most 16 MiB, but JSON escapes and indentation can
+ * multiply that.
+ */
 const BACKUP_LENGTH_MAX = 134_217_728
 
 /** Declares the flags and the action of `lyre map import`. */

@@ -1,4 +1,5 @@
-// `lyre map`: reads, changes and stores shared maps, whose entries outlive the node that wrote them.
+// `lyre map`: reads, changes and stores shared maps, whose entries outlive the node that wrote
+// them.
 
 import type { Subcommand } from '../../shared/subcommand.ts'
 import { declareAdopt, declareDrop } from './adopt-and-drop.ts'

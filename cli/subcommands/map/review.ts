@@ -1,4 +1,5 @@
-// `lyre map review`: keeps or deletes the entries whose writers have lost the right to write them, as `lyre revoke` does.
+// `lyre map review`: keeps or deletes the entries whose writers have lost the right to write them,
+// as `lyre revoke` does.
 
 import { listMaps } from '../../../src/libraries/maps/index.ts'
 import { listNames } from '../../shared/event-formatter.ts'

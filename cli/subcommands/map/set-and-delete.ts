@@ -1,4 +1,5 @@
-// `lyre map set` and `lyre map delete`: change a key, and report which holders (nodes that store the map) have saved the change.
+// `lyre map set` and `lyre map delete`: change a key, and report which holders (nodes that store
+// the map) have saved the change.
 
 import type { Command } from 'commander'
 import { parseData } from '../../../json/argument-parser.ts'
@@ -179,7 +180,10 @@ function sentenceOf(
   return `${sanitize(key)} is ${now}${previous === undefined ? '' : `, and was ${shown(previous)}`}.`
 }
 
-/** Warns about likely mistakes, because many programs have no validators: deleting a missing key, or changing the type of a value. */
+/**
+ * Warns about likely mistakes, because many programs have no validators: deleting a missing key, or
+ * changing the type of a value.
+ */
 function warningFor(value: unknown, previous: unknown): string | undefined {
   if (value === undefined) {
     return previous === undefined ? 'had no value: check the key with lyre map get' : undefined

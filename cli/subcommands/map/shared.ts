@@ -1,4 +1,5 @@
-// Shared by the subcommands of `lyre map`: their flags, their node, and the search for holders, the nodes that store a map.
+// Shared by the subcommands of `lyre map`: their flags, their node, and the search for holders, the
+// nodes that store a map.
 
 import type { Command } from 'commander'
 import { type ViewedMap, viewMap } from '../../../json/maps.ts'
@@ -27,13 +28,19 @@ export const PREFIX: readonly string[] = ['map']
 
 const SEARCH_MS = 5_000
 
-/** Adds the flags shared by the subcommands that look for holders. @param name the help text of --name. */
+/**
+ * Adds the flags shared by the subcommands that look for holders.
+ * @param name the help text of --name.
+ */
 export function withSearch(command: Command, name?: string): Command {
   withWait(command, 'how long to look for holders', { ms: SEARCH_MS, prefix: PREFIX })
   return withNetwork(withJson(withName(command, name)))
 }
 
-/** Runs a subcommand with a node that can open maps. It prints their warnings, and returns 1 on a MapError or a timeout. */
+/**
+ * Runs a subcommand with a node that can open maps. It prints their warnings, and returns 1 on a
+ * MapError or a timeout.
+ */
 export function visitMaps(
   settings: NodeSettings,
   io: ProcessIo,
@@ -60,12 +67,18 @@ export function visitMaps(
 /** The nodes that have a map open are in the group of its channel (maps.md). */
 const MAP_GROUP_PREFIX = '~lyre/lyre/maps/'
 
-/** Removes --state and --remember from the settings, because a running program may be using that folder. */
+/**
+ * Removes --state and --remember from the settings, because a running program may be using that
+ * folder.
+ */
 export function withoutState<Settings extends NodeSettings>(settings: Settings): Settings {
   return { ...settings, state: undefined, remember: undefined }
 }
 
-/** Waits for all nodes, warns about those that do not answer, and opens the map in memory. @throws MapError if no holder sends it. */
+/**
+ * Waits for all nodes, warns about those that do not answer, and opens the map in memory.
+ * @throws MapError if no holder sends it.
+ */
 export async function reachMap(
   context: Visit,
   name: string,

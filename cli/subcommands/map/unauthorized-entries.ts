@@ -1,5 +1,6 @@
-// Shows "stranded" map entries, whose signers lack the right `write`, and rewrites the entries that the user confirms. Nodes that hold the
-// map keep using stranded entries but do not replicate them, so a new or restored holder would have different contents.
+// Shows "stranded" map entries, whose signers lack the right `write`, and rewrites the entries that
+// the user confirms. Nodes that hold the map keep using stranded entries but do not replicate them,
+// so a new or restored holder would have different contents.
 
 import type { Command } from 'commander'
 import { entryToJson, isInherited, viewMap } from '../../../json/maps.ts'
@@ -30,7 +31,10 @@ export interface DecisionSettings {
 
 /** The options of a review. */
 export interface Review extends DecisionSettings {
-  /** Prompts the user. If undefined, only the entries of replaced devices are rewritten, and other entries are left alone. */
+  /**
+   * Prompts the user. If undefined, only the entries of replaced devices are rewritten, and other
+   * entries are left alone.
+   */
   readonly prompts: Prompts | undefined
   /** Default: all maps that peers have open. */
   readonly maps?: readonly string[] | undefined
@@ -71,7 +75,10 @@ export async function withPrompts(
   }
 }
 
-/** Reviews all maps after a change of the list. @returns the exit code. */
+/**
+ * Reviews all maps after a change of the list.
+ * @returns the exit code.
+ */
 export function reviewAfterChange(
   context: Visit,
   settings: DecisionSettings,
@@ -80,7 +87,10 @@ export function reviewAfterChange(
   return withPrompts(io, context.signal, (prompts) => reviewMaps(context, { ...settings, prompts }))
 }
 
-/** Reviews one map at a time, because each may take much memory. @returns the exit code: 1 if stranded entries remain, or may remain. */
+/**
+ * Reviews one map at a time, because each may take much memory.
+ * @returns the exit code: 1 if stranded entries remain, or may remain.
+ */
 export async function reviewMaps(context: Visit, review: Review): Promise<number> {
   const { lyre, signal, warn, printError } = context
   const names = review.maps ?? listMaps(lyre).map((map) => map.name)
@@ -145,7 +155,8 @@ async function reviewMap(
   const decision = await decide(context, review, map.name, entries)
   const { keepEntries = [], dropEntries = [] } = decision
 
-  // Act only on entries that are unchanged since they were shown, because an allowed writer may have changed a key meanwhile.
+  // Act only on entries that are unchanged since they were shown, because an allowed writer may
+  // have changed a key meanwhile.
   const shown = new Map(entries.map((entry) => [entry.key, versionOf(entry)]))
   const all = await map.review({ signal })
   const open = all.filter((entry) => !entry.isAllowed && shown.get(entry.key) === versionOf(entry))
@@ -159,7 +170,8 @@ async function reviewMap(
     return false
   }
 
-  // Deletions are kept whatever the user decided. They are re-signed, because they would otherwise not reach a holder that was offline.
+  // Deletions are kept whatever the user decided. They are re-signed, because they would otherwise
+  // not reach a holder that was offline.
   const isDecided = (decision.keepEntries ?? decision.dropEntries) !== undefined
   const isKept = ({ key, value }: ReviewedEntry) =>
     value === undefined ? isDecided : isChosen(keepEntries, map.name, key)
@@ -234,7 +246,8 @@ function isChosen(choices: readonly string[], map: string, key: string): boolean
 }
 
 /**
- * Detects a --keep-entries pattern that matches nothing. With --drop-entries, such a typo would delete the entry that it was meant to keep.
+ * Detects a --keep-entries pattern that matches nothing. With --drop-entries, such a typo would
+ * delete the entry that it was meant to keep.
  */
 function isMisspelt(
   choice: string,
@@ -246,7 +259,10 @@ function isMisspelt(
   return !listMaps(lyre).some(({ name }) => name !== map && choice.startsWith(`${name}/`))
 }
 
-/** A fingerprint that changes whenever the entry does. It includes the value, because a writer can choose any timestamp. */
+/**
+ * A fingerprint that changes whenever the entry does. It includes the value, because a writer can
+ * choose any timestamp.
+ */
 function versionOf({ signer, writtenAt, value }: ReviewedEntry): string {
   const data = value instanceof Uint8Array ? Buffer.from(value).toString('base64') : [value]
   return JSON.stringify([signer?.id, writtenAt, data])

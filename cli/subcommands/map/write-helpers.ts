@@ -1,4 +1,5 @@
-// Shared by the subcommands that write to a map: validates values with the holders first, and reports which of them saved the change.
+// Shared by the subcommands that write to a map: validates values with the holders first, and
+// reports which of them saved the change.
 
 import type { Command } from 'commander'
 import type { JsonLine } from '../../../json/event-lines.ts'
@@ -66,7 +67,10 @@ export function visitAsWriter(
   return visitMaps({ ...withoutState(settings), name }, io, act)
 }
 
-/** @param name the input in messages. @throws UsageError if it is empty, too long or no text. */
+/**
+ * @param name the input in messages.
+ * @throws UsageError if it is empty, too long or no text.
+ */
 export async function readText(
   input: ProcessIo['input'],
   { name, lengthMax, signal }: { name: string; lengthMax: number; signal: AbortSignal },
@@ -88,7 +92,10 @@ export async function readText(
   return text
 }
 
-/** Asks the holders to validate the values, and prints any refusal. @returns whether to write them. */
+/**
+ * Asks the holders to validate the values, and prints any refusal.
+ * @returns whether to write them.
+ */
 export async function isAccepted(
   { lyre, signal, warn, printError }: Visit,
   map: SharedMap,
@@ -116,7 +123,10 @@ export async function isAccepted(
   return force === true
 }
 
-/** Resolves when a holder has stored all writes. @throws the errors of the map; the reason of the signal. */
+/**
+ * Resolves when a holder has stored all writes.
+ * @throws the errors of the map; the reason of the signal.
+ */
 export async function writeAll(
   map: SharedMap,
   writes: readonly Write[],
@@ -128,7 +138,11 @@ export async function writeAll(
   signal.throwIfAborted()
 }
 
-/** Waits until the holders have saved the writes, and prints their names. @param fields for the JSON reply. @returns the exit code. */
+/**
+ * Waits until the holders have saved the writes, and prints their names.
+ * @param fields for the JSON reply.
+ * @returns the exit code.
+ */
 export async function confirm(
   { signal, print, printJson, printError }: Visit,
   { map, isComplete }: { readonly map: SharedMap; readonly isComplete: boolean },

@@ -1,5 +1,5 @@
-// Delays the next call of a `oneAtATime` method while the program behind `lyre pipe` may still be working on a cancelled call.
-// The format is documented in docs/reference/pipe.md.
+// Delays the next call of a `oneAtATime` method while the program behind `lyre pipe` may still be
+// working on a cancelled call. The format is documented in docs/reference/pipe.md.
 
 import type { Lyre } from '../../../src/index.ts'
 
@@ -10,7 +10,10 @@ const WARN_MS = 1_000
 export interface SingleMethod {
   /** Such as `motor.move`. */
   readonly name: string
-  /** A program need not answer a cancelled call, so the call counts as finished after this time without an answer. */
+  /**
+   * A program need not answer a cancelled call, so the call counts as finished after this time
+   * without an answer.
+   */
   readonly cancelTimeoutMs: number
 }
 
@@ -19,7 +22,10 @@ interface CancelledCall {
   readonly method: SingleMethod
   warnAt: number
   endAt: number
-  /** Wakes the next call. At most one waits, because the node runs one handler of the method at a time. */
+  /**
+   * Wakes the next call. At most one waits, because the node runs one handler of the method at a
+   * time.
+   */
   wake: (() => void) | undefined
   endProblem?: () => void
 }
@@ -48,7 +54,10 @@ export class CancelledCalls {
     return this.#byMethod.has(name)
   }
 
-  /** A final answer unblocks the method. Any other answer restarts the timeout, because the program is still working on the call. */
+  /**
+   * A final answer unblocks the method. Any other answer restarts the timeout, because the program
+   * is still working on the call.
+   */
   handleAnswer(id: unknown, isLast: boolean): void {
     const call = this.#byId.get(id)
     if (call === undefined) return

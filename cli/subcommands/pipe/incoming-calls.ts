@@ -1,5 +1,5 @@
-// The services that the program behind `lyre pipe` serves. It gets each call as an event, and answers it with a command.
-// The format is documented in docs/reference/pipe.md.
+// The services that the program behind `lyre pipe` serves. It gets each call as an event, and
+// answers it with a command. The format is documented in docs/reference/pipe.md.
 
 import {
   ANY,
@@ -31,12 +31,17 @@ import { ARGUMENT_SCHEMAS, argumentsValidatorOf } from './given-schemas.ts'
 import type { ProgramOutput } from './outgoing-calls.ts'
 import { ServedCall } from './served-call.ts'
 
-/** If the call events that the program has not read exceed this size, callers get the error `busy`. */
+/**
+ * If the call events that the program has not read exceed this size, callers get the error `busy`.
+ */
 const UNREAD_BYTES_MAX = 67_108_864
 /** Memory limit for the stream values that callers have not yet pulled. */
 const UNSENT_BYTES_MAX = 8_388_608
 const METHODS_MAX = 1_024
-/** How long a cancelled call may block its method. A third of the default call timeout, so that the next call has time left. */
+/**
+ * How long a cancelled call may block its method. A third of the default call timeout, so that the
+ * next call has time left.
+ */
 const CANCEL_TIMEOUT_MS = 10_000
 
 interface ServeFields {
@@ -81,7 +86,10 @@ export const SERVER_COMMANDS: Readonly<Record<string, Shape>> = {
   answer: { needed: { answer: COUNT }, optional: { value: ANY, error: ERROR, done: BOOLEAN } },
 }
 
-/** Passes calls to the program, and its answers back. Limits unread call events and unsent stream values; the node limits open calls. */
+/**
+ * Passes calls to the program, and its answers back. Limits unread call events and unsent stream
+ * values; the node limits open calls.
+ */
 export class IncomingCalls {
   readonly #lyre: Lyre
   readonly #output: ProgramOutput
@@ -99,7 +107,10 @@ export class IncomingCalls {
     this.#cancelled = new CancelledCalls(lyre)
   }
 
-  /** Starts serving a service. @throws UsageError if the node already serves it. */
+  /**
+   * Starts serving a service.
+   * @throws UsageError if the node already serves it.
+   */
   serve(fields: JsonLine): void {
     const {
       serve: service,
@@ -134,7 +145,10 @@ export class IncomingCalls {
     this.#lyre.emit('warning', { type: 'warning', code: 'option-unknown', text, causes: [] })
   }
 
-  /** Reports an answer that cannot be sent. Other errors came from the program itself, so it already knows them. */
+  /**
+   * Reports an answer that cannot be sent. Other errors came from the program itself, so it already
+   * knows them.
+   */
   #report(error: unknown): void {
     if (!(error instanceof UsageError)) return
     const line = { event: 'error', time: Date.now(), message: error.message, code: error.code }
@@ -147,7 +161,11 @@ export class IncomingCalls {
     this.#served.delete(service)
   }
 
-  /** Forwards an answer to the caller, unless the call has ended. @returns a promise if later commands have to wait. @throws UsageError */
+  /**
+   * Forwards an answer to the caller, unless the call has ended.
+   * @returns a promise if later commands have to wait.
+   * @throws UsageError
+   */
   answer(fields: JsonLine): Promise<undefined> | undefined {
     const { answer: id, value, error, done = true } = fields as unknown as AnswerFields
     if (id === 0 || id > this.#count) throw new UsageError(`no event "call" had the id ${id}`)
@@ -165,13 +183,19 @@ export class IncomingCalls {
     return this.#unsent.isFull ? this.#freeMemory() : undefined
   }
 
-  /** Fails a call whose answer was wrong, so that its caller does not wait. @param isLast whether no more answers to it follow. */
+  /**
+   * Fails a call whose answer was wrong, so that its caller does not wait.
+   * @param isLast whether no more answers to it follow.
+   */
   refuse(id: unknown, { message }: Error, isLast: boolean): void {
     this.#cancel(id as number, new CallError('result', `the answer was wrong: ${message}`))
     this.#cancelled.handleAnswer(id, isLast)
   }
 
-  /** Call it when the input has ended. Fails the unanswered calls, and resolves when callers have read the remaining values or stall. */
+  /**
+   * Call it when the input has ended. Fails the unanswered calls, and resolves when callers have
+   * read the remaining values or stall.
+   */
   async close(): Promise<void> {
     for (const service of this.#served.keys()) this.withdraw(service)
     this.#cancelled.close()
@@ -189,7 +213,8 @@ export class IncomingCalls {
       })
     }
     if (this.#count === 0) return
-    // Flush the answers: the node sends one a few microtasks after its handler returns, and only when the caller's queue is short.
+    // Flush the answers: the node sends one a few microtasks after its handler returns, and only
+    // when the caller's queue is short.
     do {
       await this.#lyre.drained()
       await new Promise<void>((resolve) => this.#lyre.clock.schedule(0, resolve))
@@ -235,7 +260,10 @@ export class IncomingCalls {
     this.#open.get(id)?.abort(error)
   }
 
-  /** Waits for callers to read their streams. If they stall, cancels the streams with the most buffered data. */
+  /**
+   * Waits for callers to read their streams. If they stall, cancels the streams with the most
+   * buffered data.
+   */
   async #freeMemory(): Promise<undefined> {
     await this.#unsent.ready(this.#lyre.clock)
     while (this.#unsent.isFull) {

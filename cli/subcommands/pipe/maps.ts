@@ -35,7 +35,10 @@ export const MAP_COMMANDS = {
 
 /** Memory limit for map events that the program has not read. */
 const UNREAD_BYTES_MAX = 1_048_576
-/** How long a query waits for holders to send their stranded entries, whose writers lack the right `write`. */
+/**
+ * How long a query waits for holders to send their stranded entries, whose writers lack the right
+ * `write`.
+ */
 const FETCH_MS = 10_000
 
 interface OpenMap {
@@ -58,7 +61,10 @@ export class PipeMaps {
     this.#output = output
   }
 
-  /** Executes one of MAP_COMMANDS. @returns its reply, which has `error` if it has failed. */
+  /**
+   * Executes one of MAP_COMMANDS.
+   * @returns its reply, which has `error` if it has failed.
+   */
   async run(command: Command): Promise<JsonLine> {
     const { [command.type]: map, key } = command.fields
     const head = { reply: command.type, map, key }
@@ -103,7 +109,10 @@ export class PipeMaps {
     return { entries: map.entries(pattern).map(entryToJson), stranded, holders, isCaughtUp }
   }
 
-  /** Fetches the entries that no access rule allows, but only if there may be some. This also syncs with a new holder. */
+  /**
+   * Fetches the entries that no access rule allows, but only if there may be some. This also syncs
+   * with a new holder.
+   */
   async #unruledOf(open: OpenMap): Promise<ReviewedEntry[]> {
     const { holders, stranded } = open.map.status()
     const hasNews = this.#isMemory && holders.some((name) => !open.asked.includes(name))

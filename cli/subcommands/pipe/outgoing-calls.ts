@@ -1,5 +1,5 @@
-// The calls that the program behind `lyre pipe` makes. Each ends with one reply that has `done: true`.
-// The format is documented in docs/reference/pipe.md.
+// The calls that the program behind `lyre pipe` makes. Each ends with one reply that has
+// `done: true`. The format is documented in docs/reference/pipe.md.
 
 import { type CallTarget, parseArguments, parseTarget } from '../../../json/calls.ts'
 import {
@@ -70,7 +70,10 @@ export class OutgoingCalls {
   /** The open calls by id. A call without an id gets a symbol as its key. */
   readonly #open = new Map<CallId | symbol, AbortController>()
   readonly #memory = new MemoryLimit(OPEN_BYTES_MAX)
-  /** Counts open calls: this limit is full while any call is open, so ready() waits for all of them to end. */
+  /**
+   * Counts open calls: this limit is full while any call is open, so ready() waits for all of them
+   * to end.
+   */
   readonly #busy = new MemoryLimit(1)
   /** Whether a call has timed out waiting for free memory. Further calls then do not wait. */
   #isStalled = false
@@ -80,7 +83,11 @@ export class OutgoingCalls {
     this.#output = output
   }
 
-  /** Begins a call. @returns a promise if it has to wait for free memory. @throws UsageError if its id is in use. */
+  /**
+   * Begins a call.
+   * @returns a promise if it has to wait for free memory.
+   * @throws UsageError if its id is in use.
+   */
   call(fields: JsonLine): Promise<undefined> | undefined {
     const call = fields as unknown as CallFields
     if (call.id !== undefined && this.#open.has(call.id)) {
@@ -141,7 +148,10 @@ export class OutgoingCalls {
       })
   }
 
-  /** Writes the values of a stream. @returns the fields of the last reply. */
+  /**
+   * Writes the values of a stream.
+   * @returns the fields of the last reply.
+   */
   async #follow(id: CallId | undefined, answer: unknown, signal: AbortSignal): Promise<JsonLine> {
     const result = await answer
     if (!isStream(result)) return { value: this.#admit(result) }
@@ -154,7 +164,11 @@ export class OutgoingCalls {
     return {}
   }
 
-  /** Writes one value. It is a separate function, so that the value can be freed while the output is full. @returns false at the end. */
+  /**
+   * Writes one value. It is a separate function, so that the value can be freed while the output is
+   * full.
+   * @returns false at the end.
+   */
   async #writeNext(
     id: CallId | undefined,
     values: AsyncIterator<unknown>,

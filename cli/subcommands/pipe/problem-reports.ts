@@ -14,9 +14,13 @@ export const PROBLEM_COMMANDS = {
   problems: { needed: { problems: TRUE } },
 }
 
-/** Reports or updates a problem, or ends it if `text` is missing. @throws UsageError if a field is invalid. */
+/**
+ * Reports or updates a problem, or ends it if `text` is missing.
+ * @throws UsageError if a field is invalid.
+ */
 export function report(lyre: Lyre, { report: code, text, ...options }: JsonLine): void {
-  // To end a problem, report it again and end the new report, which has replaced the old one with the same code and subject.
+  // To end a problem, report it again and end the new report, which has replaced the old one with
+  // the same code and subject.
   const end = lyre.report(code as string, (text ?? '') as string, options as ReportOptions)
   if (text === undefined) end()
 }

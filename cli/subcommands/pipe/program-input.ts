@@ -38,7 +38,10 @@ export async function createSocketPair(): Promise<SocketPair | undefined> {
   }
 }
 
-/** Closes the pair. @returns the bytes that were still in it. */
+/**
+ * Closes the pair.
+ * @returns the bytes that were still in it.
+ */
 export async function readRest({ reader, writer }: SocketPair): Promise<Buffer> {
   // spawn() has made the reader blocking, so a read with an open writer could hang this process.
   writer.destroy()

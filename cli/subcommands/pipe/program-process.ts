@@ -38,7 +38,10 @@ interface ProgramOptions extends Pick<ProcessIo, 'variables' | 'signal' | 'file'
   onUnread(bytes: Buffer): void
 }
 
-/** Runs a program until it exits or the signal is aborted. @throws the error of spawn(). */
+/**
+ * Runs a program until it exits or the signal is aborted.
+ * @throws the error of spawn().
+ */
 export async function startProgram(
   [program = '', ...args]: readonly string[],
   options: ProgramOptions,

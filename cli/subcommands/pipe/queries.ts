@@ -1,4 +1,5 @@
-// The `lyre pipe` commands that query other nodes: peers, values and services. The format is documented in docs/reference/pipe.md.
+// The `lyre pipe` commands that query other nodes: peers, values and services. The format is
+// documented in docs/reference/pipe.md.
 
 import { serverToJson } from '../../../json/calls.ts'
 import {
@@ -15,7 +16,10 @@ import type { FindOptions, Lyre } from '../../../src/index.ts'
 import { findServers, servers } from '../../../src/libraries/services/index.ts'
 import { completenessOf } from '../../shared/incomplete-results.ts'
 
-/** warnOfSnapshots() ignores queries older than this, because a program that kept running has seen the rest of the answer as events. */
+/**
+ * warnOfSnapshots() ignores queries older than this, because a program that kept running has seen
+ * the rest of the answer as events.
+ */
 const POLL_MS = 5_000
 const { values, peers } = NODE_COMMANDS
 const optional = { complete: BOOLEAN, timeoutMs: DURATION }
@@ -73,7 +77,8 @@ export class Queries {
   }
 
   /**
-   * Call it at exit. Warns if the program has just made a single query without waiting, and may have taken a partial answer as complete.
+   * Call it at exit. Warns if the program has just made a single query without waiting, and may
+   * have taken a partial answer as complete.
    */
   warnOfSnapshots(): void {
     if (this.#hasWaited) return

@@ -18,7 +18,10 @@ const AFTER_FAILURE_MS = 10_000
 const FLUSH_MS = 1_000
 const EXIT_USAGE = 2
 
-/** Starts the node, and then the program. @returns the exit code. */
+/**
+ * Starts the node, and then the program.
+ * @returns the exit code.
+ */
 export async function runProgram(
   lyre: Lyre,
   command: readonly string[],

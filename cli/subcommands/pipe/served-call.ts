@@ -1,4 +1,5 @@
-// One call that the program behind `lyre pipe` answers: it turns the program's answers into what a handler returns.
+// One call that the program behind `lyre pipe` answers: it turns the program's answers into what a
+// handler returns.
 
 import type { MemoryLimit } from '../../../json/memory-limit.ts'
 
@@ -21,7 +22,9 @@ interface Unsent {
   next: Unsent | undefined
 }
 
-/** The program's answer to one call: a result, an error, or a stream that buffers its unsent values. */
+/**
+ * The program's answer to one call: a result, an error, or a stream that buffers its unsent values.
+ */
 export class ServedCall {
   /** What the handler returns. */
   readonly result: Promise<unknown>
@@ -83,7 +86,10 @@ export class ServedCall {
     this.#finish({})
   }
 
-  /** Fails the call. The caller gets the error after any unsent values. Does nothing if the call is already answered. */
+  /**
+   * Fails the call. The caller gets the error after any unsent values. Does nothing if the call is
+   * already answered.
+   */
   fail(error: unknown): void {
     if (this.isAnswered) return
     this.#reject(error)

@@ -72,7 +72,10 @@ export class PipeSession {
     }
   }
 
-  /** Reports a line that was not executed. If it belongs to a call, that call ends. @param line may be only its beginning. */
+  /**
+   * Reports a line that was not executed. If it belongs to a call, that call ends.
+   * @param line may be only its beginning.
+   */
   handleBadLine(line: Uint8Array, error: Error): void {
     const quoted = new TextDecoder().decode(line.subarray(0, 4 * QUOTE_LENGTH_MAX + 4))
     const cut = quoted.length > QUOTE_LENGTH_MAX ? `${quoted.slice(0, QUOTE_LENGTH_MAX)}…` : quoted
@@ -83,7 +86,10 @@ export class PipeSession {
     else this.#incoming.refuse(answer, error, !mayGoOn(line))
   }
 
-  /** Call it at the end of input. Resolves when the program's answers are sent, and its outgoing calls have ended. */
+  /**
+   * Call it at the end of input. Resolves when the program's answers are sent, and its outgoing
+   * calls have ended.
+   */
   async finish(): Promise<void> {
     if (!this.#signal.aborted) this.#queries.warnOfSnapshots()
     await Promise.all([this.#incoming.close(), this.#outgoing.ended()])
@@ -145,7 +151,9 @@ export class PipeSession {
     return undefined
   }
 
-  /** Emits `services` events. While one is unread, later changes are coalesced into a single event. */
+  /**
+   * Emits `services` events. While one is unread, later changes are coalesced into a single event.
+   */
   #watchServers(): () => void {
     const unread = new MemoryLimit(1)
     let state: 'idle' | 'due' | 'ended' = 'idle'
@@ -166,7 +174,10 @@ export class PipeSession {
   }
 }
 
-/** Whether more answers may follow this invalid one. That needs the key `done`, or an unknown key, which may be a misspelt `done`. */
+/**
+ * Whether more answers may follow this invalid one. That needs the key `done`, or an unknown key,
+ * which may be a misspelt `done`.
+ */
 function mayGoOn(line: Uint8Array): boolean {
   const mentionsDone = Buffer.from(line.buffer, line.byteOffset, line.length).includes('"done"')
   return mentionsDone || hasOtherKey(line, ['answer', 'value', 'error'])

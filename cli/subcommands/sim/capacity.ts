@@ -22,7 +22,10 @@ import { describeAirtime, instant, percent } from './result-format.ts'
 import { exitCodeOf } from './runner.ts'
 import { firstFlag, type SimSettings, scenarioSettingsOf } from './settings.ts'
 
-/** Airtime thresholds. Below the first, the network has spare capacity; above the second, delays grow quickly. */
+/**
+ * Airtime thresholds. Below the first, the network has spare capacity; above the second, delays
+ * grow quickly.
+ */
 const SHARES = [0.5, 0.8] as const
 const TEXT_LENGTH_MAX = 1_000
 const OTHER_FLAGS = [
@@ -71,7 +74,10 @@ export class CapacityRunner {
     this.#progress = new SimProgress(io.errors, { hasBar: !settings.json })
   }
 
-  /** @returns the exit code. @throws UsageError if the scenario is wrong. */
+  /**
+   * @returns the exit code.
+   * @throws UsageError if the scenario is wrong.
+   */
   async search(): Promise<number> {
     const { file: entry, signal } = this.#io
     const pool = new WorkerPool({
@@ -103,7 +109,10 @@ export class CapacityRunner {
     }
   }
 
-  /** @returns the mean airtime. @throws NoMeasurement */
+  /**
+   * @returns the mean airtime.
+   * @throws NoMeasurement
+   */
   async #measure(seedRunner: SeedRunner, count: number): Promise<number> {
     const { seed = 1 } = this.#settings
     const capacity = { program: this.#program, count }
@@ -127,7 +136,8 @@ export class CapacityRunner {
     }
 
     const text = `${copies}: at ${instant(failure.at)} ${failure.text}`
-    // Calls time out on a saturated channel, so a failure there counts as full airtime and not as an error.
+    // Calls time out on a saturated channel, so a failure there counts as full airtime and not as
+    // an error.
     if (count === 1 || airtime.peak < SHARES[1]) throw new NoMeasurement('failed', `with ${text}`)
     this.#print([`${sanitize(text, TEXT_LENGTH_MAX)}; this counts as full air`], {
       ...capacity,

@@ -1,11 +1,18 @@
-// Shows how far `lyre sim` has come: as a bar on a terminal, and elsewhere as a line now and then, for the log of a CI job.
+// Shows how far `lyre sim` has come: as a bar on a terminal, and elsewhere as a line now and then,
+// for the log of a CI job.
 
 import type { Writable } from 'node:stream'
 import { ProgressLine } from '../../terminal/progress-line.ts'
 
-/** The delay before the first progress line. Later lines come less often, so that an overnight run does not flood the log. */
+/**
+ * The delay before the first progress line. Later lines come less often, so that an overnight run
+ * does not flood the log.
+ */
 const LINE_GAP_MS = 30_000
-/** The longest interval between progress lines, because some CI services kill a job that is silent for ten minutes. */
+/**
+ * The longest interval between progress lines, because some CI services kill a job that is silent
+ * for ten minutes.
+ */
 const LINE_GAP_MS_MAX = 300_000
 
 /** The progress of one command. */
@@ -19,7 +26,10 @@ export class SimProgress {
     this.#errors = errors
   }
 
-  /** @param wallMs the time since the command began. @param share from 0 to 1. */
+  /**
+   * @param wallMs the time since the command began.
+   * @param share from 0 to 1.
+   */
   show(wallMs: number, share: number, facts: readonly string[]): void {
     if (this.#bar.shown) this.#bar.draw(share, facts)
     else if (wallMs >= this.#lineAt) {

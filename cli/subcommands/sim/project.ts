@@ -26,7 +26,10 @@ export function chosenProject(
   return project && relative('.', project.file)
 }
 
-/** Builds a project, and names the programs that will not run. @throws UsageError if it fails. */
+/**
+ * Builds a project, and names the programs that will not run.
+ * @throws UsageError if it fails.
+ */
 export async function buildForSimulation(file: string, io: ProcessIo): Promise<void> {
   const project = readProject(file)
   try {

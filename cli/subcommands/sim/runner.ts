@@ -1,5 +1,5 @@
-// Executes the runs of `lyre sim`, and writes their results. They run in worker threads, so that progress, output and Ctrl-C stay
-// responsive.
+// Executes the runs of `lyre sim`, and writes their results. They run in worker threads, so that
+// progress, output and Ctrl-C stay responsive.
 
 import { once } from 'node:events'
 import { createWriteStream, openSync, type WriteStream } from 'node:fs'
@@ -30,7 +30,10 @@ import type { SimSettings } from './settings.ts'
 import { barOf, describeTotals, totalsJson } from './summary.ts'
 import type { SeedReport, Subject } from './test-subject.ts'
 
-/** The exit code for each result. In addition, 2 means a usage error, and signals have their usual codes. */
+/**
+ * The exit code for each result. In addition, 2 means a usage error, and signals have their usual
+ * codes.
+ */
 const CODES: Readonly<Record<Exclude<Ending, 'interrupted'>, number>> = {
   passed: 0,
   stopped: 0,
@@ -42,7 +45,10 @@ const UNWRITTEN = 4
 /** The exit code for a closed output, as after SIGPIPE. */
 const UNREAD = 141
 
-/** The exit code for a result and the state of the outputs. An output that is closed after the runs does not affect it. */
+/**
+ * The exit code for a result and the state of the outputs. An output that is closed after the runs
+ * does not affect it.
+ */
 export function exitCodeOf(
   ending: Ending,
   outputs: readonly (Output | undefined)[],
@@ -106,7 +112,10 @@ export class SimRunner {
     this.#junit = junit === undefined ? undefined : new JunitFile(junit, subject.title)
   }
 
-  /** Plays one run, or the same run twice. @returns the exit code. */
+  /**
+   * Plays one run, or the same run twice.
+   * @returns the exit code.
+   */
   async playOne(seed: number): Promise<number> {
     const totals = new Totals({ first: seed, last: seed })
     const headline = `seed ${seed}, ${this.#subject.title}`
@@ -131,7 +140,10 @@ export class SimRunner {
     }
   }
 
-  /** Plays a run for each seed, several at the same time. @returns the exit code. */
+  /**
+   * Plays a run for each seed, several at the same time.
+   * @returns the exit code.
+   */
   async playMany(seeds: Seeds): Promise<number> {
     const { jobs = CORES, budget, twice } = this.#settings
     const subject = this.#subject
@@ -171,7 +183,10 @@ export class SimRunner {
     return performance.now() - this.#beganAt
   }
 
-  /** Runs `work` with a worker pool, and then closes the pool. An error, such as an invalid scenario, also goes into the JUnit report. */
+  /**
+   * Runs `work` with a worker pool, and then closes the pool. An error, such as an invalid
+   * scenario, also goes into the JUnit report.
+   */
   async #withPool<Result>(
     count: number,
     totals: Totals,

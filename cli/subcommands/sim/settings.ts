@@ -42,9 +42,15 @@ export interface SimSettings extends ProjectSettings {
   readonly faults?: string
   readonly fidelity?: 'wire' | 'message'
   readonly wifi?: RunWifi
-  /** The name of the scenario's program for which to measure how many copies one access point can carry. */
+  /**
+   * The name of the scenario's program for which to measure how many copies one access point can
+   * carry.
+   */
   readonly capacity?: string
-  /** The fault-free period in which the nodes have to converge. It is in milliseconds, as are `until` and `budget`. */
+  /**
+   * The fault-free period in which the nodes have to converge. It is in milliseconds, as are
+   * `until` and `budget`.
+   */
   readonly calm?: number
   readonly json?: true
   /** A file, or true for standard output. */
@@ -263,7 +269,10 @@ export function runOfSeed(settings: SimSettings, seed: number): PlannedRun {
   return { plan, options, replay: commandLine(ownCommand(), words) }
 }
 
-/** The JSON of a repro file. @throws UsageError if it has none. */
+/**
+ * The JSON of a repro file.
+ * @throws UsageError if it has none.
+ */
 export function readReproFile(file: string): unknown {
   return readingRepro(file, () =>
     parseForeignJson(decodeText(bytesOf(file), 'it'), REPRO_BYTES_MAX),
@@ -271,7 +280,8 @@ export function readReproFile(file: string): unknown {
 }
 
 /**
- * Reads the run from a workload's repro file. If the log level is overridden, the recorded result no longer applies.
+ * Reads the run from a workload's repro file. If the log level is overridden, the recorded result
+ * no longer applies.
  * @throws UsageError if the file is not a repro file.
  */
 export function runOfFile(
@@ -298,7 +308,10 @@ export function runOfFile(
   return { plan, replay, recorded: { invariant, digest } }
 }
 
-/** Reads a file, and fails beyond REPRO_BYTES_MAX. This also works for pipes and devices, whose size is unknown. */
+/**
+ * Reads a file, and fails beyond REPRO_BYTES_MAX. This also works for pipes and devices, whose size
+ * is unknown.
+ */
 function bytesOf(path: string): Uint8Array {
   const bytes = Buffer.alloc(REPRO_BYTES_MAX + 1)
   const file = openSync(path, 'r')

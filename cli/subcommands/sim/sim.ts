@@ -1,4 +1,5 @@
-// `lyre sim`: tests a scenario of the user, or Lyre itself, in a simulated network with random faults. The same seed repeats the run.
+// `lyre sim`: tests a scenario of the user, or Lyre itself, in a simulated network with random
+// faults. The same seed repeats the run.
 
 import { randomInt } from 'node:crypto'
 import { existsSync } from 'node:fs'
@@ -79,7 +80,10 @@ Examples:
   again.setAction(replay)
 }
 
-/** The action of `lyre sim`. @throws UsageError */
+/**
+ * The action of `lyre sim`.
+ * @throws UsageError
+ */
 function simulate(
   settings: SimSettings,
   io: ProcessIo,
@@ -140,7 +144,10 @@ function scenarioOf(
   return new ScenarioSubject({ scenario, project, settings: scenarioSettingsOf(settings), folder })
 }
 
-/** The action of `lyre sim replay`. @throws UsageError */
+/**
+ * The action of `lyre sim replay`.
+ * @throws UsageError
+ */
 function replay(settings: SimSettings, io: ProcessIo, file: string): Promise<number> {
   const json = readReproFile(file)
   const { scenario } = settings

@@ -80,7 +80,10 @@ export function describeTotals(
   return lines.join('\n')
 }
 
-/** The summary as JSON. It has the same keys as the result of a single run where possible, plus counts. */
+/**
+ * The summary as JSON. It has the same keys as the result of a single run where possible, plus
+ * counts.
+ */
 export function totalsJson(totals: Totals, { subject, isInterrupted, wallSeconds }: End): JsonLine {
   const { seeds, events, steps, digest, of, ran, twice, passed, missed } = totals
   const virtualSeconds = totals.virtualMs / 1_000

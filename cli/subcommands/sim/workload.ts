@@ -12,7 +12,10 @@ import { describeOutcome, describeShortly, instant, jsonOf } from './result-form
 import type { PlannedRun } from './settings.ts'
 import type { SeedReport, Subject } from './test-subject.ts'
 
-/** How many seeds with the same result are described in text. All of them still get a repro file and a line of JSON. */
+/**
+ * How many seeds with the same result are described in text. All of them still get a repro file and
+ * a line of JSON.
+ */
 const DESCRIBED_MAX = 10
 
 /** Tests one of Lyre's own workloads, with one seed or many. */
@@ -27,7 +30,10 @@ export class WorkloadSubject implements Subject {
   /** How many seeds have ended in each way. */
   readonly #counts = new Map<string, number>()
 
-  /** @param folder for repro files; undefined for a replay. @throws UsageError if the flags are wrong. */
+  /**
+   * @param folder for repro files; undefined for a replay.
+   * @throws UsageError if the flags are wrong.
+   */
   constructor(runOf: (seed: number) => PlannedRun, folder: string | undefined, errors: Writable) {
     const { nodes, workload, fidelity, ms } = runOf(0).plan
     const time = instant(ms, { withMs: false })
@@ -62,7 +68,11 @@ export class WorkloadSubject implements Subject {
     return { text, json: jsonOf(run, outcome, repro) }
   }
 
-  /** Writes a repro file for a failed run. The file holds the original run, and any shrunk run for --shrunk. @returns the file's path. */
+  /**
+   * Writes a repro file for a failed run. The file holds the original run, and any shrunk run for
+   * --shrunk.
+   * @returns the file's path.
+   */
   #save({ replay, options }: PlannedRun, outcome: Outcome<Verdict>): string | undefined {
     if (outcome.type !== 'ended' || this.#folder === undefined) return undefined
     const { verdict } = outcome

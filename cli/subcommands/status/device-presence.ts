@@ -15,7 +15,8 @@ export function listingOf(lyre: Lyre): DeviceListing | undefined {
 }
 
 /**
- * The state of each listed device. Owners may always be offline, because they are typically laptops.
+ * The state of each listed device. Owners may always be offline, because they are typically
+ * laptops.
  * @param optional the names and roles of other devices that may be away.
  */
 export function deviceRowsOf(

@@ -1,4 +1,5 @@
-// Combines the status replies of all peers: a row for each node, including missing ones, and whether the result is complete.
+// Combines the status replies of all peers: a row for each node, including missing ones, and
+// whether the result is complete.
 
 import { listFirst } from '../../../protocol/base/short-lists.ts'
 import type { Device, Lyre, Peer, PeerStatus, Problem } from '../../../src/index.ts'
@@ -41,11 +42,17 @@ export interface Survey {
 const ABSENT = { uuid: null, uptimeMs: null, version: null, lyreVersion: null, omittedCount: 0 }
 /** The states of a node that was discovered, but has not entered yet. */
 const APPROACHING: readonly string[] = ['discovered', 'dialling', 'greeted']
-/** Marks the `unreachable` reason of a node that the device list refuses. That node is not a member, so it does not count as missing. */
+/**
+ * Marks the `unreachable` reason of a node that the device list refuses. That node is not a member,
+ * so it does not count as missing.
+ */
 const LOCKED_OUT = 'the list of devices refuses'
 const NAMES_MAX = 5
 
-/** @param expected the names or uuids of nodes that must be online. @param optional the devices and roles that may be offline. */
+/**
+ * @param expected the names or uuids of nodes that must be online.
+ * @param optional the devices and roles that may be offline.
+ */
 export function surveyOf(
   lyre: Lyre,
   all: readonly PeerStatus[],
@@ -126,7 +133,10 @@ function withoutBlocked(reports: readonly Problem[], all: readonly PeerStatus[])
   })
 }
 
-/** A stricter matchesPeer(), because any device can claim a stable id, or generate uuids until one has the wanted prefix. */
+/**
+ * A stricter matchesPeer(), because any device can claim a stable id, or generate uuids until one
+ * has the wanted prefix.
+ */
 function isProvablyCalled({ name, uuid }: Peer, word: string): boolean {
   if (word === name || word === uuid) return true
   return word.startsWith(`${name}#`) && matchesPeer({ name, uuid }, word)
@@ -187,7 +197,8 @@ function doubtsOf(
   if (unmet.length > 0)
     doubts.push(`no contact yet with ${listOf(unmet.map(({ endpoint }) => endpoint))}`)
 
-  // Also compare peer counts, because member lists are not sent by older versions, and do not apply to nodes behind a gateway.
+  // Also compare peer counts, because member lists are not sent by older versions, and do not apply
+  // to nodes behind a gateway.
   const widest = all.reduce((one, other) => (other.peerCount > one.peerCount ? other : one))
   const moreCount = widest.peerCount + 1 - all.length
   if (moreCount > unmet.length + explained.length) {

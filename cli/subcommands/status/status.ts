@@ -50,7 +50,10 @@ interface StatusSettings extends NodeSettings, WaitSettings {
   readonly watch?: true
   /** Acknowledge the reports of lost data, which clears them. */
   readonly acknowledge?: true
-  /** The value of --wait, only if the user gave it. Otherwise the search may take as long as a slow network needs. */
+  /**
+   * The value of --wait, only if the user gave it. Otherwise the search may take as long as a slow
+   * network needs.
+   */
   readonly searchMs?: number
 }
 
@@ -217,7 +220,8 @@ function show({ lyre, print, printJson }: Visit, survey: ProjectSurvey, project?
   const isCutOff = findingsOf(lyre.diagnostics()).some(({ code }) => code === 'only-local-peers')
   const isCertain = hasHeard && !isCutOff && doubts.length === 0
 
-  // Fold the missing nodes of an offline device into one row. A single missing node keeps its own row, which has more detail.
+  // Fold the missing nodes of an offline device into one row. A single missing node keeps its own
+  // row, which has more detail.
   const goneWith = ({ id }: DeviceRow): Row[] =>
     nodes.filter(({ state, device }) => state === 'missing' && device?.id === id)
   const off = missing.filter((row) => goneWith(row).length !== 1)

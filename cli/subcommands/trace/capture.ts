@@ -92,7 +92,8 @@ export function captureLine(line: Captured): string {
 }
 
 /**
- * Reads a capture file line by line. It also accepts the output of `--json`, which has no header line.
+ * Reads a capture file line by line. It also accepts the output of `--json`, which has no header
+ * line.
  * @param damaged called for each line that is skipped.
  * @throws UsageError if the file is not a capture, or has an unknown version.
  */
@@ -134,7 +135,10 @@ export async function* readCapture(
   throw new UsageError(`${file} is not a capture of lyre trace: ${why}`)
 }
 
-/** Recognizes the header line of a capture. @throws UsageError if it has another version. */
+/**
+ * Recognizes the header line of a capture.
+ * @throws UsageError if it has another version.
+ */
 function headOf(file: string, line: unknown): 'head' | undefined {
   const { lyre, version } = (line ?? {}) as JsonLine
   if (lyre !== 'trace') return undefined

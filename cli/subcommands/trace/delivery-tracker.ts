@@ -1,5 +1,6 @@
-// Matches the sent and received records of a capture, to find out whether and when each message arrived. It keeps only one number per line,
-// in a typed array outside the heap, so that long captures fit.
+// Matches the sent and received records of a capture, to find out whether and when each message
+// arrived. It keeps only one number per line, in a typed array outside the heap, so that long
+// captures fit.
 
 import { BoundedCache } from '../../shared/bounded-cache.ts'
 import type { Captured } from './capture.ts'
@@ -7,10 +8,16 @@ import type { Delivery } from './diagram.ts'
 
 /** How many sent messages are tracked until their arrival or confirmation. */
 const OPEN_MAX = 65_536
-/** How many tracked messages may share a sequence number. Numbers repeat, because they restart with each connection. */
+/**
+ * How many tracked messages may share a sequence number. Numbers repeat, because they restart with
+ * each connection.
+ */
 const ALIKE_MAX = 16
 
-/** Works in two passes over a capture: learn() for all lines, then of() for each. A line has the same index in both. */
+/**
+ * Works in two passes over a capture: learn() for all lines, then of() for each. A line has the
+ * same index in both.
+ */
 export class DeliveryTracker {
   readonly #nodes = new BoundedCache<string, true>(OPEN_MAX)
   /** Sent messages that have not arrived, oldest first. */
@@ -45,7 +52,10 @@ export class DeliveryTracker {
     }
   }
 
-  /** The delivery of a line's message. @returns `told` if the line should be skipped, because another line already shows it. */
+  /**
+   * The delivery of a line's message.
+   * @returns `told` if the line should be skipped, because another line already shows it.
+   */
   of(line: Captured, index: number): Delivery | 'told' {
     if (line.type !== 'message') return line.type === 'confirmed' ? 'told' : {}
     const tookMs = this.#tookMs[index] ?? Number.NaN

@@ -1,5 +1,5 @@
-// Draws ZRE messages as a sequence diagram of text, with a column for each node and an arrow in a line for each message. Messages of
-// nodes for which there is no column are described in words.
+// Draws ZRE messages as a sequence diagram of text, with a column for each node and an arrow in a
+// line for each message. Messages of nodes for which there is no column are described in words.
 
 import { BoundedCache } from '../../shared/bounded-cache.ts'
 import { matchesPeer } from '../../shared/peer-flags.ts'
@@ -19,7 +19,9 @@ const NAMES_MAX = 10_000
 
 /** The flags that filter messages. */
 export interface Choice {
-  /** One or two names, uuids or beginnings of uuids. With two, only messages between them are shown. */
+  /**
+   * One or two names, uuids or beginnings of uuids. With two, only messages between them are shown.
+   */
   readonly peer?: readonly string[]
   readonly group?: readonly string[]
 }

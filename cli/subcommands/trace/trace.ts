@@ -1,5 +1,5 @@
-// `lyre trace`: runs a node and draws each message between it and its peers in a sequence diagram. It can save them in a file, which
-// `lyre trace show` draws again.
+// `lyre trace`: runs a node and draws each message between it and its peers in a sequence diagram.
+// It can save them in a file, which `lyre trace show` draws again.
 
 import { createWriteStream, openSync } from 'node:fs'
 import type { Command } from 'commander'
@@ -48,7 +48,10 @@ interface ShowSettings extends Choice {
   readonly json?: true
 }
 
-/** Limit for the events queued for a slow reader. Further events are only counted, because the node must not block on the terminal. */
+/**
+ * Limit for the events queued for a slow reader. Further events are only counted, because the node
+ * must not block on the terminal.
+ */
 const WAITING_MAX = 10_000
 const WAITING_BYTES_MAX = 33_554_432
 

@@ -1,5 +1,6 @@
-// The default fault mix: faults that a correct program has to survive, about 15 per minute. Most runs focus on one theme of faults, because
-// faults mask each other: for example, a wrong clock does no harm on a machine that is cut off.
+// The default fault mix: faults that a correct program has to survive, about 15 per minute. Most
+// runs focus on one theme of faults, because faults mask each other: for example, a wrong clock
+// does no harm on a machine that is cut off.
 
 import type { Random } from '../../world/random.ts'
 import type { Faults } from './fault-options.ts'
@@ -14,16 +15,25 @@ interface EverydayFault {
   readonly theme?: Theme
   /** The probability that a run without a theme includes the fault. */
   readonly share: number
-  /** Draws the fault's settings. @param gap converts the usual mean interval in seconds to this run's interval in milliseconds. */
+  /**
+   * Draws the fault's settings.
+   * @param gap converts the usual mean interval in seconds to this run's interval in milliseconds.
+   */
   draw(random: Random, gap: (seconds: number) => number): Partial<Faults>
 }
 
-/** Weighted towards crashes, which expose the most bugs. Runs without a theme find the bugs that need faults of several themes. */
+/**
+ * Weighted towards crashes, which expose the most bugs. Runs without a theme find the bugs that
+ * need faults of several themes.
+ */
 const THEMES: readonly (Theme | undefined)[] = [
   ...(['crashes', 'crashes', 'crashes', 'crashes', 'network', 'network'] as const),
   ...(['clocks', 'clocks', 'pauses', undefined, undefined] as const),
 ]
-/** In a run with a theme, faults of that theme are this many times as frequent, and other faults this many times less likely. */
+/**
+ * In a run with a theme, faults of that theme are this many times as frequent, and other faults
+ * this many times less likely.
+ */
 const EMPHASIS = 2.5
 
 const FAULTS: Readonly<Record<string, EverydayFault>> = {

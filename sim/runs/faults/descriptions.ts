@@ -43,7 +43,10 @@ export function describeLength(ms: number): string {
   return `${(ms / unitMs).toFixed(1)} ${unit}`
 }
 
-/** Lists the phrases that apply. If none does, the settings come from an edited file, and are printed as JSON. */
+/**
+ * Lists the phrases that apply. If none does, the settings come from an edited file, and are
+ * printed as JSON.
+ */
 export function describeSettings(settings: object, all: readonly (string | false)[]): string {
   const some = all.filter((phrase) => phrase !== false)
   return some.length > 0 ? list(some) : `had the settings ${JSON.stringify(settings)}`

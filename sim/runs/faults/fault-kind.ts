@@ -1,4 +1,5 @@
-// The interfaces of fault kinds, and helpers that several kinds share. A storm is the part of a run with faults.
+// The interfaces of fault kinds, and helpers that several kinds share. A storm is the part of a run
+// with faults.
 
 import type { Random } from '../../world/random.ts'
 import type { FaultContext, Repair } from '../fault-target.ts'
@@ -11,11 +12,14 @@ import { type Check, GAP, HOUR_MS, type Limit } from './value-ranges.ts'
 type KindName = ScheduledFault['kind']
 type Duration = keyof Faults & `${string}Ms`
 
-/** A kind that a list of faults can name, such as `brownout`. It draws faults of scheduled kinds. */
+/**
+ * A kind that a list of faults can name, such as `brownout`. It draws faults of scheduled kinds.
+ */
 export interface NamedKind {
   /**
-   * This kind's fields of `Faults`, each with the range in which runs work and the checker is reliable. `name=value` in a fault list sets
-   * the field that has a `usual` value, or else the first field.
+   * This kind's fields of `Faults`, each with the range in which runs work and the checker is
+   * reliable. `name=value` in a fault list sets the field that has a `usual` value, or else the
+   * first field.
    */
   readonly limits: { readonly [Key in keyof Faults]?: Limit }
   /** Returns defaults for this kind's fields that neither the fault list nor `swarm` has set. */
@@ -24,7 +28,10 @@ export interface NamedKind {
   swarm?(random: Random): Partial<Faults>
   /** Whether it needs two machines. */
   readonly needsPeers?: boolean
-  /** Draws permanent faults, which last through the recovery period. Like `storm`, it is skipped if all fields of this kind are off. */
+  /**
+   * Draws permanent faults, which last through the recovery period. Like `storm`, it is skipped if
+   * all fields of this kind are off.
+   */
   always?(span: KindSpan): Schedule
   /** Draws the faults of one storm. */
   storm?(span: KindSpan): Schedule
@@ -37,7 +44,10 @@ export interface ScheduledKind<Name extends KindName = KindName> {
   readonly machinesMax?: number
   /** The checks of its own fields, for a schedule from a file. */
   readonly fields?: Readonly<Record<string, Check>>
-  /** Whether the fault needs a running node. If so, a workload redirects the fault to the next machine that runs one. */
+  /**
+   * Whether the fault needs a running node. If so, a workload redirects the fault to the next
+   * machine that runs one.
+   */
   readonly needsNode?: boolean
   /** Called when the fault is added to a player. */
   prepare?(fault: FaultOf<Name>, context: FaultContext): void
@@ -45,11 +55,17 @@ export interface ScheduledKind<Name extends KindName = KindName> {
   cause(fault: FaultOf<Name>, context: FaultContext): (Repair | undefined)[]
   /** What happened, such as `store slept for 3.1 s`. */
   describe(fault: FaultOf<Name>, phrases: Phrases): string
-  /** Describes the effect on each machine's disk, for the narrator, which learns of all other effects from the history. */
+  /**
+   * Describes the effect on each machine's disk, for the narrator, which learns of all other
+   * effects from the history.
+   */
   ofDisks?(fault: FaultOf<Name>, nameOf: (machine: string) => string): [string, string][]
   /** The values of the option `spare` that exempt a machine from this fault. */
   sparedBy(fault: FaultOf<Name>): readonly SparedFault[]
-  /** Removes spared machines from the fault. Returns undefined if no fault remains. Default: filters `machines`. */
+  /**
+   * Removes spared machines from the fault. Returns undefined if no fault remains. Default: filters
+   * `machines`.
+   */
   spare?(
     fault: FaultOf<Name>,
     isHit: (machine: string) => boolean,
@@ -68,7 +84,10 @@ export interface KindSpan {
   /** The subset of `Faults` that belongs to this kind. */
   readonly own: Partial<Faults>
   readonly machines: readonly string[]
-  /** Fork this generator under a name unique to the kind, so that removing one kind does not change the faults of the others. */
+  /**
+   * Fork this generator under a name unique to the kind, so that removing one kind does not change
+   * the faults of the others.
+   */
   readonly random: Random
   readonly at: number
   readonly ms: number
@@ -78,8 +97,10 @@ export const PAIR = { machinesMin: 2, machinesMax: 2 }
 export const NO_REPAIR: Repair = () => {}
 
 /**
- * Draws faults at random intervals. All are repaired at the end of the storm, except stalls, which end by themselves.
- * @param draw draws one occurrence. Its span covers the rest of the storm, and has a separate random generator.
+ * Draws faults at random intervals. All are repaired at the end of the storm, except stalls, which
+ * end by themselves.
+ * @param draw draws one occurrence. Its span covers the rest of the storm, and has a separate
+ *   random generator.
  */
 export function recurring(
   gap: Duration,
@@ -101,7 +122,10 @@ export function recurring(
   }
 }
 
-/** Defines a fault kind that hits one machine every 20 s on average. Its value in a fault list is the maximum duration. */
+/**
+ * Defines a fault kind that hits one machine every 20 s on average. Its value in a fault list is
+ * the maximum duration.
+ */
 export function lasting(kind: KindName, length: Duration, gap: Duration, usual: number): NamedKind {
   const draw = (span: KindSpan) => [{ kind, ...drawOne(span, span.faults[length]) }] as Schedule
   return {

@@ -1,6 +1,8 @@
-// Builds the fault settings of a run from a list such as `loss=0.1,burst=3s,partition=halves,pause`, or from a seed. Each kind has its own
-// random stream, so that removing one does not change the others. schedule-generator.ts turns the settings into a schedule. `swarm` (swarm
-// testing) omits half of the kinds, because many faults at once can hide problems that a few alone would show.
+// Builds the fault settings of a run from a list such as
+// `loss=0.1,burst=3s,partition=halves,pause`, or from a seed. Each kind has its own random stream,
+// so that removing one does not change the others. schedule-generator.ts turns the settings into a
+// schedule. `swarm` (swarm testing) omits half of the kinds, because many faults at once can hide
+// problems that a few alone would show.
 
 import { refuseUnknownOptions } from '../../../src/base/unknown-options.ts'
 import { UsageError } from '../../../src/errors.ts'
@@ -25,9 +27,10 @@ export const SCENARIO_FAULTS = 'everyday'
 export const FAULT_KINDS: readonly string[] = [...NAMED_KINDS.keys()]
 
 /**
- * Reads a list of faults with or without values, such as `loss=0.1,burst=3s,pause`. `none` is no fault, `swarm` a random
- * choice that tests Lyre, and `everyday` one that tests programs.
- * Later entries win, and `=0` removes a fault: `swarm,crash=0,loss=0.3`. Durations are `250ms`, `3s`, `1m`, `1h`.
+ * Reads a list of faults with or without values, such as `loss=0.1,burst=3s,pause`. `none` is no
+ * fault, `swarm` a random choice that tests Lyre, and `everyday` one that tests programs.
+ * Later entries win, and `=0` removes a fault: `swarm,crash=0,loss=0.3`. Durations are `250ms`,
+ * `3s`, `1m`, `1h`.
  * @throws UsageError if a name or a value is wrong.
  */
 export function readFaults(line: string, random: Random): Faults {

@@ -1,6 +1,8 @@
 // The names in a list of faults, and how the compiler checks them.
 
-/** All fault names. Plans, schedules and digests depend on this order, so add new kinds at the end. */
+/**
+ * All fault names. Plans, schedules and digests depend on this order, so add new kinds at the end.
+ */
 // biome-ignore format: one line for each name would hide the order.
 export const FAULT_NAMES = [
   'loss', 'burst', 'duplicate', 'reorder', 'damage', 'deaf', 'latency', 'bandwidth', 'window', 'split', 'stall', 'reset', 'partition',
@@ -8,7 +10,10 @@ export const FAULT_NAMES = [
   'brownout', 'blackout', 'sleep', 'clock', 'full', 'readonly', 'restore', 'clone', 'corrupt', 'mtu', 'breaks', 'slowsync', 'fetch',
 ] as const
 
-/** The unknown fault names in a string literal. Names that are only known at run time, or that are quoted, are not checked. */
+/**
+ * The unknown fault names in a string literal. Names that are only known at run time, or that are
+ * quoted, are not checked.
+ */
 export type UnknownFaults<List extends string> = List extends `${infer First},${infer Rest}`
   ? UnknownFaults<First> | UnknownFaults<Rest>
   : List extends `${infer Name}=${string}`
@@ -29,7 +34,9 @@ export type UnknownFaults<List extends string> = List extends `${infer First},${
             ? never
             : List
 
-/** The list itself if it is valid. Otherwise a message, which the compiler shows in its type error. */
+/**
+ * The list itself if it is valid. Otherwise a message, which the compiler shows in its type error.
+ */
 export type CheckedFaults<List extends string> = [UnknownFaults<List>] extends [never]
   ? List
   : `there is no fault ${UnknownFaults<List>}`

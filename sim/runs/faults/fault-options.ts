@@ -1,24 +1,32 @@
 // The options that say which faults a run has, and how often.
 
 /**
- * How a partition divides the machines. `halves`: in two halves. `coin`: at random. `isolate`: one machine from the others.
- * `bridge`: in halves with one machine that reaches both. `oneway`: in one direction only.
+ * How a partition divides the machines. `halves`: in two halves. `coin`: at random. `isolate`: one
+ * machine from the others. `bridge`: in halves with one machine that reaches both. `oneway`: in one
+ * direction only.
  */
 export type PartitionShape = 'halves' | 'coin' | 'isolate' | 'bridge' | 'oneway'
 
-/** How a node crashes. `power`: its machine loses power. `kill`: only the process ends, and the system closes its connections. */
+/**
+ * How a node crashes. `power`: its machine loses power. `kill`: only the process ends, and the
+ * system closes its connections.
+ */
 export type CrashKind = 'power' | 'kill'
 
 /**
- * What happens to a request of fetch(). `outage`: it reaches no server. `delay`: it and its answer are late. `503`: it gets that status,
- * and is not carried out. `lost`: it is carried out, but its answer is lost.
+ * What happens to a request of fetch(). `outage`: it reaches no server. `delay`: it and its answer
+ * are late. `503`: it gets that status, and is not carried out. `lost`: it is carried out, but its
+ * answer is lost.
  */
 export type FetchFault = 'outage' | 'delay' | '503' | 'lost'
 
 /** How an application reads a stream of events: with a delay after each, or not at all. */
 export type ReaderKind = 'slow' | 'never'
 
-/** The faults of a run, as plain JSON. 0 switches a fault off. Names with `Gap` are mean times between two faults. */
+/**
+ * The faults of a run, as plain JSON. 0 switches a fault off. Names with `Gap` are mean times
+ * between two faults.
+ */
 export interface Faults {
   /** Probability that a datagram is lost. */
   readonly loss: number
@@ -33,7 +41,10 @@ export interface Faults {
   readonly reorderMs: number
   /** Probability that a datagram has a wrong bit or is cut short. */
   readonly damage: number
-  /** Share of pairs of nodes between which broadcasts do not get through. Only one direction of each such pair fails. */
+  /**
+   * Share of pairs of nodes between which broadcasts do not get through. Only one direction of each
+   * such pair fails.
+   */
   readonly deaf: number
   readonly latencyMs: number
   readonly jitterMs: number
@@ -52,7 +63,10 @@ export interface Faults {
   readonly partitions: readonly PartitionShape[]
   readonly partitionMs: number
   readonly partitionGapMs: number
-  /** Time between swizzles: the links of some nodes break one by one, and come back in another order. */
+  /**
+   * Time between swizzles: the links of some nodes break one by one, and come back in another
+   * order.
+   */
   readonly swizzleGapMs: number
   /** Longest time for which a process is paused. */
   readonly pauseMs: number
@@ -71,7 +85,10 @@ export interface Faults {
   readonly driftPpm: number
   /** How many sockets a process may have. 0: no limit. */
   readonly descriptorsMax: number
-  /** Longest time for which datagrams to half of the machines are held back, as with WiFi power saving. */
+  /**
+   * Longest time for which datagrams to half of the machines are held back, as with WiFi power
+   * saving.
+   */
   readonly powerSaveMs: number
   /** Longest of the repeated short pauses of a quarter of the processes. */
   readonly stutterMs: number

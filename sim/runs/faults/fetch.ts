@@ -20,7 +20,8 @@ export const fetch: Kind<'fetch'> = {
   storm: recurring('fetchGapMs', ({ faults: { fetches }, machines, random, at }) => {
     if (fetches.length === 0) return []
     const ms = random.between(1_000, random.pick([5_000, 15_000, 40_000]))
-    // Shift the fault earlier, so that some runs have it from time 0, when programs fetch their settings.
+    // Shift the fault earlier, so that some runs have it from time 0, when programs fetch their
+    // settings.
     const from = Math.max(0, at - random.below(ms))
     return [{ kind: 'fetch', at: from, ms, machines, how: random.pick(fetches) }]
   }),

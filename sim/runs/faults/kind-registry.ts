@@ -1,4 +1,5 @@
-// All kinds of fault. Plans, schedules and digests depend on their order, so a new kind goes at the end.
+// All kinds of fault. Plans, schedules and digests depend on their order, so a new kind goes at the
+// end.
 
 import * as clocks from './clocks.ts'
 import * as disks from './disks.ts'

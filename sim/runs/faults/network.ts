@@ -205,7 +205,8 @@ export const reset: Kind<'reset'> = {
   },
   cause({ machines: [from = '', to = ''], afterBytes = 0 }, { simulation }) {
     simulation.reset(from, to, { afterBytes })
-    // The repair forces a reset that is still pending, so that it cannot happen during the recovery period.
+    // The repair forces a reset that is still pending, so that it cannot happen during the recovery
+    // period.
     return [afterBytes > 0 ? () => simulation.reset(from, to) : NO_REPAIR]
   },
   describe: ({ afterBytes }, { who }) =>

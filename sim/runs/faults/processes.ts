@@ -73,8 +73,8 @@ export const sameuuid: NamedKind = {
 }
 
 /**
- * A machine still receives, but its answers are held back, and then it loses power. This puts a crash between a request and its answer,
- * where a plain crash rarely falls.
+ * A machine still receives, but its answers are held back, and then it loses power. This puts a
+ * crash between a request and its answer, where a plain crash rarely falls.
  */
 export const brownout: NamedKind = {
   limits: { brownoutGapMs: USUAL_GAP },

@@ -1,5 +1,6 @@
-// The faults of a run as plain JSON. Each entry includes its repair, so every subset of a schedule is a schedule too.
-// schedule-generator.ts draws a schedule, fault-player.ts plays it, and schedule-shrinker.ts makes it smaller.
+// The faults of a run as plain JSON. Each entry includes its repair, so every subset of a schedule
+// is a schedule too. schedule-generator.ts draws a schedule, fault-player.ts plays it, and
+// schedule-shrinker.ts makes it smaller.
 
 import { UsageError } from '../../../src/errors.ts'
 import { describeInstant, phrasesOf } from './descriptions.ts'

@@ -22,18 +22,22 @@ export type ScheduledFault = {
       /** Whether the new node has the uuid of the old one. */
       readonly keepUuid?: boolean
       /**
-       * In a scenario: the crash waits for disk calls of its machine, and happens after this many. See scenarios/disk-triggered-crashes.ts.
+       * In a scenario: the crash waits for disk calls of its machine, and happens after this many.
+       * See scenarios/disk-triggered-crashes.ts.
        */
       readonly diskCalls?: number
-      /** `diskCalls` starts counting at a call that the machine has not made for at least this many milliseconds. Default: 0. */
+      /**
+       * `diskCalls` starts counting at a call that the machine has not made for at least this many
+       * milliseconds. Default: 0.
+       */
       readonly restedMs?: number
       /** For information only: the disk calls that preceded the crash. */
       readonly after?: string
     }
   | {
       /**
-       * `pause`: the processes are paused. `stutter`: one of many repeated pauses of the same processes. `sleep`: the whole machines are
-       * suspended, like closed laptops.
+       * `pause`: the processes are paused. `stutter`: one of many repeated pauses of the same
+       * processes. `sleep`: the whole machines are suspended, like closed laptops.
        */
       readonly kind: 'pause' | 'stutter' | 'sleep'
     }
@@ -94,12 +98,16 @@ export type ScheduledFault = {
       readonly kind: 'full' | 'readonly'
     }
   | {
-      /** The machines are switched off, and start again with their disks as they were at `backupAt`. */
+      /**
+       * The machines are switched off, and start again with their disks as they were at `backupAt`.
+       */
       readonly kind: 'restore'
       readonly backupAt: number
     }
   | {
-      /** The second machine is switched off, and starts again with a copy of the disk of the first. */
+      /**
+       * The second machine is switched off, and starts again with a copy of the disk of the first.
+       */
       readonly kind: 'clone'
     }
   | {
@@ -120,9 +128,9 @@ export type Schedule = readonly ScheduledFault[]
 export type FaultOf<Kind extends ScheduledFault['kind']> = ScheduledFault & { readonly kind: Kind }
 
 /**
- * Faults from which a program can be spared. `crash` covers `power` and `kill`. `pause` includes sleep. `disk` covers a full, read-only,
- * restored, cloned or damaged disk. `network` covers link faults specific to the program's machine. `fetch` covers all faults of its
- * fetch() requests.
+ * Faults from which a program can be spared. `crash` covers `power` and `kill`. `pause` includes
+ * sleep. `disk` covers a full, read-only, restored, cloned or damaged disk. `network` covers link
+ * faults specific to the program's machine. `fetch` covers all faults of its fetch() requests.
  */
 export type SparedFault =
   | 'crash'

@@ -1,4 +1,5 @@
-// The values of faults: their limits, parsing them from a list such as `loss=0.1,burst=3s`, and validating those from a file.
+// The values of faults: their limits, parsing them from a list such as `loss=0.1,burst=3s`, and
+// validating those from a file.
 
 import { UsageError } from '../../../src/errors.ts'
 

@@ -75,7 +75,9 @@ export class ActionLog {
     return entries.filter((entry) => shown.includes(entry)).map(actionOf)
   }
 
-  /** Evaluates checks. They may call a program's functions, but that is no action of the program. */
+  /**
+   * Evaluates checks. They may call a program's functions, but that is no action of the program.
+   */
   ignoring<Result>(check: () => Result): Result {
     this.#isIgnoring = true
     try {

@@ -1,4 +1,5 @@
-// The built-in modules of Node.js for a program file. If a module is not listed here, calling any of its functions fails the run.
+// The built-in modules of Node.js for a program file. If a module is not listed here, calling any
+// of its functions fails the run.
 
 import { createHash } from 'node:crypto'
 import { createRequire } from 'node:module'
@@ -18,7 +19,10 @@ type AnyFunction = (...args: unknown[]) => unknown
 const SERVERS = 'createServer|createSecureServer|Server'
 const ALL = /./
 
-/** The modules that only compute, or that virtual-globals.ts has made virtual. Includes their subpaths, such as `stream/web`. */
+/**
+ * The modules that only compute, or that virtual-globals.ts has made virtual. Includes their
+ * subpaths, such as `stream/web`.
+ */
 const HARMLESS: ReadonlySet<string> = new Set([
   ...['assert', 'async_hooks', 'buffer', 'constants', 'crypto', 'diagnostics_channel', 'events'],
   ...['path', 'punycode', 'querystring', 'readline', 'stream', 'string_decoder', 'timers', 'url'],
@@ -55,7 +59,10 @@ export interface BuiltinParts {
   requireFrom(path: string): unknown
 }
 
-/** Creates a built-in module, except node:fs and node:fs/promises. @param name with the prefix `node:`. */
+/**
+ * Creates a built-in module, except node:fs and node:fs/promises.
+ * @param name with the prefix `node:`.
+ */
 export function createBuiltin(name: string, machine: Machine, parts: BuiltinParts): unknown {
   if (name === 'node:process') return parts.process
   if (name === 'node:console') return parts.console
@@ -73,12 +80,16 @@ export function createBuiltin(name: string, machine: Machine, parts: BuiltinPart
   return isCalled ? copyOfFunction(name, real as AnyFunction) : withMembers(real, members)
 }
 
-/** Copies a module whose export is a function, so that properties which a program adds to it do not outlive the process. */
+/**
+ * Copies a module whose export is a function, so that properties which a program adds to it do not
+ * outlive the process.
+ */
 function copyOfFunction(name: string, real: AnyFunction): object {
   function forward(this: unknown, ...args: unknown[]): unknown {
     return new.target ? Reflect.construct(real, args, new.target) : real.apply(this, args)
   }
-  // Bind assert() instead of wrapping it, because its error message quotes the source of its direct caller.
+  // Bind assert() instead of wrapping it, because its error message quotes the source of its direct
+  // caller.
   const copy = name.startsWith('node:assert') ? real.bind(undefined) : forward
   const descriptors: PropertyDescriptorMap = Object.getOwnPropertyDescriptors(real)
   for (const descriptor of Object.values(descriptors)) {
@@ -92,7 +103,8 @@ function membersOf(name: string, machine: Machine, parts: BuiltinParts): object 
     case 'node:os':
       return systemOf(machine, parts.process)
 
-    // `promises` and `WebSocket` need explicit replacements, because they are getters, which refusingMembers() skips.
+    // `promises` and `WebSocket` need explicit replacements, because they are getters, which
+    // refusingMembers() skips.
     case 'node:dns':
       return {
         ...dnsSettingsOf(machine),

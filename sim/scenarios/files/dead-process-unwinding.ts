@@ -1,12 +1,15 @@
-// The simulator throws errors to unwind the stack of a dead process. A program that catches each error and retries would never yield,
-// and would keep the thread busy for ever.
+// The simulator throws errors to unwind the stack of a dead process. A program that catches each
+// error and retries would never yield, and would keep the thread busy for ever.
 
 import type { SourceMap, SourceMapping } from 'node:module'
 import { currentExecutionContext, type ExecutionContext } from '../execution-context.ts'
 
 /** esbuild prints the head of each catch block on a line of its own. */
 const CATCH = /^\s*\} catch\b.*\{$/
-/** A dead process that has been thrown more errors than this is in a retry loop. Ordinary `finally` blocks cause fewer. */
+/**
+ * A dead process that has been thrown more errors than this is in a retry loop. Ordinary `finally`
+ * blocks cause fewer.
+ */
 const THROWS_MAX = 100
 
 const throwCounts = new WeakMap<ExecutionContext, number>()
@@ -28,7 +31,10 @@ export function guardCatchBlocks(code: string, map: SourceMap, statement: string
   return code.split('\n').map(guard).join('\n')
 }
 
-/** Creates the error that unwinds a dead process. After THROWS_MAX errors, its promise catch() handlers are disabled to end the loop. */
+/**
+ * Creates the error that unwinds a dead process. After THROWS_MAX errors, its promise catch()
+ * handlers are disabled to end the loop.
+ */
 export function unwindingError(executionContext: ExecutionContext): Error {
   const count = (throwCounts.get(executionContext) ?? 0) + 1
   throwCounts.set(executionContext, count)

@@ -7,7 +7,10 @@ import { type Machine, refusing } from './process-interface.ts'
 
 const made = new WeakMap<Machine, object>()
 
-/** The functions that node:dns and node:dns/promises share. The simulated network has no name server. */
+/**
+ * The functions that node:dns and node:dns/promises share. The simulated network has no name
+ * server.
+ */
 export function dnsSettingsOf(machine: Machine): object {
   const settings = made.get(machine) ?? createSettings()
   made.set(machine, settings)

@@ -3,16 +3,24 @@
 import { currentExecutionContext, type ExecutionContext } from '../execution-context.ts'
 
 const addedBy = new WeakMap<ExecutionContext, object>()
-/** For each simulated global object, the accessors of the bundle's variables that shadow globals. */
+/**
+ * For each simulated global object, the accessors of the bundle's variables that shadow globals.
+ */
 const links = new WeakMap<object, object>()
-/** The globals of Node.js that a program can replace. Reading `localStorage` and the like prints a warning, so they are left out. */
+/**
+ * The globals of Node.js that a program can replace. Reading `localStorage` and the like prints a
+ * warning, so they are left out.
+ */
 const BUILT_IN: ReadonlySet<string> = new Set(
   Object.getOwnPropertyNames(globalThis).filter(
     (name) => !/^(undefined|NaN|Infinity|eval|require|\w+Storage)$/.test(name),
   ),
 )
 
-/** The Node.js globals that a bundle mentions. Each gets a local variable, so that overwriting it does not affect the simulator. */
+/**
+ * The Node.js globals that a bundle mentions. Each gets a local variable, so that overwriting it
+ * does not affect the simulator.
+ */
 export function builtInGlobalsIn(code: string): string[] {
   const names = [...new Set(code.match(/[\w$]+/g))].filter((name) => BUILT_IN.has(name))
   // Node.js loads some globals at their first use, which must not happen in a simulated process.

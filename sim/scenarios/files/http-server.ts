@@ -1,4 +1,5 @@
-// The servers of node:http in a program file, such as a health endpoint. They start and stop, but no request ever comes.
+// The servers of node:http in a program file, such as a health endpoint. They start and stop, but
+// no request ever comes.
 
 import type { RequestListener, Server } from 'node:http'
 import type { AddressInfo } from 'node:net'

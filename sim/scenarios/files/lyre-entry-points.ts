@@ -1,5 +1,6 @@
-// Lyre's entry points for a program file: functions that would use the real machine use the simulated one, or fail the run. This is
-// the only file of the simulator that imports the entry points, so that programs and their nodes use the same copy of Lyre.
+// Lyre's entry points for a program file: functions that would use the real machine use the
+// simulated one, or fail the run. This is the only file of the simulator that imports the entry
+// points, so that programs and their nodes use the same copy of Lyre.
 
 import type { Disk } from '../../../src/host/host.ts'
 import { startAsProgram } from '../../../src/host/system/signal-handling.ts'
@@ -49,7 +50,10 @@ export async function loadEntries(names: Iterable<string>): Promise<void> {
   }
 }
 
-/** An entry of Lyre. Each export of one that cannot be simulated, such as `lyre/web`, fails the run when it is called. */
+/**
+ * An entry of Lyre. Each export of one that cannot be simulated, such as `lyre/web`, fails the run
+ * when it is called.
+ */
 export function createEntry(name: string, machine: Machine, parts: EntryParts): object {
   const real = loaded.get(name)
   if (real === undefined) {

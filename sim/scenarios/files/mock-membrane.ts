@@ -1,5 +1,6 @@
-// A proxy membrane between a process and the mocks (replacements) from its scenario. Mocks outlive the process, so the membrane cuts both
-// directions when it ends: its `catch` blocks cannot call the mocks, and the mocks cannot call its callbacks.
+// A proxy membrane between a process and the mocks (replacements) from its scenario. Mocks outlive
+// the process, so the membrane cuts both directions when it ends: its `catch` blocks cannot call
+// the mocks, and the mocks cannot call its callbacks.
 
 import { types } from 'node:util'
 import { currentExecutionContext } from '../execution-context.ts'
@@ -8,16 +9,24 @@ import type { Machine } from './process-interface.ts'
 
 type AnyFunction = (...args: unknown[]) => unknown
 
-/** Wraps objects and functions that pass between one process and the scenario. Plain data passes unchanged. */
+/**
+ * Wraps objects and functions that pass between one process and the scenario. Plain data passes
+ * unchanged.
+ */
 export class Membrane {
   readonly #machine: Machine
   readonly #recorder: MockRecorder
   /** Maps each object of the scenario to its proxy in the process. `#outer` is the reverse map. */
   readonly #inner = new WeakMap<object, unknown>()
   readonly #outer = new WeakMap<object, unknown>()
-  /** The proxy that the scenario gets for each callback of the process, or for each object with callbacks. */
+  /**
+   * The proxy that the scenario gets for each callback of the process, or for each object with
+   * callbacks.
+   */
   readonly #guarded = new WeakMap<object, object>()
-  /** Instances of program classes that extend a mock. Their inherited members need the real object. */
+  /**
+   * Instances of program classes that extend a mock. Their inherited members need the real object.
+   */
   readonly #derived = new WeakSet<object>()
 
   constructor(machine: Machine) {
@@ -25,7 +34,10 @@ export class Membrane {
     this.#recorder = new MockRecorder(machine.executionContext)
   }
 
-  /** Wraps the exports of a replaced module. @param name its key in the option `modules`. */
+  /**
+   * Wraps the exports of a replaced module.
+   * @param name its key in the option `modules`.
+   */
   wrapModule(exports: object, name: string): unknown {
     this.#recorder.loaded(exports, name)
     return this.#wrap(exports)
@@ -85,7 +97,8 @@ export class Membrane {
     const machine = this.#machine
     const recorder = this.#recorder
     const out = (args: unknown[]) => args.map((arg) => this.#outward(arg))
-    // An instance of a subclass belongs to the program and has no proxy, so its inherited members get it as `this`.
+    // An instance of a subclass belongs to the program and has no proxy, so its inherited members
+    // get it as `this`.
     const selfOf = (receiver: unknown) => this.#outer.get(receiver as object) ?? receiver
     const traps: ProxyHandler<object> = {
       get: (target, key, receiver) => {
@@ -121,7 +134,10 @@ export class Membrane {
   }
 }
 
-/** True for functions, objects with methods, and their containers. False for buffers, dates etc.: Node.js rejects proxies of those. */
+/**
+ * True for functions, objects with methods, and their containers. False for buffers, dates etc.:
+ * Node.js rejects proxies of those.
+ */
 function hasBehaviour(value: unknown, seen = new Set<unknown>()): value is object {
   if (typeof value === 'function') return true
   if (typeof value !== 'object' || value === null || seen.has(value)) return false
@@ -138,14 +154,19 @@ function isPlain(object: object): boolean {
   return [Object.prototype, null].includes(Object.getPrototypeOf(object))
 }
 
-/** Returns an unfrozen copy, because a proxy must return the members of a frozen target unchanged. */
+/**
+ * Returns an unfrozen copy, because a proxy must return the members of a frozen target unchanged.
+ */
 function thawed(object: object): object {
   if (!Object.isFrozen(object)) return object
   if (Array.isArray(object)) return [...object]
   return isPlain(object) ? { ...object } : object
 }
 
-/** Whether a property is returned unwrapped. Built-in array and object methods are, so they run on the proxy and yield wrapped items. */
+/**
+ * Whether a property is returned unwrapped. Built-in array and object methods are, so they run on
+ * the proxy and yield wrapped items.
+ */
 function staysAsItIs(target: object, key: string | symbol, value: unknown): boolean {
   if (key === 'prototype' || key === 'constructor') return true
   if (value === Reflect.get(Array.prototype, key)) return true

@@ -38,7 +38,11 @@ export class MockRecorder {
     else this.#places.set(value as object, { owner, key: String(key) })
   }
 
-  /** Calls a mock. @param trap the running trap. @param args as the program has passed them. */
+  /**
+   * Calls a mock.
+   * @param trap the running trap.
+   * @param args as the program has passed them.
+   */
   call(trap: unknown, mock: object, args: readonly unknown[], act: () => unknown): unknown {
     if (!this.#unreported.has(mock)) this.#report(trap, this.#nameOf(mock), args)
     const result = act()

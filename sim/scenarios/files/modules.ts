@@ -35,11 +35,14 @@ export class Modules implements Omit<Loader, 'expose' | 'checkAlive' | 'refuseIm
   readonly #console: Console
   readonly #membrane: Membrane
   readonly #made = new Map<string, unknown>()
-  /** `require.cache`. It holds only JSON files, because the bundle caches the code modules itself. */
+  /**
+   * `require.cache`. It holds only JSON files, because the bundle caches the code modules itself.
+   */
   readonly #cache = new Proxy<Record<string, { readonly exports: unknown }>>(Object.create(null), {
     deleteProperty: (cache, key) => {
       const path = String(key)
-      // Allow deleting a package's entry, because packages delete their own entries without reloading themselves.
+      // Allow deleting a package's entry, because packages delete their own entries without
+      // reloading themselves.
       if (path.endsWith('.json') || isOfPackage(path)) return Reflect.deleteProperty(cache, key)
       const advice = `Only JSON files can be loaded again. ${REPLACE}`
       return this.#machine.refuse(`deletes ${path} from require.cache`, advice)
@@ -152,7 +155,10 @@ export class Modules implements Omit<Loader, 'expose' | 'checkAlive' | 'refuseIm
     throw notFound(name, 'MODULE_NOT_FOUND')
   }
 
-  /** Reads a JSON file from the simulated disk, and caches it. @param code the error code to use if the file is missing. */
+  /**
+   * Reads a JSON file from the simulated disk, and caches it.
+   * @param code the error code to use if the file is missing.
+   */
   #json(path: string, code: string): unknown {
     const known = this.#cache[path]
     if (known !== undefined) return known.exports

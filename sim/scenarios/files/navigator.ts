@@ -8,7 +8,8 @@ const MEMBERS: Readonly<Record<string, (machine: Machine) => unknown>> = {
   platform: () => 'Linux arm64',
   language: () => 'en-US',
   languages: () => ['en-US'],
-  // Refuse Web Locks, because the real ones would be shared by all machines and threads, and outlive a crash.
+  // Refuse Web Locks, because the real ones would be shared by all machines and threads, and
+  // outlive a crash.
   locks: (machine) => {
     const refuse = () => machine.refuse('uses navigator.locks', REPLACE)
     return { request: refuse, query: refuse }

@@ -17,7 +17,8 @@ export const FILE_OPTIONS = {
 } as const
 
 /**
- * The real path of a URL or of an absolute path. Test runners have their own URL class, so a URL is recognized by its `href`.
+ * The real path of a URL or of an absolute path. Test runners have their own URL class, so a URL is
+ * recognized by its `href`.
  * @returns undefined if the value is neither.
  * @throws UsageError if there is no such file.
  */
@@ -30,7 +31,10 @@ export function fileOf(given: unknown): string | undefined {
   throw new UsageError(`there is no file ${path}`)
 }
 
-/** The names of the modules that are replaced. @throws UsageError if the option is wrong. */
+/**
+ * The names of the modules that are replaced.
+ * @throws UsageError if the option is wrong.
+ */
 export function replacedOf({ modules = {} }: ProgramFileOptions): string[] {
   const example = "{ './hardware.mjs': { read: () => 20 } }"
   return entriesOf('modules', modules, example, (value) => Object(value) === value).map(
@@ -61,7 +65,10 @@ export function envOf({ env = {} }: ProgramFileOptions, copy: FileContext): Reco
   )
 }
 
-/** The paths with their contents. @throws UsageError if the option is wrong. */
+/**
+ * The paths with their contents.
+ * @throws UsageError if the option is wrong.
+ */
 export function filesOf(
   { files = {} }: ProgramFileOptions,
   copy: FileContext,

@@ -11,11 +11,20 @@ import { calledPackage } from '../stack-traces.ts'
 export interface Machine {
   readonly executionContext: ExecutionContext
   readonly host: Host
-  /** Fails the run because the process does something that cannot be simulated. @param what such as `uses fetch()`. */
+  /**
+   * Fails the run because the process does something that cannot be simulated.
+   * @param what such as `uses fetch()`.
+   */
   refuse(what: string, advice: string): never
-  /** Unwinds the stack of a process that has ended. @throws Error if it has ended. */
+  /**
+   * Unwinds the stack of a process that has ended.
+   * @throws Error if it has ended.
+   */
   checkAlive(): void
-  /** Ends the process, and unwinds its stack. @param readCode returns the exit code. It is read again after the `exit` listeners. */
+  /**
+   * Ends the process, and unwinds its stack.
+   * @param readCode returns the exit code. It is read again after the `exit` listeners.
+   */
   exit(readCode: () => number): never
   /** The program has set `process.exitCode`. */
   planExit(code: number): void
@@ -25,7 +34,11 @@ export interface Machine {
   run(act: () => void): void
   /** @param isOutput false for standard error. */
   print(text: string, isOutput: boolean): void
-  /** Creates a node. @param complete receives the options with the scenario's overrides, and returns the final options. */
+  /**
+   * Creates a node.
+   * @param complete receives the options with the scenario's overrides, and returns the final
+   *   options.
+   */
   createLyre(options: LyreOptions, complete?: (options: LyreOptions) => LyreOptions): Lyre
   /** The key that the scenario gives to this machine, or the path of its file. */
   networkKey(): NetworkKey | string
@@ -37,7 +50,10 @@ export const REPLACE = 'Replace the module that does this with the option `modul
 const HTTP_CLIENT = /^(request|get)\(\) of node:https?$/
 const USE_FETCH = `${REPLACE}. Or let it use fetch(), as axios does with adapter: 'fetch', and give program() the option \`fetch\``
 
-/** Rewrites the advice of an error to name the package that the program has imported or called, if one is on the stack. */
+/**
+ * Rewrites the advice of an error to name the package that the program has imported or called, if
+ * one is on the stack.
+ */
 export function namingPackage(advice: string): string {
   const name = calledPackage()
   return name === undefined
@@ -51,7 +67,9 @@ export const COMPILED_IMPORT = [
   `Write the import() into the file. ${REPLACE}`,
 ] as const
 
-/** A function or class that fails the run when it is used. Importing and extending it is allowed. */
+/**
+ * A function or class that fails the run when it is used. Importing and extending it is allowed.
+ */
 export function refusing(machine: Machine, name: string, prototype: unknown = {}): () => never {
   function refused(): never {
     return machine.refuse(`uses ${name}`, HTTP_CLIENT.test(name) ? USE_FETCH : REPLACE)
@@ -68,7 +86,10 @@ export function withMembers<Module extends object>(real: Module, members: object
   return Object.create(Object.getPrototypeOf(real), descriptors)
 }
 
-/** Stubs that fail the run, for the functions of a module. Getters may load other modules or warn, so they are not read. */
+/**
+ * Stubs that fail the run, for the functions of a module. Getters may load other modules or warn,
+ * so they are not read.
+ */
 export function refusingMembers(
   machine: Machine,
   name: string,

@@ -42,7 +42,10 @@ export interface Launch {
   readonly env: Readonly<Record<string, string>>
 }
 
-/** Creates the `process` object. @param more additional members, which depend on other modules of the simulated process. */
+/**
+ * Creates the `process` object.
+ * @param more additional members, which depend on other modules of the simulated process.
+ */
 export function createProcess(machine: Machine, launch: Launch, more: object): NodeJS.Process {
   const { pid } = machine.executionContext
   const { version, versions, release, features, config, nextTick, hrtime, uptime } = process
@@ -136,7 +139,10 @@ function figuresOf(machine: Machine): object {
   }
 }
 
-/** Creates `process.env`, which converts values to strings. Only its prototype is a proxy, because structuredClone() rejects proxies. */
+/**
+ * Creates `process.env`, which converts values to strings. Only its prototype is a proxy, because
+ * structuredClone() rejects proxies.
+ */
 function variablesOf(machine: Machine, { env }: Launch): object {
   const set = (_: object, name: string | symbol, first: unknown, all: object) => {
     const convert = (value: unknown) => {
@@ -167,7 +173,10 @@ function outputOf(machine: Machine, fd: 1 | 2): Writable {
   return Object.assign(new Writable({ write }), { fd, _isStdio: true })
 }
 
-/** A stub for `process.stdin` that fails the run only when it is read, because packages check `isTTY` when they are imported. */
+/**
+ * A stub for `process.stdin` that fails the run only when it is read, because packages check
+ * `isTTY` when they are imported.
+ */
 function inputOf(machine: Machine): object {
   const refuse = () => refuseInput(machine)
   const readers = ['on', 'once', 'addListener', 'read', 'resume', 'pipe', Symbol.asyncIterator]

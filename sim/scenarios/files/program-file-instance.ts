@@ -37,7 +37,10 @@ export class FileCopy implements ProgramFileCopy<unknown> {
   #current: ProgramProcess | undefined
   #last: ProgramProcess | undefined
 
-  /** Loads the code of these copies. Call it before they start. @throws UsageError if a file cannot be loaded. */
+  /**
+   * Loads the code of these copies. Call it before they start.
+   * @throws UsageError if a file cannot be loaded.
+   */
   static async load(copies: readonly FileCopy[]): Promise<void> {
     const bundles = await bundleAll(copies.map(({ settings }) => settings))
     await loadEntries(bundles.flatMap(({ modules }) => modules))
@@ -92,7 +95,10 @@ export class FileCopy implements ProgramFileCopy<unknown> {
     return current !== undefined
   }
 
-  /** The failure after the recovery period, if any: the program did not start, or has set an exit code and runs no node. */
+  /**
+   * The failure after the recovery period, if any: the program did not start, or has set an exit
+   * code and runs no node.
+   */
   checkEnd(): Broken | undefined {
     const { name, settings } = this
     const failure = { kind: 'error', program: name } as const
@@ -148,7 +154,10 @@ export class FileCopy implements ProgramFileCopy<unknown> {
     current.start()
   }
 
-  /** Kills the process, so its nodes send no goodbye. @returns a function that starts the next process. */
+  /**
+   * Kills the process, so its nodes send no goodbye.
+   * @returns a function that starts the next process.
+   */
   crash(by: CrashKind, kept?: KeptIdentity): Repair {
     const { simulation, outages } = this.#shared
     simulation.crash(this.lyre as Lyre, { by })
@@ -164,7 +173,10 @@ export class FileCopy implements ProgramFileCopy<unknown> {
     current?.end()
   }
 
-  /** Schedules a restart, as a service manager does. A start error at time 0 precedes all faults, so it is reported as wrong options. */
+  /**
+   * Schedules a restart, as a service manager does. A start error at time 0 precedes all faults, so
+   * it is reported as wrong options.
+   */
   #restart(startError: unknown): void {
     const { simulation, handlers } = this.#shared
     simulation.schedule(RESTART_MS, this.crash('kill'))

@@ -50,11 +50,17 @@ export interface ProcessSettings {
   readonly progress: StartCheck
   /** The list to which the process appends its lines of standard output. */
   readonly output: string[]
-  /** A placeholder node that never starts. Faults reach the process through it, even before the program has created a node. */
+  /**
+   * A placeholder node that never starts. Faults reach the process through it, even before the
+   * program has created a node.
+   */
   readonly anchor: Lyre
   /** The uuid and port that its first node takes over from the previous process. */
   readonly kept: { readonly uuid?: string | undefined; readonly port?: number | undefined }
-  /** Called when the process ends by itself. @param startError the error with which its node failed to start, if that is the cause. */
+  /**
+   * Called when the process ends by itself.
+   * @param startError the error with which its node failed to start, if that is the cause.
+   */
   ended(startError?: unknown): void
 }
 
@@ -116,12 +122,18 @@ export class ProgramProcess implements Machine {
     return this.#record.state === 'asleep'
   }
 
-  /** The error to report if the process has set an exit code and runs no node. Needed because simulated processes do not exit when idle. */
+  /**
+   * The error to report if the process has set an exit code and runs no node. Needed because
+   * simulated processes do not exit when idle.
+   */
   get pendingExitError(): Error | undefined {
     return this.nodes.some((node) => node.state === 'started') ? undefined : this.#plannedExit
   }
 
-  /** Runs the file. It begins in a later step of the simulation, so that even its first disk calls can trigger a crash. */
+  /**
+   * Runs the file. It begins in a later step of the simulation, so that even its first disk calls
+   * can trigger a crash.
+   */
   start(): void {
     this.executionContext.clock.defer(() => {
       this.#awaitLoad()
@@ -137,7 +149,8 @@ export class ProgramProcess implements Machine {
         },
       }
 
-      // If `start` were called as a method, stack traces would show its name for the top level of the program.
+      // If `start` were called as a method, stack traces would show its name for the top level of
+      // the program.
       const { start, isCommonJs } = this.#settings.bundle
       const run = () =>
         void start(loader, modules.globals).then(
@@ -192,7 +205,8 @@ export class ProgramProcess implements Machine {
     const error = code === 0 ? undefined : this.#exitError(code)
     this.#plannedExit = error
     if (code === 0) return
-    // Restart the program if it runs no node, and either its node failed to start or the exit code is in `restartOn`.
+    // Restart the program if it runs no node, and either its node failed to start or the exit code
+    // is in `restartOn`.
     const check = (): void => {
       const isAllowed = this.#restartsOn(code) && this.#plannedExit === error
       if (this.pendingExitError !== undefined && (isAllowed || this.#startError !== undefined)) {
@@ -279,7 +293,9 @@ export class ProgramProcess implements Machine {
     return this.#modules
   }
 
-  /** Evaluates options of the program. An error in them is reported as a mistake in the scenario. */
+  /**
+   * Evaluates options of the program. An error in them is reported as a mistake in the scenario.
+   */
   evaluateOptions<Result>(read: () => Result): Result {
     try {
       return this.executionContext.run(read)
@@ -291,7 +307,10 @@ export class ProgramProcess implements Machine {
     }
   }
 
-  /** Each copy has its own machine, so a node on loopback would find no peer, and checks would pass without testing anything. */
+  /**
+   * Each copy has its own machine, so a node on loopback would find no peer, and checks would pass
+   * without testing anything.
+   */
   #checkInterface(options: LyreOptions): void {
     const chosen = [options.interface ?? []].flat()
     const isLoopback = (name: unknown) => /^(127\.|localhost$|lo0?$|::1$)/.test(String(name))
@@ -303,7 +322,10 @@ export class ProgramProcess implements Machine {
     )
   }
 
-  /** Notes why a node does not start. A program that ends for this reason is started again, as by a service manager. */
+  /**
+   * Notes why a node does not start. A program that ends for this reason is started again, as by a
+   * service manager.
+   */
   #watchStarts(lyre: Lyre): void {
     const start = lyre.start.bind(lyre)
     const value: Lyre['start'] = async (...args) => {
@@ -353,7 +375,10 @@ export class ProgramProcess implements Machine {
     }
   }
 
-  /** Waits LOAD_MS for the top level. Waits again after a pause or during disk I/O, so that checks do not see a half-loaded program. */
+  /**
+   * Waits LOAD_MS for the top level. Waits again after a pause or during disk I/O, so that checks
+   * do not see a half-loaded program.
+   */
   #awaitLoad(): void {
     const { clock } = this.executionContext
     const lateAt = clock.now() + LOAD_MS + LATE_MS
@@ -365,7 +390,10 @@ export class ProgramProcess implements Machine {
     })
   }
 
-  /** Fails the run if the file does nothing, for example because it only exports a function. Such a file would pass every check. */
+  /**
+   * Fails the run if the file does nothing, for example because it only exports a function. Such a
+   * file would pass every check.
+   */
   #checkBusy(): void {
     if (this.#isBusy || this.#settings.restarts > 0) return
     const advice = 'Give program() the file that you run with `node`, and its `args` and `env`'

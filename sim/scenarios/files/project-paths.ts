@@ -1,10 +1,13 @@
-// The paths that a program sees. The folder of its project is `/`, so a run does not depend on where the project is.
+// The paths that a program sees. The folder of its project is `/`, so a run does not depend on
+// where the project is.
 
 import { existsSync, readFileSync } from 'node:fs'
 import { dirname, isAbsolute, join, posix, relative, sep } from 'node:path'
 
 const PACKAGES = '/node_modules/'
-/** The root of a workspace or of a repository has one of these, or `workspaces` in its package.json. */
+/**
+ * The root of a workspace or of a repository has one of these, or `workspaces` in its package.json.
+ */
 const ROOT_MARKER_FILES = ['.git', 'pnpm-workspace.yaml', 'lerna.json', 'rush.json']
 
 /** The folder with the nearest package.json above a file, or else the folder of the file. */
@@ -14,11 +17,20 @@ export class Project {
   readonly outsideFiles = new Set<string>()
   /** The folders outside of the project from whose `node_modules` the project loads packages. */
   readonly #owners = new Set<string>()
-  /** The project's ancestor folders, nearest first. Their files also appear under the simulated `/`, because `..` stops there. */
+  /**
+   * The project's ancestor folders, nearest first. Their files also appear under the simulated `/`,
+   * because `..` stops there.
+   */
   readonly #above: readonly string[]
-  /** How many folders of `#above` belong to the project's workspace or repository, or contain some of its code. */
+  /**
+   * How many folders of `#above` belong to the project's workspace or repository, or contain some
+   * of its code.
+   */
   #reach: number
-  /** For code outside of the project: maps the first segment of a simulated path to the real folder that `/` stands for. */
+  /**
+   * For code outside of the project: maps the first segment of a simulated path to the real folder
+   * that `/` stands for.
+   */
   readonly #neighbours = new Map<string, string>()
 
   /** @param folder overrides the folder that the program sees as `/`. */
@@ -56,7 +68,10 @@ export class Project {
     return leaves && existsSync(real) ? real : this.realPathOf(posix.resolve('/', given))
   }
 
-  /** Assigns a simulated path to a file outside of the project. @param fromProject a relative path that begins with `..`. */
+  /**
+   * Assigns a simulated path to a file outside of the project.
+   * @param fromProject a relative path that begins with `..`.
+   */
   #placeOutside(fromProject: string): string {
     const [climb = ''] = /^(\.\.\/)+/.exec(fromProject) ?? []
     const path = `/${fromProject.slice(climb.length)}`
@@ -78,7 +93,10 @@ function topOf(path: string): string {
   return path.split('/')[1] ?? ''
 }
 
-/** The ancestors of a folder, except the root, so that the real `/etc` and `/var` do not appear on a simulated machine. */
+/**
+ * The ancestors of a folder, except the root, so that the real `/etc` and `/var` do not appear on a
+ * simulated machine.
+ */
 function foldersAbove(folder: string): string[] {
   const parent = dirname(folder)
   return dirname(parent) === parent ? [] : [parent, ...foldersAbove(parent)]

@@ -1,4 +1,5 @@
-// Tracks whether a copy of a program file ever starts properly. A copy that never starts would pass every check vacuously.
+// Tracks whether a copy of a program file ever starts properly. A copy that never starts would pass
+// every check vacuously.
 
 import { describeError } from '../stack-traces.ts'
 
@@ -9,7 +10,10 @@ export class StartCheck {
   #isDue: boolean
   /** Why a node did not start, if none has started since. */
   #startError: unknown
-  /** The node start error that ended the last process, if any. Another node of that process may have started. */
+  /**
+   * The node start error that ended the last process, if any. Another node of that process may have
+   * started.
+   */
   #fatal: unknown
 
   constructor(needsNode: boolean) {
@@ -37,7 +41,10 @@ export class StartCheck {
     this.#fatal = undefined
   }
 
-  /** A process has ended by itself. @param startError why its node did not start, if that is the cause. */
+  /**
+   * A process has ended by itself.
+   * @param startError why its node did not start, if that is the cause.
+   */
   ended(startError: unknown): void {
     this.#fatal = startError
   }

@@ -47,7 +47,10 @@ export function hasClockFaults(faults: string): boolean {
   return last !== undefined && last !== 'clock=0'
 }
 
-/** Chooses the job of a seed. @returns undefined if the seed keeps its usual run. */
+/**
+ * Chooses the job of a seed.
+ * @returns undefined if the seed keeps its usual run.
+ */
 export function drawAim(jobs: readonly JobTimes[], run: Unaimed): Aim | undefined {
   const { seed, time, busyMs, mayFireEarly } = run
   const targets = jobs.flatMap((job) => {

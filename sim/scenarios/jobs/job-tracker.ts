@@ -27,7 +27,10 @@ export interface TimerRequest {
   readonly repeats?: boolean
   /** The job, if the timer is set again, as an interval is. */
   readonly job?: Job | undefined
-  /** Sets the real timer. @returns a function that cancels it. */
+  /**
+   * Sets the real timer.
+   * @returns a function that cancels it.
+   */
   start(fire: () => void): () => void
   fire(): void
 }
@@ -92,7 +95,10 @@ export class JobTracker {
     running.job.readings.add(reading)
   }
 
-  /** Lets the timers of a copy with this delay fire now. @returns whether it had any. */
+  /**
+   * Lets the timers of a copy with this delay fire now.
+   * @returns whether it had any.
+   */
   fireEarly(name: string, delayMs: number): boolean {
     let hasFired = false
     for (const { executionContext, pending, isDeadline } of this.jobs) {

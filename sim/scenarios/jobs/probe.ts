@@ -41,7 +41,10 @@ export interface ProbedRun {
   namesOf(program: string): string[]
   /** Lets virtual time pass. */
   pass(ms: number, isDone: () => boolean): Promise<void>
-  /** Evaluates the checks. @returns the name of what has failed since the last call. */
+  /**
+   * Evaluates the checks.
+   * @returns the name of what has failed since the last call.
+   */
   takeFailure(): string | undefined
   /** How often programs have printed, or called a replaced module. */
   effectCount(): number
@@ -186,7 +189,10 @@ function isEnough(job: Job, ticks: readonly Tick[], passedMs: number): boolean {
   return passedMs >= (isMonthly ? 32 : 8) * DAY_MS
 }
 
-/** Collects the values of the dates that code reads. @returns a function that ends this. */
+/**
+ * Collects the values of the dates that code reads.
+ * @returns a function that ends this.
+ */
 function watchDates(): () => Set<number> {
   const { getTime } = Date.prototype
   const dates = new Set<number>()

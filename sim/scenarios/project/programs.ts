@@ -43,7 +43,10 @@ export function installedAppOf({ app, exclude, mocks }: Project): InstalledApp {
   }
 }
 
-/** The real path of a program's file, or of its mock. @throws UsageError if it is missing. */
+/**
+ * The real path of a program's file, or of its mock.
+ * @throws UsageError if it is missing.
+ */
 export function mainFileOf({ folder, mocks }: InstalledApp, { command }: ProjectProgram): string {
   const file = builtPath(join(folder, command[0] as string))
   return new Map(mocks).get(file) ?? file

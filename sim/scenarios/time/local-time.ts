@@ -1,4 +1,5 @@
-// Gives `Date` and `Intl` the time zone of the current execution context. `TZ` cannot do that, because all threads of Node.js share it.
+// Gives `Date` and `Intl` the time zone of the current execution context. `TZ` cannot do that,
+// because all threads of Node.js share it.
 
 import { currentExecutionContext } from '../execution-context.ts'
 import type { ClockReading } from '../jobs/job.ts'
@@ -39,7 +40,9 @@ export function noteReading(reading: ClockReading): void {
   executionContext?.handlers.jobs.noteReading(executionContext, reading)
 }
 
-/** Converts a local time in the arguments of `new Date()` to a timestamp, using the virtual zone. */
+/**
+ * Converts a local time in the arguments of `new Date()` to a timestamp, using the virtual zone.
+ */
 export function withoutLocalTime(args: unknown[]): unknown[] {
   const [first] = args
   const zone = args.length > 1 || typeof first === 'string' ? virtualZone() : undefined
@@ -108,7 +111,10 @@ function localOf(zone: TimeZone, date: Date): Date {
   return new Date(zone.toLocal(Date.prototype.getTime.call(date)))
 }
 
-/** Adds the virtual zone as the default `timeZone` to the arguments `(locales, options)` of an Intl call. */
+/**
+ * Adds the virtual zone as the default `timeZone` to the arguments `(locales, options)` of an Intl
+ * call.
+ */
 function withZone(args: unknown[]): unknown[] {
   const [locales, options = {}] = args as [unknown, Intl.DateTimeFormatOptions?]
   const zone = options?.timeZone === undefined ? virtualZone() : undefined

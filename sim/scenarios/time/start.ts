@@ -13,7 +13,10 @@ import { REAL_ZONE, TimeZone } from './zone.ts'
 export type ScenarioTime =
   | 'random'
   | {
-      /** A time such as `2026-03-29T01:59`, which is in `zone` unless it has an offset. Default: `random`, the seed picks it. */
+      /**
+       * A time such as `2026-03-29T01:59`, which is in `zone` unless it has an offset. Default:
+       * `random`, the seed picks it.
+       */
       readonly start?: string | undefined
       /** The time zone of all machines, such as `Europe/Berlin`. Default: `UTC`. */
       readonly zone?: string | undefined
@@ -23,22 +26,35 @@ export type ScenarioTime =
 export interface RunTime {
   /** In ISO 8601, as UTC. */
   readonly start: string
-  /** The time zone's name. Missing if the machines use the simulator's own zone and it has no IANA name. */
+  /**
+   * The time zone's name. Missing if the machines use the simulator's own zone and it has no IANA
+   * name.
+   */
   readonly zone?: string
 }
 
-/** A random start falls within this many days after the default start. The range includes a leap year. */
+/**
+ * A random start falls within this many days after the default start. The range includes a leap
+ * year.
+ */
 const DAY_COUNT = 3 * 365
-/** Seeds cycle through this many time slots in drawMoment(). Purely random times would miss a given hour in 1 of 8 sweeps of 50 seeds. */
+/**
+ * Seeds cycle through this many time slots in drawMoment(). Purely random times would miss a given
+ * hour in 1 of 8 sweeps of 50 seeds.
+ */
 const CYCLE = 32
 /** Coprime to CYCLE, so that each slot is reached, and even a few seeds are spread over the day. */
 const STRIDE = 13
-/** The margin around the moment of interest (such as a full hour). A program needs about this long to start, or to notice the moment. */
+/**
+ * The margin around the moment of interest (such as a full hour). A program needs about this long
+ * to start, or to notice the moment.
+ */
 export const MARGIN_MS = 1_500
 
 /**
  * Draws the time of a run.
- * @param busyMs the moment of interest, such as a full hour, comes within this time after the start.
+ * @param busyMs the moment of interest, such as a full hour, comes within this time after the
+ *   start.
  * @throws UsageError if the option is wrong.
  */
 export function planTime(option: ScenarioTime | undefined, seed: number, busyMs: number): RunTime {
@@ -63,8 +79,9 @@ export function planTime(option: ScenarioTime | undefined, seed: number, busyMs:
 }
 
 /**
- * Removes the faults that would make a scheduler miss the moment of interest (such as a full hour), because each moment occurs only once
- * per cycle of seeds. Every second cycle keeps these faults, because programs also have to survive a missed job.
+ * Removes the faults that would make a scheduler miss the moment of interest (such as a full hour),
+ * because each moment occurs only once per cycle of seeds. Every second cycle keeps these faults,
+ * because programs also have to survive a missed job.
  */
 export function spareMoment(
   schedule: Schedule,
@@ -107,7 +124,10 @@ export function spareSpan(schedule: Schedule, fromAt: number, toAt: number): Sch
     .sort((one, other) => one.at - other.at)
 }
 
-/** Converts the time of a plan to a start timestamp and a zone. @throws UsageError if the time is wrong. */
+/**
+ * Converts the time of a plan to a start timestamp and a zone.
+ * @throws UsageError if the time is wrong.
+ */
 export function readTime(time: RunTime | undefined): {
   startMs: number
   zone: TimeZone | undefined
@@ -129,7 +149,10 @@ export function leadOf(seed: number, busyMs: number): number {
   return Math.round((busyMs * new Random(seed).fork('lead').between(15, 60)) / 100)
 }
 
-/** Draws the moment of interest: a full hour, the end of a month or year, a daylight saving change, or some other time. */
+/**
+ * Draws the moment of interest: a full hour, the end of a month or year, a daylight saving change,
+ * or some other time.
+ */
 function drawMoment(seed: number, zone: TimeZone, random: Random): number {
   const slot = ((seed % CYCLE) * STRIDE) % CYCLE
   const dayMs = EPOCH_MS + random.between(1, DAY_COUNT) * DAY_MS

@@ -1,4 +1,5 @@
-// Converts between instants and the local time of a zone. A local time is a number whose UTC fields are those of the wall clock.
+// Converts between instants and the local time of a zone. A local time is a number whose UTC fields
+// are those of the wall clock.
 
 import { DAY_MS, MINUTE_MS } from '../../runs/faults/value-ranges.ts'
 
@@ -13,7 +14,10 @@ const zones = new Map<string, TimeZone>()
 export class TimeZone {
   readonly name: string
   readonly #offsets: Intl.DateTimeFormat
-  /** Caches the last lookup, because Intl takes microseconds and programs ask about the same time repeatedly. */
+  /**
+   * Caches the last lookup, because Intl takes microseconds and programs ask about the same time
+   * repeatedly.
+   */
   #last = { quarter: Number.NaN, offsetMs: 0 }
 
   /** @returns undefined if Intl does not know the name. It knows no rules such as `CET-1CEST`. */
@@ -47,7 +51,10 @@ export class TimeZone {
     return ms + this.offsetMs(ms)
   }
 
-  /** Converts a local time to an instant. As in JavaScript, a repeated or skipped local time uses the offset from before the change. */
+  /**
+   * Converts a local time to an instant. As in JavaScript, a repeated or skipped local time uses
+   * the offset from before the change.
+   */
   fromLocal(localMs: number): number {
     const early = localMs - this.offsetMs(localMs - DAY_MS)
     const late = localMs - this.offsetMs(localMs + DAY_MS)

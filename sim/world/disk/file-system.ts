@@ -1,4 +1,5 @@
-// The disk of a machine as one process sees it: calls take time, wait while the process is paused, and end with it.
+// The disk of a machine as one process sees it: calls take time, wait while the process is paused,
+// and end with it.
 
 import { bytesToUuid } from '../../../protocol/base/bytes.ts'
 import type { FileCalls, FileSystem } from '../../../src/host/disk/file-system.ts'
@@ -40,7 +41,8 @@ export function createFileSystem(process: Process): SimulatedFileSystem {
 
   const call = (name: keyof FileCalls, ...args: unknown[]): never => {
     try {
-      // Fail the calls of a crashed process, because its synchronous code keeps running after the crash.
+      // Fail the calls of a crashed process, because its synchronous code keeps running after the
+      // crash.
       if (process.state === 'crashed') throw new DiskError('EIO')
       return Reflect.apply(calls[name], calls, args) as never
     } catch (error) {
@@ -86,7 +88,8 @@ export function createFileSystem(process: Process): SimulatedFileSystem {
           })
         })
       } catch (error) {
-        // Makes the stack trace show the functions that await the call, not the loop of the simulation.
+        // Makes the stack trace show the functions that await the call, not the loop of the
+        // simulation.
         Error.captureStackTrace?.(error as Error)
         throw error
       }

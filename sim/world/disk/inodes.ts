@@ -1,4 +1,5 @@
-// What a simulated disk holds: files, folders and links. A file remembers how to undo the changes that are not synced.
+// What a simulated disk holds: files, folders and links. A file remembers how to undo the changes
+// that are not synced.
 
 import { extended } from '../../../src/host/disk/blocking-calls.ts'
 import type { Random } from '../random.ts'
@@ -37,7 +38,10 @@ abstract class Inode {
 export class FolderEntry extends Inode {
   readonly entries = new Map<string, Entry>()
 
-  /** Links an entry under a name, or unlinks the name. @returns the entry that had the name before. */
+  /**
+   * Links an entry under a name, or unlinks the name.
+   * @returns the entry that had the name before.
+   */
   set(name: string, entry: Entry | undefined): Entry | undefined {
     const before = this.entries.get(name)
     if (before !== undefined) before.nlink--
@@ -99,7 +103,10 @@ export class FileEntry extends Inode {
     this.#resize(size)
   }
 
-  /** Saves the metadata, so that a power cut can undo its change. Call this before changing the mode or the mtime. */
+  /**
+   * Saves the metadata, so that a power cut can undo its change. Call this before changing the mode
+   * or the mtime.
+   */
   touch(atUs: number): void {
     this.#remember(atUs, 0, 0, NOTHING)
   }
@@ -109,7 +116,10 @@ export class FileEntry extends Inode {
     this.#unsynced = this.#unsynced.filter(({ atUs }) => atUs > untilUs)
   }
 
-  /** Simulates a power cut: keeps a random prefix of the unsynced changes, and undoes the rest. The last kept change may be torn. */
+  /**
+   * Simulates a power cut: keeps a random prefix of the unsynced changes, and undoes the rest. The
+   * last kept change may be torn.
+   */
   cutPower(random: Random): void {
     const changes = this.#unsynced
     this.#unsynced = []
@@ -123,7 +133,10 @@ export class FileEntry extends Inode {
     this.#loseSectors(changes, random)
   }
 
-  /** Torn write: a write that extended the file is cut at a random byte. The file may keep its full size, with zeros for the rest. */
+  /**
+   * Torn write: a write that extended the file is cut at a random byte. The file may keep its full
+   * size, with zeros for the rest.
+   */
   #tearEnd({ offset, count, size }: Change, random: Random): void {
     const from = Math.max(offset, size)
     if (from >= offset + count) return
@@ -132,7 +145,10 @@ export class FileEntry extends Inode {
     else this.#resize(end)
   }
 
-  /** Reverts random overwritten sectors. Disks write sectors in any order, so an earlier write can be lost while later ones survive. */
+  /**
+   * Reverts random overwritten sectors. Disks write sectors in any order, so an earlier write can
+   * be lost while later ones survive.
+   */
   #loseSectors(changes: readonly Change[], random: Random): void {
     const lost = new Map<number, boolean>()
     for (const { offset, count, old } of [...changes].reverse()) {

@@ -1,5 +1,5 @@
-// The unsynced changes of folders: new names, renames and removals. Each is atomic. Changes of one folder reach the disk in order, and
-// those of unrelated folders in any order.
+// The unsynced changes of folders: new names, renames and removals. Each is atomic. Changes of one
+// folder reach the disk in order, and those of unrelated folders in any order.
 
 import type { Random } from '../random.ts'
 import { type Entry, FolderEntry, type Place } from './inodes.ts'
@@ -18,7 +18,10 @@ interface Change {
 export class Journal {
   #changes: Change[] = []
 
-  /** Changes directory entries atomically. @param also an extra folder whose changes must stay ordered with this change. */
+  /**
+   * Changes directory entries atomically.
+   * @param also an extra folder whose changes must stay ordered with this change.
+   */
   change(namings: readonly Naming[], atUs: number, also?: FolderEntry): void {
     const undo = namings.map(
       ([place, entry]): Naming => [place, place.folder.set(place.name, entry)],
@@ -28,7 +31,10 @@ export class Journal {
     this.#changes.push({ atUs, undo, folders })
   }
 
-  /** Makes the changes of a folder up to this time durable, with all changes they depend on, such as the creation of the folder. */
+  /**
+   * Makes the changes of a folder up to this time durable, with all changes they depend on, such as
+   * the creation of the folder.
+   */
   sync(folder: FolderEntry, untilUs: number): void {
     const needed = new Set([folder])
     const isLeft = (change: Change) => change.atUs > untilUs || !spread(change, needed)
@@ -57,7 +63,10 @@ export class Journal {
   }
 }
 
-/** If a change touches any folder in `among`, adds all folders of the change to `among`. @returns whether it touched one. */
+/**
+ * If a change touches any folder in `among`, adds all folders of the change to `among`.
+ * @returns whether it touched one.
+ */
 function spread({ folders }: Change, among: Set<FolderEntry>): boolean {
   if (!folders.some((folder) => among.has(folder))) return false
   for (const folder of folders) among.add(folder)

@@ -1,4 +1,5 @@
-// Paths on a simulated disk, which are those of Linux. The working folder of each process is the root.
+// Paths on a simulated disk, which are those of Linux. The working folder of each process is the
+// root.
 
 import type { DiskPaths } from '../../../src/host/host.ts'
 import { type Entry, FolderEntry, LinkEntry, type Place } from './inodes.ts'

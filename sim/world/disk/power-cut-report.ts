@@ -1,4 +1,5 @@
-// Compares a disk before and after a power cut, and says what each file has lost. cutPower() in inodes.ts and journal.ts decides that.
+// Compares a disk before and after a power cut, and says what each file has lost. cutPower() in
+// inodes.ts and journal.ts decides that.
 
 import { type Entry, type FileEntry, FolderEntry } from './inodes.ts'
 
@@ -6,7 +7,10 @@ import { type Entry, type FileEntry, FolderEntry } from './inodes.ts'
 export interface FileLoss {
   /** Its absolute path before the power cut. */
   readonly path: string
-  /** The rest of a sentence that begins with the path: `was gone, because its folder was not synced`. */
+  /**
+   * The rest of a sentence that begins with the path:
+   * `was gone, because its folder was not synced`.
+   */
   readonly text: string
 }
 
@@ -77,7 +81,10 @@ function countBytes(count: number): string {
   return `${count} byte${count === 1 ? '' : 's'}`
 }
 
-/** The files and symbolic links below a folder. Breadth first, so that the program's files come before Lyre's, which lie deeper. */
+/**
+ * The files and symbolic links below a folder. Breadth first, so that the program's files come
+ * before Lyre's, which lie deeper.
+ */
 function* pathsIn(root: FolderEntry): Iterable<[string, Entry]> {
   const folders: [string, FolderEntry][] = [['', root]]
   for (const [path, folder] of folders) {

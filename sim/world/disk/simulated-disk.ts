@@ -17,7 +17,10 @@ export interface DiskSnapshot {
 
 const contents = new WeakMap<DiskSnapshot, (onto: Volume) => void>()
 
-/** The disk of a simulated machine. Its functions take no virtual time, and also work while the machine is off or the disk fails. */
+/**
+ * The disk of a simulated machine. Its functions take no virtual time, and also work while the
+ * machine is off or the disk fails.
+ */
 export class SimulatedDisk {
   readonly #volume: Volume
   readonly #record: (change: string) => void
@@ -28,7 +31,10 @@ export class SimulatedDisk {
     this.#record = record
   }
 
-  /** Whether files cannot grow, and folders and symbolic links cannot be created: `ENOSPC`. Default: false. */
+  /**
+   * Whether files cannot grow, and folders and symbolic links cannot be created: `ENOSPC`. Default:
+   * false.
+   */
   get isFull(): boolean {
     return this.#volume.condition.isFull
   }
@@ -52,7 +58,10 @@ export class SimulatedDisk {
     this.#switch('isBroken', value)
   }
 
-  /** How many bytes all files together may have. A write beyond that is cut and fails: `ENOSPC`. Default: Infinity. */
+  /**
+   * How many bytes all files together may have. A write beyond that is cut and fails: `ENOSPC`.
+   * Default: Infinity.
+   */
   get bytesMax(): number {
     return this.#volume.condition.bytesMax
   }
@@ -69,7 +78,10 @@ export class SimulatedDisk {
     return [...filesIn(this.#volume.root)].map(([path]) => path)
   }
 
-  /** What a program would read now, whether synced or not. @returns undefined if there is no such file. */
+  /**
+   * What a program would read now, whether synced or not.
+   * @returns undefined if there is no such file.
+   */
   readFile(path: string): Uint8Array | undefined
   readFile(path: string, encoding: DiskEncoding): string | undefined
   readFile(path: string, encoding?: DiskEncoding): Uint8Array | string | undefined {
@@ -97,8 +109,8 @@ export class SimulatedDisk {
   }
 
   /**
-   * Replaces the contents of this disk. A snapshot of another machine makes it a clone. Files that are open keep their old content, so
-   * crash or stop the programs of the machine first.
+   * Replaces the contents of this disk. A snapshot of another machine makes it a clone. Files that
+   * are open keep their old content, so crash or stop the programs of the machine first.
    * @throws UsageError if it is no result of snapshot().
    */
   restore(snapshot: DiskSnapshot): void {
@@ -109,7 +121,8 @@ export class SimulatedDisk {
   }
 
   /**
-   * Changes one byte of a file, as a worn SD card does. The seed chooses the byte. Size and timestamps stay.
+   * Changes one byte of a file, as a worn SD card does. The seed chooses the byte. Size and
+   * timestamps stay.
    * @param path default: any file that is not empty.
    * @returns where the byte is. Undefined if the disk has no such file.
    * @throws UsageError if the file at `path` is absent or empty.

@@ -1,4 +1,5 @@
-// The system calls of one process on a simulated disk, with the rules and error codes of Linux. One user owns all files, and is not root.
+// The system calls of one process on a simulated disk, with the rules and error codes of Linux. One
+// user owns all files, and is not root.
 
 import { type FileCalls, meaningOf, type Opening } from '../../../src/host/disk/file-system.ts'
 import type { DiskStats } from '../../../src/host/host.ts'
@@ -80,7 +81,10 @@ export class SimulatedCalls implements FileCalls {
     this.#volume.truncate(entry as FileEntry, bytes)
   }
 
-  /** Syncs a file or folder. @param beganAtUs when the call began. Later changes stay unsynced. */
+  /**
+   * Syncs a file or folder.
+   * @param beganAtUs when the call began. Later changes stay unsynced.
+   */
   fsync(file: number, beganAtUs = Number.POSITIVE_INFINITY): void {
     this.#volume.sync(this.#descriptor(file).entry, beganAtUs)
   }

@@ -1,4 +1,5 @@
-// The disk of one machine: its entries, their unsynced changes, and its faults. system-calls.ts has the rules of each system call.
+// The disk of one machine: its entries, their unsynced changes, and its faults. system-calls.ts has
+// the rules of each system call.
 
 import type { VirtualClock } from '../clock.ts'
 import type { MachineClock } from '../machine-settings-and-clock.ts'
@@ -8,7 +9,10 @@ import { Journal, type Naming } from './journal.ts'
 import { DiskError } from './paths.ts'
 import { type FileLoss, watchLosses } from './power-cut-report.ts'
 
-/** Changes become durable after this time even without fsync. Linux writes them back within 35 seconds. */
+/**
+ * Changes become durable after this time even without fsync. Linux writes them back within 35
+ * seconds.
+ */
 const WRITE_BACK_US = 60_000_000
 const BLOCK_BYTES = 4_096
 /** The maximum file size. It is limited because simulated files are kept in memory. */
@@ -49,7 +53,10 @@ export class Volume {
     this.root.nlink = 1
   }
 
-  /** The wall-clock time of its machine. It includes microseconds, so that changes in quick succession get different timestamps. */
+  /**
+   * The wall-clock time of its machine. It includes microseconds, so that changes in quick
+   * succession get different timestamps.
+   */
   get date(): number {
     const { nowUs } = this.#clock
     return this.#machineClock.wallMs(nowUs - (nowUs % 1_000)) + (nowUs % 1_000) / 1_000
@@ -81,12 +88,16 @@ export class Volume {
     return Math.max(0, Math.round(free))
   }
 
-  /** Writes as many bytes as fit on the disk. @returns how many were written. */
+  /**
+   * Writes as many bytes as fit on the disk.
+   * @returns how many were written.
+   */
   write(file: FileEntry, offset: number, bytes: Uint8Array): number {
     this.checkWritable()
     if (offset + bytes.length > FILE_BYTES_MAX) throw new DiskError('EFBIG')
     let endMax = file.size + this.freeBytes
-    // On a full disk, a write that needs another block is cut off at the end of the file's last block.
+    // On a full disk, a write that needs another block is cut off at the end of the file's last
+    // block.
     const blockEnd = Math.ceil(file.size / BLOCK_BYTES) * BLOCK_BYTES
     if (this.condition.isFull && offset + bytes.length > blockEnd) endMax = blockEnd
     const count = Math.min(bytes.length, endMax - offset)
@@ -148,7 +159,9 @@ export class Volume {
     return losses()
   }
 
-  /** Copies all entries, and returns a function that replaces the contents of a disk with that copy. */
+  /**
+   * Copies all entries, and returns a function that replaces the contents of a disk with that copy.
+   */
   snapshot(): (onto: Volume) => void {
     const root = copyOf(this.root)
     const inodeCount = this.#inodeCount

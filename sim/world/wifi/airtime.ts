@@ -3,12 +3,16 @@
 const PURPOSES = ['accessPoint', 'beacons', 'datagrams', 'heartbeats', 'messages'] as const
 
 /**
- * What airtime is used for. `accessPoint`: its own beacons. `beacons`: those of nodes. `datagrams`: all other UDP. `heartbeats`:
- * pings and their answers. `messages`: all other TCP, and heartbeats that are encrypted.
+ * What airtime is used for. `accessPoint`: its own beacons. `beacons`: those of nodes. `datagrams`:
+ * all other UDP. `heartbeats`: pings and their answers. `messages`: all other TCP, and heartbeats
+ * that are encrypted.
  */
 export type AirtimePurpose = 'accessPoint' | 'beacons' | 'datagrams' | 'heartbeats' | 'messages'
 
-/** A share of the time, from 0 to 1. It includes the gaps between frames, so 1 means a saturated channel. */
+/**
+ * A share of the time, from 0 to 1. It includes the gaps between frames, so 1 means a saturated
+ * channel.
+ */
 export interface AirtimeShare {
   /** The share of the whole measurement. */
   readonly mean: number
@@ -27,8 +31,8 @@ export interface Airtime extends AirtimeShare {
   /** Packets that found their queue full. */
   readonly droppedPackets: number
   /**
-   * The airtime by the name of the sending node, or of the machine for createHost(). It includes forwarding by the access point, and TCP
-   * ACKs.
+   * The airtime by the name of the sending node, or of the machine for createHost(). It includes
+   * forwarding by the access point, and TCP ACKs.
    */
   readonly byNode: Readonly<Record<string, AirtimeShare>>
   /** The same airtime by its purpose. */

@@ -1,14 +1,21 @@
-// The mean cost of contention for the WiFi channel, per successful frame. The formulas are those of Bianchi, IEEE JSAC 18(3), 2000. They
-// use no functions of Math, because engines may round these differently.
+// The mean cost of contention for the WiFi channel, per successful frame. The formulas are those of
+// Bianchi, IEEE JSAC 18(3), 2000. They use no functions of Math, because engines may round these
+// differently.
 
-/** The contention window: a sender backs off for fewer slots than this before a frame. Each collision doubles it, up to six times. */
+/**
+ * The contention window: a sender backs off for fewer slots than this before a frame. Each
+ * collision doubles it, up to six times.
+ */
 const WINDOW_SLOTS = 16
 const DOUBLINGS_MAX = 6
 const BISECTIONS = 40
 
 /** The mean cost of one frame that gets through. */
 export interface Contention {
-  /** Idle backoff slots. All senders count them down at the same time, so a lone sender has the most: 7.5. */
+  /**
+   * Idle backoff slots. All senders count them down at the same time, so a lone sender has the
+   * most: 7.5.
+   */
   readonly idleSlots: number
   /** Attempts in which several senders began in the same slot. */
   readonly collisions: number
@@ -22,7 +29,10 @@ export function contentionOf(senders: number): Contention {
   return known[senders]
 }
 
-/** Solves by bisection for the probability that a sender transmits in a slot. It is a fixed point: collisions lower the attempt rate. */
+/**
+ * Solves by bisection for the probability that a sender transmits in a slot. It is a fixed point:
+ * collisions lower the attempt rate.
+ */
 function solve(senders: number): Contention {
   let low = 0
   let high = 1

@@ -72,7 +72,10 @@ export function frameUs(bytes: number, rateMbps: number, preambleUs = OFDM_PREAM
   return preambleUs + SYMBOL_US * Math.ceil((SERVICE_BITS + 8 * bytes) / (SYMBOL_US * rateMbps))
 }
 
-/** The duration of a frame's ACK. It is sent at the highest rate that all stations support, up to the frame's own rate. */
+/**
+ * The duration of a frame's ACK. It is sent at the highest rate that all stations support, up to
+ * the frame's own rate.
+ */
 export function ackUs(packetCount: number, rateMbps: number): number {
   const common = rateMbps >= 24 ? 24 : rateMbps >= 12 ? 12 : 6
   const bytes = packetCount > 1 ? BLOCK_ACK_BYTES : ACK_BYTES

@@ -5,17 +5,26 @@ import { UsageError } from '../../../src/errors.ts'
 
 /** The settings of an access point. All have defaults. */
 export interface WifiSettings {
-  /** `g`: 802.11g with 54 Mb/s. `n`: 802.11n with 65 Mb/s, which sends several packets in one frame. Default: `n`. */
+  /**
+   * `g`: 802.11g with 54 Mb/s. `n`: 802.11n with 65 Mb/s, which sends several packets in one frame.
+   * Default: `n`.
+   */
   readonly standard: 'g' | 'n'
   /** The rate of broadcasts: 1, 2, 5.5, 6, 9, 11, 12, 18, 24, 36, 48 or 54. Default: 1. */
   readonly basicRateMbps: number
   /** Probability that a station misses a broadcast, 0 to 1. Default: 0. */
   readonly broadcastLoss: number
-  /** While any station saves power, broadcasts are sent only at this interval in milliseconds, 1 to 60,000. Default: 205. */
+  /**
+   * While any station saves power, broadcasts are sent only at this interval in milliseconds, 1 to
+   * 60,000. Default: 205.
+   */
   readonly dtimMs: number
   /** Whether the access point drops all packets between its stations. Default: false. */
   readonly isolation: boolean
-  /** Most bytes of a frame with several packets on 802.11n, 0 to 65,535. With 0, each packet has its own frame. Default: 65,535. */
+  /**
+   * Most bytes of a frame with several packets on 802.11n, 0 to 65,535. With 0, each packet has its
+   * own frame. Default: 65,535.
+   */
   readonly aggregateBytesMax: number
 }
 
@@ -43,7 +52,10 @@ const ALLOWED: Readonly<Record<keyof WifiSettings, Allowed>> = {
   aggregateBytesMax: { min: 0, max: 65_535 },
 }
 
-/** Adds the defaults. @throws UsageError if a setting is wrong. */
+/**
+ * Adds the defaults.
+ * @throws UsageError if a setting is wrong.
+ */
 export function resolveWifi(option: WifiOption): WifiSettings {
   const given = typeof option === 'string' ? { standard: option } : option
   if (typeof given !== 'object' || given === null || Array.isArray(given)) {

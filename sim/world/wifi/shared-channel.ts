@@ -1,5 +1,6 @@
-// The shared WiFi channel ("air") of one subnet. Its stations and its access point take turns, one frame at a time. A packet between
-// stations crosses it twice. No frame is lost in a collision: each pays the mean cost of backoff and collisions instead.
+// The shared WiFi channel ("air") of one subnet. Its stations and its access point take turns, one
+// frame at a time. A packet between stations crosses it twice. No frame is lost in a collision:
+// each pays the mean cost of backoff and collisions instead.
 
 import type { ClockEntry, VirtualClock } from '../clock.ts'
 import type { MachineSettings } from '../machine-settings-and-clock.ts'
@@ -28,7 +29,10 @@ const ACCESS_POINT = { node: undefined, purpose: 'accessPoint' } as const
 /** An IP packet. */
 export interface Packet {
   readonly bytes: number
-  /** The receiver. `all` for a broadcast, and undefined if the packet goes no further than the access point. */
+  /**
+   * The receiver. `all` for a broadcast, and undefined if the packet goes no further than the
+   * access point.
+   */
   readonly to: Station | 'all' | undefined
   /** The name of the node to which its airtime is attributed. */
   readonly node: string
@@ -125,7 +129,10 @@ export class SharedChannel implements ClockEntry {
     if (this.#turns.push(sender) === 1) this.#awaitSilence()
   }
 
-  /** The airtime so far. @param reset whether a new measurement begins. */
+  /**
+   * The airtime so far.
+   * @param reset whether a new measurement begins.
+   */
   measure(reset: boolean): Omit<Airtime, 'subnet'> {
     const { nowUs } = this.#clock
     while (this.#turns.length === 0 && this.#beaconAtUs <= nowUs) this.#sendBeacon()
@@ -150,7 +157,10 @@ export class SharedChannel implements ClockEntry {
     return false
   }
 
-  /** Schedules the next frame. Beacons of the access point go first. They are accounted lazily, so an idle channel costs no steps. */
+  /**
+   * Schedules the next frame. Beacons of the access point go first. They are accounted lazily, so
+   * an idle channel costs no steps.
+   */
   #awaitSilence(): void {
     for (;;) {
       this.#startUs = Math.max(this.#clock.nowUs, this.#freeUs) + this.#standard.waitUs
@@ -194,14 +204,18 @@ export class SharedChannel implements ClockEntry {
     this.#clock.set(this, Math.ceil(this.#startUs + dataUs))
   }
 
-  /** Moves further packets for the same receiver from the queue into a frame, while they fit. @returns the bytes of the frame. */
+  /**
+   * Moves further packets for the same receiver from the queue into a frame, while they fit.
+   * @returns the bytes of the frame.
+   */
   #aggregate(packets: Packet[], { queue, radio }: Sender, rateMbps: number): number {
     const { aggregates, headerBytes, preambleUs } = this.#standard
     const first = packets[0] as Packet
     let bytes = first.bytes + AGGREGATED_HEADER_BYTES
     for (let index = 0; aggregates && !isDsss(rateMbps) && index < queue.length; index++) {
       const packet = queue[index] as Packet
-      // The access point aggregates only packets for one receiver. A station can aggregate all, because it sends them to the access point.
+      // The access point aggregates only packets for one receiver. A station can aggregate all,
+      // because it sends them to the access point.
       if (radio === undefined && packet.to !== first.to) continue
       const more = bytes + packet.bytes + AGGREGATED_HEADER_BYTES
       if (packets.length === AGGREGATE_PACKETS_MAX || more > this.settings.aggregateBytesMax) break
@@ -242,7 +256,10 @@ export class SharedChannel implements ClockEntry {
     }
   }
 
-  /** The interval at which a power-saving receiver wakes up to receive packets. 0 if it is always awake. */
+  /**
+   * The interval at which a power-saving receiver wakes up to receive packets. 0 if it is always
+   * awake.
+   */
   #sleepUs(to: Station | 'all'): number {
     if (to !== 'all') return to.radio.powerSaveUs
     return this.#hasSleeper() ? Math.round(this.settings.dtimMs * 1_000) : 0

@@ -1,5 +1,6 @@
-// Simulates one direction of a TCP connection over WiFi: packets, ACKs and a congestion window. Packets dropped by a full queue are
-// retransmitted. tcp-connections.ts applies the faults of links and machines afterwards.
+// Simulates one direction of a TCP connection over WiFi: packets, ACKs and a congestion window.
+// Packets dropped by a full queue are retransmitted. tcp-connections.ts applies the faults of links
+// and machines afterwards.
 
 import { ClockTimer, type VirtualClock } from '../clock.ts'
 import type { SimulatedNode } from '../history.ts'
@@ -12,10 +13,15 @@ import { airtimeNameOf, isHeartbeat } from './traffic-classifier.ts'
 export const SEGMENT_BYTES = 1_448
 /** The headers of IPv4 and of TCP with timestamps. */
 const HEADER_BYTES = 52
-/** The initial congestion window in packets, as on Linux, and the maximum, for buffers of 64 KiB. */
+/**
+ * The initial congestion window in packets, as on Linux, and the maximum, for buffers of 64 KiB.
+ */
 const WINDOW_FIRST = 10
 const WINDOW_MAX = 45
-/** Delayed ACK: the receiver acknowledges every second packet at once, and a single one after this time. */
+/**
+ * Delayed ACK: the receiver acknowledges every second packet at once, and a single one after this
+ * time.
+ */
 const ACK_DELAY_US = 40_000
 const NEVER = Number.POSITIVE_INFINITY
 
@@ -38,7 +44,10 @@ interface Segment {
   hasArrived: boolean
 }
 
-/** One direction of a connection, with both its sender and receiver state. Each packet gets a new number, even a retransmission. */
+/**
+ * One direction of a connection, with both its sender and receiver state. Each packet gets a new
+ * number, even a retransmission.
+ */
 export class TcpFlow {
   /** The opposite direction. Our ACKs are piggybacked on its packets. */
   #back: TcpFlow | undefined
@@ -59,11 +68,17 @@ export class TcpFlow {
   #ackedNumber = 0
   /** The highest packet number for which the packet or its ACK was dropped. */
   #missedNumber = 0
-  /** The number of the last packet sent before the window shrank. Losing that packet or an earlier one does not shrink it again. */
+  /**
+   * The number of the last packet sent before the window shrank. Losing that packet or an earlier
+   * one does not shrink it again.
+   */
   #recoveryNumber = 0
   #timeoutUs = DIAL_RETRY_TIMES.firstUs
   readonly #timeout = new ClockTimer(() => this.#handleTimeout())
-  /** The number and send time of the last packet received, and the last packet number for which an ACK was sent. */
+  /**
+   * The number and send time of the last packet received, and the last packet number for which an
+   * ACK was sent.
+   */
   #arrivedNumber = 0
   #arrivedSentUs = 0
   #answeredNumber = 0
@@ -88,7 +103,10 @@ export class TcpFlow {
     back.#back = this
   }
 
-  /** Queues a chunk, which the caller has linked to the previous one. Chunks sent at the same instant share packets. */
+  /**
+   * Queues a chunk, which the caller has linked to the previous one. Chunks sent at the same
+   * instant share packets.
+   */
   send(chunk: Chunk): void {
     this.#unsent ??= chunk
     if (this.#isFlushDue) return
@@ -174,7 +192,8 @@ export class TcpFlow {
   #acknowledge(): void {
     const ack = this.#takeAck()
     if (ack === undefined) return
-    // Skip the channel and just reopen the window, because tcp-connections.ts holds the data back while the receiver is unreachable.
+    // Skip the channel and just reopen the window, because tcp-connections.ts holds the data back
+    // while the receiver is unreachable.
     if (this.#to === undefined || this.#owner.isBlocked()) {
       ack.arrive()
       return
@@ -210,7 +229,10 @@ export class TcpFlow {
     this.#flush()
   }
 
-  /** Starts the retransmission timer. It only runs after a drop, because spurious timeouts are rare in a real network. */
+  /**
+   * Starts the retransmission timer. It only runs after a drop, because spurious timeouts are rare
+   * in a real network.
+   */
   #miss(number: number): void {
     const { clock } = this.#owner
     this.#missedNumber = Math.max(this.#missedNumber, number)

@@ -3,7 +3,10 @@
 import type { SimulatedNode } from '../history.ts'
 import type { Payload } from '../tcp-chunks.ts'
 
-/** The leading bytes of heartbeat frames, without the length: PING, PONG, ROLLCALL and ROLL of ZMTP, and PING and PING-OK of ZRE. */
+/**
+ * The leading bytes of heartbeat frames, without the length: PING, PONG, ROLLCALL and ROLL of ZMTP,
+ * and PING and PING-OK of ZRE.
+ */
 const HEARTBEATS = [
   [0x04, 0x04, 0x50, 0x49, 0x4e, 0x47],
   [0x04, 0x04, 0x50, 0x4f, 0x4e, 0x47],

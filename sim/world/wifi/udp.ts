@@ -16,7 +16,8 @@ export function fragmentCount({ bytes }: SentDatagram): number {
 
 /**
  * Sends a datagram from a station.
- * @param done called once: without a reason if the whole datagram has crossed the air, else with the reason why it is lost.
+ * @param done called once: without a reason if the whole datagram has crossed the air, else with
+ *   the reason why it is lost.
  */
 export function sendDatagram(
   datagram: SentDatagram,

@@ -22,12 +22,18 @@ export function checkCount(name: string, count: number, max = Number.MAX_SAFE_IN
   throw new UsageError(`${name} has to be an integer from 0 to ${max}, not ${String(count)}`)
 }
 
-/** @throws UsageError unless it is a number such as 0o644. The type bits of a `mode` from stat() are dropped. */
+/**
+ * @throws UsageError unless it is a number such as 0o644. The type bits of a `mode` from stat() are
+ *   dropped.
+ */
 export function checkMode(mode: number): number {
   return checkCount('mode', mode, 0o177777) & 0o7777
 }
 
-/** Whether the caller asks for a string instead of bytes. @throws UsageError if the encoding is not UTF-8. */
+/**
+ * Whether the caller asks for a string instead of bytes.
+ * @throws UsageError if the encoding is not UTF-8.
+ */
 export function isText(given: DiskEncoding | { readonly encoding?: unknown } | undefined): boolean {
   const encoding = typeof given === 'object' ? given?.encoding : given
   if (encoding === undefined || encoding === null) return false
@@ -45,7 +51,10 @@ export function secondsOf(time: number | { getTime(): number }): number {
 /** The options of a function of a disk. */
 interface KnownOptions {
   readonly obeyed?: readonly string[]
-  /** Options of node:fs that the disk does not support, each with its default value, which is accepted without a warning. */
+  /**
+   * Options of node:fs that the disk does not support, each with its default value, which is
+   * accepted without a warning.
+   */
   readonly fixed?: Readonly<Record<string, unknown>>
 }
 
@@ -68,7 +77,10 @@ const OPTIONS = {
   'rmdir()': { fixed: { recursive: false, maxRetries: 0 } },
 } satisfies Record<string, KnownOptions>
 
-/** Warns of misspelt options and unsupported node:fs options. It prints to the console, because a disk belongs to no single node. */
+/**
+ * Warns of misspelt options and unsupported node:fs options. It prints to the console, because a
+ * disk belongs to no single node.
+ */
 export function warnOfIgnored(call: keyof typeof OPTIONS, given: unknown): void {
   // Ignore a number: it is either a file mode, or the index that `paths.map(disk.stat)` passes.
   if (given === undefined || given === null || typeof given === 'number') return

@@ -8,7 +8,10 @@ import { type FileSystem, UNSYNCABLE } from './file-system.ts'
 const FILE_BYTES_MAX = 1_048_576
 const FIRST_READ_BYTES = 4_096
 
-/** Like join(), but leaves `..` for the OS to resolve, because after a symbolic link it leads to the parent of the link's target. */
+/**
+ * Like join(), but leaves `..` for the OS to resolve, because after a symbolic link it leads to the
+ * parent of the link's target.
+ */
 export function pathIn(fs: FileSystem, folder: string, path: string): string {
   const { isAbsolute, join, sep } = fs.path
   if (isAbsolute(path)) return path
@@ -100,7 +103,9 @@ export function makeFolder(fs: FileSystem, path: string): void {
   }
 }
 
-/** Fsyncs a folder. Until then, a power failure can undo the creation or renaming of its entries. */
+/**
+ * Fsyncs a folder. Until then, a power failure can undo the creation or renaming of its entries.
+ */
 export function syncFolder(fs: FileSystem, path: string): void {
   try {
     withFile(fs, fs.call('open', path, { flags: 'r' }), (folder) => fs.call('fsync', folder))

@@ -21,7 +21,9 @@ import { OpenFile, writeWhole } from './open-file.ts'
 /** From this many paths on, syncing their whole file system is faster than an fsync of each. */
 const MANY = 64
 
-/** Its functions do not need `this`, so programs can import them by name as from node:fs/promises. */
+/**
+ * Its functions do not need `this`, so programs can import them by name as from node:fs/promises.
+ */
 export function createDisk(fs: FileSystem): Disk {
   const { request } = fs
   const open: Disk['open'] = async (path, flags = 'r', options = {}) => {
@@ -46,7 +48,8 @@ export function createDisk(fs: FileSystem): Disk {
     }
 
   const readFile = (path: string, encoding: DiskEncoding) => {
-    // Warn of ignored options such as the flag `a+`, with which node:fs would create a missing file.
+    // Warn of ignored options such as the flag `a+`, with which node:fs would create a missing
+    // file.
     warnOfIgnored('readFile()', encoding)
     return closeAfter(open(path), (file) => file.readFile(encoding))
   }
@@ -154,13 +157,19 @@ function descriptorOf(
   return fs.request('open', checkPath(path), opening)
 }
 
-/** Removes the option `flag` if it equals `flags`, because programs may pass the options of writeFile() to open(). */
+/**
+ * Removes the option `flag` if it equals `flags`, because programs may pass the options of
+ * writeFile() to open().
+ */
 function withoutFlag(options: number | DiskWriteOptions, flags: DiskFlags): unknown {
   const isRepeated = typeof options === 'object' && options?.flag === flags
   return isRepeated ? { ...options, flag: undefined } : options
 }
 
-/** Creates a disk method that takes only a path, and warns of any options that its node:fs counterpart would take. */
+/**
+ * Creates a disk method that takes only a path, and warns of any options that its node:fs
+ * counterpart would take.
+ */
 function atPath<Name extends 'stat' | 'lstat' | 'rmdir' | 'readlink' | 'realpath'>(
   fs: FileSystem,
   name: Name,
@@ -172,7 +181,8 @@ function atPath<Name extends 'stat' | 'lstat' | 'rmdir' | 'readlink' | 'realpath
 }
 
 /**
- * Retries only once after creating the parent. The recursive mkdir() of Node.js loops for ever where no folder can be created, as in /proc.
+ * Retries only once after creating the parent. The recursive mkdir() of Node.js loops for ever
+ * where no folder can be created, as in /proc.
  */
 async function makeFolders(fs: FileSystem, path: string, mode: number): Promise<void> {
   const make = async () => {
@@ -199,7 +209,8 @@ async function remove(
   { recursive = false, force = false }: { readonly recursive?: boolean; readonly force?: boolean },
 ): Promise<void> {
   try {
-    // Strip trailing separators, because with them the path of a symbolic link refers to the link's target.
+    // Strip trailing separators, because with them the path of a symbolic link refers to the link's
+    // target.
     const own = path.replace(fs.path.sep === '/' ? /(?<=[^/])\/+$/ : /(?<=[^/\\:])[/\\]+$/, '')
     if (!(await fs.request('lstat', own)).isDirectory()) return await fs.request('unlink', own)
     if (!isOn(recursive)) {

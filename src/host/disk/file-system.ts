@@ -1,4 +1,5 @@
-// The calls of a file system. Node.js and the simulator implement only these. `Disk` and `Storage` are written once above them.
+// The calls of a file system. Node.js and the simulator implement only these. `Disk` and `Storage`
+// are written once above them.
 
 import type { StartBulkWriter } from '../../base/bulk-writer.ts'
 import type { Disk, DiskFlags, DiskOpenOptions, DiskPaths, DiskStats } from '../host.ts'
@@ -50,9 +51,15 @@ export interface FileSystem {
     name: Name,
     ...args: Parameters<FileCalls[Name]>
   ): Promise<ReturnType<FileCalls[Name]>>
-  /** Syncs the whole file systems that have these paths. @returns false if it cannot promise that all of them are synced. */
+  /**
+   * Syncs the whole file systems that have these paths.
+   * @returns false if it cannot promise that all of them are synced.
+   */
   syncVolumes?(paths: readonly string[]): Promise<boolean>
-  /** Names the in-memory file system that holds a folder, such as `a tmpfs`. Undefined if none is known. */
+  /**
+   * Names the in-memory file system that holds a folder, such as `a tmpfs`. Undefined if none is
+   * known.
+   */
   readonly memoryOf?: (path: string) => string | undefined
   readonly cloneFile?: Disk['cloneFile']
   readonly startBulkWriter?: StartBulkWriter
@@ -66,10 +73,14 @@ export interface FileSystem {
   draw(): string
   /** Describes this process for a lock file. The first word is its pid. */
   describeProcess(): string
-  /** Whether a process is still running. @param description its result of describeProcess(), written at `writtenAt`. */
+  /**
+   * Whether a process is still running.
+   * @param description its result of describeProcess(), written at `writtenAt`.
+   */
   isRunning(description: string, writtenAt: number): boolean
   /**
-   * Takes an OS-level lock on a folder. It needs no free disk space, and also works between processes that isRunning() cannot see.
+   * Takes an OS-level lock on a folder. It needs no free disk space, and also works between
+   * processes that isRunning() cannot see.
    * @returns undefined if the disk does not support it.
    */
   occupy?(folder: string): SystemLock | 'taken' | undefined
@@ -99,7 +110,10 @@ export function meaningOf(
   }
 }
 
-/** Windows and some file systems cannot sync a folder, and nobody can sync one that they may not read. */
+/**
+ * Windows and some file systems cannot sync a folder, and nobody can sync one that they may not
+ * read.
+ */
 export const UNSYNCABLE: readonly unknown[] = [
   'EACCES',
   'EPERM',

@@ -1,5 +1,5 @@
-// Locks a folder with a lock file that describes the owning process, and with an OS-level lock where there is one. Released versions of
-// Lyre know only the file.
+// Locks a folder with a lock file that describes the owning process, and with an OS-level lock
+// where there is one. Released versions of Lyre know only the file.
 
 import { codeOf } from '../../base/disk-helpers.ts'
 import { UsageError } from '../../errors.ts'
@@ -18,12 +18,18 @@ import type { FileSystem, SystemLock } from './file-system.ts'
 
 /** The name of the lock in its folder. */
 export const LOCK = 'lyre.lock'
-/** After this time, the `.clear` file of a process that is removing a stale lock counts as stale itself. */
+/**
+ * After this time, the `.clear` file of a process that is removing a stale lock counts as stale
+ * itself.
+ */
 const CLEAR_MS = 10_000
 const FULL: readonly unknown[] = ['ENOSPC', 'EDQUOT', 'EFBIG']
 const MODE = 0o644
 
-/** The paths of locks that a process has released but could not remove, because its disk failed or was read-only. */
+/**
+ * The paths of locks that a process has released but could not remove, because its disk failed or
+ * was read-only.
+ */
 const released = new WeakMap<FileSystem, Set<string>>()
 
 /** A folder lock that this process holds. */
@@ -32,7 +38,8 @@ export interface Claim {
   /**
    * Restores missing parts of the lock, as after a full disk or a restored backup.
    * @returns a warning with advice if another process may be using the folder too.
-   * @throws UsageError if the folder was moved away, or another process has locked the folder that is now at its path.
+   * @throws UsageError if the folder was moved away, or another process has locked the folder that
+   *   is now at its path.
    */
   renew(): string | undefined
 }
@@ -117,7 +124,10 @@ function isForbidden(fs: FileSystem, path: string): boolean {
   }
 }
 
-/** @returns whether a process that has ended left a stale lock file. @throws UsageError if a running process holds the lock. */
+/**
+ * @returns whether a process that has ended left a stale lock file.
+ * @throws UsageError if a running process holds the lock.
+ */
 function checkOwner(fs: FileSystem, folder: string, path: string): boolean {
   const owner = ownerOf(fs, path)
   if (!owner?.isRunning) return owner !== undefined
@@ -140,7 +150,10 @@ function releaseFile(fs: FileSystem, path: string, text: string): void {
   }
 }
 
-/** Reads which process wrote a lock file, and checks whether it is still running. Undefined if there is no lock file. */
+/**
+ * Reads which process wrote a lock file, and checks whether it is still running. Undefined if there
+ * is no lock file.
+ */
 function ownerOf(
   fs: FileSystem,
   path: string,
@@ -157,8 +170,9 @@ function ownerOf(
 }
 
 /**
- * Removes the lock file of a dead process. A second lock, `.clear`, lets only one process at a time recheck and remove it. This cannot
- * remove a new lock by mistake, because none can be created while the old one exists.
+ * Removes the lock file of a dead process. A second lock, `.clear`, lets only one process at a time
+ * recheck and remove it. This cannot remove a new lock by mistake, because none can be created
+ * while the old one exists.
  */
 function clear(fs: FileSystem, path: string): void {
   const clearLock = `${path}.clear`
@@ -170,17 +184,20 @@ function clear(fs: FileSystem, path: string): void {
     }
     return
   }
-  // The process that was removing the lock may have died, or a power cut may have restored its `.clear` file.
+  // The process that was removing the lock may have died, or a power cut may have restored its
+  // `.clear` file.
   const owner = ownerOf(fs, clearLock)
   if (owner !== undefined && (!owner.isRunning || owner.ageMs > CLEAR_MS)) remove(fs, clearLock)
 }
 
 /**
- * Creates the lock file as a hard link, so that it is never empty: another process would take an empty one for a stale lock.
+ * Creates the lock file as a hard link, so that it is never empty: another process would take an
+ * empty one for a stale lock.
  * @returns false if the file exists.
  */
 function lock(fs: FileSystem, path: string): boolean {
-  // The temporary file needs a new name: one that a power cut left behind is still a hard link to the old lock.
+  // The temporary file needs a new name: one that a power cut left behind is still a hard link to
+  // the old lock.
   const temporary = pathIn(fs, fs.path.dirname(path), temporaryName(fs.draw()))
   try {
     describeIn(fs, temporary)
@@ -188,7 +205,8 @@ function lock(fs: FileSystem, path: string): boolean {
     return true
   } catch (error) {
     if (codeOf(error) === 'EEXIST') return false
-    // Fall back to creating the file directly. FAT, Android and others refuse hard links with various codes, and other errors will recur.
+    // Fall back to creating the file directly. FAT, Android and others refuse hard links with
+    // various codes, and other errors will recur.
   } finally {
     if (exists(fs, temporary)) remove(fs, temporary)
   }
@@ -217,7 +235,10 @@ function describeIn(fs: FileSystem, path: string): void {
   }
 }
 
-/** Makes a lock file world-readable despite the umask, so that another user's process can see who holds the lock. */
+/**
+ * Makes a lock file world-readable despite the umask, so that another user's process can see who
+ * holds the lock.
+ */
 function letAllRead(fs: FileSystem, file: number): void {
   try {
     fs.call('fchmod', file, MODE)

@@ -13,7 +13,10 @@ import { type FileSystem, UNSYNCABLE } from './file-system.ts'
 /** The most that one call of Node.js reads or writes. */
 const CALL_BYTES_MAX = 2 ** 31 - 1
 
-/** Runs its calls in order, so that none uses the descriptor after close(), when it may belong to another file. */
+/**
+ * Runs its calls in order, so that none uses the descriptor after close(), when it may belong to
+ * another file.
+ */
 export class OpenFile implements DiskFile {
   readonly #fs: FileSystem
   readonly #path: string
@@ -68,7 +71,8 @@ export class OpenFile implements DiskFile {
     const wantsText = isText(encoding)
     warnOfIgnored('readFile()', encoding)
     return await this.#enqueue(async (file) => {
-      // One more byte shows whether the file ends there: it may grow, and files in /proc have no size.
+      // One more byte shows whether the file ends there: it may grow, and files in /proc have no
+      // size.
       let bytes: Uint8Array = new Uint8Array((await this.#fs.request('fstat', file)).size + 1)
       let done = await this.#fill(file, bytes, null)
       while (done === bytes.length) {
@@ -87,7 +91,8 @@ export class OpenFile implements DiskFile {
     isText(options)
     warnOfIgnored('an open file', options)
     const written = this.#write(data)
-    // Queue the sync now, so that it runs before a close() that the program calls without awaiting this write.
+    // Queue the sync now, so that it runs before a close() that the program calls without awaiting
+    // this write.
     await Promise.all([written, typeof options === 'object' && isOn(options?.flush) && this.sync()])
   }
 
@@ -151,7 +156,10 @@ export class OpenFile implements DiskFile {
     })
   }
 
-  /** Runs `act`, and on EPERM retries with the file reopened as `r+`. Windows cannot truncate in append mode, or sync in read mode. */
+  /**
+   * Runs `act`, and on EPERM retries with the file reopened as `r+`. Windows cannot truncate in
+   * append mode, or sync in read mode.
+   */
   async #change(file: number, act: (file: number) => Promise<void>): Promise<void> {
     try {
       await act(file)

@@ -15,7 +15,8 @@ import { type FileSystem, UNSYNCABLE } from './file-system.ts'
 const CHANGES: readonly string[] = ['write', 'ftruncate', 'rename']
 
 /**
- * Replaces or creates a file and its folder, and returns when both are on the disk. Links, owner and mode stay.
+ * Replaces or creates a file and its folder, and returns when both are on the disk. Links, owner
+ * and mode stay.
  * @throws the error of the system. The file has its old text then.
  */
 export function replaceFile(
@@ -30,9 +31,10 @@ export function replaceFile(
 }
 
 /**
- * Like replaceFile(), but the fsyncs are asynchronous, because they can take seconds. All other calls are synchronous, so this write cannot
- * overwrite a later one.
- * @param isLatest returns false once a later write has begun. This write then changes nothing more, and rejects.
+ * Like replaceFile(), but the fsyncs are asynchronous, because they can take seconds. All other
+ * calls are synchronous, so this write cannot overwrite a later one.
+ * @param isLatest returns false once a later write has begun. This write then changes nothing more,
+ *   and rejects.
  */
 export async function replaceFileSoon(
   fs: FileSystem,
@@ -65,7 +67,10 @@ export async function replaceFileSoon(
   await awaitSteps(replace({ ...disk, sync }, path, contentOf(fs, text, options)))
 }
 
-/** Creates the parent folder. For a public file it makes the folder readable for all, whatever the umask is. */
+/**
+ * Creates the parent folder. For a public file it makes the folder readable for all, whatever the
+ * umask is.
+ */
 function makeFolderOf(fs: FileSystem, path: string, { isPublic }: WriteOptions): void {
   const folder = fs.path.dirname(path)
   if (exists(fs, folder)) return

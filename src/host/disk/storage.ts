@@ -14,7 +14,8 @@ export function createStorage(fs: FileSystem): Storage {
 }
 
 function folderOf(fs: FileSystem, given: string): Folder {
-  // Expand `~` here, because no shell may have done so. If a path with a literal `~` exists, keep using it, so that its data is not lost.
+  // Expand `~` here, because no shell may have done so. If a path with a literal `~` exists, keep
+  // using it, so that its data is not lost.
   const isAtHome = /^~([/\\]|$)/.test(given) && !exists(fs, given)
   const folder = isAtHome
     ? attempt(`cannot find ${given}`, () => pathIn(fs, fs.home(), `.${given.slice(1)}`))
@@ -93,14 +94,18 @@ function attempt<Result>(what: string, act: () => Result): Result {
 
 function explained(what: string, error: unknown): UsageError {
   if (error instanceof UsageError) return error
-  // Strip the syscall and path that Node.js appends. The path may be that of a temporary file, or contain a secret.
+  // Strip the syscall and path that Node.js appends. The path may be that of a temporary file, or
+  // contain a secret.
   const { message, syscall, code } = error as Error & { syscall?: string; code?: string }
   const [reason] = message.split(`, ${syscall}`)
   const cause = Object.assign(new Error(reason), { code })
   return new UsageError(`${what}: ${reason}`, { cause })
 }
 
-/** @throws Error if the path has a dangling link, for example to an unmounted disk. The file must then not be treated as absent. */
+/**
+ * @throws Error if the path has a dangling link, for example to an unmounted disk. The file must
+ *   then not be treated as absent.
+ */
 function checkLinks(fs: FileSystem, path: string): void {
   const parent = fs.path.dirname(path)
   if (exists(fs, path) || parent === path) return

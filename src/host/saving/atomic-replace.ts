@@ -1,6 +1,7 @@
-// Replaces a file atomically, so that a power failure leaves the old or the new content. Normally a temporary file is renamed over it. If
-// that is impossible, as for a file that is bind-mounted into a container, the old file is rewritten in place.
-// The steps are generators, so that saveFile() can run them asynchronously, and the state and keys of a node synchronously.
+// Replaces a file atomically, so that a power failure leaves the old or the new content. Normally a
+// temporary file is renamed over it. If that is impossible, as for a file that is bind-mounted into
+// a container, the old file is rewritten in place. The steps are generators, so that saveFile() can
+// run them asynchronously, and the state and keys of a node synchronously.
 
 import { codeOf, isMissing } from '../../base/disk-helpers.ts'
 import type { DiskPaths, DiskStats } from '../host.ts'
@@ -49,7 +50,10 @@ export interface Replacement {
   readonly like?: string | undefined
   /** Returns 12 hexadecimal digits for the name of a temporary file. They differ at each call. */
   draw(): string
-  /** When each folder was last scanned for stale temporary files. Without this map, every replacement scans its folder. */
+  /**
+   * When each folder was last scanned for stale temporary files. Without this map, every
+   * replacement scans its folder.
+   */
   readonly sweptAt?: {
     get(folder: string): number | undefined
     set(folder: string, at: number): unknown
@@ -66,7 +70,10 @@ const EVERYBODY = 0o007
 /** Errors that mean that the folder, the owner or a mount does not allow replacing the file. */
 const IRREPLACEABLE: readonly unknown[] = ['EACCES', 'EPERM', 'EROFS', 'EBUSY', 'EXDEV', 'EINVAL']
 
-/** The name of a temporary file. It does not contain the target's name, because that may already have the maximum length. */
+/**
+ * The name of a temporary file. It does not contain the target's name, because that may already
+ * have the maximum length.
+ */
 export function temporaryName(digits: string): string {
   return `.lyre-${digits}.draft`
 }
@@ -82,7 +89,8 @@ export function* replace(disk: StepDisk, path: string, content: Replacement): St
     throw Object.assign(new Error('it is not a file'), { code: 'EISDIR', path })
   }
   const target = yield* follow(disk, path)
-  // A rename breaks hard links. So a hard-linked file is rewritten in place, but only if it fits one sector and cannot be torn.
+  // A rename breaks hard links. So a hard-linked file is rewritten in place, but only if it fits
+  // one sector and cannot be torn.
   const isShared =
     old !== undefined && old.nlink > 1 && Math.max(old.size, content.bytes.length) <= SECTOR_BYTES
   try {
@@ -95,7 +103,10 @@ export function* replace(disk: StepDisk, path: string, content: Replacement): St
   yield* withFile(yield* call(disk.open(target, 'r+')), (file) => rewrite(file, content))
 }
 
-/** The end of a chain of links, which need not exist. @throws the error of the system if its folder does not. */
+/**
+ * The end of a chain of links, which need not exist.
+ * @throws the error of the system if its folder does not.
+ */
 export function* follow(disk: StepDisk, path: string): Steps<string> {
   const { dirname, basename, join, isAbsolute, sep } = disk.path
   const folder = yield* call(disk.realpath(dirname(path)))
@@ -120,7 +131,10 @@ export async function awaitSteps(steps: Steps<unknown>): Promise<void> {
   }
 }
 
-/** Whether a file is a mount point. If so, it can be rewritten even if its folder is full. Only real disks report `dev`. */
+/**
+ * Whether a file is a mount point. If so, it can be rewritten even if its folder is full. Only real
+ * disks report `dev`.
+ */
 function* isMounted(disk: StepDisk, target: string, stats: DiskStats): Steps<boolean> {
   const folder = yield* attempt(() => disk.stat(disk.path.dirname(target)))
   return folder !== undefined && Reflect.get(folder, 'dev') !== Reflect.get(stats, 'dev')
@@ -176,7 +190,10 @@ function* inherit(file: StepFile, stats: DiskStats, old: DiskStats, isSecret: bo
   }
 }
 
-/** Copies the owner, group and mode of another file. If chown fails, the mode is not copied, because it could expose the file. */
+/**
+ * Copies the owner, group and mode of another file. If chown fails, the mode is not copied, because
+ * it could expose the file.
+ */
 function* copyPermissions(disk: StepDisk, file: StepFile, path: string, isSecret: boolean): Steps {
   try {
     yield* inherit(file, yield* call(file.stat()), yield* call(disk.stat(path)), isSecret)

@@ -10,7 +10,10 @@ import type { Disk, DiskData, DiskEncoding } from '../host.ts'
 import { awaitSteps, follow } from './atomic-replace.ts'
 import { SaveQueue } from './save-queue.ts'
 
-/** Each disk's generator of random names for temporary files. Other disks, such as those that a program wraps, use a counter. */
+/**
+ * Each disk's generator of random names for temporary files. Other disks, such as those that a
+ * program wraps, use a counter.
+ */
 export const randomNameOf = new WeakMap<Disk, () => string>()
 const FOLDERS_MAX = 256
 
@@ -23,10 +26,12 @@ interface Shared {
 const sharedByDisk = new WeakMap<Disk, Shared>()
 
 /**
- * Creates or replaces a file, so that a crash or power cut leaves the old or the new content. Links, owner and mode stay. Calls run in
- * their order, and a call that still waits is replaced by the next one if that has the same path. Several processes may save the same file.
+ * Creates or replaces a file, so that a crash or power cut leaves the old or the new content.
+ * Links, owner and mode stay. Calls run in their order, and a call that still waits is replaced by
+ * the next one if that has the same path. Several processes may save the same file.
  * @param options `mode`: the permissions of a new file, before the umask. Default: 0o666.
- * @returns a promise that resolves when the new content would survive a power cut. If the program ignores it, a failure is printed.
+ * @returns a promise that resolves when the new content would survive a power cut. If the program
+ *   ignores it, a failure is printed.
  * @throws the errors of the disk. The file has its old content then.
  */
 export function saveFile(
@@ -52,7 +57,10 @@ export function saveFile(
   })
 }
 
-/** A promise that reports an unhandled failure, such as a full SD card, instead of ending the program with an unhandled rejection. */
+/**
+ * A promise that reports an unhandled failure, such as a full SD card, instead of ending the
+ * program with an unhandled rejection.
+ */
 class Outcome extends Promise<undefined> {
   #isAsked = false
 
@@ -79,7 +87,8 @@ class Outcome extends Promise<undefined> {
 /**
  * Reads a file after all earlier calls of saveFile() for its path.
  * @returns undefined if the file has not been saved yet.
- * @throws the errors of the disk, and UsageError if its folder is missing, as on a disk that is not mounted.
+ * @throws the errors of the disk, and UsageError if its folder is missing, as on a disk that is not
+ *   mounted.
  */
 export function loadFile(disk: Disk, path: string): Promise<Uint8Array | undefined>
 export function loadFile(
@@ -113,7 +122,10 @@ function checkPlace(call: string, disk: Disk, path: string): void {
   }
 }
 
-/** @throws UsageError if the file's folder is missing. saveFile() could not create the file then, so it is not merely unsaved. */
+/**
+ * @throws UsageError if the file's folder is missing. saveFile() could not create the file then, so
+ *   it is not merely unsaved.
+ */
 async function checkFolder(disk: Disk, path: string): Promise<void> {
   await awaitSteps(follow(disk, path)).catch((cause: unknown) => {
     if (codeOf(cause) !== 'ENOENT') throw cause

@@ -1,5 +1,6 @@
-// Orders the saveFile() and loadFile() calls on one disk. Saves run in call order, so that a program's index file is never ahead of its
-// data files. A load waits only for the saves of its own file.
+// Orders the saveFile() and loadFile() calls on one disk. Saves run in call order, so that a
+// program's index file is never ahead of its data files. A load waits only for the saves of its own
+// file.
 
 import { SerialQueue } from '../../base/serial-queue.ts'
 import type { Disk } from '../host.ts'
@@ -19,14 +20,20 @@ export class SaveQueue {
   readonly #fileJobs = new Map<string, SerialQueue>()
   /** By file: the end of its last save. */
   readonly #latest = new Map<string, Promise<void>>()
-  /** The last queued save, until it starts. Only this save can be given newer content without reordering the writes. */
+  /**
+   * The last queued save, until it starts. Only this save can be given newer content without
+   * reordering the writes.
+   */
   #last: Save | undefined
 
   constructor(disk: Disk) {
     this.#disk = disk
   }
 
-  /** Resolves when the file has this content, or that of a later call. @throws the errors of the disk. */
+  /**
+   * Resolves when the file has this content, or that of a later call.
+   * @throws the errors of the disk.
+   */
   async save(path: string, content: Replacement): Promise<void> {
     const last = this.#last
     if (last?.path === path) {

@@ -16,8 +16,9 @@ export function interfaces(): NetworkInterface[] {
 }
 
 /**
- * Looks up a name with the resolver of the system, as for a connection: hosts file, DNS, or multicast DNS. For `localhost`, it
- * omits the IPv6 address if there is an IPv4 address, because both are the same machine.
+ * Looks up a name with the resolver of the system, as for a connection: hosts file, DNS, or
+ * multicast DNS. For `localhost`, it omits the IPv6 address if there is an IPv4 address, because
+ * both are the same machine.
  */
 export function resolve(name: string): Promise<readonly string[]> {
   return new Promise((found, failed) => {
@@ -31,15 +32,24 @@ export function resolve(name: string): Promise<readonly string[]> {
   })
 }
 
-/** The error name for a failure to list interfaces. Node.js reports only its errno, and with the wrong sign. */
+/**
+ * The error name for a failure to list interfaces. Node.js reports only its errno, and with the
+ * wrong sign.
+ */
 function reasonOf(error: unknown): string {
   const { errno, message } = error as NodeJS.ErrnoException
   return errno === undefined ? message : getSystemErrorName(-Math.abs(errno))
 }
 
-/** Systems whose loopback interface has no broadcast: packets to 127.255.255.255 are refused or lost. */
+/**
+ * Systems whose loopback interface has no broadcast: packets to 127.255.255.255 are refused or
+ * lost.
+ */
 const WITHOUT_LOOPBACK_BROADCAST: readonly string[] = ['darwin', 'freebsd', 'netbsd', 'openbsd']
-/** Systems whose loopback interface has no route for IPv6 multicast, and which list the newest IPv6 address first. */
+/**
+ * Systems whose loopback interface has no route for IPv6 multicast, and which list the newest IPv6
+ * address first.
+ */
 const LINUX: readonly string[] = ['linux', 'android']
 
 function listInterfaces(): NetworkInterface[] {
@@ -63,7 +73,8 @@ function listInterfaces(): NetworkInterface[] {
     })
 
     const ipv6 = listed.filter(({ family }) => family === 'IPv6')
-    // Put the oldest address first, because newer ones of the same kind may be temporary (RFC 8981).
+    // Put the oldest address first, because newer ones of the same kind may be temporary (RFC
+    // 8981).
     if (LINUX.includes(platform)) ipv6.reverse()
     list.push(...listed.filter(({ family }) => family === 'IPv4'), ...ipv6)
   }

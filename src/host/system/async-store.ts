@@ -2,7 +2,10 @@
 
 import { AsyncLocalStorage } from 'node:async_hooks'
 
-/** Creates an AsyncLocalStorage. That is free, but on Node.js 20 all promises of the process are slower from run() until disable(). */
+/**
+ * Creates an AsyncLocalStorage. That is free, but on Node.js 20 all promises of the process are
+ * slower from run() until disable().
+ */
 export function createAsyncStore<Value>(): {
   run<Result>(value: Value, act: () => Result): Result
   getStore(): Value | undefined

@@ -5,7 +5,10 @@ import fs from 'node:fs'
 import os from 'node:os'
 import { run, startOf } from './process-liveness.ts'
 
-/** The uptime of Linux and Windows advances in steps of 10 to 16 ms, and that of macOS and BSD in seconds. */
+/**
+ * The uptime of Linux and Windows advances in steps of 10 to 16 ms, and that of macOS and BSD in
+ * seconds.
+ */
 const STEP_MS = ['linux', 'android', 'win32'].includes(process.platform) ? 20 : 1_000
 const WINDOWS_KEY =
   'HKLM\\SYSTEM\\CurrentControlSet\\Control\\Session Manager\\Memory Management\\PrefetchParameters'
@@ -15,8 +18,8 @@ const FUSE = 0x65735546
 let knownId: string | undefined
 
 /**
- * Creates a monotonic clock that includes time spent suspended. It follows the more precise `now`, and jumps forward when the system's
- * uptime is ahead by more than its resolution, STEP_MS.
+ * Creates a monotonic clock that includes time spent suspended. It follows the more precise `now`,
+ * and jumps forward when the system's uptime is ahead by more than its resolution, STEP_MS.
  */
 export function createUptime(now: () => number): () => number {
   let offsetMs = Number.NEGATIVE_INFINITY
@@ -28,7 +31,10 @@ export function createUptime(now: () => number): () => number {
   }
 }
 
-/** 32 hexadecimal digits. If the system has no boot id, each process gets its own, so that two boots are never confused. */
+/**
+ * 32 hexadecimal digits. If the system has no boot id, each process gets its own, so that two boots
+ * are never confused.
+ */
 export function bootId(): string {
   knownId ??= createHash('sha256')
     .update(describeBoot() || randomUUID())
@@ -43,7 +49,8 @@ function describeBoot(): string | undefined {
       return run('/usr/sbin/sysctl', '-n', 'kern.bootsessionuuid').trim()
     }
     if (process.platform !== 'win32') {
-      // In an LXC container, uptime starts with process 1 while the kernel's boot id stays the same. So use that process's start time.
+      // In an LXC container, uptime starts with process 1 while the kernel's boot id stays the
+      // same. So use that process's start time.
       if (hasOwnUptime()) return startOf(1)
       return fs.readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim() + timeOffsets()
     }
@@ -55,7 +62,10 @@ function describeBoot(): string | undefined {
   }
 }
 
-/** The offsets of this process's time namespace, or empty if there are none. They shift the uptime without changing the boot id. */
+/**
+ * The offsets of this process's time namespace, or empty if there are none. They shift the uptime
+ * without changing the boot id.
+ */
 function timeOffsets(): string {
   try {
     const offsets = fs.readFileSync('/proc/self/timens_offsets', 'utf8')

@@ -68,7 +68,10 @@ const record: Cipher = {
 /** Caches the KeyObject of each secret key, because importing a key takes longer than using it. */
 const privateKeys = new WeakMap<Uint8Array, KeyObject>()
 
-/** Avoids generateKeyPairSync(), because on Node.js 20 a garbage collection while its key is exported freezes the process. */
+/**
+ * Avoids generateKeyPairSync(), because on Node.js 20 a garbage collection while its key is
+ * exported freezes the process.
+ */
 export function createKeyPair(): KeyPair {
   return keyPairOf(nodeCrypto().randomFillSync(new Uint8Array(32)))
 }

@@ -67,8 +67,9 @@ class SystemDatagramSocket implements DatagramSocket {
 }
 
 /**
- * Joins a group on loopback. The interface has to be named in both directions, because the route of a multicast address leads to
- * a real network, where 127.0.0.1 must not be a source. A time to live of 0 keeps the packets on this machine.
+ * Joins a group on loopback. The interface has to be named in both directions, because the route of
+ * a multicast address leads to a real network, where 127.0.0.1 must not be a source. A time to live
+ * of 0 keeps the packets on this machine.
  */
 function joinOnLoopback(socket: Socket, group: string): void {
   socket.addMembership(group, LOOPBACK)
@@ -78,9 +79,9 @@ function joinOnLoopback(socket: Socket, group: string): void {
 }
 
 /**
- * The address to bind a socket that receives IPv6 multicast. Bound to the group with its zone, it receives only what arrives on
- * that interface; there is no other way to learn the interface of a datagram. Windows does not allow this, but its sockets
- * receive only groups that they have joined.
+ * The address to bind a socket that receives IPv6 multicast. Bound to the group with its zone, it
+ * receives only what arrives on that interface; there is no other way to learn the interface of a
+ * datagram. Windows does not allow this, but its sockets receive only groups that they have joined.
  */
 function listenAddressOf(group: string): string {
   return process.platform === 'win32' ? ANY_IPV6 : group

@@ -21,7 +21,10 @@ type NodeFunction = (...args: unknown[]) => unknown
 
 const RENAMES_MAX = 10
 const RENAME_MS = 50
-/** Errors of a rename on Windows while a virus scanner briefly has the new file open. The rename is then retried. */
+/**
+ * Errors of a rename on Windows while a virus scanner briefly has the new file open. The rename is
+ * then retried.
+ */
 const SCANNED: readonly unknown[] = ['EPERM', 'EACCES', 'EBUSY']
 /** These calls return names, which may not be UTF-8. */
 const NAMING: readonly Name[] = ['readdir', 'readlink', 'realpath']
@@ -69,7 +72,8 @@ function request(name: Name, args: readonly unknown[], attempt = 1): Promise<unk
     const isScanned =
       name === 'rename' && process.platform === 'win32' && SCANNED.includes(error.code)
     if (!isScanned || attempt === RENAMES_MAX) {
-      // Errors from node:fs callbacks have no stack, so capture the async stack of the awaiting functions.
+      // Errors from node:fs callbacks have no stack, so capture the async stack of the awaiting
+      // functions.
       Error.captureStackTrace(error)
       throw error
     }

@@ -1,9 +1,13 @@
-// Names of files are bytes on Linux. Each byte that is not UTF-8 becomes a lone surrogate, which no correct name has.
+// Names of files are bytes on Linux. Each byte that is not UTF-8 becomes a lone surrogate, which no
+// correct name has.
 
 import { isUtf8 } from 'node:buffer'
 
 const ESCAPE = 0xdc00
-/** Matches the lone surrogate that stands for an invalid byte. The flag `u` keeps it from matching half of a surrogate pair. */
+/**
+ * Matches the lone surrogate that stands for an invalid byte. The flag `u` keeps it from matching
+ * half of a surrogate pair.
+ */
 const ESCAPED = /([\udc80-\udcff])/u
 const CHARACTER_BYTES = [1, 2, 3, 4]
 

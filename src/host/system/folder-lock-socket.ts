@@ -1,6 +1,7 @@
-// Locks a folder with a Unix socket in it, which also works between containers and on a full disk. The system closes the socket when its
-// process ends, and it needs no disk space. Each contender binds a socket of its own before it checks for others, so of two contenders at
-// least one sees the other.
+// Locks a folder with a Unix socket in it, which also works between containers and on a full disk.
+// The system closes the socket when its process ends, and it needs no disk space. Each contender
+// binds a socket of its own before it checks for others, so of two contenders at least one sees the
+// other.
 
 import { randomBytes, randomInt } from 'node:crypto'
 import fs from 'node:fs'
@@ -12,13 +13,19 @@ const SOCKET = /^\.lyre-[\da-f]{12}\.sock$/
 const ATTEMPTS_MAX = 10
 /** The longest random backoff before a retry, when several processes contend for the lock. */
 const PAUSE_MS_MAX = 100
-/** How long to wait for the probing thread. Only an overloaded machine takes longer to start a thread. */
+/**
+ * How long to wait for the probing thread. Only an overloaded machine takes longer to start a
+ * thread.
+ */
 const PROBE_MS = 20_000
 const UNKNOWN = 0
 const LISTENS = 1
 const ENDED = 2
 
-/** Worker code that connects to each socket. EAGAIN also counts as listening, because it means a full backlog, as of a frozen process. */
+/**
+ * Worker code that connects to each socket. EAGAIN also counts as listening, because it means a
+ * full backlog, as of a frozen process.
+ */
 const PROBE = `
 const { paths, states } = require('node:worker_threads').workerData
 let rest = paths.length
@@ -50,7 +57,8 @@ export function occupy(folder: string): SystemLock | 'taken' | undefined {
     const inode = inodeOf(`${own.folder}/${own.name}`)
     if (rivals.length === 0 && inode !== undefined) {
       return {
-        // Compare inodes, because a socket file restored from a backup has the same name, but no process listens on it.
+        // Compare inodes, because a socket file restored from a backup has the same name, but no
+        // process listens on it.
         isIntact: () => inodeOf(`${folder}/${own.name}`) === inode,
         doubt: () => doubtAbout(unchecked().map((name) => `${folder}/${name}`)),
         release: own.close,
@@ -115,7 +123,8 @@ function namesIn(folder: string): string[] {
 
 /**
  * Probes the sockets, and removes those whose process has ended.
- * @returns `rivals`: the sockets with a live process. `unchecked()`: the sockets not yet known to be dead, since a probe may finish late.
+ * @returns `rivals`: the sockets with a live process. `unchecked()`: the sockets not yet known to
+ *   be dead, since a probe may finish late.
  */
 function check(
   folder: string,
@@ -134,7 +143,10 @@ function check(
   return { rivals: having(LISTENS), unchecked: () => [...having(UNKNOWN), ...having(LISTENS)] }
 }
 
-/** Probes sockets in a worker, because Node.js can block on a thread but not on a connection. Results may arrive after the timeout. */
+/**
+ * Probes sockets in a worker, because Node.js can block on a thread but not on a connection.
+ * Results may arrive after the timeout.
+ */
 function probe(paths: readonly string[]): Int32Array {
   const states = new Int32Array(new SharedArrayBuffer(4 * (1 + paths.length)))
   try {

@@ -6,7 +6,10 @@ import os from 'node:os'
 
 const INTERVAL_MS = 1_000
 
-/** See `Host.startHeartbeat()`. @param folder a folder in memory, which the updater reads. */
+/**
+ * See `Host.startHeartbeat()`.
+ * @param folder a folder in memory, which the updater reads.
+ */
 export function startHeartbeat(folder: string, uuid: string, name: string): () => void {
   const path = `${folder}/${uuid}.heartbeat`
   const node = { name, thread: threadId(), startedAt: os.uptime() * 1_000 }

@@ -13,13 +13,19 @@ interface Place {
   readonly copyId: string
 }
 
-/** A broadcast between threads. With `place`, it announces where the name is bound. Without `place`, it asks who has bound the name. */
+/**
+ * A broadcast between threads. With `place`, it announces where the name is bound. Without `place`,
+ * it asks who has bound the name.
+ */
 interface Notice {
   readonly name: string
   readonly place?: Place
 }
 
-/** Listeners of the program for `workerMessage` also get this message, so its first field identifies it as Lyre's. */
+/**
+ * Listeners of the program for `workerMessage` also get this message, so its first field identifies
+ * it as Lyre's.
+ */
 interface Handover {
   readonly lyre: string
   readonly name: string
@@ -33,7 +39,8 @@ let here: Place | undefined
 let hasWarned = false
 
 export function systemThreads(): SocketThreads {
-  // Bun and Deno cannot count a channel's listeners, so create the shared counter of ZAP handlers now, for later workers to inherit.
+  // Bun and Deno cannot count a channel's listeners, so create the shared counter of ZAP handlers
+  // now, for later workers to inherit.
   if ('bun' in process.versions || 'deno' in process.versions) inheritedClaims()
   return { isWorker: () => !workerThreads().isMainThread, offer, seek, claimHandler, hasHandler }
 }

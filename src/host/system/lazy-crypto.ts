@@ -1,4 +1,5 @@
-// Loads node:crypto on first use, because it takes about as long to load as the whole socket library, and most sockets never need it.
+// Loads node:crypto on first use, because it takes about as long to load as the whole socket
+// library, and most sockets never need it.
 
 import type * as NodeCrypto from 'node:crypto'
 

@@ -1,5 +1,6 @@
-// A `Writable` of Node.js for lines from several sources. A plain one would mix their chunks, finish with the first source, and hold
-// chunks in a buffer that is lost when the process ends. This one passes each chunk on at once, to the writer of its source.
+// A `Writable` of Node.js for lines from several sources. A plain one would mix their chunks,
+// finish with the first source, and hold chunks in a buffer that is lost when the process ends.
+// This one passes each chunk on at once, to the writer of its source.
 
 import { type Readable, Writable } from 'node:stream'
 
@@ -45,7 +46,8 @@ export class LineStream extends Writable {
 
   override write(chunk: Chunk, ...rest: unknown[]): boolean {
     const sink = this.#sink
-    // A `drain` listener shows that the source supports backpressure, even without a pipe, as when pipeline() writes from a generator.
+    // A `drain` listener shows that the source supports backpressure, even without a pipe, as when
+    // pipeline() writes from a generator.
     if (this.listenerCount('drain') > 0) sink.pace()
     const writer = this.#next?.chunk === chunk ? this.#next.writer : this.#own
     this.#next = undefined

@@ -1,6 +1,7 @@
-// Multicast DNS with Node.js. The package multicast-dns only encodes and decodes packets. Lyre opens the socket itself, because
-// the package would send through the default interface, would not join the group again after an interface comes back, and reads
-// every packet that anybody sends (docs/adr/0009). The package is loaded on first use.
+// Multicast DNS with Node.js. The package multicast-dns only encodes and decodes packets. Lyre
+// opens the socket itself, because the package would send through the default interface, would not
+// join the group again after an interface comes back, and reads every packet that anybody sends
+// (docs/adr/0009). The package is loaded on first use.
 
 import { createSocket, type Socket } from 'node:dgram'
 import { EventEmitter, once } from 'node:events'
@@ -17,8 +18,9 @@ import type {
 /** The multicast group, for all ports (RFC 6762). */
 const GROUP = '224.0.0.251'
 /**
- * Whether a socket can be bound to the multicast group's address. Binding to all addresses instead would take packets away from this
- * machine's mDNS responder (mdns.md 7). False on BSD, which would use the group as the source address, and on Windows, which refuses.
+ * Whether a socket can be bound to the multicast group's address. Binding to all addresses instead
+ * would take packets away from this machine's mDNS responder (mdns.md 7). False on BSD, which would
+ * use the group as the source address, and on Windows, which refuses.
  */
 const IS_GROUP_ONLY = process.platform === 'linux' || process.platform === 'android'
 /** The largest packet that is allowed (RFC 6762, 17). */
@@ -26,7 +28,8 @@ const PACKET_BYTES_MAX = 9_000
 /** The most records of a packet that are read. */
 const RECORDS_MAX = 256
 /**
- * The time to live of all packets. A lower value means that a router forwarded the packet, which is not allowed (RFC 6762, 11).
+ * The time to live of all packets. A lower value means that a router forwarded the packet, which is
+ * not allowed (RFC 6762, 11).
  */
 const TTL = 255
 
@@ -66,7 +69,8 @@ interface Codec {
 export const systemMulticastDns: MulticastDns = {
   async open(options, handlers) {
     const { address, port } = options
-    // Load the package before opening the socket, so that no socket event can occur while the import is pending.
+    // Load the package before opening the socket, so that no socket event can occur while the
+    // import is pending.
     await import('multicast-dns')
     const socket = createSocket({ type: 'udp4', reuseAddr: true })
     try {
@@ -124,8 +128,8 @@ class SystemMulticastDnsSocket implements MulticastDnsSocket {
     this.#handlers = handlers
     this.#group = { address: GROUP, port: options.port }
 
-    // The package gets this object instead of the socket. It cannot bind or close the socket, and only gets packets that passed
-    // admits().
+    // The package gets this object instead of the socket. It cannot bind or close the socket, and
+    // only gets packets that passed admits().
     const gate = Object.assign(new EventEmitter(), {
       // The package would not catch errors that the socket throws.
       send(...given: Parameters<Socket['send']>) {
@@ -185,8 +189,9 @@ const NAMES_AT: ReadonlyMap<number, number> = new Map([
 const UNREAD_TYPE = 0xff00
 
 /**
- * Whether to read a packet: it is complete, not too large, and has a wanted name. Records of other types are marked as
- * unreadable, because a few bytes of some types keep the package busy for milliseconds.
+ * Whether to read a packet: it is complete, not too large, and has a wanted name. Records of other
+ * types are marked as unreadable, because a few bytes of some types keep the package busy for
+ * milliseconds.
  */
 function admits(octets: Buffer, labels: readonly string[]): boolean {
   const { length } = octets
@@ -213,11 +218,15 @@ function admits(octets: Buffer, labels: readonly string[]): boolean {
 }
 
 /**
- * The most labels and pointers in a name. Our names have five, and a thousand pointers to pointers would keep the package busy.
+ * The most labels and pointers in a name. Our names have five, and a thousand pointers to pointers
+ * would keep the package busy.
  */
 const NAME_PARTS_MAX = 32
 
-/** The offset after a name. Beyond the end of the packet if the name is invalid or has too many parts. */
+/**
+ * The offset after a name. Beyond the end of the packet if the name is invalid or has too many
+ * parts.
+ */
 function endOfName(octets: Buffer, start: number): number {
   let offset = start
   let end = 0
@@ -246,7 +255,10 @@ function fromWire({ type, flag_tc, id, questions, answers, additionals }: Wire):
   }
 }
 
-/** Whether the class is Internet or any. The highest bit asks for a unicast answer, which the package does not support. */
+/**
+ * Whether the class is Internet or any. The highest bit asks for a unicast answer, which the
+ * package does not support.
+ */
 function isInternet(question: WireQuestion): boolean {
   return ['IN', 'ANY', 'UNKNOWN_32769', 'UNKNOWN_33023'].includes(question.class)
 }

@@ -1,4 +1,5 @@
-// Finds out whether Linux keeps the files of a folder only in memory. Syncs succeed there, and the next boot loses everything.
+// Finds out whether Linux keeps the files of a folder only in memory. Syncs succeed there, and the
+// next boot loses everything.
 
 import fs from 'node:fs'
 import { totalmem } from 'node:os'
@@ -23,7 +24,10 @@ const MEMORY_DEVICE = /^\/dev\/z?ram\d/
 /** Each entry of a tmpfs folder adds this many bytes to the folder's size. */
 const TMPFS_ENTRY_BYTES = 20
 
-/** What keeps a folder in memory, or would once it is created. Undefined if it is on a disk, or the system does not tell. */
+/**
+ * What keeps a folder in memory, or would once it is created. Undefined if it is on a disk, or the
+ * system does not tell.
+ */
 export function memoryOf(path: string): string | undefined {
   if (process.platform !== 'linux') return undefined
   try {
@@ -41,7 +45,8 @@ export function memoryOf(path: string): string | undefined {
     const isVolatile = mount.type === 'overlay' && writesToMemory(mount, mounts)
     return isVolatile ? `the upper layer of the overlay at ${mount.point}` : undefined
   } catch {
-    // Ignore the error, because the code that stores files in the folder reports it if it is unusable.
+    // Ignore the error, because the code that stores files in the folder reports it if it is
+    // unusable.
     return undefined
   }
 }
@@ -53,8 +58,9 @@ function nearestFolder(path: string): string {
 }
 
 /**
- * Whether an overlay's upper layer is in memory, judging by statfs(), which describes that layer. The mount option `upperdir` is useless,
- * because its path may be wrong or missing in a container, or after an initramfs has mounted the root.
+ * Whether an overlay's upper layer is in memory, judging by statfs(), which describes that layer.
+ * The mount option `upperdir` is useless, because its path may be wrong or missing in a container,
+ * or after an initramfs has mounted the root.
  */
 function writesToMemory(overlay: Mount, mounts: readonly Mount[]): boolean {
   const upper = fs.statfsSync(overlay.point)
@@ -67,7 +73,10 @@ function writesToMemory(overlay: Mount, mounts: readonly Mount[]): boolean {
   return looksLikeTmpfs(upper, fs.statSync(overlay.point)) || mounts.filter(isMemory).some(isUpper)
 }
 
-/** A tmpfs reserves no blocks, has fewer inodes than the memory has pages, and gives folders no blocks. */
+/**
+ * A tmpfs reserves no blocks, has fewer inodes than the memory has pages, and gives folders no
+ * blocks.
+ */
 function looksLikeTmpfs({ bfree, bavail, bsize, files }: fs.StatsFs, root: fs.Stats): boolean {
   const hasSizeOfMemory = bfree === bavail && files > 0 && files * bsize <= totalmem()
   return hasSizeOfMemory && root.blocks === 0 && root.size % TMPFS_ENTRY_BYTES === 0
@@ -86,7 +95,10 @@ function readMounts(): Mount[] {
   })
 }
 
-/** Linux has 12 bits for the major number, between the lower 8 and the upper 12 bits of the minor one. */
+/**
+ * Linux has 12 bits for the major number, between the lower 8 and the upper 12 bits of the minor
+ * one.
+ */
 function deviceOf(number: bigint): string {
   return `${(number >> 8n) & 0xfffn}:${(number & 0xffn) | ((number >> 12n) & 0xfff00n)}`
 }

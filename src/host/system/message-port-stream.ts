@@ -9,7 +9,9 @@ const WINDOW_BYTES = 1_048_576
 /** The reader reports its progress in steps of this size. */
 const ACK_BYTES = WINDOW_BYTES / 4
 
-/** The port carries bytes as an `ArrayBuffer`, and the count of bytes that were read as a number. */
+/**
+ * The port carries bytes as an `ArrayBuffer`, and the count of bytes that were read as a number.
+ */
 export class PortStream implements Stream {
   readonly localAddress = ''
   readonly remoteAddress = ''
@@ -25,7 +27,10 @@ export class PortStream implements Stream {
     this.#port = port
   }
 
-  /** The port also closes when the other thread ends or is terminated, after everything that it has written. */
+  /**
+   * The port also closes when the other thread ends or is terminated, after everything that it has
+   * written.
+   */
   start(handlers: StreamHandlers): void {
     this.#handlers = handlers
     this.#port.on('message', (message: ArrayBuffer | number) => {

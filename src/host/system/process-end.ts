@@ -1,4 +1,5 @@
-// Notifies nodes of uncaught exceptions and of the end of the process, without changing what Node.js does about them.
+// Notifies nodes of uncaught exceptions and of the end of the process, without changing what
+// Node.js does about them.
 
 import type { ProcessEnd } from '../host.ts'
 

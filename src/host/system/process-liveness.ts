@@ -1,12 +1,15 @@
-// Checks whether the process that left a lock is still running. Its pid is not enough, because systems reuse pids, above all after a reboot
-// and in containers.
+// Checks whether the process that left a lock is still running. Its pid is not enough, because
+// systems reuse pids, above all after a reboot and in containers.
 
 import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { uptime } from 'node:os'
 import { basename } from 'node:path'
 
-/** Boot times this close count as the same boot, because they are calculated from the wall clock, which gets corrected. */
+/**
+ * Boot times this close count as the same boot, because they are calculated from the wall clock,
+ * which gets corrected.
+ */
 const BOOT_TOLERANCE_MS = 20_000
 const TOOL_TIMEOUT_MS = 3_000
 /** Systems truncate program names to this length. */
@@ -21,7 +24,8 @@ export function describeProcess(): string {
 
 /**
  * Whether the process that describeProcess() described is still running.
- * @param writtenAt when the description was written. Used only if the description has nothing but a pid.
+ * @param writtenAt when the description was written. Used only if the description has nothing but a
+ *   pid.
  */
 export function isRunning(description: string, writtenAt: number): boolean {
   const [number, start, boot, ...words] = description.split(' ')
@@ -43,7 +47,10 @@ function exists(pid: number): boolean {
   }
 }
 
-/** A process's start time in ticks since boot, together with the boot id. Empty if the system does not provide them. */
+/**
+ * A process's start time in ticks since boot, together with the boot id. Empty if the system does
+ * not provide them.
+ */
 export function startOf(pid: number): string {
   try {
     const [, rest = ''] = readFileSync(`/proc/${pid}/stat`, 'utf8').split(/\) (?=[^)]*$)/)
@@ -59,7 +66,10 @@ function bootedAt(): number {
   return Math.round(Date.now() - uptime() * 1_000)
 }
 
-/** The name of the file that a process runs. Undefined if the system does not tell it. On Linux, processes can rename themselves. */
+/**
+ * The name of the file that a process runs. Undefined if the system does not tell it. On Linux,
+ * processes can rename themselves.
+ */
 function programOf(pid: number): string | undefined {
   try {
     if (process.platform === 'darwin') {
@@ -77,7 +87,10 @@ function shortened(program: string): string {
   return program.slice(0, NAME_LENGTH).toLowerCase()
 }
 
-/** The output of a tool of the system. @throws if it fails. */
+/**
+ * The output of a tool of the system.
+ * @throws if it fails.
+ */
 export function run(tool: string, ...args: string[]): string {
   return execFileSync(tool, args, {
     encoding: 'utf8',

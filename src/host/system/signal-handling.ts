@@ -1,4 +1,5 @@
-// Runs a node as the main part of a process: signals stop the node, and its warnings go to standard error.
+// Runs a node as the main part of a process: signals stop the node, and its warnings go to standard
+// error.
 
 import { LyreError } from '../../errors.ts'
 
@@ -18,7 +19,10 @@ const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
 const EXIT_MS = 2_000
 /** The same under `lyre dev`, for a program without a SIGTERM handler. Each edit waits for it. */
 const DEV_EXIT_MS = 50
-/** npm forwards a Ctrl-C that the program also gets directly. So signals within this time count as one. */
+/**
+ * npm forwards a Ctrl-C that the program also gets directly. So signals within this time count as
+ * one.
+ */
 const REPEAT_MS = 1_000
 
 /**
@@ -35,7 +39,8 @@ export async function startAsProgram(
   own: ProgramProcess = process,
 ): Promise<void> {
   node.on('warning', ({ text }) => {
-    // Replace control characters, because peers choose parts of the text and must not control the terminal.
+    // Replace control characters, because peers choose parts of the text and must not control the
+    // terminal.
     const line = `${node.name}: ${text}`.replaceAll(/\p{Cc}/gu, ' ')
     if (node.listenerCount('warning') === 1) console.error(line)
   })
@@ -57,12 +62,14 @@ export async function startAsProgram(
     // Without a handler, the next signal ends the process at once, also if a disk hangs.
     setTimeout(unlisten, REPEAT_MS).unref()
     endQuietly(own)
-    // The timer fires only if something else keeps the process alive, such as an interval of the program.
+    // The timer fires only if something else keeps the process alive, such as an interval of the
+    // program.
     stopped = node.stop().finally(() => setTimeout(own.exit, exitMs).unref())
   }
 
   const listenToSignals = () => {
-    // Do not replace the handlers, because Node.js drops a signal that is waiting for the removed ones.
+    // Do not replace the handlers, because Node.js drops a signal that is waiting for the removed
+    // ones.
     if (isListening) return
     isListening = true
     for (const signal of SIGNALS) own.on(signal, stop)
@@ -84,12 +91,18 @@ export async function startAsProgram(
 /** The processes that have got a signal. */
 const ending = new WeakSet<object>()
 
-/** Whether an uncaught error was only caused by a signal, which stopped the node while the program was still using it. */
+/**
+ * Whether an uncaught error was only caused by a signal, which stopped the node while the program
+ * was still using it.
+ */
 export function isCausedBySignal(own: object, error: unknown): boolean {
   return ending.has(own) && error instanceof LyreError
 }
 
-/** Makes the process exit with code 0 after a signal, unless the program has its own handlers or an unrelated error occurs. */
+/**
+ * Makes the process exit with code 0 after a signal, unless the program has its own handlers or an
+ * unrelated error occurs.
+ */
 function endQuietly(own: ProgramProcess): void {
   if (ending.has(own)) return
   ending.add(own)

@@ -18,7 +18,10 @@ const { setInterval } = timers
 const { nodeTiming } = performance
 const DELAY_MAX_MS = 2 ** 31 - 1
 
-/** A dummy timer that keeps the process alive while it is ref'd. It is reused, so that waiting for a message creates no timer. */
+/**
+ * A dummy timer that keeps the process alive while it is ref'd. It is reused, so that waiting for a
+ * message creates no timer.
+ */
 let anchor: NodeJS.Timeout | undefined
 let holdCount = 0
 const watchers = new Set<ProgramHandlers>()

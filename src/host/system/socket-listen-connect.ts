@@ -1,4 +1,5 @@
-// Servers and connections of sockets, over TCP and Unix sockets. None of them keeps the process alive.
+// Servers and connections of sockets, over TCP and Unix sockets. None of them keeps the process
+// alive.
 
 import { createServer, isIP, type Server } from 'node:net'
 import type { Address, Stream, StreamHandlers } from '../host.ts'
@@ -75,7 +76,10 @@ export function connect(
   return stream
 }
 
-/** See `SocketHost.faultOfPath`. An old libuv pads an abstract name with zeros, which makes it another name. */
+/**
+ * See `SocketHost.faultOfPath`. An old libuv pads an abstract name with zeros, which makes it
+ * another name.
+ */
 export function faultOfPath(path: string): string | undefined {
   const isPadded = IS_NODE_JS && /^1\.4[0-7]\./.test(process.versions.uv)
   if (!isPadded || systemPath(path) === path) return undefined
@@ -87,7 +91,10 @@ function systemPath(path: string): string {
   return process.platform === 'linux' ? path.replace(/^@/, '\0') : path
 }
 
-/** Listens on a Unix socket. @returns a function that removes the socket's file, or undefined for an abstract socket. */
+/**
+ * Listens on a Unix socket.
+ * @returns a function that removes the socket's file, or undefined for an abstract socket.
+ */
 function listenAtPath(
   server: Server,
   path: string,
@@ -101,7 +108,8 @@ function listenAtPath(
 }
 
 /**
- * Starts listening synchronously. On failure it infers the error code, because Node.js reports the real error only later.
+ * Starts listening synchronously. On failure it infers the error code, because Node.js reports the
+ * real error only later.
  * @returns false if this runtime cannot listen synchronously.
  */
 function listenNow(server: Server, { address, port }: Address, backlog: number): boolean {

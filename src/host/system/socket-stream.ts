@@ -1,4 +1,5 @@
-// One connection of a socket. Unlike a node, a socket never sends a message again, so it must not lose what has arrived.
+// One connection of a socket. Unlike a node, a socket never sends a message again, so it must not
+// lose what has arrived.
 
 import type { Socket } from 'node:net'
 import { SystemStream } from './tcp-streams.ts'
@@ -7,7 +8,10 @@ type Done = (error?: Error | null) => void
 
 export class SocketStream extends SystemStream {
   #socket!: Socket
-  /** Whether a write has failed. pause() is then ignored, so that the peer's remaining bytes are still read. */
+  /**
+   * Whether a write has failed. pause() is then ignored, so that the peer's remaining bytes are
+   * still read.
+   */
   #isBroken = false
   #hasEnded = false
 
@@ -21,7 +25,10 @@ export class SocketStream extends SystemStream {
     if (writeAll) socket._writev = (parts, done) => writeAll.call(socket, parts, this.#guard(done))
   }
 
-  /** Rejects a TCP self-connect, which happens if the system picks the dialled port as our own. It would block the server's port. */
+  /**
+   * Rejects a TCP self-connect, which happens if the system picks the dialled port as our own. It
+   * would block the server's port.
+   */
   override handleEvent(event: string, about: unknown): void {
     const socket = this.#socket
     if (this.#hasEnded) return
@@ -35,7 +42,10 @@ export class SocketStream extends SystemStream {
     if (!this.#isBroken) super.pause()
   }
 
-  /** Delays a write error until all input is read, because Node.js destroys the socket with its unread data when a write fails. */
+  /**
+   * Delays a write error until all input is read, because Node.js destroys the socket with its
+   * unread data when a write fails.
+   */
   #guard(done: Done): Done {
     return (error) => {
       const socket = this.#socket

@@ -1,5 +1,5 @@
-// TCP connections of Node.js. Bytes are read directly into the memory of their receiver, which saves a copy. Where Node.js cannot do
-// that, it passes a `Buffer`.
+// TCP connections of Node.js. Bytes are read directly into the memory of their receiver, which
+// saves a copy. Where Node.js cannot do that, it passes a `Buffer`.
 
 import { once } from 'node:events'
 import { createServer, isIP, Socket, type SocketConstructorOpts } from 'node:net'
@@ -7,9 +7,15 @@ import { NetworkError } from '../../errors.ts'
 import type { Stream, StreamHandlers, Streams } from '../host.ts'
 import { beginRead, endRead } from './write-coalescing.ts'
 
-/** How many connections may wait until they are accepted. It is high, because all nodes of a network may dial a new one at once. */
+/**
+ * How many connections may wait until they are accepted. It is high, because all nodes of a network
+ * may dial a new one at once.
+ */
 const BACKLOG = 1_024
-/** The memory for reads whose receiver offers none. The bytes are copied at once, so all streams can share it. */
+/**
+ * The memory for reads whose receiver offers none. The bytes are copied at once, so all streams can
+ * share it.
+ */
 const shared = new Uint8Array(65_536)
 const NOTHING = new Uint8Array(0)
 
@@ -56,7 +62,10 @@ const CLOSED_BY_US = new Error('closed by us')
 export class SystemStream implements Stream {
   #socket!: Socket
   #handlers: StreamHandlers | undefined
-  /** The address of the other side. It is kept here, because asking a socket for it makes Node.js keep a larger object. */
+  /**
+   * The address of the other side. It is kept here, because asking a socket for it makes Node.js
+   * keep a larger object.
+   */
   #remoteAddress = ''
   /** Why the stream was closed. Undefined if the peer closed it. */
   #failure: NodeJS.ErrnoException | undefined = undefined
@@ -99,7 +108,8 @@ export class SystemStream implements Stream {
         break
 
       case 'data': {
-        // A plain view of the same bytes, because slice() of a Buffer does not copy, as applications expect of a Uint8Array.
+        // A plain view of the same bytes, because slice() of a Buffer does not copy, as
+        // applications expect of a Uint8Array.
         const { buffer, byteOffset, length } = about as Buffer
         this.#handlers?.receive(new Uint8Array(buffer, byteOffset, length))
         break
@@ -157,8 +167,9 @@ export class SystemStream implements Stream {
   }
 
   /**
-   * Calls `drain` when everything has left. Node.js emits that event only if its buffer had reached a certain size, which depends on
-   * its version. Below that size, we write an empty part, whose callback runs after everything before it has left.
+   * Calls `drain` when everything has left. Node.js emits that event only if its buffer had reached
+   * a certain size, which depends on its version. Below that size, we write an empty part, whose
+   * callback runs after everything before it has left.
    */
   #awaitDrain(): void {
     const socket = this.#socket
@@ -190,7 +201,10 @@ export class SystemStream implements Stream {
   }
 }
 
-/** The read callback, with the socket as `this`. All sockets share it, because a closure per socket would cost a hundred bytes. */
+/**
+ * The read callback, with the socket as `this`. All sockets share it, because a closure per socket
+ * would cost a hundred bytes.
+ */
 function handleRead(this: unknown, count: number): boolean {
   const { stream } = this as Tcp
   beginRead()
@@ -202,7 +216,10 @@ function handleRead(this: unknown, count: number): boolean {
   return true
 }
 
-/** A socket that passes its events to its stream without listeners, so that an idle one takes 1 KiB less. */
+/**
+ * A socket that passes its events to its stream without listeners, so that an idle one takes 1 KiB
+ * less.
+ */
 export class Tcp extends Socket {
   readonly stream: SystemStream
 
@@ -210,24 +227,28 @@ export class Tcp extends Socket {
     const onread = { buffer: stream.room.bind(stream), callback: handleRead }
     super({ ...options, onread } as SocketConstructorOpts)
     this.stream = stream
-    // Disable Nagle's algorithm. Otherwise, the second of two small writes may wait 40 ms for the acknowledgement of the first.
+    // Disable Nagle's algorithm. Otherwise, the second of two small writes may wait 40 ms for the
+    // acknowledgement of the first.
     this.setNoDelay(true)
   }
 
   override emit(event: string | symbol, ...about: unknown[]): boolean {
     // Node.js throws an `error` that has no listener.
     const hasListener = event === 'error' || super.emit(event as string, ...about)
-    // The stream is still undefined while the constructor of the socket runs. No event that matters comes then.
+    // The stream is still undefined while the constructor of the socket runs. No event that matters
+    // comes then.
     this.stream?.handleEvent(event as string, about[0])
     return hasListener
   }
 }
 
 /**
- * Moves an accepted connection to a Tcp socket, which reads into the memory of its receiver. Node.js offers that only for connections
- * that we dial, so this uses the handle of the socket, which is not part of the public API. Without it, receiving takes a tenth longer
- * up to 100 KiB, and twice as long at 1 MiB.
- * @returns undefined if this version of Node.js has no such handle. Then the socket is read in the usual way.
+ * Moves an accepted connection to a Tcp socket, which reads into the memory of its receiver.
+ * Node.js offers that only for connections that we dial, so this uses the handle of the socket,
+ * which is not part of the public API. Without it, receiving takes a tenth longer up to 100 KiB,
+ * and twice as long at 1 MiB.
+ * @returns undefined if this version of Node.js has no such handle. Then the socket is read in the
+ *   usual way.
  */
 export function takeOver(socket: Socket, stream: SystemStream): Tcp | undefined {
   const owner = socket as unknown as { _handle?: { readonly useUserBuffer?: unknown } | null }

@@ -2,7 +2,10 @@
 
 import type * as WorkerThreads from 'node:worker_threads'
 
-/** The prefix of all channel names. Its number versions the message format, because a process may load several versions of Lyre. */
+/**
+ * The prefix of all channel names. Its number versions the message format, because a process may
+ * load several versions of Lyre.
+ */
 export const CHANNEL_PREFIX = 'lyre/zeromq/1/'
 
 /** Loads the module when it is needed, because most programs have no threads. */

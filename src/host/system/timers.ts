@@ -1,11 +1,12 @@
-// The timers of Node.js. Sockets import them without clock.ts, which also loads node:crypto and node:child_process.
+// The timers of Node.js. Sockets import them without clock.ts, which also loads node:crypto and
+// node:child_process.
 
 import { performance } from 'node:perf_hooks'
 import timers from 'node:timers'
 import type { Clock, Timer } from '../host.ts'
 
-// Test frameworks may replace timers and clocks while a node runs, or before. The node keeps using the functions that these
-// modules had when this file was loaded.
+// Test frameworks may replace timers and clocks while a node runs, or before. The node keeps using
+// the functions that these modules had when this file was loaded.
 const { setTimeout, clearTimeout, setImmediate } = timers
 const now = performance.now.bind(performance)
 

@@ -1,5 +1,6 @@
-// The files of Unix sockets. When a server of Node.js closes, it removes its path, also if a later server has taken that path
-// meanwhile. So a server listens at a temporary name, and its file is then renamed.
+// The files of Unix sockets. When a server of Node.js closes, it removes its path, also if a later
+// server has taken that path meanwhile. So a server listens at a temporary name, and its file is
+// then renamed.
 
 import { lstatSync, renameSync, statSync, unlinkSync } from 'node:fs'
 import type { Server } from 'node:net'
@@ -12,9 +13,12 @@ const NAME_BYTES_MAX = 12
 const removers = new Set<() => void>()
 
 /**
- * Like libzmq, it replaces a Unix socket that is at the path, because a killed process leaves one behind.
- * @returns a function that removes the file if it is still ours. The end of the process calls it, too.
- * @throws Error with the code EADDRINUSE if another kind of file is at the path, or ENOENT if its folder is missing.
+ * Like libzmq, it replaces a Unix socket that is at the path, because a killed process leaves one
+ * behind.
+ * @returns a function that removes the file if it is still ours. The end of the process calls it,
+ *   too.
+ * @throws Error with the code EADDRINUSE if another kind of file is at the path, or ENOENT if its
+ *   folder is missing.
  */
 export function listenAtFile(
   server: Server,
@@ -61,7 +65,10 @@ export function listenAtFile(
   return remove
 }
 
-/** A random name in the same folder, which keeps the path within its limit. It begins with a letter, so that it is no port. */
+/**
+ * A random name in the same folder, which keeps the path within its limit. It begins with a letter,
+ * so that it is no port.
+ */
 function temporaryPathOf(path: string): string {
   const name = basename(path)
   const folder = path.slice(0, path.lastIndexOf(name))

@@ -10,7 +10,8 @@ export type Variables = Readonly<Record<string, string | undefined>>
 export const userVariables: Variables = process.env
 
 /**
- * The path at which `lyre secure` saves the key of a user. Undefined if the user has no home folder.
+ * The path at which `lyre secure` saves the key of a user. Undefined if the user has no home
+ * folder.
  * @param variables the environment of the user. Default: that of this process.
  */
 export function userKeyFile(variables: Variables = userVariables): string | undefined {

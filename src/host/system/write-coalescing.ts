@@ -8,11 +8,12 @@ const { setImmediate } = timers
 const now = performance.now.bind(performance)
 
 /**
- * The limits of gather(), which combines writes like a network card combines interrupts. If turns of the event loop follow each
- * other closely and each brings a little more to write, system calls would take most of the time. So writing waits for another
- * turn if the last write was less than GATHER_MS ago, and goes on waiting while each turn brings more. If a turn brings nothing,
- * as when one message is answered by one, the next WAITLESS_COUNT writes do not wait. With messages of 100 bytes in each turn,
- * this doubles the throughput and does not lengthen round trips.
+ * The limits of gather(), which combines writes like a network card combines interrupts. If turns
+ * of the event loop follow each other closely and each brings a little more to write, system calls
+ * would take most of the time. So writing waits for another turn if the last write was less than
+ * GATHER_MS ago, and goes on waiting while each turn brings more. If a turn brings nothing, as when
+ * one message is answered by one, the next WAITLESS_COUNT writes do not wait. With messages of 100
+ * bytes in each turn, this doubles the throughput and does not lengthen round trips.
  */
 const GATHER_MS = 0.02
 const TURNS_MAX = 15
@@ -24,7 +25,10 @@ let waitlessCount = 0
 let turnedAt = 0
 /** Whether a stream's read handler is running, and no writes were pending when it began. */
 let isReading = false
-/** The size of the pending batch at the end of the read that started it. Undefined if the batch did not start during a read. */
+/**
+ * The size of the pending batch at the end of the read that started it. Undefined if the batch did
+ * not start during a read.
+ */
 let answerAmount: number | undefined
 /** How many more replies are flushed immediately at the end of their read. */
 let promptCount = 0
@@ -35,7 +39,8 @@ export function gather(callback: () => void, amount: () => number): void {
     gathering.push({ callback, amount })
     return
   }
-  // Create an array of one entry, because push() would allocate room for 17, and most turns have only one.
+  // Create an array of one entry, because push() would allocate room for 17, and most turns have
+  // only one.
   gathering = [{ callback, amount }]
   if (!isReading) setImmediate(endTurn)
 }
@@ -46,8 +51,9 @@ export function beginRead(): void {
 }
 
 /**
- * Ends a read. The writes gathered during it are its reply. If a reply waits for the end of the event loop turn and no other write joins
- * it, waiting was useless, so the next WAITLESS_COUNT replies are flushed immediately.
+ * Ends a read. The writes gathered during it are its reply. If a reply waits for the end of the
+ * event loop turn and no other write joins it, waiting was useless, so the next WAITLESS_COUNT
+ * replies are flushed immediately.
  */
 export function endRead(): void {
   if (!isReading) return

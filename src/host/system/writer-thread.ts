@@ -1,5 +1,6 @@
-// Writes small files with synchronous calls in a worker thread, many files per message. The thread pool of Node.js is slower: it wakes a
-// thread and the event loop for each call, which costs several times as much as the call itself.
+// Writes small files with synchronous calls in a worker thread, many files per message. The thread
+// pool of Node.js is slower: it wakes a thread and the event loop for each call, which costs
+// several times as much as the call itself.
 
 import type { Worker } from 'node:worker_threads'
 import type { BulkWriter, WholeFile } from '../disk/file-system.ts'
@@ -10,8 +11,8 @@ import { isLocal } from './syncfs.ts'
 const MESSAGE_BYTES = 131_072
 
 /**
- * The worker's source is a string, so that bundlers need no file for it. It passes times as strings, because Node.js treats a negative
- * number as the current time.
+ * The worker's source is a string, so that bundlers need no file for it. It passes times as
+ * strings, because Node.js treats a negative number as the current time.
  */
 const PROGRAM = `
 const fs = require('node:fs')
@@ -68,12 +69,16 @@ interface Answer {
   readonly bytes: Uint8Array<ArrayBuffer>
 }
 
-/** See `StartBulkWriter`. Only for local disks: with network drives or virus scanners, the thread pool's concurrent calls are faster. */
+/**
+ * See `StartBulkWriter`. Only for local disks: with network drives or virus scanners, the thread
+ * pool's concurrent calls are faster.
+ */
 export async function startBulkWriter(folder: string): Promise<BulkWriter | undefined> {
   try {
     if (!(await isLocal(folder))) return undefined
     const { Worker } = process.getBuiltinModule('node:worker_threads')
-    // Limit the young generation, because uncollected garbage would otherwise multiply the thread's memory use.
+    // Limit the young generation, because uncollected garbage would otherwise multiply the thread's
+    // memory use.
     const resourceLimits = { maxYoungGenerationSizeMb: 2 }
     const worker = new Worker(PROGRAM, { eval: true, execArgv: [], env: {}, resourceLimits })
     await new Promise((started, failed) => {
@@ -94,7 +99,10 @@ class WriterThread implements BulkWriter {
   #jobs: Job[] = []
   #bytes: Answer['bytes'] | undefined
   #offset = 0
-  /** Buffers that the worker has returned for reuse. Allocating one for each message would pile up garbage. */
+  /**
+   * Buffers that the worker has returned for reuse. Allocating one for each message would pile up
+   * garbage.
+   */
   readonly #spare: Answer['bytes'][] = []
   /** The resolvers of all pending jobs, the oldest first. */
   readonly #resolvers: ((isDone: boolean) => void)[] = []

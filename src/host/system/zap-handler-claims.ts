@@ -1,4 +1,5 @@
-// Finds out whether any thread has a ZAP handler. A busy thread cannot answer, so silence must not mean that there is none.
+// Finds out whether any thread has a ZAP handler. A busy thread cannot answer, so silence must not
+// mean that there is none.
 
 import timers from 'node:timers'
 import type { BroadcastChannel } from 'node:worker_threads'
@@ -9,7 +10,10 @@ const { clearTimeout, setImmediate, setTimeout } = timers
 /** Each thread with a handler keeps this channel open, and answers the queries on it. */
 const CLAIMS = 'claims'
 const ANSWERS = 'answers'
-/** The longest random delay before a query is repeated. The jitter keeps two threads from detecting each other's query each time. */
+/**
+ * The longest random delay before a query is repeated. The jitter keeps two threads from detecting
+ * each other's query each time.
+ */
 const REPEAT_MAX_MS = 50
 /** How long the first question waits on a runtime that cannot count listeners. */
 const FIRST_ANSWER_MS = 100
@@ -25,7 +29,10 @@ interface Answer {
 }
 
 let answers: BroadcastChannel | undefined
-/** The ids of the ZAP handlers that have answered. Needed only on runtimes that cannot count a channel's listeners. */
+/**
+ * The ids of the ZAP handlers that have answered. Needed only on runtimes that cannot count a
+ * channel's listeners.
+ */
 const heard = new Set<string>()
 let firstQuestion: Promise<void> | undefined
 let canCount: boolean | undefined
@@ -70,7 +77,10 @@ export async function hasHandler(): Promise<boolean> {
   return heard.size > 0 || Atomics.load(inheritedClaims(), COUNT) > 0
 }
 
-/** Shared memory that all threads started later by this thread inherit. COUNT and IS_FROM_MAIN are its indexes. */
+/**
+ * Shared memory that all threads started later by this thread inherit. COUNT and IS_FROM_MAIN are
+ * its indexes.
+ */
 export function inheritedClaims(): Int32Array {
   const { getEnvironmentData, setEnvironmentData, isMainThread } = workerThreads()
   const key = CHANNEL_PREFIX + CLAIMS
@@ -81,7 +91,10 @@ export function inheritedClaims(): Int32Array {
   return cells
 }
 
-/** Whether this thread may miss ZAP handlers, because it can neither count listeners nor share memory with the main thread. Warns once. */
+/**
+ * Whether this thread may miss ZAP handlers, because it can neither count listeners nor share
+ * memory with the main thread. Warns once.
+ */
 function isCutOff(): boolean {
   canCount ??= countsListeners()
   if (canCount || Atomics.load(inheritedClaims(), IS_FROM_MAIN) === 1) return false
@@ -99,7 +112,10 @@ function answerChannel(): BroadcastChannel {
   return answers
 }
 
-/** A query's channel counts as a listener until the event loop turn ends. So only one query is sent per turn, near its end. */
+/**
+ * A query's channel counts as a listener until the event loop turn ends. So only one query is sent
+ * per turn, near its end.
+ */
 function askSoon(): void {
   if (isAskingSoon) return
   isAskingSoon = true
@@ -112,14 +128,18 @@ function askSoon(): void {
   })
 }
 
-/** Schedules another query, because the detected listener may be just another thread's query, or a thread that ends before it answers. */
+/**
+ * Schedules another query, because the detected listener may be just another thread's query, or a
+ * thread that ends before it answers.
+ */
 function repeatLater(): void {
   clearTimeout(repetition)
   repetition = setTimeout(askSoon, nodeCrypto().randomInt(1, REPEAT_MAX_MS)).unref()
 }
 
 /**
- * Sends an empty message. The private port of a channel of Node.js returns whether any thread listens, also a busy one.
+ * Sends an empty message. The private port of a channel of Node.js returns whether any thread
+ * listens, also a busy one.
  * @returns undefined if the runtime has no such port.
  */
 function post(name: string): unknown {
@@ -130,7 +150,10 @@ function post(name: string): unknown {
   return hasListener
 }
 
-/** Tests whether post() detects both the presence and the absence of a listener, because it relies on a private API. */
+/**
+ * Tests whether post() detects both the presence and the absence of a listener, because it relies
+ * on a private API.
+ */
 function countsListeners(): boolean {
   const name = nodeCrypto().randomUUID()
   const listener = openChannel(name, () => {})

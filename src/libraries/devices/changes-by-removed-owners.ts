@@ -1,4 +1,5 @@
-// Finds the owners that are being removed, describes their changes to a person, and undoes those that the person drops.
+// Finds the owners that are being removed, describes their changes to a person, and undoes those
+// that the person drops.
 
 import type { DeviceList } from '../../../protocol/devices/device-list.ts'
 import { type Granted, SHORT_ID_DIGITS } from '../../../protocol/devices/effective-rights.ts'
@@ -33,9 +34,10 @@ export interface LostChange {
 export type Named = Pick<Granted, 'id' | 'name'>
 
 /**
- * Finds the lost owner that `word` names. Former names match too, because a thief can rename owners. If no current owner matches, returns
- * the matching owners that were already removed.
- * @param own the id of this machine. @throws UsageError if no owner matches, or several current ones do.
+ * Finds the lost owner that `word` names. Former names match too, because a thief can rename
+ * owners. If no current owner matches, returns the matching owners that were already removed.
+ * @param own the id of this machine.
+ * @throws UsageError if no owner matches, or several current ones do.
  */
 export function findLost(list: DeviceList, own: string, word: string): Named[] {
   const { devices, revoked } = list.effectiveRights
@@ -78,8 +80,9 @@ export function findLost(list: DeviceList, own: string, word: string): Named[] {
 }
 
 /**
- * Returns the statements that take back what the dropped entries granted. They are needed because each entry restates all earlier grants of
- * its role or device, so a surviving entry may still contain what a dropped one added.
+ * Returns the statements that take back what the dropped entries granted. They are needed because
+ * each entry restates all earlier grants of its role or device, so a surviving entry may still
+ * contain what a dropped one added.
  * @param after the list without the dropped entries.
  */
 export function undoingsOf(
@@ -123,7 +126,9 @@ function subjectOf(content: Statement): string {
   return content.type === 'role' ? `role ${content.name}` : ''
 }
 
-/** The rules, roles and node names that an entry adds to the entries that it replaces, as strings. */
+/**
+ * The rules, roles and node names that an entry adds to the entries that it replaces, as strings.
+ */
 function addedBy(list: DeviceList, content: Statement): string[] {
   const wordsOf = (one: Statement | undefined): string[] => {
     if (one?.type === 'role') return one.rules.map(textOf)
@@ -139,7 +144,9 @@ function textOf({ right, pattern }: Rule): string {
   return `${right} ${quoted(pattern)}`
 }
 
-/** Lists the changes that `signers` have signed, sorted by kind, then by name, then oldest first. */
+/**
+ * Lists the changes that `signers` have signed, sorted by kind, then by name, then oldest first.
+ */
 export function lostChangesOf(list: DeviceList, signers: readonly string[]): LostChange[] {
   const depths = new Map<string, number>()
   const lost = [...list.entries.values()].filter(({ signer, content }) => {
@@ -193,7 +200,9 @@ function describeRules(list: DeviceList, content: RoleRules): string {
   return `lets the role ${content.name} ${marked.join(', ') || 'do nothing'}`
 }
 
-/** The length of the chain of `replaces` links that ends at `entry`. `depths` caches the results. */
+/**
+ * The length of the chain of `replaces` links that ends at `entry`. `depths` caches the results.
+ */
 function depthOf(list: DeviceList, entry: Entry, depths: Map<string, number>): number {
   const chain: Entry[] = []
   let earlier: Entry | undefined = entry

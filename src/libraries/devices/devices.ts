@@ -24,11 +24,13 @@ export interface DeviceChanges {
 }
 
 /**
- * The list of devices, as one node has it. Only owners can change it, and their node has to be started.
+ * The list of devices, as one node has it. Only owners can change it, and their node has to be
+ * started.
  *
- * Each change is saved on this machine at once. Its promise resolves when all present devices have answered and one of them has it
- * on its disk, so that it spreads without this machine. It rejects with a TimeoutError if no other device has saved it in time; the
- * change stays, and spreads when a node of this machine meets one. It rejects with a UsageError if nothing was changed.
+ * Each change is saved on this machine at once. Its promise resolves when all present devices have
+ * answered and one of them has it on its disk, so that it spreads without this machine. It rejects
+ * with a TimeoutError if no other device has saved it in time; the change stays, and spreads when a
+ * node of this machine meets one. It rejects with a UsageError if nothing was changed.
  */
 export class Devices {
   readonly #lyre: Lyre
@@ -50,13 +52,19 @@ export class Devices {
     return listingOf(this.#node.gate.effectiveRights)
   }
 
-  /** @param device its name, or at least eight digits of its id. @throws UsageError unless that is one listed device. */
+  /**
+   * @param device its name, or at least eight digits of its id.
+   * @throws UsageError unless that is one listed device.
+   */
   device(device: string): ListedDevice {
     const { id } = findDevice(this.#node.gate.effectiveRights, device)
     return this.list().devices.find((one) => one.id === id) as ListedDevice
   }
 
-  /** Whether this node, or `peer`, has a right for `name`. Until the list is enforced, only revoked devices are refused. */
+  /**
+   * Whether this node, or `peer`, has a right for `name`. Until the list is enforced, only revoked
+   * devices are refused.
+   */
   allows(right: Right, name: string, peer?: Peer): boolean {
     return Rights.of(this.#lyre).allows(peer ?? this.#lyre, right, name)
   }
@@ -74,7 +82,10 @@ export class Devices {
     })
   }
 
-  /** Changes a device. @param device its name, or at least eight digits of its id. */
+  /**
+   * Changes a device.
+   * @param device its name, or at least eight digits of its id.
+   */
   set(device: string, changes: DeviceChanges, options: SpreadOptions = {}): Promise<Spread> {
     return this.#change(
       options,
@@ -88,7 +99,11 @@ export class Devices {
     )
   }
 
-  /** Gives a role a right. @param pattern the names that the right applies to; `*` matches any text. The right `join` needs no pattern. */
+  /**
+   * Gives a role a right.
+   * @param pattern the names that the right applies to; `*` matches any text. The right `join`
+   *   needs no pattern.
+   */
   allow(
     role: string,
     right: Some<Right>,
@@ -115,7 +130,10 @@ export class Devices {
     return this.#change(options, (editor) => editor.setRules(role, rules))
   }
 
-  /** Locks a device out permanently. Revoking it again is harmless. @param device as for set(). */
+  /**
+   * Locks a device out permanently. Revoking it again is harmless.
+   * @param device as for set().
+   */
   revoke(device: string, options: SpreadOptions = {}): Promise<Spread> {
     return this.#change(options, (editor) => editor.revoke(device))
   }
@@ -125,7 +143,10 @@ export class Devices {
     return this.#change(options, (editor) => editor.enforce(), true)
   }
 
-  /** @param mayRename whether peers may leave because of the change, and enter again under other names. */
+  /**
+   * @param mayRename whether peers may leave because of the change, and enter again under other
+   *   names.
+   */
   async #change(
     given: SpreadOptions,
     edit: (editor: ListEditor) => void,
@@ -150,7 +171,8 @@ export class Devices {
 }
 
 /**
- * Waits until the changed list has reached the other devices. @param expected the ids of devices that are about to connect.
+ * Waits until the changed list has reached the other devices.
+ * @param expected the ids of devices that are about to connect.
  * @throws TimeoutError if other devices exist and none has saved the list.
  */
 export async function confirm(

@@ -38,7 +38,10 @@ const HERE: PairingPlace = {
   createLyre: (options) => new Lyre(options, systemHost),
 }
 
-/** The list of devices of a node: `await devices(lyre).revoke('bed-7')`. @throws UsageError if the node has no device key. */
+/**
+ * The list of devices of a node: `await devices(lyre).revoke('bed-7')`.
+ * @throws UsageError if the node has no device key.
+ */
 export function devices(lyre: Lyre): Devices {
   checkReachable(lyre, 'devices()')
   return new Devices(lyre)
@@ -51,15 +54,18 @@ export function hasDevices(lyre: Lyre): boolean {
 }
 
 /**
- * Begins a list of devices with this machine as its owner, as `lyre devices init` does. It also creates the network key if there is none.
- * @throws UsageError if an option is wrong, the machine is a device already, or a file cannot be written.
+ * Begins a list of devices with this machine as its owner, as `lyre devices init` does. It also
+ * creates the network key if there is none.
+ * @throws UsageError if an option is wrong, the machine is a device already, or a file cannot be
+ *   written.
  */
 export function initDevices(options: InitOptions): Promise<Founded> {
   return initDevicesAt(systemHost, options)
 }
 
 /**
- * Writes an invitation, as `lyre devices invite` does. Machines with a copy of it are admitted while admitInvited() runs.
+ * Writes an invitation, as `lyre devices invite` does. Machines with a copy of it are admitted
+ * while admitInvited() runs.
  * @throws UsageError if an option is wrong, this machine is no owner, or the file exists.
  */
 export function createInvitation(
@@ -70,8 +76,8 @@ export function createInvitation(
 }
 
 /**
- * Admits the machines that have an invitation, as `lyre pair --invitation` does. It resolves when one of them has taken the last
- * place, or after `forMs`.
+ * Admits the machines that have an invitation, as `lyre pair --invitation` does. It resolves when
+ * one of them has taken the last place, or after `forMs`.
  * @throws UsageError if an option is wrong or this machine is no owner; the reason of the signal.
  */
 export function admitInvited(path: string, options: AdmitOptions): Promise<Places> {
@@ -79,17 +85,20 @@ export function admitInvited(path: string, options: AdmitOptions): Promise<Place
 }
 
 /**
- * Waits until an owner admits this machine, saves its keys, and deletes the invitation, as `lyre pair --join --invitation` does. On a
- * machine that is admitted already, it resolves at once.
- * @throws UsageError if an option is wrong or a file cannot be written, TimeoutError after `timeoutMs`; the reason of the signal.
+ * Waits until an owner admits this machine, saves its keys, and deletes the invitation, as
+ * `lyre pair --join --invitation` does. On a machine that is admitted already, it resolves at once.
+ * @throws UsageError if an option is wrong or a file cannot be written, TimeoutError after
+ *   `timeoutMs`; the reason of the signal.
  */
 export function acceptInvitation(path: string, options: AcceptOptions): Promise<Admitted> {
   return acceptInvitationAt(HERE, path, options)
 }
 
 /**
- * Gathers the list from the devices, so that this machine can become an owner, as `lyre devices recover` does.
- * @throws UsageError if an option or the recovery key is wrong, TimeoutError if no device answers; the reason of the signal.
+ * Gathers the list from the devices, so that this machine can become an owner, as
+ * `lyre devices recover` does.
+ * @throws UsageError if an option or the recovery key is wrong, TimeoutError if no device answers;
+ *   the reason of the signal.
  */
 export function openRecovery(options: RecoveryOptions): Promise<Recovery> {
   return openRecoveryAt(HERE, options)

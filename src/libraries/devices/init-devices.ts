@@ -32,8 +32,8 @@ export interface InitOptions extends KeyFiles {
   /** The name of this machine in the list. */
   readonly name: string
   /**
-   * Whether the list is enforced from the start. Default: true only if there is no network key yet, because enforcing would lock out the
-   * machines that already run.
+   * Whether the list is enforced from the start. Default: true only if there is no network key yet,
+   * because enforcing would lock out the machines that already run.
    */
   readonly enforce?: boolean | undefined
   /** Whether everyone may set, shout and append. Default: true. */
@@ -89,7 +89,8 @@ export async function initDevicesAt(host: Host, options: InitOptions): Promise<F
     writeKeyFile(host.storage, options.networkKey, key)
   }
 
-  // Write the key without its network first: nodes ignore such a key, so the list takes effect only once it is completely on disk.
+  // Write the key without its network first: nodes ignore such a key, so the list takes effect only
+  // once it is completely on disk.
   writeDeviceKey(host.storage, path, { ...pair, network: undefined }, options.networkKey)
   device.folder.write(signed.map((bytes) => list.decode(bytes)))
   writeDeviceKey(host.storage, path, { ...pair, network })

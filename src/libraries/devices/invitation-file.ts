@@ -1,4 +1,5 @@
-// An invitation: a file that lets many machines pair without a person. It has a long code, and no network key.
+// An invitation: a file that lets many machines pair without a person. It has a long code, and no
+// network key.
 // Spec: device.md 9.
 
 import { toHex, utf8 } from '../../../protocol/base/bytes.ts'
@@ -11,11 +12,16 @@ import { checkDeviceName, checkNodes, checkRoles } from '../../node/devices/list
 import { AdmissionOwner, type OwnerKeys } from '../../node/pairing/admission-owner.ts'
 import { placeOf } from '../../node/security/key-file.ts'
 
-/** The terms of an invitation: how many machines it admits, and the names and roles that they get. */
+/**
+ * The terms of an invitation: how many machines it admits, and the names and roles that they get.
+ */
 export interface InvitationTerms {
   /** How many machines it admits, 1 to 1,000. */
   readonly count: number
-  /** The device name of the admitted machines. A number is appended if it is taken. Default: the name that each machine asks for. */
+  /**
+   * The device name of the admitted machines. A number is appended if it is taken. Default: the
+   * name that each machine asks for.
+   */
   readonly as?: string | undefined
   readonly roles?: readonly string[] | undefined
   /** The names that nodes on the admitted machines may use without a prefix. */
@@ -68,7 +74,10 @@ export async function createInvitationAt(
   folder.write(name, `${JSON.stringify(content, undefined, 2)}\n`, { isSecret: true })
 }
 
-/** @returns undefined if the file is absent. @throws UsageError if it is no invitation. */
+/**
+ * @returns undefined if the file is absent.
+ * @throws UsageError if it is no invitation.
+ */
 export function readInvitation(host: Host, path: string): Invitation | undefined {
   const { folder, name } = placeOf(host.storage, path)
   const text = folder.read(name)

@@ -35,7 +35,10 @@ export interface AcceptOptions extends KeyFiles, PairingNetwork {
   readonly replace?: boolean | undefined
   /** How long to try, in milliseconds. Default: until it is admitted. */
   readonly timeoutMs?: number | undefined
-  /** Called when an owner did not admit this machine, which goes on waiting, and when the file cannot be deleted. */
+  /**
+   * Called when an owner did not admit this machine, which goes on waiting, and when the file
+   * cannot be deleted.
+   */
   readonly onFailure?: ((error: Error) => void) | undefined
 }
 
@@ -78,7 +81,10 @@ export async function acceptInvitationAt(
   return device
 }
 
-/** Returns this machine's device if it is already admitted, so that accepting the invitation again at each boot is harmless. */
+/**
+ * Returns this machine's device if it is already admitted, so that accepting the invitation again
+ * at each boot is harmless.
+ */
 function presentDevice(
   host: Host,
   options: AcceptOptions,

@@ -1,4 +1,5 @@
-// The owner's side of an invitation: it admits all machines that know the code, until their places are taken.
+// The owner's side of an invitation: it admits all machines that know the code, until their places
+// are taken.
 // Spec: device.md 9.
 
 import { isEqual, type Uuid } from '../../../protocol/base/bytes.ts'
@@ -28,7 +29,10 @@ import { type Invitation, idOfInvitation, readInvitation } from './invitation-fi
 
 /** Options of admitInvited(). */
 export interface AdmitOptions extends OwnerKeys, PairingNetwork {
-  /** How long to wait for machines, in milliseconds, up to a day. Default: 3,600,000, which is an hour. */
+  /**
+   * How long to wait for machines, in milliseconds, up to a day. Default: 3,600,000, which is an
+   * hour.
+   */
   readonly forMs?: number | undefined
   /** Called at the start, and after each machine, with how many places are taken. */
   readonly onProgress?: ((places: Places, device?: Admitted) => void) | undefined
@@ -41,7 +45,10 @@ export interface Places {
   readonly count: number
   /** Includes earlier runs, and devices that are revoked now. */
   readonly takenCount: number
-  /** The devices that took a place in this run but have not confirmed saving their admission. If they retry, they get the same place. */
+  /**
+   * The devices that took a place in this run but have not confirmed saving their admission. If
+   * they retry, they get the same place.
+   */
   readonly unconfirmed: readonly string[]
 }
 

@@ -1,4 +1,5 @@
-// A lock that serializes changes of the list among the programs of one machine, so that each change builds on the one before.
+// A lock that serializes changes of the list among the programs of one machine, so that each change
+// builds on the one before.
 
 import { pause } from '../../base/abort-signals.ts'
 import { UsageError } from '../../errors.ts'
@@ -10,7 +11,10 @@ import type { SpreadOptions } from './list-propagation.ts'
 const WAIT_MS = 60_000
 const RETRY_MS_MAX = 200
 
-/** Calls `change` while this process has the lock of the list: at once, if that is free. @throws UsageError if it stays taken; the reason of the signal. */
+/**
+ * Calls `change` while this process has the lock of the list: at once, if that is free.
+ * @throws UsageError if it stays taken; the reason of the signal.
+ */
 export async function withListLock(
   lyre: Lyre,
   device: OwnDevice,
@@ -25,7 +29,8 @@ export async function withListLock(
     try {
       return host.storage.folder(path).claim()
     } catch (error) {
-      // Wait only if another program holds the lock. After a disk error, go on unlocked, so that saving the change reports the cause.
+      // Wait only if another program holds the lock. After a disk error, go on unlocked, so that
+      // saving the change reports the cause.
       return error instanceof UsageError && error.cause === undefined ? undefined : () => {}
     }
   }

@@ -30,8 +30,8 @@ export const SPREAD_MS = 10_000
 
 /**
  * Asks all peers whether they have saved the list, until each present device has answered.
- * @param goal `needsOne`: whether to go on until another device has saved the list, if there is any. `expected`: the ids of devices that
- * count as present.
+ * @param goal `needsOne`: whether to go on until another device has saved the list, if there is
+ *   any. `expected`: the ids of devices that count as present.
  * @throws the reason of the signal.
  */
 export function awaitSpread(

@@ -10,9 +10,15 @@ export interface ListedDevice {
   readonly name: string
   /** Owners have the role `owner`. */
   readonly roles: readonly string[]
-  /** The names that the device's nodes may use, in addition to the device's name and names that begin with `NAME/`. */
+  /**
+   * The names that the device's nodes may use, in addition to the device's name and names that
+   * begin with `NAME/`.
+   */
   readonly nodes: readonly string[]
-  /** Whether two owners have changed the device concurrently. It keeps only what both granted, until an owner merges the changes. */
+  /**
+   * Whether two owners have changed the device concurrently. It keeps only what both granted, until
+   * an owner merges the changes.
+   */
   readonly isContested: boolean
 }
 
@@ -20,7 +26,10 @@ export interface ListedDevice {
 export interface ListedRole {
   readonly name: string
   readonly rules: readonly Rule[]
-  /** Whether two owners have changed the role concurrently. It keeps only what both granted, until an owner merges the changes. */
+  /**
+   * Whether two owners have changed the role concurrently. It keeps only what both granted, until
+   * an owner merges the changes.
+   */
   readonly isContested: boolean
 }
 
@@ -30,7 +39,9 @@ export interface DeviceListing {
   readonly isEnforced: boolean
   readonly devices: readonly ListedDevice[]
   readonly roles: readonly ListedRole[]
-  /** The revoked devices. `isReplaced` is set if a pairing has replaced the device with a new key. */
+  /**
+   * The revoked devices. `isReplaced` is set if a pairing has replaced the device with a new key.
+   */
   readonly revoked: readonly {
     readonly id: string
     readonly name: string

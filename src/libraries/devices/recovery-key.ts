@@ -1,4 +1,5 @@
-// The recovery key as people write it on paper: base32 of Crockford, which forgives the usual mistakes of handwriting.
+// The recovery key as people write it on paper: base32 of Crockford, which forgives the usual
+// mistakes of handwriting.
 // Spec: device.md 8.
 
 import { isEqual } from '../../../protocol/base/bytes.ts'
@@ -20,7 +21,10 @@ export function formatRecoveryKey(ciphers: Hashing, secretKey: Uint8Array): stri
   return digits.replace(/.{4}(?!$)/g, '$&-')
 }
 
-/** @returns the secret key. @throws UsageError, which never contains the text, if it was mistyped. */
+/**
+ * @returns the secret key.
+ * @throws UsageError, which never contains the text, if it was mistyped.
+ */
 export function parseRecoveryKey(ciphers: Hashing, typed: string): Uint8Array {
   const plain = String(typed)
     .toUpperCase()

@@ -48,7 +48,10 @@ export interface RecoveryOptions extends KeyFiles {
   readonly recoveryKey: string
   /** The name of this machine, unless it is a device already. */
   readonly name: string
-  /** The owners to remove, by their names or ids. One that is removed already can be named again, to drop more of its changes. Default: none, which only adds this machine as an owner. */
+  /**
+   * The owners to remove, by their names or ids. One that is removed already can be named again, to
+   * drop more of its changes. Default: none, which only adds this machine as an owner.
+   */
   readonly without?: readonly string[] | undefined
   /** The options of the node that gathers the list, such as `interface`. */
   readonly node?: LyreOptions | undefined
@@ -58,14 +61,22 @@ export interface RecoveryOptions extends KeyFiles {
 }
 
 const POLL_MS = 250
-/** Removing an owner raises the generation by this much, so that it wins over concurrent recoveries that only add one. */
+/**
+ * Removing an owner raises the generation by this much, so that it wins over concurrent recoveries
+ * that only add one.
+ */
 const REMOVAL_STEP = 1_024
 
-/** A recovery that has gathered the list, and has changed nothing yet. Close it when you are done. */
+/**
+ * A recovery that has gathered the list, and has changed nothing yet. Close it when you are done.
+ */
 export class Recovery {
   /** The list as it was gathered. */
   readonly list: DeviceListing
-  /** The devices that were not reached. If only they hold a change of a lost owner, that change becomes void, even a revocation. */
+  /**
+   * The devices that were not reached. If only they hold a change of a lost owner, that change
+   * becomes void, even a revocation.
+   */
   readonly absent: readonly string[]
   /** What the lost owners have signed. Later changes, which a thief may still make, are void. */
   readonly changes: readonly LostChange[]
@@ -77,7 +88,10 @@ export class Recovery {
   /** This machine's previous device key, if it got a new one. commit() revokes it. */
   readonly #former: readonly Named[]
 
-  /** Use openRecovery(). @internal */
+  /**
+   * Use openRecovery().
+   * @internal
+   */
   constructor(
     lyre: Lyre,
     recovery: SigningPair,
@@ -117,7 +131,8 @@ export class Recovery {
   }
 
   /**
-   * Signs the new set of owners, and waits for the other devices in the same way as the methods of {@link Devices}.
+   * Signs the new set of owners, and waits for the other devices in the same way as the methods of
+   * {@link Devices}.
    * @param options `drop`: the ids of those `changes` that become void. All others stay.
    */
   async commit(
@@ -158,7 +173,8 @@ export class Recovery {
     list.add(entries)
     device.vouch()
 
-    // Also wait for a new handshake with each device whose grant is dropped: it obeys the lost owner until it receives the new list.
+    // Also wait for a new handshake with each device whose grant is dropped: it obeys the lost
+    // owner until it receives the new list.
     const { devices, revoked } = list.effectiveRights
     const unnotified = (): Granted[] =>
       present.filter(({ id }) => !(devices.has(id) || revoked.has(id) || met.has(id)))
@@ -190,7 +206,8 @@ export class Recovery {
     for (const id of drop) stays.delete(id)
 
     const kept = [...list.entries.values()].filter(({ id, signer, content }) => {
-      // Leave out the lost owners' grants, so that they are unlisted even on a device that never receives their revocation.
+      // Leave out the lost owners' grants, so that they are unlisted even on a device that never
+      // receives their revocation.
       if (content.type === 'base' || (content.type === 'grant' && lost.includes(content.device)))
         return false
       return stays.has(id) || !lost.includes(signer)
@@ -294,7 +311,8 @@ export async function openRecoveryAt(
     }
     await lyre.stop()
 
-    // Generate a new key, because a thief may have a copy of one that is no longer listed. commit() saves it.
+    // Generate a new key, because a thief may have a copy of one that is no longer listed. commit()
+    // saves it.
     const renewed = new OwnDevice(host, path, signingPairOf(ciphers), network)
     renewed.list.add(device.list.entries.values())
     return gatherAs(renewed, device.id)
@@ -303,7 +321,10 @@ export async function openRecoveryAt(
   return gatherAs(new OwnDevice(host, path, key, network))
 }
 
-/** Collects the list from the other devices. Each handshake delivers a device's copy, even if that device then refuses this machine. */
+/**
+ * Collects the list from the other devices. Each handshake delivers a device's copy, even if that
+ * device then refuses this machine.
+ */
 async function gather(
   lyre: Lyre,
   gatherMs: number,
@@ -323,7 +344,10 @@ async function gather(
   )
 }
 
-/** Resolves when a condition holds, or the time is over. @throws the reason of the signal. */
+/**
+ * Resolves when a condition holds, or the time is over.
+ * @throws the reason of the signal.
+ */
 async function waitFor(
   lyre: Lyre,
   holds: () => boolean,

@@ -1,15 +1,22 @@
-// A Repo says that a document is unavailable as soon as all peers that are here lack it. On a network without a server, the node
-// that has it may be met a moment later. So the answers of peers that lack a document are held back for a while.
+// A Repo says that a document is unavailable as soon as all peers that are here lack it. On a
+// network without a server, the node that has it may be met a moment later. So the answers of peers
+// that lack a document are held back for a while.
 
 import type { Message } from '@automerge/automerge-repo'
 import type { Synced } from '../../../protocol/peers/member-sync.ts'
 import { doubtOf, type Lyre } from '../kit.ts'
 
-/** The minimum time that a repo searches for a document, so that a program that starts at the same time can still supply it. */
+/**
+ * The minimum time that a repo searches for a document, so that a program that starts at the same
+ * time can still supply it.
+ */
 export const SEARCH_MS = 3_000
 
 interface Search {
-  /** The last `request` and `doc-unavailable` of each peer. Both tell a Repo that the peer lacks the document. */
+  /**
+   * The last `request` and `doc-unavailable` of each peer. Both tell a Repo that the peer lacks the
+   * document.
+   */
   readonly held: Map<string, Message>
   readonly cancel: () => void
 }
@@ -21,7 +28,10 @@ export class Searches {
   readonly #deliver: (message: Message) => void
   readonly #searches = new Map<string | undefined, Search>()
 
-  /** @param meet waits until all repos have arrived. @param deliver passes a message to the repo. */
+  /**
+   * @param meet waits until all repos have arrived.
+   * @param deliver passes a message to the repo.
+   */
   constructor(
     lyre: Lyre,
     meet: () => Promise<Synced | undefined>,
@@ -79,7 +89,9 @@ export class Searches {
   }
 }
 
-/** Warns that find() may wrongly report a document as unavailable, if some nodes have not answered. */
+/**
+ * Warns that find() may wrongly report a document as unavailable, if some nodes have not answered.
+ */
 export function warnOfSilent(lyre: Lyre, synced: Synced | undefined): void {
   const doubt = synced && doubtOf(synced)
   if (doubt === undefined) return
@@ -94,7 +106,10 @@ function dropHeld({ held }: Search, peerId: string): void {
   held.delete(`doc-unavailable ${peerId}`)
 }
 
-/** Whether the sender has the document, which means a head count above 0. That count starts at the second byte of a sync message. */
+/**
+ * Whether the sender has the document, which means a head count above 0. That count starts at the
+ * second byte of a sync message.
+ */
 function hasHeads({ type, data }: Message): boolean {
   return type === 'sync' && (data?.[1] ?? 0) > 0
 }

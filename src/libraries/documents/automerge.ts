@@ -1,8 +1,8 @@
 /**
  * A network adapter for the Repo of Automerge.
  *
- * The head of each message is JSON: an `arrive` with the id of the sender's repo, which comes first, or a message of a repo. The body
- * is the `data` of that message.
+ * The head of each message is JSON: an `arrive` with the id of the sender's repo, which comes
+ * first, or a message of a repo. The body is the `data` of that message.
  * @module lyre/automerge
  */
 
@@ -41,13 +41,17 @@ const TYPES_WITH_DATA: readonly unknown[] = ['sync', 'request', 'ephemeral']
 const HEAD_BYTES_MAX = 65_536
 /** A Repo collects changes for 100 ms before it sends them. */
 const QUIET_MS = 120
-/** The most rounds of QUIET_MS that stop() waits for the repo to finish sending. Syncing a new document takes three messages. */
+/**
+ * The most rounds of QUIET_MS that stop() waits for the repo to finish sending. Syncing a new
+ * document takes three messages.
+ */
 const ROUNDS_MAX = 4
 
 /**
- * Connects a Repo with those of other nodes: `new Repo({ network: [new LyreNetworkAdapter(lyre, 'notes')] })`. It is ready when the
- * first one is there, or when all nodes have answered and 3 seconds have passed. If the repos that are here lack a document, `find()`
- * waits as long for another one.
+ * Connects a Repo with those of other nodes:
+ * `new Repo({ network: [new LyreNetworkAdapter(lyre, 'notes')] })`. It is ready when the first one
+ * is there, or when all nodes have answered and 3 seconds have passed. If the repos that are here
+ * lack a document, `find()` waits as long for another one.
  */
 export class LyreNetworkAdapter
   extends EventEmitter<NetworkAdapterEvents>
@@ -60,7 +64,10 @@ export class LyreNetworkAdapter
   #channel: DocumentChannel | undefined
   readonly #repos = new Map<Uuid, PeerId>()
   readonly #uuids = new Map<PeerId, Uuid>()
-  /** The `arrive` messages received before the Repo called connect(). Their senders send nothing else until they get our `arrive`. */
+  /**
+   * The `arrive` messages received before the Repo called connect(). Their senders send nothing
+   * else until they get our `arrive`.
+   */
   readonly #early = new Map<Uuid, Head>()
   readonly #searches: Searches
   /** How many messages about changes the repo has sent. */
@@ -84,7 +91,8 @@ export class LyreNetworkAdapter
   #firstMeeting: Promise<Synced | undefined> | undefined
 
   /**
-   * @param name only repos with the same name connect. They share all documents, unless a `shareConfig` of the Repo says otherwise.
+   * @param name only repos with the same name connect. They share all documents, unless a
+   *   `shareConfig` of the Repo says otherwise.
    * @throws UsageError if this node has another adapter of that name, or if the name is too long.
    */
   constructor(lyre: Lyre, name: string) {
@@ -97,7 +105,8 @@ export class LyreNetworkAdapter
       () => this.#meet(),
       (message) => this.emit('message', message),
     )
-    // Open the channel here and not in connect(), because a Repo ignores errors thrown by connect().
+    // Open the channel here and not in connect(), because a Repo ignores errors thrown by
+    // connect().
     this.#channel = this.#open()
   }
 
@@ -166,14 +175,20 @@ export class LyreNetworkAdapter
     return this.#meeting
   }
 
-  /** Becomes ready without any peer repo, once all nodes have answered. The Repo may then report documents as unavailable. */
+  /**
+   * Becomes ready without any peer repo, once all nodes have answered. The Repo may then report
+   * documents as unavailable.
+   */
   async #giveUp(): Promise<void> {
     const synced = await ((await this.#firstMeeting) ?? this.#meet())
     if (!this.#isReady) warnOfSilent(this.#lyre, synced)
     this.#becomeReady()
   }
 
-  /** Waits until the repo stops sending changes. A Repo has no API that tells whether changes are pending. */
+  /**
+   * Waits until the repo stops sending changes. A Repo has no API that tells whether changes are
+   * pending.
+   */
   async #waitForRepo(signal: AbortSignal): Promise<void> {
     for (let round = 0; round < ROUNDS_MAX && this.#repos.size > 0 && !signal.aborted; round++) {
       const count = this.#syncCount
@@ -219,7 +234,8 @@ export class LyreNetworkAdapter
     if (!isId(senderId) || senderId === this.peerId || !isNonArrayObject(peerMetadata)) return
     if ('storageId' in peerMetadata && !isId(peerMetadata.storageId)) return
     const peerId = senderId as PeerId
-    // A program that restarts after a crash may reuse its repo id before its old node has exited, so drop the old node.
+    // A program that restarts after a crash may reuse its repo id before its old node has exited,
+    // so drop the old node.
     const former = this.#uuids.get(peerId)
     if (former !== undefined) this.#exit(former)
     this.#repos.set(uuid, peerId)

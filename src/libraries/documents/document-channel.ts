@@ -1,9 +1,10 @@
-// Sends messages of any size between peers that share the same documents. A large message is split to fit the limits of small machines, and
-// is queued while its receiver reads slowly, so that the receiver is not dropped. Queued messages are still sent after close(), and before
-// the node stops.
+// Sends messages of any size between peers that share the same documents. A large message is split
+// to fit the limits of small machines, and is queued while its receiver reads slowly, so that the
+// receiver is not dropped. Queued messages are still sent after close(), and before the node stops.
 //
-// Wire format: one frame is a part of at least 16 KiB, and more parts follow. Two frames are the head and the last part. Three empty frames
-// open the exchange; anything before them was meant for an earlier channel that this node has since closed.
+// Wire format: one frame is a part of at least 16 KiB, and more parts follow. Two frames are the
+// head and the last part. Three empty frames open the exchange; anything before them was meant for
+// an earlier channel that this node has since closed.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { concatenate, NO_BYTES } from '../../../protocol/base/bytes.ts'
@@ -40,8 +41,8 @@ const PART_BYTES = 16_384
 /** Space reserved for the head of a message. */
 const HEAD_BYTES = 1_024
 /**
- * Limits the total size of the messages being reassembled, and also each peer's send queue, not counting its first message. Yjs and
- * Automerge cannot work with documents of this size.
+ * Limits the total size of the messages being reassembled, and also each peer's send queue, not
+ * counting its first message. Yjs and Automerge cannot work with documents of this size.
  */
 const BODY_BYTES_MAX = 268_435_456
 const BEGINNING = [NO_BYTES, NO_BYTES, NO_BYTES]
@@ -58,7 +59,10 @@ interface Traffic {
   outboxBytes: number
   /** Whether the peer's opening message (BEGINNING) has arrived. */
   hasBegun: boolean
-  /** Whether the outbox overflowed. If so, nothing is sent to or accepted from the peer until it exits. */
+  /**
+   * Whether the outbox overflowed. If so, nothing is sent to or accepted from the peer until it
+   * exits.
+   */
   isCut: boolean
   /** The parts of the incoming message so far. Undefined while that message is being discarded. */
   parts: Uint8Array[] | undefined
@@ -82,7 +86,8 @@ export class DocumentChannel {
 
   /**
    * Opens the channel. Peers that are in it already cause no `enter`: see peers().
-   * @throws UsageError if the name is wrong, if this node shares it already, or if `limits.messageBytesMax` is too small.
+   * @throws UsageError if the name is wrong, if this node shares it already, or if
+   *   `limits.messageBytesMax` is too small.
    */
   constructor(lyre: Lyre, name: string, handlers: DocumentChannelHandlers) {
     this.costMax = lyre.limits.jsonBytesMax * COST_PER_JSON_BYTE
@@ -94,7 +99,8 @@ export class DocumentChannel {
 
     const scope = Scope.overRestarts(lyre)
     const channel = scope.channel(name)
-    // A send to our own uuid reaches no peer, but checks the size limit. Otherwise a later edit of the user would throw.
+    // A send to our own uuid reaches no peer, but checks the size limit. Otherwise a later edit of
+    // the user would throw.
     scope.setUp(() => channel.send(lyre.uuid, new Uint8Array(PART_BYTES + HEAD_BYTES)))
 
     this.#scope = scope
@@ -123,7 +129,10 @@ export class DocumentChannel {
     return this.#channel.peers().map(({ uuid }) => uuid)
   }
 
-  /** Waits until all nodes with this channel have answered. Undefined if the node is stopped, or the channel closes. */
+  /**
+   * Waits until all nodes with this channel have answered. Undefined if the node is stopped, or the
+   * channel closes.
+   */
   async awaitPeers(): Promise<Synced | undefined> {
     const { lyre, signal } = this.#scope
     if (lyre.state === 'stopped') return undefined
@@ -148,7 +157,10 @@ export class DocumentChannel {
     return this.#slowPeers.mustWait(uuid)
   }
 
-  /** Sends a message that may be left out. @returns false if the peer reads too slowly for it. */
+  /**
+   * Sends a message that may be left out.
+   * @returns false if the peer reads too slowly for it.
+   */
   sendUnlessBusy(uuid: Uuid, head: Uint8Array | string, body: Uint8Array): boolean {
     if (this.isBusy(uuid)) return false
     this.send(uuid, head, body)
@@ -160,7 +172,10 @@ export class DocumentChannel {
     return this.#slowPeers.allFree()
   }
 
-  /** Whether a message of a peer may be parsed. Warns if it is too large. @param cost undefined if it is malformed. */
+  /**
+   * Whether a message of a peer may be parsed. Warns if it is too large.
+   * @param cost undefined if it is malformed.
+   */
   admits(uuid: Uuid, cost: number | undefined, costMax = this.costMax): boolean {
     if (cost === undefined) return false
     if (cost <= costMax) return true
@@ -171,7 +186,10 @@ export class DocumentChannel {
     return false
   }
 
-  /** Calls `exit` for each peer, and no handler after that. The node leaves the channel once nothing waits. */
+  /**
+   * Calls `exit` for each peer, and no handler after that. The node leaves the channel once nothing
+   * waits.
+   */
   close(): void {
     const handlers = this.#handlers
     if (handlers === undefined) return
@@ -236,7 +254,8 @@ export class DocumentChannel {
   }
 
   #readPart(traffic: Traffic, part: Uint8Array): void {
-    // Discard a message with an undersized part, because many small parts would use far more memory than their byte count.
+    // Discard a message with an undersized part, because many small parts would use far more memory
+    // than their byte count.
     if (part.length < PART_BYTES) this.#takeParts(traffic)
     if (traffic.parts === undefined) return
     traffic.parts.push(part)

@@ -1,11 +1,15 @@
-// Estimates the heap that a message of a peer takes once Yjs or Automerge has parsed it. Both trust their input: six bytes make Yjs
-// allocate an array of 256 MB. So each message is walked first, in linear time and without creating its objects.
+// Estimates the heap that a message of a peer takes once Yjs or Automerge has parsed it. Both trust
+// their input: six bytes make Yjs allocate an array of 256 MB. So each message is walked first, in
+// linear time and without creating its objects.
 //
 // Binary data costs nothing here, because it is not on the heap.
 
 import { JSON_DEPTH_MAX, measureJson } from '../../../protocol/base/json-size.ts'
 
-/** The approximate heap bytes of each kind of item, in Node.js 20. A key is expensive because it can create a hidden class. */
+/**
+ * The approximate heap bytes of each kind of item, in Node.js 20. A key is expensive because it can
+ * create a hidden class.
+ */
 const COSTS = { value: 64, key: 128, item: 256, type: 768, document: 4_096, client: 1_024 } as const
 
 /** A parsed message may use this many times `limits.jsonBytesMax` of heap. */
@@ -35,7 +39,9 @@ const TYPE_MAX = 6
 
 /** The tags of values in the encoding of lib0. */
 const TAGS = { binary: 116, array: 117, object: 118, text: 119, integer: 125 } as const
-/** The payload size in bytes for each fixed-size lib0 tag: booleans, numbers, null and undefined. */
+/**
+ * The payload size in bytes for each fixed-size lib0 tag: booleans, numbers, null and undefined.
+ */
 const FIXED_BYTES: Readonly<Record<number, number>> = {
   120: 0,
   121: 0,
@@ -48,7 +54,10 @@ const FIXED_BYTES: Readonly<Record<number, number>> = {
 
 class MalformedError extends Error {}
 
-/** Reads a message, and adds up its cost. Its methods throw MalformedError if the message ends too early. */
+/**
+ * Reads a message, and adds up its cost. Its methods throw MalformedError if the message ends too
+ * early.
+ */
 class Walk {
   cost = 0
   readonly #bytes: Uint8Array
@@ -79,14 +88,20 @@ class Walk {
     }
   }
 
-  /** The length of a struct or a deletion. Yjs fails on an empty one after it has changed the document. */
+  /**
+   * The length of a struct or a deletion. Yjs fails on an empty one after it has changed the
+   * document.
+   */
   length(): number {
     const length = this.integer()
     check(length > 0)
     return length
   }
 
-  /** Skips a string and adds its cost. @returns the offset of its first byte. */
+  /**
+   * Skips a string and adds its cost.
+   * @returns the offset of its first byte.
+   */
   text(bytes = this.integer()): number {
     const at = this.#at
     this.skip(bytes)
@@ -114,7 +129,10 @@ class Walk {
     return hash
   }
 
-  /** Counts a value at this depth. @throws RangeError if it is too deep. */
+  /**
+   * Counts a value at this depth.
+   * @throws RangeError if it is too deep.
+   */
   enter(depth: number): void {
     if (depth > JSON_DEPTH_MAX) throw new RangeError('too deep')
     this.cost += COSTS.value
@@ -165,7 +183,10 @@ function skipId(walk: Walk): void {
   walk.integer()
 }
 
-/** How many names of top-level types are remembered, so that each is charged only once. Further names are charged at each use. */
+/**
+ * How many names of top-level types are remembered, so that each is charged only once. Further
+ * names are charged at each use.
+ */
 const ROOTS_MAX = 65_536
 
 function readStruct(walk: Walk, roots: Set<number>): void {
@@ -284,7 +305,10 @@ const MAJORS = { binary: 2, text: 3, array: 4, map: 5, tag: 6 } as const
 const ONE_BYTE = 24
 const EIGHT_BYTES = 27
 
-/** The estimated heap cost of a parsed CBOR value. Undefined if it is malformed or has indefinite lengths, which Automerge never writes. */
+/**
+ * The estimated heap cost of a parsed CBOR value. Undefined if it is malformed or has indefinite
+ * lengths, which Automerge never writes.
+ */
 export function costOfCbor(cbor: Uint8Array): number | undefined {
   return costOf(cbor, (walk) => readCbor(walk, 0))
 }

@@ -1,4 +1,5 @@
-// The awareness of a Yjs document: which states this node relays, and which member owns each of the others.
+// The awareness of a Yjs document: which states this node relays, and which member owns each of the
+// others.
 
 import {
   type Awareness,
@@ -11,7 +12,10 @@ import type { Uuid } from '../../../protocol/base/bytes.ts'
 import type { DocumentChannel } from './document-channel.ts'
 import { costOfAwareness } from './memory-cost.ts'
 
-/** The fraction of a message's memory limit that one member's states may use. Small, because the states of every member stay in memory. */
+/**
+ * The fraction of a message's memory limit that one member's states may use. Small, because the
+ * states of every member stay in memory.
+ */
 const MEMBER_SHARE = 1 / 32
 
 /** The Yjs clients in an event of an awareness. */
@@ -21,7 +25,10 @@ interface AwarenessChange {
   readonly removed: readonly number[]
 }
 
-/** Shares the state of this node, and those that other providers put into the same awareness, such as the cursors of browsers. */
+/**
+ * Shares the state of this node, and those that other providers put into the same awareness, such
+ * as the cursors of browsers.
+ */
 export class SharedAwareness {
   readonly #awareness: Awareness
   readonly #origin: object
@@ -31,7 +38,10 @@ export class SharedAwareness {
   /** The Yjs clients whose states each member sends, with the cost of these states. */
   readonly #members = new Map<Uuid, Map<number, number>>()
 
-  /** @param origin marks the changes that come from members. @param send sends an update to all members. */
+  /**
+   * @param origin marks the changes that come from members.
+   * @param send sends an update to all members.
+   */
   constructor(awareness: Awareness, origin: object, send: (update: Uint8Array) => void) {
     this.#awareness = awareness
     this.#origin = origin
@@ -73,7 +83,8 @@ export class SharedAwareness {
     this.#members.delete(uuid)
     const gone = clients.filter((client) => !this.#relayed.has(client) && !this.#isOfMember(client))
     removeAwarenessStates(this.#awareness, gone, this.#origin)
-    // Forget the clocks of these clients. Otherwise Yjs would ignore their states as not newer when they reconnect.
+    // Forget the clocks of these clients. Otherwise Yjs would ignore their states as not newer when
+    // they reconnect.
     for (const client of gone) this.#awareness.meta.delete(client)
   }
 
@@ -88,8 +99,8 @@ export class SharedAwareness {
       for (const client of [...added, ...updated]) {
         if (client !== clientID && !this.#isOfMember(client)) this.#relayed.add(client)
       }
-      // Forward only changes of our own and relayed clients: a provider that disconnects also removes members' states, which others must
-      // keep.
+      // Forward only changes of our own and relayed clients: a provider that disconnects also
+      // removes members' states, which others must keep.
       const isOurs = (client: number) => client === clientID || this.#relayed.has(client)
       ours = [...added, ...updated, ...removed].filter(isOurs)
     }
@@ -102,7 +113,10 @@ export class SharedAwareness {
   }
 }
 
-/** Parses an update without applying it, so that an error while it is applied can only come from the application. */
+/**
+ * Parses an update without applying it, so that an error while it is applied can only come from the
+ * application.
+ */
 function isReadable(update: Uint8Array): boolean {
   try {
     modifyAwarenessUpdate(update, (state) => {

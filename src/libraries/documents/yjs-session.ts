@@ -1,7 +1,8 @@
-// The exchange of a Yjs document with the other members, from connect() of a provider to its disconnect().
+// The exchange of a Yjs document with the other members, from connect() of a provider to its
+// disconnect().
 //
-// Each message has one byte as its head, a MessageKind. Nodes ask for documents instead of sending them, so that a newcomer gets the
-// document from two members, and not from all.
+// Each message has one byte as its head, a MessageKind. Nodes ask for documents instead of sending
+// them, so that a newcomer gets the document from two members, and not from all.
 
 import type { Awareness } from 'y-protocols/awareness'
 import { type Doc, encodeStateAsUpdate, encodeStateVector, type Transaction } from 'yjs'
@@ -24,22 +25,36 @@ const MESSAGE_KINDS = {
   change: 3,
   /** The receiver missed changes because it read slowly. It should ask for them. */
   missed: 4,
-  /** Another member is gone. The receiver should ask for the document, and pass on what is new to it. */
+  /**
+   * Another member is gone. The receiver should ask for the document, and pass on what is new to
+   * it.
+   */
   compare: 5,
-  /** A size and checksum of the sender's document after others changed it, because the receiver may be unable to reach them. */
+  /**
+   * A size and checksum of the sender's document after others changed it, because the receiver may
+   * be unable to reach them.
+   */
   summary: 6,
 } as const
 
 type MessageKind = keyof typeof MESSAGE_KINDS
 
-/** How many members are asked at a time: one that does not answer must not keep a newcomer waiting. */
+/**
+ * How many members are asked at a time: one that does not answer must not keep a newcomer waiting.
+ */
 const QUESTIONS_MAX = 2
-/** The delay from a change to the summary that announces it. Long, because every member sends a summary to every other member. */
+/**
+ * The delay from a change to the summary that announces it. Long, because every member sends a
+ * summary to every other member.
+ */
 const SUMMARY_MS = 10_000
 /** The state vector of an empty document. */
 const NOTHING = Uint8Array.of(0)
 
-/** Why we ask a member for its document. `compare`: another member has left, so we relay the answer to members that may lack it. */
+/**
+ * Why we ask a member for its document. `compare`: another member has left, so we relay the answer
+ * to members that may lack it.
+ */
 type Reason = 'sync' | 'compare'
 
 interface Member {
@@ -49,17 +64,28 @@ interface Member {
   asked?: Reason | undefined
   hasSpoken: boolean
   hasAnswered: boolean
-  /** Whether we refused an update from this member. We then ignore its summaries, because each would fetch the same refused update. */
+  /**
+   * Whether we refused an update from this member. We then ignore its summaries, because each would
+   * fetch the same refused update.
+   */
   isRefused: boolean
   /** Whether we skipped messages to this member because it reads slowly. */
   isBehind: boolean
-  /** The state vector from which this member lacks our changes. Undefined if all changes were sent. */
+  /**
+   * The state vector from which this member lacks our changes. Undefined if all changes were sent.
+   */
   lacksFrom: Uint8Array | undefined
-  /** Whether we owe this member an answer. The answer is delayed until the member has read our earlier messages. */
+  /**
+   * Whether we owe this member an answer. The answer is delayed until the member has read our
+   * earlier messages.
+   */
   isAsking: boolean
 }
 
-/** The document that a session shares. This object is also the Yjs transaction origin of changes received from members. */
+/**
+ * The document that a session shares. This object is also the Yjs transaction origin of changes
+ * received from members.
+ */
 export interface SharedDocument {
   readonly roomname: string
   readonly doc: Doc
@@ -76,12 +102,17 @@ export class YjsSession {
   readonly #updates: ForeignUpdates
   readonly #members = new Map<Uuid, Member>()
   #isClosed = false
-  /** Whether the update that is being applied has to be relayed, because other members may lack it. */
+  /**
+   * Whether the update that is being applied has to be relayed, because other members may lack it.
+   */
   #isPassingOn = false
   /** Set while a summary is due. */
   #cancelSummary: (() => void) | undefined
 
-  /** @param changed called when `isConnected` or `isSynced` may have changed. @throws UsageError as DocumentChannel does. */
+  /**
+   * @param changed called when `isConnected` or `isSynced` may have changed.
+   * @throws UsageError as DocumentChannel does.
+   */
   constructor(lyre: Lyre, shared: SharedDocument, changed: () => void) {
     this.#lyre = lyre
     this.#shared = shared
@@ -134,7 +165,9 @@ export class YjsSession {
     }
   }
 
-  /** With only one member no summary is needed, because all remote changes came from that member. */
+  /**
+   * With only one member no summary is needed, because all remote changes came from that member.
+   */
   #planSummary(): void {
     if (this.#members.size < 2) return
     this.#cancelSummary ??= this.#lyre.clock.schedule(SUMMARY_MS, () => {
@@ -168,8 +201,9 @@ export class YjsSession {
   }
 
   /**
-   * Compares documents with the next member in uuid order, because a member that left may have sent its last changes to some members only.
-   * All members do this in a ring, so at least one that lacks the changes receives them, and relays them to the rest.
+   * Compares documents with the next member in uuid order, because a member that left may have sent
+   * its last changes to some members only. All members do this in a ring, so at least one that
+   * lacks the changes receives them, and relays them to the rest.
    */
   #compare(): void {
     const uuids = [...this.#members.keys()].sort()
@@ -263,7 +297,10 @@ export class YjsSession {
     }
   }
 
-  /** Answers a member's question unless its send queue is busy, so that repeated questions never queue more than one answer. */
+  /**
+   * Answers a member's question unless its send queue is busy, so that repeated questions never
+   * queue more than one answer.
+   */
   #answer(uuid: Uuid, member: Member): void {
     if (!member.isAsking || this.#channel.isBusy(uuid)) return
     this.#sendDocument(uuid, member)
@@ -277,14 +314,20 @@ export class YjsSession {
     this.#send(uuid, isAsking ? 'document' : 'change', update)
   }
 
-  /** Before this node leaves, sends each member the changes that it lacks, unasked. @returns whether any member lacked changes. */
+  /**
+   * Before this node leaves, sends each member the changes that it lacks, unasked.
+   * @returns whether any member lacked changes.
+   */
   #sendLacking(): boolean {
     const lacking = [...this.#members].filter(([, { lacksFrom }]) => lacksFrom !== undefined)
     for (const [uuid, member] of lacking) this.#sendDocument(uuid, member)
     return lacking.length > 0
   }
 
-  /** Called when a slow member's send queue has drained. Sends what was delayed, and tells the member if it missed changes. */
+  /**
+   * Called when a slow member's send queue has drained. Sends what was delayed, and tells the
+   * member if it missed changes.
+   */
   #catchUp(uuid: Uuid): void {
     const member = this.#members.get(uuid)
     if (member === undefined) return
@@ -300,7 +343,10 @@ export class YjsSession {
     this.#channel.send(uuid, Uint8Array.of(MESSAGE_KINDS[kind]), body)
   }
 
-  /** Sends a message to all members. @returns the members that were skipped because they read slowly. They catch up later. */
+  /**
+   * Sends a message to all members.
+   * @returns the members that were skipped because they read slowly. They catch up later.
+   */
   #sendAll(kind: MessageKind, body: Uint8Array): Member[] {
     const head = Uint8Array.of(MESSAGE_KINDS[kind])
     const slow: Member[] = []

@@ -1,5 +1,6 @@
-// A summary of a Yjs document: its size as a big-endian double, and a checksum of 32 bits. The size counts each insertion and each
-// deletion, so it only grows. A state vector would miss deletions, and grows with each author.
+// A summary of a Yjs document: its size as a big-endian double, and a checksum of 32 bits. The size
+// counts each insertion and each deletion, so it only grows. A state vector would miss deletions,
+// and grows with each author.
 
 import { type Doc, snapshot } from 'yjs'
 
@@ -15,8 +16,8 @@ export function summarize(doc: Doc): Uint8Array {
 }
 
 /**
- * Whether a peer's summary shows changes that `doc` lacks. If the peer's document is smaller, its changes are detected only after it has
- * caught up.
+ * Whether a peer's summary shows changes that `doc` lacks. If the peer's document is smaller, its
+ * changes are detected only after it has caught up.
  */
 export function isAhead(summary: Uint8Array, doc: Doc): boolean {
   if (summary.length < SUMMARY_BYTES) return false

@@ -1,10 +1,13 @@
-// Applies the updates of members to a Yjs document. Yjs buffers out-of-order updates without a limit, and merges the whole buffer with each
-// further one, so this file limits that buffer.
+// Applies the updates of members to a Yjs document. Yjs buffers out-of-order updates without a
+// limit, and merges the whole buffer with each further one, so this file limits that buffer.
 
 import { applyUpdate, ContentType, type Doc, type GC, Item, type Transaction } from 'yjs'
 import { JSON_DEPTH_MAX } from '../../../protocol/base/json-size.ts'
 
-/** The memory budget for buffered out-of-order updates: about a thousand edits, which Yjs merges in a millisecond. */
+/**
+ * The memory budget for buffered out-of-order updates: about a thousand edits, which Yjs merges in
+ * a millisecond.
+ */
 const EARLY_COST_MAX = 1_048_576
 
 /** `early`: some of the update was left out, because it builds on changes that have not arrived. */
@@ -21,15 +24,20 @@ export class ForeignUpdates {
     this.#origin = origin
   }
 
-  /** @param cost the result of costOfUpdate(). @throws what an observer of the application throws. */
+  /**
+   * @param cost the result of costOfUpdate().
+   * @throws what an observer of the application throws.
+   */
   apply(update: Uint8Array, cost: number): UpdateOutcome {
     let outcome: UpdateOutcome = 'malformed'
-    // Observers of the application run at the end of the outer transaction, so the errors that are caught here are not theirs.
+    // Observers of the application run at the end of the outer transaction, so the errors that are
+    // caught here are not theirs.
     this.#doc.transact((transaction) => {
       try {
         outcome = this.#integrate(update, cost)
       } catch {}
-      // Yjs collects deleted types recursively after the transaction, where a stack overflow would end the process.
+      // Yjs collects deleted types recursively after the transaction, where a stack overflow would
+      // end the process.
       if (this.#doc.gc && addsDeepType(transaction)) this.#doc.gc = false
     }, this.#origin)
     return outcome

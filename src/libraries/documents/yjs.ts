@@ -1,6 +1,6 @@
 /**
- * A Yjs document that several nodes edit. The provider has the methods, properties and events of the one
- * of y-websocket, because editors and their examples are written for those.
+ * A Yjs document that several nodes edit. The provider has the methods, properties and events of
+ * the one of y-websocket, because editors and their examples are written for those.
  * @module lyre/yjs
  */
 
@@ -25,7 +25,10 @@ export interface ShareYjsOptions {
   readonly connect?: boolean | undefined
 }
 
-/** `connected`: another member is here. `connecting`: the provider waits for one. `disconnected`: it shares nothing. */
+/**
+ * `connected`: another member is here. `connecting`: the provider waits for one. `disconnected`: it
+ * shares nothing.
+ */
 export type YjsStatus = 'connected' | 'connecting' | 'disconnected'
 
 /** The handler of each event, for `provider.on(type, handler)`. */
@@ -34,11 +37,17 @@ export interface YjsProviderEvents {
   sync: (isSynced: boolean) => void
   /** The same as `sync`, with the argument that y-webrtc passes. */
   synced: (event: { readonly synced: boolean }) => void
-  /** When the last member exits, `disconnected` comes before `connecting`, as when y-websocket loses its server. */
+  /**
+   * When the last member exits, `disconnected` comes before `connecting`, as when y-websocket loses
+   * its server.
+   */
   status: (event: { readonly status: YjsStatus }) => void
   /** The provider is no longer connected. There is no socket, so the first argument is null. */
   'connection-close': (event: null, provider: YjsProvider) => void
-  /** Handlers for y-websocket are accepted, but never called: the node has the connections, and reports problems as `warning`. */
+  /**
+   * Handlers for y-websocket are accepted, but never called: the node has the connections, and
+   * reports problems as `warning`.
+   */
   'connection-error': (event: never, provider: YjsProvider) => void
 }
 
@@ -47,7 +56,10 @@ export class YjsProvider extends EventEmitter<YjsProviderEvents> {
   /** The name under which the document is shared. */
   readonly roomname: string
   readonly doc: Doc
-  /** What members say about themselves, such as their names and cursors. The states of a member vanish when it exits. */
+  /**
+   * What members say about themselves, such as their names and cursors. The states of a member
+   * vanish when it exits.
+   */
   readonly awareness: Awareness
   readonly #lyre: Lyre
   readonly #ownsAwareness: boolean
@@ -106,7 +118,10 @@ export class YjsProvider extends EventEmitter<YjsProviderEvents> {
     this.#settle()
   }
 
-  /** Stops sharing until connect(). Members still get the edits that were made before. The node goes on. */
+  /**
+   * Stops sharing until connect(). Members still get the edits that were made before. The node goes
+   * on.
+   */
   disconnect(): void {
     const session = this.#session
     this.#session = undefined
@@ -114,7 +129,10 @@ export class YjsProvider extends EventEmitter<YjsProviderEvents> {
     this.#settle()
   }
 
-  /** Stops sharing for good. The document stays as it is; the awareness ends, unless it was passed to shareYjs(). */
+  /**
+   * Stops sharing for good. The document stays as it is; the awareness ends, unless it was passed
+   * to shareYjs().
+   */
   close(): void {
     if (this.#isClosed) return
     this.#isClosed = true
@@ -136,7 +154,10 @@ export class YjsProvider extends EventEmitter<YjsProviderEvents> {
 
   readonly #handleDestroy = () => this.close()
 
-  /** Emits one change at a time and then rereads the state, because a handler may connect or disconnect. */
+  /**
+   * Emits one change at a time and then rereads the state, because a handler may connect or
+   * disconnect.
+   */
   #settle(): void {
     for (;;) {
       const session = this.#session
@@ -166,8 +187,10 @@ export class YjsProvider extends EventEmitter<YjsProviderEvents> {
 }
 
 /**
- * Shares a Yjs document with all nodes that share one of the same name. This also works before `lyre.start()`.
- * @throws UsageError if this node shares a document of that name already, or if the name is too long.
+ * Shares a Yjs document with all nodes that share one of the same name. This also works before
+ * `lyre.start()`.
+ * @throws UsageError if this node shares a document of that name already, or if the name is too
+ *   long.
  */
 export function shareYjs(
   lyre: Lyre,
@@ -184,9 +207,11 @@ export function shareYjs(
 
 function createAwareness(doc: Doc): Awareness {
   const awareness = new Awareness(doc)
-  // Set the state again to advance its clock, because peers ignore the very first version of a state.
+  // Set the state again to advance its clock, because peers ignore the very first version of a
+  // state.
   awareness.setLocalState(awareness.getLocalState())
-  // Unref the timer that renews our awareness state, so that it does not keep the process alive after the node stops.
+  // Unref the timer that renews our awareness state, so that it does not keep the process alive
+  // after the node stops.
   const timer = awareness._checkInterval as { unref?(): void }
   timer.unref?.()
   return awareness

@@ -18,13 +18,19 @@ const ORIGINS_MAX = 256
 
 /** Checks the rights of nodes in one feed. */
 export class FeedAccessControl {
-  /** Creates and recognizes the origins of this device. Undefined unless the node is a machine in the list of devices. */
+  /**
+   * Creates and recognizes the origins of this device. Undefined unless the node is a machine in
+   * the list of devices.
+   */
   readonly origins: OwnOrigins | undefined
   readonly rights: Rights
   readonly #scope: Scope
   readonly #lyre: Lyre
   readonly #reports: FeedReports
-  /** This machine's device id. Kept here so that it still recognizes its origins if it is removed from the list of devices. */
+  /**
+   * This machine's device id. Kept here so that it still recognizes its origins if it is removed
+   * from the list of devices.
+   */
   readonly #id: string | undefined
   readonly #authors = new RecentMap<string, string>(ORIGINS_MAX)
 
@@ -48,7 +54,10 @@ export class FeedAccessControl {
     this.#authors.clear()
   }
 
-  /** Whether a peer that acts as a keeper has the right `keep`. It gets the entries either way, because every member may read. */
+  /**
+   * Whether a peer that acts as a keeper has the right `keep`. It gets the entries either way,
+   * because every member may read.
+   */
   isKeeper(uuid: Uuid): boolean {
     return !this.rights.hasDevices || this.tries(this.#lyre.peer(uuid) ?? {}, 'keep')
   }
@@ -86,7 +95,8 @@ export class FeedAccessControl {
     const { rights } = this
     if (!rights.hasDevices || rights.formers.size === 0) return undefined
     const author = this.authorOf(origin)
-    // An origin without a device predates the device key, or a thief has made it up, so match it by the writer's name.
+    // An origin without a device predates the device key, or a thief has made it up, so match it by
+    // the writer's name.
     const former =
       author === ''
         ? [...rights.formers.values()].find((one) => rights.wasOf(one, writer))
@@ -114,14 +124,19 @@ export class FeedAccessControl {
     if (this.#isVacant(to)) this.#warnOfUnusableName(to, 'DEVICE')
   }
 
-  /** Warns if this node's reader skips an entry addressed to its own name without the device prefix. */
+  /**
+   * Warns if this node's reader skips an entry addressed to its own name without the device prefix.
+   */
   checkSkip(to: string): void {
     const lyre = this.#lyre
     if (!this.rights.isEnforced || this.rights.nameOf(lyre, to) !== lyre.name) return
     if (this.#isVacant(to)) this.#warnOfUnusableName(to, lyre.device?.name ?? 'DEVICE')
   }
 
-  /** Whether the list of devices is enforced and lets no node use this name. Readers may have used the name before that. */
+  /**
+   * Whether the list of devices is enforced and lets no node use this name. Readers may have used
+   * the name before that.
+   */
   #isVacant(name: string): boolean {
     const { rights } = this
     if (!rights.isEnforced || rights.nameOf({}, name) === name) return false
@@ -137,7 +152,10 @@ export class FeedAccessControl {
   }
 }
 
-/** The actor's device id. Undefined if the actor is only a browser tab or a bridge that connects through the device. */
+/**
+ * The actor's device id. Undefined if the actor is only a browser tab or a bridge that connects
+ * through the device.
+ */
 function machineOf({ device }: Actor): string | undefined {
   return device?.via === undefined ? device?.id : undefined
 }

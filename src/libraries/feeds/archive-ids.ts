@@ -1,4 +1,5 @@
-// Deduplicates the entries that saveFeed() writes. With device keys, one writer must not suppress another's entries by reusing their ids.
+// Deduplicates the entries that saveFeed() writes. With device keys, one writer must not suppress
+// another's entries by reusing their ids.
 // Spec: storage.md.
 
 import { toHex, utf8 } from '../../../protocol/base/bytes.ts'
@@ -28,14 +29,20 @@ export class ArchiveIds {
     this.#hasDevices = Rights.of(lyre).hasDevices
   }
 
-  /** Whether an entry is already saved. Also tries the writer's name without its device prefix, which it may have got since. */
+  /**
+   * Whether an entry is already saved. Also tries the writer's name without its device prefix,
+   * which it may have got since.
+   */
   has({ epoch, number, writer }: Written): boolean {
     if (this.#ids.has(this.#keyOf(epoch, writer), number)) return true
     if (!this.#hasDevices || !writer.includes('/')) return false
     return this.#ids.has(this.#keyOf(epoch, writer.slice(writer.indexOf('/') + 1)), number)
   }
 
-  /** Records a saved entry. @param file the number of the file that it was written to. */
+  /**
+   * Records a saved entry.
+   * @param file the number of the file that it was written to.
+   */
   add({ epoch, number, writer }: Written, file: number): void {
     this.#ids.add(this.#keyOf(epoch, writer), number, file)
   }
@@ -45,10 +52,14 @@ export class ArchiveIds {
     this.#ids.handleDeleted(upTo)
   }
 
-  /** Hashes epoch and writer, so that a writer cannot pick an epoch that collides with the key of another writer. */
+  /**
+   * Hashes epoch and writer, so that a writer cannot pick an epoch that collides with the key of
+   * another writer.
+   */
   #keyOf(epoch: string, writer: string): string {
     if (!this.#hasDevices) return epoch
-    // Copy with JSON.stringify(), because `epoch` and `writer` may be sliced strings that keep a whole file's text in memory.
+    // Copy with JSON.stringify(), because `epoch` and `writer` may be sliced strings that keep a
+    // whole file's text in memory.
     const text = JSON.stringify([epoch, writer])
     const key = this.#keys.get(text) ?? shorten(this.#lyre.host.prove(utf8(epoch), utf8(writer)))
     this.#keys.set(text, key)
@@ -56,7 +67,10 @@ export class ArchiveIds {
   }
 }
 
-/** XOR-folds the whole hash, because each part of the simulator's hash depends on only a part of the input. */
+/**
+ * XOR-folds the whole hash, because each part of the simulator's hash depends on only a part of the
+ * input.
+ */
 function shorten(hash: Uint8Array): string {
   const short = new Uint8Array(NAME_BYTES)
   for (const [index, byte] of hash.entries()) {

@@ -3,10 +3,16 @@
 
 import type { Disk } from '../kit.ts'
 
-/** The limit is stored in the name of an empty file, so that a power cut cannot leave it half written. */
+/**
+ * The limit is stored in the name of an empty file, so that a power cut cannot leave it half
+ * written.
+ */
 const LIMIT_FILE = /^\.(\d{5,16})\.limit$/
 
-/** Reads the saved `bytesMax`, if there is one. If a power cut during a change has left two limit files, the larger limit wins. */
+/**
+ * Reads the saved `bytesMax`, if there is one. If a power cut during a change has left two limit
+ * files, the larger limit wins.
+ */
 export async function loadLimit(disk: Disk, folder: string): Promise<number | undefined> {
   const limits = await limitsIn(disk, folder)
   return limits.length === 0 ? undefined : Math.max(...limits)

@@ -3,7 +3,10 @@
 
 import { codeOf, type Disk, isMissing, type Storage, UsageError } from '../kit.ts'
 
-/** The lock lives in a hidden subfolder, because users move the visible files away, and the folder may also be a state folder. */
+/**
+ * The lock lives in a hidden subfolder, because users move the visible files away, and the folder
+ * may also be a state folder.
+ */
 const LOCK_FOLDER = '.lock'
 const DISK_FULL: readonly unknown[] = ['ENOSPC', 'EDQUOT']
 
@@ -20,7 +23,10 @@ export class ArchiveLock {
     this.#folder = folder
   }
 
-  /** Takes the lock, or retakes it if its folder was moved away. @throws UsageError if another node has it; the errors of the disk. */
+  /**
+   * Takes the lock, or retakes it if its folder was moved away.
+   * @throws UsageError if another node has it; the errors of the disk.
+   */
   async claim(): Promise<void> {
     const path = this.#disk.path.join(this.#folder, LOCK_FOLDER)
     if (await this.#disk.stat(path).then(() => false, isMissing)) this.release()
@@ -29,7 +35,8 @@ export class ArchiveLock {
       await this.#disk.mkdir(path, { recursive: true })
       this.#release = this.#storage.folder(path).claim()
     } catch (error) {
-      // On a full disk, go on without the lock, because deleting old files can still free space. The next file retries it.
+      // On a full disk, go on without the lock, because deleting old files can still free space.
+      // The next file retries it.
       if (DISK_FULL.includes(codeOf((error as Error).cause ?? error))) return
       if (!(error instanceof UsageError) || error.cause !== undefined) throw error
       throw new UsageError(
@@ -42,7 +49,8 @@ export class ArchiveLock {
     try {
       this.#release?.()
     } catch {
-      // The disk has become read-only, so the lock stays. The next saveFeed() sees that it has no owner.
+      // The disk has become read-only, so the lock stays. The next saveFeed() sees that it has no
+      // owner.
     }
     this.#release = undefined
   }

@@ -1,4 +1,5 @@
-// Implements saveFeed(): writes each entry once to files of JSON lines that people and programs can read, and deletes old files.
+// Implements saveFeed(): writes each entry once to files of JSON lines that people and programs can
+// read, and deletes old files.
 
 import { toBase64 } from '../../../protocol/base/base64.ts'
 import { defaultBytesFor } from '../../../protocol/feeds/retention.ts'
@@ -21,7 +22,9 @@ import { LineFiles } from './rotating-line-files.ts'
 import type { Feed, FeedEntry, FeedGap, SaveFeedOptions } from './types.ts'
 
 const BYTES_MIN = 64 * 2 ** 10
-/** The fraction of `bytesMax` that one file may use. Small, so that deleting a file loses little. */
+/**
+ * The fraction of `bytesMax` that one file may use. Small, so that deleting a file loses little.
+ */
 const FILE_SHARE = 1 / 16
 /** Caps the size of a file, because each file is read into memory as a whole. */
 const FILE_BYTES_MAX = 4 * 2 ** 20
@@ -34,7 +37,10 @@ const WATCH_MS = 1_000
 /** The folders to which each node is saving. */
 const busyFoldersOf = perNode(() => new Set<string>())
 
-/** See `saveFeed()`. @param storage provides the lock on the output folder. Without it, the folder is not locked. */
+/**
+ * See `saveFeed()`.
+ * @param storage provides the lock on the output folder. Without it, the folder is not locked.
+ */
 export async function saveFeedWith(
   storage: Storage | undefined,
   lyre: Lyre,
@@ -93,7 +99,10 @@ class FeedArchive {
   readonly #gapLines: string[] = []
   readonly #watchTimer: ResettableTimer
   #bytesMax = 0
-  /** When rereading the feed: the latest `writtenAt` that was in the files at the start. Used only for a warning. */
+  /**
+   * When rereading the feed: the latest `writtenAt` that was in the files at the start. Used only
+   * for a warning.
+   */
   #savedUntil = Number.NEGATIVE_INFINITY
   /** Whether this call or an earlier one has given `bytesMax`. */
   #isChosen = false
@@ -110,7 +119,10 @@ class FeedArchive {
     this.#watchTimer = new ResettableTimer(lyre.clock, () => void this.save([]).catch(() => {}))
   }
 
-  /** Reads the existing files. @param isAgain whether the feed may deliver entries that were already saved. */
+  /**
+   * Reads the existing files.
+   * @param isAgain whether the feed may deliver entries that were already saved.
+   */
   async load(given: number | undefined, isAgain: boolean): Promise<void> {
     const { disk } = this.#lyre
     await disk.mkdir(this.#folder, { recursive: true })
@@ -165,7 +177,8 @@ class FeedArchive {
     const waiting = new Map(
       entries.map((entry) => [entry, { ...parseId(entry.id), writer: entry.writer }]),
     )
-    // Loop, because appending reread entries can delete the file that holds later entries of this batch, which then need saving too.
+    // Loop, because appending reread entries can delete the file that holds later entries of this
+    // batch, which then need saving too.
     for (;;) {
       const fresh = [...waiting].filter(([, written]) => !this.#ids.has(written))
       if (fresh.length === 0) break
@@ -186,12 +199,15 @@ class FeedArchive {
     if (isWatching && !this.#watchTimer.isSet) this.#watchTimer.within(WATCH_MS)
 
     if (this.#entries.used === used) return
-    // Renew the lock and the limit after starting a file, because the user may have moved the whole folder away.
+    // Renew the lock and the limit after starting a file, because the user may have moved the whole
+    // folder away.
     await this.#lock.claim()
     await this.#saveLimit()
   }
 
-  /** Warns, once per saveFeed() call, that rereading old entries has caused a file to be deleted. */
+  /**
+   * Warns, once per saveFeed() call, that rereading old entries has caused a file to be deleted.
+   */
   #warn(): void {
     const subject = this.#folder
     const text = `saveFeed() reads its feed again, and deletes the oldest files in ${subject} to make room for old entries; their lines are lost unless the feed still has them: raise bytesMax, or move the files away first`
@@ -207,13 +223,19 @@ class FeedArchive {
   }
 }
 
-/** Captures the epoch and the entry number from the id at the start of a saved line (see recordOf()). */
+/**
+ * Captures the epoch and the entry number from the id at the start of a saved line (see
+ * recordOf()).
+ */
 const ID_OF_LINE = /^\{"id":"([\da-f]{16})-(\d+)[@"]/
 const WRITER_OF_LINE = /,"writer":("(?:[^"\\]|\\.)*")/
 const TIME_OF_LINE = /,"writtenAt":(\d+)/
 const GAP_LINE = /^\{"version":\d+,"writer":/
 
-/** Extracts the writer's name from a saved line. Returns an empty string if an edit has made it unreadable. */
+/**
+ * Extracts the writer's name from a saved line. Returns an empty string if an edit has made it
+ * unreadable.
+ */
 function writerOf(line: string): string {
   const text = WRITER_OF_LINE.exec(line)?.[1] ?? '""'
   try {

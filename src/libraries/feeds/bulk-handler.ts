@@ -2,12 +2,18 @@
 
 import type { FeedEntry } from './types.ts'
 
-/** Saves entries, and resolves when they and all gaps reported so far are on the disk. Ignores duplicates. */
+/**
+ * Saves entries, and resolves when they and all gaps reported so far are on the disk. Ignores
+ * duplicates.
+ */
 export type BulkHandler = (entries: readonly FeedEntry[]) => Promise<void>
 
 const bulkHandlers = new WeakMap<object, BulkHandler>()
 
-/** Wraps a bulk handler as a handler for read(). If a program wraps the result again, it still works, one entry at a time. */
+/**
+ * Wraps a bulk handler as a handler for read(). If a program wraps the result again, it still
+ * works, one entry at a time.
+ */
 export function handlerOf(bulk: BulkHandler): (entry: FeedEntry) => Promise<void> {
   const handler = (entry: FeedEntry): Promise<void> => bulk([entry])
   bulkHandlers.set(handler, bulk)

@@ -28,7 +28,10 @@ import type { FeedWaitOptions } from './types.ts'
 /** How long an acknowledgement may be on its way after its entry has expired. */
 const ACK_MS = 5_000
 const RECIPIENTS_MAX = 256
-/** Limits the disk lookups of one delivered() call: it finds the epoch range for at most this many branch positions of readers. */
+/**
+ * Limits the disk lookups of one delivered() call: it finds the epoch range for at most this many
+ * branch positions of readers.
+ */
 const LOOKUPS_MAX = 16
 
 /** What the store knows about an entry that this node has appended. */
@@ -48,11 +51,16 @@ export class FeedConfirmations {
   readonly #fetches = new WaitGroups()
   /** The waits of delivered(). Each group keeps the epoch ranges that its waits have looked up. */
   readonly #deliveries = new WaitGroups<readonly EpochRange[]>()
-  /** The delivered() waits whose entries have expired. Such a wait continues only while its reader is present. */
+  /**
+   * The delivered() waits whose entries have expired. Such a wait continues only while its reader
+   * is present.
+   */
   readonly #overdue = new WaitGroups()
   /** The values of `to` for which acknowledgements have changed. */
   readonly #changedReaders = new Set<string | undefined>()
-  /** For each recipient (`to`), the first and last entry number appended since the feed was opened. */
+  /**
+   * For each recipient (`to`), the first and last entry number appended since the feed was opened.
+   */
   readonly #addressed = new RecentMap<string, Range>(RECIPIENTS_MAX)
   /** For each own log, the tip for which fetched() has resolved. */
   readonly #fetchedUpTo = new Map<string, number>()
@@ -125,7 +133,10 @@ export class FeedConfirmations {
     throw withSite(new DeliveryError(text), site)
   }
 
-  /** @returns how many of the appended entries were deleted or damaged before any other node got them (feeds.md 7.12). */
+  /**
+   * @returns how many of the appended entries were deleted or damaged before any other node got
+   *   them (feeds.md 7.12).
+   */
   #countLost(appended: EpochRange): number {
     const { peerStates } = this.#context
     const newest = this.#unchecked as EpochRange
@@ -147,7 +158,8 @@ export class FeedConfirmations {
     const known = this.#fetchedUpTo.get(logId) ?? 0
     const last = tipOf(log.epochRanges)
     const addressed = to === undefined ? undefined : this.#addressed.get(to)
-    // Include the entries held back by damage, because a reader that has moved on to a later epoch still lacks them.
+    // Include the entries held back by damage, because a reader that has moved on to a later epoch
+    // still lacks them.
     const held = to === undefined ? peerStates.lostEntries.withheldIn(log)[0]?.first : undefined
     const own = this.#isEnded(log.origin) ? last : (addressed?.first ?? this.#firstAppended)
     const first = Math.max(known + 1, Math.min(last, own, held ?? last))
@@ -158,7 +170,9 @@ export class FeedConfirmations {
     return Math.max(known, this.#progress.reachedIn(log, to, needed, acks))
   }
 
-  /** Warns that a keeper has deleted entries, unless a reader is present that may still fetch them. */
+  /**
+   * Warns that a keeper has deleted entries, unless a reader is present that may still fetch them.
+   */
   #warnOfKeeper(logId: string, to: string | undefined): void {
     const { links, reports } = this.#context
     if (this.#readersOf(to).some((reader) => reader !== links.self)) return
@@ -186,7 +200,10 @@ export class FeedConfirmations {
     if (id.to !== undefined) await this.#context.peerStates.save()
   }
 
-  /** Registers a wait, to be polled when its entry has an outcome or has expired. @returns a function that unregisters it. */
+  /**
+   * Registers a wait, to be polled when its entry has an outcome or has expired.
+   * @returns a function that unregisters it.
+   */
   #register(
     wait: Wait,
     { number, to }: EntryId,
@@ -209,7 +226,10 @@ export class FeedConfirmations {
     }
   }
 
-  /** Uses the epoch ranges of the wait's group, so that the wait and its group agree on whether an entry is decided. */
+  /**
+   * Uses the epoch ranges of the wait's group, so that the wait and its group agree on whether an
+   * entry is decided.
+   */
   #withGroupEpochRanges(found: Found, to: string | undefined): Found {
     return {
       ...found,
@@ -248,7 +268,10 @@ export class FeedConfirmations {
     }
   }
 
-  /** The deleted entries that present readers have moved past. Absent readers are ignored: one with a new SD card never acknowledges. */
+  /**
+   * The deleted entries that present readers have moved past. Absent readers are ignored: one with
+   * a new SD card never acknowledges.
+   */
   #missedIn(log: LogSummary, to: string | undefined, epochRanges: readonly EpochRange[]): Range[] {
     if (to === undefined) return []
     const { peerStates, links } = this.#context
@@ -266,7 +289,10 @@ export class FeedConfirmations {
     return this.#readersOf(to).length > 0
   }
 
-  /** @returns true if a handler has finished the entry, the reason if that cannot be confirmed, or undefined to keep waiting. */
+  /**
+   * @returns true if a handler has finished the entry, the reason if that cannot be confirmed, or
+   *   undefined to keep waiting.
+   */
   #outcomeOf({ epoch, number, to }: EntryId, found: Found | undefined): true | string | undefined {
     const { peerStates, links, clock } = this.#context
     const log = this.#ownLogs().find(({ id }) => id === found?.logId)
@@ -287,7 +313,8 @@ export class FeedConfirmations {
       return 'was deleted before its reader got it; an absent one of that name may have got it'
     }
 
-    // Do not give up while a present reader may still be handling the entry, even if it has acknowledged nothing yet.
+    // Do not give up while a present reader may still be handling the entry, even if it has
+    // acknowledged nothing yet.
     const isAtWork = (member: Member) => {
       const keys = [member.key, links.readerKeyOf(member)]
       return !outcomeOf(
@@ -319,7 +346,9 @@ export class FeedConfirmations {
     return undefined
   }
 
-  /** Whether an origin predates the device key, so that new entries are no longer appended to it. */
+  /**
+   * Whether an origin predates the device key, so that new entries are no longer appended to it.
+   */
   #isEnded(origin: string): boolean {
     return this.#context.accessControl.origins?.has(origin) === false
   }

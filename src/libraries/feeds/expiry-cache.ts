@@ -1,4 +1,5 @@
-// Looks up when own entries expire. Adjacent entries share one disk read, because programs often await many delivered() calls at once.
+// Looks up when own entries expire. Adjacent entries share one disk read, because programs often
+// await many delivered() calls at once.
 
 import { NEVER } from '../../../protocol/base/time.ts'
 import type { FeedContext } from './context.ts'
@@ -15,7 +16,10 @@ export class Expiries {
     this.#context = context
   }
 
-  /** @returns when an entry expires, in clock.now() time. NEVER if it does not expire, or is gone. @throws the errors of the disk. */
+  /**
+   * @returns when an entry expires, in clock.now() time. NEVER if it does not expire, or is gone.
+   * @throws the errors of the disk.
+   */
   of(logId: string, number: number): Promise<number> {
     const lookup = this.#lookup.then(async () => {
       const key = `${logId} ${number}`

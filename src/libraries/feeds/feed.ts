@@ -35,7 +35,10 @@ import type {
   ReadOptions,
 } from './types.ts'
 
-/** How long a closing feed waits for its handler and for fetching peers. It leaves the rest of the default `lingerMs` for the disk. */
+/**
+ * How long a closing feed waits for its handler and for fetching peers. It leaves the rest of the
+ * default `lingerMs` for the disk.
+ */
 const LINGER_MS = 500
 const WAIT_OPTIONS = { signal: true, timeoutMs: true }
 
@@ -96,7 +99,10 @@ export class OpenFeed extends ClosableEmitter<FeedEvents> implements Feed {
     return this.#file.readerName
   }
 
-  /** Closes the store even if the handler still runs, because a stopped node releases its state folder. */
+  /**
+   * Closes the store even if the handler still runs, because a stopped node releases its state
+   * folder.
+   */
   handleStop(signal: AbortSignal): Promise<void> {
     return this.#close(signal).finally(() => {
       if (this.#readLoop?.isHandling) this.#context.reports.handleCutOff()
@@ -124,7 +130,8 @@ export class OpenFeed extends ClosableEmitter<FeedEvents> implements Feed {
     const entry = entryOf(this.#context.scope.lyre, value, options)
     const { scope, accessControl, store, settings } = this.#context
     settings.validators?.check('the entry', valueOfEntry(entry))
-    // Only report a missing right, and store the entry anyway, so that a missing rule loses no data.
+    // Only report a missing right, and store the entry anyway, so that a missing rule loses no
+    // data.
     accessControl.tries(scope.lyre, 'append')
     if (entry.to !== undefined) accessControl.checkRecipient(entry.to)
     if (isUuid(entry.to) && !scope.lyre.peers().some(({ name }) => name === entry.to))
@@ -159,7 +166,8 @@ export class OpenFeed extends ClosableEmitter<FeedEvents> implements Feed {
   }
 
   /**
-   * Reads under the node's current name only, because a position and its acknowledgements belong to one name.
+   * Reads under the node's current name only, because a position and its acknowledgements belong to
+   * one name.
    * @returns true if reading ended because the list of devices renamed the node.
    */
   async #readUnderName(
@@ -179,7 +187,8 @@ export class OpenFeed extends ClosableEmitter<FeedEvents> implements Feed {
     const stopListening = onAbort(settings.signal, () => readLoop.fetchDriver.end())
     let isRenamed = false
     const unwatch = accessControl.rights.watch(() => {
-      // Restart reading after a rename, except for a peek, which would lose its position and sends no acknowledgements.
+      // Restart reading after a rename, except for a peek, which would lose its position and sends
+      // no acknowledgements.
       if (!links.isRenamed || settings.peek || readLoop.fetchDriver.hasEnded) return
       isRenamed = true
       readLoop.fetchDriver.end()
@@ -236,14 +245,18 @@ export class OpenFeed extends ClosableEmitter<FeedEvents> implements Feed {
     return this.#close(undefined)
   }
 
-  /** Lets the handler finish its entry, and saves the position, while the node and its other libraries still work. */
+  /**
+   * Lets the handler finish its entry, and saves the position, while the node and its other
+   * libraries still work.
+   */
   #finishReading(): Promise<unknown> | undefined {
     const readLoop = this.#readLoop
     this.#isStopping = true
     readLoop?.fetchDriver.end()
     if (readLoop === undefined) return undefined
     if (readLoop.isCalling) {
-      // The handler itself called stop() and may await it, so no stop() call, even an earlier one, may wait for the handler.
+      // The handler itself called stop() and may await it, so no stop() call, even an earlier one,
+      // may wait for the handler.
       this.#isStoppedByHandler = true
       this.#waiters.settle()
       return undefined
@@ -280,7 +293,8 @@ export class OpenFeed extends ClosableEmitter<FeedEvents> implements Feed {
       // The wait has timed out. Peers fetch the remaining entries when they next meet this node.
     }
     if (isRead() || signal?.aborted) return await this.#end()
-    // Close in the background: the handler may be awaiting close(), and the store must stay open to record its entry as finished.
+    // Close in the background: the handler may be awaiting close(), and the store must stay open to
+    // record its entry as finished.
     until(Number.POSITIVE_INFINITY, isRead)
       .then(() => this.#end())
       .catch(() => {})

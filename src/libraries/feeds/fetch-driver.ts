@@ -1,4 +1,5 @@
-// Connects a `FetchScheduler` state machine to the peer links and the clock, and passes the fetched entries to a reader or a keeper.
+// Connects a `FetchScheduler` state machine to the peer links and the clock, and passes the fetched
+// entries to a reader or a keeper.
 // Spec: feeds.md.
 
 import { freeBatches } from '../../../protocol/feeds/batch-buffers.ts'
@@ -15,7 +16,10 @@ import type { Member } from './peer-links.ts'
 
 const IDS = 2 ** 40
 
-/** Drives a `FetchScheduler`. It uses uptime() as its clock, because entries also age while the machine sleeps. */
+/**
+ * Drives a `FetchScheduler`. It uses uptime() as its clock, because entries also age while the
+ * machine sleeps.
+ */
 export class FetchDriver {
   readonly scheduler: FetchScheduler
   /** Called before the puller gets a HAVE. */
@@ -26,7 +30,10 @@ export class FetchDriver {
   readonly #timer: ResettableTimer
   /** The writers whose missing entries are currently reported as the problem `feed-waiting`. */
   readonly #awaited = new Set<string>()
-  /** Maps the batches of an answer to the peer that sent them. Kept because that peer may leave before its rights are rechecked. */
+  /**
+   * Maps the batches of an answer to the peer that sent them. Kept because that peer may leave
+   * before its rights are rechecked.
+   */
   readonly #senders = new WeakMap<object, Actor>()
   #wake: (() => void) | undefined
   #hasEnded = false
@@ -100,7 +107,10 @@ export class FetchDriver {
     }
   }
 
-  /** Waits for this time, or until end(). @param isMet ends the wait early; proceed() checks it. */
+  /**
+   * Waits for this time, or until end().
+   * @param isMet ends the wait early; proceed() checks it.
+   */
   async pause(ms: number, isMet = (): boolean => false): Promise<void> {
     let isOver = false
     const cancel = this.#context.clock.schedule(ms, () => {

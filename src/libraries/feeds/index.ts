@@ -32,13 +32,15 @@ export type {
 const calls: HandlerCalls = createAsyncStore<object>
 
 /**
- * Opens a feed: a log on the disk of each writer, which readers fetch whenever they meet the writer or a keeper. It starts the node,
- * because only a started node has its state folder for itself. The feed closes when the node stops.
- * @param name 1 to 128 bytes of UTF-8 without control characters. Nodes with the same name share the feed.
+ * Opens a feed: a log on the disk of each writer, which readers fetch whenever they meet the writer
+ * or a keeper. It starts the node, because only a started node has its state folder for itself. The
+ * feed closes when the node stops.
+ * @param name 1 to 128 bytes of UTF-8 without control characters. Nodes with the same name share
+ *   the feed.
  * @typeParam Value what the entries are. Only the option `schema` checks that.
  * @typeParam Input what append() takes, if the `schema` has defaults or transforms.
- * @throws UsageError if an argument is wrong, the node has no `state` or is stopping, or the feed is open; the errors of start() and
- * of the disk.
+ * @throws UsageError if an argument is wrong, the node has no `state` or is stopping, or the feed
+ *   is open; the errors of start() and of the disk.
  */
 export function openFeed<Value = unknown, Input = Value>(
   lyre: Lyre,
@@ -49,9 +51,11 @@ export function openFeed<Value = unknown, Input = Value>(
 }
 
 /**
- * Reads a feed into files of JSON lines: `00000001.ndjson` and so on. Each entry is written once, also if the power fails or the
- * feed repeats it. Gaps go to `gaps-00000001.ndjson` and so on. No file name is used twice. It resolves when the signal is aborted or the feed closes.
- * @throws UsageError if an option is wrong, or a node already saves to that folder; the errors of the disk. The next call goes on with the entry that failed.
+ * Reads a feed into files of JSON lines: `00000001.ndjson` and so on. Each entry is written once,
+ * also if the power fails or the feed repeats it. Gaps go to `gaps-00000001.ndjson` and so on. No
+ * file name is used twice. It resolves when the signal is aborted or the feed closes.
+ * @throws UsageError if an option is wrong, or a node already saves to that folder; the errors of
+ *   the disk. The next call goes on with the entry that failed.
  */
 export async function saveFeed(lyre: Lyre, feed: Feed, options: SaveFeedOptions): Promise<void> {
   checkObject('the node', lyre)

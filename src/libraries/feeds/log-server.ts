@@ -31,14 +31,23 @@ export class FeedLogServer {
   readonly #wants: PendingWants
   readonly #announcer: Announcer
   readonly #timer: ResettableTimer
-  /** The peers whose answers are being read from the store. Each gets one answer at a time, to bound memory use. */
+  /**
+   * The peers whose answers are being read from the store. Each gets one answer at a time, to bound
+   * memory use.
+   */
   readonly #serving = new Set<Uuid>()
   /** The unanswered QUERY of each peer. */
   readonly #queries = new Map<Uuid, Query>()
-  /** The last WANT per own log from each keeper that lacks the right `keep`. Kept to count as progress if it gets the right. */
+  /**
+   * The last WANT per own log from each keeper that lacks the right `keep`. Kept to count as
+   * progress if it gets the right.
+   */
   readonly #uncounted = new Map<Uuid, Map<string, Want>>()
 
-  /** @param declared called when the wait for absent keepers has timed out, so that damaged entries are declared gone. */
+  /**
+   * @param declared called when the wait for absent keepers has timed out, so that damaged entries
+   *   are declared gone.
+   */
   constructor(context: FeedContext, declared: () => void, roleOf: AnnouncerOptions['roleOf']) {
     const { scope, clock, store, links, peerStates, settings } = context
     this.#context = context
@@ -79,11 +88,13 @@ export class FeedLogServer {
   handleHello({ uuid, isReader, isKeeper }: Member): void {
     const isSelf = uuid === this.#context.links.self.uuid
     this.#announcer.handleHello(uuid, isReader || (isKeeper && !isSelf))
-    // Resend the acknowledgements, because this HELLO may follow a change of the list of devices (feeds.md 9.7).
+    // Resend the acknowledgements, because this HELLO may follow a change of the list of devices
+    // (feeds.md 9.7).
     if (this.#context.accessControl.rights.hasDevices) this.#announcer.repeatAcks(uuid)
     if (!isReader && !isKeeper) this.#wants.handleExit(uuid)
     this.announce([uuid])
-    // Announce to all peers, because this keeper's arrival may end the wait for copies of damaged entries.
+    // Announce to all peers, because this keeper's arrival may end the wait for copies of damaged
+    // entries.
     if (isKeeper && this.#context.peerStates.lostEntries.pollTimeout() !== NEVER) this.announce()
   }
 
@@ -130,7 +141,10 @@ export class FeedLogServer {
     for (const peer of this.#wants.peers) void this.#serve(peer)
   }
 
-  /** Sends pending announcements to these peers, or to all. @param isLast whether the feed is about to close. */
+  /**
+   * Sends pending announcements to these peers, or to all.
+   * @param isLast whether the feed is about to close.
+   */
   announce(peers?: readonly Uuid[], isLast = false): void {
     this.#announcer.announceLogs(peers)
     this.#announcer.sendAcks(peers, isLast)
@@ -176,7 +190,10 @@ export class FeedLogServer {
     this.#serving.delete(peer)
   }
 
-  /** Reads the answer to a WANT. If the disk fails, the answer is empty, so that the puller asks another holder. */
+  /**
+   * Reads the answer to a WANT. If the disk fails, the answer is empty, so that the puller asks
+   * another holder.
+   */
   async #read({ log, from, credit }: PendingWant): Promise<Excerpt> {
     const { scope, store, reports, peerStates } = this.#context
     try {

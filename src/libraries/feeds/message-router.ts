@@ -13,7 +13,10 @@ import { Links, type Member } from './peer-links.ts'
 import { PeerStates, type SavedPeerStates } from './remembered-peers.ts'
 import { StatusValue } from './status.ts'
 
-/** How often the node rechecks its own rights. It has to repeat the check, because a reported refusal clears after a minute. */
+/**
+ * How often the node rechecks its own rights. It has to repeat the check, because a reported
+ * refusal clears after a minute.
+ */
 const RIGHTS_MS = 30_000
 
 /** The network side of a feed. */
@@ -47,7 +50,8 @@ export class MessageRouter {
     this.logServer = new FeedLogServer(this.context, changed, (peer, origin) => {
       const [fetchDriver] = this.#fetchDrivers
       if (peer === lyre.uuid || fetchDriver === undefined) return undefined
-      // Any peer may become a writer, so all get the acknowledgement by which a reader announces itself.
+      // Any peer may become a writer, so all get the acknowledgement by which a reader announces
+      // itself.
       return origin === NO_ORIGIN ? 'writer' : fetchDriver.scheduler.roleOf(peer, origin)
     })
 

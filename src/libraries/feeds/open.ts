@@ -24,7 +24,8 @@ export async function openFeedWith<Value, Input>(
   const settings = settingsOf(lyre, name, options)
   const names = openNamesOf(lyre)
 
-  // Wait for a previous feed of this name, because a stop() with a short deadline may have returned before its store was closed.
+  // Wait for a previous feed of this name, because a stop() with a short deadline may have returned
+  // before its store was closed.
   const former = names.get(name)
   if (former?.isClosed) await former.undone()
   if (names.has(name)) {
@@ -44,7 +45,8 @@ export async function openFeedWith<Value, Input>(
     const scope = new Scope(lyre)
     names.set(name, scope)
     const opening = open(scope, name, settings, calls, release)
-    // Make stop() wait for the opening, or the store would stay open after the state folder is unlocked.
+    // Make stop() wait for the opening, or the store would stay open after the state folder is
+    // unlocked.
     scope.beforeStop(({ signal }) => opening.then((feed) => feed.handleStop(signal), release))
     opening.catch(() => scope.close())
     return (await opening) as Feed as Feed<Value, Input>

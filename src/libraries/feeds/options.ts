@@ -27,7 +27,10 @@ import type { AppendOptions, FeedOptions, ReadOptions } from './types.ts'
 
 const NAME_BYTES_MAX = 128
 const BYTES_MIN = 65_536
-/** The lowest message limits of a node that still fit the smallest message part, plus the whisper and channel headers. */
+/**
+ * The lowest message limits of a node that still fit the smallest message part, plus the whisper
+ * and channel headers.
+ */
 const MESSAGE_BYTES_MIN = 1_024
 const MESSAGE_FRAMES_MIN = 3
 const ID = /^([\da-f]{16})-([1-9]\d{0,14})(?:@(.+))?$/s
@@ -188,7 +191,10 @@ export function entryOf(lyre: Lyre, given: unknown, options: AppendOptions): Ent
   return { value, isJson, to, expiresMs: expires ? Math.round(expiresMs) : undefined }
 }
 
-/** Decodes an entry's value into a copy that the handler may keep and change. Undefined if its JSON is invalid. */
+/**
+ * Decodes an entry's value into a copy that the handler may keep and change. Undefined if its JSON
+ * is invalid.
+ */
 export function valueOfEntry({ value, isJson }: Entry): unknown {
   if (!isJson) return new Uint8Array(value)
   try {
@@ -198,12 +204,18 @@ export function valueOfEntry({ value, isJson }: Entry): unknown {
   }
 }
 
-/** Formats an entry id. It includes the recipient, so that delivered() still knows the recipient after the entry is deleted. */
+/**
+ * Formats an entry id. It includes the recipient, so that delivered() still knows the recipient
+ * after the entry is deleted.
+ */
 export function formatId({ epoch, number, to }: EntryId): string {
   return to === undefined ? `${epoch}-${number}` : `${epoch}-${number}@${to}`
 }
 
-/** Parses an entry id. @throws UsageError if it is malformed. */
+/**
+ * Parses an entry id.
+ * @throws UsageError if it is malformed.
+ */
 export function parseId(id: string): EntryId {
   const [, epoch, number, to] = (typeof id === 'string' && ID.exec(id)) || []
   if (epoch === undefined) {

@@ -1,4 +1,5 @@
-// Carries the messages of a feed over its channel. The node is also its own peer, so it reads its own logs like those of others.
+// Carries the messages of a feed over its channel. The node is also its own peer, so it reads its
+// own logs like those of others.
 // Spec: feeds.md.
 
 import { cut, type Uuid } from '../../../protocol/base/bytes.ts'
@@ -28,7 +29,10 @@ import type { FeedReports } from './problem-reports.ts'
 /** Bytes reserved for the header of a whisper, the channel prefix and the flags of a part. */
 const HEADER_BYTES_MAX = 512
 const PART_BYTES_MAX = 65_536
-/** The most parts queued here for a slow peer. The rest goes to the node's send queue, which drops the peer at its limit. */
+/**
+ * The most parts queued here for a slow peer. The rest goes to the node's send queue, which drops
+ * the peer at its limit.
+ */
 const WAITING_PARTS_MAX = 4_096
 
 /** A node in the feed, and what it does there. */
@@ -59,8 +63,8 @@ interface Link {
 }
 
 /**
- * Identifies a node across restarts. The key is normally its name. If the name is just the start of its uuid, the key is its stable id
- * instead, with any device prefix of the name.
+ * Identifies a node across restarts. The key is normally its name. If the name is just the start of
+ * its uuid, the key is its stable id instead, with any device prefix of the name.
  */
 export function keyOf({ uuid, name, headers }: Pick<Peer, 'uuid' | 'name' | 'headers'>): string {
   const prefix = name.slice(0, name.lastIndexOf('/') + 1)
@@ -153,7 +157,10 @@ export class Links {
     this.#self = { ...this.#self, name: lyre.name, key: keyOf(lyre) }
   }
 
-  /** Resends HELLO, so that peers repeat the logs and relayed acknowledgements that this node may have ignored (feeds.md 9.7). */
+  /**
+   * Resends HELLO, so that peers repeat the logs and relayed acknowledgements that this node may
+   * have ignored (feeds.md 9.7).
+   */
   greetAgain(): void {
     const isPuller = this.#self.isReader || this.#self.isKeeper
     for (const { uuid, isKeeper } of this.members) if (isPuller || isKeeper) this.#greet(uuid)

@@ -1,5 +1,5 @@
-// Tracks the pending calls of fetched() and delivered(). A change rechecks only the affected calls, so the cost per call stays the same
-// however many are pending.
+// Tracks the pending calls of fetched() and delivered(). A change rechecks only the affected calls,
+// so the cost per call stays the same however many are pending.
 
 import { NEVER } from '../../../protocol/base/time.ts'
 import type { Range } from '../../../protocol/feeds/ranges.ts'
@@ -9,7 +9,10 @@ import { type NodeClock, ResettableTimer, Waiters } from '../kit.ts'
 /** One pending call of fetched() or delivered(). Its settle() rechecks its condition. */
 export type Wait = Waiters
 
-/** All pending calls of a feed. One shared entry in the feed's own `Waiters` notifies them of each change, and of the close. */
+/**
+ * All pending calls of a feed. One shared entry in the feed's own `Waiters` notifies them of each
+ * change, and of the close.
+ */
 export class Waits {
   readonly #clock: NodeClock
   readonly #ofFeed: Waiters
@@ -56,7 +59,10 @@ export class Waits {
   }
 }
 
-/** What a wait is for: an entry number in a log, confirmed by the reader `to`, or by any reader if `to` is undefined. */
+/**
+ * What a wait is for: an entry number in a log, confirmed by the reader `to`, or by any reader if
+ * `to` is undefined.
+ */
 export interface WaitTarget {
   readonly logId: string
   readonly to: string | undefined

@@ -16,7 +16,9 @@ import type { FeedContext } from './context.ts'
 import { loadState } from './store/journal.ts'
 import type { Store } from './store/types.ts'
 
-/** The delay before the position is saved, which bounds the work that is repeated after a power cut. */
+/**
+ * The delay before the position is saved, which bounds the work that is repeated after a power cut.
+ */
 const SAVE_MS = 5_000
 
 /** The read position in one feed, which persists across calls of read(). */
@@ -70,14 +72,17 @@ export class PositionFile {
     if (this.bookmark.parts[0]?.position.isChanged) this.#timer.within(SAVE_MS)
   }
 
-  /** Saves the position and reissues all acknowledgements, after a change that affects all of them. */
+  /**
+   * Saves the position and reissues all acknowledgements, after a change that affects all of them.
+   */
   saveAll(): void {
     this.#isRenewed = true
     void this.save()
   }
 
   /**
-   * Saves any changes, and never rejects. Acknowledgements are sent even if the save fails, because the handler has finished.
+   * Saves any changes, and never rejects. Acknowledgements are sent even if the save fails, because
+   * the handler has finished.
    * @param isUrgent if false, the save may wait for the next periodic sync (`syncMs`).
    */
   save(isUrgent = true): Promise<void> {
@@ -135,7 +140,10 @@ export class PositionFile {
     return { reader, name: key === links.self.key ? links.self.name : key }
   }
 
-  /** Builds the changed acknowledgements, or all. Those under this reader's former names are marked as forgotten (feeds.md 7.7). */
+  /**
+   * Builds the changed acknowledgements, or all. Those under this reader's former names are marked
+   * as forgotten (feeds.md 7.7).
+   */
   #takeAcks(isAll: boolean): Ack[] {
     const { bookmark } = this
     const isTransient = this.#context.settings.memory

@@ -110,7 +110,9 @@ export class FeedReports {
     this.#scope.warn('feed-waiting', text, { subject: feed, severity: 'warning' })
   }
 
-  /** Reports that the read position tracks too many writers, and has evicted one that may return. */
+  /**
+   * Reports that the read position tracks too many writers, and has evicted one that may return.
+   */
   handleDroppedWriter(): void {
     const textOf = (sum: number): string =>
       `the reader of the feed ${this.feed} knows too many writers, and has forgotten ${sum}, whose entries may come again: give each writer a state folder, and keep it`
@@ -125,7 +127,10 @@ export class FeedReports {
     this.#scope.warn('feed-waiting', text, { subject: this.feed, topic: `${this.feed} ${name}` })
   }
 
-  /** Warns that read() ends after `idleMs` although some nodes have not said which entries they have. */
+  /**
+   * Warns that read() ends after `idleMs` although some nodes have not said which entries they
+   * have.
+   */
   handleUnanswered(doubt: string): void {
     const text = `entries of the feed ${this.feed} may remain unread, because ${doubt}: read again later`
     this.#scope.emitWarning('feed-waiting', text, { quietMs: 0 })

@@ -1,4 +1,5 @@
-// Runs one call of read(): passes entries to the handler, and records the finished ones in the read position.
+// Runs one call of read(): passes entries to the handler, and records the finished ones in the read
+// position.
 // Spec: feeds.md.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
@@ -34,7 +35,10 @@ import { StartPosition, skipToTail } from './start-position.ts'
 import type { FeedEntry, FeedGap, FeedWithheld } from './types.ts'
 import { WithheldEntries } from './withheld-entries.ts'
 
-/** How often to yield to the event loop. Otherwise a blocking handler would starve heartbeats, signals and saves during a backlog. */
+/**
+ * How often to yield to the event loop. Otherwise a blocking handler would starve heartbeats,
+ * signals and saves during a backlog.
+ */
 const YIELD_MS = 20
 /** How long holders have to find the entry `from` on their disks, once all nodes have answered. */
 const SEEK_MS = 10_000
@@ -68,7 +72,10 @@ export class ReadLoop {
   readonly #showsRevoked: boolean
   readonly #isTail: boolean
   readonly #withheld: WithheldEntries
-  /** Entries for this reader that were skipped as expired or unreadable. They are still reported as fetched. */
+  /**
+   * Entries for this reader that were skipped as expired or unreadable. They are still reported as
+   * fetched.
+   */
   readonly #useless = new WeakMap<RemoteLog, readonly Range[]>()
   /** The origins whose writers have no disk. */
   readonly #transient = new RecentMap<string, true>(TRANSIENT_MAX)
@@ -164,7 +171,10 @@ export class ReadLoop {
     return this.isHandling && this.#calls.getStore() === this.#running
   }
 
-  /** Resolves after `fetchDriver.end()`, when the handler has finished. @throws what a handler throws; UsageError if `from` is not found. */
+  /**
+   * Resolves after `fetchDriver.end()`, when the handler has finished.
+   * @throws what a handler throws; UsageError if `from` is not found.
+   */
   async run(): Promise<void> {
     const { scope, clock, reports } = this.#context
     let unfound: StartPosition['sought']
@@ -249,8 +259,8 @@ export class ReadLoop {
     const { cause } = gap
     const former = finishedIn(this.#bookmark.formerBranchPositionsOf(origin), remote.epochRanges)
     const seenCount = countOf(intersect(intersect([gap], remote.unread), former))
-    // The reader went past some entries under a former name. It knows how many it has skipped for its current name, but not which,
-    // so all of them may lie in this gap.
+    // The reader went past some entries under a former name. It knows how many it has skipped for
+    // its current name, but not which, so all of them may lie in this gap.
     const count = gap.count - seenCount + Math.min(seenCount, this.#bookmark.skippedOwnCount)
     if (count > 0) this.#handlers.gap({ writer, count, cause })
     await bulkOf(this.#handlers.entry)?.([])
@@ -271,7 +281,8 @@ export class ReadLoop {
     const formerBranchPositions = this.#bookmark.formerBranchPositionsOf(origin)
     const inBulk = await this.#passInBulk(delivery, formerBranchPositions)
 
-    // uptime() queries the system each time, so it is called per entry only if the entry can expire.
+    // uptime() queries the system each time, so it is called per entry only if the entry can
+    // expire.
     const offsetMs = clock.uptime() - clock.now()
     let progress: EarlierProgress | undefined
     let known: BranchPosition[] | undefined
@@ -282,7 +293,8 @@ export class ReadLoop {
       const handled = handledIn(formerBranchPositions, epochRanges)
 
       for (const batch of batches) {
-        // This batch predates the start, so mark all lower numbers as finished, even those that no holder has.
+        // This batch predates the start, so mark all lower numbers as finished, even those that no
+        // holder has.
         if (isOlder(batch, delivery.arrivedAt, this.#startPosition.startAt)) {
           for (const before of upTo(batch.first - 1)) finish(before, true)
         }
@@ -302,7 +314,8 @@ export class ReadLoop {
 
         for (const [index, entry] of batch.entries.entries()) {
           if (clock.now() >= this.#yieldAt) await this.#yieldToEventLoop()
-          // Stop if reading has ended, unless the handler already got these entries in bulk, so that they must be marked as finished.
+          // Stop if reading has ended, unless the handler already got these entries in bulk, so
+          // that they must be marked as finished.
           if (this.fetchDriver.hasEnded && inBulk === undefined) return true
           if (inBulk === undefined && !this.fetchDriver.counts(delivery)) return false
 
@@ -343,7 +356,8 @@ export class ReadLoop {
       }
     }
 
-    // Save the position now, because saveFeed() can no longer detect repeated entries once somebody moves its files away.
+    // Save the position now, because saveFeed() can no longer detect repeated entries once somebody
+    // moves its files away.
     if (inBulk !== undefined) await this.#file?.save([...inBulk.values()].some(({ to }) => to))
     return true
   }
@@ -366,7 +380,10 @@ export class ReadLoop {
     this.#context.accessControl.checkSkip(to)
   }
 
-  /** Whether the handler should get an entry, ignoring expiry. @param former the entries finished under the reader's former names. */
+  /**
+   * Whether the handler should get an entry, ignoring expiry.
+   * @param former the entries finished under the reader's former names.
+   */
   #isDue(
     { remote, arrivedAt }: ReceivedDelivery,
     batch: Batch,
@@ -384,7 +401,10 @@ export class ReadLoop {
     return isAudit && accessControl.revokedAuthorOf(remote.log) !== undefined
   }
 
-  /** Passes a whole delivery to a bulk handler. @returns the passed entries by number, or undefined for an ordinary handler. */
+  /**
+   * Passes a whole delivery to a bulk handler.
+   * @returns the passed entries by number, or undefined for an ordinary handler.
+   */
   async #passInBulk(
     delivery: ReceivedDelivery,
     formerBranchPositions: readonly BranchPosition[],

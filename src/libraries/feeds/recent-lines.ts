@@ -1,9 +1,13 @@
-// Buffers recently appended lines. Moving a file to another disk copies and then deletes it, which loses the lines appended in between.
+// Buffers recently appended lines. Moving a file to another disk copies and then deletes it, which
+// loses the lines appended in between.
 // Spec: storage.md.
 
 import type { DiskFile } from '../kit.ts'
 
-/** How long written lines stay buffered: the longest expected delay between copying a file and deleting it. */
+/**
+ * How long written lines stay buffered: the longest expected delay between copying a file and
+ * deleting it.
+ */
 const RECENT_MS = 10_000
 /** The most files that stay open with their recent lines in memory. */
 const FILES_MAX = 8
@@ -15,7 +19,10 @@ interface Watched {
   writes: { readonly at: number; readonly content: Uint8Array }[]
 }
 
-/** Keeps files open while they have recent lines, because only an open file shows whether it was renamed or deleted. */
+/**
+ * Keeps files open while they have recent lines, because only an open file shows whether it was
+ * renamed or deleted.
+ */
 export class RecentLines {
   readonly #now: () => number
   /** By number, oldest first. */
@@ -29,7 +36,10 @@ export class RecentLines {
     return this.#files.size === 0
   }
 
-  /** Buffers `content`, and takes ownership of the open file. @param bytes the file's size after `content` was written. */
+  /**
+   * Buffers `content`, and takes ownership of the open file.
+   * @param bytes the file's size after `content` was written.
+   */
   async add(number: number, opened: DiskFile, bytes: number, content: Uint8Array): Promise<void> {
     const writes = this.#files.get(number)?.writes ?? []
     writes.push({ at: this.#now(), content })
@@ -43,7 +53,8 @@ export class RecentLines {
     const lost: Uint8Array[][] = []
     for (const [number, file] of [...this.#files]) {
       const since = this.#now() - RECENT_MS
-      // Treat an error as a deletion, because on a network disk, stat() fails if another machine has deleted the file.
+      // Treat an error as a deletion, because on a network disk, stat() fails if another machine
+      // has deleted the file.
       const stats = await file.opened.stat().catch(() => undefined)
       const isLost = stats === undefined || stats.nlink === 0 || stats.size < file.bytes
       if (isLost) lost.push(file.writes.map(({ content }) => content))
@@ -53,7 +64,10 @@ export class RecentLines {
     return lost
   }
 
-  /** Drops a file's buffered lines and closes it. A failure to close is ignored, because the lines are already synced. */
+  /**
+   * Drops a file's buffered lines and closes it. A failure to close is ignored, because the lines
+   * are already synced.
+   */
   async forget(number: number): Promise<void> {
     const file = this.#files.get(number)
     this.#files.delete(number)

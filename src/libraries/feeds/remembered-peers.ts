@@ -1,4 +1,5 @@
-// Persists what a feed knows about other nodes: readers' acknowledgements, known keepers, and entries that writers declared gone.
+// Persists what a feed knows about other nodes: readers' acknowledgements, known keepers, and
+// entries that writers declared gone.
 // Spec: feeds.md.
 
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
@@ -28,14 +29,20 @@ import type { FeedReports } from './problem-reports.ts'
 import { loadState } from './store/journal.ts'
 import type { Store } from './store/types.ts'
 
-/** Save delays. Peers resend this state when they connect, so it is saved rarely, and more rarely with `syncMs`, to spare an SD card. */
+/**
+ * Save delays. Peers resend this state when they connect, so it is saved rarely, and more rarely
+ * with `syncMs`, to spare an SD card.
+ */
 const SOON_MS = 2_000
 const SAVE_MS = 30_000
 const SPARING_MS = 300_000
 /** The save delay for acknowledgements of addressed entries, which a broken card cannot resend. */
 const ADDRESSED_MS = 250
 const RECIPIENTS_MAX = 1_024
-/** The byte budget for state that may be dropped. The acknowledgements of persistent readers are always saved. */
+/**
+ * The byte budget for state that may be dropped. The acknowledgements of persistent readers are
+ * always saved.
+ */
 const SPARE_BYTES_MAX = 262_144
 const NONE_REPLACED: SavedReplaced = { ids: [], folders: [] }
 
@@ -49,9 +56,15 @@ export interface SavedPeerStates {
 export class PeerStates {
   readonly acks: Acks
   readonly lostEntries: LostEntries
-  /** Called on a request to forget a reader, because the request may be about this node's own reader. */
+  /**
+   * Called on a request to forget a reader, because the request may be about this node's own
+   * reader.
+   */
   onForget: (nameOrId: string) => void = () => {}
-  /** The acknowledgements of this node's reader, by ownKeyOf(). They are saved with the read position, not by this class. */
+  /**
+   * The acknowledgements of this node's reader, by ownKeyOf(). They are saved with the read
+   * position, not by this class.
+   */
   readonly #own = new Map<string, Ack>()
   readonly #store: Store
   readonly #settings: FeedSettings
@@ -61,7 +74,10 @@ export class PeerStates {
   readonly #lyre: Lyre
   /** The folder's clock (`Store.time`) minus clock.now(). */
   readonly #timeOffset: number
-  /** The ids of replaced devices whose readers were already retired. A later reader with such a name belongs to the successor. */
+  /**
+   * The ids of replaced devices whose readers were already retired. A later reader with such a name
+   * belongs to the successor.
+   */
   readonly #replaced: Set<string>
   #savedReplaced: SavedReplaced
   #expectedReaders: ExpectedReaders | undefined
@@ -125,7 +141,10 @@ export class PeerStates {
     return this.#own.get(ownKeyOf(ack)) === ack
   }
 
-  /** Stores an acknowledgement of our reader. Without branch positions, it withdraws the last one, unless it announces the reader. */
+  /**
+   * Stores an acknowledgement of our reader. Without branch positions, it withdraws the last one,
+   * unless it announces the reader.
+   */
   handleOwn(ack: Ack): void {
     if (ack.branchPositions.length === 0 && ack.origin !== NO_ORIGIN)
       this.#own.delete(ownKeyOf(ack))
@@ -139,7 +158,10 @@ export class PeerStates {
     else if (this.lostEntries.handleKeeper(key, uuid)) this.#saveLater(true)
   }
 
-  /** Records, on a keeper, the entries that are declared gone. @returns whether there were any. */
+  /**
+   * Records, on a keeper, the entries that are declared gone.
+   * @returns whether there were any.
+   */
   handleHave({ logs }: Have): boolean {
     const hasChanged = logs.filter((log) => this.lostEntries.handleLog(log)).length > 0
     if (hasChanged) this.#saveLater(false)
@@ -157,12 +179,16 @@ export class PeerStates {
     }
   }
 
-  /** Handles a DONE message from a peer. @returns whether its acknowledgement was accepted. */
+  /**
+   * Handles a DONE message from a peer.
+   * @returns whether its acknowledgement was accepted.
+   */
   handleDone({ ack, isRelayed }: Done): boolean {
     const { origin, reader, name, isForgotten } = ack
     if (isForgotten && reader === '') return this.forget(name)
     const isBare = origin !== NO_ORIGIN && ack.branchPositions.length === 0
-    // From an acknowledgement for a former name, accept only that the reader is forgotten (feeds.md 9.5).
+    // From an acknowledgement for a former name, accept only that the reader is forgotten
+    // (feeds.md 9.5).
     if (isForgotten && isBare && this.#accessControl.rights.isEnforced) {
       return this.#retire(this.acks.of(origin).filter((it) => it.reader === reader))
     }
@@ -170,17 +196,22 @@ export class PeerStates {
     const own = this.#own.get(ownKeyOf(ack))
     if (!isHeld || (own !== undefined && !own.isForgotten)) return false
     const known = this.acks.of(origin, name).find((it) => it.reader === reader)
-    // Ignore a repeated announcement: a reader sends one on every connection, and saving each would wear out an SD card.
+    // Ignore a repeated announcement: a reader sends one on every connection, and saving each would
+    // wear out an SD card.
     if (origin === NO_ORIGIN && known && !known.isForgotten === !isForgotten) return false
     if (!this.#put(ack, isRelayed)) return false
     this.#saveLater(known === undefined || isForgotten === true)
     this.#hurryIfExpected(ack)
-    // Check for revoked devices, because a keeper with an earlier Lyre still relays acknowledgements of their readers.
+    // Check for revoked devices, because a keeper with an earlier Lyre still relays
+    // acknowledgements of their readers.
     if (isRelayed && known === undefined) this.retireRevoked()
     return true
   }
 
-  /** Forgets the absent readers with this name or id. @returns whether there was one. */
+  /**
+   * Forgets the absent readers with this name or id.
+   * @returns whether there was one.
+   */
   forget(nameOrId: string): boolean {
     const keys = this.#lyre.peers().map((peer) => readerKeyOf(keyOf(peer), peer.headers[ID_HEADER]))
     const hasForgotten = this.#retire(
@@ -264,7 +295,10 @@ export class PeerStates {
     return [...ids, ...folders].every((it) => saved.has(it)) ? undefined : { ids, folders }
   }
 
-  /** Marks the readers of these acknowledgements as forgotten. @returns whether any of them was still expected. */
+  /**
+   * Marks the readers of these acknowledgements as forgotten.
+   * @returns whether any of them was still expected.
+   */
   #retire(acks: readonly Ack[]): boolean {
     const expected = acks.filter((it) => !it.isForgotten && !this.isOwn(it))
     for (const ack of expected) this.#put({ ...ack, isForgotten: true }, false)
@@ -281,7 +315,10 @@ export class PeerStates {
     return results.includes(true)
   }
 
-  /** Reports an evicted acknowledgement only for own logs, because acknowledgements do not protect copies from deletion. */
+  /**
+   * Reports an evicted acknowledgement only for own logs, because acknowledgements do not protect
+   * copies from deletion.
+   */
   #handleDrop({ name, origin }: Ack): void {
     const isForOwn = this.#store.logs().some((log) => log.isOwn && log.origin === origin)
     if (isForOwn) this.#reports.handleDroppedReader(name)
@@ -294,7 +331,10 @@ export class PeerStates {
   }
 }
 
-/** The device prefix of a reader's name. Used to group readers, because one device can invent any number of names. */
+/**
+ * The device prefix of a reader's name. Used to group readers, because one device can invent any
+ * number of names.
+ */
 function deviceOf({ name }: Ack): string {
   return name.split('/', 1)[0] as string
 }

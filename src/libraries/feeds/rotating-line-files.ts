@@ -1,4 +1,5 @@
-// A series of numbered files of lines, which people may move, empty and delete at any time. No name is used twice.
+// A series of numbered files of lines, which people may move, empty and delete at any time. No name
+// is used twice.
 // Spec: storage.md.
 
 import { concatenate, utf8 } from '../../../protocol/base/bytes.ts'
@@ -6,7 +7,10 @@ import { closeAfter, type Disk, type DiskFile, isMissing, type Lyre } from '../k
 import { RecentLines } from './recent-lines.ts'
 
 const LINE_FEED = 0x0a
-/** Without a `.used` file, only files numbered below this can be ours. That excludes files named by an eight-digit date. */
+/**
+ * Without a `.used` file, only files numbered below this can be ours. That excludes files named by
+ * an eight-digit date.
+ */
 const WITHOUT_MARKER_MAX = 1_000_000
 
 interface LineFile {
@@ -14,7 +18,10 @@ interface LineFile {
   bytes: number
 }
 
-/** The files `PREFIX00000001.ndjson` and so on. The name of the empty file `.PREFIX00000001.used` records the highest number used. */
+/**
+ * The files `PREFIX00000001.ndjson` and so on. The name of the empty file `.PREFIX00000001.used`
+ * records the highest number used.
+ */
 export class LineFiles {
   readonly #disk: Disk
   readonly #folder: string
@@ -54,7 +61,10 @@ export class LineFiles {
     return this.#files.reduce((sum, { bytes }) => sum + bytes, 0)
   }
 
-  /** Calls `take` with each complete line of this series, and truncates a last line that a power cut or a full disk has torn. */
+  /**
+   * Calls `take` with each complete line of this series, and truncates a last line that a power cut
+   * or a full disk has torn.
+   */
   async load(take?: (line: string, file: number) => void): Promise<void> {
     const disk = this.#disk
     const names = await disk.readdir(this.#folder)
@@ -76,7 +86,8 @@ export class LineFiles {
       if (content === undefined) continue
       const lines = new TextDecoder().decode(content).split('\n')
       const [first = ''] = lines
-      // Skip the user's files, which start with a complete line in another format. Our own may be empty, torn or damaged.
+      // Skip the user's files, which start with a complete line in another format. Our own may be
+      // empty, torn or damaged.
       if (!this.#ownLine.test(first) && (!isExpected || isWholeLine(first))) continue
 
       highest = Math.max(highest, number)
@@ -87,7 +98,8 @@ export class LineFiles {
       const file = { number, bytes }
       this.#files.push(file)
 
-      // Repair and fsync the last file, because a killed process may have left an unsynced line that now counts as saved.
+      // Repair and fsync the last file, because a killed process may have left an unsynced line
+      // that now counts as saved.
       const mend = async (opened: DiskFile) => {
         if (bytes < content.length) await opened.truncate(bytes)
         if (isUnended) await opened.write(Uint8Array.of(LINE_FEED), 0, 1, file.bytes++)
@@ -101,7 +113,8 @@ export class LineFiles {
   }
 
   /**
-   * Resolves when the lines are on the disk, with one fsync for each file. Deletes the oldest files to stay within `bytesMax`.
+   * Resolves when the lines are on the disk, with one fsync for each file. Deletes the oldest files
+   * to stay within `bytesMax`.
    * @returns for each line, the number of its file.
    */
   async append(
@@ -124,7 +137,10 @@ export class LineFiles {
     return numbers
   }
 
-  /** Saves the recent lines of deleted or emptied files again, because a copy may lack them (storage.md, section 10). */
+  /**
+   * Saves the recent lines of deleted or emptied files again, because a copy may lack them
+   * (storage.md, section 10).
+   */
   async rescue(): Promise<void> {
     for (const lines of await this.#recent.takeLost()) await this.#begin(concatenate(lines))
   }
@@ -133,7 +149,10 @@ export class LineFiles {
     return this.#recent.close()
   }
 
-  /** Appends as many lines as fit. @returns their count, which is 0 if the file is full, or somebody has moved or changed it. */
+  /**
+   * Appends as many lines as fit.
+   * @returns their count, which is 0 if the file is full, or somebody has moved or changed it.
+   */
   async #fill(
     file: LineFile,
     lines: readonly Uint8Array[],
@@ -176,7 +195,11 @@ export class LineFiles {
     return count
   }
 
-  /** Starts the next file. @param content its initial content, put in place by atomic rename so that a copy cannot miss it. */
+  /**
+   * Starts the next file.
+   * @param content its initial content, put in place by atomic rename so that a copy cannot miss
+   *   it.
+   */
   async #begin(content?: Uint8Array): Promise<void> {
     const disk = this.#disk
     let number = this.#used + 1
@@ -233,7 +256,10 @@ export class LineFiles {
   }
 }
 
-/** Whether a line is complete. Tests for valid JSON, which a torn line never is, because an editor may remove the last line feed. */
+/**
+ * Whether a line is complete. Tests for valid JSON, which a torn line never is, because an editor
+ * may remove the last line feed.
+ */
 function isWholeLine(line: string): boolean {
   try {
     JSON.parse(line)

@@ -66,7 +66,10 @@ export class StartPosition {
     this.startAt = holds ? start.uptime : Number.NEGATIVE_INFINITY
   }
 
-  /** For `from: 'now'`, skips all numbers of a log that is empty when first seen, since it has no age to compare (feeds.md 4.9). */
+  /**
+   * For `from: 'now'`, skips all numbers of a log that is empty when first seen, since it has no
+   * age to compare (feeds.md 4.9).
+   */
   handleHave({ logs }: Have): void {
     if (this.#listensUntil === 0 || this.#clock.uptime() > this.#listensUntil) return
     for (const { id, origin, epochRanges, ranges } of logs) {

@@ -22,10 +22,15 @@ import {
 import type { FeedContext } from './context.ts'
 import type { FeedStatus, PeerFeedStatus } from './types.ts'
 
-/** Statuses go only to the members of this group, so they cause no traffic while no node lists feeds. */
+/**
+ * Statuses go only to the members of this group, so they cause no traffic while no node lists
+ * feeds.
+ */
 const GROUP = 'lyre/feeds'
 const PUBLISH_MS = 1_000
-/** The most readers listed in a local status, and in the status that is published as a live value. */
+/**
+ * The most readers listed in a local status, and in the status that is published as a live value.
+ */
 const READERS_MAX = 256
 const PUBLISHED_READERS_MAX = 32
 const ROLES = ['writer', 'reader', 'keeper'] as const
@@ -53,7 +58,8 @@ export function statusOf({ store, links, peerStates, reports }: FeedContext): Fe
   for (const member of [self, ...members].filter(({ isReader }) => isReader)) {
     const { key, name } = member
     const full = links.readerKeyOf(member)
-    // Fall back to the short key, because acknowledgements from transient readers and from an earlier Lyre have no folder id.
+    // Fall back to the short key, because acknowledgements from transient readers and from an
+    // earlier Lyre have no folder id.
     present.set(known.has(full) || !known.has(key) ? full : key, { name, backlog: entries })
   }
   const keys = new Set(present.keys())
@@ -87,7 +93,8 @@ export class StatusValue {
     this.#context = context
     this.#timer = context.scope.timer(() => this.publish())
     context.scope.own(() => this.#set(undefined))
-    // Publish at once when a node joins the group, because it may read the status only once and must not get a stale one.
+    // Publish at once when a node joins the group, because it may read the status only once and
+    // must not get a stale one.
     context.scope.on(context.scope.lyre, 'join', ({ group }) => group === GROUP && this.publish())
   }
 
@@ -111,20 +118,27 @@ export class StatusValue {
         group: GROUP,
       })
     } catch (error) {
-      // Ignore that the program has reached the limit on live values, because the feed works without publishing its status.
+      // Ignore that the program has reached the limit on live values, because the feed works
+      // without publishing its status.
       if (!(error instanceof UsageError)) throw error
     }
   }
 }
 
-/** The feeds that peers have open, as far as this node knows now, each with its sizes and the 32 readers with the largest backlogs.
- * The first call joins the group `lyre/feeds`, and the statuses follow a moment later. Use findFeeds() to wait for them. */
+/**
+ * The feeds that peers have open, as far as this node knows now, each with its sizes and the 32
+ * readers with the largest backlogs. The first call joins the group `lyre/feeds`, and the statuses
+ * follow a moment later. Use findFeeds() to wait for them.
+ */
 export function listFeeds(lyre: Lyre): PeerFeedStatus[] {
   checkNode(lyre, 'listFeeds()')
   return listsOf(lyre).snapshot(feedList(lyre))
 }
 
-/** Like listFeeds(), but waits until all nodes have answered. The result names those that have not. @throws as `lyre.synced()` does. */
+/**
+ * Like listFeeds(), but waits until all nodes have answered. The result names those that have not.
+ * @throws as `lyre.synced()` does.
+ */
 export function findFeeds(lyre: Lyre, options: FindOptions = {}): Promise<Found<PeerFeedStatus>> {
   checkNode(lyre, 'findFeeds()')
   return listsOf(lyre).find(feedList(lyre), options)

@@ -4,38 +4,59 @@ import type { EventEmitter } from 'eventemitter3'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import type { StandardSchema } from '../kit.ts'
 
-/** Options of openFeed(). `bytesMax`, `keepMs` and `whenFull` are saved with the feed, and apply until you pass other values. */
+/**
+ * Options of openFeed(). `bytesMax`, `keepMs` and `whenFull` are saved with the feed, and apply
+ * until you pass other values.
+ */
 export interface FeedOptions<Value = unknown, Input = Value> {
   /**
-   * A synchronous validator for all entries, such as `z.object({ litres: z.number() })`. append() refuses an invalid value. read() gets
-   * what the validator returns, and skips an invalid entry, which it reports as the loss `feed-invalid`. If the validator throws, read() rejects.
+   * A synchronous validator for all entries, such as `z.object({ litres: z.number() })`. append()
+   * refuses an invalid value. read() gets what the validator returns, and skips an invalid entry,
+   * which it reports as the loss `feed-invalid`. If the validator throws, read() rejects.
    */
   readonly schema?: StandardSchema<Input, Value> | undefined
-  /** How many bytes this node keeps of the feed. Beyond that, it deletes the oldest entries. At least 64 KiB. Default: 64 MiB. */
+  /**
+   * How many bytes this node keeps of the feed. Beyond that, it deletes the oldest entries. At
+   * least 64 KiB. Default: 64 MiB.
+   */
   readonly bytesMax?: number | undefined
-  /** How long this node keeps entries, in milliseconds. Default: Infinity, which is until `bytesMax` is reached. */
+  /**
+   * How long this node keeps entries, in milliseconds. Default: Infinity, which is until `bytesMax`
+   * is reached.
+   */
   readonly keepMs?: number | undefined
   /**
-   * With `refuse`, this node's entries are never deleted until all known readers, and at least one, have finished them. When the feed is
-   * full, append() rejects with a FeedFullError instead. Default: `delete`.
+   * With `refuse`, this node's entries are never deleted until all known readers, and at least one,
+   * have finished them. When the feed is full, append() rejects with a FeedFullError instead.
+   * Default: `delete`.
    */
   readonly whenFull?: 'delete' | 'refuse' | undefined
   /**
-   * Delays syncing by up to this many milliseconds, to spare an SD card. append() then resolves before the entry is synced, so a power cut
-   * or a crash can lose the entries of that period. Default: 0, which syncs first.
+   * Delays syncing by up to this many milliseconds, to spare an SD card. append() then resolves
+   * before the entry is synced, so a power cut or a crash can lose the entries of that period.
+   * Default: 0, which syncs first.
    */
   readonly syncMs?: number | undefined
   /** Stores copies of the entries of all writers, for readers that are absent. Default: false. */
   readonly keeper?: boolean | undefined
-  /** Keeps entries and positions only in memory, until the feed closes. The node then needs no `state`. Default: false. */
+  /**
+   * Keeps entries and positions only in memory, until the feed closes. The node then needs no
+   * `state`. Default: false.
+   */
   readonly memory?: boolean | undefined
 }
 
 /** Options of append(): the recipient and the expiry of an entry. */
 export interface AppendOptions {
-  /** The node that reads the entry: its name, or a present peer or its uuid. Other readers skip it, but it is not hidden from them. Default: all readers. */
+  /**
+   * The node that reads the entry: its name, or a present peer or its uuid. Other readers skip it,
+   * but it is not hidden from them. Default: all readers.
+   */
   readonly to?: string | Peer | undefined
-  /** Readers skip the entry if it is older than this many milliseconds, or if its age is unknown. Default: never. */
+  /**
+   * Readers skip the entry if it is older than this many milliseconds, or if its age is unknown.
+   * Default: never.
+   */
   readonly expiresMs?: number | undefined
 }
 
@@ -44,8 +65,9 @@ export interface ReadOptions {
   /** Ends the call. */
   readonly signal?: AbortSignal | undefined
   /**
-   * Moves the read position first. `start` reads all entries again. `now` skips those that were appended before the call. An entry id
-   * moves back or forward to that entry, and leaves the position for other writers unchanged. Default: the saved position.
+   * Moves the read position first. `start` reads all entries again. `now` skips those that were
+   * appended before the call. An entry id moves back or forward to that entry, and leaves the
+   * position for other writers unchanged. Default: the saved position.
    */
   readonly from?: string | undefined
   /** Leaves the saved position as it is, and confirms no entry. Default: false. */
@@ -57,11 +79,15 @@ export interface ReadOptions {
    */
   readonly revoked?: 'show' | 'skip' | undefined
   /**
-   * How long to wait for missing entries that no present node has, in milliseconds. After that, their writer's later entries are delivered
-   * first, and the missing ones follow when they turn up. Default: forever, which keeps the order.
+   * How long to wait for missing entries that no present node has, in milliseconds. After that,
+   * their writer's later entries are delivered first, and the missing ones follow when they turn
+   * up. Default: forever, which keeps the order.
    */
   readonly orderWaitMs?: number | undefined
-  /** Ends the call when no entry has come for this many milliseconds, and none is on its way. Default: never. */
+  /**
+   * Ends the call when no entry has come for this many milliseconds, and none is on its way.
+   * Default: never.
+   */
   readonly idleMs?: number | undefined
 }
 
@@ -79,7 +105,9 @@ export interface FeedEntry<Value = unknown> {
   /** The name of the node that appended it. */
   readonly writer: string
   readonly value: Value
-  /** This node's name if the entry was addressed to it. Undefined if the entry is for all readers. */
+  /**
+   * This node's name if the entry was addressed to it. Undefined if the entry is for all readers.
+   */
   readonly to: string | undefined
   /** The writer's time of day, in milliseconds since 1970. Its clock may have been wrong. */
   readonly writtenAt: number
@@ -94,7 +122,10 @@ export interface SaveFeedOptions
   extends Pick<ReadOptions, 'from' | 'orderWaitMs' | 'idleMs' | 'revoked'> {
   /** The output folder, which is created if needed. Each feed needs its own. */
   readonly to: string
-  /** The oldest file is deleted beyond this total size. At least 64 KiB. Saved in the folder until you pass another. Default: 64 MiB. */
+  /**
+   * The oldest file is deleted beyond this total size. At least 64 KiB. Saved in the folder until
+   * you pass another. Default: 64 MiB.
+   */
   readonly bytesMax?: number | undefined
   /** Ends the call. */
   readonly signal?: AbortSignal | undefined
@@ -104,7 +135,10 @@ export interface SaveFeedOptions
 export interface FeedGap {
   readonly writer: string
   readonly count: number
-  /** `retention`: the writer deleted them, because of `bytesMax`, `keepMs` or a full disk. `damage`: its disk lost them. */
+  /**
+   * `retention`: the writer deleted them, because of `bytesMax`, `keepMs` or a full disk. `damage`:
+   * its disk lost them.
+   */
   readonly cause: 'retention' | 'damage'
 }
 
@@ -125,16 +159,25 @@ export interface FeedEvents {
 /** The status of a feed on one node. */
 export interface FeedStatus {
   readonly name: string
-  /** The node's roles. A `writer` has appended entries, a `reader` is running read(), and a `keeper` stores copies. */
+  /**
+   * The node's roles. A `writer` has appended entries, a `reader` is running read(), and a `keeper`
+   * stores copies.
+   */
   readonly roles: readonly ('writer' | 'reader' | 'keeper')[]
   /** How many entries the node holds, including copies from other writers. */
   readonly entries: number
   readonly bytes: number
   readonly bytesMax: number
-  /** The known readers, except absent ones that had `memory` or are forgotten. `backlog`: entries here that a reader has not finished. */
+  /**
+   * The known readers, except absent ones that had `memory` or are forgotten. `backlog`: entries
+   * here that a reader has not finished.
+   */
   readonly readers: readonly {
     readonly name: string
-    /** The first 8 digits of the stable id of the reader's state folder. Distinguishes readers that share a name. */
+    /**
+     * The first 8 digits of the stable id of the reader's state folder. Distinguishes readers that
+     * share a name.
+     */
     readonly id?: string | undefined
     readonly backlog: number
     readonly isPresent: boolean
@@ -149,46 +192,60 @@ export interface PeerFeedStatus extends FeedStatus {
 /** A feed that a node has opened with openFeed(). It closes when the node stops. */
 export interface Feed<Value = unknown, Input = Value> extends EventEmitter<FeedEvents> {
   readonly name: string
-  /** The node name under which the feed was last read with this state folder. Undefined if it was never read. */
+  /**
+   * The node name under which the feed was last read with this state folder. Undefined if it was
+   * never read.
+   */
   readonly readerName: string | undefined
   /**
-   * Adds an entry. It resolves when the entry is on the disk, whether or not a reader is here. If the machine lacks the right `append`,
-   * the node warns with `forbidden`, and the entry waits for that right.
+   * Adds an entry. It resolves when the entry is on the disk, whether or not a reader is here. If
+   * the machine lacks the right `append`, the node warns with `forbidden`, and the entry waits for
+   * that right.
    * @param value a Uint8Array, or data that JSON can hold, of at most 256 KiB.
    * @returns the id of the entry.
-   * @throws UsageError if an argument is wrong or the feed is closed; FeedFullError; the error of the disk.
+   * @throws UsageError if an argument is wrong or the feed is closed; FeedFullError; the error of
+   *   the disk.
    */
   append(value: Input, options?: AppendOptions): Promise<string>
   /**
-   * Calls the handler for each entry that this node has not finished, one at a time, and waits for more. An entry is finished
-   * when the handler has returned and its promise has resolved. Resolves when the signal is aborted, the feed is closed or the
-   * node stops.
-   * @throws what the handler throws: the next read() begins with that entry. UsageError if another read() is running, an option
-   * is wrong, or no present node has the entry `from`.
+   * Calls the handler for each entry that this node has not finished, one at a time, and waits for
+   * more. An entry is finished when the handler has returned and its promise has resolved. Resolves
+   * when the signal is aborted, the feed is closed or the node stops.
+   * @throws what the handler throws: the next read() begins with that entry. UsageError if another
+   *   read() is running, an option is wrong, or no present node has the entry `from`.
    */
   read(handler: (entry: FeedEntry<Value>) => unknown, options?: ReadOptions): Promise<void>
   /**
-   * Waits until the handler of the node `to` has finished an entry of this node. Without `to`, any reader counts.
+   * Waits until the handler of the node `to` has finished an entry of this node. Without `to`, any
+   * reader counts.
    * @param id what append() returned, also before a restart.
-   * @throws DeliveryError if the entry has expired, was missed, or is unknown here; TimeoutError after `timeoutMs`, or if the feed
-   * closes or the node stops; the signal's reason.
+   * @throws DeliveryError if the entry has expired, was missed, or is unknown here; TimeoutError
+   *   after `timeoutMs`, or if the feed closes or the node stops; the signal's reason.
    */
   delivered(id: string, options?: FeedWaitOptions): Promise<void>
   /**
-   * Waits until another node has stored or read the entries that this node has appended so far. Call it before a short program ends.
-   * A reader that peeks at entries or skips them does not count, nor does a keeper that has deleted them again.
-   * @throws DeliveryError if this node has deleted some since the last call, before another node got them; TimeoutError after `timeoutMs`, or if the feed closes or the node stops; the signal's reason.
+   * Waits until another node has stored or read the entries that this node has appended so far.
+   * Call it before a short program ends. A reader that peeks at entries or skips them does not
+   * count, nor does a keeper that has deleted them again.
+   * @throws DeliveryError if this node has deleted some since the last call, before another node
+   *   got them; TimeoutError after `timeoutMs`, or if the feed closes or the node stops; the
+   *   signal's reason.
    */
   fetched(options?: FeedWaitOptions): Promise<void>
   /**
-   * Makes this node and all present ones forget an absent reader, so that it has no backlog and no entries are kept for it. Keepers relay
-   * this to absent writers. A reader that returns is tracked again. Other nodes obey only if this machine has the right `keep`.
-   * @param reader its name or its id, as listed by status(). A name selects all absent readers with that name.
+   * Makes this node and all present ones forget an absent reader, so that it has no backlog and no
+   * entries are kept for it. Keepers relay this to absent writers. A reader that returns is tracked
+   * again. Other nodes obey only if this machine has the right `keep`.
+   * @param reader its name or its id, as listed by status(). A name selects all absent readers with
+   *   that name.
    */
   forgetReader(reader: string): Promise<void>
   /** The sizes of the feed on this node, and the backlog of each reader. */
   status(): FeedStatus
-  /** Ends read(), saves the position, syncs, and lets the peers that are fetching finish. It is idempotent. */
+  /**
+   * Ends read(), saves the position, syncs, and lets the peers that are fetching finish. It is
+   * idempotent.
+   */
   close(): Promise<void>
   /** Calls close() at the end of the block: `await using feed = await openFeed(lyre, 'farm')`. */
   [Symbol.asyncDispose](): Promise<void>

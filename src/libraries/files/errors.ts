@@ -18,8 +18,8 @@ export class IncompleteFetchError extends UsageError {
 }
 
 /**
- * The version was replaced by a newer one, which the handler of offers() gets as a new offer. When thrown by read(), the file has changed,
- * or no peer has it any more.
+ * The version was replaced by a newer one, which the handler of offers() gets as a new offer. When
+ * thrown by read(), the file has changed, or no peer has it any more.
  */
 export class OfferEndedError extends LyreError {
   override readonly name = 'OfferEndedError'

@@ -1,10 +1,14 @@
-// Converts `exclude` patterns that are written as shell paths into .gitignore patterns. Unconverted, they would match nothing.
+// Converts `exclude` patterns that are written as shell paths into .gitignore patterns.
+// Unconverted, they would match nothing.
 
 import { UsageError } from '../kit.ts'
 import type { FileStore } from './file-store.ts'
 
 const NEGATION = /^!/
-/** Matches a leading quote or space, or an unescaped comma: probably shell or list syntax that has ended up in the pattern. */
+/**
+ * Matches a leading quote or space, or an unescaped comma: probably shell or list syntax that has
+ * ended up in the pattern.
+ */
 const LITERAL = /^[\s'"]|(?<!\\),/
 /** Matches a backslash, unless it escapes a character that a name on Windows can have. */
 const SEPARATOR = /(?!^\\[#!])\\(?![ ,[\]])/g
@@ -46,8 +50,10 @@ export interface Top {
 }
 
 /**
- * Makes a pattern relative to a shared file or folder: when sharing `app`, `app/x.key` becomes `/x.key`.
- * @returns undefined if the pattern does not start with the shared path, or can match unchanged because `app/app` exists.
+ * Makes a pattern relative to a shared file or folder: when sharing `app`, `app/x.key` becomes
+ * `/x.key`.
+ * @returns undefined if the pattern does not start with the shared path, or can match unchanged
+ *   because `app/app` exists.
  */
 export async function relativeTo(
   store: FileStore,
@@ -72,7 +78,10 @@ export async function relativeTo(
   return `${negation}/${rest || name}${body.endsWith('/') ? '/' : ''}`
 }
 
-/** The leading path segments of a pattern, if they resolve to `folder` by another route, such as a symlink. */
+/**
+ * The leading path segments of a pattern, if they resolve to `folder` by another route, such as a
+ * symlink.
+ */
 async function stepsTo(
   store: FileStore,
   folder: string,

@@ -1,5 +1,5 @@
-// Writes a fetched version into its folder, by running these steps in order: scan, record, write, rename, delete, fsync. The classes in
-// receiving/ implement the steps.
+// Writes a fetched version into its folder, by running these steps in order: scan, record, write,
+// rename, delete, fsync. The classes in receiving/ implement the steps.
 
 import type { Manifest, OfferId, SeriesId } from '../../../protocol/files/files.ts'
 import { PieceSet } from '../../../protocol/files/piece-set.ts'
@@ -41,10 +41,16 @@ export interface DestinationOptions {
   readonly id: OfferId
   /** When the version was published. */
   readonly at: number
-  /** The name of the offer. A node with a device key records it together with the proof of the version. */
+  /**
+   * The name of the offer. A node with a device key records it together with the proof of the
+   * version.
+   */
   readonly name?: string | undefined
   readonly proof?: Proof | undefined
-  /** Whether to adopt the entries that offers with the same name, but of other series, have written into the folder. */
+  /**
+   * Whether to adopt the entries that offers with the same name, but of other series, have written
+   * into the folder.
+   */
   readonly inherits?: boolean | undefined
   /** Throws unless this version may replace the one that the folder has. */
   readonly checkOrder: (record: WriteRecord) => void
@@ -53,7 +59,10 @@ export interface DestinationOptions {
   readonly overwrite: boolean
   /** Whether entries of earlier versions are removed. */
   readonly delete: boolean
-  /** Keeps the write record in memory, so the folder gets neither a record file nor a list of pieces. */
+  /**
+   * Keeps the write record in memory, so the folder gets neither a record file nor a list of
+   * pieces.
+   */
   readonly memory?: RecordMemory | undefined
   /** The series in the names of the temporary files. Default: `series`. */
   readonly tempSeries?: SeriesId
@@ -64,7 +73,9 @@ export interface DestinationOptions {
   readonly onCheck: (bytes: number) => void
 }
 
-/** Writes the entries of a version into a folder, and reads its pieces back to serve them to peers. */
+/**
+ * Writes the entries of a version into a folder, and reads its pieces back to serve them to peers.
+ */
 export class Destination {
   /** The pieces that are here. */
   readonly held: PieceSet
@@ -75,9 +86,15 @@ export class Destination {
   readonly #folders: Folders
   readonly #placer: FilePlacer
   readonly #offered: ReadonlySet<string>
-  /** The target state of each entry: files in manifest order, then folders and links. Empty before check() and after close(). */
+  /**
+   * The target state of each entry: files in manifest order, then folders and links. Empty before
+   * check() and after close().
+   */
   #wanted: EntryState[] = []
-  /** What already exists at the version's paths in this folder, by name. `#earlier` is the same for the earlier version. */
+  /**
+   * What already exists at the version's paths in this folder, by name. `#earlier` is the same for
+   * the earlier version.
+   */
   readonly #here = new Map<string, Finding>()
   readonly #earlier = new Map<string, Finding>()
   #foundBytes = 0
@@ -144,7 +161,10 @@ export class Destination {
     await this.#tempFiles.check(needed, (bytes) => this.#handleFound(bytes))
   }
 
-  /** Saves the write record, creates the folders, and reuses existing content. @returns the pieces that need not be fetched. */
+  /**
+   * Saves the write record, creates the folders, and reuses existing content.
+   * @returns the pieces that need not be fetched.
+   */
   async begin(): Promise<PieceSet> {
     const { retryWhileFull, signal, manifest } = this.#options
     const { inspector, like, attributes, failures } = this.#context
@@ -155,7 +175,8 @@ export class Destination {
 
     for (const wanted of this.#writable()) {
       const { name, kind } = wanted
-      // Record an existing untracked entry with the default mode, so that any other mode counts as the user's choice.
+      // Record an existing untracked entry with the default mode, so that any other mode counts as
+      // the user's choice.
       const isUnknown = inspector.record.statesOf(name, kind).length === 0
       if (isUnknown && this.#here.get(name)?.entry?.kind === kind) {
         inspector.record.expect({ name, kind })
@@ -163,7 +184,8 @@ export class Destination {
       inspector.record.expect(wanted)
     }
 
-    // Keep tracking our copies of entries that the publisher left out: the switch moves them here, and a later version may replace them.
+    // Keep tracking our copies of entries that the publisher left out: the switch moves them here,
+    // and a later version may replace them.
     const leftOut = new Set(manifest.leftOut.map(({ name }) => name))
     for (const name of like?.record.names() ?? []) {
       if (like !== undefined && isWithin(name, leftOut)) inspector.record.adopt(like.record, name)
@@ -202,7 +224,10 @@ export class Destination {
     })
   }
 
-  /** Call it when all pieces have arrived. Resolves when the version is fsynced. @throws IncompleteFetchError if entries are missing. */
+  /**
+   * Call it when all pieces have arrived. Resolves when the version is fsynced.
+   * @throws IncompleteFetchError if entries are missing.
+   */
   async end(): Promise<void> {
     const { folder, manifest, retryWhileFull, signal } = this.#options
     const { inspector, failures } = this.#context
@@ -219,7 +244,8 @@ export class Destination {
     if (failures.isEmpty) await this.#tempFiles.end()
     await this.#folders.close((paths) => this.#sync(paths))
     for (const wanted of this.#writable()) {
-      // After a failure, leave folders unconfirmed for the next fetch, because a folder may have caused the failure.
+      // After a failure, leave folders unconfirmed for the next fetch, because a folder may have
+      // caused the failure.
       if (failures.isEmpty || wanted.kind !== 'folder') inspector.record.settle(wanted)
     }
     for (const name of gone) inspector.record.forget(name)
@@ -237,12 +263,18 @@ export class Destination {
     for (const inspector of [this.#context.inspector, this.#context.like]) inspector?.record.clear()
   }
 
-  /** Reads a piece. @returns undefined if it is not there any more. */
+  /**
+   * Reads a piece.
+   * @returns undefined if it is not there any more.
+   */
   read(piece: number): Promise<Uint8Array | undefined> {
     return this.#tempFiles.read(piece)
   }
 
-  /** Builds the target state of each entry. If the publisher gives no mode, the entry keeps its last recorded one. */
+  /**
+   * Builds the target state of each entry. If the publisher gives no mode, the entry keeps its last
+   * recorded one.
+   */
   #describe(): EntryState[] {
     const { files, folders, links, hashes } = this.#options.manifest
     const { store, inspector, like } = this.#context
@@ -271,7 +303,10 @@ export class Destination {
     return this.#wanted.filter((one) => (kind ?? one.kind) === one.kind && !failures.has(one.name))
   }
 
-  /** Whether a file has to be fetched, because neither this folder nor the earlier version has its content. */
+  /**
+   * Whether a file has to be fetched, because neither this folder nor the earlier version has its
+   * content.
+   */
   #isNeeded(name: string): boolean {
     return this.#here.get(name)?.verdict !== 'same' && this.#earlier.get(name)?.verdict !== 'same'
   }
@@ -304,7 +339,8 @@ export class Destination {
       const found = await inspector
         .compare(wanted, { overwrite, onRead })
         .catch((error: unknown) => {
-          // Treat the name as unused: writing the entry will fail, unless its folder has become accessible by then.
+          // Treat the name as unused: writing the entry will fail, unless its folder has become
+          // accessible by then.
           if (signal.aborted || !concernsEntry(error)) throw error
           return FREE
         })

@@ -1,4 +1,5 @@
-// Runs one fetch into a folder. The fetch is a `Holding` from the start, so that peers can download the pieces that have arrived.
+// Runs one fetch into a folder. The fetch is a `Holding` from the start, so that peers can download
+// the pieces that have arrived.
 
 import { isNewer, type OfferId, type OfferValue } from '../../../protocol/files/files.ts'
 import type { PieceSet } from '../../../protocol/files/piece-set.ts'
@@ -76,7 +77,8 @@ export class Fetch implements Holding {
 
   get value(): OfferValue {
     const { size, total: pieces } = this.held
-    // Report one piece less until everything is on the disk, because a publisher may leave when a node has all pieces.
+    // Report one piece less until everything is on the disk, because a publisher may leave when a
+    // node has all pieces.
     const held = this.#isOnDisk ? size : Math.min(size, Math.max(0, pieces - 1))
     return { ...this.#version, source: false, pieces, held, full: this.#stuckCount > 0 }
   }
@@ -100,7 +102,8 @@ export class Fetch implements Holding {
       await this.#scope.run(() => this.#fill(signal, onProgress))
     } catch (error) {
       this.#hub.remove(this)
-      // An aborted wait for disk space throws the disk's error, so report the cause of the abort instead.
+      // An aborted wait for disk space throws the disk's error, so report the cause of the abort
+      // instead.
       if (!isFull(error)) throw error
       throw signal.aborted ? signal.reason : (this.#supersededError() ?? error)
     } finally {
@@ -116,7 +119,8 @@ export class Fetch implements Holding {
     const { pieces } = this.destination
     const announceTimer = scope.timer(() => this.#hub.announce(this))
 
-    // Cache the number of holders and recount it only on a change, because progress is reported for every piece.
+    // Cache the number of holders and recount it only on a change, because progress is reported for
+    // every piece.
     let holders = 0
     const countHolders = () => {
       holders = this.#hub.holders(this.key, this.id).length
@@ -177,7 +181,10 @@ export class Fetch implements Holding {
     }
   }
 
-  /** Returns an error if there is a newer version. The transfer checks that too, but a full disk can block the steps outside it. */
+  /**
+   * Returns an error if there is a newer version. The transfer checks that too, but a full disk can
+   * block the steps outside it.
+   */
   #supersededError(): OfferEndedError | undefined {
     const newest = this.#hub.newest(this.key)
     if (newest === undefined || newest.id === this.id || !isNewer(newest, this.value)) return

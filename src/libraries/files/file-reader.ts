@@ -9,7 +9,10 @@ import { OfferEndedError } from './errors.ts'
 import type { FileStore } from './file-store.ts'
 import type { FilesHub } from './hub.ts'
 
-/** Pieces are fetched in batches of this size, because they arrive in any order. A reader buffers the current batch and the next. */
+/**
+ * Pieces are fetched in batches of this size, because they arrive in any order. A reader buffers
+ * the current batch and the next.
+ */
 const BATCH_PIECES = 4
 
 /** The offer whose files are read. */
@@ -42,8 +45,9 @@ interface Batch {
 }
 
 /**
- * Reads the files of one version. Holders drop a version when the next one appears, so each piece comes from the latest version and
- * is verified against the hash in the requested one. The node does not become a holder, so publishers do not count it.
+ * Reads the files of one version. Holders drop a version when the next one appears, so each piece
+ * comes from the latest version and is verified against the hash in the requested one. The node
+ * does not become a holder, so publishers do not count it.
  */
 export class FileReader {
   readonly #subject: ReadSubject
@@ -56,7 +60,11 @@ export class FileReader {
     this.#latest = this.#own
   }
 
-  /** Fetches a file's pieces from index `from`. @returns [] at its end. @throws UsageError; OfferEndedError; the signal's reason. */
+  /**
+   * Fetches a file's pieces from index `from`.
+   * @returns [] at its end.
+   * @throws UsageError; OfferEndedError; the signal's reason.
+   */
   async readBatch(name: string, from: number, signal: AbortSignal): Promise<Uint8Array[]> {
     const place = await this.#find(this.#own, name, signal)
     if (place === undefined) throw new UsageError(`${this.#own.value.name} has no file ${name}`)
@@ -97,7 +105,10 @@ export class FileReader {
     return { pieces, first, count: end - first }
   }
 
-  /** Fetches the missing pieces of a batch from one version. On failure, the pieces that have arrived stay in the batch. */
+  /**
+   * Fetches the missing pieces of a batch from one version. On failure, the pieces that have
+   * arrived stay in the batch.
+   */
   async #fill(batch: Batch, version: Version, signal: AbortSignal): Promise<void> {
     const { hub, hash, key } = this.#subject
     const { name, place: own, from, contents } = batch
@@ -110,7 +121,8 @@ export class FileReader {
     const first = place.first + from
     const write = async (piece: number, bytes: Uint8Array): Promise<void> => {
       const ownPiece = own.first + from + piece - first
-      // Cut the piece to its original length, in case the file has grown. slice() also copies it, as the transfer reuses its buffer.
+      // Cut the piece to its original length, in case the file has grown. slice() also copies it,
+      // as the transfer reuses its buffer.
       const content = bytes.slice(0, own.pieces.bytesOf(ownPiece))
       const ownHash = own.pieces.hashOf(ownPiece)
       const isSame = isEqual(pieces.hashOf(piece), ownHash) || isEqual(hash(content), ownHash)

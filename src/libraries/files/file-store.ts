@@ -1,4 +1,5 @@
-// Reads and writes pieces of files. Each call opens and closes its file, because an offer can have more files than a process may open.
+// Reads and writes pieces of files. Each call opens and closes its file, because an offer can have
+// more files than a process may open.
 
 import {
   closeAfter,
@@ -9,7 +10,10 @@ import {
   isMissing,
 } from '../kit.ts'
 
-/** File operations for the possibly large files of users. Errors have the `code` of the system, for example `ENOSPC`. */
+/**
+ * File operations for the possibly large files of users. Errors have the `code` of the system, for
+ * example `ENOSPC`.
+ */
 export interface FileStore {
   /** The underlying disk, for operations that this interface lacks. */
   readonly disk: Disk
@@ -17,7 +21,9 @@ export interface FileStore {
   hash(bytes: Uint8Array): Uint8Array
   /** Joins a folder and a relative `name`, which uses `/` as its separator. */
   join(folder: string, name: string): string
-  /** The base name of a path, after resolving it, so that `.` gives the name of the working folder. */
+  /**
+   * The base name of a path, after resolving it, so that `.` gives the name of the working folder.
+   */
   nameOf(path: string): string
   /** Resolves symlinks, like realpath. Fails if the path does not exist. */
   resolve(path: string): Promise<string>
@@ -29,11 +35,17 @@ export interface FileStore {
   read(path: string, offset: number, bytes: number): Promise<Uint8Array>
   /** Frees the buffer of a result of read() for reuse. The caller must not use it afterwards. */
   release(content: Uint8Array): void
-  /** Writes into a file. The file and its folders are created if needed. Only its owner can read a new file. */
+  /**
+   * Writes into a file. The file and its folders are created if needed. Only its owner can read a
+   * new file.
+   */
   write(path: string, offset: number, content: Uint8Array): Promise<void>
   /** Writes into a file that has to exist. */
   change(path: string, offset: number, content: Uint8Array): Promise<void>
-  /** Fsyncs files and folders, and ignores missing ones. @throws if one of them may not survive a power failure. */
+  /**
+   * Fsyncs files and folders, and ignores missing ones.
+   * @throws if one of them may not survive a power failure.
+   */
   syncAll(paths: readonly string[]): Promise<void>
   /** Fsyncs a folder, so that its entries survive a power failure. A missing folder is ignored. */
   syncFolder(path: string): Promise<void>
@@ -57,7 +69,10 @@ export interface StoreEntry {
   readonly version: string
 }
 
-/** Reads of this size reuse released buffers, because new ones would pile up until the garbage collector runs. */
+/**
+ * Reads of this size reuse released buffers, because new ones would pile up until the garbage
+ * collector runs.
+ */
 const SPARE_BYTES = 1_048_576
 const spare: WeakRef<ArrayBufferLike>[] = []
 

@@ -7,7 +7,10 @@ import { type FleetStatus, placeOf, readStatus, statusKey } from '../../../proto
 import { type Lyre, perNode, UsageError } from '../kit.ts'
 import { samplesOf } from './metrics.ts'
 
-/** Caps on the published statuses, which are live values. They leave most of the node's quota to offers and to the program. */
+/**
+ * Caps on the published statuses, which are live values. They leave most of the node's quota to
+ * offers and to the program.
+ */
 const STATUSES_MAX = 64
 const BYTES_MAX = 16_384
 
@@ -38,11 +41,12 @@ export class OwnStatuses {
   }
 
   /**
-   * Publishes a status, which later publishers also receive. It truncates long texts and lists, and never throws.
-   * Publish `fetching` before the first piece is offered: a node with all pieces and no status counts as done.
+   * Publishes a status, which later publishers also receive. It truncates long texts and lists, and
+   * never throws. Publish `fetching` before the first piece is offered: a node with all pieces and
+   * no status counts as done.
    * @param key the key of the offer.
-   * @param given the status, or undefined to withdraw it. `has` defaults to `id` in the state `done`, and otherwise to its last value. `to`
-   * defaults to its last value.
+   * @param given the status, or undefined to withdraw it. `has` defaults to `id` in the state
+   *   `done`, and otherwise to its last value. `to` defaults to its last value.
    */
   announce(key: string, given: OwnStatus | undefined): void {
     const former = this.#published.get(key)?.status
@@ -66,7 +70,10 @@ export class OwnStatuses {
     }
   }
 
-  /** Call it when a fetch starts writing. Clears `has` if it names another version, because the folder then holds a mix of both. */
+  /**
+   * Call it when a fetch starts writing. Clears `has` if it names another version, because the
+   * folder then holds a mix of both.
+   */
   handleWriting(key: string): void {
     const published = this.#published.get(key)
     if (published?.status.has === undefined || published.status.has === published.status.id) return

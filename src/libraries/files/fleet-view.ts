@@ -1,4 +1,5 @@
-// Tracks, for a publisher, the machines that fetch one of its offers, including those that have left.
+// Tracks, for a publisher, the machines that fetch one of its offers, including those that have
+// left.
 // Spec: fleet.md.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
@@ -27,7 +28,10 @@ export interface FleetMember {
   readonly peer: Peer
   /** False after the machine's node has exited. The other fields then keep their last values. */
   readonly isHere: boolean
-  /** The machine's progress with the latest version. `behind`: it has not started to fetch it. `trying`: the version is on trial. */
+  /**
+   * The machine's progress with the latest version. `behind`: it has not started to fetch it.
+   * `trying`: the version is on trial.
+   */
   readonly state: FleetState | 'behind'
   /** The id of the complete version that the machine has, which may be an earlier one. */
   readonly version: OfferId | undefined
@@ -35,7 +39,10 @@ export interface FleetMember {
   readonly progress: number
   /** Whether its disk is full. It continues when space is freed. */
   readonly isDiskFull: boolean
-  /** The entries of the latest version that the machine cannot receive, because it runs an earlier Lyre. */
+  /**
+   * The entries of the latest version that the machine cannot receive, because it runs an earlier
+   * Lyre.
+   */
   readonly lacks: readonly LeftOutEntry[]
   /** Why it failed. The text comes from the peer. */
   readonly failure: FleetFailure | undefined
@@ -68,7 +75,10 @@ type Transferred = Pick<FleetMember, 'progress' | 'isDiskFull' | 'lacks'>
 interface MemberRecord {
   readonly peer: Peer
   status: FleetStatus
-  /** Whether the peer sent the status itself. If false, it runs an earlier Lyre, and the status is derived from its offer and messages. */
+  /**
+   * Whether the peer sent the status itself. If false, it runs an earlier Lyre, and the status is
+   * derived from its offer and messages.
+   */
   isOwnStatus: boolean
   /** The transfer progress of the version in `status`. */
   transferred: Transferred
@@ -91,7 +101,10 @@ export class FleetView {
     this.#published = published
   }
 
-  /** Listens until the scope closes. Call it before the files are read, so that statuses have time to arrive. */
+  /**
+   * Listens until the scope closes. Call it before the files are read, so that statuses have time
+   * to arrive.
+   */
   open(scope: Scope): void {
     const { lyre, problems } = this.#hub
     scope.own(lyre.want(FLEET_SUBSCRIPTION))
@@ -124,7 +137,10 @@ export class FleetView {
     )
   }
 
-  /** Reads all live values again if the published version has changed. @returns the version that is offered now. */
+  /**
+   * Reads all live values again if the published version has changed.
+   * @returns the version that is offered now.
+   */
   #follow(): Published | undefined {
     const published = this.#published()
     if (published === undefined) return undefined
@@ -140,7 +156,8 @@ export class FleetView {
     }
     const reporters = new Set(knownValues(lyre, statusKey(key)).map(({ peer }) => peer.uuid))
     for (const { peer, value } of knownValues(lyre, key)) {
-      // A peer with a status but no record is the old node of a restarted machine, so it must not be added again.
+      // A peer with a status but no record is the old node of a restarted machine, so it must not
+      // be added again.
       if (reporters.has(peer.uuid) && !this.#records.has(peer.uuid)) continue
       this.#handleOffer(peer, value, published)
     }
@@ -152,7 +169,8 @@ export class FleetView {
     if (published === undefined) return
     if (key === statusKey(published.key)) this.#handleStatus(peer, value)
     else if (key === published.key) {
-      // Read the peer's status first, because it may have come in the same message as the offer, with its event still pending.
+      // Read the peer's status first, because it may have come in the same message as the offer,
+      // with its event still pending.
       if (!this.#records.has(peer.uuid)) {
         const statuses = knownValues(this.#hub.lyre, statusKey(key))
         this.#handleStatus(
@@ -201,7 +219,10 @@ export class FleetView {
     this.#records.set(uuid, { peer, status, isOwnStatus: false, transferred: NOTHING })
   }
 
-  /** Removes the records of a machine's earlier nodes, because a restart gives it a new uuid, and it must not be counted twice. */
+  /**
+   * Removes the records of a machine's earlier nodes, because a restart gives it a new uuid, and it
+   * must not be counted twice.
+   */
   #forgetFormerNodes(peer: Peer, { place }: FleetStatus): void {
     if (place === undefined) return
     for (const [uuid, former] of this.#records) {
@@ -219,7 +240,10 @@ export class FleetView {
   }
 }
 
-/** A machine's state relative to the latest version. One that rolled back to it, after another version failed, is `done`. */
+/**
+ * A machine's state relative to the latest version. One that rolled back to it, after another
+ * version failed, is `done`.
+ */
 function stateOf(status: FleetStatus, latest: OfferId | undefined): FleetMember['state'] {
   if (status.id === latest) return status.state
   return status.state === 'failed' && status.has === latest ? 'done' : 'behind'

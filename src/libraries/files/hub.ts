@@ -1,4 +1,5 @@
-// The per-node hub of `lyre/files`: announces and tracks offers as live values, and routes transfer messages over the channel.
+// The per-node hub of `lyre/files`: announces and tracks offers as live values, and routes transfer
+// messages over the channel.
 // Spec: files.md.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
@@ -47,11 +48,16 @@ import { PeerProblems, warnOfOffer } from './warnings.ts'
 
 /** How many fetched offers a node serves. Each takes one of its live values. */
 const FETCHED_MAX = 64
-/** The lower limit on served offers in a network with device keys, where a signature doubles the size of each live value. */
+/**
+ * The lower limit on served offers in a network with device keys, where a signature doubles the
+ * size of each live value.
+ */
 const SIGNED_FETCHED_MAX = 32
 /** How many write records a node keeps in memory, for fetches with the option `memory`. */
 const RECORDS_MAX = 256
-/** The longest group name that fits, beside the series id, into the 255 bytes of a live value's key. */
+/**
+ * The longest group name that fits, beside the series id, into the 255 bytes of a live value's key.
+ */
 const GROUP_BYTES_MAX = 255 - offerKey('0'.repeat(32), '').length
 
 /** Returns the FilesHub of a node, and creates it on first use. */
@@ -65,14 +71,20 @@ export interface HolderRecord {
   readonly value: OfferValue
 }
 
-/** All offers that one node publishes, fetches or knows of. An offer's `key` is the key of its live value. */
+/**
+ * All offers that one node publishes, fetches or knows of. An offer's `key` is the key of its live
+ * value.
+ */
 export class FilesHub {
   readonly lyre: Lyre
   readonly problems: PeerProblems
   readonly signatures: OfferSignatures
   readonly catalog = new VersionCatalog(() => this.signatures.isEnforced)
   readonly machines = new MachineRegistry()
-  /** The write records of fetches with the option `memory`, keyed by the path that each record file would have. */
+  /**
+   * The write records of fetches with the option `memory`, keyed by the path that each record file
+   * would have.
+   */
   readonly records = new RecentMap<string, string>(RECORDS_MAX)
   readonly #scope: Scope
   readonly #channel: Channel
@@ -125,11 +137,15 @@ export class FilesHub {
 
     if (!this.signatures.rights.hasDevices) return
     scope.own(this.signatures.rights.watch(() => this.reconsider()))
-    // Announce the offers again after a start, because a node cannot sign them before its first start.
+    // Announce the offers again after a start, because a node cannot sign them before its first
+    // start.
     scope.on(lyre, 'start', () => this.reconsider())
   }
 
-  /** Registers which offers need the right `update`. Call reconsider() when that changes. @returns a function that unregisters. */
+  /**
+   * Registers which offers need the right `update`. Call reconsider() when that changes.
+   * @returns a function that unregisters.
+   */
   addInstaller(installs: (group: string, name: string) => boolean): () => void {
     this.#installers.add(installs)
     return () => {
@@ -145,14 +161,18 @@ export class FilesHub {
     return isUpdate ? 'update' : 'share'
   }
 
-  /** Why this node refuses a version, or undefined if it accepts it. It warns as Rights.refusal() does. */
+  /**
+   * Why this node refuses a version, or undefined if it accepts it. It warns as Rights.refusal()
+   * does.
+   */
   refusal(key: string, value: OfferValue): string | undefined {
     return this.signatures.refusal(key, value, this.rightFor(key, value))
   }
 
   /** The error for a version that this node no longer accepts. */
   #errorOfRefusal(key: string, value: OfferValue): Error {
-    // Treat it as an ended offer, because once the device list is enforced, the publisher offers it again under another key.
+    // Treat it as an ended offer, because once the device list is enforced, the publisher offers it
+    // again under another key.
     const hasMoved = this.signatures.presentKey(key, value.name) !== key
     if (hasMoved)
       return new OfferEndedError(`${value.name} was offered before lyre devices enforce`)
@@ -187,7 +207,10 @@ export class FilesHub {
     return [...this.#refused.keys()]
   }
 
-  /** Returns the name of a new private group for this node and a peer. @throws UsageError if the peer is not connected. */
+  /**
+   * Returns the name of a new private group for this node and a peer.
+   * @throws UsageError if the peer is not connected.
+   */
   groupWith(peer: Pick<Peer, 'uuid'>): string {
     const to = this.lyre.peers().find(({ uuid }) => uuid === peer?.uuid)?.uuid
     if (to === undefined) {
@@ -196,7 +219,10 @@ export class FilesHub {
     return privateGroup({ from: this.lyre.uuid, to }, ++this.#privateCount)
   }
 
-  /** Joins a group, because only its members learn of its offers. @throws UsageError if its name is wrong. */
+  /**
+   * Joins a group, because only its members learn of its offers.
+   * @throws UsageError if its name is wrong.
+   */
   join(group: string): void {
     if (pairOf(group) !== undefined) return
     checkGroup(group)
@@ -204,7 +230,8 @@ export class FilesHub {
   }
 
   /**
-   * Offers a version to its group, even if pieces are missing. It replaces this node's previous offer with the same key.
+   * Offers a version to its group, even if pieces are missing. It replaces this node's previous
+   * offer with the same key.
    * @throws UsageError above 256 live values.
    */
   add(holding: Holding): void {
@@ -231,7 +258,8 @@ export class FilesHub {
     try {
       this.#set(holding)
     } catch (error) {
-      // Ignore it if a longer piece count pushes the live values over their total size limit. Peers keep the last count.
+      // Ignore it if a longer piece count pushes the live values over their total size limit. Peers
+      // keep the last count.
       if (!(error instanceof UsageError)) throw error
     }
   }
@@ -293,7 +321,10 @@ export class FilesHub {
     return newestOf([this.newest(key) ?? [], this.own(key) ?? []].flat())
   }
 
-  /** The peers that have all or part of a version. Includes those with an earlier Lyre, which announce its plain id instead. */
+  /**
+   * The peers that have all or part of a version. Includes those with an earlier Lyre, which
+   * announce its plain id instead.
+   */
   holders(key: string, id: OfferId): HolderRecord[] {
     const all = [...(this.#holders.get(key)?.values() ?? [])]
     const own = this.own(key)
@@ -318,7 +349,10 @@ export class FilesHub {
     return [...this.#holders.keys()]
   }
 
-  /** Calls back when the holders of an offer change. @returns a function that unsubscribes. */
+  /**
+   * Calls back when the holders of an offer change.
+   * @returns a function that unsubscribes.
+   */
   watch(callback: (key: string) => void): () => void {
     this.#watchers.add(callback)
     return () => this.#watchers.delete(callback)
@@ -337,7 +371,8 @@ export class FilesHub {
 
   /**
    * Reserves paths, because two offers must not write the same file.
-   * @returns a function that releases them. @throws UsageError if one is taken.
+   * @returns a function that releases them.
+   * @throws UsageError if one is taken.
    */
   claim({ paths }: { readonly paths: readonly string[] }, key: string): () => void {
     const taken = paths.find((path) => this.#claimed.has(path))
@@ -352,7 +387,10 @@ export class FilesHub {
     }
   }
 
-  /** Fetches pieces. @throws the signal's reason; OfferEndedError. */
+  /**
+   * Fetches pieces.
+   * @throws the signal's reason; OfferEndedError.
+   */
   async fetch(
     key: string,
     { version, signal }: { readonly version: OfferValue; readonly signal: AbortSignal },
@@ -402,7 +440,10 @@ export class FilesHub {
     }
   }
 
-  /** Whether any transfer still awaits a piece from a holder. Transfers share one request, so only the last may cancel it. */
+  /**
+   * Whether any transfer still awaits a piece from a holder. Transfers share one request, so only
+   * the last may cancel it.
+   */
   #isAwaited(uuid: Uuid, id: OfferId, piece: number): boolean {
     return [...this.#transfers.keys()].some(
       (transfer) => transfer.awaits(uuid, piece) && this.#idAt(transfer, uuid) === id,
@@ -415,7 +456,8 @@ export class FilesHub {
 
   #handleValue(peer: Peer, key: string, value: unknown): void {
     const machine = this.machines.handleValue(peer, key, value)
-    // Any member can claim a failure, so with an enforced device list only the publisher stops a release.
+    // Any member can claim a failure, so with an enforced device list only the publisher stops a
+    // release.
     const stop = this.signatures.isEnforced ? undefined : machine?.value.stop
     if (stop !== undefined) this.catalog.stop(stop)
     if (machine !== undefined) this.#handleOfferChange(machine.offerKey)
@@ -451,13 +493,19 @@ export class FilesHub {
     return signed === undefined ? value : { ...value, signed }
   }
 
-  /** The offer that this node announces for a holding. Undefined if the version is refused, and so must not be passed on. */
+  /**
+   * The offer that this node announces for a holding. Undefined if the version is refused, and so
+   * must not be passed on.
+   */
   #offerOf(holding: Holding): OfferValue | undefined {
     const value = this.catalog.complete(holding.key, this.#signedOf(holding))
     return this.#isAccepted(holding.key, value) ? value : undefined
   }
 
-  /** Re-announces this node's version if peers have added metadata, so that the metadata outlives them. Then notifies watchers. */
+  /**
+   * Re-announces this node's version if peers have added metadata, so that the metadata outlives
+   * them. Then notifies watchers.
+   */
   #handleOfferChange(key: string): void {
     const holding = this.#holdings.get(key)
     if (holding !== undefined && this.#factsOf(holding) !== this.#announcedFacts.get(holding))
@@ -477,7 +525,10 @@ export class FilesHub {
     return JSON.stringify([at, replaces, release, signed?.signature])
   }
 
-  /** Fails a transfer whose version is refused or superseded, even if a peer still has it: the user wants the latest. */
+  /**
+   * Fails a transfer whose version is refused or superseded, even if a peer still has it: the user
+   * wants the latest.
+   */
   #checkVersion(transfer: Transfer): void {
     const wanted = this.#transfers.get(transfer)
     if (wanted !== undefined && !this.#isAccepted(wanted.key, wanted.version)) {
@@ -494,7 +545,10 @@ export class FilesHub {
     for (const transfer of this.#transfers.keys()) this.#updateHolder(transfer, uuid)
   }
 
-  /** Updates a transfer's view of a peer. The peer is a holder while it offers the version and is in the channel. */
+  /**
+   * Updates a transfer's view of a peer. The peer is a holder while it offers the version and is in
+   * the channel.
+   */
   #updateHolder(transfer: Transfer, uuid: Uuid): void {
     const wanted = this.#transfers.get(transfer)
     const value = wanted && this.#holders.get(wanted.key)?.get(uuid)?.value
@@ -503,7 +557,10 @@ export class FilesHub {
     transfer.handleHolder(uuid, hasIt ? value.held : undefined)
   }
 
-  /** The id to use with a peer in a transfer. A holder of the plain version can serve the first pieces, but not the manifest. */
+  /**
+   * The id to use with a peer in a transfer. A holder of the plain version can serve the first
+   * pieces, but not the manifest.
+   */
   #idAt(transfer: Transfer, uuid: Uuid): OfferId {
     const wanted = this.#transfers.get(transfer)
     if (wanted === undefined || transfer.isManifest) return transfer.id
@@ -538,7 +595,8 @@ export class FilesHub {
       if (holding !== undefined) this.problems.handleProblem(uuid, holding, message.problem)
     } else if (message.type === 'ask') {
       const bits = this.#find(uuid, id)?.held.bits
-      // Copy the bitfield, because it changes as pieces arrive, and the message may wait in a queue.
+      // Copy the bitfield, because it changes as pieces arrive, and the message may wait in a
+      // queue.
       if (bits !== undefined) this.#outbox.send(uuid, { type: 'pieces', id, bits: bits.slice() })
     } else {
       if (message.type === 'part') {
@@ -565,7 +623,10 @@ export class FilesHub {
     return undefined
   }
 
-  /** Checks the node's message size limit with a dummy send of the largest message, which reaches no peer. */
+  /**
+   * Checks the node's message size limit with a dummy send of the largest message, which reaches no
+   * peer.
+   */
   #check(): void {
     const content = new Uint8Array(PART_BYTES)
     const place = { id: '0'.repeat(64), piece: 0, offset: 0, size: 0 }
@@ -578,7 +639,10 @@ export class FilesHub {
   }
 }
 
-/** Sets a peer's record under a key. @param value the peer's offer, or undefined to remove the record. */
+/**
+ * Sets a peer's record under a key.
+ * @param value the peer's offer, or undefined to remove the record.
+ */
 function putRecord(
   records: Map<string, Map<Uuid, HolderRecord>>,
   key: string,

@@ -104,10 +104,11 @@ export type { ReadProgress } from './source-reader.ts'
 
 /**
  * Offers files and folders to a group, also to peers that join it later. This node joins the group.
- * @param group the group's name, or a peer. An offer to a peer is hidden from other nodes, and the peer gets it from privateOffers().
+ * @param group the group's name, or a peer. An offer to a peer is hidden from other nodes, and the
+ *   peer gets it from privateOffers().
  * @returns after all files were read once.
- * @throws UsageError if a path is missing, nothing can be offered, or the node is started and its device lacks the right `share`; the
- * signal's reason.
+ * @throws UsageError if a path is missing, nothing can be offered, or the node is started and its
+ *   device lacks the right `share`; the signal's reason.
  */
 export async function publish(
   lyre: Lyre,
@@ -130,8 +131,8 @@ export async function publish(
 }
 
 /**
- * Calls `handler` for each offer in a group, also for those that are there already, and for each new version. This node joins the group.
- * If the handler fails, the node emits a `warning`.
+ * Calls `handler` for each offer in a group, also for those that are there already, and for each
+ * new version. This node joins the group. If the handler fails, the node emits a `warning`.
  * @returns `close` ends the calls.
  */
 export function offers(lyre: Lyre, group: string, handler: (offer: Offer) => unknown): Closable {
@@ -139,20 +140,29 @@ export function offers(lyre: Lyre, group: string, handler: (offer: Offer) => unk
   return watchOffers(storeOf(lyre), lyre, group, handler)
 }
 
-/** Like offers(), for the files that peers offer to this node alone. `offer.peers` has only the publisher. */
+/**
+ * Like offers(), for the files that peers offer to this node alone. `offer.peers` has only the
+ * publisher.
+ */
 export function privateOffers(lyre: Lyre, handler: (offer: Offer) => unknown): Closable {
   checkNode(lyre, 'privateOffers()')
   return watchOffers(storeOf(lyre), lyre, PRIVATE, handler)
 }
 
-/** The latest version of each offer in this node's groups, including its own offers. It joins no group. The offers of peers arrive a
- * moment after the first call. Use findOffers() to wait for them. */
+/**
+ * The latest version of each offer in this node's groups, including its own offers. It joins no
+ * group. The offers of peers arrive a moment after the first call. Use findOffers() to wait for
+ * them.
+ */
 export function listOffers(lyre: Lyre): Offer[] {
   checkNode(lyre, 'listOffers()')
   return listsOf(lyre).snapshot(offerList(lyre))
 }
 
-/** Like listOffers(), but waits until all nodes have answered. The result names those that have not. @throws as `lyre.synced()` does. */
+/**
+ * Like listOffers(), but waits until all nodes have answered. The result names those that have not.
+ * @throws as `lyre.synced()` does.
+ */
 export function findOffers(lyre: Lyre, options: FindOptions = {}): Promise<Found<Offer>> {
   checkNode(lyre, 'findOffers()')
   return listsOf(lyre).find(offerList(lyre), options)
@@ -168,8 +178,9 @@ function offerList(lyre: Lyre): List<Offer> {
 }
 
 /**
- * Keeps a folder at the latest version of the offers in a group. A version becomes visible atomically once it is complete, and the previous
- * one is kept. This node joins the group. A trial that a crash has interrupted is repeated at once.
+ * Keeps a folder at the latest version of the offers in a group. A version becomes visible
+ * atomically once it is complete, and the previous one is kept. This node joins the group. A trial
+ * that a crash has interrupted is repeated at once.
  * @throws UsageError if an option is wrong, or if there is a `trial` and the network is not sealed.
  */
 export function updates(lyre: Lyre, group: string, options: UpdateOptions): Updates {
@@ -184,9 +195,10 @@ export function updates(lyre: Lyre, group: string, options: UpdateOptions): Upda
  * Installs a local folder as the active version in the target folder of updates(), without a
  * network. Data, local files and the previous version are kept. Peers do not get the version. Any
  * deploy that the machine has not had yet replaces it, unless `replaces` names that deploy.
- * @returns when the version would survive a power cut. After a cut, the next call or updates() finishes the switch.
- * @throws UsageError if an option is wrong, the folder cannot be read completely or has addons for other machines, the disk is full, or a
- * running updates() has locked the target folder.
+ * @returns when the version would survive a power cut. After a cut, the next call or updates()
+ *   finishes the switch.
+ * @throws UsageError if an option is wrong, the folder cannot be read completely or has addons for
+ *   other machines, the disk is full, or a running updates() has locked the target folder.
  */
 export async function installVersion(
   folder: string,
@@ -199,11 +211,12 @@ export async function installVersion(
 }
 
 /**
- * Deploys the current content of a folder to the machines of a group that run updates(): to one machine first, and then in batches. A
- * failure stops the rollout. This node joins the group.
+ * Deploys the current content of a folder to the machines of a group that run updates(): to one
+ * machine first, and then in batches. A failure stops the rollout. This node joins the group.
  * @returns when all machines have the version.
- * @throws RolloutError if a machine lacks it; UsageError if an option is wrong, the folder has entries that cannot be sent, this device
- * lacks the right `update`, or another deploy is under way; TimeoutError if the group stays empty, or the node stops; the signal's reason.
+ * @throws RolloutError if a machine lacks it; UsageError if an option is wrong, the folder has
+ *   entries that cannot be sent, this device lacks the right `update`, or another deploy is under
+ *   way; TimeoutError if the group stays empty, or the node stops; the signal's reason.
  */
 export async function deploy(
   lyre: Lyre,
@@ -223,7 +236,8 @@ export async function deploy(
 }
 
 /**
- * Like deploy(), but rolls back to the version that the machines ran before the latest one, using the files that they have kept.
+ * Like deploy(), but rolls back to the version that the machines ran before the latest one, using
+ * the files that they have kept.
  * @throws as deploy() does; UsageError if no machine has that version.
  */
 export async function deployBack(
@@ -256,8 +270,10 @@ export function findInstallations(
 }
 
 /**
- * Lists the entries that deploy() would send with the option `packages`. They are sorted by name, so a folder precedes its entries.
- * @throws UsageError if the folder has entries that cannot be sent, or a package is not installed; the signal's reason.
+ * Lists the entries that deploy() would send with the option `packages`. They are sorted by name,
+ * so a folder precedes its entries.
+ * @throws UsageError if the folder has entries that cannot be sent, or a package is not installed;
+ *   the signal's reason.
  */
 export async function listVersion(
   folder: string,
@@ -301,9 +317,10 @@ export async function reviewVersion(
 }
 
 /**
- * Signs the entries of listVersion() with the device key of this node, for the option `signature` of installVersion(). This node joins the
- * group.
- * @returns undefined in a network without device keys. @throws as listVersion(); UsageError if the node does not run.
+ * Signs the entries of listVersion() with the device key of this node, for the option `signature`
+ * of installVersion(). This node joins the group.
+ * @returns undefined in a network without device keys.
+ * @throws as listVersion(); UsageError if the node does not run.
  */
 export async function signVersion(
   lyre: Lyre,
@@ -318,7 +335,10 @@ export async function signVersion(
   return await signFolder(withFolderName(storeOf(lyre), folder, order.folderName), lyre, order)
 }
 
-/** Falls back to this machine's disk if the node's host has none, or if a wrapper of the node does not forward `disk`. */
+/**
+ * Falls back to this machine's disk if the node's host has none, or if a wrapper of the node does
+ * not forward `disk`.
+ */
 function storeOf(lyre: Lyre): FileStore {
   const host = hostOf(lyre)
   const disk: Disk | undefined = host && host.disk === undefined ? undefined : lyre.disk

@@ -1,4 +1,5 @@
-// Tracks the folder states that machines announce. A machine is a peer that updates a folder atomically, with updates().
+// Tracks the folder states that machines announce. A machine is a peer that updates a folder
+// atomically, with updates().
 // Spec: releases.md.
 
 import { offerKey } from '../../../protocol/files/files.ts'
@@ -25,7 +26,10 @@ export interface MachineRecord {
 export class MachineRegistry {
   readonly #records = new Map<string, MachineRecord>()
 
-  /** @returns the record that was set or removed, or undefined if the live value is not that of a machine. */
+  /**
+   * @returns the record that was set or removed, or undefined if the live value is not that of a
+   *   machine.
+   */
   handleValue(peer: Peer, key: string, announced: unknown): MachineRecord | undefined {
     const group = groupOfMachine(key)
     if (group === undefined) return undefined
@@ -47,7 +51,10 @@ export class MachineRegistry {
     return this.list().flatMap(({ offerKey, value }) => (offerKey === key ? value : []))
   }
 
-  /** The versions that the machines following an offer currently run. A machine may run a version that it cannot offer. */
+  /**
+   * The versions that the machines following an offer currently run. A machine may run a version
+   * that it cannot offer.
+   */
   currentOf(key: string): KeptVersion[] {
     return this.following(key).flatMap(({ current }) => current ?? [])
   }

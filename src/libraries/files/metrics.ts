@@ -23,7 +23,10 @@ export class FileMetrics {
   }
 }
 
-/** Converts counts to metric samples, with each key as the value of `label`. @param more labels to add to all samples. */
+/**
+ * Converts counts to metric samples, with each key as the value of `label`.
+ * @param more labels to add to all samples.
+ */
 export function samplesOf(
   label: string,
   counts: Readonly<Record<string, number>>,

@@ -28,7 +28,10 @@ export function knownOffers(disk: FileStore, lyre: Lyre): Offer[] {
 /** Pass this instead of a group name to get the offers that peers make to this node alone. */
 export const PRIVATE = Symbol('private')
 
-/** Implements offers() on the given `disk`. @param pick chooses which version of an offer the handler gets. */
+/**
+ * Implements offers() on the given `disk`.
+ * @param pick chooses which version of an offer the handler gets.
+ */
 export function watchOffers(
   disk: FileStore,
   lyre: Lyre,
@@ -49,15 +52,20 @@ export function watchOffers(
   /** The keys of the offers that are refused, and why. */
   const refusals = new Map<string, string>()
   let stopCount = 0
-  /** Identifies a version. Each deploy of the same files counts as a new one, and with an enforced device list, so does each signer. */
+  /**
+   * Identifies a version. Each deploy of the same files counts as a new one, and with an enforced
+   * device list, so does each signer.
+   */
   const nameOf = ({ id, release, signed }: OfferValue): string =>
     id + (release?.mark ?? '') + (hub.signatures.isEnforced ? signed?.signer : '')
 
   const showRefusal = (key: string): void => {
     const refused = hub.refused(key).map(({ value }) => value)
-    // Forget a refused version, so that the handler gets it again if its signer is granted the right.
+    // Forget a refused version, so that the handler gets it again if its signer is granted the
+    // right.
     if (refused.some((one) => nameOf(one) === known.get(key))) known.delete(key)
-    // Do not report a version that is also held in an accepted form: the refused peer merely lacks its signature.
+    // Do not report a version that is also held in an accepted form: the refused peer merely lacks
+    // its signature.
     const value = refused.find((one) => {
       const present = hub.signatures.presentKey(key, one.name)
       return hub.holders(present, one.id).length === 0 && hub.own(present)?.id !== one.id
@@ -73,7 +81,8 @@ export function watchOffers(
 
     refusals.set(key, text)
     scope.note('forbidden', text, { subject: value.name, topic: key })
-    // Report the refusal to the publisher, which does not know the device list if it has no device key.
+    // Report the refusal to the publisher, which does not know the device list if it has no device
+    // key.
     if (hub.signatures.presentKey(key, value.name) === key || !value.source) return
     fleetOf(lyre).announce(key, { state: 'failed', id: value.id, reason: text, isFinal: true })
   }
@@ -84,7 +93,8 @@ export function watchOffers(
     try {
       await handler(offer)
     } catch (error) {
-      // A superseded version is no failure, because the handler gets the newer one as another offer.
+      // A superseded version is no failure, because the handler gets the newer one as another
+      // offer.
       if (error instanceof OfferEndedError) return
       const hasStopped = stopCount > stopsBefore || lyre.state !== 'started'
       if (hasStopped && error instanceof TimeoutError) {
@@ -94,7 +104,8 @@ export function watchOffers(
       }
 
       const text = `${offer.name}: ${error instanceof Error ? error.message : String(error)}`
-      // If nobody listens for warnings, rethrow, so that the program ends as with any unhandled error.
+      // If nobody listens for warnings, rethrow, so that the program ends as with any unhandled
+      // error.
       if (!lyre.emit('warning', { type: 'warning', code: 'offer-failed', text, causes: [] })) {
         throw error
       }
@@ -110,7 +121,8 @@ export function watchOffers(
     if (own !== undefined && !hub.holding(key, own.id)?.isKept && !isNewer(newest, own)) return
 
     known.set(key, nameOf(newest))
-    // Called only for its warning: it reports an offer that will be refused once the list of devices is enforced.
+    // Called only for its warning: it reports an offer that will be refused once the list of
+    // devices is enforced.
     hub.refusal(key, newest)
     void handle(key, newest)
   }

@@ -1,4 +1,5 @@
-// The class `Offer`, through which a program lists, reads and fetches one version of the files that peers offer.
+// The class `Offer`, through which a program lists, reads and fetches one version of the files that
+// peers offer.
 
 import type { VersionMetadata } from '../../../protocol/files/ancestry.ts'
 import {
@@ -47,18 +48,24 @@ const BYTES_MAX = 17_179_869_184
 export interface FetchOptions {
   /** The folder for the files. It is created if needed. */
   readonly to: string
-  /** Aborts the fetch. Fetched data stays, and the next fetch into the same folder resumes from it. */
+  /**
+   * Aborts the fetch. Fetched data stays, and the next fetch into the same folder resumes from it.
+   */
   readonly signal?: AbortSignal | undefined
   readonly onProgress?: ((progress: FetchProgress) => void) | undefined
   /** Whether files with the same name and other content are replaced. Default: false. */
   readonly overwrite?: boolean | undefined
   /** The largest allowed size of the offer, checked before anything is written. Default: 16 GiB. */
   readonly bytesMax?: number | undefined
-  /** Whether entries of earlier versions are removed if this one lacks them and the user has not changed them. Default: false. */
+  /**
+   * Whether entries of earlier versions are removed if this one lacks them and the user has not
+   * changed them. Default: false.
+   */
   readonly delete?: boolean | undefined
   /**
-   * Keeps the record of written files in memory, so that the folder gets no hidden files. After a restart, or 256 other such fetches, the
-   * record is lost and the files count as the user's, so a later version needs `overwrite`. Default: false.
+   * Keeps the record of written files in memory, so that the folder gets no hidden files. After a
+   * restart, or 256 other such fetches, the record is lost and the files count as the user's, so a
+   * later version needs `overwrite`. Default: false.
    */
   readonly memory?: boolean | undefined
 }
@@ -73,7 +80,10 @@ const FETCH_OPTIONS: OptionNames<FetchOptions> = {
   memory: true,
 }
 
-/** Accepts anything that compares as >= 0, such as Infinity or a numeric string. @throws UsageError */
+/**
+ * Accepts anything that compares as >= 0, such as Infinity or a numeric string.
+ * @throws UsageError
+ */
 export function checkBytesMax(bytesMax = BYTES_MAX): void {
   if (bytesMax >= 0) return
   throw new UsageError(`bytesMax has to be a number from 0, not ${shown(bytesMax, 'number')}`)
@@ -88,9 +98,15 @@ export interface ReadFileOptions {
 
 /** Where and how to fetch a version that gets a folder of its own. */
 export interface VersionOptions extends FetchOptions {
-  /** A folder with an earlier version, which is not changed. Its content is reused, and so are the file modes that the user has set. */
+  /**
+   * A folder with an earlier version, which is not changed. Its content is reused, and so are the
+   * file modes that the user has set.
+   */
   readonly like?: string | undefined
-  /** The series id that is used in the names of Lyre's own files, in `to` and in `like`. Default: the offer's series. */
+  /**
+   * The series id that is used in the names of Lyre's own files, in `to` and in `like`. Default:
+   * the offer's series.
+   */
   readonly series?: string | undefined
 }
 
@@ -188,8 +204,9 @@ export class Offer {
   }
 
   /**
-   * The connected peers that have started to fetch any version, with their progress on this one. Their failures and trials are known only
-   * after the first listOffers() call. `lacks` is empty, because only the publisher knows it.
+   * The connected peers that have started to fetch any version, with their progress on this one.
+   * Their failures and trials are known only after the first listOffers() call. `lacks` is empty,
+   * because only the publisher knows it.
    */
   get fleet(): FleetMember[] {
     const { id, name, group } = this
@@ -198,12 +215,18 @@ export class Offer {
     return new FleetView(this.#hub, () => ({ key, id, name, group, holders })).list()
   }
 
-  /** What the publisher could not offer, and why. It is empty until list() or fetch() has got the list of files. */
+  /**
+   * What the publisher could not offer, and why. It is empty until list() or fetch() has got the
+   * list of files.
+   */
   get leftOut(): readonly LeftOutEntry[] {
     return this.#manifest?.decoded.leftOut ?? []
   }
 
-  /** The names and sizes of all files. @throws as fetch() does. */
+  /**
+   * The names and sizes of all files.
+   * @throws as fetch() does.
+   */
   async list(
     options: { readonly signal?: AbortSignal | undefined } = {},
   ): Promise<Manifest['files']> {
@@ -212,11 +235,12 @@ export class Offer {
   }
 
   /**
-   * Yields one file in verified pieces of up to 1 MiB, as fast as the caller consumes them. Nothing is written to the disk, and the
-   * publisher does not count this node in its fleet. A newer version does not end the read if the file is unchanged or has only grown.
+   * Yields one file in verified pieces of up to 1 MiB, as fast as the caller consumes them. Nothing
+   * is written to the disk, and the publisher does not count this node in its fleet. A newer
+   * version does not end the read if the file is unchanged or has only grown.
    * @param name a file name from list().
-   * @throws UsageError if there is no such file; OfferEndedError if it has changed, or no peer has it any more; the
-   * signal's reason; TimeoutError if the node stops.
+   * @throws UsageError if there is no such file; OfferEndedError if it has changed, or no peer has
+   *   it any more; the signal's reason; TimeoutError if the node stops.
    */
   async *read(
     name: string,
@@ -233,7 +257,8 @@ export class Offer {
       const batch = this.#untilAborted(scope.signal, (signal) =>
         reader.readBatch(name, piece, signal),
       )
-      // Avoid an unhandled rejection, because the batch may fail while the previous one is being consumed, or after the loop has ended.
+      // Avoid an unhandled rejection, because the batch may fail while the previous one is being
+      // consumed, or after the loop has ended.
       batch.catch(() => {})
       return batch
     }
@@ -257,9 +282,11 @@ export class Offer {
   }
 
   /**
-   * Fetches all files, from all peers that have them. Then this node serves them to others, until it stops or has fetched 64 later offers.
-   * @throws IncompleteFetchError if entries are in the way or cannot be written; UsageError if the folder is forbidden, or the offer is too
-   * large or unsafe; OfferEndedError if there is a newer version; the signal's reason; TimeoutError if the node stops.
+   * Fetches all files, from all peers that have them. Then this node serves them to others, until
+   * it stops or has fetched 64 later offers.
+   * @throws IncompleteFetchError if entries are in the way or cannot be written; UsageError if the
+   *   folder is forbidden, or the offer is too large or unsafe; OfferEndedError if there is a newer
+   *   version; the signal's reason; TimeoutError if the node stops.
    */
   async fetch(options: FetchOptions): Promise<FetchedFile[]> {
     warnOfUnknownOptions(this.#hub.lyre, 'fetch()', options, FETCH_OPTIONS)
@@ -324,7 +351,10 @@ export class Offer {
     this.close()
   }
 
-  /** @param isInPlace whether the fetch overwrites the node's current version, instead of filling a new folder. */
+  /**
+   * @param isInPlace whether the fetch overwrites the node's current version, instead of filling a
+   *   new folder.
+   */
   async #fetch(
     options: VersionOptions & { readonly signal: AbortSignal },
     isInPlace: boolean,
@@ -345,7 +375,8 @@ export class Offer {
       folder,
       like: options.like,
       series: options.series ?? seriesOf(this.#key),
-      // Prefer the plain id, because an earlier Lyre knows only that id, and the plain and full versions number their pieces alike.
+      // Prefer the plain id, because an earlier Lyre knows only that id, and the plain and full
+      // versions number their pieces alike.
       id: this.#version.plain?.id ?? this.id,
       at: this.#version.at,
       ...(isInPlace && rights.hasDevices && { name: this.name, proof: this.#version.signed }),
@@ -356,7 +387,8 @@ export class Offer {
       delete: options.delete === true,
       ...(isOn(options.memory) && {
         memory: this.#hub.records,
-        // Name temporary files by publisher and title, because a publisher without a stable id (a chat) changes series at each start.
+        // Name temporary files by publisher and title, because a publisher without a stable id (a
+        // chat) changes series at each start.
         tempSeries: seriesFor(this.#disk.hash, `${this.from}\0${this.name}`),
       }),
       signal,
@@ -389,7 +421,10 @@ export class Offer {
     return decoded.files.map(({ bytes }, index) => ({ path: paths[index] ?? '', bytes }))
   }
 
-  /** Prevents an accidental downgrade: a peer that was switched off may come back with an old version. */
+  /**
+   * Prevents an accidental downgrade: a peer that was switched off may come back with an old
+   * version.
+   */
   #checkOrder({ to, overwrite }: FetchOptions, { latest, proofs }: WriteRecord): void {
     const { signatures } = this.#hub
     const { isEnforced } = signatures

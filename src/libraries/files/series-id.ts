@@ -1,5 +1,5 @@
-// Chooses the series (the id that all versions of an offer share) for an offer of this node. If a clone (a peer with the same stable id)
-// uses the same series, this node picks a new one.
+// Chooses the series (the id that all versions of an offer share) for an offer of this node. If a
+// clone (a peer with the same stable id) uses the same series, this node picks a new one.
 // Spec: fleet.md.
 
 import { utf8 } from '../../../protocol/base/bytes.ts'
@@ -17,7 +17,10 @@ import { knownValues, type Lyre, type ResettableTimer, type Scope } from '../kit
 import { type FilesHub, filesOf } from './hub.ts'
 import type { Holding } from './served-version.ts'
 
-/** How long to wait for a clone with a later version to change its series. Limited, because an earlier Lyre never does. */
+/**
+ * How long to wait for a clone with a later version to change its series. Limited, because an
+ * earlier Lyre never does.
+ */
 const CLONE_WAIT_MS = 3_000
 /** The subfolder of the state folder in which a changed series is saved. */
 const FOLDER = 'lyre-files'
@@ -25,7 +28,10 @@ const SERIES = /^[0-9a-f]{32}$/
 
 type Hash = (bytes: Uint8Array) => Uint8Array
 
-/** The default series of this node's offer with this name. It is used unless a clone conflicts with it. */
+/**
+ * The default series of this node's offer with this name. It is used unless a clone conflicts with
+ * it.
+ */
 export function usualSeries(lyre: Lyre, hash: Hash, name: string): SeriesId {
   return seriesFor(hash, `${lyre.stableId ?? lyre.name}\0${name}`)
 }
@@ -95,14 +101,18 @@ export class OwnSeries {
       if (theirs !== undefined) {
         this.#offer.replace({ ...own, key: this.#changeSeries(groupOfOffer(own.key) ?? '') })
       } else if (awaited !== undefined) {
-        // The clone has given way. Make our version newer than the clone's, because peers may have begun to fetch that one.
+        // The clone has given way. Make our version newer than the clone's, because peers may have
+        // begun to fetch that one.
         const at = Math.max(own.value.at, awaited.at + 1)
         this.#offer.replace({ ...own, value: { ...own.value, at } })
       }
     }
   }
 
-  /** The conflicting offer that a clone (a peer with our stable id) publishes under a key. The same version is no conflict. */
+  /**
+   * The conflicting offer that a clone (a peer with our stable id) publishes under a key. The same
+   * version is no conflict.
+   */
   #cloneAt(key: string, id: string): OfferValue | undefined {
     const { lyre } = this.#hub
     if (lyre.stableId === undefined) return undefined
@@ -112,7 +122,10 @@ export class OwnSeries {
     return clones.map(({ value }) => readOffer(value)).find((one) => one?.source && one.id !== id)
   }
 
-  /** Switches to a new, unique series, and saves it for later starts. @returns the new key. */
+  /**
+   * Switches to a new, unique series, and saves it for later starts.
+   * @returns the new key.
+   */
   #changeSeries(group: string): string {
     const { lyre } = this.#hub
     const { usual = '', series: former } = this.#chosen ?? {}
@@ -125,7 +138,10 @@ export class OwnSeries {
     return offerKey(series, group)
   }
 
-  /** Reads or writes the saved series. Errors are ignored, because the clones then resolve their conflict again after the next start. */
+  /**
+   * Reads or writes the saved series. Errors are ignored, because the clones then resolve their
+   * conflict again after the next start.
+   */
   async #withSeriesFile<Result>(
     usual: SeriesId,
     act: (path: string) => Promise<Result>,

@@ -1,4 +1,5 @@
-// The types for a version that this node (Holding) or a peer (Holder) can serve, completely or in part.
+// The types for a version that this node (Holding) or a peer (Holder) can serve, completely or in
+// part.
 
 import type { LeftOutEntry, OfferValue } from '../../../protocol/files/files.ts'
 import type { PieceSet } from '../../../protocol/files/piece-set.ts'
@@ -13,9 +14,15 @@ export interface Holding {
   readonly held: PieceSet
   /** The offer as the node announces it now. */
   readonly value: OfferValue
-  /** Set if the version was already on the disk, and was not fetched now, so that no offers() handler has seen it yet. */
+  /**
+   * Set if the version was already on the disk, and was not fetched now, so that no offers()
+   * handler has seen it yet.
+   */
   readonly isKept?: boolean
-  /** Reads a piece that is held. @returns undefined if its content has changed. */
+  /**
+   * Reads a piece that is held.
+   * @returns undefined if its content has changed.
+   */
   read(piece: number): Promise<Uint8Array | undefined>
   /** Frees a result of read() for reuse, after the peer has received it. */
   release(content: Uint8Array): void
@@ -28,6 +35,9 @@ export interface Holder {
   readonly progress: number
   /** Whether its disk is full. It continues when space is freed. */
   readonly isDiskFull: boolean
-  /** The entries that the peer cannot receive because it runs an earlier Lyre. Such a peer gets no dates and permissions either. */
+  /**
+   * The entries that the peer cannot receive because it runs an earlier Lyre. Such a peer gets no
+   * dates and permissions either.
+   */
   readonly lacks: readonly LeftOutEntry[]
 }

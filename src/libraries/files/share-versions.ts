@@ -1,4 +1,5 @@
-// Makes a version of shared files, and another one whenever they have changed and then stayed unchanged for a while (debounce).
+// Makes a version of shared files, and another one whenever they have changed and then stayed
+// unchanged for a while (debounce).
 // Spec: files.md.
 
 import { NEVER } from '../../../protocol/base/time.ts'
@@ -19,15 +20,27 @@ import { SourceEvents } from './source-watcher.ts'
 
 /** How long file watcher events are collected before they are handled. */
 const STEP_MS = 250
-/** How many times to read the files for the first version if they keep changing, and the pause between attempts. */
+/**
+ * How many times to read the files for the first version if they keep changing, and the pause
+ * between attempts.
+ */
 const ATTEMPTS_MAX = 3
 const ATTEMPT_MS = 1_000
-/** The shortest interval of periodic full scans. They are needed because file watchers miss changes, as on network drives. */
+/**
+ * The shortest interval of periodic full scans. They are needed because file watchers miss changes,
+ * as on network drives.
+ */
 const SCAN_MS = 2_000
-/** The largest fraction of time spent on periodic scans. `UNWATCHED_SHARE` applies instead if a folder cannot be watched. */
+/**
+ * The largest fraction of time spent on periodic scans. `UNWATCHED_SHARE` applies instead if a
+ * folder cannot be watched.
+ */
 const SCAN_SHARE = 0.002
 const UNWATCHED_SHARE = 0.05
-/** The largest fraction of time spent on the scans that new folders trigger, as when a program creates many. */
+/**
+ * The largest fraction of time spent on the scans that new folders trigger, as when a program
+ * creates many.
+ */
 const SOON_SHARE = 0.5
 /** The version of an entry that does not exist. */
 const GONE = 'gone'
@@ -35,7 +48,10 @@ const GONE = 'gone'
 /** The callbacks for the versions after the first. */
 export interface VersionHandlers {
   onVersion(snapshot: Snapshot): void
-  /** Called when a new version cannot be made, or watching fails. The previous version stays on offer. */
+  /**
+   * Called when a new version cannot be made, or watching fails. The previous version stays on
+   * offer.
+   */
   onProblem(error: unknown, warning?: WarningOptions): void
 }
 
@@ -52,7 +68,9 @@ export class ShareVersions {
   readonly #changes = new ChangeDebouncer()
   /** The result of the last scan. */
   #seen: Listing = new Map()
-  /** The listing from which the last version was made. Undefined if the version has to be rebuilt. */
+  /**
+   * The listing from which the last version was made. Undefined if the version has to be rebuilt.
+   */
   #offered: Listing | undefined
   /** The earliest time for a scan that an event triggers. */
   #soonAt = 0
@@ -88,7 +106,10 @@ export class ShareVersions {
     return titleOf((files.length > 0 ? files : entries).map(({ name }) => name))
   }
 
-  /** Reads all files for the first time. @throws UsageError if there is nothing to offer; the signal's reason. */
+  /**
+   * Reads all files for the first time.
+   * @throws UsageError if there is nothing to offer; the signal's reason.
+   */
   async first(options: ReadOptions): Promise<Snapshot> {
     for (let attempt = 1; ; attempt++) {
       this.#seen = await this.#scan(options.signal)
@@ -113,7 +134,10 @@ export class ShareVersions {
     if (scope.lyre.state === 'started') this.#start()
   }
 
-  /** A file differs from what was offered. Schedules a scan, because the watchers may have missed the change. */
+  /**
+   * A file differs from what was offered. Schedules a scan, because the watchers may have missed
+   * the change.
+   */
   handleStale(): void {
     this.#scanSoon()
     this.#plan()
@@ -124,7 +148,10 @@ export class ShareVersions {
     this.#plan()
   }
 
-  /** Stops watching the files and clears the timer, so that a program can exit when its node has stopped. */
+  /**
+   * Stops watching the files and clears the timer, so that a program can exit when its node has
+   * stopped.
+   */
   stop(): void {
     this.#running.abort()
     this.#timer.clear()
@@ -160,7 +187,10 @@ export class ShareVersions {
     }
   }
 
-  /** Stats each reported entry, because watchers also report unchanged ones, for example when they are read. */
+  /**
+   * Stats each reported entry, because watchers also report unchanged ones, for example when they
+   * are read.
+   */
   async #checkReports(): Promise<void> {
     this.#isTouched = false
     await forEachAtOnce(this.#events.take(), async ({ name, path }) => {
@@ -169,18 +199,22 @@ export class ShareVersions {
       const version = entry?.version ?? GONE
       const isFolder = entry?.kind === 'folder'
       if (version === (this.#changes.versionOf(name) ?? seen?.version ?? GONE)) return
-      // Scan soon, because the debounce time of a new folder's entries starts only when a scan finds them.
+      // Scan soon, because the debounce time of a new folder's entries starts only when a scan
+      // finds them.
       if (isFolder && seen === undefined && !this.#tree.isExcluded(name, true)) this.#scanSoon()
       this.#changes.handleChange(name, version, this.#clock.now())
       this.#changes.handleSizes(name, seen?.bytes ?? 0, entry?.bytes ?? 0)
     })
   }
 
-  /** Scans all entries, and makes a version if they have changed and their debounce time has passed. */
+  /**
+   * Scans all entries, and makes a version if they have changed and their debounce time has passed.
+   */
   async #renew(signal: AbortSignal): Promise<void> {
     const begunAt = this.#clock.now()
     let failure: unknown
-    // A failed scan counts as an empty listing and is debounced like any change, because programs briefly remove a file to save it.
+    // A failed scan counts as an empty listing and is debounced like any change, because programs
+    // briefly remove a file to save it.
     const isQuick = begunAt < this.#scanAt && this.#events.isComplete && !this.#hasMissedChange
     const listing = await this.#scan(signal, isQuick).catch((error: unknown): Listing => {
       signal.throwIfAborted()
@@ -219,7 +253,9 @@ export class ShareVersions {
     this.#handlers.onVersion(this.#makeSnapshot(reading))
   }
 
-  /** Makes a version from the files that were read, except those that changed while they were read. */
+  /**
+   * Makes a version from the files that were read, except those that changed while they were read.
+   */
   #makeSnapshot(reading: Reading): Snapshot {
     const changed = new Set(reading.changed.map(({ name }) => name))
     for (const name of changed) this.#changes.handleUnstable(name, this.#clock.now())
@@ -246,7 +282,10 @@ export class ShareVersions {
     }
   }
 
-  /** The cached entry of an unchanged file. None for a hard-linked file or in a replaced folder, where watchers miss changes. */
+  /**
+   * The cached entry of an unchanged file. None for a hard-linked file or in a replaced folder,
+   * where watchers miss changes.
+   */
   #known(name: string, folder: SourceEntry): SourceEntry | undefined {
     const entry = this.#seen.get(name)
     const former = this.#seen.get(folder.name)
@@ -267,7 +306,10 @@ export class ShareVersions {
     return stable
   }
 
-  /** Whether a listing matches the current offer. Ignores a folder date that entries outside the offer may have changed. */
+  /**
+   * Whether a listing matches the current offer. Ignores a folder date that entries outside the
+   * offer may have changed.
+   */
   #isOffered(listing: Listing): boolean {
     const offered = this.#offered
     if (offered === undefined || differences(offered, listing).length > 0) return false

@@ -1,4 +1,5 @@
-// The class `Share`, which offers the user's files to a group, and offers a new version whenever they change.
+// The class `Share`, which offers the user's files to a group, and offers a new version whenever
+// they change.
 
 import { supersede } from '../../../protocol/files/ancestry.ts'
 import {
@@ -34,20 +35,22 @@ import { emitOfferWarning, warnOfOffer } from './warnings.ts'
 /** How to offer files. */
 export interface PublishOptions {
   /**
-   * A human-readable title. A node that publishes again under this name replaces what it has offered before. Default: the names of the
-   * files and folders.
+   * A human-readable title. A node that publishes again under this name replaces what it has
+   * offered before. Default: the names of the files and folders.
    */
   readonly name?: string | undefined
-  /** Entries that are not offered, as in a .gitignore in each shared folder: `['*.log', '/cache/']`. */
+  /**
+   * Entries that are not offered, as in a .gitignore in each shared folder: `['*.log', '/cache/']`.
+   */
   readonly exclude?: readonly string[] | undefined
   /**
-   * Accepts a folder that has no files yet. The offer then begins when the first file appears. Default: false, because an unmounted disk
-   * also looks like an empty folder.
+   * Accepts a folder that has no files yet. The offer then begins when the first file appears.
+   * Default: false, because an unmounted disk also looks like an empty folder.
    */
   readonly mayBeEmpty?: boolean | undefined
   /**
-   * Offers only the files as they are now, and no later versions. The offer ends with a warning when a peer requests a file that has
-   * changed or is gone. Default: false.
+   * Offers only the files as they are now, and no later versions. The offer ends with a warning
+   * when a peer requests a file that has changed or is gone. Default: false.
    */
   readonly once?: boolean | undefined
   readonly signal?: AbortSignal | undefined
@@ -129,7 +132,8 @@ export class Share {
   }
 
   /**
-   * The SHA-256 of the manifest. It changes with any entry's content, date or mode. Undefined before the first file, and after close().
+   * The SHA-256 of the manifest. It changes with any entry's content, date or mode. Undefined
+   * before the first file, and after close().
    */
   get id(): OfferId | undefined {
     return this.#value?.id
@@ -150,7 +154,9 @@ export class Share {
     return this.#value?.bytes ?? 0
   }
 
-  /** The names of the entries that cannot be offered, such as devices and links that lead outside. */
+  /**
+   * The names of the entries that cannot be offered, such as devices and links that lead outside.
+   */
   get leftOut(): readonly string[] {
     return this.omissions.map(({ name }) => name)
   }
@@ -170,12 +176,18 @@ export class Share {
     })
   }
 
-  /** The version and any failure of each machine that has started to fetch a version, including machines that have left. */
+  /**
+   * The version and any failure of each machine that has started to fetch a version, including
+   * machines that have left.
+   */
   get fleet(): FleetMember[] {
     return this.#fleet.list()
   }
 
-  /** A peer with this node's name that has since published other files under the same offer name, so the group sees only its files. */
+  /**
+   * A peer with this node's name that has since published other files under the same offer name, so
+   * the group sees only its files.
+   */
   get rival(): Peer | undefined {
     const newer = this.#newer
     if (newer === undefined || this.#holding === undefined) return undefined
@@ -203,7 +215,8 @@ export class Share {
       })
       this.#name = this.#options.name ?? this.#versions.title
       const refusal = this.#checkRight()
-      // Throw only if the node is started. Before that, its device list may be outdated until its first peer updates it.
+      // Throw only if the node is started. Before that, its device list may be outdated until its
+      // first peer updates it.
       if (refusal !== undefined && this.#hub.lyre.state === 'started') throw new UsageError(refusal)
 
       // If the files come later, so may those that a pattern is meant for.
@@ -223,7 +236,10 @@ export class Share {
     else this.#versions.follow()
   }
 
-  /** @returns why this node may not offer the files. It is listed as a problem until the device list changes. */
+  /**
+   * @returns why this node may not offer the files. It is listed as a problem until the device list
+   *   changes.
+   */
   #checkRight(): string | undefined {
     const refusal = this.#hub.signatures.ownRefusal('share', this.#name)
     const text = refusal && `${this.#name} cannot be offered: ${refusal}`
@@ -232,7 +248,9 @@ export class Share {
     return text
   }
 
-  /** Handles a change of the device list. Once the list is enforced, the offer moves to another key. */
+  /**
+   * Handles a change of the device list. Once the list is enforced, the offer moves to another key.
+   */
   #handleList(): void {
     const own = this.#holding
     this.#checkRight()
@@ -242,7 +260,10 @@ export class Share {
     this.#supersedePeers()
   }
 
-  /** The offer as this node announces it. Undefined if there is none, or the node has published again under the same name. */
+  /**
+   * The offer as this node announces it. Undefined if there is none, or the node has published
+   * again under the same name.
+   */
   get #value(): OfferValue | undefined {
     return this.#holding && this.#hub.has(this.#holding) ? this.#holding.value : undefined
   }
@@ -275,7 +296,8 @@ export class Share {
     const former = this.#snapshot
     const name = this.#name
     const { name: from, clock } = this.#hub.lyre
-    // Use the new snapshot even if the id is the same, because a file can change in ways that a manifest does not show.
+    // Use the new snapshot even if the id is the same, because a file can change in ways that a
+    // manifest does not show.
     this.#snapshot = snapshot
     if (version.id === this.#value?.id) return
 
@@ -341,7 +363,10 @@ export class Share {
     }
   }
 
-  /** Makes this version supersede the peers' versions, unless a later version has already superseded it. */
+  /**
+   * Makes this version supersede the peers' versions, unless a later version has already superseded
+   * it.
+   */
   #supersedePeers(): void {
     const own = this.#holding
     const versionOrder = this.#versionOrder
@@ -350,7 +375,8 @@ export class Share {
     const value = versionOrder.renew(own.value, [own.key])
     if (value !== undefined) this.#replace({ ...own, value })
     const { successor } = versionOrder
-    // A rival publisher that is connected needs no warning here, because the command line reports it.
+    // A rival publisher that is connected needs no warning here, because the command line reports
+    // it.
     if (isKnown || successor === undefined || successor.source) return
     const later = `version ${shortId(successor.id)} of ${successor.from}`
     this.#warn(`${later} has replaced these files: change one of them, or share them again`)

@@ -29,7 +29,10 @@ import { type Actor, type Lyre, Rights, type Scope, UsageError } from '../kit.ts
 import { warnOfOffer } from './warnings.ts'
 
 const KNOWN_MAX = 1_024
-/** How long the problem `would-refuse` stays listed, like others with that code, so that `lyre devices enforce` can show it. */
+/**
+ * How long the problem `would-refuse` stays listed, like others with that code, so that
+ * `lyre devices enforce` can show it.
+ */
 const DAY_MS = 86_400_000
 
 /** The rights of publishers. */
@@ -38,12 +41,18 @@ export type OfferRight = 'share' | 'update'
 /** The fields that decide whether an offer is accepted. */
 type OfferIdentity = Pick<OfferValue, 'name' | 'from' | 'signed'>
 
-/** The signatures of the offers that one node sees. Without a device key, it signs nothing and allows everything. */
+/**
+ * The signatures of the offers that one node sees. Without a device key, it signs nothing and
+ * allows everything.
+ */
 export class OfferSignatures {
   readonly rights: Rights
   readonly #scope: Scope
   readonly #lyre: Lyre
-  /** Caches verification results, because each holder announces the signature again every second while it fetches. */
+  /**
+   * Caches verification results, because each holder announces the signature again every second
+   * while it fetches.
+   */
   readonly #verified = new RecentMap<string, boolean>(KNOWN_MAX)
   readonly #own = new WeakMap<OfferValue, SignedFacts>()
 
@@ -58,7 +67,10 @@ export class OfferSignatures {
     return this.rights.isEnforced
   }
 
-  /** The only key that an offer can have once the device list is enforced. Undefined in other networks. */
+  /**
+   * The only key that an offer can have once the device list is enforced. Undefined in other
+   * networks.
+   */
   keyOf(group: string, name: string): string | undefined {
     if (!this.isEnforced) return undefined
     return offerKey(this.#digest('series', utf8(JSON.stringify(name))), group)
@@ -84,7 +96,10 @@ export class OfferSignatures {
     return this.#own.get(value)
   }
 
-  /** Signs a locally installed version. The proof matches no offer, so only a rollback can distribute that version. */
+  /**
+   * Signs a locally installed version. The proof matches no offer, so only a rollback can
+   * distribute that version.
+   */
   signInstalled(name: string, version: Content, at: number): Proof | undefined {
     const content = this.#digest('content', contentOf(version))
     const proof = { id: version.id, at, content, terms: INSTALLED_TERMS }
@@ -92,7 +107,10 @@ export class OfferSignatures {
     return signature && { ...signature, ...proof }
   }
 
-  /** Returns a peer's offer with only its trustworthy fields. The result has `signed` only if the signature is valid. */
+  /**
+   * Returns a peer's offer with only its trustworthy fields. The result has `signed` only if the
+   * signature is valid.
+   */
   verify(peer: Peer, key: string, { signed, ...value }: OfferValue): OfferValue {
     if (signed === undefined || !this.rights.hasDevices) return value
     const { content, terms } = this.#digestsOf(key, value, signed)
@@ -114,7 +132,10 @@ export class OfferSignatures {
     return this.presentKey(key, name) === key && this.rights.allows(signerOf(signed), right, name)
   }
 
-  /** Like allows(), for an offer that this node would take. It warns as Rights.refusal() does. @returns why it is refused. */
+  /**
+   * Like allows(), for an offer that this node would take. It warns as Rights.refusal() does.
+   * @returns why it is refused.
+   */
   refusal(
     key: string,
     { name, from, signed }: OfferIdentity,
@@ -140,7 +161,9 @@ export class OfferSignatures {
     return undefined
   }
 
-  /** Clears the problem that an offer has no signature. Without a name, it does so for all offers. */
+  /**
+   * Clears the problem that an offer has no signature. Without a name, it does so for all offers.
+   */
   forgetUnsigned(name?: string): void {
     if (this.rights.hasDevices) this.#scope.clear('would-refuse', name && `unsigned ${name}`)
   }
@@ -152,7 +175,10 @@ export class OfferSignatures {
     return this.rights.refusal(this.#lyre, right, name)
   }
 
-  /** Whether a peer's proof is valid, and its signer has the right `update`. @param content the files that it has to cover. */
+  /**
+   * Whether a peer's proof is valid, and its signer has the right `update`.
+   * @param content the files that it has to cover.
+   */
   isProof(name: string, proof: Proof | undefined, content?: Content): proof is Proof {
     if (proof === undefined || !this.rights.allows(signerOf(proof), 'update', name)) return false
     if (content && this.#digest('content', contentOf(content)) !== proof.content) return false
@@ -164,7 +190,9 @@ export class OfferSignatures {
     return floorOf(proofs, (proof) => this.rights.allows(signerOf(proof), right, name))
   }
 
-  /** Whether this node may publish a version with a higher `at` than a proof has. It warns if not. */
+  /**
+   * Whether this node may publish a version with a higher `at` than a proof has. It warns if not.
+   */
   mayExceed(name: string, proof: Proof): boolean {
     const lyre = this.#lyre
     if (proof.signer === lyre.device?.id || isWithinReach(proof.at, lyre.clock.wall())) return true
@@ -195,7 +223,10 @@ export class OfferSignatures {
     return isGenuine
   }
 
-  /** XORs the two halves of the hash, because in the simulator each half depends on only half of the data. */
+  /**
+   * XORs the two halves of the hash, because in the simulator each half depends on only half of the
+   * data.
+   */
   #digest(purpose: string, data: Uint8Array): string {
     const hash = this.#lyre.host.prove(utf8(`lyre/files ${purpose}`), data)
     const half = DIGEST_DIGITS / 2

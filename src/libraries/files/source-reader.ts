@@ -34,8 +34,8 @@ const TRANSIENT_CODES: readonly unknown[] = [
   'ETIMEDOUT',
 ]
 /**
- * Limits for caching small files in memory, which an offer with many files does. Opening a small file takes longer than sending it, and
- * would be repeated for each receiver.
+ * Limits for caching small files in memory, which an offer with many files does. Opening a small
+ * file takes longer than sending it, and would be repeated for each receiver.
  */
 const KEPT = { filesMin: 256, fileBytesMax: 16_384, bytesMax: 33_554_432 }
 const MAYBE_UNMOUNTED = 'it is empty, as if its disk were not mounted'
@@ -76,11 +76,18 @@ export interface Snapshot {
   readonly manifest: Uint8Array
   readonly version: Pick<OfferValue, 'id' | 'files' | 'bytes' | 'pieces' | 'plain'>
   readonly leftOut: readonly LeftOutEntry[]
-  /** The shared folders that have no entries. The manifest also lists them as left out, so that receivers keep their copies. */
+  /**
+   * The shared folders that have no entries. The manifest also lists them as left out, so that
+   * receivers keep their copies.
+   */
   readonly emptyFolders: readonly string[]
   /** The entries that peers with an older release of Lyre cannot receive. */
   readonly lacks: readonly LeftOutEntry[]
-  /** Reads a piece. @returns undefined if the file has changed. @throws if the disk fails. */
+  /**
+   * Reads a piece.
+   * @returns undefined if the file has changed.
+   * @throws if the disk fails.
+   */
   read(piece: number): Promise<Uint8Array | undefined>
 }
 
@@ -97,7 +104,10 @@ export class SourceReader {
     this.#store = store
   }
 
-  /** Reads the files that have changed since the last call. @throws the signal's reason. */
+  /**
+   * Reads the files that have changed since the last call.
+   * @throws the signal's reason.
+   */
   async read(listing: Listing, { signal, onProgress }: ReadOptions = {}): Promise<Reading> {
     const files = [...listing.values()].filter(({ kind }) => kind === 'file')
     const progress = { bytes: 0, total: sizeOf(files).bytes }
@@ -144,7 +154,8 @@ export class SourceReader {
 
   /**
    * Builds the manifest from the result of the last read().
-   * @param hasModes whether to publish file modes. Off by default on Windows, which has no POSIX permissions and reports made-up ones.
+   * @param hasModes whether to publish file modes. Off by default on Windows, which has no POSIX
+   *   permissions and reports made-up ones.
    * @throws UsageError if there is nothing to offer, or too much.
    */
   describe({ entries }: Reading, hasModes: boolean = this.#store.disk.path.sep === '/'): Snapshot {
@@ -198,7 +209,10 @@ export class SourceReader {
     }
   }
 
-  /** Reads and hashes one file. @returns `{ error }` if the disk fails, or undefined if the file changed during the read. */
+  /**
+   * Reads and hashes one file.
+   * @returns `{ error }` if the disk fails, or undefined if the file changed during the read.
+   */
   async #readFile(
     { path, bytes, version, text }: SourceEntry,
     isKept: boolean,
@@ -258,7 +272,10 @@ function readerOf(
   }
 }
 
-/** Refuses an empty share, because receivers would delete everything, although the folder may just be refilling or unmounted. */
+/**
+ * Refuses an empty share, because receivers would delete everything, although the folder may just
+ * be refilling or unmounted.
+ */
 function checkContent({ files, folders, links, leftOut }: Manifest): void {
   if (files.length + links.length > 0) return
   if (leftOut.length > 0) throw new UsageError(`there are no files to share: ${listOf(leftOut)}`)

@@ -46,7 +46,10 @@ export type Listing = ReadonlyMap<string, SourceEntry>
 /** The callbacks of scan(), which scans all shared paths. */
 export interface ScanHooks {
   readonly signal?: AbortSignal | undefined
-  /** Returns the entry from an earlier scan if it is certainly unchanged, so that its stat can be skipped. */
+  /**
+   * Returns the entry from an earlier scan if it is certainly unchanged, so that its stat can be
+   * skipped.
+   */
   readonly known?: ((name: string, folder: SourceEntry) => SourceEntry | undefined) | undefined
   /** Called before a folder is listed. */
   onFolder(folder: SourceEntry): void
@@ -60,7 +63,10 @@ export function leaveOut({ name, path }: Place, reason: string, version = ''): S
   return { name, path, kind: 'other', bytes: 0, mode: 0, modifiedAt: 0, version, reason }
 }
 
-/** Converts a disk error into a reason for leaving out an entry. It has no path, because peers receive it. */
+/**
+ * Converts a disk error into a reason for leaving out an entry. It has no path, because peers
+ * receive it.
+ */
 export function reasonOf(error: unknown): string {
   const code = codeOf(error)
   if (code === 'EACCES' || code === 'EPERM') return 'the publisher may not read it'
@@ -72,13 +78,22 @@ export class SourceTree {
   readonly #store: FileStore
   readonly #paths: readonly string[]
   readonly #patterns: readonly string[]
-  /** The patterns made relative to each shared path, by its name. Computed once, so that a new entry cannot undo an exclusion. */
+  /**
+   * The patterns made relative to each shared path, by its name. Computed once, so that a new entry
+   * cannot undo an exclusion.
+   */
   readonly #relative = new Map<string, (string | undefined)[]>()
   readonly #settled = new Set<string>()
-  /** The paths that scans have excluded, in the form that the rules match. Collected until patternWarnings() is called. */
+  /**
+   * The paths that scans have excluded, in the form that the rules match. Collected until
+   * patternWarnings() is called.
+   */
   #excluded: Set<string> | undefined = new Set()
   #rules: Ignore | undefined
-  /** The rules for each shared path that is the prefix of a pattern. They replace `#rules` for that path. */
+  /**
+   * The rules for each shared path that is the prefix of a pattern. They replace `#rules` for that
+   * path.
+   */
   #rulesByTop = new Map<string, Ignore>()
 
   /** @throws UsageError if `exclude` is not an array of strings. */
@@ -90,7 +105,10 @@ export class SourceTree {
     this.#patterns = store.disk.path.sep === '/' ? patterns : patterns.map(withSlashes)
   }
 
-  /** Finds all entries. @throws UsageError if a path is missing, or two have the same name; the signal's reason. */
+  /**
+   * Finds all entries.
+   * @throws UsageError if a path is missing, or two have the same name; the signal's reason.
+   */
   async scan(hooks: ScanHooks): Promise<Listing> {
     const listing = new Map<string, SourceEntry>()
     const counts = { file: 0, folder: 0, link: 0, other: 0 }
@@ -113,7 +131,8 @@ export class SourceTree {
           throw new UsageError(`an offer has at most ${FILES_MAX} ${kind}s`)
         }
 
-        // When two folders with the same name are merged, keep the lower path, so that every scan picks the same one.
+        // When two folders with the same name are merged, keep the lower path, so that every scan
+        // picks the same one.
         if (other === undefined || entry.path < other.path) listing.set(entry.name, entry)
       })
       places = inner
@@ -127,7 +146,10 @@ export class SourceTree {
     return this.scan({ signal, onFolder() {}, async onTop() {}, onExcluded() {} })
   }
 
-  /** Whether `exclude` matches. Patterns apply inside each shared folder, like a .gitignore, and to the paths themselves in `share *`. */
+  /**
+   * Whether `exclude` matches. Patterns apply inside each shared folder, like a .gitignore, and to
+   * the paths themselves in `share *`.
+   */
   isExcluded(name: string, isFolder: boolean): boolean {
     if (this.#rules === undefined) return false
     if (parentOf(name) === '' && this.#paths.length === 1) return false
@@ -153,8 +175,10 @@ export class SourceTree {
   }
 
   /**
-   * Warnings about patterns that may not do what their user meant. Call it once, after the first scan.
-   * @param mayMiss whether a pattern may match nothing here without a warning, because it is also meant for other entries.
+   * Warnings about patterns that may not do what their user meant. Call it once, after the first
+   * scan.
+   * @param mayMiss whether a pattern may match nothing here without a warning, because it is also
+   *   meant for other entries.
    */
   patternWarnings(mayMiss: (pattern: string) => boolean = () => false): string[] {
     const warnings = this.#patterns.flatMap((pattern, index) => {
@@ -172,7 +196,10 @@ export class SourceTree {
     return [...(this.#excluded ?? [])].some((path) => rules.ignores(path))
   }
 
-  /** Rebuilds the rules for each scan, because the package `ignore` caches every path that it has tested. */
+  /**
+   * Rebuilds the rules for each scan, because the package `ignore` caches every path that it has
+   * tested.
+   */
   #renewRules(): void {
     if (this.#patterns.length === 0) return
     const create = (relative: readonly (string | undefined)[]): Ignore =>
@@ -212,7 +239,10 @@ export class SourceTree {
     return [...tops.values()]
   }
 
-  /** Stats one entry, and adds a folder's children to `inner`. @returns undefined if the entry is gone or excluded. */
+  /**
+   * Stats one entry, and adds a folder's children to `inner`.
+   * @returns undefined if the entry is gone or excluded.
+   */
   async #visit(place: Place, inner: Place[], hooks: ScanHooks): Promise<SourceEntry | undefined> {
     const { name, path } = place
     const store = this.#store

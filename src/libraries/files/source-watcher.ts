@@ -5,7 +5,10 @@ import { codeOf, isMissing } from '../kit.ts'
 import type { FileStore } from './file-store.ts'
 import type { Place, ScanHooks, SourceTree } from './source-tree.ts'
 
-/** Beyond this many watch events, do a full scan instead of a stat per entry. Operating systems also drop events in a flood. */
+/**
+ * Beyond this many watch events, do a full scan instead of a stat per entry. Operating systems also
+ * drop events in a flood.
+ */
 const TOUCHED_MAX = 1_024
 
 /** Watches the folders that the last scan has visited. */
@@ -13,7 +16,10 @@ export class SourceEvents {
   readonly #store: FileStore
   readonly #tree: SourceTree
   readonly #onTouch: () => void
-  /** Functions that close each folder's watcher. Keys include the folder's version, because a new folder can reuse a path and inode. */
+  /**
+   * Functions that close each folder's watcher. Keys include the folder's version, because a new
+   * folder can reuse a path and inode.
+   */
   #watchers = new Map<string, () => void>()
   /** Maps the absolute path of each shared file or folder to its name in the offer. */
   readonly #tops = new Map<string, string>()
@@ -52,7 +58,10 @@ export class SourceEvents {
     return places
   }
 
-  /** Runs a scan, and watches each folder before it is listed, so that no change is missed in between. */
+  /**
+   * Runs a scan, and watches each folder before it is listed, so that no change is missed in
+   * between.
+   */
   async during<Result>(scan: (hooks: ScanHooks) => Promise<Result>): Promise<Result> {
     const { dirname, resolve } = this.#store.disk.path
     const former = this.#watchers
@@ -107,7 +116,8 @@ export class SourceEvents {
     try {
       return this.#store.disk.watch(path, callback)
     } catch (error) {
-      // A missing or unreadable folder is no failure: the scan skips it, and its parent's watcher reports when that changes.
+      // A missing or unreadable folder is no failure: the scan skips it, and its parent's watcher
+      // reports when that changes.
       if (!isMissing(error) && codeOf(error) !== 'EACCES') this.#failure = error as Error
       return undefined
     }

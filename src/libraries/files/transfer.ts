@@ -1,4 +1,5 @@
-// Fetches a manifest or the pieces of an offer: connects the state machine PieceFetcher to the channel, the clock and the disk.
+// Fetches a manifest or the pieces of an offer: connects the state machine PieceFetcher to the
+// channel, the clock and the disk.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { type FilesMessage, MANIFEST_PIECE, type OfferId } from '../../../protocol/files/files.ts'
@@ -67,7 +68,10 @@ export class Transfer {
     if (options.held.isComplete) this.#finish(this.#resolve)
   }
 
-  /** Updates what a peer can serve. @param held how many pieces it has, or undefined if it is no longer a holder. */
+  /**
+   * Updates what a peer can serve.
+   * @param held how many pieces it has, or undefined if it is no longer a holder.
+   */
   handleHolder(uuid: Uuid, held: number | undefined): void {
     if (held === undefined) this.#fetcher.handleExit(uuid, this.#now)
     else this.#fetcher.handleHolder(uuid, this.isManifest ? 1 : held, this.#now)
@@ -90,7 +94,10 @@ export class Transfer {
     this.#drain()
   }
 
-  /** Whether a request for a piece is pending at this holder. @param piece the piece number as sent in messages. */
+  /**
+   * Whether a request for a piece is pending at this holder.
+   * @param piece the piece number as sent in messages.
+   */
   awaits(uuid: Uuid, piece: number): boolean {
     return !this.#isOver && this.#awaited.get(piece) === uuid
   }
@@ -140,7 +147,8 @@ export class Transfer {
       }
     }
 
-    // Only ever move the timer earlier: each message postpones the timeout, and a timer that fires early does no harm.
+    // Only ever move the timer earlier: each message postpones the timeout, and a timer that fires
+    // early does no harm.
     this.#timer.by(this.#fetcher.pollTimeout())
   }
 

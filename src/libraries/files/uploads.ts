@@ -17,7 +17,10 @@ import type { Holding } from './served-version.ts'
 /** The most open requests per peer. It is enough for a peer that fetches four offers at once. */
 const REQUESTS_MAX = 256
 
-/** How many pieces are read ahead per peer. Memory use stays low, because a peer requests only 2 MiB at once. */
+/**
+ * How many pieces are read ahead per peer. Memory use stays low, because a peer requests only 2 MiB
+ * at once.
+ */
 const AHEAD_MAX = 16
 
 interface Request {
@@ -33,7 +36,10 @@ interface OpenRequest extends Request {
 /** The parts in flight to one peer. */
 interface Traffic {
   readonly sendWindow: SendWindow
-  /** One callback per part in flight, run on its acknowledgement (`taken`). The buffer is kept until then, in case of a resend. */
+  /**
+   * One callback per part in flight, run on its acknowledgement (`taken`). The buffer is kept until
+   * then, in case of a resend.
+   */
   readonly ackCallbacks: (() => void)[]
   /** Wakes the sender if it waits for capacity in the send window. */
   wake: () => void
@@ -67,7 +73,8 @@ export class Uploads {
     if (open !== undefined) {
       if (open.size >= REQUESTS_MAX) this.#refuse(uuid, request)
       else {
-        // Move it to the end of the map, because #serve() may have passed an earlier request for the same piece.
+        // Move it to the end of the map, because #serve() may have passed an earlier request for
+        // the same piece.
         open.delete(keyOf(request))
         open.set(keyOf(request), request)
       }

@@ -1,4 +1,5 @@
-// Makes a publisher's version supersede the versions that the machines have, until a later version supersedes it in turn.
+// Makes a publisher's version supersede the versions that the machines have, until a later version
+// supersedes it in turn.
 // Spec: releases.md.
 
 import {
@@ -12,7 +13,10 @@ import { isNewer, type OfferValue } from '../../../protocol/files/files.ts'
 import { isSameContent } from '../../../protocol/files/version-catalog.ts'
 import type { FilesHub } from './hub.ts'
 
-/** The peers' versions that a publisher has to supersede (signatures.md 3.2). @param isRelease true for a deploy, false for a share. */
+/**
+ * The peers' versions that a publisher has to supersede (signatures.md 3.2).
+ * @param isRelease true for a deploy, false for a share.
+ */
 export function rivalsOf(hub: FilesHub, key: string, isRelease: boolean): OfferValue[] {
   const { signatures, machines, lyre } = hub
   const versions = hub.versions(key)
@@ -28,7 +32,10 @@ export function rivalsOf(hub: FilesHub, key: string, isRelease: boolean): OfferV
 /** Orders one version of this publisher among the other versions of its series. */
 export class VersionOrder {
   readonly #hub: FilesHub
-  /** Every `at` that this publisher has given the version. Distinguishes it from earlier publications of the same files. */
+  /**
+   * Every `at` that this publisher has given the version. Distinguishes it from earlier
+   * publications of the same files.
+   */
   readonly #ats = new Set<number>()
   #wasTaken = false
   #successor: OfferValue | undefined
@@ -43,7 +50,8 @@ export class VersionOrder {
   }
 
   /**
-   * Updates the ancestry of the publisher's version, so that it supersedes the versions that peers have.
+   * Updates the ancestry of the publisher's version, so that it supersedes the versions that peers
+   * have.
    * @param keys the offer keys whose versions it has to supersede.
    * @returns the updated version, or undefined if it need not change.
    */
@@ -55,16 +63,19 @@ export class VersionOrder {
     const others = offered.filter((one) => !isOwn(one) && !this.#isPassedOn(one, own))
     this.#wasTaken ||= offered.some((one) => isOwn(one) && !one.source && this.#ats.has(one.at))
     this.#successor ??= others.find((one) => this.#isSuccessor(one, own))
-    // Do nothing if a rival publisher has a newer version, because that rival is about to add ours to its ancestry.
+    // Do nothing if a rival publisher has a newer version, because that rival is about to add ours
+    // to its ancestry.
     const hasRival = others.some((one) => one.source && isNewer(one, own))
     if (this.#successor !== undefined || hasRival) return undefined
     const { isEnforced } = this.#hub.signatures
     const raised = isEnforced ? this.#raise(own, keys, offered.filter(isOwn)) : own
-    // With an enforced device list, ignore later versions that machines only claim, because an unproven claim must not raise `at`.
+    // With an enforced device list, ignore later versions that machines only claim, because an
+    // unproven claim must not raise `at`.
     const kept = keys
       .flatMap((key) => this.#hub.machines.currentOf(key))
       .filter(({ at }) => !isEnforced || at < raised.at)
-    // Compare with an empty ancestry where a peer announces none, because its version may still have one.
+    // Compare with an empty ancestry where a peer announces none, because its version may still
+    // have one.
     const unnamed = [...others, ...kept.filter((one) => !this.#isPassedOn(one, own))].filter(
       (one: VersionMetadata) => !replaces(raised, { ...one, replaces: {} }),
     )
@@ -107,7 +118,10 @@ export class VersionOrder {
     return one.replaces === undefined && isSameContent(one, own) && isOwn
   }
 
-  /** Whether `other` supersedes ours. Not if it only replaces earlier publications of the same files: the user is rolling back. */
+  /**
+   * Whether `other` supersedes ours. Not if it only replaces earlier publications of the same
+   * files: the user is rolling back.
+   */
   #isSuccessor(other: OfferValue, own: OfferValue): boolean {
     if (other.replaces === undefined || !replaces(other, own)) return false
     return other.source || this.#wasTaken || this.#ats.has(coveredAt(other, own) ?? -1)

@@ -8,7 +8,10 @@ import { readStatus, statusKey } from '../../../protocol/files/fleet.ts'
 import { knownValues, type Scope, type WarningOptions } from '../kit.ts'
 import type { Holding } from './served-version.ts'
 
-/** The limit on warnings per minute. It is high, because every machine of a large fleet may fail in the same minute. */
+/**
+ * The limit on warnings per minute. It is high, because every machine of a large fleet may fail in
+ * the same minute.
+ */
 const PER_MINUTE_MAX = 256
 
 const REASONS: Readonly<Record<FilesProblem, string>> = {
@@ -32,7 +35,10 @@ export function warnOfOffer(scope: Scope, text: string, options?: WarningOptions
   })
 }
 
-/** Emits only the warning, for a failure that should not also be listed as the problem `offer-failed`. */
+/**
+ * Emits only the warning, for a failure that should not also be listed as the problem
+ * `offer-failed`.
+ */
 export function emitOfferWarning(scope: Scope, text: string): void {
   scope.emitWarning('offer-failed', text, { perMinuteMax: PER_MINUTE_MAX })
 }
@@ -46,7 +52,10 @@ export class PeerProblems {
     this.#scope = scope
   }
 
-  /** Registers a listener that is called before each warning about a peer's failed fetch. @returns a function that unsubscribes. */
+  /**
+   * Registers a listener that is called before each warning about a peer's failed fetch.
+   * @returns a function that unsubscribes.
+   */
   watchFailures(listener: FailureListener): () => void {
     this.#listeners.add(listener)
     return () => this.#listeners.delete(listener)

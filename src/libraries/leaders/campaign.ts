@@ -25,7 +25,10 @@ interface ActiveTerm {
   isLost: boolean
 }
 
-/** For each role whose work is still running after its node stopped: the callbacks that wait for that work to end. */
+/**
+ * For each role whose work is still running after its node stopped: the callbacks that wait for
+ * that work to end.
+ */
 const overdueOf = perNode(() => new Map<string, Set<() => void>>())
 
 /** One call of whileLeader(). */
@@ -45,7 +48,10 @@ export class Campaign implements RoleContender {
   #published = 0
   #isDraining = false
 
-  /** @param scope the scope of the whileLeader() call. Work that is still running after it closes is no longer the leader. */
+  /**
+   * @param scope the scope of the whileLeader() call. Work that is still running after it closes is
+   *   no longer the leader.
+   */
   constructor(scope: Scope, role: Role) {
     const { lyre } = scope
     const { config } = role

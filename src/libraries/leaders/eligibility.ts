@@ -5,8 +5,8 @@ import type { ElectionConfig } from '../../../protocol/leaders/leaders.ts'
 import { type Lyre, quoted, Rights, type Scope } from '../kit.ts'
 
 /**
- * The name in `voters` that this node was meant to have. The node's actual name differs if the list of devices does not allow that name on
- * this machine.
+ * The name in `voters` that this node was meant to have. The node's actual name differs if the list
+ * of devices does not allow that name on this machine.
  */
 export function intendedVoterOf(lyre: Lyre, voters: readonly string[]): string | undefined {
   if (voters.includes(lyre.name)) return lyre.name

@@ -1,4 +1,5 @@
-// Persists the highest term of a fence. Concurrent callers share one write, so no queue builds up on a slow disk.
+// Persists the highest term of a fence. Concurrent callers share one write, so no queue builds up
+// on a slow disk.
 // Spec: leaders.md.
 
 import { type Lyre, type ResettableTimer, Scope, TimeoutError } from '../kit.ts'
@@ -19,7 +20,10 @@ export interface StoredFence {
   saved(term: number): void
 }
 
-/** Reads and writes the files of one fence. It closes when its node stops, because another node may then change the files. */
+/**
+ * Reads and writes the files of one fence. It closes when its node stops, because another node may
+ * then change the files.
+ */
 export class FenceStore {
   readonly #scope: Scope
   readonly #fence: StoredFence
@@ -30,12 +34,17 @@ export class FenceStore {
   #wanted = 0
   #isRead = false
   #failure: Error | undefined
-  /** The write attempt in progress. It rejects if the disk hangs, but stays set until the disk operation completes. */
+  /**
+   * The write attempt in progress. It rejects if the disk hangs, but stays set until the disk
+   * operation completes.
+   */
   #try: Promise<void> | undefined
   /** Resolves when the disk operations of the last write attempt have completed. */
   #answered: Promise<void>
 
-  /** @param previous the store of the same fence before the last stop, which may still be writing. */
+  /**
+   * @param previous the store of the same fence before the last stop, which may still be writing.
+   */
   constructor(lyre: Lyre, fence: StoredFence, previous: FenceStore | undefined) {
     this.#scope = Scope.overRestarts(lyre)
     this.#fence = fence
@@ -63,7 +72,8 @@ export class FenceStore {
   }
 
   /**
-   * Resolves when the disk has all wanted terms so far, or the store has closed. That takes at most two tries.
+   * Resolves when the disk has all wanted terms so far, or the store has closed. That takes at most
+   * two tries.
    * @throws the errors of the disk, and TimeoutError if it hangs.
    */
   async save(term: number): Promise<void> {
@@ -117,7 +127,9 @@ export class FenceStore {
     this.#fence.saved(this.#saved)
   }
 
-  /** @returns undefined if the store has closed, because the folder may belong to another node then. */
+  /**
+   * @returns undefined if the store has closed, because the folder may belong to another node then.
+   */
   async #open(): Promise<VoteFiles | undefined> {
     if (this.isClosed) return undefined
     const { files, vote, isLost } = await VoteFiles.read(

@@ -34,11 +34,13 @@ export class TermError extends LyreError {
 }
 
 /**
- * Refuses the commands of a deposed leader. Await it in the receiver of a command, just before it acts. The highest term that has
- * passed is kept in the state folder, so the node needs the option `state`.
+ * Refuses the commands of a deposed leader. Await it in the receiver of a command, just before it
+ * acts. The highest term that has passed is kept in the state folder, so the node needs the option
+ * `state`.
  * @param term the `term` that whileLeader() gave to the sender.
- * @throws TermError if a higher term has passed, or if the term is new and no node leads in it; UsageError if an argument is wrong, or
- * the node has no `state` or is not started; the errors of the disk, and TimeoutError if it hangs.
+ * @throws TermError if a higher term has passed, or if the term is new and no node leads in it;
+ *   UsageError if an argument is wrong, or the node has no `state` or is not started; the errors of
+ *   the disk, and TimeoutError if it hangs.
  */
 export async function fence(
   lyre: Lyre,
@@ -62,9 +64,10 @@ export async function fence(
 }
 
 /**
- * Publishes the saved term of a fence at each start of the node, so that voters that have lost their terms learn it before they elect a
- * leader. Without this call, the first fence() publishes it, and may refuse that leader's command. After close(), later starts
- * publish nothing, unless fence() was called.
+ * Publishes the saved term of a fence at each start of the node, so that voters that have lost
+ * their terms learn it before they elect a leader. Without this call, the first fence() publishes
+ * it, and may refuse that leader's command. After close(), later starts publish nothing, unless
+ * fence() was called.
  * @throws UsageError if the role is wrong, or the node has no `state`.
  */
 export function openFence(lyre: Lyre, role: string): Closable {
@@ -106,7 +109,10 @@ class Fence {
     this.#role = role
   }
 
-  /** Calls open() at each start of the node. @returns a function that stops doing so. */
+  /**
+   * Calls open() at each start of the node.
+   * @returns a function that stops doing so.
+   */
   openAtEachStart(): () => void {
     return this.#scope.on(this.#lyre, 'start', () => this.open())
   }
@@ -124,7 +130,8 @@ class Fence {
     this.#checkStarted()
     const store = this.#currentStore()
     if (!store.isRead) await this.#save(store, 0, mayWarn)
-    // Refuse a new term that no node claims. Otherwise a mistyped term would lock out all leaders for good.
+    // Refuse a new term that no node claims. Otherwise a mistyped term would lock out all leaders
+    // for good.
     if (this.#isNew(term) && !(await this.#isClaimed(term)) && this.#isNew(term)) {
       this.#checkStarted(store)
       throw new TermError(`no node leads ${this.#role} in term ${term}`)
@@ -139,7 +146,10 @@ class Fence {
     }
   }
 
-  /** Saves a term. With `mayWarn`, it does not wait for a disk that has already failed, and returns the error instead of throwing it. */
+  /**
+   * Saves a term. With `mayWarn`, it does not wait for a disk that has already failed, and returns
+   * the error instead of throwing it.
+   */
   async #save(store: FenceStore, term: number, mayWarn: boolean): Promise<Error | undefined> {
     this.#checkStarted(store)
     store.want(term)
@@ -155,12 +165,18 @@ class Fence {
     return failure
   }
 
-  /** A stopping node counts as running until it leaves the network, so that a leader's last commands still pass. */
+  /**
+   * A stopping node counts as running until it leaves the network, so that a leader's last commands
+   * still pass.
+   */
   #isRunning(): boolean {
     return this.#lyre.state === 'started' || this.#lyre.diagnostics().state === 'started'
   }
 
-  /** Refuses commands after the stop: the node has released its state folder, and a late command could undo the program's shutdown. */
+  /**
+   * Refuses commands after the stop: the node has released its state folder, and a late command
+   * could undo the program's shutdown.
+   */
   #checkStarted(store?: FenceStore): void {
     if (this.#isRunning() && !store?.isClosed) return
     throw new UsageError(
@@ -212,14 +228,18 @@ class Fence {
     this.#scope.raise('vote-unsaved', text, { subject: this.#role, topic: 'disk', quietMs: NEVER })
   }
 
-  /** Whether a term still has to be verified. That includes a term read from a failing disk, because later terms may have gone unsaved. */
+  /**
+   * Whether a term still has to be verified. That includes a term read from a failing disk, because
+   * later terms may have gone unsaved.
+   */
   #isNew(term: number): boolean {
     return term >= this.#highest && term > this.#accepted
   }
 
   /**
-   * Whether a node claims to lead in this term, and none in a later one. A leader's first command may arrive
-   * before the value with its term, so this waits up to one lease after the first member is known.
+   * Whether a node claims to lead in this term, and none in a later one. A leader's first command
+   * may arrive before the value with its term, so this waits up to one lease after the first member
+   * is known.
    */
   #isClaimed(term: number): Promise<boolean> {
     const memberTable = memberTableOf(this.#lyre)

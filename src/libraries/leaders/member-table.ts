@@ -59,7 +59,10 @@ export class MemberTable {
       listen(lyre, type, () => this.#notify())
   }
 
-  /** Publishes or deletes the status of this node. @throws UsageError if the node has too many values. */
+  /**
+   * Publishes or deletes the status of this node.
+   * @throws UsageError if the node has too many values.
+   */
   publish(role: string, status: OwnStatus | undefined): void {
     this.#lyre.set(ROLE_PREFIX + role, this.#valueOf(role, status))
     if (status === undefined) this.#own.delete(role)
@@ -96,7 +99,10 @@ export class MemberTable {
     return [...new Set([...roles, ...this.#own.keys()])].sort()
   }
 
-  /** The members of a role, including this node, sorted by name. Silent peers are left out, because they may have lost power. */
+  /**
+   * The members of a role, including this node, sorted by name. Silent peers are left out, because
+   * they may have lost power.
+   */
   members(role: string): Member[] {
     return this.#peerValuesOf(role, this.#own.get(role))
       .filter(({ peer }) => this.#lyre.peer(peer.uuid)?.state !== 'silent')
@@ -107,7 +113,10 @@ export class MemberTable {
       .sort((one, other) => (one.name + one.uuid < other.name + other.uuid ? -1 : 1))
   }
 
-  /** Calls back when the members of a role may have changed. @returns a function that ends this. */
+  /**
+   * Calls back when the members of a role may have changed.
+   * @returns a function that ends this.
+   */
   watch(role: string, changed: () => void): () => void {
     const watcher = { role, changed }
     this.#watchers.add(watcher)

@@ -7,7 +7,10 @@ import type { Census, Member } from '../../../protocol/leaders/members.ts'
 import type { Scope } from '../kit.ts'
 import type { NamedTerm } from './member-table.ts'
 
-/** How many leases a role may normally lack a leader: voters wait one after starting, and an election waits two for their disks. */
+/**
+ * How many leases a role may normally lack a leader: voters wait one after starting, and an
+ * election waits two for their disks.
+ */
 const PATIENCE_LEASES = 3
 /** Nodes need some time to meet, however short the lease is. */
 const MEETING_MS = 10_000
@@ -15,11 +18,17 @@ const MEETING_MS = 10_000
 /** The possible reasons why a role has no leader, as this node sees them. */
 export interface Obstacles {
   readonly constraints: ElectionConstraints
-  /** A term that some node has published, and that is ignored because it is too far above the known term. */
+  /**
+   * A term that some node has published, and that is ignored because it is too far above the known
+   * term.
+   */
   readonly ignored: NamedTerm | undefined
   /** Whether the work of a lost term still runs on this node. */
   readonly isOverdue: boolean
-  /** Set while this node's voter waits out a longer lease from before its restart: the length of that lease. */
+  /**
+   * Set while this node's voter waits out a longer lease from before its restart: the length of
+   * that lease.
+   */
   readonly awaitedLeaseMs: number | undefined
 }
 
@@ -29,7 +38,10 @@ export class NoLeaderDetector {
   readonly #role: string
   readonly #config: ElectionConfig
   #members: readonly Member[] = []
-  /** How long the role has been waiting for a leader, or undefined. A sum of check intervals, so time in a paused process is excluded. */
+  /**
+   * How long the role has been waiting for a leader, or undefined. A sum of check intervals, so
+   * time in a paused process is excluded.
+   */
   #waitedMs: number | undefined
 
   constructor(scope: Scope, role: string, config: ElectionConfig) {

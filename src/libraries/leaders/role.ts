@@ -1,5 +1,5 @@
-// A started node's participation in one role: its channel, voter, published status and metrics. All whileLeader() and vote() calls for the
-// role share it.
+// A started node's participation in one role: its channel, voter, published status and metrics. All
+// whileLeader() and vote() calls for the role share it.
 // Spec: leaders.md.
 
 import { NO_BYTES, type Uuid } from '../../../protocol/base/bytes.ts'
@@ -50,7 +50,10 @@ export interface RoleContender {
   handleConstraints(): void
 }
 
-/** A node's roles by name. A closed role stays in the map until its voter has finished writing to disk. */
+/**
+ * A node's roles by name. A closed role stays in the map until its voter has finished writing to
+ * disk.
+ */
 const rolesOf = perNode(() => new Map<string, Role>())
 
 /** One role of one node. */
@@ -66,7 +69,10 @@ export class Role {
   readonly #after: Promise<void> | undefined
   readonly #constraintTracker: ConstraintTracker
   readonly #noLeaderDetector: NoLeaderDetector
-  /** This node's voter. Kept even if the node loses the right to vote, so that its last promise to a leader still holds. */
+  /**
+   * This node's voter. Kept even if the node loses the right to vote, so that its last promise to a
+   * leader still holds.
+   */
   #voterDriver: VoterDriver | undefined
   #census: Census
   /** The term in its published status. */
@@ -78,7 +84,8 @@ export class Role {
 
   /**
    * Opens a role, or shares it if it is open, until the scope of the user closes.
-   * @throws UsageError if it is open with another election configuration, or if the node has too many groups or values.
+   * @throws UsageError if it is open with another election configuration, or if the node has too
+   *   many groups or values.
    */
   static enter(user: Scope, name: string, config: ElectionConfig): Role {
     const roles = rolesOf(user.lyre)
@@ -156,7 +163,11 @@ export class Role {
       : { ...constraints, isBarred: true, hasRival: true }
   }
 
-  /** Routes the role's messages to a contender. @returns a function that detaches it. @throws UsageError if one is already attached. */
+  /**
+   * Routes the role's messages to a contender.
+   * @returns a function that detaches it.
+   * @throws UsageError if one is already attached.
+   */
   attach(contender: RoleContender): () => void {
     if (this.#contender !== undefined) {
       throw new UsageError(`this node already contends for ${this.name}`)
@@ -194,7 +205,10 @@ export class Role {
     this.#memberTable.publish(this.name, { ...this.config, votes, contends, leads, term })
   }
 
-  /** Keeps this node voting after its own work has ended, until `signal` is aborted or the node stops. Other nodes may need its vote. */
+  /**
+   * Keeps this node voting after its own work has ended, until `signal` is aborted or the node
+   * stops. Other nodes may need its vote.
+   */
   linger(signal: AbortSignal | undefined): void {
     if (this.#voterDriver === undefined || this.#scope.lyre.state !== 'started') return
     this.#lingering?.close()
@@ -241,7 +255,8 @@ export class Role {
     const { doubled } = this.#census
     const isAnswer = ['state', 'grant', 'refuse'].includes(message.type)
     const { term, isBarred } = this.constraints
-    // Do not vote while elections are barred here: a new contender may not yet have met the nodes whose election configuration differs.
+    // Do not vote while elections are barred here: a new contender may not yet have met the nodes
+    // whose election configuration differs.
     const isPremature = isBarred && (message.type === 'probe' || message.type === 'ask')
     const mayAnswer = this.#eligibility.mayVote && !doubled.includes(this.#scope.lyre.name)
     if ((mayAnswer && !isPremature) || message.type === 'release') {

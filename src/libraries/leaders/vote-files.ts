@@ -1,4 +1,5 @@
-// The two files in which a voter keeps its last vote. They are overwritten one after the other, so one of them is always whole.
+// The two files in which a voter keeps its last vote. They are overwritten one after the other, so
+// one of them is always whole.
 // Spec: leaders.md.
 
 import {
@@ -53,18 +54,25 @@ export class VoteFiles {
     return { files, vote, isLost: best === undefined && !isNew }
   }
 
-  /** Writes the vote that was read again, which repairs a damaged copy and shows whether the disk works. */
+  /**
+   * Writes the vote that was read again, which repairs a damaged copy and shows whether the disk
+   * works.
+   */
   async repair(vote: Vote): Promise<void> {
     const bytes = encodeVote(vote)
     for (const [index, path] of this.#paths.entries()) {
-      // Create the first file atomically, so that a power cut or a full disk cannot leave a partial file that looks like a lost vote.
+      // Create the first file atomically, so that a power cut or a full disk cannot leave a partial
+      // file that looks like a lost vote.
       if (this.#isNew && index === 0) await saveFile(this.#disk, path, bytes)
       else await this.#overwrite(path, bytes)
     }
     await this.#disk.sync(this.#folder)
   }
 
-  /** Resolves when both copies are on the disk. @throws the errors of the disk; read the files again then. */
+  /**
+   * Resolves when both copies are on the disk.
+   * @throws the errors of the disk; read the files again then.
+   */
   async save(vote: Vote): Promise<void> {
     const bytes = encodeVote(vote)
     for (const path of this.#paths) await this.#overwrite(path, bytes)

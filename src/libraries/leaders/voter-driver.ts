@@ -1,4 +1,5 @@
-// Runs the voter of a role on a node and its disk. When the disk fails, the voter is discarded, and a new one starts later.
+// Runs the voter of a role on a node and its disk. When the disk fails, the voter is discarded, and
+// a new one starts later.
 // Spec: leaders.md.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
@@ -63,13 +64,19 @@ export class VoterDriver {
     return this.#open?.voter.term ?? 0
   }
 
-  /** The length of the lease saved before the restart, while the voter waits it out. Undefined unless it exceeds the current `leaseMs`. */
+  /**
+   * The length of the lease saved before the restart, while the voter waits it out. Undefined
+   * unless it exceeds the current `leaseMs`.
+   */
   get awaitedLeaseMs(): number | undefined {
     const isWaiting = this.#scope.lyre.clock.uptime() < (this.#open?.voter.waitEndsAt ?? -NEVER)
     return isWaiting && this.#savedLeaseMs > this.#role.leaseMs ? this.#savedLeaseMs : undefined
   }
 
-  /** A contender with the same election configuration has sent a message. @param term the highest that this node knows of. */
+  /**
+   * A contender with the same election configuration has sent a message.
+   * @param term the highest that this node knows of.
+   */
   handleMessage(from: Uuid, message: LeaderMessage, term: number): void {
     this.#open?.voter.handleTerm(term)
     this.#open?.voter.handleMessage(from, message, this.#scope.lyre.clock.uptime())

@@ -6,10 +6,15 @@ import type { Census } from '../../../protocol/leaders/members.ts'
 import type { Scope, WarningCode } from '../kit.ts'
 import type { NamedTerm } from './member-table.ts'
 
-/** How long a voter may be missing before it is reported. After a power cut, all machines boot within this time. */
+/**
+ * How long a voter may be missing before it is reported. After a power cut, all machines boot
+ * within this time.
+ */
 const BOOT_MS = 120_000
 
-/** Raises each problem that two checks in a row find, because nodes never start at the same moment. */
+/**
+ * Raises each problem that two checks in a row find, because nodes never start at the same moment.
+ */
 export class RoleWarnings {
   readonly #scope: Scope
   readonly #role: string
@@ -49,7 +54,10 @@ export class RoleWarnings {
     for (const [text, { code }] of before) if (!this.#found.has(text)) this.#scope.clear(code, text)
   }
 
-  /** Raises `voter-absent` for long-missing voters, unless `peer-missing` (a crash) or `no-majority` already reports them. */
+  /**
+   * Raises `voter-absent` for long-missing voters, unless `peer-missing` (a crash) or `no-majority`
+   * already reports them.
+   */
   #checkAbsent({ missing }: Census): void {
     const { lyre } = this.#scope
     const now = lyre.clock.now()

@@ -26,8 +26,8 @@ import { checkRole } from './options.ts'
 import type { Leader, RoleStatus } from './types.ts'
 
 /**
- * Calls back with the leader of a role, if it has one, and then with each change. The news may be some seconds old: only the
- * leader's own isLeader() is exact. This also works before start().
+ * Calls back with the leader of a role, if it has one, and then with each change. The news may be
+ * some seconds old: only the leader's own isLeader() is exact. This also works before start().
  * @throws UsageError if an argument is wrong.
  */
 export function watchLeader(
@@ -41,7 +41,10 @@ export function watchLeader(
 
   const memberTable = memberTableOf(lyre)
   const scope = Scope.overRestarts(lyre)
-  /** The superseded term of each node. Ignored, because a leader that has lost power still appears to claim its term. */
+  /**
+   * The superseded term of each node. Ignored, because a leader that has lost power still appears
+   * to claim its term.
+   */
   let ended = new Map<Uuid, number>()
   let reported: Member | undefined
 
@@ -60,14 +63,19 @@ export function watchLeader(
   return subscription(() => scope.close())
 }
 
-/** All roles that this node or a peer votes or contends for, sorted by name. The roles of peers arrive a moment after the first call.
- * Use findRoles() to wait for them. */
+/**
+ * All roles that this node or a peer votes or contends for, sorted by name. The roles of peers
+ * arrive a moment after the first call. Use findRoles() to wait for them.
+ */
 export function listRoles(lyre: Lyre): RoleStatus[] {
   checkNode(lyre, 'listRoles()')
   return listsOf(lyre).snapshot(roleList(lyre))
 }
 
-/** Like listRoles(), but waits until all nodes have answered. The result names those that have not. @throws as `lyre.synced()` does. */
+/**
+ * Like listRoles(), but waits until all nodes have answered. The result names those that have not.
+ * @throws as `lyre.synced()` does.
+ */
 export function findRoles(lyre: Lyre, options: FindOptions = {}): Promise<Found<RoleStatus>> {
   checkNode(lyre, 'findRoles()')
   return listsOf(lyre).find(roleList(lyre), options)

@@ -1,4 +1,5 @@
-// The calls with which a node takes part in a role. Each lasts from the start of the node until its signal or the node's stop.
+// The calls with which a node takes part in a role. Each lasts from the start of the node until its
+// signal or the node's stop.
 
 import type { ElectionConfig } from '../../../protocol/leaders/leaders.ts'
 import { checkNode, type Lyre, onAbort, Scope, UsageError } from '../kit.ts'
@@ -9,11 +10,13 @@ import { Role } from './role.ts'
 import type { LeaderOptions, Leadership, VotedLeadership, VoteOptions } from './types.ts'
 
 /**
- * Contends for a role, and runs `work` in each term that this node wins, never twice at a time. A node that `voters` names also
- * votes, until `options.signal` is aborted or it stops, and needs the option `state`. You can call this before start().
+ * Contends for a role, and runs `work` in each term that this node wins, never twice at a time. A
+ * node that `voters` names also votes, until `options.signal` is aborted or it stops, and needs the
+ * option `state`. You can call this before start().
  *
- * If `work` ends while it leads and its signal is not aborted, the node resigns, and the promise settles as `work` did. If
- * `options.signal` is aborted or the node stops, the node keeps the role until `work` has ended, and the promise resolves to undefined.
+ * If `work` ends while it leads and its signal is not aborted, the node resigns, and the promise
+ * settles as `work` did. If `options.signal` is aborted or the node stops, the node keeps the role
+ * until `work` has ended, and the promise resolves to undefined.
  * @throws UsageError if an argument is wrong, or if start() is not called within 10 seconds.
  */
 export function whileLeader<Result>(
@@ -52,8 +55,9 @@ export async function whileLeader<Result>(
 }
 
 /**
- * Votes for the leaders of a role, and never leads. `voters` has to name this node, which needs the option `state`. You can call
- * this before start(). Resolves when `options.signal` is aborted or the node stops.
+ * Votes for the leaders of a role, and never leads. `voters` has to name this node, which needs the
+ * option `state`. You can call this before start(). Resolves when `options.signal` is aborted or
+ * the node stops.
  * @throws UsageError if an argument is wrong, or if start() is not called within 10 seconds.
  */
 export async function vote(lyre: Lyre, role: string, options: VoteOptions): Promise<void> {

@@ -1,4 +1,5 @@
-// Signs the entries of one map, and checks received entries against the list of devices. Without a device key, all are accepted.
+// Signs the entries of one map, and checks received entries against the list of devices. Without a
+// device key, all are accepted.
 // Spec: maps.md 7.
 
 import { fromHex, toHex, Writer } from '../../../protocol/base/bytes.ts'
@@ -25,7 +26,10 @@ export class MapAccessControl implements EntryChecker {
     return this.rights.refusal({ device: this.rights.holder }, 'write', this.#subjectOf(key))
   }
 
-  /** Signs the digest of an entry, which includes whether the node is a tab or a bridge. The node must have a device key. */
+  /**
+   * Signs the digest of an entry, which includes whether the node is a tab or a bridge. The node
+   * must have a device key.
+   */
   sign(digest: Uint8Array): Uint8Array {
     return fromHex((this.rights.signAsHolder(LABEL, this.#dataOf(digest)) as Signed).signature)
   }

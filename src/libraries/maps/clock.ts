@@ -1,4 +1,5 @@
-// The clock by which the entries of a map expire. It continues across restarts, and stands still while the machine is off.
+// The clock by which the entries of a map expire. It continues across restarts, and stands still
+// while the machine is off.
 // Spec: maps.md 8.
 
 import { type Reading, resume } from '../../../protocol/maps/file-format.ts'
@@ -19,7 +20,10 @@ export class MapClock {
     return this.#clock.uptime() + this.#aheadMs
   }
 
-  /** Converts a time of this clock to uptime(). It rounds up, so that a timer for the result never fires before `at`. */
+  /**
+   * Converts a time of this clock to uptime(). It rounds up, so that a timer for the result never
+   * fires before `at`.
+   */
   uptimeAt(at: number): number {
     return Math.ceil(at) - this.#aheadMs
   }

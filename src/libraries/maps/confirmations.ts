@@ -1,4 +1,5 @@
-// Waits until other nodes confirm that they have stored this node's entries, or have sent their stranded (unauthorized) ones.
+// Waits until other nodes confirm that they have stored this node's entries, or have sent their
+// stranded (unauthorized) ones.
 // Spec: maps.md 6.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
@@ -17,7 +18,10 @@ const LONG_MS = 60_000
 interface Round {
   readonly number: number
   readonly beganAt: number
-  /** The names of the nodes that must confirm. If undefined, the first holder that confirms is enough. */
+  /**
+   * The names of the nodes that must confirm. If undefined, the first holder that confirms is
+   * enough.
+   */
   readonly names: ReadonlySet<string> | undefined
   readonly asked: Set<Uuid>
   /** The names that have confirmed, and may have left since. */
@@ -59,8 +63,10 @@ export class MapConfirmations {
 
   /**
    * Waits until other nodes confirm that they have stored this node's entries.
-   * @param namesOf returns the names of the nodes that must confirm, or undefined if any holder is enough.
-   * @param ready the nodes are asked only after this has resolved. The timeout already runs meanwhile.
+   * @param namesOf returns the names of the nodes that must confirm, or undefined if any holder is
+   *   enough.
+   * @param ready the nodes are asked only after this has resolved. The timeout already runs
+   *   meanwhile.
    */
   async wait(
     namesOf: () => readonly string[] | undefined,
@@ -116,10 +122,14 @@ export class MapConfirmations {
     })
   }
 
-  /** Requests confirmations from the holders that have not been asked yet. Call it whenever a holder may have joined. */
+  /**
+   * Requests confirmations from the holders that have not been asked yet. Call it whenever a holder
+   * may have joined.
+   */
   ask(): void {
     if (this.#rounds.size === 0) return
-    // Ask the holder with the latest confirmation first, so that a holder with a full disk delays only one write.
+    // Ask the holder with the latest confirmation first, so that a holder with a full disk delays
+    // only one write.
     const holders = this.#holders().sort((one, other) => other.peer.confirmed - one.peer.confirmed)
     const due = new Set<Uuid>()
     for (const { number, names, asked, isSlow } of this.#rounds) {
@@ -156,7 +166,10 @@ export class MapConfirmations {
     return round.names === undefined ? round.confirmed.size > 0 : missing.length === 0
   }
 
-  /** The names that have yet to confirm. If several present nodes share a name, as clones do, all of them must confirm. */
+  /**
+   * The names that have yet to confirm. If several present nodes share a name, as clones do, all of
+   * them must confirm.
+   */
   #missingOf({ number, names, confirmed }: Round): string[] {
     const behind = new Set<string>()
     for (const { peer, name } of this.#holders()) {

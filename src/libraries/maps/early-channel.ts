@@ -1,4 +1,5 @@
-// Joins the channel of a map before its file is read, so that peers wait for this node. It buffers their STATE messages meanwhile.
+// Joins the channel of a map before its file is read, so that peers wait for this node. It buffers
+// their STATE messages meanwhile.
 // Spec: maps.md 5.4.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
@@ -7,7 +8,10 @@ import type { Channel, ChannelMessage, Scope } from '../kit.ts'
 
 export class EarlyChannel {
   readonly channel: Channel
-  /** Each peer's last STATE message, which is enough to start a sync. Undefined once the map handles messages itself. */
+  /**
+   * Each peer's last STATE message, which is enough to start a sync. Undefined once the map handles
+   * messages itself.
+   */
   #states: Map<Uuid, ChannelMessage> | undefined = new Map()
 
   constructor(scope: Scope, name: string) {
@@ -18,7 +22,10 @@ export class EarlyChannel {
     scope.on(this.channel, 'exit', ({ peer }) => void this.#states?.delete(peer.uuid))
   }
 
-  /** Stops buffering. @returns the buffered messages. */
+  /**
+   * Stops buffering.
+   * @returns the buffered messages.
+   */
   leave(): ChannelMessage[] {
     const states = [...(this.#states?.values() ?? [])]
     this.#states = undefined

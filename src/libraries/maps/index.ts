@@ -39,19 +39,25 @@ export function openMap<Keys extends KeySchemas>(
   options: MapOptions<Keys> & { readonly keys: Keys; readonly defaults: true },
 ): Promise<SharedMap<Keys, true>>
 /**
- * Opens a map: keys and values that each node keeps on its disk and may change, also while it is alone. It starts the node, and resolves
- * when it has caught up with all nodes that have the map open. The warning `map-behind` names those that have not answered.
- * The map closes when the node stops.
- * @param name 1 to 128 bytes of UTF-8 without `/`, `*` and control characters. Nodes with the same name share the map.
- * @throws UsageError if an argument is wrong, the node has no `state` or stops, or the map is open; the errors of start(), and those
- * of the disk if the file cannot be read; the reason of the signal.
+ * Opens a map: keys and values that each node keeps on its disk and may change, also while it is
+ * alone. It starts the node, and resolves when it has caught up with all nodes that have the map
+ * open. The warning `map-behind` names those that have not answered. The map closes when the node
+ * stops.
+ * @param name 1 to 128 bytes of UTF-8 without `/`, `*` and control characters. Nodes with the same
+ *   name share the map.
+ * @throws UsageError if an argument is wrong, the node has no `state` or stops, or the map is open;
+ *   the errors of start(), and those of the disk if the file cannot be read; the reason of the
+ *   signal.
  */
 export function openMap<Keys extends KeySchemas = KeySchemas>(
   lyre: Lyre,
   name: string,
   options?: MapOptions<Keys>,
 ): Promise<SharedMap<Keys>>
-/** Opens a map whose values all have one type: `openMap<string>(lyre, name)`. With the option `schema`, they are also checked. */
+/**
+ * Opens a map whose values all have one type: `openMap<string>(lyre, name)`. With the option
+ * `schema`, they are also checked.
+ */
 export function openMap<Value, Output = Value>(
   lyre: Lyre,
   name: string,
@@ -62,9 +68,10 @@ export function openMap(lyre: Lyre, name: string, options: MapOptions = {}): Pro
 }
 
 /**
- * Reads the entries of a map that are quarantined in the state folder `state`, on the node's disk, because they come from another network.
- * Another program may use that folder meanwhile.
- * @returns undefined if nothing is quarantined. @throws UsageError if an argument is wrong; the errors of the disk.
+ * Reads the entries of a map that are quarantined in the state folder `state`, on the node's disk,
+ * because they come from another network. Another program may use that folder meanwhile.
+ * @returns undefined if nothing is quarantined.
+ * @throws UsageError if an argument is wrong; the errors of the disk.
  */
 export function readHeldMap(lyre: Lyre, name: string, state: string): Promise<HeldMap | undefined> {
   checkNode(lyre, 'readHeldMap()')

@@ -13,13 +13,19 @@ import {
 } from '../kit.ts'
 import type { PeerMap } from './types.ts'
 
-/** The maps that the present peers have open, sorted by name. It sends nothing. Use findMaps() to wait for all nodes. */
+/**
+ * The maps that the present peers have open, sorted by name. It sends nothing. Use findMaps() to
+ * wait for all nodes.
+ */
 export function listMaps(lyre: Lyre): PeerMap[] {
   checkNode(lyre, 'listMaps()')
   return listsOf(lyre).snapshot(mapList(lyre))
 }
 
-/** Like listMaps(), but waits until all nodes have answered. The result names those that have not. @throws as `lyre.synced()` does. */
+/**
+ * Like listMaps(), but waits until all nodes have answered. The result names those that have not.
+ * @throws as `lyre.synced()` does.
+ */
 export function findMaps(lyre: Lyre, options: FindOptions = {}): Promise<Found<PeerMap>> {
   checkNode(lyre, 'findMaps()')
   return listsOf(lyre).find(mapList(lyre), options)

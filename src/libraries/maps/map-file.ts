@@ -15,7 +15,10 @@ import { closeAfter, codeOf, isMissing, type Lyre, saveFile, UsageError } from '
 
 /** The subfolder of the state folder that holds the files of maps. */
 export const FOLDER = 'maps'
-/** A file is compacted only when it exceeds twice the size of its current entries by this many bytes. */
+/**
+ * A file is compacted only when it exceeds twice the size of its current entries by this many
+ * bytes.
+ */
 const SLACK_BYTES = 65_536
 const DISK_FULL: ReadonlySet<unknown> = new Set(['ENOSPC', 'EDQUOT'])
 
@@ -38,9 +41,15 @@ export class MapFile {
   readonly #lyre: Lyre
   readonly #map: string
   readonly #name: string
-  /** The path and size of the file as this node left it. Undefined while there is no file to append to. */
+  /**
+   * The path and size of the file as this node left it. Undefined while there is no file to append
+   * to.
+   */
   #end: { readonly path: string; readonly bytes: number; readonly tailBytes?: number } | undefined
-  /** If set, the next save rewrites the file, because after a failed fsync, reads may return bytes that are not on the disk. */
+  /**
+   * If set, the next save rewrites the file, because after a failed fsync, reads may return bytes
+   * that are not on the disk.
+   */
   #hasFailed = false
   #isFolderSynced = false
 
@@ -53,7 +62,8 @@ export class MapFile {
   /**
    * @param claim called with the path of the maps folder before the file is read.
    * @returns undefined if there is no file.
-   * @throws UsageError if a later Lyre wrote the file; any read error, because a new file would otherwise replace the unreadable one.
+   * @throws UsageError if a later Lyre wrote the file; any read error, because a new file would
+   *   otherwise replace the unreadable one.
    */
   async read(
     hash: Hash,
@@ -80,13 +90,19 @@ export class MapFile {
     return new ParsedMapFile(hash, this.#name, bytes)
   }
 
-  /** Marks the file as torn or damaged, so the next save() replaces it or, if the disk is too full, overwrites the bad tail. */
+  /**
+   * Marks the file as torn or damaged, so the next save() replaces it or, if the disk is too full,
+   * overwrites the bad tail.
+   */
   abandon(tailBytes: number): void {
     this.#end &&= { ...this.#end, tailBytes }
     this.#hasFailed = true
   }
 
-  /** Resolves when the batch and everything before it would survive a power cut. @throws the errors of the disk. */
+  /**
+   * Resolves when the batch and everything before it would survive a power cut.
+   * @throws the errors of the disk.
+   */
   async save(batch: Batch): Promise<void> {
     const isOutdated = (this.#end?.bytes ?? 0) > 2 * batch.allBytes + SLACK_BYTES
     try {
@@ -125,7 +141,10 @@ export class MapFile {
     this.#isFolderSynced = true
   }
 
-  /** Appends the changed entries. @returns false if the file is missing, or its size was changed by somebody else. */
+  /**
+   * Appends the changed entries.
+   * @returns false if the file is missing, or its size was changed by somebody else.
+   */
   async #extend({ reading, changed }: Batch): Promise<boolean> {
     if (this.#end === undefined) return false
 

@@ -41,7 +41,10 @@ import { Edits } from './value-edits.ts'
 import { View } from './view.ts'
 import { Writes } from './writes.ts'
 
-/** How long this node may be ahead of all holders before that is reported. Holders send several STATE messages in this time. */
+/**
+ * How long this node may be ahead of all holders before that is reported. Holders send several
+ * STATE messages in this time.
+ */
 const AHEAD_MS = 10_000
 
 export class OpenMap extends ClosableEmitter<MapEvents> implements SharedMap {
@@ -56,7 +59,10 @@ export class OpenMap extends ClosableEmitter<MapEvents> implements SharedMap {
   readonly #view: View
   readonly #edits: Edits
   readonly #remoteValidation: RemoteValidation
-  /** The conflicts found while opening, as [winner, loser]. open() emits them at its end, and sets this to undefined. */
+  /**
+   * The conflicts found while opening, as [winner, loser]. open() emits them at its end, and sets
+   * this to undefined.
+   */
   #early: (readonly [Entry, Entry])[] | undefined = []
   /** Whether this node has had entries for a while that no present holder has. */
   #isAhead = false
@@ -83,7 +89,8 @@ export class OpenMap extends ClosableEmitter<MapEvents> implements SharedMap {
     })
 
     const timer = (callback: () => void) => new ResettableTimer(lyre.clock, callback)
-    // Schedule an empty callback, because the simulator resumes code that awaits a promise only after a clock callback.
+    // Schedule an empty callback, because the simulator resumes code that awaits a promise only
+    // after a clock callback.
     const woke = () => lyre.clock.defer(() => {})
     this.#waiters = new Waiters({ now: () => lyre.clock.now(), timer }, woke)
     const confirmations = new MapConfirmations(context, replica, driver, this.#waiters)
@@ -134,7 +141,10 @@ export class OpenMap extends ClosableEmitter<MapEvents> implements SharedMap {
     return synced
   }
 
-  /** Warns if the map may be incomplete when it opens, unless the program has skipped the search with `findMs` 0. */
+  /**
+   * Warns if the map may be incomplete when it opens, unless the program has skipped the search
+   * with `findMs` 0.
+   */
   #reportGaps(synced: Synced | undefined): void {
     if (this.#settings.findMs === 0) return
     const { scope, reports } = this.#context
@@ -150,7 +160,8 @@ export class OpenMap extends ClosableEmitter<MapEvents> implements SharedMap {
 
   get(key: string): unknown {
     this.#checkOpen()
-    // An invalid key is a miss and no error, because programs look up raw input, such as from a scanner or a keypad.
+    // An invalid key is a miss and no error, because programs look up raw input, such as from a
+    // scanner or a keypad.
     if (typeof key === 'string' && !isKey(key)) return undefined
     this.#checkKey(key)
     return this.#view.get(key)
@@ -259,12 +270,16 @@ export class OpenMap extends ClosableEmitter<MapEvents> implements SharedMap {
     return this.#closing
   }
 
-  /** The names of the nodes that have to confirm a synced() call. Undefined means that any one holder is enough. */
+  /**
+   * The names of the nodes that have to confirm a synced() call. Undefined means that any one
+   * holder is enough.
+   */
   #namesOf(nodes: readonly string[] | undefined): readonly string[] | undefined {
     const present = this.#confirmations.holderNames()
     if (nodes === undefined) return present.length > 0 ? present : undefined
     const own = this.#context.scope.lyre.name
-    // `nodes` may include this node, so that all nodes can pass the same list. A clone with our name still has to confirm.
+    // `nodes` may include this node, so that all nodes can pass the same list. A clone with our
+    // name still has to confirm.
     const isDone = this.#writes.saver?.isSaved && !present.includes(own)
     return nodes.filter((name) => name !== own || !isDone)
   }

@@ -1,4 +1,5 @@
-// Keeps a map from leaking into another network. It labels the file with its network, and quarantines ("holds") a foreign one.
+// Keeps a map from leaking into another network. It labels the file with its network, and
+// quarantines ("holds") a foreign one.
 // Spec: maps.md 10.
 
 import { toHex, utf8 } from '../../../protocol/base/bytes.ts'
@@ -8,7 +9,10 @@ import { fileNameOf, ParsedMapFile } from '../../../protocol/maps/file-format.ts
 import { type Disk, isMissing, type Lyre, Rights, type Scope, saveFile } from '../kit.ts'
 import type { MapReports } from './problem-reports.ts'
 
-/** How often the node checks for quarantined files, because a command in another process may adopt or drop them. */
+/**
+ * How often the node checks for quarantined files, because a command in another process may adopt
+ * or drop them.
+ */
 const POLL_MS = 10_000
 
 /** Identifies a sealed network. */
@@ -37,7 +41,10 @@ export class NetworkQuarantine {
     this.#stem = folderNameOf(map)
   }
 
-  /** Labels the map's file, or quarantines a foreign one. Call it before reading. @throws the disk's error if quarantining fails. */
+  /**
+   * Labels the map's file, or quarantines a foreign one. Call it before reading.
+   * @throws the disk's error if quarantining fails.
+   */
   async claim(scope: Scope, reports: MapReports): Promise<void> {
     const { lyre } = scope
     const stored = await this.#readLabel()
@@ -52,11 +59,13 @@ export class NetworkQuarantine {
     const isSame =
       [undefined, key, formerPublicKey].includes(stored?.key) ||
       comparable.some((one) => stored?.[one] === label[one])
-    // Keep the stored id, because a key that was passed in a variable instead of its file may have none.
+    // Keep the stored id, because a key that was passed in a variable instead of its file may have
+    // none.
     if (isSame) label = { key, id: label.id ?? stored?.id, devices: label.devices }
     else if (comparable.length === 0) reports.handleOtherKey(true)
     if (!isSame && comparable.length > 0) await this.#exchange(lyre, stored as Label, label)
-    // Ignore a failed save: the map works without its label, and the same disk fault is reported when the map is saved.
+    // Ignore a failed save: the map works without its label, and the same disk fault is reported
+    // when the map is saved.
     else if (JSON.stringify(label) !== JSON.stringify(stored))
       await this.#save(label).catch(() => {})
     await this.#followHeld(scope, reports)
@@ -83,7 +92,10 @@ export class NetworkQuarantine {
     await this.#disk.sync(this.#path)
   }
 
-  /** Swaps the map's file for that of the network `to`. Saving the label between the renames keeps it right after a power cut. */
+  /**
+   * Swaps the map's file for that of the network `to`. Saving the label between the renames keeps
+   * it right after a power cut.
+   */
   async #exchange(lyre: Lyre, from: Label, to: Label): Promise<void> {
     const disk = this.#disk
     const own = fileNameOf(this.#map)

@@ -16,7 +16,10 @@ import { type MapSettings, settingsOf } from './options.ts'
 import { MapReports } from './problem-reports.ts'
 import type { MapOptions, SharedMap } from './types.ts'
 
-/** Loading yields to the event loop after this many records, so that the node keeps answering its peers. */
+/**
+ * Loading yields to the event loop after this many records, so that the node keeps answering its
+ * peers.
+ */
 const SLICE_RECORDS = 1_000
 
 const scopesOf = perNode(() => new Map<string, Scope>())

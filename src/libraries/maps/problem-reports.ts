@@ -36,7 +36,10 @@ export class MapReports {
     return this.#scope.progress({ code: 'map-behind', subject: this.#name, text })
   }
 
-  /** Reports that this node has changes that all holders lack. @param holders the present ones. An empty list clears the problem. */
+  /**
+   * Reports that this node has changes that all holders lack.
+   * @param holders the present ones. An empty list clears the problem.
+   */
   handleAhead(holders: readonly string[]): void {
     const about = this.#about('ahead')
     const text = `this node shows changes of the map ${this.#name} that ${holders.slice(0, 5).join(', ')} no longer has, as after restoring a backup: change any key from here to pass them on, or restart this node to see what the holders have`
@@ -44,7 +47,11 @@ export class MapReports {
     else this.#scope.raise('map-behind', text, about)
   }
 
-  /** Reports a long wait. @param missing the awaited nodes, or an empty list for any holder. Undefined clears the problem. */
+  /**
+   * Reports a long wait.
+   * @param missing the awaited nodes, or an empty list for any holder. Undefined clears the
+   *   problem.
+   */
   handleWaiting(missing: readonly string[] | undefined): void {
     const about = this.#about('wait')
     if (missing === undefined) {
@@ -56,7 +63,10 @@ export class MapReports {
     this.#scope.raise('map-waiting', text, { ...about, quietMs: NEVER })
   }
 
-  /** Reports outdated values. @param keys the keys for which a peer has newer entries that it may not pass on. */
+  /**
+   * Reports outdated values.
+   * @param keys the keys for which a peer has newer entries that it may not pass on.
+   */
   handleOvertaken(keys: ReadonlySet<string>): void {
     if (keys.size === this.#overtakenCount) return
     this.#overtakenCount = keys.size
@@ -68,7 +78,10 @@ export class MapReports {
     else this.#scope.raise('map-behind', text, { ...about, quietMs: NEVER })
   }
 
-  /** Warns that set() has removed an expiry or a field. @param field a field that the validator hides from the program. */
+  /**
+   * Warns that set() has removed an expiry or a field.
+   * @param field a field that the validator hides from the program.
+   */
   handleDropped(key: string, field: string | undefined, hadExpiry: boolean): void {
     const hidden = field && `its field ${field}, which the option keys hides`
     const what = [hidden, hadExpiry && 'its expiry'].filter(Boolean).join(', and ')
@@ -87,7 +100,10 @@ export class MapReports {
     this.#scope.emitWarning('map-behind', text)
   }
 
-  /** Reports quarantined entries of this map. @param state the state folder that holds them. Undefined clears the problem. */
+  /**
+   * Reports quarantined entries of this map.
+   * @param state the state folder that holds them. Undefined clears the problem.
+   */
   handleHeld(state: string | undefined): void {
     const about = this.#about('network')
     if (state === undefined) {
@@ -122,7 +138,11 @@ export class MapReports {
     this.#scope.lose('map-damaged', count, () => text, { subject: this.#name, severity: 'warning' })
   }
 
-  /** Reports a lost write. @param isSure false if the key was written too often to tell whether the writes were concurrent. */
+  /**
+   * Reports a lost write.
+   * @param isSure false if the key was written too often to tell whether the writes were
+   *   concurrent.
+   */
   handleConflict({ key, kept, lost }: MapConflict, isSure: boolean): void {
     const text = isSure
       ? `${kept.writer} and ${lost.writer} changed ${key} in the map ${this.#name} without knowing of each other, and the change of ${lost.writer} is lost: check the key`
@@ -131,7 +151,10 @@ export class MapReports {
     this.#scope.lose('map-conflict', 1, () => text, { subject: this.#name, severity: 'warning' })
   }
 
-  /** Tracks and reports the keys with invalid values. @param failure the validator's message. Undefined clears the key. */
+  /**
+   * Tracks and reports the keys with invalid values.
+   * @param failure the validator's message. Undefined clears the key.
+   */
   handleValidity(key: string, failure: string | undefined): void {
     if (failure !== undefined) {
       this.#invalid.add(key)
@@ -154,7 +177,10 @@ export class MapReports {
     this.#scope.warn('map-invalid', text, this.#about(`peer ${peer}`))
   }
 
-  /** Warns of a refused entry. Ignores the causes `forbidden`, which `Rights` reports, and `full`, which handleSize() reports. */
+  /**
+   * Warns of a refused entry. Ignores the causes `forbidden`, which `Rights` reports, and `full`,
+   * which handleSize() reports.
+   */
   handleRefusal(cause: Refusal, key: string, peer = 'a peer'): void {
     if (cause === 'forged') {
       const text = `${peer} sent an entry of the map ${this.#name} with a wrong signature, which was ignored`
@@ -177,7 +203,10 @@ export class MapReports {
     this.#scope.raise('map-invalid', text, { ...about, severity: 'warning', quietMs: NEVER })
   }
 
-  /** @param fullness the limit that the map has reached, or `refusing` if it is so full that it refuses entries from peers. */
+  /**
+   * @param fullness the limit that the map has reached, or `refusing` if it is so full that it
+   *   refuses entries from peers.
+   */
   handleSize(fullness: keyof typeof LIMITS | 'refusing' | undefined): void {
     if (fullness === this.#fullness) return
     this.#fullness = fullness

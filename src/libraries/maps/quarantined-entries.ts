@@ -1,4 +1,5 @@
-// Implements readHeldMap(): reads the entries that are quarantined because they come from another network.
+// Implements readHeldMap(): reads the entries that are quarantined because they come from another
+// network.
 
 import { decodedOf, type Hash } from '../../../protocol/maps/entry.ts'
 import { isMapName } from '../../../protocol/maps/maps.ts'

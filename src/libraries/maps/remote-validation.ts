@@ -22,7 +22,10 @@ export class RemoteValidation {
     this.#waiters = waiters
   }
 
-  /** Sends the proposed values to the holders in batches, and collects their verdicts. @param limits apply to each batch. */
+  /**
+   * Sends the proposed values to the holders in batches, and collects their verdicts.
+   * @param limits apply to each batch.
+   */
   run(proposals: readonly Proposal[], limits: WaitLimits): Promise<MapCheck> {
     return this.#jobs.take(async () => {
       const replica = this.#replica

@@ -1,4 +1,5 @@
-// Connects the state machine of a map (Replica) with its channel, its timer and the list of devices.
+// Connects the state machine of a map (Replica) with its channel, its timer and the list of
+// devices.
 // Spec: maps.md 4.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
@@ -8,11 +9,17 @@ import type { Replica } from '../../../protocol/maps/replica.ts'
 import type { Channel, ChannelMessage, ResettableTimer, SlowPeers, StallDetector } from '../kit.ts'
 import type { MapContext } from './context.ts'
 
-/** The longest timer delay. It is capped because timers pause while the machine sleeps, and cannot wait for months. */
+/**
+ * The longest timer delay. It is capped because timers pause while the machine sleeps, and cannot
+ * wait for months.
+ */
 const SLEEP_MAX_MS = 60_000
 
 export interface ReplicaDriverHandlers {
-  /** Called for each event of the table. @param from the name of the peer whose message caused the event. */
+  /**
+   * Called for each event of the table.
+   * @param from the name of the peer whose message caused the event.
+   */
   readonly event: (event: TableEvent, from: string | undefined) => void
   /** Called after each input to the replica, whose state may have changed. */
   readonly settled: () => void
@@ -55,7 +62,9 @@ export class ReplicaDriver {
     for (const message of this.#context.earlyChannel.leave()) this.#read(message)
   }
 
-  /** Passes an input to the replica, then sends its messages, emits its events and resets its timer. */
+  /**
+   * Passes an input to the replica, then sends its messages, emits its events and resets its timer.
+   */
   run(input: (now: number) => void, from?: string): void {
     const { scope, table, clock } = this.#context
     if (scope.isClosed) return

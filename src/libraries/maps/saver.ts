@@ -1,4 +1,5 @@
-// Keeps the file of a map up to date, and retries after a failure. Concurrent changes share one fsync.
+// Keeps the file of a map up to date, and retries after a failure. Concurrent changes share one
+// fsync.
 // Spec: maps.md 9.
 
 import { type Entry, sizeOf } from '../../../protocol/maps/entry.ts'
@@ -6,7 +7,10 @@ import type { ResettableTimer, StallDetector } from '../kit.ts'
 import type { MapContext } from './context.ts'
 import type { MapFile } from './map-file.ts'
 
-/** How often the node checks that its file still exists. While entries can expire, it also saves a clock reading. */
+/**
+ * How often the node checks that its file still exists. While entries can expire, it also saves a
+ * clock reading.
+ */
 const READING_MS = 60_000
 const RETRY_MS = { first: 1_000, max: 60_000 } as const
 
@@ -26,7 +30,10 @@ export class Saver {
   /** The keys whose entries are not in the file yet. */
   #unsaved = new Set<string>()
   #savedCount = -1
-  /** Whether the file must be rewritten, because it has a replaced entry that would win again if its signer regained the right. */
+  /**
+   * Whether the file must be rewritten, because it has a replaced entry that would win again if its
+   * signer regained the right.
+   */
   #hasObsoleteWinner = false
   /** The current retry delay, or 0 if the last save succeeded. */
   #retryMs = 0
@@ -43,14 +50,20 @@ export class Saver {
     return this.#savedCount === this.#context.table.changeCount
   }
 
-  /** Marks a key as unsaved after a peer's write or an expiry. @param isLower whether the new entry ranks below the old one. */
+  /**
+   * Marks a key as unsaved after a peer's write or an expiry.
+   * @param isLower whether the new entry ranks below the old one.
+   */
   handleChange(key: string, isLower: boolean): void {
     this.#hasObsoleteWinner ||= isLower
     this.#unsaved.add(key)
     if (this.#retryMs === 0) this.#handlers.due()
   }
 
-  /** Saves all unsaved changes, plus this node's new entries `own`. Calls must not overlap. @throws the errors of the disk. */
+  /**
+   * Saves all unsaved changes, plus this node's new entries `own`. Calls must not overlap.
+   * @throws the errors of the disk.
+   */
   async save(own: readonly Entry[]): Promise<void> {
     const { table, clock, reports } = this.#context
     const { changeCount } = table

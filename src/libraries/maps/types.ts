@@ -18,8 +18,9 @@ import type {
 /** Options of openMap(). */
 export interface MapOptions<Keys extends KeySchemas = KeySchemas> {
   /**
-   * A synchronous validator for each key or pattern: `{ limit: z.number(), 'card/*': z.string() }`. The program then sees only
-   * these keys, and only valid values. Default: all keys, with any value.
+   * A synchronous validator for each key or pattern: `{ limit: z.number(), 'card/*': z.string() }`.
+   * The program then sees only these keys, and only valid values. Default: all keys, with any
+   * value.
    */
   readonly keys?: Keys | undefined
   /**
@@ -27,9 +28,15 @@ export interface MapOptions<Keys extends KeySchemas = KeySchemas> {
    * such as `z.number().default(20)`. Nothing is written. Default: false.
    */
   readonly defaults?: boolean | undefined
-  /** Keeps the map only in memory. A write then resolves when another node has stored it. Default: false. */
+  /**
+   * Keeps the map only in memory. A write then resolves when another node has stored it. Default:
+   * false.
+   */
   readonly memory?: boolean | undefined
-  /** How long openMap() looks for a node that has the map open. Default: until all nodes have answered. */
+  /**
+   * How long openMap() looks for a node that has the map open. Default: until all nodes have
+   * answered.
+   */
   readonly findMs?: number | undefined
   /** Aborting it cancels openMap(), or closes the map if it is already open. */
   readonly signal?: AbortSignal | undefined
@@ -37,13 +44,19 @@ export interface MapOptions<Keys extends KeySchemas = KeySchemas> {
 
 /** Options of openMap() for a map whose values all have one type. */
 export interface ValueMapOptions<Input, Output> extends Omit<MapOptions, 'keys'> {
-  /** A synchronous validator for all values, such as `z.string()`. The program then sees only valid ones. */
+  /**
+   * A synchronous validator for all values, such as `z.string()`. The program then sees only valid
+   * ones.
+   */
   readonly schema?: StandardSchema<Input, Output> | undefined
 }
 
 /** Options of `map.set()`. */
 export interface MapSetOptions {
-  /** The key is deleted after this time. Time does not count while all holders are off. Default: never, with a warning if the key had an expiry. */
+  /**
+   * The key is deleted after this time. Time does not count while all holders are off. Default:
+   * never, with a warning if the key had an expiry.
+   */
   readonly expiresMs?: number | undefined
 }
 
@@ -56,7 +69,10 @@ export interface MapWaitOptions {
 
 /** Options of `map.synced()`. */
 export interface MapSyncOptions extends MapWaitOptions {
-  /** The nodes that have to confirm: names, or present peers or their uuids. Default: all present holders, and at least one. */
+  /**
+   * The nodes that have to confirm: names, or present peers or their uuids. Default: all present
+   * holders, and at least one.
+   */
   readonly nodes?: readonly (string | Peer)[] | undefined
 }
 
@@ -64,9 +80,15 @@ export interface MapSyncOptions extends MapWaitOptions {
 export interface MapEntry<Value = unknown> {
   readonly key: string
   readonly value: Value
-  /** The name of the node that wrote it. It is verified only in a network that enforces its list of devices. */
+  /**
+   * The name of the node that wrote it. It is verified only in a network that enforces its list of
+   * devices.
+   */
   readonly writer: string
-  /** When it was written, in milliseconds since 1970 by the writer's clock, which may be wrong. Always valid for a Date. */
+  /**
+   * When it was written, in milliseconds since 1970 by the writer's clock, which may be wrong.
+   * Always valid for a Date.
+   */
   readonly writtenAt: number
   /** How much time the value has left. Missing if it does not expire. */
   readonly expiresInMs?: number
@@ -89,15 +111,27 @@ export type MissingAt<Keys, Pattern, HasDefaults> = HasDefaults extends true
 
 /** An entry with its signer. `value` is undefined for a deleted or expired key. */
 export interface ReviewedEntry extends MapEntry {
-  /** The key of the device that signed it, which may be revoked. Undefined if the writer had no device key. */
+  /**
+   * The key of the device that signed it, which may be revoked. Undefined if the writer had no
+   * device key.
+   */
   readonly signer: { readonly id: string; readonly via: Via | undefined } | undefined
-  /** Whether the rules let the signer write this key, also if the list of devices is not enforced yet. */
+  /**
+   * Whether the rules let the signer write this key, also if the list of devices is not enforced
+   * yet.
+   */
   readonly isAllowed: boolean
-  /** Whether nodes refuse the entry because its signer lacks the right `write`. The signer may never have had that right. */
+  /**
+   * Whether nodes refuse the entry because its signer lacks the right `write`. The signer may never
+   * have had that right.
+   */
   readonly isStranded: boolean
 }
 
-/** Two nodes wrote a key without knowing of each other. A value is undefined for a deletion, and if it is invalid. */
+/**
+ * Two nodes wrote a key without knowing of each other. A value is undefined for a deletion, and if
+ * it is invalid.
+ */
 export interface MapConflict {
   readonly key: string
   readonly kept: MapEntry
@@ -117,7 +151,9 @@ export interface MapRefusal {
 export interface MapCheck {
   /** The first refusal of each holder that has one. */
   readonly refusals: readonly MapRefusal[]
-  /** The holders that have not answered in time, or whose version of Lyre does not support check(). */
+  /**
+   * The holders that have not answered in time, or whose version of Lyre does not support check().
+   */
   readonly unknown: readonly string[]
 }
 
@@ -135,21 +171,32 @@ export interface MapStatus {
   readonly tombstones: number
   /** The bytes of all values. */
   readonly bytes: number
-  /** The number of entries that this node does not pass on, because their signers lack the right `write`. */
+  /**
+   * The number of entries that this node does not pass on, because their signers lack the right
+   * `write`.
+   */
   readonly stranded: number
   /** The names of the present peers that keep the map on their disks, sorted. */
   readonly holders: readonly string[]
-  /** Whether this node has caught up with a holder since it opened the map. If not, it may show an old state. */
+  /**
+   * Whether this node has caught up with a holder since it opened the map. If not, it may show an
+   * old state.
+   */
   readonly isCaughtUp: boolean
   /** Whether this node has all its entries on its disk. With `memory`, it is false. */
   readonly isSaved: boolean
 }
 
-/** The entries of a map that are quarantined in a state folder, because they come from another network. */
+/**
+ * The entries of a map that are quarantined in a state folder, because they come from another
+ * network.
+ */
 export interface HeldMap {
   /** Sorted. The value of a deleted or expired key is undefined. */
   readonly entries: readonly Pick<MapEntry, 'key' | 'value' | 'expiresInMs'>[]
-  /** Deletes these entries from the disk. The problem `map-foreign` of a running program then ends. */
+  /**
+   * Deletes these entries from the disk. The problem `map-foreign` of a running program then ends.
+   */
   drop(): Promise<void>
 }
 
@@ -160,32 +207,40 @@ export interface PeerMap {
   readonly nodes: readonly string[]
 }
 
-/** An open map. After close(), and after its node has stopped, its methods fail with a UsageError, except status() and close(). */
+/**
+ * An open map. After close(), and after its node has stopped, its methods fail with a UsageError,
+ * except status() and close().
+ */
 export interface SharedMap<
   Keys extends KeySchemas = KeySchemas,
   HasDefaults extends boolean = false,
 > extends EventEmitter<MapEvents>,
     AsyncDisposable {
   readonly name: string
-  /** A copy of the value of a key, or undefined. @throws UsageError if the key is wrong. */
+  /**
+   * A copy of the value of a key, or undefined.
+   * @throws UsageError if the key is wrong.
+   */
   get<Key extends KeyOf<Keys>>(key: Key): OutputAt<Keys, Key> | MissingAt<Keys, Key, HasDefaults>
-  /** The keys with a value that match a pattern, sorted. A `*` stands for any text. Default: all. */
+  /**
+   * The keys with a value that match a pattern, sorted. A `*` stands for any text. Default: all.
+   */
   entries<Pattern extends PatternOf<Keys> = '*'>(pattern?: Pattern): TypedMapEntry<Keys, Pattern>[]
   /**
-   * Calls back soon for each present entry that matches a pattern, and then for each change. The value of a key that is deleted, has
-   * expired or has become invalid is undefined.
+   * Calls back soon for each present entry that matches a pattern, and then for each change. The
+   * value of a key that is deleted, has expired or has become invalid is undefined.
    */
   watch<Pattern extends PatternOf<Keys>>(
     pattern: Pattern,
     listener: (entry: TypedMapEntry<Keys, Pattern, MissingAt<Keys, Pattern, HasDefaults>>) => void,
   ): Subscription
   /**
-   * Writes a key. It resolves when the value is on the disk of this node, and get() shows it from then on. With `memory`, it resolves
-   * when a holder has stored it.
+   * Writes a key. It resolves when the value is on the disk of this node, and get() shows it from
+   * then on. With `memory`, it resolves when a holder has stored it.
    * @param key 1 to 255 bytes of UTF-8, without `*` and control characters.
    * @param value a Uint8Array, or data that JSON can hold, of up to 64 KiB.
-   * @throws UsageError if an argument is wrong; MapError; the errors of the disk. With `memory`, a MapTimeoutError after 30 seconds: the
-   * value may still arrive while the map is open.
+   * @throws UsageError if an argument is wrong; MapError; the errors of the disk. With `memory`, a
+   *   MapTimeoutError after 30 seconds: the value may still arrive while the map is open.
    */
   set<Key extends KeyOf<Keys>>(
     key: Key,
@@ -194,8 +249,10 @@ export interface SharedMap<
   ): Promise<void>
   /**
    * Changes the value of a key, and keeps its expiry. It resolves and fails as set() does.
-   * @param change gets a copy of the stored value, also with the fields that the validator hides, and returns the new value.
-   * @throws MapError with the reason `no-value` if the key has none, so that an edit does not bring back a deleted or expired key.
+   * @param change gets a copy of the stored value, also with the fields that the validator hides,
+   *   and returns the new value.
+   * @throws MapError with the reason `no-value` if the key has none, so that an edit does not bring
+   *   back a deleted or expired key.
    */
   update<Key extends KeyOf<Keys>>(
     key: Key,
@@ -209,19 +266,25 @@ export interface SharedMap<
     entries: readonly Pick<MapEntry, 'key' | 'value'>[],
     options?: MapWaitOptions,
   ): Promise<MapCheck>
-  /** Deletes a key, also one that this node does not know yet. It resolves and fails as set() does. */
+  /**
+   * Deletes a key, also one that this node does not know yet. It resolves and fails as set() does.
+   */
   delete(key: KeyOf<Keys>): Promise<void>
   /**
-   * Resolves when other nodes have the entries of this node on their disks, and this node has theirs.
-   * @throws MapTimeoutError with the `missing` nodes; MapError with the reason `conflict` if a write of this node has lost since the
-   * last call; UsageError if an option is wrong; the reason of the signal.
+   * Resolves when other nodes have the entries of this node on their disks, and this node has
+   * theirs.
+   * @throws MapTimeoutError with the `missing` nodes; MapError with the reason `conflict` if a
+   *   write of this node has lost since the last call; UsageError if an option is wrong; the reason
+   *   of the signal.
    */
   synced(options?: MapSyncOptions): Promise<void>
   /**
-   * All entries with their signers, also tombstones, sorted. With `memory`, it first fetches from the present holders the entries that
-   * they do not pass on, because their signers lack the right. No other method shows those. To keep one, write it again with set() or
-   * delete(). With `keys`, it leaves out other keys and invalid values.
-   * @throws MapTimeoutError with the `missing` nodes; UsageError if an option is wrong; the reason of the signal.
+   * All entries with their signers, also tombstones, sorted. With `memory`, it first fetches from
+   * the present holders the entries that they do not pass on, because their signers lack the right.
+   * No other method shows those. To keep one, write it again with set() or delete(). With `keys`,
+   * it leaves out other keys and invalid values.
+   * @throws MapTimeoutError with the `missing` nodes; UsageError if an option is wrong; the reason
+   *   of the signal.
    */
   review(options?: MapWaitOptions): Promise<ReviewedEntry[]>
   status(): MapStatus

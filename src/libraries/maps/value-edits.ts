@@ -1,4 +1,5 @@
-// Turns the arguments of set() and update() into the content of an entry, and warns if set() drops a hidden field or an expiry.
+// Turns the arguments of set() and update() into the content of an entry, and warns if set() drops
+// a hidden field or an expiry.
 
 import { decodedOf, type Entry } from '../../../protocol/maps/entry.ts'
 import { decodeValue } from '../../../protocol/values/values.ts'
@@ -21,7 +22,11 @@ export class Edits {
     this.#validators = validators
   }
 
-  /** Copies the value now. @returns a function that the write queue calls to get the content. @throws as set() */
+  /**
+   * Copies the value now.
+   * @returns a function that the write queue calls to get the content.
+   * @throws as set()
+   */
   set(key: string, given: unknown, options: MapSetOptions): () => Content {
     const expiresMs = expiresMsOf(options)
     const mentionsExpiry = options.expiresMs !== undefined
@@ -35,7 +40,10 @@ export class Edits {
     }
   }
 
-  /** @returns a function that the write queue calls to get the content. @throws as update() */
+  /**
+   * @returns a function that the write queue calls to get the content.
+   * @throws as update()
+   */
   update(key: string, change: (value: unknown) => unknown): () => Content {
     if (typeof change !== 'function') {
       throw new UsageError('update() takes a key, and a function that returns its new value')
@@ -58,7 +66,11 @@ export class Edits {
     }
   }
 
-  /** Encodes a value. @throws UsageError if it cannot be encoded, or the validator refuses it; MapError if it is too large. */
+  /**
+   * Encodes a value.
+   * @throws UsageError if it cannot be encoded, or the validator refuses it; MapError if it is too
+   *   large.
+   */
   encode(key: string, value: unknown): Uint8Array {
     const data = encodeMapValue(key, value)
     // Validate the value after a JSON round trip, because that is what readers get.
@@ -73,7 +85,10 @@ export class Edits {
   }
 }
 
-/** The path of a stored field that a write would drop: the validator hid it from the program, and the new value lacks it. */
+/**
+ * The path of a stored field that a write would drop: the validator hid it from the program, and
+ * the new value lacks it.
+ */
 function droppedField(stored: unknown, shown: unknown, written: unknown): string | undefined {
   if (!isContainer(stored) || !isContainer(shown) || !isContainer(written)) return undefined
   for (const [name, field] of Object.entries(stored)) {

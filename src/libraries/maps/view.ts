@@ -10,7 +10,10 @@ import type { Defaults } from './defaults.ts'
 import type { MapSettings } from './options.ts'
 import type { MapConflict, MapEntry, ReviewedEntry } from './types.ts'
 
-/** The largest timestamp that a Date can hold. `writtenAt` is clamped to it, because a writer's clock may be arbitrarily wrong. */
+/**
+ * The largest timestamp that a Date can hold. `writtenAt` is clamped to it, because a writer's
+ * clock may be arbitrarily wrong.
+ */
 const TIME_MAX = 8.64e15
 
 interface Watcher {
@@ -26,8 +29,9 @@ export class View {
   readonly #defaults: Defaults | undefined
   readonly #watchers = new Set<Watcher>()
   /**
-   * The last authorized entry of each key, on a node without a disk. Kept apart from the table, which also has the unauthorized entries
-   * that review() has fetched, and that any device can offer.
+   * The last authorized entry of each key, on a node without a disk. Kept apart from the table,
+   * which also has the unauthorized entries that review() has fetched, and that any device can
+   * offer.
    */
   readonly #admitted: Map<string, Entry> | undefined
 
@@ -48,14 +52,20 @@ export class View {
     return value === undefined ? this.#defaults?.entryOf(key)?.value : value
   }
 
-  /** The entry with the value that the next write replaces. It may be a write of this node that is not saved yet. */
+  /**
+   * The entry with the value that the next write replaces. It may be a write of this node that is
+   * not saved yet.
+   */
   storedOf(key: string): Entry | undefined {
     const { pendingWrites, table } = this.#context
     const entry = pendingWrites.pendingOf(key) ?? (this.#admitted ?? table).get(key)
     return entry && this.#isLive(entry) ? entry : undefined
   }
 
-  /** Why the validator would reject a proposed value. A key without a validator passes, as it may be meant for another program. */
+  /**
+   * Why the validator would reject a proposed value. A key without a validator passes, as it may be
+   * meant for another program.
+   */
   objectTo({ key, data }: Proposal): string | undefined {
     if (this.#validators?.schemaOf(key) === undefined) return undefined
     return this.#validators.validate(key, decodeValue(data)).failure
@@ -73,7 +83,10 @@ export class View {
     })
   }
 
-  /** The entries for `map.review()`, including tombstones and the unauthorized entries that were fetched from holders. */
+  /**
+   * The entries for `map.review()`, including tombstones and the unauthorized entries that were
+   * fetched from holders.
+   */
   review(): ReviewedEntry[] {
     const { accessControl, table } = this.#context
     return this.#matching('*', table.entries()).flatMap((entry) => {
@@ -111,7 +124,8 @@ export class View {
   handleChange(changed: Entry): void {
     if (!this.#isFetched(changed)) this.#admitted?.set(changed.key, changed)
     const entry = this.#admitted === undefined ? changed : this.#admitted.get(changed.key)
-    // Ignore an unauthorized change, unless the admitted value has expired: expiry also applies after its signer lost the right.
+    // Ignore an unauthorized change, unless the admitted value has expired: expiry also applies
+    // after its signer lost the right.
     if (entry === undefined || (entry !== changed && this.#isLive(entry))) return
     this.#check(entry)
     for (const watcher of this.#watchers) {
@@ -133,7 +147,10 @@ export class View {
     return { ...described, expiresInMs: Math.max(1, Math.ceil(entry.expiresAt - clock.now())) }
   }
 
-  /** Passes an entry to a listener. Each call is deferred separately, so that a listener that throws does not affect other calls. */
+  /**
+   * Passes an entry to a listener. Each call is deferred separately, so that a listener that throws
+   * does not affect other calls.
+   */
   #show(watcher: Watcher, entry: Entry): void {
     this.#context.scope.defer(() => {
       if (!this.#watchers.has(watcher)) return
@@ -170,7 +187,10 @@ export class View {
     return found.sort((one, other) => (one.key < other.key ? -1 : 1))
   }
 
-  /** Whether an entry has an unexpired value. Checks the clock, because the expiry timer may be late, as after a system sleep. */
+  /**
+   * Whether an entry has an unexpired value. Checks the clock, because the expiry timer may be
+   * late, as after a system sleep.
+   */
   #isLive(entry: Entry): boolean {
     if (!hasValue(entry)) return false
     return !Number.isFinite(entry.expiresAt) || entry.expiresAt > this.#context.clock.now()
@@ -187,7 +207,10 @@ export class View {
     return result.failure === undefined ? result.value : undefined
   }
 
-  /** Reports whether a value is valid. Skips a key without a validator, which may be meant for another program. */
+  /**
+   * Reports whether a value is valid. Skips a key without a validator, which may be meant for
+   * another program.
+   */
   #check(entry: Entry): void {
     if (this.#validators?.schemaOf(entry.key) === undefined) return
     const result = hasValue(entry)

@@ -3,12 +3,18 @@
 import type { Entry } from '../../../protocol/maps/entry.ts'
 import { SerialQueue } from '../kit.ts'
 
-/** The most writes in a batch. Hashing, signing and sending them takes under a second, so a bulk import does not block the event loop. */
+/**
+ * The most writes in a batch. Hashing, signing and sending them takes under a second, so a bulk
+ * import does not block the event loop.
+ */
 const WRITES_MAX = 1_000
 
 interface Batch {
   readonly entries: Entry[]
-  /** Callbacks that create the entries when the batch's job starts. Undefined if no batch was waiting: entries are then made at once. */
+  /**
+   * Callbacks that create the entries when the batch's job starts. Undefined if no batch was
+   * waiting: entries are then made at once.
+   */
   readonly deferred: (() => void)[] | undefined
   readonly done: Promise<void>
 }
@@ -24,7 +30,10 @@ export class Batches {
     this.#job = job
   }
 
-  /** Adds a write, and settles with its batch. @param make creates the entry, in call order. If it throws, only this write fails. */
+  /**
+   * Adds a write, and settles with its batch.
+   * @param make creates the entry, in call order. If it throws, only this write fails.
+   */
   add(make?: () => Entry): Promise<void> {
     const last = this.#last
     const hasCapacity = last !== undefined && (last.deferred ?? last.entries).length < WRITES_MAX
@@ -59,7 +68,8 @@ export class Batches {
       for (const make of deferred ?? []) make()
       return this.#job(entries)
     })
-    // Avoid an unhandled rejection: the job reports its own failures, and nobody awaits a batch without entries.
+    // Avoid an unhandled rejection: the job reports its own failures, and nobody awaits a batch
+    // without entries.
     done.catch(() => {})
     this.#last = { entries, deferred, done }
     return this.#last

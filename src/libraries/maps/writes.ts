@@ -1,4 +1,5 @@
-// The write path: to the disk and then to peers or, without a disk, to a holder. It tracks the writes that lost a conflict.
+// The write path: to the disk and then to peers or, without a disk, to a holder. It tracks the
+// writes that lost a conflict.
 // Spec: maps.md 2 and 6.
 
 import { NEVER } from '../../../protocol/base/time.ts'
@@ -51,7 +52,10 @@ export class Writes {
       })
   }
 
-  /** Queues a write and waits until it is stored. @param contentOf called after the entries of all earlier writes were created. */
+  /**
+   * Queues a write and waits until it is stored.
+   * @param contentOf called after the entries of all earlier writes were created.
+   */
   async write(key: string, contentOf: () => Content): Promise<void> {
     await this.#batches.add(() => this.#createPending(key, contentOf))
     if (this.saver === undefined && this.#lost.delete(key)) throw this.#conflictError([key])
@@ -63,7 +67,10 @@ export class Writes {
     if (isOwn(lost) && !isOwn(table.get(lost.key))) this.#lost.add(lost.key)
   }
 
-  /** @throws MapError if a write has lost a conflict. All calls in the same turn of the event loop get that error. */
+  /**
+   * @throws MapError if a write has lost a conflict. All calls in the same turn of the event loop
+   *   get that error.
+   */
   checkLosses(): void {
     if (this.#lost.size === 0) return
     const keys = [...this.#lost].sort()
@@ -87,7 +94,10 @@ export class Writes {
     return this.#batches.idle()
   }
 
-  /** Waits for pending writes, and also saves received entries and the clock. A failure is reported as a problem, not thrown. */
+  /**
+   * Waits for pending writes, and also saves received entries and the clock. A failure is reported
+   * as a problem, not thrown.
+   */
   async flush(): Promise<void> {
     if (this.saver !== undefined) void this.#batches.add()
     await this.idle()
@@ -125,7 +135,10 @@ export class Writes {
     if (this.saver === undefined) await this.#deliver()
   }
 
-  /** Waits for a holder to confirm. Keeps asking after a timeout: the entries are visible here, and holders fetch only when asked. */
+  /**
+   * Waits for a holder to confirm. Keeps asking after a timeout: the entries are visible here, and
+   * holders fetch only when asked.
+   */
   async #deliver(): Promise<void> {
     const wait = (timeoutMs: number) =>
       this.#parts.confirmations.wait(() => undefined, { timeoutMs, signal: undefined })

@@ -19,19 +19,28 @@ import type { Connection } from './session.ts'
 import type { SizeLimit } from './size-limit.ts'
 
 const RETRY_MS = { first: 250, max: 4_000 }
-/** After this long without a connection, a standby gets to try. A connection that lasts this long counts as stable. */
+/**
+ * After this long without a connection, a standby gets to try. A connection that lasts this long
+ * counts as stable.
+ */
 const PATIENCE_MS = 10_000
 /** How long a bridge that has taken over our client id may need to publish `online`. */
 const TAKEOVER_MS = 1_000
 const EVICTED_MS = 30_000
 /** How often an evicted bridge checks whether the other one is still connected. */
 const POLL_MS = 3_000
-/** How long publishDigestSoon() delays the digest, so that linked sites can first read the values of a node that has just entered. */
+/**
+ * How long publishDigestSoon() delays the digest, so that linked sites can first read the values of
+ * a node that has just entered.
+ */
 const EARLY_DIGEST_MS = 2_000
 
 /** The callbacks from the connection loop to its bridge. */
 export interface ActiveBridgeHandlers {
-  /** Starts the parts of a session. Resolves when they have published the current state. @param publishDigestSoon see `Session`. */
+  /**
+   * Starts the parts of a session. Resolves when they have published the current state.
+   * @param publishDigestSoon see `Session`.
+   */
   begin(scope: Scope, connection: Connection, publishDigestSoon: () => void): Promise<void>
   handleOnline(): void
   handleFailure(failure: Failure): void
@@ -57,7 +66,8 @@ export async function runAsActive(
     const ending = 'kind' in opened ? opened : await runSession(context, handlers, opened, signal)
     if (signal.aborted) return
 
-    // If the broker allows one connection per user, a size probe can end our connection. In that case, finish probing before reconnecting.
+    // If the broker allows one connection per user, a size probe can end our connection. In that
+    // case, finish probing before reconnecting.
     size = 'kind' in opened || !opened.size.isMeasuring ? undefined : opened.size
     const failure = size === undefined ? ending : lossInTrial(context.broker)
     const hasLasted = clock.now() - openedAt >= PATIENCE_MS && !('kind' in opened)
@@ -132,7 +142,10 @@ function runSession(
   return open.ended
 }
 
-/** A connection that sends nothing after `signal` is aborted, so that `offline` is the last message of a session. */
+/**
+ * A connection that sends nothing after `signal` is aborted, so that `offline` is the last message
+ * of a session.
+ */
 function until(signal: AbortSignal, open: OpenConnection): Connection {
   const late = () => Promise.reject(new Error('the bridge has lost its connection to the broker'))
   return {
@@ -150,13 +163,19 @@ function until(signal: AbortSignal, open: OpenConnection): Connection {
   }
 }
 
-/** Whether another bridge has evicted us. Needed because some brokers, such as mosquitto 2.0.11, disconnect without a reason code. */
+/**
+ * Whether another bridge has evicted us. Needed because some brokers, such as mosquitto 2.0.11,
+ * disconnect without a reason code.
+ */
 async function isTakenOver(context: Context, signal: AbortSignal): Promise<boolean> {
   await pause(context.lyre.clock, TAKEOVER_MS, signal)
   return !signal.aborted && (await checkSiteStatus(context, signal)) === 'taken'
 }
 
-/** Backs off after an eviction, so that two bridges that cannot see each other do not evict each other in a tight loop. */
+/**
+ * Backs off after an eviction, so that two bridges that cannot see each other do not evict each
+ * other in a tight loop.
+ */
 async function backOff(context: Context, signal: AbortSignal): Promise<void> {
   const { clock } = context.lyre
   const endsAt = clock.now() + EVICTED_MS
@@ -168,7 +187,10 @@ async function backOff(context: Context, signal: AbortSignal): Promise<void> {
   )
 }
 
-/** Asks the broker whether another bridge of the site is connected. It uses its own client id, so it evicts no bridge. */
+/**
+ * Asks the broker whether another bridge of the site is connected. It uses its own client id, so it
+ * evicts no bridge.
+ */
 export async function checkSiteStatus(
   context: Context,
   signal: AbortSignal,

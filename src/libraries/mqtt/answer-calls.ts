@@ -22,14 +22,19 @@ import { CallError, defineService, methodOf, use } from '../services/index.ts'
 import { excessOf } from './connection.ts'
 import type { Message, Session } from './session.ts'
 
-/** The byte budget for the payloads of all running calls. Each call counts as at least 1/1024 of it. */
+/**
+ * The byte budget for the payloads of all running calls. Each call counts as at least 1/1024 of it.
+ */
 const RUNNING_BYTES_MAX = 4_194_304
 /** A node that has just entered needs a moment to announce its services. */
 const FIND_MS = 1_000
 
 type CallTopic = Extract<Topic, { kind: 'call' }>
 
-/** Answers calls until the session ends. @param caller the node that makes them in the site. */
+/**
+ * Answers calls until the session ends.
+ * @param caller the node that makes them in the site.
+ */
 export function answerCalls(session: Session, caller: Lyre): void {
   const calls = new RunningCalls(session, caller)
   const { site } = session.settings
@@ -83,7 +88,8 @@ class RunningCalls {
     if (id !== undefined && this.#cancels.get(id) === cancel) this.#cancels.delete(id)
     if (cancel.signal.aborted) return
 
-    // Abort even after success, to end any stream that the method returned: streams are not bridged.
+    // Abort even after success, to end any stream that the method returned: streams are not
+    // bridged.
     cancel.abort()
 
     const { responseTopic, correlationData } = message.properties ?? {}

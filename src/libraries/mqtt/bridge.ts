@@ -39,11 +39,13 @@ import { contend, hasStandby } from './standby.ts'
 import type { MqttBridge, MqttBridgeOptions, MqttBridgeState } from './types.ts'
 
 /**
- * Connects the network of a started node to an MQTT 5 broker. Of several bridges for one site, one is connected and the others stand
- * by. Resolves when the site is online, when this bridge stands by, or after the warning that the broker is unreachable: the bridge
- * then keeps trying. Later problems are warnings of the node, whose codes begin with `mqtt-`.
- * @throws UsageError if an option is wrong or the package `mqtt` is missing; NetworkError if the broker refuses the password, has a
- * wrong certificate or does not speak MQTT 5; the signal's reason if it is aborted.
+ * Connects the network of a started node to an MQTT 5 broker. Of several bridges for one site, one
+ * is connected and the others stand by. Resolves when the site is online, when this bridge stands
+ * by, or after the warning that the broker is unreachable: the bridge then keeps trying. Later
+ * problems are warnings of the node, whose codes begin with `mqtt-`.
+ * @throws UsageError if an option is wrong or the package `mqtt` is missing; NetworkError if the
+ *   broker refuses the password, has a wrong certificate or does not speak MQTT 5; the signal's
+ *   reason if it is aborted.
  */
 export async function bridgeMqtt(lyre: Lyre, options: MqttBridgeOptions): Promise<MqttBridge> {
   checkNode(lyre, 'bridgeMqtt()')
@@ -77,8 +79,8 @@ class Bridge implements MqttBridge {
   readonly #context: Context
   readonly #settings: BridgeSettings
   /**
-   * The node that listens to the site. It is separate from the program's node, so that the program's values, shouts and services are
-   * exported like those of any peer.
+   * The node that listens to the site. It is separate from the program's node, so that the
+   * program's values, shouts and services are exported like those of any peer.
    */
   readonly #listener: Lyre
   readonly #nodes: SiteNodes
@@ -236,7 +238,8 @@ class Bridge implements MqttBridge {
     if (state === 'standby') this.#context.reports.handleStandby()
     // If the start fails, the caller gets its error and no bridge.
     const isUnstarted = state === 'stopped' && this.#start !== undefined
-    // scope.defer() would drop the `stopped` callback if the node has stopped without waiting for the bridge.
+    // scope.defer() would drop the `stopped` callback if the node has stopped without waiting for
+    // the bridge.
     if (!isUnstarted) this.#scope.lyre.clock.defer(() => this.#onState?.(state))
     if (state !== 'connecting') this.#settleStart()
   }

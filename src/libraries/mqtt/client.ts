@@ -1,4 +1,5 @@
-// The adapter for mqtt.js: it loads the package, builds the connection options, and explains connection failures.
+// The adapter for mqtt.js: it loads the package, builds the connection options, and explains
+// connection failures.
 
 import { utf8 } from '../../../protocol/base/bytes.ts'
 import type { Body, Properties } from '../../../protocol/mqtt/payloads.ts'
@@ -9,8 +10,8 @@ import type { MqttConnect } from './types.ts'
 /** The MQTT keepalive. The broker publishes the last will after 1.5 times this much silence. */
 export const KEEPALIVE_SECONDS = 10
 /**
- * The Maximum Packet Size that we announce. The broker silently drops larger packets; smaller ones that exceed the bridge's payload limit
- * cause a warning.
+ * The Maximum Packet Size that we announce. The broker silently drops larger packets; smaller ones
+ * that exceed the bridge's payload limit cause a warning.
  */
 const PACKET_BYTES_MAX = 16_777_216
 const SESSION_TAKEN_OVER = 142
@@ -55,7 +56,10 @@ type Done = (error?: Error | null) => void
 
 /** Why a connection has ended or never began. */
 export interface Failure {
-  /** `refused`: trying again does not help until a person changes something. `evicted`: another client has taken the id. */
+  /**
+   * `refused`: trying again does not help until a person changes something. `evicted`: another
+   * client has taken the id.
+   */
   readonly kind: 'refused' | 'lost' | 'evicted'
   /** Whether we closed the connection because the broker did not answer. */
   readonly isSilence?: boolean
@@ -73,7 +77,10 @@ export async function loadConnect(): Promise<MqttConnect> {
   }
 }
 
-/** Keeps the password out of debug logs: with DEBUG=*, mqtt.js prints each packet, and its encoder prints each string. */
+/**
+ * Keeps the password out of debug logs: with DEBUG=*, mqtt.js prints each packet, and its encoder
+ * prints each string.
+ */
 function withoutLeaks(connect: MqttConnect): MqttConnect {
   return (url, options) => {
     const { password } = options as { readonly password?: string }
@@ -82,7 +89,10 @@ function withoutLeaks(connect: MqttConnect): MqttConnect {
   }
 }
 
-/** Starts one connection. The client never reconnects and queues nothing. @param will the topic of the last will, `offline`. */
+/**
+ * Starts one connection. The client never reconnects and queues nothing.
+ * @param will the topic of the last will, `offline`.
+ */
 export function createClient(broker: Broker, clientId: string, will?: string): Client {
   const { url, username, password, ca, cert, key, serverName: servername } = broker
   const pem = (given?: string | Uint8Array) => (typeof given === 'object' ? asBuffer(given) : given)
@@ -106,7 +116,8 @@ export function createClient(broker: Broker, clientId: string, will?: string): C
   }
 
   const client = broker.connect(url, options) as unknown as Client
-  // The CONNECT already has the keepalive. Turn off the pings of mqtt.js, because keepalive.ts sends them.
+  // The CONNECT already has the keepalive. Turn off the pings of mqtt.js, because keepalive.ts
+  // sends them.
   if (client.options && client.stream?.write && client.stream.on) client.options.keepalive = 0
   return client
 }
@@ -151,7 +162,8 @@ export function failureOf(broker: Broker, error: unknown, wasConnected: boolean)
   if ([3, 136, 137, 151, 159].includes(code)) return lost(`${name} is not ready: ${detail}`)
   if (typeof code === 'number') return refused(`refuses this client: ${detail}`)
 
-  // A machine without a real-time clock boots with an old date until NTP sets it, so retrying can help.
+  // A machine without a real-time clock boots with an old date until NTP sets it, so retrying can
+  // help.
   if (code === 'CERT_NOT_YET_VALID') {
     return lost(`the certificate of ${name} is not yet valid: check the clock of this machine`)
   }
@@ -197,7 +209,10 @@ export function evictionOf({ url, site }: Broker): Failure {
   }
 }
 
-/** The failure if the bridge's connection ends while a second connection probes the broker's size limit. */
+/**
+ * The failure if the bridge's connection ends while a second connection probes the broker's size
+ * limit.
+ */
 export function lossInTrial({ url }: Broker): Failure {
   const advice =
     'if that happens again, let its user connect twice (use_username_as_clientid false)'
@@ -216,7 +231,10 @@ const REASONS: Readonly<Record<number, string>> = {
   151: 'a quota is exceeded',
 }
 
-/** The strings to redact from mqtt.js errors. A very short password is left out, because the redacted spots would reveal its letters. */
+/**
+ * The strings to redact from mqtt.js errors. A very short password is left out, because the
+ * redacted spots would reveal its letters.
+ */
 export function secretsOf({ password = '' }: Broker): string[] {
   return password.length < 4 ? [] : [password]
 }

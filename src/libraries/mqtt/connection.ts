@@ -27,7 +27,10 @@ import { describeExcess, SizeLimit, type Trials } from './size-limit.ts'
 import { type Handler, type Subscription, Subscriptions } from './subscriptions.ts'
 
 const CONNECT_MS = 10_000
-/** How long close() may take before the socket is destroyed. Shorter than the time that a stopping node waits for its stop hooks. */
+/**
+ * How long close() may take before the socket is destroyed. Shorter than the time that a stopping
+ * node waits for its stop hooks.
+ */
 const CLOSE_MS = 500
 const RETAINED = 'it is retained, so it may be old; publish it without the retain flag'
 
@@ -51,7 +54,8 @@ export interface OpenConnection extends Connection {
 
 /**
  * Connects to the broker.
- * @param role `bridge` has the site's client id and last will (mqtt.md 2.1). A `visitor` has a random id, so it evicts no bridge.
+ * @param role `bridge` has the site's client id and last will (mqtt.md 2.1). A `visitor` has a
+ *   random id, so it evicts no bridge.
  * @param signal aborts the attempt and any size probes, but not the open connection.
  * @param measured the broker's size limit, if it was just measured.
  */
@@ -129,7 +133,10 @@ export function openConnection(
   })
 }
 
-/** Sends size probes on a visitor connection, and reconnects whenever the broker has closed it because of a probe. */
+/**
+ * Sends size probes on a visitor connection, and reconnects whenever the broker has closed it
+ * because of a probe.
+ */
 function openTrials({ lyre, broker }: Context, signal: AbortSignal | undefined): Trials {
   const scope = Scope.overRestarts(lyre, signal)
   // Probes are not counted with the messages of the site.
@@ -143,7 +150,8 @@ function openTrials({ lyre, broker }: Context, signal: AbortSignal | undefined):
       if (!('kind' in opened)) scope.own(() => void opened.close())
     }
     await visitor?.deliver(topic, body).catch(() => {})
-    // If the probe connection fails to open or gets no answer, assume that the size is accepted. The real message will then test it.
+    // If the probe connection fails to open or gets no answer, assume that the size is accepted.
+    // The real message will then test it.
     return scope.isClosed || !visitor?.signal.aborted || (await visitor.ended).isSilence === true
   }
   return { topic, send, close: () => scope.close() }
@@ -186,7 +194,8 @@ class AcceptedConnection implements OpenConnection {
     this.#mirrors = new Mirrors(scope, this.#subscriptions, roundTrips, reports)
     this.retainedHashes = this.#outbox.retainedHashes
     this.ended = new Promise((resolve) => scope.own(() => resolve(scope.signal.reason)))
-    // Close these on abort. With scope.own() they would close last, so the session's parts could still use the client while closing.
+    // Close these on abort. With scope.own() they would close last, so the session's parts could
+    // still use the client while closing.
     onAbort(scope.signal, () => {
       this.#outbox.close()
       this.#subscriptions.close()
@@ -230,7 +239,8 @@ class AcceptedConnection implements OpenConnection {
       ? this.follow(filter, handler)
       : this.#subscribeLive(filter, (message, isRetained) => {
           if (!isRetained) handler(message)
-          // Reject a retained command, but ignore an empty retained message: that is how a client deletes one.
+          // Reject a retained command, but ignore an empty retained message: that is how a client
+          // deletes one.
           else if (message.payload.length > 0) throw new WireError('mqtt.md 5.2', RETAINED)
         })
     return () => subscription.close()

@@ -12,7 +12,9 @@ import {
 import { UsageError } from '../kit.ts'
 import type { MqttBridgeOptions } from './types.ts'
 
-/** For each option that lists device topics: its name, the syntax of its entries, and their parser. */
+/**
+ * For each option that lists device topics: its name, the syntax of its entries, and their parser.
+ */
 const LISTS = [
   ['devices', 'topic filters with a + or {node}, such as tele/+/SENSOR', parseValuesRule],
   ['deviceOffline', 'topics such as {node}/online=false', parseOfflineRule],
@@ -20,7 +22,10 @@ const LISTS = [
   ['deviceIgnore', 'topic filters such as zigbee2mqtt/bridge/#', parseIgnoreRule],
 ] as const
 
-/** The entries of all lists. @throws UsageError if one is wrong. */
+/**
+ * The entries of all lists.
+ * @throws UsageError if one is wrong.
+ */
 export function checkDevices(options: MqttBridgeOptions): DeviceRule[] {
   const rules: DeviceRule[] = []
   for (const [name, form, parse] of LISTS) {

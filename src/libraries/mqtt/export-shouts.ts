@@ -22,7 +22,10 @@ export interface ShoutContext {
   outlet(): Connection | 'standby' | undefined
 }
 
-/** Runs as long as the listener, so that shouts are counted as dropped while the bridge is disconnected. */
+/**
+ * Runs as long as the listener, so that shouts are counted as dropped while the bridge is
+ * disconnected.
+ */
 export function exportShouts({ listener, settings, nodes, reports, outlet }: ShoutContext): void {
   const { site, groups } = settings
   const topicsOf = new Map(

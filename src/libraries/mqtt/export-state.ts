@@ -16,7 +16,10 @@ import { encodeKeptStatus } from '../../../protocol/mqtt/sleeping-nodes.ts'
 import { topicOf } from '../../../protocol/mqtt/topics.ts'
 import type { ExportedNode, Session } from './session.ts'
 
-/** How long an `offline` or a deletion is included when state is republished, in case a subscriber missed it. */
+/**
+ * How long an `offline` or a deletion is included when state is republished, in case a subscriber
+ * missed it.
+ */
 const DEPARTURE_MS = 600_000
 const DEPARTURES_MAX = 1_024
 const PRUNE_MS = 60_000
@@ -36,7 +39,10 @@ interface Departure {
   readonly at: number
 }
 
-/** What a bridge has published. Kept across connections, because subscribers remember this state even if the broker loses it. */
+/**
+ * What a bridge has published. Kept across connections, because subscribers remember this state
+ * even if the broker loses it.
+ */
 export class PublishedState {
   readonly nodes = new Map<string, PublishedNode>()
   /** By name. */
@@ -56,7 +62,10 @@ export class StateExport {
     this.#published = published
   }
 
-  /** Starts publishing. This is a separate step, so that the sleeping nodes that another bridge published can be read first. */
+  /**
+   * Starts publishing. This is a separate step, so that the sleeping nodes that another bridge
+   * published can be read first.
+   */
   start(): void {
     const { scope, nodes } = this.#session
     const prune = scope.timer(() => {
@@ -81,13 +90,19 @@ export class StateExport {
     this.#repeat([...this.#session.nodes.names(), ...nodes.keys(), ...goneNodes.keys()], parts)
   }
 
-  /** Publishes `offline` for a node with a stale retained `online`, unless this bridge knows the node. */
+  /**
+   * Publishes `offline` for a node with a stale retained `online`, unless this bridge knows the
+   * node.
+   */
   dismissNode(node: string): void {
     const { nodes, goneNodes } = this.#published
     if (!nodes.has(node) && !goneNodes.has(node)) this.#publishOffline(node)
   }
 
-  /** Deletes a value that the broker has, unless this bridge has published it. @returns whether it is deleted. */
+  /**
+   * Deletes a value that the broker has, unless this bridge has published it.
+   * @returns whether it is deleted.
+   */
   dismissValue(node: string, key: string): boolean {
     if (this.#published.nodes.get(node)?.values.has(key)) return false
     this.#delete(node, key)
@@ -125,7 +140,10 @@ export class StateExport {
     this.#session.publishDigestSoon()
   }
 
-  /** Publishes what has changed about a node. @param again what to republish even if it is unchanged. */
+  /**
+   * Publishes what has changed about a node.
+   * @param again what to republish even if it is unchanged.
+   */
   #update(node: string, again = { hasRoster: false, hasValues: false }): void {
     const { nodes, goneNodes } = this.#published
     const now = this.#session.nodes.get(node)
@@ -183,7 +201,10 @@ export class StateExport {
     }
   }
 
-  /** Publishes a node's problems. An oversized list is truncated instead of dropped, because a long list is the most important to see. */
+  /**
+   * Publishes a node's problems. An oversized list is truncated instead of dropped, because a long
+   * list is the most important to see.
+   */
   async #publishProblems(
     topic: string,
     sent: PublishedNode,

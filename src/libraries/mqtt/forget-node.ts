@@ -24,10 +24,12 @@ import type { Connection } from './session.ts'
 import type { MqttBrokerOptions } from './types.ts'
 
 /**
- * Deletes the status, the info and the values of a node from the broker, and its device from Home Assistant. A running bridge is not
- * disconnected. `lyre` only provides the clock, and need not be started.
+ * Deletes the status, the info and the values of a node from the broker, and its device from Home
+ * Assistant. A running bridge is not disconnected. `lyre` only provides the clock, and need not be
+ * started.
  * @returns the number of deleted topics; 0 if the broker knows no such node.
- * @throws UsageError if an argument is wrong or the node is online; NetworkError if the broker is unreachable or refuses.
+ * @throws UsageError if an argument is wrong or the node is online; NetworkError if the broker is
+ *   unreachable or refuses.
  */
 export async function forgetMqttNode(
   lyre: Lyre,
@@ -89,7 +91,8 @@ async function forget(
     throw new UsageError(`${node} is online at ${site}: stop it first`)
   }
 
-  // Delete the discovery parts in reverse order, so that a retry still finds those that an interrupted attempt left behind.
+  // Delete the discovery parts in reverse order, so that a retry still finds those that an
+  // interrupted attempt left behind.
   const configs = Array.from(parts.values(), ({ topic }) => topic).reverse()
   // The status goes first, or a running bridge would publish the values of a sleeping node again.
   const own = new Set([...statuses.filter((topic) => stored.has(topic)), ...stored.keys()])

@@ -1,5 +1,5 @@
-// Republishes states for Home Assistant at a rate that it can read. It subscribes at QoS 0, and mosquitto drops such
-// messages once 1,000 are queued for one client.
+// Republishes states for Home Assistant at a rate that it can read. It subscribes at QoS 0, and
+// mosquitto drops such messages once 1,000 are queued for one client.
 // Spec: home-assistant.md 5.
 
 import { pause } from '../kit.ts'
@@ -13,7 +13,10 @@ const MESSAGE_MS = 1
 /** The rate limiter of one session. */
 export class HomeAssistantPace {
   readonly #session: Session
-  /** When each node's state is to be republished, earliest first. The key undefined stands for all nodes. */
+  /**
+   * When each node's state is to be republished, earliest first. The key undefined stands for all
+   * nodes.
+   */
   readonly #dueAt = new Map<string | undefined, number>()
   /** When Home Assistant will have read all messages so far. */
   #readAt = Number.NEGATIVE_INFINITY

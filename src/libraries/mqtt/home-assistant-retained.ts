@@ -6,10 +6,16 @@ import { ENTITIES_MAX } from '../../../protocol/mqtt/home-assistant-plan.ts'
 import { readStored } from './connection.ts'
 import type { Connection, Message } from './session.ts'
 
-/** How far to search past the last part found. Gaps occur: Home Assistant deletes a part when the user deletes an entity in it. */
+/**
+ * How far to search past the last part found. Gaps occur: Home Assistant deletes a part when the
+ * user deletes an entity in it.
+ */
 const GAP = { min: 2, max: 16 }
 
-/** The retained messages by part, in order. Topics are read by name: a wildcard would return all devices, or on RabbitMQ none. */
+/**
+ * The retained messages by part, in order. Topics are read by name: a wildcard would return all
+ * devices, or on RabbitMQ none.
+ */
 export async function readParts(
   connection: Connection,
   { site, name }: Names,

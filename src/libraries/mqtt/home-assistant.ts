@@ -25,13 +25,22 @@ import { HomeAssistantPace, PROCESSING_MS } from './home-assistant-rate-limiter.
 import { readParts } from './home-assistant-retained.ts'
 import type { ExportedNode, ExportedNodes, Session } from './session.ts'
 
-/** Changes are batched for this long: Home Assistant skips the rest of a message while it still works on the previous one. */
+/**
+ * Changes are batched for this long: Home Assistant skips the rest of a message while it still
+ * works on the previous one.
+ */
 const GATHER_MS = 500
 
-/** What each bridge's last session announced, by node. Kept because Home Assistant remembers the entities even if the broker loses them. */
+/**
+ * What each bridge's last session announced, by node. Kept because Home Assistant remembers the
+ * entities even if the broker loses them.
+ */
 const announcedBy = new WeakMap<ExportedNodes, ReadonlyMap<string, Announced | undefined>>()
 
-/** Announces the site's nodes, if the option `homeAssistant` is set. Resolves when the broker has the announcement of each current node. */
+/**
+ * Announces the site's nodes, if the option `homeAssistant` is set. Resolves when the broker has
+ * the announcement of each current node.
+ */
 export async function startHomeAssistant(session: Session): Promise<void> {
   if (!session.settings.homeAssistant || session.signal.aborted) return
   const devices = new Map<string, Device>()
@@ -74,7 +83,10 @@ export async function startHomeAssistant(session: Session): Promise<void> {
   await Promise.all(Array.from(devices.values(), (device) => device.publish()))
 }
 
-/** One node as a Home Assistant device. At most one update is in flight, so that a later one cannot replace a queued removal. */
+/**
+ * One node as a Home Assistant device. At most one update is in flight, so that a later one cannot
+ * replace a queued removal.
+ */
 class Device {
   /** The entities whose messages the broker has last confirmed. */
   confirmed: Announced | undefined
@@ -176,7 +188,8 @@ class Device {
     await this.#pace.admit(messages.size)
     for (const [part, bodies] of messages) this.#session.retain(this.#topicOf(part), ...bodies)
     await this.#session.settled()
-    // Publish the state again: Home Assistant read it before it had this entity, or with the old template.
+    // Publish the state again: Home Assistant read it before it had this entity, or with the old
+    // template.
     if (isChanged && !isUnfinished) this.#pace.repeat(this.#node.name)
   }
 
@@ -207,7 +220,10 @@ class Device {
   }
 }
 
-/** Whether the node is present, and is not just an idle node with the same name. Only then does a missing value mean a deleted one. */
+/**
+ * Whether the node is present, and is not just an idle node with the same name. Only then does a
+ * missing value mean a deleted one.
+ */
 function isBack({ isHere, isVisitor }: ExportedNode): boolean {
   return isHere && !isVisitor
 }

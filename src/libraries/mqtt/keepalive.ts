@@ -1,12 +1,15 @@
-// Detects a broker that has stopped answering. The keepalive of mqtt.js also fires if the PINGRESP is only queued behind other bytes,
-// so a slow link would never make progress.
+// Detects a broker that has stopped answering. The keepalive of mqtt.js also fires if the PINGRESP
+// is only queued behind other bytes, so a slow link would never make progress.
 
 import type { Scope } from '../kit.ts'
 import { type Client, KEEPALIVE_SECONDS } from './client.ts'
 
 const PINGREQ = Uint8Array.of(0xc0, 0)
 const TICK_MS = 1_000
-/** Extra timeout for each unconfirmed byte, enough for the slowest links. Needed because the OS does not report how much it has sent. */
+/**
+ * Extra timeout for each unconfirmed byte, enough for the slowest links. Needed because the OS does
+ * not report how much it has sent.
+ */
 const MS_PER_BYTE = 1
 
 /** What the keepalive needs of its connection. */
@@ -23,7 +26,8 @@ export function keepAlive(scope: Scope, watched: Watched): void {
   const { stream, options } = watched.client
   if (options?.keepalive !== 0) return
   const pingMs = 1_000 * Math.min(KEEPALIVE_SECONDS, watched.serverKeepAlive || Infinity)
-  // Measure time by counting ticks, so that time in which this process was blocked does not count as the broker's silence.
+  // Measure time by counting ticks, so that time in which this process was blocked does not count
+  // as the broker's silence.
   let silentMs = 0
   let unpingedMs = 0
   const tick = scope.timer(() => {

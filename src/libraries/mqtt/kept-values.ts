@@ -1,4 +1,5 @@
-// The values with `keepMs`. They belong to the name of a node, because a sensor is a new node each time it wakes.
+// The values with `keepMs`. They belong to the name of a node, because a sensor is a new node each
+// time it wakes.
 // Spec: mqtt.md.
 
 import { isEqual, type Uuid } from '../../../protocol/base/bytes.ts'
@@ -29,7 +30,10 @@ export interface Kept {
 export interface Setter {
   readonly uuid: Uuid
   readonly name: string
-  /** Its device, for permission checks. Missing if the value was read from the broker, which does not record it. */
+  /**
+   * Its device, for permission checks. Missing if the value was read from the broker, which does
+   * not record it.
+   */
   readonly actor?: Actor
 }
 
@@ -116,7 +120,10 @@ export class KeptValues {
     if (goneAt + value.keepMs > this.#scope.lyre.clock.now()) this.set(setter, key, value, goneAt)
   }
 
-  /** Starts the `keepMs` countdown of this node's values. Its hints disappear when it exits, so a copy is kept here. */
+  /**
+   * Starts the `keepMs` countdown of this node's values. Its hints disappear when it exits, so a
+   * copy is kept here.
+   */
   handleExit(
     { uuid, name }: Setter,
     hints: ReadonlyMap<string, unknown>,

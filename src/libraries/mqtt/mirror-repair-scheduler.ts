@@ -1,5 +1,6 @@
-// Holds the mirrors of one connection, and schedules repairs for those that no digest covers. They are reread after each burst of traffic,
-// because a broker drops messages only while its queue is full.
+// Holds the mirrors of one connection, and schedules repairs for those that no digest covers. They
+// are reread after each burst of traffic, because a broker drops messages only while its queue is
+// full.
 
 import type { Scope } from '../kit.ts'
 import type { BridgeReports } from './problem-reports.ts'
@@ -11,7 +12,10 @@ import type { Subscriptions } from './subscriptions.ts'
 
 const REMEMBERED_BYTES_MAX = 16_777_216
 const TICK_MS = 5_000
-/** The interval between rereads: `busy` during a continuing burst of traffic, `idle` if there was no burst. */
+/**
+ * The interval between rereads: `busy` during a continuing burst of traffic, `idle` if there was no
+ * burst.
+ */
 const READ_MS = { busy: 60_000, idle: 600_000 }
 
 /** All mirrors of one connection. */

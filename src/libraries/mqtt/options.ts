@@ -147,7 +147,8 @@ function parseUrl(given: unknown): URL {
       `url has to be mqtt://HOST[:PORT], or begin with mqtts://, ws:// or wss://${hint}`,
     )
   }
-  // Refuse text after the host: an unescaped / or # in a password ends the host early, and part of the password is read as the port.
+  // Refuse text after the host: an unescaped / or # in a password ends the host early, and part of
+  // the password is read as the port.
   const path = url.protocol.startsWith('ws') ? url.pathname : '/'
   if (![path, ''].includes(url.pathname + url.search + url.hash) || path.includes('@')) {
     throw new UsageError(
@@ -228,7 +229,10 @@ export function checkBridgeSettings(options: MqttBridgeOptions): BridgeSettings 
   }
 }
 
-/** @throws UsageError if a sealed network's data would go unencrypted to a broker on another machine, unless `inTheClear` allows it. */
+/**
+ * @throws UsageError if a sealed network's data would go unencrypted to a broker on another
+ *   machine, unless `inTheClear` allows it.
+ */
 export function checkSeal(
   lyre: Lyre,
   { url, host, isTls }: Omit<Broker, 'connect'>,

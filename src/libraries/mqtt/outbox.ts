@@ -1,4 +1,5 @@
-// The send queue. It stays bounded if the broker is slow: retained state is coalesced per topic, and other messages are dropped.
+// The send queue. It stays bounded if the broker is slow: retained state is coalesced per topic,
+// and other messages are dropped.
 // Spec: mqtt.md.
 
 import { utf8 } from '../../../protocol/base/bytes.ts'
@@ -14,7 +15,10 @@ import { BATCHED_BYTES_MAX, Batch } from './publish-batch.ts'
 import { Retries } from './retries.ts'
 import { describeExcess, type SizeLimit } from './size-limit.ts'
 
-/** A short burst may queue up, but not a lasting backlog: on a slow uplink, the keepalive behind it would come too late. */
+/**
+ * A short burst may queue up, but not a lasting backlog: on a slow uplink, the keepalive behind it
+ * would come too late.
+ */
 const BACKLOG = { bytesMin: 65_536, bytesMax: 8_388_608, msMax: 3_000 }
 /** The approximate memory overhead of a held message. */
 const HELD_OVERHEAD_BYTES = 256
@@ -57,7 +61,10 @@ export class BrokerOutbox {
   readonly #retries: Retries
   /** The queue of retained messages by topic, interleaved with the callbacks of afterState(). */
   readonly #waiting = new Map<string | object, Waiting | (() => void)>()
-  /** Like `#waiting`, for retained messages that wait for a size probe. Messages in `#waiting` overtake them. */
+  /**
+   * Like `#waiting`, for retained messages that wait for a size probe. Messages in `#waiting`
+   * overtake them.
+   */
   readonly #unmeasured = new Map<string | object, Waiting | (() => void)>()
   readonly #deliveries = new Set<Delivery>()
   /** The latest state of each topic, until it is confirmed. */
@@ -118,7 +125,8 @@ export class BrokerOutbox {
 
     const tried = this.#triedTopics.get(topic)
     if (tried === undefined && this.#pubacks.hasCapacity) {
-      // Test a new topic with QoS 1, because only a PUBACK reports a refusal. A clean session never sends duplicates.
+      // Test a new topic with QoS 1, because only a PUBACK reports a refusal. A clean session never
+      // sends duplicates.
       this.#triedTopics.set(topic, utf8(topic))
       this.#sendConfirmed(topic, body, false, (outcome) => this.#warnOfRefusal(topic, outcome))
     } else if (
@@ -193,7 +201,10 @@ export class BrokerOutbox {
     for (const waiting of [this.#deliveries, this.#waiting, this.#unmeasured]) waiting.clear()
   }
 
-  /** If this message may exceed the broker's size limit, holds back all of publish() until a probe has settled that. */
+  /**
+   * If this message may exceed the broker's size limit, holds back all of publish() until a probe
+   * has settled that.
+   */
   #holdFor(topic: string, body: Body): Held | undefined {
     if (this.#size.isKnown(topic, body)) return undefined
     const held: Held = { messages: [], bytes: 0 }
@@ -245,7 +256,10 @@ export class BrokerOutbox {
     }
   }
 
-  /** Writes the messages of deliver(). Each waits, still cancellable, until no state is in flight. @returns false if state must pause. */
+  /**
+   * Writes the messages of deliver(). Each waits, still cancellable, until no state is in flight.
+   * @returns false if state must pause.
+   */
   #sendDeliveries(): boolean {
     for (const delivery of this.#deliveries) {
       const { topic, body, done } = delivery
@@ -258,7 +272,10 @@ export class BrokerOutbox {
     return true
   }
 
-  /** Sends the bodies in order, and stops at one that needs a size probe. @returns false if no in-flight slot is free. */
+  /**
+   * Sends the bodies in order, and stops at one that needs a size probe.
+   * @returns false if no in-flight slot is free.
+   */
   #sendAll(waiting: Waiting): boolean {
     const { topic, bodies } = waiting
     for (let body = bodies[0]; body !== undefined; body = bodies[0]) {
@@ -331,7 +348,10 @@ export class BrokerOutbox {
   }
 }
 
-/** What to publish in place of state that is too large. A value is deleted, because the old one would look current. */
+/**
+ * What to publish in place of state that is too large. A value is deleted, because the old one
+ * would look current.
+ */
 function substituteFor(topic: string): Body[] {
   return parseTopic(topic)?.kind === 'value' ? [VALUE_GONE, EMPTY] : []
 }

@@ -4,7 +4,10 @@ import { cut } from '../../../protocol/base/bytes.ts'
 import type { MetricSource, Scope, StallDetector } from '../kit.ts'
 import type { MqttWarning } from './session.ts'
 
-/** The rate limit of warnings. It applies to each code separately, so that a flood of one kind does not hide the others. */
+/**
+ * The rate limit of warnings. It applies to each code separately, so that a flood of one kind does
+ * not hide the others.
+ */
 const THROTTLE = { quietMs: 600_000, perMinuteMax: 20 }
 /** The time that a broker gets to restart before the outage counts as a problem. */
 const RECONNECT_MS = 10_000
@@ -31,7 +34,8 @@ export class BridgeReports {
       this.#scope.emitWarning(code, short, options)
       this.#scope.note(code, short, { subject: this.#site, afterMs: RECONNECT_MS })
     } else if (code === 'mqtt-skipped' || code === 'mqtt-limit') {
-      // The cause lasts until the user fixes it, so this is a standing problem. The next connection checks again.
+      // The cause lasts until the user fixes it, so this is a standing problem. The next connection
+      // checks again.
       this.#scope.raise(code, short, { ...options, severity: 'warning' })
     } else this.#scope.warn(code, short, options)
   }
@@ -42,12 +46,18 @@ export class BridgeReports {
     return this.#scope.progress({ code: 'mqtt-stuck', subject: this.#site, text })
   }
 
-  /** Resolves when the program has received the warnings and state changes so far, which are emitted asynchronously. */
+  /**
+   * Resolves when the program has received the warnings and state changes so far, which are emitted
+   * asynchronously.
+   */
   delivered(): Promise<void> {
     return new Promise((resolve) => this.#scope.lyre.clock.defer(resolve))
   }
 
-  /** Counts a new connection, and resets the rate limit so that the next outage is reported, however soon it comes. */
+  /**
+   * Counts a new connection, and resets the rate limit so that the next outage is reported, however
+   * soon it comes.
+   */
   handleConnection(): void {
     this.connectionCount++
     this.#scope.clear('mqtt-disconnected')

@@ -1,4 +1,5 @@
-// Tracks in-flight QoS 1 messages until their PUBACK. If the broker drops a PUBACK, the message must not hold its slot forever.
+// Tracks in-flight QoS 1 messages until their PUBACK. If the broker drops a PUBACK, the message
+// must not hold its slot forever.
 
 import type { Body } from '../../../protocol/mqtt/payloads.ts'
 import { pause, type ResettableTimer, type Scope, type StallDetector } from '../kit.ts'
@@ -6,12 +7,21 @@ import { asBuffer, type BrokerLimits, type Client, propertiesOf } from './client
 import type { RoundTrips } from './round-trips.ts'
 
 const UNCONFIRMED_MAX = 64
-/** The in-flight byte limit. Small, because written messages cannot be replaced or overtaken, and a slow link needs seconds for this. */
+/**
+ * The in-flight byte limit. Small, because written messages cannot be replaced or overtaken, and a
+ * slow link needs seconds for this.
+ */
 const UNCONFIRMED_BYTES_MAX = 32_768
-/** A confirmation counts as dropped if it is still missing this long after the answer to a later request. */
+/**
+ * A confirmation counts as dropped if it is still missing this long after the answer to a later
+ * request.
+ */
 const PATIENCE_MS = 1_000
 
-/** `unconfirmed`: no PUBACK came, but the broker probably got the message. An Error: the broker refused the message. */
+/**
+ * `unconfirmed`: no PUBACK came, but the broker probably got the message. An Error: the broker
+ * refused the message.
+ */
 export type Outcome = 'confirmed' | 'unconfirmed' | 'closed' | Error
 
 interface Pending {
@@ -50,7 +60,10 @@ export class PubackTracker {
     })
   }
 
-  /** Whether another QoS 1 message may be sent now. mqtt.js does not respect the broker's Receive Maximum. */
+  /**
+   * Whether another QoS 1 message may be sent now. mqtt.js does not respect the broker's Receive
+   * Maximum.
+   */
   get hasCapacity(): boolean {
     return this.#pending.size < this.#countMax && this.bytes < UNCONFIRMED_BYTES_MAX
   }
@@ -90,7 +103,8 @@ export class PubackTracker {
       this.#isChecking = false
       for (const pending of earlier.filter((pending) => this.#pending.has(pending))) {
         this.#end(pending, 'unconfirmed')
-        // Remove the message from the store of mqtt.js, which would otherwise keep its payload in memory.
+        // Remove the message from the store of mqtt.js, which would otherwise keep its payload in
+        // memory.
         if (pending.messageId !== undefined) client.removeOutgoingMessage?.(pending.messageId)
       }
     }

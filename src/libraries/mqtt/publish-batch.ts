@@ -1,19 +1,29 @@
-// Coalesces small messages without properties, such as most shouts, into one write per event loop turn. mqtt.js makes six writes per
-// message, which take most of a bridge's time and several times the message's memory while they wait.
+// Coalesces small messages without properties, such as most shouts, into one write per event loop
+// turn. mqtt.js makes six writes per message, which take most of a bridge's time and several times
+// the message's memory while they wait.
 
 import type { NodeClock } from '../kit.ts'
 import { asBuffer } from './client.ts'
 
-/** The most bytes of a topic and a payload together. The length of the packet then fits into two bytes. */
+/**
+ * The most bytes of a topic and a payload together. The length of the packet then fits into two
+ * bytes.
+ */
 export const BATCHED_BYTES_MAX = 4_096
 
 const BATCH_BYTES = 65_536
 /** A PUBLISH with QoS 0 and no flags. */
 const PUBLISH = 0x30
-/** The largest overhead of a PUBLISH: packet type (1 byte), packet length (2), topic length (2) and properties length (1). */
+/**
+ * The largest overhead of a PUBLISH: packet type (1 byte), packet length (2), topic length (2) and
+ * properties length (1).
+ */
 const HEADER_BYTES_MAX = 6
 
-/** A buffer of MQTT 5 PUBLISH packets. It can share the socket with mqtt.js, because both write only whole packets. */
+/**
+ * A buffer of MQTT 5 PUBLISH packets. It can share the socket with mqtt.js, because both write only
+ * whole packets.
+ */
 export class Batch {
   readonly #bytes = new Uint8Array(BATCH_BYTES)
   readonly #clock: Pick<NodeClock, 'defer'>

@@ -1,16 +1,23 @@
-// Checks that a broker delivers retained messages. A broker may grant a subscription and still send none.
+// Checks that a broker delivers retained messages. A broker may grant a subscription and still send
+// none.
 
 import { ROOT, topicOf } from '../../../protocol/mqtt/topics.ts'
 import { pause, type Scope } from '../kit.ts'
 import type { Broker } from './options.ts'
 import type { Connection } from './session.ts'
 
-/** The delay before reading a retained message back, because some brokers store it a moment after acknowledging it. */
+/**
+ * The delay before reading a retained message back, because some brokers store it a moment after
+ * acknowledging it.
+ */
 const STORE_MS = 2_000
 /** How often a bridge checks whether the broker's access rules were fixed. */
 const POLL_MS = 60_000
 
-/** Raises a problem while this bridge cannot read back its own retained `online`, at most until `scope` closes. */
+/**
+ * Raises a problem while this bridge cannot read back its own retained `online`, at most until
+ * `scope` closes.
+ */
 export async function checkStored(
   scope: Scope,
   connection: Connection,

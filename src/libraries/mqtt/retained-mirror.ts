@@ -1,4 +1,5 @@
-// A mirror tracks the retained messages of a filter. To repair losses, it reads them again and passes on those that it had missed.
+// A mirror tracks the retained messages of a filter. To repair losses, it reads them again and
+// passes on those that it had missed.
 // Spec: mqtt.md.
 
 import { NO_BYTES } from '../../../protocol/base/bytes.ts'
@@ -14,7 +15,10 @@ const TOPIC_BYTES = 80
 export interface MirrorContext {
   readonly subscriptions: Subscriptions
   readonly reader: RetainedReader
-  /** The remaining memory budget for tracking topics. Beyond it, messages are still delivered, but their loss is not repaired. */
+  /**
+   * The remaining memory budget for tracking topics. Beyond it, messages are still delivered, but
+   * their loss is not repaired.
+   */
   freeBytes: number
   /** A read has ended while the broker dropped packets. */
   handleIncomplete(filter: string): void
@@ -106,7 +110,10 @@ export class Mirror implements Following {
     return isClean ? 'unchanged' : 'incomplete'
   }
 
-  /** A topic that is missing from a read was either deleted or dropped by the broker. Only reading it alone shows which. */
+  /**
+   * A topic that is missing from a read was either deleted or dropped by the broker. Only reading
+   * it alone shows which.
+   */
   async #readAlone(topic: string, unseen: ReadonlySet<string>): Promise<boolean> {
     const { reader, subscriptions } = this.#context
     const handle = (message: Message) => {

@@ -1,21 +1,29 @@
-// Reads the retained messages of a few filters at a time. A broker sends all messages of a filter at once, and drops those that
-// do not fit into its queue.
+// Reads the retained messages of a few filters at a time. A broker sends all messages of a filter
+// at once, and drops those that do not fit into its queue.
 
 import type { Scope } from '../kit.ts'
 import type { RoundTrips } from './round-trips.ts'
 import { isAllRetained, type Subscription, type Subscriptions } from './subscriptions.ts'
 
-/** The target size of a batch, in messages. It equals the number of values that one node can have. */
+/**
+ * The target size of a batch, in messages. It equals the number of values that one node can have.
+ */
 const BATCH_MESSAGES = 256
 const BATCH_FILTERS_MAX = 32
 const ATTEMPTS_MAX = 3
 /** Bounds a read, which would never end if a device kept retaining messages on new topics. */
 const ROUND_TRIPS_MAX = 8
 
-/** With less traffic than this, the broker drops nothing: its queue fills only once the socket buffers are full, and they are larger. */
+/**
+ * With less traffic than this, the broker drops nothing: its queue fills only once the socket
+ * buffers are full, and they are larger.
+ */
 export const BURST_BYTES = 16_384
 
-/** `crowded`: enough traffic arrived during the read that the broker may have dropped some. `dropped`: it has dropped an answer. */
+/**
+ * `crowded`: enough traffic arrived during the read that the broker may have dropped some.
+ * `dropped`: it has dropped an answer.
+ */
 export type Reading = 'whole' | 'crowded' | 'dropped'
 
 interface Job {
@@ -29,7 +37,10 @@ export class RetainedReader {
   readonly #scope: Scope
   readonly #subscriptions: Subscriptions
   readonly #roundTrips: RoundTrips
-  /** The pending reads by filter. Reads of one filter share a request, because a second copy of a stored message would look new. */
+  /**
+   * The pending reads by filter. Reads of one filter share a request, because a second copy of a
+   * stored message would look new.
+   */
   readonly #jobs = new Map<string, Job[]>()
   #batchSize = 4
   #isRunning = false
@@ -41,8 +52,10 @@ export class RetainedReader {
   }
 
   /**
-   * Resolves when the stored messages of a subscription have arrived, or at the end of the connection.
-   * @param options `isProof`: the read must prove a topic absent, so stored messages of other filters also count towards `crowded`.
+   * Resolves when the stored messages of a subscription have arrived, or at the end of the
+   * connection.
+   * @param options `isProof`: the read must prove a topic absent, so stored messages of other
+   *   filters also count towards `crowded`.
    * @returns how the last attempt went.
    */
   read(subscription: Subscription, { isProof = false } = {}): Promise<Reading> {
@@ -101,7 +114,10 @@ export class RetainedReader {
     this.#isRunning = false
   }
 
-  /** @returns the filters whose requests the broker has answered; none if it has dropped the answer to a round trip. */
+  /**
+   * @returns the filters whose requests the broker has answered; none if it has dropped the answer
+   *   to a round trip.
+   */
   async #request(filters: readonly string[]): Promise<ReadonlySet<string>> {
     const subscriptions = this.#subscriptions
     const answered = new Set<string>()
@@ -109,12 +125,14 @@ export class RetainedReader {
     for (const filter of filters)
       subscriptions.request(filter, 'stored', () => answered.add(filter))
     let isClean = await this.#roundTrips.make()
-    // MQTT does not mark the last retained message, and some brokers send them out of order with their answers. Repeat until none come.
+    // MQTT does not mark the last retained message, and some brokers send them out of order with
+    // their answers. Repeat until none come.
     for (let trip = 1; count !== subscriptions.storedCount && trip < ROUND_TRIPS_MAX; trip++) {
       count = subscriptions.storedCount
       isClean = (await this.#roundTrips.make()) && isClean
     }
-    // mqtt.js can report a SUBACK just after the answer to a later request, so wait one event loop turn.
+    // mqtt.js can report a SUBACK just after the answer to a later request, so wait one event loop
+    // turn.
     await new Promise<void>((resolve) => this.#scope.lyre.clock.defer(resolve))
     return isClean ? answered : new Set()
   }

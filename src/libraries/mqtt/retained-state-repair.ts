@@ -1,5 +1,5 @@
-// Keeps this site's retained messages correct: it repairs what earlier bridges have left and what other clients retain,
-// and publishes again what a linked site asks for.
+// Keeps this site's retained messages correct: it repairs what earlier bridges have left and what
+// other clients retain, and publishes again what a linked site asks for.
 // Spec: mqtt.md.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
@@ -64,7 +64,8 @@ class StoredState {
     this.#state.start()
     const online = new Set([...session.nodes.names(), ...onlineAmong(statuses)])
     await this.#sweep([...online], statuses)
-    // Not awaited: there can be thousands of former nodes, and clients do not mistake their values for current ones.
+    // Not awaited: there can be thousands of former nodes, and clients do not mistake their values
+    // for current ones.
     const former = [...statuses.keys()].filter((name) => !online.has(name))
     void this.#sweep(former, statuses)
     this.#isRepairing = false
@@ -76,7 +77,8 @@ class StoredState {
     if (topic === undefined || !('node' in topic)) return
     const { node, kind } = topic
     const known = this.#nodes.get(node)
-    // A known node is forgotten only on explicit request, not when a client clears all retained messages.
+    // A known node is forgotten only on explicit request, not when a client clears all retained
+    // messages.
     const isMeant = known === undefined || isForgotten(message)
     const isAnswering = known?.isHere && known.isOnline
     if (kind === 'status' && message.payload.length === 0 && isMeant && !isAnswering) {
@@ -118,7 +120,10 @@ class StoredState {
     return this.#read(topicOf({ kind: 'status', site, node: ANY }))
   }
 
-  /** Deletes stale values. Reads one node at a time, because a broker would drop most messages of a large site in a single read. */
+  /**
+   * Deletes stale values. Reads one node at a time, because a broker would drop most messages of a
+   * large site in a single read.
+   */
   async #sweep(names: readonly string[], statuses: ReadonlyMap<string, Body>): Promise<void> {
     await forEachAtOnce(names, (node) => this.#sweepNode(node, statuses.get(node) ?? EMPTY))
   }
@@ -128,7 +133,8 @@ class StoredState {
     const filter = topicOf({ kind: 'value', site: session.settings.site, node, key: ANY })
     if (isOnline(status) && !session.signal.aborted) this.#state.dismissNode(node)
     const deleted = new Set<string>()
-    // A read that the broker has truncated can look complete, so read again until nothing more is deleted.
+    // A read that the broker has truncated can look complete, so read again until nothing more is
+    // deleted.
     for (let count = -1; count < deleted.size && !session.signal.aborted; ) {
       if (deleted.size > 0) await session.settled()
       count = deleted.size
@@ -162,7 +168,10 @@ class StoredState {
     this.#nodes.adopt({ uuid, name: node }, decodeSleeper(status, values, clock))
   }
 
-  /** Reads the retained messages of a filter. @returns values keyed by the value's key, and other messages keyed by node name. */
+  /**
+   * Reads the retained messages of a filter.
+   * @returns values keyed by the value's key, and other messages keyed by node name.
+   */
   async #read(filter: string): Promise<Map<string, Body>> {
     const stored = new Map<string, Body>()
     const following = this.#session.follow(filter, ({ topic: text, payload, properties }) => {

@@ -1,4 +1,5 @@
-// Retries state that the broker has refused or not confirmed, with backoff, because MQTT does not report changes of access rules.
+// Retries state that the broker has refused or not confirmed, with backoff, because MQTT does not
+// report changes of access rules.
 // Spec: mqtt.md.
 
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
@@ -8,7 +9,10 @@ import type { ResettableTimer, Scope } from '../kit.ts'
 const PAUSE_MS = { first: 5_000, max: 60_000 }
 /** How many failed topics are retried after each pause, round-robin, as probes. */
 const PROBES_MAX = 16
-/** The delay from a successful probe to the retry of all failed topics. It lets the broker answer the other probes first. */
+/**
+ * The delay from a successful probe to the retry of all failed topics. It lets the broker answer
+ * the other probes first.
+ */
 const GATHER_MS = 500
 const TOPICS_MAX = 65_536
 
@@ -20,7 +24,10 @@ export class Retries {
   readonly #failed = new RecentMap<string, readonly Body[]>(TOPICS_MAX)
   readonly #timer: ResettableTimer
   #pauseMs = PAUSE_MS.first
-  /** Whether the broker has accepted a topic that had failed. If so, the next round retries all failed topics. */
+  /**
+   * Whether the broker has accepted a topic that had failed. If so, the next round retries all
+   * failed topics.
+   */
   #hasRecovered = false
 
   constructor(scope: Scope, resend: (topic: string, bodies: readonly Body[]) => void) {
@@ -29,7 +36,10 @@ export class Retries {
     this.#timer = scope.timer(() => this.#retry())
   }
 
-  /** Schedules a retry of a topic. @param bodies empty if the topic is published periodically anyway. */
+  /**
+   * Schedules a retry of a topic.
+   * @param bodies empty if the topic is published periodically anyway.
+   */
   handleFailure(topic: string, bodies: readonly Body[]): void {
     this.#failed.set(topic, bodies)
     this.#timer.within(this.#pauseMs)

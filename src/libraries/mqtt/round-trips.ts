@@ -1,5 +1,6 @@
-// A barrier: detects when a broker has handled all earlier packets. MQTT has no request for that, but a broker answers in order, even
-// a no-op UNSUBSCRIBE. While its queue for a client is full, mosquitto drops answers too, so the request is repeated.
+// A barrier: detects when a broker has handled all earlier packets. MQTT has no request for that,
+// but a broker answers in order, even a no-op UNSUBSCRIBE. While its queue for a client is full,
+// mosquitto drops answers too, so the request is repeated.
 
 import type { ResettableTimer, Scope, StallDetector } from '../kit.ts'
 import type { Client } from './client.ts'
@@ -35,7 +36,8 @@ export class RoundTrips {
   }
 
   /**
-   * Resolves when the broker has handled all that was written before, or at the end of the connection.
+   * Resolves when the broker has handled all that was written before, or at the end of the
+   * connection.
    * @returns false if the broker has dropped the answer, so that it may have dropped more.
    */
   make(): Promise<boolean> {

@@ -1,5 +1,6 @@
-// Catches sensors that wake, set a value with `keepMs`, and stop as soon as they have one peer. That peer is the program's node,
-// because the bridge's listener node connects only to the nodes that the program's node has met.
+// Catches sensors that wake, set a value with `keepMs`, and stop as soon as they have one peer.
+// That peer is the program's node, because the bridge's listener node connects only to the nodes
+// that the program's node has met.
 // Spec: mqtt.md.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
@@ -9,7 +10,10 @@ import type { ValueChange } from '../../../protocol/values/peer-values.ts'
 import { type Scope, wantUnseen } from '../kit.ts'
 import type { SiteNodes } from './site-nodes.ts'
 
-/** How long to wait after a sensor exits, so that the listener node has received everything that the sensor sent to it. */
+/**
+ * How long to wait after a sensor exits, so that the listener node has received everything that the
+ * sensor sent to it.
+ */
 const SETTLE_MS = 200
 const SUBSCRIPTIONS_MAX = 8
 
@@ -33,7 +37,8 @@ export function catchBriefVisits(
     visits.set(peer.uuid, changes.set(key, { ...change, at: lyre.clock.now() }))
   }
 
-  // Fall back to `*` if there are many patterns: a node's subscriptions are limited, and the program and other libraries need some.
+  // Fall back to `*` if there are many patterns: a node's subscriptions are limited, and the
+  // program and other libraries need some.
   scope.own(
     wantUnseen(
       lyre,

@@ -1,4 +1,5 @@
-// The messages between the bridges of one site. They go over the Lyre network, not through the broker.
+// The messages between the bridges of one site. They go over the Lyre network, not through the
+// broker.
 // Spec: mqtt.md.
 
 import { fromUtf8 } from '../../../protocol/base/bytes.ts'
@@ -25,7 +26,10 @@ export interface SiteBridges {
   sendForgotten(name: string): void
 }
 
-/** Warns while another bridge has different flags, because a failover would then change what is bridged. */
+/**
+ * Warns while another bridge has different flags, because a failover would then change what is
+ * bridged.
+ */
 export function meetSiteBridges(
   scope: Scope,
   settings: BridgeSettings,

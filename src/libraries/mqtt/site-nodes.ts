@@ -1,4 +1,5 @@
-// The nodes of this site by name. A standby follows them too, so that it has the values of sleeping sensors when it takes over.
+// The nodes of this site by name. A standby follows them too, so that it has the values of sleeping
+// sensors when it takes over.
 // Spec: mqtt.md.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
@@ -31,7 +32,10 @@ import type { BridgeReports } from './problem-reports.ts'
 import type { ExportedNode, ExportedNodes } from './session.ts'
 import { meetSiteBridges, type SiteBridges } from './site-bridges.ts'
 
-/** How long a waking sensor has to set its kept values again before they are deleted. Otherwise subscribers see `null` at each wake. */
+/**
+ * How long a waking sensor has to set its kept values again before they are deleted. Otherwise
+ * subscribers see `null` at each wake.
+ */
 const WAKING_MS = 10_000
 /** The uncertainty of an age that is read from the broker, which counts in whole seconds. */
 const STORED_DOUBT_MS = 1_000
@@ -44,11 +48,16 @@ interface Member extends Setter {
   description?: Description
   /** The node's problems as a value. Undefined until the node has reported them. */
   problems?: BridgedValue
-  /** Cancels the node's WAKING_MS timer. Undefined while the node is a visitor: one that has had no listed value, method or hint. */
+  /**
+   * Cancels the node's WAKING_MS timer. Undefined while the node is a visitor: one that has had no
+   * listed value, method or hint.
+   */
   cancel?: () => void
   /** Whether WAKING_MS has passed. */
   isAwake?: boolean
-  /** Whether forget() was called while the node was silent, and the node has not been heard since. */
+  /**
+   * Whether forget() was called while the node was silent, and the node has not been heard since.
+   */
   isForgotten?: boolean
 }
 
@@ -114,7 +123,8 @@ export class SiteNodes implements ExportedNodes {
     const peer = this.#listener.peer(uuid)
     const presence = this.#presenceOf(member)
 
-    // The later layer wins. Kept values override a silent node's values, because a later run of that node may have set them.
+    // The later layer wins. Kept values override a silent node's values, because a later run of
+    // that node may have set them.
     const layers = presence === 'answering' ? [kept, member] : [member, kept]
     const isWaking = kept !== undefined && kept.uuid !== uuid && member.hints.size === 0
     const { values, hints } = withProblems(member.problems, peer, {
@@ -146,7 +156,10 @@ export class SiteNodes implements ExportedNodes {
     return () => void this.#watchers.delete(watcher)
   }
 
-  /** Records the values of a node that has already exited, and that the listener node may never have met. */
+  /**
+   * Records the values of a node that has already exited, and that the listener node may never have
+   * met.
+   */
   handleVisit(setter: Setter, { goneMs, values }: Sleeper): void {
     const hints = new Map<string, unknown>()
     for (const [key, { value }] of values) this.#handleHint(hints, key, value)
@@ -157,18 +170,27 @@ export class SiteNodes implements ExportedNodes {
     if (!this.#byUuid.has(setter.uuid)) this.#kept.handleExit(setter, hints)
   }
 
-  /** Adopts the values that another bridge left on the broker. Unlisted values are included, because they may exist nowhere else. */
+  /**
+   * Adopts the values that another bridge left on the broker. Unlisted values are included, because
+   * they may exist nowhere else.
+   */
   adopt(setter: Setter, sleeper: Sleeper): void {
     if (!this.isAwake(setter.name)) this.#offer(setter, sleeper, STORED_DOUBT_MS)
   }
 
-  /** Whether a node answers and is past WAKING_MS, so that kept values from its earlier runs no longer count. */
+  /**
+   * Whether a node answers and is past WAKING_MS, so that kept values from its earlier runs no
+   * longer count.
+   */
   isAwake(name: string): boolean {
     const owner = this.#ownerOf(name)
     return owner?.isAwake === true && this.#presenceOf(owner) === 'answering'
   }
 
-  /** Forgets a node that is gone or silent, with its kept values, also at the other bridges of the site. */
+  /**
+   * Forgets a node that is gone or silent, with its kept values, also at the other bridges of the
+   * site.
+   */
   forget(name: string): void {
     this.#handleForgotten(name)
     this.#siteBridges.sendForgotten(name)
@@ -181,7 +203,10 @@ export class SiteNodes implements ExportedNodes {
     this.#reports.warn('mqtt-skipped', text)
   }
 
-  /** Whether a peer's shouts are exported, even under a shared name. Notifies watchers first, so a node is announced before it shouts. */
+  /**
+   * Whether a peer's shouts are exported, even under a shared name. Notifies watchers first, so a
+   * node is announced before it shouts.
+   */
   admitsShout(peer: Peer): boolean {
     if (this.#changed.size > 0) this.#notify()
     if (this.#byUuid.has(peer.uuid)) return true
@@ -224,7 +249,10 @@ export class SiteNodes implements ExportedNodes {
     if (namesakes.length > 0) this.#checkLater(name)
   }
 
-  /** `lyre chat` and the like may share a sensor's name, so only a node with a listed value, method or hint can end kept values. */
+  /**
+   * `lyre chat` and the like may share a sensor's name, so only a node with a listed value, method
+   * or hint can end kept values.
+   */
   #handleChange(member: Member): void {
     const { name } = member
     this.#touch(member)
@@ -261,7 +289,10 @@ export class SiteNodes implements ExportedNodes {
     this.#touch(member)
   }
 
-  /** Warns of a duplicate name, but only after the silent timeout, when a node that has lost power no longer counts as entered. */
+  /**
+   * Warns of a duplicate name, but only after the silent timeout, when a node that has lost power
+   * no longer counts as entered.
+   */
   #checkLater(name: string): void {
     const listener = this.#listener
     const check = () => {
@@ -364,7 +395,10 @@ function isIdle({ values, methods }: Member): boolean {
   return values.size + Object.keys(methods).length === 0
 }
 
-/** Adds a present node's problems to its values. Skips visitors: nodes with no state folder, no listed value and no hint. */
+/**
+ * Adds a present node's problems to its values. Skips visitors: nodes with no state folder, no
+ * listed value and no hint.
+ */
 function withProblems(problems: Member['problems'], peer: Peer | undefined, state: State): State {
   const { values, hints } = state
   if (peer === undefined || problems === undefined || hints === undefined) return state

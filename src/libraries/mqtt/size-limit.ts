@@ -1,5 +1,6 @@
-// Finds the broker's message size limit. Many brokers do not announce it, and end the connection of a client that exceeds
-// it. So a larger size than before is first probed with a "trial" message on a separate connection.
+// Finds the broker's message size limit. Many brokers do not announce it, and end the connection of
+// a client that exceeds it. So a larger size than before is first probed with a "trial" message on
+// a separate connection.
 
 import { utf8 } from '../../../protocol/base/bytes.ts'
 import { type Body, PAYLOAD_BYTES_MAX, type Properties } from '../../../protocol/mqtt/payloads.ts'
@@ -10,7 +11,10 @@ const SMALL_BYTES = 256
 /** The first trial covers most messages. */
 const FIRST_TRIAL_BYTES = 4_096
 const PADDING_BYTES = 256
-/** The most overhead of a PUBLISH: type (1 byte), packet id (2), topic length (2), packet length (3) and properties length (3). */
+/**
+ * The most overhead of a PUBLISH: type (1 byte), packet id (2), topic length (2), packet length (3)
+ * and properties length (3).
+ */
 const FIXED_BYTES = 11
 const NOT_ASCII = /[^ -~]/
 
@@ -18,7 +22,10 @@ const NOT_ASCII = /[^ -~]/
 export interface Trials {
   /** The topic of the messages. */
   readonly topic: string
-  /** Sends one trial message. @returns false if the broker closed the connection because of it. */
+  /**
+   * Sends one trial message.
+   * @returns false if the broker closed the connection because of it.
+   */
   send(body: Body): Promise<boolean>
   close(): void
 }
@@ -117,12 +124,16 @@ async function largestTaken(trials: Trials, bytes: number): Promise<number> {
   }
 }
 
-/** The payload is valid JSON, `0` and spaces, for the sake of clients that subscribe to all topics. */
+/**
+ * The payload is valid JSON, `0` and spaces, for the sake of clients that subscribe to all topics.
+ */
 function trialOf(bytes: number): Body {
   return { payload: new Uint8Array(bytes).fill(0x20).fill(0x30, 0, 1) }
 }
 
-/** The bytes of a PUBLISH beside its payload. It is never too low, and at most six bytes too high. */
+/**
+ * The bytes of a PUBLISH beside its payload. It is never too low, and at most six bytes too high.
+ */
 function headerBytesOf(topic: string, { properties }: Partial<Body>): number {
   return FIXED_BYTES + bytesOf(topic) + (properties ? propertyBytesOf(properties) : 0)
 }

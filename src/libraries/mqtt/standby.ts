@@ -69,7 +69,8 @@ export async function contend(
   scope.own(unwatch)
   scope.own(() => active?.ending.abort())
 
-  // The first election takes a whole lease, so a lone bridge starts without it, once it has synced with the nodes of its site.
+  // The first election takes a whole lease, so a lone bridge starts without it, once it has synced
+  // with the nodes of its site.
   void awaitAnswers(lyre, undefined, scope.signal).then((synced) => {
     const isAlone = synced !== undefined && !hasStandby(lyre, site)
     if (candidate.isSiteOffline && isAlone) begin()

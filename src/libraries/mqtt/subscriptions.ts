@@ -12,8 +12,8 @@ import type { Message } from './session.ts'
 import { describeExcess } from './size-limit.ts'
 
 /**
- * The SUBSCRIBE options of each mode. Both set No Local (`nl`) and QoS 0: a broker drops QoS 1 messages too, and then waits for
- * acknowledgements that never come.
+ * The SUBSCRIBE options of each mode. Both set No Local (`nl`) and QoS 0: a broker drops QoS 1
+ * messages too, and then waits for acknowledgements that never come.
  */
 const MODES = {
   /** Stored messages come first. */
@@ -37,7 +37,10 @@ interface Filter {
   readonly id: number
   readonly text: string
   readonly handlers: Set<Handler>
-  /** Whether its messages are retained state, so that an oversized one counts as a deletion of the previous one. */
+  /**
+   * Whether its messages are retained state, so that an oversized one counts as a deletion of the
+   * previous one.
+   */
   readonly isState: boolean
   /** Undefined until request() has subscribed to the filter. */
   mode?: keyof typeof MODES
@@ -46,8 +49,9 @@ interface Filter {
 }
 
 /**
- * Lyre retains all its state. Other clients may publish with and without the retain flag, even on one topic, so their filters use
- * Retain As Published. During a read, only the first message with that flag on each topic counts as stored.
+ * Lyre retains all its state. Other clients may publish with and without the retain flag, even on
+ * one topic, so their filters use Retain As Published. During a read, only the first message with
+ * that flag on each topic counts as stored.
  */
 export function isAllRetained(filter: string): boolean {
   return filter.startsWith(`${ROOT}/`)
@@ -61,7 +65,10 @@ export class Subscriptions {
   storedBytes = 0
   /** The bytes of the topics and payloads of all received messages, stored or live. */
   bytes = 0
-  /** If filters overlap, a broker may send a copy for each. A subscription identifier shows the filter and the mode of a copy. */
+  /**
+   * If filters overlap, a broker may send a copy for each. A subscription identifier shows the
+   * filter and the mode of a copy.
+   */
   readonly #hasIds: boolean
   readonly #client: Client
   readonly #reports: BridgeReports
@@ -82,7 +89,10 @@ export class Subscriptions {
     return this.bytes - this.storedBytes
   }
 
-  /** Adds a handler for a filter. It receives messages only once request() has subscribed to that filter. */
+  /**
+   * Adds a handler for a filter. It receives messages only once request() has subscribed to that
+   * filter.
+   */
   open(text: string, handler: Handler, { isState = false } = {}): Subscription {
     this.#lastId = (this.#lastId % ID_MAX) + 1
     const filter = this.#byText.get(text) ?? {
@@ -106,7 +116,10 @@ export class Subscriptions {
     }
   }
 
-  /** Calls a handler. If it throws a WireError or a UsageError, the message is counted as dropped, with a warning. */
+  /**
+   * Calls a handler. If it throws a WireError or a UsageError, the message is counted as dropped,
+   * with a warning.
+   */
   deliver(handler: Handler, message: Message, isRetained: boolean): void {
     if (this.#isClosed) return
     try {
@@ -125,7 +138,10 @@ export class Subscriptions {
     this.#byText.clear()
   }
 
-  /** Subscribes for all handlers of a filter, or changes its mode. Calls back on the SUBACK, or at once if the filter has no handlers. */
+  /**
+   * Subscribes for all handlers of a filter, or changes its mode. Calls back on the SUBACK, or at
+   * once if the filter has no handlers.
+   */
   request(text: string, mode: keyof typeof MODES, done?: () => void): void {
     const filter = this.#byText.get(text)
     if (filter === undefined || this.#isClosed) {
@@ -151,7 +167,8 @@ export class Subscriptions {
   #receive(topic: string, payload: Uint8Array, packet: Packet): void {
     const given = packet.properties?.subscriptionIdentifier
     const ids = typeof given === 'number' ? [given] : (given ?? this.#idsOf(topic))
-    // A stored message that answers one filter's read also counts as stored for all other filters that it matches.
+    // A stored message that answers one filter's read also counts as stored for all other filters
+    // that it matches.
     const isStored =
       packet.retain &&
       ids.some((id) => !isLive(id) && isFirst(topic, this.#byId.get(id >> 1)?.read))

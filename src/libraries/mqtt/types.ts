@@ -16,9 +16,15 @@ export interface MqttBrokerOptions {
   readonly cert?: string | Uint8Array | undefined
   /** The private key of `cert` as PEM. */
   readonly key?: string | Uint8Array | undefined
-  /** The name in the broker's certificate, if it is not the host of `url`. TLS also sends it to the broker. */
+  /**
+   * The name in the broker's certificate, if it is not the host of `url`. TLS also sends it to the
+   * broker.
+   */
   readonly serverName?: string | undefined
-  /** The first level of the discovery topics, as it is set in Home Assistant. Default: `homeassistant`. */
+  /**
+   * The first level of the discovery topics, as it is set in Home Assistant. Default:
+   * `homeassistant`.
+   */
   readonly discoveryPrefix?: string | undefined
   /** Replaces connect() of mqtt.js, for example in a simulation. */
   readonly connect?: MqttConnect | undefined
@@ -28,27 +34,47 @@ export interface MqttBrokerOptions {
 
 /** The options of bridgeMqtt(). Only what they list is bridged. */
 export interface MqttBridgeOptions extends MqttBrokerOptions {
-  /** The keys of the values that leave the site. A key may end with `*`. `*` alone leaves out Lyre's own keys below `lyre/`. */
+  /**
+   * The keys of the values that leave the site. A key may end with `*`. `*` alone leaves out Lyre's
+   * own keys below `lyre/`.
+   */
   readonly values?: readonly string[] | undefined
-  /** The groups whose shouts are bridged in both directions. A value that is set for a group is exported only if that group is here. */
+  /**
+   * The groups whose shouts are bridged in both directions. A value that is set for a group is
+   * exported only if that group is here.
+   */
   readonly groups?: readonly string[] | undefined
   /** The methods that clients of the broker may call: `lamp.set`, or `lamp.*`. */
   readonly calls?: readonly string[] | undefined
   /** Whether Home Assistant gets discovery messages. Default: false. */
   readonly homeAssistant?: boolean | undefined
-  /** The topics of devices, which then appear as peers. `{node}` or the first `+` names the device, and `{key}` its value: `{node}/sensor/{key}/state`. */
+  /**
+   * The topics of devices, which then appear as peers. `{node}` or the first `+` names the device,
+   * and `{key}` its value: `{node}/sensor/{key}/state`.
+   */
   readonly devices?: readonly string[] | undefined
-  /** The topics that tell whether a device is there, with the words that mean offline: `homie/{node}/$state=lost,disconnected`. */
+  /**
+   * The topics that tell whether a device is there, with the words that mean offline:
+   * `homie/{node}/$state=lost,disconnected`.
+   */
   readonly deviceOffline?: readonly string[] | undefined
-  /** The topics that become methods of each device: `cmnd/{node}/POWER`, or with a name, `{node}/switch/{key}/command=switch`. */
+  /**
+   * The topics that become methods of each device: `cmnd/{node}/POWER`, or with a name,
+   * `{node}/switch/{key}/command=switch`.
+   */
   readonly deviceCommands?: readonly string[] | undefined
   /** The topics that belong to no device, though `devices` matches them: `zigbee2mqtt/bridge/#`. */
   readonly deviceIgnore?: readonly string[] | undefined
-  /** A device exits after this long without a message, in milliseconds. It may be Infinity. Default: 3,600,000. */
+  /**
+   * A device exits after this long without a message, in milliseconds. It may be Infinity. Default:
+   * 3,600,000.
+   */
   readonly deviceTimeoutMs?: number | undefined
   /** The other sites whose nodes appear as peers. */
   readonly sites?: readonly string[] | undefined
-  /** How many devices and nodes of other sites appear at most. Each takes a TCP port. Default: 128. */
+  /**
+   * How many devices and nodes of other sites appear at most. Each takes a TCP port. Default: 128.
+   */
   readonly proxiesMax?: number | undefined
   /** Lets a sealed network use a broker on another machine without TLS. Default: false. */
   readonly inTheClear?: boolean | undefined
@@ -56,7 +82,10 @@ export interface MqttBridgeOptions extends MqttBrokerOptions {
   readonly onState?: ((state: MqttBridgeState) => void) | undefined
 }
 
-/** `connecting`: the site has no connection yet. `standby`: another bridge of the site is the active one. */
+/**
+ * `connecting`: the site has no connection yet. `standby`: another bridge of the site is the active
+ * one.
+ */
 export type MqttBridgeState = 'connecting' | 'connected' | 'standby' | 'stopped'
 
 /** A running bridge. It also stops with its node. */
@@ -80,6 +109,9 @@ export interface MqttClient {
   subscribe(filter: string, options: never, done: (error: Error | null) => void): unknown
   unsubscribe(filter: string, options: never, done: (error?: Error) => void): unknown
   end(force: boolean): unknown
-  /** The socket, which lets the bridge detect a broker that reads slowly. If it has write(), small shouts are written to it directly. */
+  /**
+   * The socket, which lets the bridge detect a broker that reads slowly. If it has write(), small
+   * shouts are written to it directly.
+   */
   readonly stream?: { readonly writableLength: number } | undefined
 }

@@ -1,4 +1,5 @@
-// Tracks which services this node and its peers serve. Each announces them when a peer enters, and after a change. Spec: calls.md.
+// Tracks which services this node and its peers serve. Each announces them when a peer enters, and
+// after a change. Spec: calls.md.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
@@ -21,7 +22,10 @@ const LOAD_MS = 1_000
 export interface Server {
   readonly peer: Peer
   readonly services: readonly string[]
-  /** The method names of each service. A service is missing if the peer does not list its methods, as with older versions of Lyre. */
+  /**
+   * The method names of each service. A service is missing if the peer does not list its methods,
+   * as with older versions of Lyre.
+   */
   readonly methods: Readonly<Record<string, readonly string[]>>
 }
 
@@ -39,7 +43,10 @@ export class Announcements {
   readonly #theirCatalogs = new Map<Uuid, Catalog>()
   #announcedLoad = 0
   #running = 0
-  /** The lowest number of running calls since the last check. Using the minimum keeps short calls from causing announcements. */
+  /**
+   * The lowest number of running calls since the last check. Using the minimum keeps short calls
+   * from causing announcements.
+   */
   #lowest = 0
 
   /** @param roomBytes the memory budget of each caller at this node. */
@@ -50,7 +57,8 @@ export class Announcements {
     this.#channel = channel
     this.#lyre = scope.lyre
     scope.on(scope.lyre, 'stop', () => this.#stopTimer())
-    // Recheck our right to serve when a peer enters: the problem expires after a minute, and a new peer such as `lyre status` must see it.
+    // Recheck our right to serve when a peer enters: the problem expires after a minute, and a new
+    // peer such as `lyre status` must see it.
     if (rights.hasDevices) scope.on(scope.lyre, 'enter', () => this.checkOwn())
   }
 
@@ -77,7 +85,8 @@ export class Announcements {
         const methods = this.catalogOf(peer.uuid)?.services.get(name)?.methods
         return methods ? [[name, methods] as const] : []
       })
-      // Remove the prototype, so that looking up a service named `constructor` does not find an inherited property.
+      // Remove the prototype, so that looking up a service named `constructor` does not find an
+      // inherited property.
       const methods = Object.setPrototypeOf(Object.fromEntries(listed), null)
       return services.length === 0 ? [] : [{ peer, services, methods }]
     })
@@ -108,7 +117,10 @@ export class Announcements {
     return before.length !== services.length || before.some((name, at) => name !== services[at])
   }
 
-  /** The list of devices has changed. @returns whether the peer now has other services. */
+  /**
+   * The list of devices has changed.
+   * @returns whether the peer now has other services.
+   */
   reconsider(peer: Peer): boolean {
     return this.handleServices(peer, this.#announced.get(peer.uuid) ?? [])
   }

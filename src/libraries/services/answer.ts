@@ -1,4 +1,5 @@
-// What a call returns. A caller does not know whether a method returns one result or a stream, so an answer is both.
+// What a call returns. A caller does not know whether a method returns one result or a stream, so
+// an answer is both.
 
 import { ValueStream } from './value-stream.ts'
 
@@ -8,7 +9,10 @@ export interface AnswerSink {
   begin(): void
   /** Announces that a value is available. `wanted` is called once the application waits for it. */
   offer(wanted: () => void): void
-  /** Adds a value to the stream. @param taken must be called when the application consumes the value. */
+  /**
+   * Adds a value to the stream.
+   * @param taken must be called when the application consumes the value.
+   */
   push(value: unknown, taken: () => void): void
   /** The end of a stream. */
   end(): void
@@ -31,7 +35,8 @@ export class Answer extends Promise<unknown> implements AsyncIterable<unknown> {
   }
 }
 
-// With this constructor, then() returns plain promises, and `await` treats an answer as one, which saves two microtasks.
+// With this constructor, then() returns plain promises, and `await` treats an answer as one, which
+// saves two microtasks.
 Object.defineProperty(Answer.prototype, 'constructor', { value: Promise })
 
 /** Fills an answer. */
@@ -62,7 +67,8 @@ export class AnswerFiller implements AnswerSink {
   }
 
   begin(): void {
-    // Resolve with the stream, so that awaiting the call of a streaming method also gives something to iterate over.
+    // Resolve with the stream, so that awaiting the call of a streaming method also gives something
+    // to iterate over.
     this.#resolve(this.open())
   }
 

@@ -35,15 +35,22 @@ import { Runner } from './handler-runner.ts'
 import { JsonGuard } from './json-guard.ts'
 import { ServiceDiscoveryWait } from './service-discovery-wait.ts'
 
-/** Call ids start at the wall clock times this factor, so that a restarted node does not reuse ids. */
+/**
+ * Call ids start at the wall clock times this factor, so that a restarted node does not reuse ids.
+ */
 const IDS_PER_MS = 2_048
-/** After starting calls for this long, a node yields to the event loop to read incoming messages. */
+/**
+ * After starting calls for this long, a node yields to the event loop to read incoming messages.
+ */
 const TURN_MS = 10
 
 /** The hub of a node. It is created at the first use of services. */
 export const hubOf = perNode((lyre) => new Hub(lyre))
 
-/** Like hubOf(), for making calls. If the node serves nothing, it is marked idle, so that all() on other nodes does not wait for it. */
+/**
+ * Like hubOf(), for making calls. If the node serves nothing, it is marked idle, so that all() on
+ * other nodes does not wait for it.
+ */
 export const callerHubOf = perNode((lyre) => {
   const hub = hubOf(lyre)
   if (hub.runner.services.size === 0) listsOf(lyre).setIdle(CALLS_CHANNEL, true)
@@ -161,7 +168,10 @@ export class Hub {
     return call
   }
 
-  /** Releases a call that was held for asynchronous validation, now that its arguments have proved valid. */
+  /**
+   * Releases a call that was held for asynchronous validation, now that its arguments have proved
+   * valid.
+   */
   release(call: OutgoingCall): void {
     this.#caller.release(call, this.lyre.clock.now())
     this.#arm()
@@ -204,7 +214,10 @@ export class Hub {
     return this.lyre.peers().find((peer) => this.rights.isNamed(peer, name))
   }
 
-  /** Calls back whenever the servers have changed. @returns a function that ends this. */
+  /**
+   * Calls back whenever the servers have changed.
+   * @returns a function that ends this.
+   */
   watch(callback: () => void): () => void {
     this.#watchers.add(callback)
     return () => this.#watchers.delete(callback)
@@ -218,7 +231,9 @@ export class Hub {
     for (const callback of this.#watchers) callback()
   }
 
-  /** Handles an incoming message. It is measured first, and parsed only if it is within the limits. */
+  /**
+   * Handles an incoming message. It is measured first, and parsed only if it is within the limits.
+   */
   #receive(peer: Peer, content: Frames): void {
     const { uuid } = peer
     const head = measureCallMessage(content)
@@ -280,7 +295,10 @@ export class Hub {
     this.#arm()
   }
 
-  /** Refuses an incoming call if the caller or this node lacks a right (calls.md 6). @returns whether the call was refused. */
+  /**
+   * Refuses an incoming call if the caller or this node lacks a right (calls.md 6).
+   * @returns whether the call was refused.
+   */
   #refuses(peer: Peer, call: CallerMessage & { readonly type: 'call' }): boolean {
     const { rights } = this
     if (!rights.hasDevices) return false
@@ -295,7 +313,10 @@ export class Hub {
     return true
   }
 
-  /** Warns of missing rights for an outgoing call. Fails it locally only if the callee has no device key to check them (calls.md 6). */
+  /**
+   * Warns of missing rights for an outgoing call. Fails it locally only if the callee has no device
+   * key to check them (calls.md 6).
+   */
   #holdsBack(uuid: Uuid, { id, request }: OutgoingCall): boolean {
     const { rights, lyre } = this
     const peer = rights.hasDevices ? lyre.peer(uuid) : undefined
@@ -354,7 +375,10 @@ export class Hub {
     this.#arm()
   }
 
-  /** Starts calls only after all pending input has been read, because a call's cancellation may already be queued behind it. */
+  /**
+   * Starts calls only after all pending input has been read, because a call's cancellation may
+   * already be queued behind it.
+   */
   #startSoon(): void {
     if (this.#isStarting) return
     this.#isStarting = true
@@ -417,7 +441,8 @@ export class Hub {
   }
 
   #arm(): void {
-    // A stopped node sets no timer for expiring remembered calls, because it would keep the process alive.
+    // A stopped node sets no timer for expiring remembered calls, because it would keep the process
+    // alive.
     const forgetAt = this.lyre.state === 'stopped' ? NEVER : this.#callee.pollTimeout()
     this.#timer.by(Math.min(this.#caller.pollTimeout(), forgetAt))
   }

@@ -15,7 +15,10 @@ export type CallOutcome =
   | 'stop'
   | 'busy'
 
-/** A gateway may call any number of different names. Beyond this many in one direction, methods are counted without a name. */
+/**
+ * A gateway may call any number of different names. Beyond this many in one direction, methods are
+ * counted without a name.
+ */
 const METHODS_MAX = 256
 const BOUNDS_MS = [1, 2.5, 5, 10, 25, 50, 100, 250, 500, 1_000, 2_500, 5_000, 10_000, 30_000]
 

@@ -10,8 +10,8 @@ import { type Actor, type Lyre, Rights, type Scope } from '../kit.ts'
 type Method = Pick<CallRequest, 'service' | 'method'>
 
 /**
- * Checks the rights for calls. The refusal methods return undefined if allowed. Otherwise they warn, and return a text that names the
- * missing rule.
+ * Checks the rights for calls. The refusal methods return undefined if allowed. Otherwise they
+ * warn, and return a text that names the missing rule.
  */
 export class CallRights {
   /** Without a device key, everything is allowed. */
@@ -29,7 +29,8 @@ export class CallRights {
     this.#rights = rights
     this.hasDevices = rights.hasDevices
     if (!rights.hasDevices) return
-    // Watch only while the node runs: siblings share the list with their parent, so the watch would keep each closed tab in memory.
+    // Watch only while the node runs: siblings share the list with their parent, so the watch would
+    // keep each closed tab in memory.
     let unwatch = lyre.state === 'stopped' ? undefined : rights.watch(changed)
     scope.on(lyre, 'start', () => {
       unwatch ??= rights.watch(changed)
@@ -48,7 +49,10 @@ export class CallRights {
     return this.#rights.refusal(server, 'serve', service)
   }
 
-  /** Called with a peer's announced services, or with none when it exits. @returns the services that the peer has the right to serve. */
+  /**
+   * Called with a peer's announced services, or with none when it exits.
+   * @returns the services that the peer has the right to serve.
+   */
   filterAllowed(peer: Peer, services: readonly string[]): readonly string[] {
     if (!this.hasDevices) return services
     const mayServe = (service: string): boolean => this.#rights.allows(peer, 'serve', service)
@@ -58,7 +62,10 @@ export class CallRights {
     return services.filter(mayServe)
   }
 
-  /** If a peer matches the request and announces the service, but lacks the right to serve it, returns the text of that refusal. */
+  /**
+   * If a peer matches the request and announces the service, but lacks the right to serve it,
+   * returns the text of that refusal.
+   */
   refusalOfServers({ service, uuid: only, name }: CallRequest): string | undefined {
     for (const [uuid, services] of this.#refused) {
       const peer = this.#lyre.peer(uuid)

@@ -81,7 +81,10 @@ export class CallToAll {
     this.#callAndSync(timeoutMs)
   }
 
-  /** If the first server appears after the wait for all nodes, wait again, because servers that start together announce together. */
+  /**
+   * If the first server appears after the wait for all nodes, wait again, because servers that
+   * start together announce together.
+   */
   #callAndSync(leftMs: number): void {
     const hasServer = this.#called.size > 0 || this.#hub.serversOf(this.#target.service).length > 0
     if (!hasServer && this.#emptyResult !== undefined) return
@@ -92,7 +95,8 @@ export class CallToAll {
     }
     this.#syncWait ??= this.#hub.discoveryWait.take(this.#target, Math.max(0, leftMs)).then(
       end,
-      // The wait rejects if the node stops. Just end the search, because each running call reports the stop itself.
+      // The wait rejects if the node stops. Just end the search, because each running call reports
+      // the stop itself.
       () => end({ isComplete: true, missing: [] }),
     )
     this.#callNew()

@@ -1,4 +1,5 @@
-// One call to one peer or to the best one: checks the arguments and the results, and turns failures into errors.
+// One call to one peer or to the best one: checks the arguments and the results, and turns failures
+// into errors.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { Queue } from '../../../protocol/base/queue.ts'
@@ -32,7 +33,10 @@ export class Call implements CallReceiver {
   #isStream = false
   #stopListening: (() => void) | undefined
   #stopWatching: (() => void) | undefined
-  /** Whether a validator is running, or the application has yet to consume a value. Later steps are queued meanwhile, to keep the order. */
+  /**
+   * Whether a validator is running, or the application has yet to consume a value. Later steps are
+   * queued meanwhile, to keep the order.
+   */
   #isWaiting = false
   #steps: Queue<() => void> | undefined
   /** Values that have arrived, and that the application has not taken. */
@@ -53,7 +57,8 @@ export class Call implements CallReceiver {
   start(args: readonly unknown[]): void {
     if (!this.#listen()) return
     try {
-      // Validate only to fail early. The original arguments are sent, because the peer runs the validator itself.
+      // Validate only to fail early. The original arguments are sent, because the peer runs the
+      // validator itself.
       const valid = validate(this.#target.options.arguments, args, 'arguments')
       const isHeld = isPromise(valid)
       if (isHeld) {
@@ -116,7 +121,10 @@ export class Call implements CallReceiver {
     }
   }
 
-  /** A value stays unparsed until the application waits for it, because parsed JSON takes much more memory. */
+  /**
+   * A value stays unparsed until the application waits for it, because parsed JSON takes much more
+   * memory.
+   */
   #handleValue(unread: UnreadValue): void {
     this.#untakenBytes += unread.bytes
     if (++this.#untakenCount > CREDIT_VALUES || this.#untakenBytes > this.#hub.streamBytesMax) {
@@ -129,7 +137,8 @@ export class Call implements CallReceiver {
     this.#runInOrder(() => {
       this.#isWaiting = true
       const pass = (): void => this.#pass(unread)
-      // Many loops may ask at once. Defer heavy values, so that each is consumed before the next one is parsed.
+      // Many loops may ask at once. Defer heavy values, so that each is consumed before the next
+      // one is parsed.
       this.#sink.offer(unread.isHeavy ? () => this.#hub.lyre.clock.defer(pass) : pass)
     })
   }
@@ -144,7 +153,10 @@ export class Call implements CallReceiver {
     }
   }
 
-  /** Asks the peer for more values when the application has taken some. Asking for each one would double the messages. */
+  /**
+   * Asks the peer for more values when the application has taken some. Asking for each one would
+   * double the messages.
+   */
   #handleTaken(bytes: number): void {
     this.#untakenCount--
     this.#untakenBytes -= bytes
@@ -179,7 +191,8 @@ export class Call implements CallReceiver {
     )
     if (!this.#listen() || this.#isStream) return
 
-    // The Caller considers the call finished, so watch the timeout and the node's stop here while the result validator runs.
+    // The Caller considers the call finished, so watch the timeout and the node's stop here while
+    // the result validator runs.
     const { lyre } = this.#hub
     const leftMs = this.#beganAt + this.#target.timeoutMs - lyre.clock.now()
     const cancel = lyre.clock.schedule(leftMs, () =>
@@ -201,7 +214,10 @@ export class Call implements CallReceiver {
     }
   }
 
-  /** Queues the final step. Without a result validator, it also removes the abort listener, which would keep an unread stream in memory. */
+  /**
+   * Queues the final step. Without a result validator, it also removes the abort listener, which
+   * would keep an unread stream in memory.
+   */
   #runLast(step: () => void): void {
     if (this.#target.options.result === undefined) this.#stopListening?.()
     this.#runInOrder(step)
@@ -217,7 +233,10 @@ export class Call implements CallReceiver {
     return !signal.aborted
   }
 
-  /** Fails the call after a validation error. An error that the validator itself has thrown is passed on unchanged. */
+  /**
+   * Fails the call after a validation error. An error that the validator itself has thrown is
+   * passed on unchanged.
+   */
   #refuse(error: unknown): void {
     if (error instanceof CallError && error.service === undefined) this.#fail(error)
     else if (this.#end('failed')) this.#sink.fail(error)
@@ -230,7 +249,10 @@ export class Call implements CallReceiver {
     )
   }
 
-  /** Ends the call, and cancels it at the peer if it still runs there. @returns false if it had already ended. */
+  /**
+   * Ends the call, and cancels it at the peer if it still runs there.
+   * @returns false if it had already ended.
+   */
   #end(outcome: CallOutcome): boolean {
     if (this.#isOver) return false
     this.#isOver = true

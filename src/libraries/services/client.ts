@@ -32,11 +32,14 @@ const USE_OPTIONS = { peer: true, ...ALL_OPTIONS }
 /** How long calls wait. */
 export interface AllOptions {
   /**
-   * How long to wait for an answer, in milliseconds, including the time to find a peer. A stream only has to begin in this time.
-   * Default: 30,000.
+   * How long to wait for an answer, in milliseconds, including the time to find a peer. A stream
+   * only has to begin in this time. Default: 30,000.
    */
   readonly timeoutMs?: number | undefined
-  /** How long to look for a peer that serves the service, in milliseconds. Default: 5,000, and for all() until all nodes have answered if that is longer. */
+  /**
+   * How long to look for a peer that serves the service, in milliseconds. Default: 5,000, and for
+   * all() until all nodes have answered if that is longer.
+   */
   readonly findMs?: number | undefined
   /** Cancels the calls, which then fail with the signal's reason. */
   readonly signal?: AbortSignal | undefined
@@ -45,8 +48,8 @@ export interface AllOptions {
 /** How long calls wait, and whom they call. */
 export interface UseOptions extends AllOptions {
   /**
-   * Call only this peer: a peer, its uuid, its name or its stable id. If several have the name, the least busy of them. Default: the
-   * least busy one that serves the service.
+   * Call only this peer: a peer, its uuid, its name or its stable id. If several have the name, the
+   * least busy of them. Default: the least busy one that serves the service.
    */
   readonly peer?: Uuid | string | Peer | undefined
 }
@@ -74,8 +77,9 @@ export type RemoteOfAll<Methods> = {
 }
 
 /**
- * Returns an object with the methods of a service. Each call goes to the least busy peer that serves it, or waits for one. It fails
- * with a CallError, a TimeoutError, or the reason of the signal.
+ * Returns an object with the methods of a service. Each call goes to the least busy peer that
+ * serves it, or waits for one. It fails with a CallError, a TimeoutError, or the reason of the
+ * signal.
  * @throws UsageError if an option is wrong.
  */
 export function use<Methods extends object>(
@@ -118,9 +122,10 @@ function startCall(hub: Hub, target: CallTarget, args: readonly unknown[], site:
 }
 
 /**
- * Like use(), but each call goes to all nodes that serve the service, also to those that this node has not heard yet. The loop gets a
- * reply from each of them, also if the call failed there; of a stream it gets a reply for each value. A node that may serve it and cannot
- * be reached gives a reply with the error `unreachable`. If no node serves it within `findMs`, the loop throws.
+ * Like use(), but each call goes to all nodes that serve the service, also to those that this node
+ * has not heard yet. The loop gets a reply from each of them, also if the call failed there; of a
+ * stream it gets a reply for each value. A node that may serve it and cannot be reached gives a
+ * reply with the error `unreachable`. If no node serves it within `findMs`, the loop throws.
  */
 export function all<Methods extends object>(
   lyre: Lyre,
@@ -139,14 +144,19 @@ export function all<Methods extends object>(
   ) as RemoteOfAll<Methods>
 }
 
-/** The peers that serve something and have the right to, as far as this node knows now. It learns of them a moment after it starts or
- * first uses services. Use findServers() to wait for them. */
+/**
+ * The peers that serve something and have the right to, as far as this node knows now. It learns of
+ * them a moment after it starts or first uses services. Use findServers() to wait for them.
+ */
 export function servers(lyre: Lyre): Server[] {
   checkNode(lyre, 'servers()')
   return listsOf(lyre).snapshot(serverList(lyre))
 }
 
-/** Like servers(), but waits until all nodes have answered. The result names those that have not. @throws as `lyre.synced()` does. */
+/**
+ * Like servers(), but waits until all nodes have answered. The result names those that have not.
+ * @throws as `lyre.synced()` does.
+ */
 export function findServers(lyre: Lyre, options: FindOptions = {}): Promise<Found<Server>> {
   checkNode(lyre, 'findServers()')
   return listsOf(lyre).find(serverList(lyre), options)

@@ -13,16 +13,21 @@ import {
 } from '../kit.ts'
 
 /**
- * A call failed. If the handler threw an error, `code` is the code of that error; without a code, it is `failed`.
- * Other codes: `unserved`: no peer serves it. `unreachable`, only from all(): a node that may serve it did not answer.
- * `exit`: the peer exited, and may have run it or not. `stop`: this node stopped.
- * `lost`: it ran, but its answer was lost. `busy`: the peer has too many calls. `method`: the peer has no such method. `arguments`,
- * `result`: a validator refused them, they cannot travel, or they exceed a limit. `forbidden`: the list of devices lacks a rule.
+ * A call failed. If the handler threw an error, `code` is the code of that error; without a code,
+ * it is `failed`. Other codes: `unserved`: no peer serves it. `unreachable`, only from all(): a
+ * node that may serve it did not answer. `exit`: the peer exited, and may have run it or not.
+ * `stop`: this node stopped.
+ * `lost`: it ran, but its answer was lost. `busy`: the peer has too many calls. `method`: the peer
+ * has no such method. `arguments`, `result`: a validator refused them, they cannot travel, or they
+ * exceed a limit. `forbidden`: the list of devices lacks a rule.
  */
 export class CallError extends LyreError {
   override readonly name = 'CallError'
   readonly code: string
-  /** The message without the name of the call. If the handler threw an error, it is the message of that error. */
+  /**
+   * The message without the name of the call. If the handler threw an error, it is the message of
+   * that error.
+   */
   readonly reason: string
   /** The name of the service. */
   readonly service: string | undefined
@@ -46,7 +51,10 @@ export interface CallOrigin {
   readonly site: CallSite
 }
 
-/** Adds the service, method and peer to a Lyre error: as fields, in its stack, and in its message unless that already names them. */
+/**
+ * Adds the service, method and peer to a Lyre error: as fields, in its stack, and in its message
+ * unless that already names them.
+ */
 export function withOrigin(error: Error, { request, peer, site }: CallOrigin): Error {
   const { service, method, isExact } = request
   const what = `${service}.${method}`
@@ -110,7 +118,10 @@ export function noMethod(service: string, method: string): CallError {
   return new CallError('method', `${service} has no method ${method}`)
 }
 
-/** The warning text for a `oneAtATime` method that an abandoned call blocks. @param what such as `motor.move`. */
+/**
+ * The warning text for a `oneAtATime` method that an abandoned call blocks.
+ * @param what such as `motor.move`.
+ */
 export function whyBlocked(what: string, callerName: string): string {
   const problem = `${what} takes one call at a time, and later calls wait for a call of ${callerName} that no caller waits for any more`
   return `${problem}. Let its handler end when the signal of its call is aborted`

@@ -8,7 +8,10 @@ import type { ServedService } from './handlers.ts'
 
 const TEXT_LENGTH_MAX = 2_000
 
-/** Reports the handler failures of one node. Limited to one warning a minute per method, because any peer can make a handler throw. */
+/**
+ * Reports the handler failures of one node. Limited to one warning a minute per method, because any
+ * peer can make a handler throw.
+ */
 export class HandlerFailures {
   readonly #scope: Scope
   readonly #blocking = new Set<IncomingCall>()
@@ -31,14 +34,20 @@ export class HandlerFailures {
     )
   }
 
-  /** Raises the problem `method-blocked`. It does not go to `onError`, because the handler has not thrown. */
+  /**
+   * Raises the problem `method-blocked`. It does not go to `onError`, because the handler has not
+   * thrown.
+   */
   reportBlocked(call: IncomingCall, text: string): void {
     const topic = `${call.service}.${call.method}`
     this.#blocking.add(call)
     this.#scope.raise('method-blocked', text, { subject: topic, topic })
   }
 
-  /** Ends the `method-blocked` problem of a call, because the call has ended or its caller is reading again. */
+  /**
+   * Ends the `method-blocked` problem of a call, because the call has ended or its caller is
+   * reading again.
+   */
   handleProgress(call: IncomingCall): void {
     if (this.#blocking.delete(call))
       this.#scope.settle('method-blocked', `${call.service}.${call.method}`)

@@ -19,7 +19,10 @@ import { withoutStripped } from './result-filter.ts'
 import { optionsOf, validate } from './service.ts'
 import { ValidationOrder } from './validation-order.ts'
 
-/** The context of a call. Most handlers never look at `signal`, and creating one takes longer than a call. */
+/**
+ * The context of a call. Most handlers never look at `signal`, and creating one takes longer than a
+ * call.
+ */
 class HandlerContext implements CallContext {
   readonly peer: Peer
   #controller: AbortController | undefined
@@ -62,7 +65,10 @@ export class Runner {
   readonly #changed: () => void
   readonly #failures: HandlerFailures
   readonly #order = new ValidationOrder()
-  /** The running calls. A WeakMap, so that an entry is freed when the callee drops a call whose handler never returns. */
+  /**
+   * The running calls. A WeakMap, so that an entry is freed when the callee drops a call whose
+   * handler never returns.
+   */
   readonly #runs = new WeakMap<IncomingCall, Run>()
 
   /** @param changed called when the callee may have a call to start, or a new timeout. */
@@ -81,7 +87,8 @@ export class Runner {
     HandlerContext.abort(run.context)
     run.wake?.()
     if (!this.#order.has(call)) return
-    // Defer releasing the calls queued behind this one, because they may be about to be cancelled too.
+    // Defer releasing the calls queued behind this one, because they may be about to be cancelled
+    // too.
     this.#lyre.clock.defer(() => this.#order.settle(call, () => this.#finish(run, { type: 'end' })))
   }
 
@@ -102,7 +109,10 @@ export class Runner {
     this.#failures.reportBlocked(call, why(what, run.context.peer.name))
   }
 
-  /** Runs a call. It ends before this function returns if its validator and its handler are synchronous. */
+  /**
+   * Runs a call. It ends before this function returns if its validator and its handler are
+   * synchronous.
+   */
   run(call: IncomingCall): void {
     const peer = this.#lyre.peer(call.uuid)
     const served = this.services.get(call.service)
@@ -189,7 +199,8 @@ export class Runner {
         if (!call.isAborted) outcome = this.#send(run, () => this.#callee.sendValue(call, sent))
       }
     }
-    // Wait for the generator to end, so that it does not overlap with the next call of a `oneAtATime` method.
+    // Wait for the generator to end, so that it does not overlap with the next call of a
+    // `oneAtATime` method.
     await leave()
     return outcome ?? { type: 'end' }
   }
@@ -210,7 +221,10 @@ export class Runner {
     this.#failures.handleProgress(call)
   }
 
-  /** Sends what a handler has returned. @returns the outcome of the call if that is not possible. */
+  /**
+   * Sends what a handler has returned.
+   * @returns the outcome of the call if that is not possible.
+   */
   #send({ call, served, context }: Run, send: () => void): Outcome | undefined {
     try {
       send()
@@ -222,7 +236,10 @@ export class Runner {
     }
   }
 
-  /** Answers a call whose validation failed. Invalid arguments are the caller's fault, so only a validator that throws is reported. */
+  /**
+   * Answers a call whose validation failed. Invalid arguments are the caller's fault, so only a
+   * validator that throws is reported.
+   */
   #refuse(run: Run, error: unknown): void {
     if (error instanceof CallError) this.#finish(run, { type: 'error', ...describeError(error) })
     else this.#fail(run, error)
@@ -262,7 +279,10 @@ export class Runner {
     this.#changed()
   }
 
-  /** Releases the method lock of a call whose answer has to wait. @returns the outcome that its caller will get. */
+  /**
+   * Releases the method lock of a call whose answer has to wait.
+   * @returns the outcome that its caller will get.
+   */
   #holdAnswer(run: Run, outcome: Outcome): Outcome {
     const failure = this.#send(run, () => this.#callee.holdAnswer(run.call, outcome))
     if (failure !== undefined) this.#callee.holdAnswer(run.call, failure)
@@ -270,13 +290,17 @@ export class Runner {
     return failure ?? outcome
   }
 
-  /** Whether the caller reads slowly. If so, results have to wait, because sending them would overflow the queue to the caller. */
+  /**
+   * Whether the caller reads slowly. If so, results have to wait, because sending them would
+   * overflow the queue to the caller.
+   */
   #isCongested({ uuid }: IncomingCall): boolean {
     return this.#lyre.congested({ peer: uuid })
   }
 
   #drain({ call, context }: Run): Promise<void> {
-    // Ignore rejections: they mean that the call was cancelled or the node stopped, so there is nothing left to send.
+    // Ignore rejections: they mean that the call was cancelled or the node stopped, so there is
+    // nothing left to send.
     return this.#lyre.drained({ peer: call.uuid, signal: context.signal }).catch(() => {})
   }
 }

@@ -3,8 +3,8 @@
 import { leaveStream } from './handlers.ts'
 
 /**
- * A Node.js stream. Needs special care: its iterator's return() does not destroy it before the first next() or during a pending one, and
- * does not wait for it to close.
+ * A Node.js stream. Needs special care: its iterator's return() does not destroy it before the
+ * first next() or during a pending one, and does not wait for it to close.
  */
 interface NodeStream {
   readonly closed?: boolean
@@ -22,8 +22,8 @@ interface WebStream {
 const DONE: IteratorResult<unknown> = { done: true, value: undefined }
 
 /**
- * Iterates over a handler's stream. The final next() and return() settle only after the stream has cleaned up. return() is idempotent and
- * never rejects.
+ * Iterates over a handler's stream. The final next() and return() settle only after the stream has
+ * cleaned up. return() is idempotent and never rejects.
  */
 export class HandlerStream implements AsyncIterator<unknown> {
   readonly #iterator: AsyncIterator<unknown>
@@ -35,7 +35,8 @@ export class HandlerStream implements AsyncIterator<unknown> {
   constructor(values: AsyncIterable<unknown>) {
     this.#iterator = isWebStream(values) ? readerOf(values) : values[Symbol.asyncIterator]()
     this.#nodeStream = isNodeStream(values) ? values : undefined
-    // Prevent an unhandled `error` event: the stream's iterator reports errors, but only starts listening at the first next().
+    // Prevent an unhandled `error` event: the stream's iterator reports errors, but only starts
+    // listening at the first next().
     this.#nodeStream?.on('error', () => {})
   }
 
@@ -87,7 +88,10 @@ function isNodeStream(values: object): values is NodeStream {
   return typeof destroy === 'function' && typeof on === 'function' && _readableState !== undefined
 }
 
-/** Waits for the `close` event of a stream that is being destroyed. Returns undefined if no such event is coming. */
+/**
+ * Waits for the `close` event of a stream that is being destroyed. Returns undefined if no such
+ * event is coming.
+ */
 function untilClosed(stream: NodeStream | undefined): Promise<void> | undefined {
   const isClosing = stream?.destroyed === true && stream.closed === false
   if (!isClosing || stream._readableState?.emitClose === false) return undefined

@@ -10,7 +10,10 @@ import { checkService } from './service.ts'
 export interface CallContext {
   /** The peer that calls. */
   readonly peer: Peer
-  /** Aborted if nobody waits for the answer any more: the caller cancelled the call, gave up on it or exited, or the node has stopped. */
+  /**
+   * Aborted if nobody waits for the answer any more: the caller cancelled the call, gave up on it
+   * or exited, or the node has stopped.
+   */
   readonly signal: AbortSignal
 }
 
@@ -31,8 +34,9 @@ export interface FailedCall {
 /** Options of serve(). */
 export interface ServeOptions {
   /**
-   * Gets each error that a handler throws, with its stack, and the reason if its result cannot be sent. Default: the node emits a
-   * `warning` with the code `handler-failed`, at most once a minute for each method.
+   * Gets each error that a handler throws, with its stack, and the reason if its result cannot be
+   * sent. Default: the node emits a `warning` with the code `handler-failed`, at most once a minute
+   * for each method.
    */
   readonly onError?: ((error: unknown, call: FailedCall) => void) | undefined
 }
@@ -57,7 +61,9 @@ export function checkServed({ service, handlers, onError }: ServedService): void
   }
 }
 
-/** The names of the methods that peers can call, as far as the object and the definition show them. */
+/**
+ * The names of the methods that peers can call, as far as the object and the definition show them.
+ */
 export function methodsOf({ service, handlers }: ServedService): string[] {
   const names = new Set<string>(Object.keys(service.methods))
   for (
@@ -80,7 +86,10 @@ export function handlerOf(handlers: object, method: string): AnyHandler | undefi
   return typeof handler === 'function' ? (handler as AnyHandler) : undefined
 }
 
-/** Calls the handler of a method. @throws CallError if there is none. */
+/**
+ * Calls the handler of a method.
+ * @throws CallError if there is none.
+ */
 export function invoke(
   served: ServedService,
   method: string,
@@ -94,7 +103,10 @@ export function invoke(
   return handler.apply(handlers, argumentsFor(handler.length, given, context))
 }
 
-/** Runs handler code so that callContext() works inside it. Skipped for service() definitions, so that they avoid the overhead. */
+/**
+ * Runs handler code so that callContext() works inside it. Skipped for service() definitions, so
+ * that they avoid the overhead.
+ */
 export function within<Result>(
   { service, contexts }: ServedService,
   context: CallContext,
@@ -104,7 +116,8 @@ export function within<Result>(
 }
 
 /**
- * Builds the arguments for a service() handler. The context goes into its last parameter, unless the caller has filled all parameters.
+ * Builds the arguments for a service() handler. The context goes into its last parameter, unless
+ * the caller has filled all parameters.
  * @throws CallError if an argument from the peer could be mistaken for the context.
  */
 function argumentsFor(parameterCount: number, args: unknown[], context: CallContext): unknown[] {

@@ -55,7 +55,8 @@ export {
 const contexts: ContextStore = createAsyncStore<CallContext>()
 
 /**
- * Lets peers call the methods of `handlers`. This also works before start(), and lasts until you call close() of the result.
+ * Lets peers call the methods of `handlers`. This also works before start(), and lasts until you
+ * call close() of the result.
  * @param handlers all their methods can be called, also those that the interface does not have.
  * @throws UsageError if this node serves the service already, or 1,024 others.
  */
@@ -65,8 +66,12 @@ export function serve<Methods extends object, Called extends object = Methods>(
   handlers: Implementation<Methods>,
   options?: ServeOptions,
 ): Serving
-// Types such as Parameters<typeof serve> see only the last overload, and programs for service() may use them.
-/** Serves a result of service(). @deprecated Use defineService() and callContext(). */
+// Types such as Parameters<typeof serve> see only the last overload, and programs for service() may
+// use them.
+/**
+ * Serves a result of service().
+ * @deprecated Use defineService() and callContext().
+ */
 export function serve<Methods extends object>(
   lyre: Lyre,
   service: Service<Methods>,
@@ -86,8 +91,8 @@ export function serve(
 }
 
 /**
- * The caller and the signal of the call that is being handled. It works anywhere in a handler of defineService(), also after an `await`
- * and in the functions that the handler calls.
+ * The caller and the signal of the call that is being handled. It works anywhere in a handler of
+ * defineService(), also after an `await` and in the functions that the handler calls.
  * @throws UsageError outside of such a handler.
  */
 export function callContext(): CallContext {

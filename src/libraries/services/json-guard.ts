@@ -1,4 +1,5 @@
-// Keeps the JSON of calls within `limits.jsonBytesMax`: foreign JSON before it is parsed, and our own before it is sent.
+// Keeps the JSON of calls within `limits.jsonBytesMax`: foreign JSON before it is parsed, and our
+// own before it is sent.
 
 import { JSON_DEPTH_MAX, type JsonSize, jsonExcess } from '../../../protocol/base/json-size.ts'
 import {
@@ -23,7 +24,10 @@ export interface UnreadValue {
   read(): unknown
 }
 
-/** Describes the limit that the JSON exceeds, and how to raise it. Undefined if it fits. @param who the node that has this limit. */
+/**
+ * Describes the limit that the JSON exceeds, and how to raise it. Undefined if it fits.
+ * @param who the node that has this limit.
+ */
 export function excessOf(json: JsonSize, bytesMax: number, who: string): string | undefined {
   const excess = jsonExcess(json, bytesMax)
   if (excess === undefined || json.depth > JSON_DEPTH_MAX) return excess
@@ -50,7 +54,8 @@ export class JsonGuard {
 
   /** @throws UsageError if a message of this node exceeds the limit. */
   check(content: Frames): void {
-    // Skip the check for short messages: they cannot be nested too deeply, and the receiver measures them anyway.
+    // Skip the check for short messages: they cannot be nested too deeply, and the receiver
+    // measures them anyway.
     if (bytesOf(content) <= JSON_DEPTH_MAX) return
     const problem = this.problemOf(measureCallMessage(content) as CallHead)
     if (problem !== undefined) throw new UsageError(problem)

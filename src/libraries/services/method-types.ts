@@ -1,12 +1,19 @@
-// How the types of validators and those of methods follow from each other. Only the compiler uses this.
+// How the types of validators and those of methods follow from each other. Only the compiler uses
+// this.
 
 import type { SchemaInput, SchemaOutput, SchemaResult, StandardSchema } from '../kit.ts'
 
 /** Options of one method of a service. */
 export interface MethodOptions {
-  /** Running it on two peers does no harm. If a peer does not answer, the call then goes to another one. Default: false. */
+  /**
+   * Running it on two peers does no harm. If a peer does not answer, the call then goes to another
+   * one. Default: false.
+   */
   readonly idempotent?: boolean | undefined
-  /** A peer runs only one call of it at a time, and the others wait, also for the handler of a cancelled call. Default: false. */
+  /**
+   * A peer runs only one call of it at a time, and the others wait, also for the handler of a
+   * cancelled call. Default: false.
+   */
   readonly oneAtATime?: boolean | undefined
   /** Validates the array of arguments, on both sides. */
   readonly arguments?: StandardSchema | undefined
@@ -15,8 +22,8 @@ export interface MethodOptions {
 }
 
 /**
- * Loosens a type by erasing the details in which validators often differ: literals, brands, `readonly` and optional properties. The depth
- * is limited, so that recursive types terminate.
+ * Loosens a type by erasing the details in which validators often differ: literals, brands,
+ * `readonly` and optional properties. The depth is limited, so that recursive types terminate.
  */
 export type Roughly<Type, Levels extends 0[] = []> = unknown extends Type
   ? unknown
@@ -44,8 +51,9 @@ export type Roughly<Type, Levels extends 0[] = []> = unknown extends Type
                 }
 
 /**
- * Matches a validator whose output is wider than `Type`. It compares through `then()` of the validator's promise, the only place where the
- * output is a parameter. The `symbol` makes the compiler compare that parameter bivariantly, unlike that of a plain callback.
+ * Matches a validator whose output is wider than `Type`. It compares through `then()` of the
+ * validator's promise, the only place where the output is a parameter. The `symbol` makes the
+ * compiler compare that parameter bivariantly, unlike that of a plain callback.
  */
 export interface WiderValidator<Type> {
   readonly '~standard': {
@@ -61,7 +69,10 @@ export interface WiderValidator<Type> {
   }
 }
 
-/** A validator that does not contradict a type: it takes or returns roughly that type, accepts more, or has no types. */
+/**
+ * A validator that does not contradict a type: it takes or returns roughly that type, accepts more,
+ * or has no types.
+ */
 export type ValidatorOf<Type> =
   | WiderValidator<Type>
   | StandardSchema<Roughly<Type>, unknown>
@@ -92,7 +103,10 @@ export interface OptionsOfMethod<Method> extends Omit<MethodOptions, 'arguments'
 
 /** A method of inferService(). */
 export interface MethodSchemas extends MethodOptions {
-  /** Validates the array of arguments, such as `z.tuple([z.string()])`. Default: the method has none. */
+  /**
+   * Validates the array of arguments, such as `z.tuple([z.string()])`. Default: the method has
+   * none.
+   */
   readonly arguments?: StandardSchema<readonly unknown[]> | undefined
   /** Validates the result, or each value of a stream. Default: the method returns nothing. */
   readonly result?: StandardSchema | undefined
@@ -100,7 +114,10 @@ export interface MethodSchemas extends MethodOptions {
   readonly stream?: boolean | undefined
 }
 
-/** The methods of inferService(). Gives a readable compile error for an unknown option, and for a `stream` that is typed as `boolean`. */
+/**
+ * The methods of inferService(). Gives a readable compile error for an unknown option, and for a
+ * `stream` that is typed as `boolean`.
+ */
 export type ServiceSchemas<Schemas> = {
   readonly [Name in keyof Schemas]: MethodSchemas & {
     readonly [Option in Exclude<keyof Schemas[Name], keyof MethodSchemas> &
@@ -123,7 +140,10 @@ export type InferredMethod<Options, Args, Result> = (
     ? Result
     : void
 
-/** The methods of inferService() for callers, which pass what `arguments` takes, and get what `result` returns. */
+/**
+ * The methods of inferService() for callers, which pass what `arguments` takes, and get what
+ * `result` returns.
+ */
 export type CalledMethods<Schemas extends ServiceSchemas<Schemas>> = {
   [Name in keyof Schemas]: InferredMethod<
     Schemas[Name],
@@ -132,7 +152,10 @@ export type CalledMethods<Schemas extends ServiceSchemas<Schemas>> = {
   >
 }
 
-/** The methods of inferService() for handlers, which get what `arguments` returns, and return what `result` takes. */
+/**
+ * The methods of inferService() for handlers, which get what `arguments` returns, and return what
+ * `result` takes.
+ */
 export type ServedMethods<Schemas extends ServiceSchemas<Schemas>> = {
   [Name in keyof Schemas]: InferredMethod<
     Schemas[Name],

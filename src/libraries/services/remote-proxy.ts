@@ -28,11 +28,15 @@ type SharedOptions = {
 /** Makes one call. */
 type Start = (target: CallTarget, args: readonly unknown[], site: CallSite) => unknown
 
-/** Names that are never treated as service methods, because `await`, loggers and test runners call them on any object. */
+/**
+ * Names that are never treated as service methods, because `await`, loggers and test runners call
+ * them on any object.
+ */
 const PROBED: ReadonlySet<string> = new Set(['then', 'asymmetricMatch'])
 /**
- * pino reads these properties in this order to detect an HTTP request or response, and would then call methods of one. A service may have
- * methods with these names, so the last two are hidden only when they are read in this order.
+ * pino reads these properties in this order to detect an HTTP request or response, and would then
+ * call methods of one. A service may have methods with these names, so the last two are hidden only
+ * when they are read in this order.
  */
 const HTTP_PROBE: readonly string[] = ['method', 'headers', 'socket', 'setHeader']
 /**
@@ -107,8 +111,8 @@ export function createRemote(service: AnyService, options: SharedOptions, start:
 }
 
 /**
- * A method of a result of use() or all() by its name, for programs that learn the name at run time. It also works for names that the
- * object keeps for itself, such as `then` and `toJSON`.
+ * A method of a result of use() or all() by its name, for programs that learn the name at run time.
+ * It also works for names that the object keeps for itself, such as `then` and `toJSON`.
  * @throws UsageError if the name is too long.
  */
 export function methodOf(remote: object, name: string): RemoteMethod {

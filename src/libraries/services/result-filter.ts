@@ -1,5 +1,6 @@
-// Removes the fields that a validator would strip from a result, so that they never leave the server. The validator's output cannot be sent
-// instead, because the caller validates the result too, and would transform it twice.
+// Removes the fields that a validator would strip from a result, so that they never leave the
+// server. The validator's output cannot be sent instead, because the caller validates the result
+// too, and would transform it twice.
 
 import { isSerializedAsFields } from '../../../protocol/base/plain-data.ts'
 import { decodeCallMessage, encodeCallMessage } from '../../../protocol/services/calls.ts'
@@ -13,7 +14,8 @@ type Search = Generator<unknown, unknown, SchemaResult<unknown>>
 
 /**
  * Returns `value` without the fields that do not affect the validator's output.
- * @throws CallError if `value` is invalid, because the validator then does not reveal which fields it strips.
+ * @throws CallError if `value` is invalid, because the validator then does not reveal which fields
+ *   it strips.
  */
 export function withoutStripped(schema: StandardSchema, value: unknown, isExact: boolean): unknown {
   if (typeof value !== 'object' || value === null) return value
@@ -45,7 +47,10 @@ function* searchIn(given: object, isExact: boolean): Search {
   return without(value, needless)
 }
 
-/** Encodes and decodes a result, to get the value that the caller will validate, for example after `toJSON()`. */
+/**
+ * Encodes and decodes a result, to get the value that the caller will validate, for example after
+ * `toJSON()`.
+ */
 function asReceived(value: object, isExact: boolean): unknown {
   try {
     const message = decodeCallMessage(encodeCallMessage({ type: 'value', id: 0, value, isExact }))

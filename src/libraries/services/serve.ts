@@ -20,7 +20,10 @@ export type Served<Result> = [Result] extends [AsyncIterable<infer Value>]
   ? AsyncIterable<Value> | Promise<AsyncIterable<Value>>
   : Awaited<Result> | Promise<Awaited<Result>>
 
-/** An object with a handler for each method of a service. A handler gets exactly the arguments of its caller. */
+/**
+ * An object with a handler for each method of a service. A handler gets exactly the arguments of
+ * its caller.
+ */
 export type Implementation<Methods> = {
   readonly [Name in keyof Methods]: NonNullable<Methods[Name]> extends (
     ...args: infer Args
@@ -30,8 +33,9 @@ export type Implementation<Methods> = {
 }
 
 /**
- * The handler of one method of service(). It gets the arguments, and after them the context. A method with a variable number of arguments gets no
- * context, and one with optional arguments cannot be served: let it take an object.
+ * The handler of one method of service(). It gets the arguments, and after them the context. A
+ * method with a variable number of arguments gets no context, and one with optional arguments
+ * cannot be served: let it take an object.
  * @deprecated Use defineService() and Implementation.
  */
 export type Handler<Method> = Method extends (...args: infer Args) => infer Result
@@ -42,7 +46,10 @@ export type Handler<Method> = Method extends (...args: infer Args) => infer Resu
       : 'a method of a service has no optional arguments: let it take an object'
   : never
 
-/** An object with a handler for each method of service(). @deprecated Use defineService() and Implementation. */
+/**
+ * An object with a handler for each method of service().
+ * @deprecated Use defineService() and Implementation.
+ */
 export type Handlers<Methods> = { readonly [Name in keyof Methods]: Handler<Methods[Name]> }
 
 /** A service that this node serves. */
@@ -53,7 +60,11 @@ export interface Serving extends Closable {
   stop(): void
 }
 
-/** What serve() does. @throws UsageError if something is wrong, or if this node serves the service already, or 1,024 others. */
+/**
+ * What serve() does.
+ * @throws UsageError if something is wrong, or if this node serves the service already, or 1,024
+ *   others.
+ */
 export function startServing(lyre: Lyre, served: ServedService): Serving {
   checkNode(lyre, 'serve()')
   checkServed(served)

@@ -1,5 +1,5 @@
-// Tracks whether all nodes have announced their services. Calls share its waits, so that frequent calls cause no frequent syncs. Spec:
-// calls.md.
+// Tracks whether all nodes have announced their services. Calls share its waits, so that frequent
+// calls cause no frequent syncs. Spec: calls.md.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
@@ -10,7 +10,10 @@ import { CALLS_CHANNEL } from '../../../protocol/services/calls.ts'
 import { type Channel, type Lyre, listsOf, type Scope } from '../kit.ts'
 
 const GROUP = groupOfChannel(CALLS_CHANNEL)
-/** How long a sync result is reused while the peers stay the same. It must expire: a new node that we cannot reach causes no event. */
+/**
+ * How long a sync result is reused while the peers stay the same. It must expire: a new node that
+ * we cannot reach causes no event.
+ */
 const REUSE_MS = 2_000
 /** The most services, and the most former peers, that are remembered. */
 const REMEMBERED_MAX = 256
@@ -32,7 +35,9 @@ export class ServiceDiscoveryWait {
   readonly #handlers: Handlers
   /** The running waits, by the service and the timeout of their calls. */
   readonly #waits = new Map<string, Promise<Synced>>()
-  /** The peers that have answered a sync, so that any announcement from them has already arrived. */
+  /**
+   * The peers that have answered a sync, so that any announcement from them has already arrived.
+   */
   readonly #heard = new Set<Uuid>()
   /** The services of former peers, which the witnesses may still list. */
   readonly #formerServices = new RecentMap<Uuid, readonly string[]>(REMEMBERED_MAX)
@@ -42,7 +47,10 @@ export class ServiceDiscoveryWait {
   #changeCount = 0
   /** Whether a wait has found servers since the start. Until then, they may still be booting. */
   #hasFoundServers = false
-  /** Until this time, the first burst of calls waits for more servers, to balance the load across them. Undefined before that burst. */
+  /**
+   * Until this time, the first burst of calls waits for more servers, to balance the load across
+   * them. Undefined before that burst.
+   */
   #spreadsUntil: number | undefined
 
   constructor(scope: Scope, channel: Channel, handlers: Handlers) {
@@ -76,7 +84,9 @@ export class ServiceDiscoveryWait {
     })
   }
 
-  /** Whether all nodes had announced themselves a moment ago, and no peer has come or gone since. */
+  /**
+   * Whether all nodes had announced themselves a moment ago, and no peer has come or gone since.
+   */
   isCurrent(service: string): boolean {
     return this.#lyre.clock.now() < (this.#currentUntil.get(service) ?? Number.NEGATIVE_INFINITY)
   }
@@ -106,8 +116,8 @@ export class ServiceDiscoveryWait {
   }
 
   /**
-   * Whether a call should wait instead of going to a busy server, because more servers may be about to announce themselves. That
-   * holds only during the first burst after a start.
+   * Whether a call should wait instead of going to a busy server, because more servers may be about
+   * to announce themselves. That holds only during the first burst after a start.
    */
   awaitsServers({ request, timeoutAt }: OutgoingCall, now: number): boolean {
     if (this.#spreadsUntil === undefined) {

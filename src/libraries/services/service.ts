@@ -30,8 +30,10 @@ interface Definition<Methods extends object> {
 }
 
 /**
- * A service: its name, and an interface with its methods. Create it with defineService() or inferService().
- * @typeParam Served the methods as their handlers see them. They differ from those of callers if a validator transforms its value.
+ * A service: its name, and an interface with its methods. Create it with defineService() or
+ * inferService().
+ * @typeParam Served the methods as their handlers see them. They differ from those of callers if a
+ *   validator transforms its value.
  */
 export interface ServiceDefinition<Methods extends object, Served extends object = Methods>
   extends Definition<Methods> {
@@ -41,7 +43,10 @@ export interface ServiceDefinition<Methods extends object, Served extends object
   readonly isExact: true
 }
 
-/** A result of service(). @deprecated Use ServiceDefinition. */
+/**
+ * A result of service().
+ * @deprecated Use ServiceDefinition.
+ */
 export interface Service<Methods extends object> extends Definition<Methods> {
   readonly isExact?: false | undefined
 }
@@ -53,7 +58,8 @@ export type AnyService<Methods extends object = object> =
 
 /**
  * Defines a service: `defineService<Lamp>('lamp', { set: { idempotent: true } })`.
- * @param methods options for single methods. The compiler refuses a validator that contradicts its method.
+ * @param methods options for single methods. The compiler refuses a validator that contradicts its
+ *   method.
  * @throws UsageError if the name is wrong.
  */
 export function defineService<Methods extends object>(
@@ -82,8 +88,10 @@ export function inferService<Schemas extends ServiceSchemas<Schemas>>(
 }
 
 /**
- * Defines a service whose handlers get their context after the arguments, and whose data is JSON and bytes.
- * @deprecated Use defineService() and callContext(). Here, a handler gets the context in place of an argument that its caller left out.
+ * Defines a service whose handlers get their context after the arguments, and whose data is JSON
+ * and bytes.
+ * @deprecated Use defineService() and callContext(). Here, a handler gets the context in place of
+ *   an argument that its caller left out.
  * @throws UsageError if the name is wrong.
  */
 export function service<Methods extends object>(
@@ -148,7 +156,9 @@ const INFERRED_OPTIONS = { ...METHOD_OPTIONS, stream: true }
 const NO_OPTIONS: MethodOptions = {}
 
 /**
- * Validates a value. @returns the value that the validator returns, or a promise of it if the validator is asynchronous.
+ * Validates a value.
+ * @returns the value that the validator returns, or a promise of it if the validator is
+ *   asynchronous.
  * @throws CallError with this code.
  */
 export function validate(

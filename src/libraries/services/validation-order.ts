@@ -1,10 +1,13 @@
-// Starts the calls of one caller to one service in their order, although validators take different times.
+// Starts the calls of one caller to one service in their order, although validators take different
+// times.
 
 import { Queue } from '../../../protocol/base/queue.ts'
 import type { IncomingCall } from '../../../protocol/services/callee.ts'
 
 interface Place {
-  /** What to run when the call reaches the front of its queue. Undefined while its validator runs. */
+  /**
+   * What to run when the call reaches the front of its queue. Undefined while its validator runs.
+   */
   act: (() => void) | undefined
 }
 
@@ -34,7 +37,9 @@ export class ValidationOrder {
     this.#held.set(call, place)
   }
 
-  /** Sets what runs when a held call reaches the front of its queue. Only the first settle() counts. */
+  /**
+   * Sets what runs when a held call reaches the front of its queue. Only the first settle() counts.
+   */
   settle(call: IncomingCall, act: () => void): void {
     const place = this.#held.get(call)
     if (place === undefined) return

@@ -8,7 +8,10 @@ interface Item<Value> {
   readonly taken: (() => void) | undefined
 }
 
-/** An async iterator over values that are pushed into it. Leaving the loop early cancels the producer. */
+/**
+ * An async iterator over values that are pushed into it. Leaving the loop early cancels the
+ * producer.
+ */
 export class ValueStream<Value> implements AsyncIterableIterator<Value> {
   readonly #left: () => void
   readonly #items = new Queue<Item<Value>>()

@@ -21,22 +21,37 @@ import type { ContextState } from './sockets/types.ts'
 
 /** The options of `new Context()`. */
 export type ContextOptions = Partial<Omit<Context, 'maxSocketsLimit'>> & {
-  /** A node of Lyre. Its sockets can then use addresses such as `lyre://jobs`, and they run in a simulation if the node does. */
+  /**
+   * A node of Lyre. Its sockets can then use addresses such as `lyre://jobs`, and they run in a
+   * simulation if the node does.
+   */
   readonly lyre?: { readonly uuid: string } | undefined
 }
 
 const SOCKETS_MAX = 65_535
 const contextStates = new WeakMap<Context, ContextState>()
-/** For each context created without a node: its state in each simulated process, so that those processes share no sockets. */
+/**
+ * For each context created without a node: its state in each simulated process, so that those
+ * processes share no sockets.
+ */
 const simulated = new WeakMap<Context, WeakMap<object, ContextState>>()
 
-/** A group of sockets that share the names of `inproc` and a ZAP handler. Most programs need only the default one, `context`. */
+/**
+ * A group of sockets that share the names of `inproc` and a ZAP handler. Most programs need only
+ * the default one, `context`.
+ */
 export class Context {
-  /** Whether new sockets have a `linger` of -1, so that the program ends only after their messages have left. Otherwise it is 0. Default: true. */
+  /**
+   * Whether new sockets have a `linger` of -1, so that the program ends only after their messages
+   * have left. Otherwise it is 0. Default: true.
+   */
   declare blocky: boolean
   /** The option `ipv6` of new sockets. Default: false. */
   declare ipv6: boolean
-  /** The most bytes of a message that sockets without their own `maxMessageSize` receive. Default: 2,147,483,647. */
+  /**
+   * The most bytes of a message that sockets without their own `maxMessageSize` receive. Default:
+   * 2,147,483,647.
+   */
   declare maxMessageSize: number
   /** The most open sockets. Default: 1,023. */
   declare maxSockets: number
@@ -62,7 +77,10 @@ export class Context {
   }
 }
 
-/** @internal @throws SocketError if this is no context. */
+/**
+ * @internal
+ * @throws SocketError if this is no context.
+ */
 export function contextStateOf(context: Context): ContextState {
   const found = contextStates.get(context)
   if (found === undefined) throw new SocketError('EINVAL')
@@ -71,7 +89,8 @@ export function contextStateOf(context: Context): ContextState {
   if (byProcess === undefined || lyre === undefined) return found
   let own = byProcess.get(lyre)
   if (own === undefined) {
-    // Pass no node for `lyre://` names, because this context would have none outside the simulation either.
+    // Pass no node for `lyre://` names, because this context would have none outside the simulation
+    // either.
     own = createContextState(hostOf(socketNodeOf(lyre) as SocketNode))
     Object.assign(own.settings, found.settings)
     byProcess.set(lyre, own)
@@ -110,6 +129,9 @@ defineProperties(
   contextStateOf,
 )
 
-/** The context of all sockets that name no other. All threads share its names of `inproc`, and its ZAP handler. */
+/**
+ * The context of all sockets that name no other. All threads share its names of `inproc`, and its
+ * ZAP handler.
+ */
 export const context: Context = new Context()
 shareWithThreads(contextStates.get(context) as ContextState)

@@ -5,7 +5,10 @@ import { isFreed } from '../../../protocol/base/free-buffer.ts'
 import type { Frames } from '../../../protocol/sockets/pipe.ts'
 import { IDENTITY_BYTES_MAX } from '../../../protocol/zmtp/mechanism.ts'
 
-/** One received frame: a `Buffer` with its own `ArrayBuffer`. In a project without the types of Node.js, its type is `Uint8Array`. */
+/**
+ * One received frame: a `Buffer` with its own `ArrayBuffer`. In a project without the types of
+ * Node.js, its type is `Uint8Array`.
+ */
 export type Message = typeof globalThis extends {
   Buffer: { isBuffer(value: unknown): value is infer NodeBuffer }
 }
@@ -13,8 +16,8 @@ export type Message = typeof globalThis extends {
   : Uint8Array
 
 /**
- * One frame to send. `null` is an empty frame, and a number is sent as text. A buffer of more than 128 bytes is not copied, so do not
- * modify it after sending.
+ * One frame to send. `null` is an empty frame, and a number is sent as text. A buffer of more than
+ * 128 bytes is not copied, so do not modify it after sending.
  */
 export type MessageLike = ArrayBufferView | ArrayBuffer | SharedArrayBuffer | string | number | null
 
@@ -50,7 +53,10 @@ function bytesOf(part: unknown): Uint8Array {
   return isMemory ? new Uint8Array(part as ArrayBuffer) : Buffer.from(String(part))
 }
 
-/** Converts frames to Buffers in place. Each gets its own ArrayBuffer, because programs read `frame.buffer` directly. */
+/**
+ * Converts frames to Buffers in place. Each gets its own ArrayBuffer, because programs read
+ * `frame.buffer` directly.
+ */
 export function messagesOf(frames: Frames): Message[] {
   for (let index = 0; index < frames.length; index++) {
     frames[index] = messageOf(frames[index] as Uint8Array)
@@ -60,7 +66,8 @@ export function messagesOf(frames: Frames): Message[] {
 
 function messageOf(frame: Uint8Array): Message {
   const { length } = frame
-  // Skip the copy if the frame fills its buffer. Short frames are always copied: one may be a routing id that its pipe still uses.
+  // Skip the copy if the frame fills its buffer. Short frames are always copied: one may be a
+  // routing id that its pipe still uses.
   if (length > IDENTITY_BYTES_MAX && length === frame.buffer.byteLength) {
     return Buffer.from(frame.buffer)
   }

@@ -27,14 +27,18 @@ export interface EventSubscriber {
   ): EventSubscriber
 }
 
-/** The limit on unread events. A program may never read them, and a dialler without a peer produces thirty per second. */
+/**
+ * The limit on unread events. A program may never read them, and a dialler without a peer produces
+ * thirty per second.
+ */
 const UNREAD_MAX = 10_000
 const EMITTING =
   'Observer is in event emitter mode. After a call to events.on() it is not possible to read events with events.receive().'
 
 /**
- * The events of a socket, from the moment at which the observer is created. Read them either with `receive()` and `for await`, or with
- * `on()`. Both keep the process alive until the socket or the observer is closed. It keeps the last 10,000 unread events.
+ * The events of a socket, from the moment at which the observer is created. Read them either with
+ * `receive()` and `for await`, or with `on()`. Both keep the process alive until the socket or the
+ * observer is closed. It keeps the last 10,000 unread events.
  */
 export class Observer implements EventSubscriber {
   readonly #core: CoreSocket

@@ -50,7 +50,10 @@ export function ignored<Target extends object>(
   }
 }
 
-/** Adds options to a class. @param targetOf finds the object that the options of an instance work on. */
+/**
+ * Adds options to a class.
+ * @param targetOf finds the object that the options of an instance work on.
+ */
 export function defineProperties<Instance extends object, Target>(
   { prototype, name: className }: { readonly prototype: Instance; readonly name: string },
   properties: Readonly<Record<string, Property<Target>>>,
@@ -81,8 +84,9 @@ export function checkOptions(options: unknown): void {
 }
 
 /**
- * Applies constructor options. A misspelt option throws a TypeError, because the instance is made non-extensible. The value `undefined`
- * throws too, so that a missing key variable cannot switch off security.
+ * Applies constructor options. A misspelt option throws a TypeError, because the instance is made
+ * non-extensible. The value `undefined` throws too, so that a missing key variable cannot switch
+ * off security.
  */
 export function assignOptions(instance: object, options: object): void {
   Object.preventExtensions(instance)

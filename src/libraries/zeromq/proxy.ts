@@ -6,7 +6,10 @@ import type { Socket } from './socket.ts'
 import type { CoreSocket } from './sockets/core-socket.ts'
 import { Forwarder } from './sockets/forwarder.ts'
 
-/** Passes all messages between two sockets, such as a `Router` and a `Dealer`, or an `XSubscriber` and an `XPublisher`. */
+/**
+ * Passes all messages between two sockets, such as a `Router` and a `Dealer`, or an `XSubscriber`
+ * and an `XPublisher`.
+ */
 // biome-ignore lint/suspicious/noShadowRestrictedNames: the package `zeromq` has this name.
 export class Proxy<Front extends Socket = Socket, Back extends Socket = Socket> {
   readonly frontEnd: Front
@@ -21,8 +24,8 @@ export class Proxy<Front extends Socket = Socket, Back extends Socket = Socket> 
   }
 
   /**
-   * Runs until `terminate()` is called or a socket is closed, and then closes both. Bind or connect them first, and do not send or
-   * receive with them meanwhile.
+   * Runs until `terminate()` is called or a socket is closed, and then closes both. Bind or connect
+   * them first, and do not send or receive with them meanwhile.
    */
   run(): Promise<void> {
     return new Promise((resolve, reject) => {

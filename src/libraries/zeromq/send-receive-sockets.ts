@@ -18,8 +18,9 @@ export interface Writable<Sent = MessageLike | MessageLike[]> {
   /** Ignored. */
   multicastHops: number
   /**
-   * Queues a message of one frame or several. It resolves when the socket has taken the message, not when that has arrived.
-   * It rejects with `EAGAIN` after `sendTimeout`, and throws `EBUSY` while an earlier call waits.
+   * Queues a message of one frame or several. It resolves when the socket has taken the message,
+   * not when that has arrived. It rejects with `EAGAIN` after `sendTimeout`, and throws `EBUSY`
+   * while an earlier call waits.
    */
   send(message: Sent): Promise<void>
 }
@@ -32,7 +33,10 @@ export interface Readable<Received = Message[]> {
   receiveTimeout: number
   /** Ignored. */
   receiveBufferSize: number
-  /** Returns the frames of the next message. It rejects with `EAGAIN` after `receiveTimeout`, and throws `EBUSY` while an earlier call waits. */
+  /**
+   * Returns the frames of the next message. It rejects with `EAGAIN` after `receiveTimeout`, and
+   * throws `EBUSY` while an earlier call waits.
+   */
   receive(): Promise<Received>
   /** Receives until the socket is closed. */
   [Symbol.asyncIterator](): AsyncIterator<Received, undefined>

@@ -72,8 +72,8 @@ function choosing(
 }
 
 /**
- * The option `plainServer` or `curveServer`. Unlike in libzmq, `false` has an effect only if this option was true, so that it cannot switch
- * off the security that other options have chosen.
+ * The option `plainServer` or `curveServer`. Unlike in libzmq, `false` has an effect only if this
+ * option was true, so that it cannot switch off the security that other options have chosen.
  */
 function server(mechanism: 'PLAIN' | 'CURVE'): Option {
   const get = ({ settings }: CoreSocket): boolean =>
@@ -89,7 +89,10 @@ function server(mechanism: 'PLAIN' | 'CURVE'): Option {
   })
 }
 
-/** The option `plainUsername` or `plainPassword`. Clearing both switches off PLAIN on a client, but never another mechanism. */
+/**
+ * The option `plainUsername` or `plainPassword`. Clearing both switches off PLAIN on a client, but
+ * never another mechanism.
+ */
 function login(name: 'plainUsername' | 'plainPassword'): Option {
   return choosing(text(name), ({ plainUsername, plainPassword, mechanism, isServer }) => {
     if (plainUsername.length + plainPassword.length > 0) {

@@ -23,13 +23,21 @@ export class Pair extends DuplexSocket {
   }
 }
 
-/** Sends each message to all subscribers that want it. A subscriber whose queue is full misses it. */
+/**
+ * Sends each message to all subscribers that want it. A subscriber whose queue is full misses it.
+ */
 export class Publisher extends SendingSocket {
-  /** Whether `send()` waits for a subscriber whose queue is full, instead of skipping it. Default: false. */
+  /**
+   * Whether `send()` waits for a subscriber whose queue is full, instead of skipping it. Default:
+   * false.
+   */
   declare noDrop: boolean
   /** Whether each queue keeps only its newest message. Default: false. */
   declare conflate: boolean
-  /** Whether topics name the messages that a subscriber does not get. Set it on both sides. Default: false. */
+  /**
+   * Whether topics name the messages that a subscriber does not get. Set it on both sides. Default:
+   * false.
+   */
   declare invertMatching: boolean
 
   constructor(options?: SocketOptions<Publisher>) {
@@ -41,14 +49,20 @@ export class Publisher extends SendingSocket {
 export class Subscriber extends ReceivingSocket {
   /** Whether each queue keeps only its newest message. Default: false. */
   declare conflate: boolean
-  /** Whether topics name the messages that a subscriber does not get. Set it on both sides. Default: false. */
+  /**
+   * Whether topics name the messages that a subscriber does not get. Set it on both sides. Default:
+   * false.
+   */
   declare invertMatching: boolean
 
   constructor(options?: SocketOptions<Subscriber>) {
     super(SOCKET_TYPES.indexOf('SUB'), options)
   }
 
-  /** Asks for the messages whose first frame begins with one of the topics. Without a topic, it asks for all. */
+  /**
+   * Asks for the messages whose first frame begins with one of the topics. Without a topic, it asks
+   * for all.
+   */
   subscribe(...topics: (Uint8Array | string)[]): void {
     changeTopics(this, 'subscribe', topics)
   }
@@ -61,13 +75,25 @@ export class Subscriber extends ReceivingSocket {
 
 /** Sends a request to one of its peers in turn, and then receives the reply. */
 export class Request extends DuplexSocket {
-  /** The name by which a ROUTER knows this socket: at most 255 bytes. Default: the ROUTER chooses one. */
+  /**
+   * The name by which a ROUTER knows this socket: at most 255 bytes. Default: the ROUTER chooses
+   * one.
+   */
   declare routingId: string | null
-  /** Whether each connection begins with an empty message, so that a ROUTER learns of this socket. Default: false. */
+  /**
+   * Whether each connection begins with an empty message, so that a ROUTER learns of this socket.
+   * Default: false.
+   */
   declare probeRouter: boolean
-  /** Whether each request has a number, so that a late reply to an earlier one is dropped. Default: false. */
+  /**
+   * Whether each request has a number, so that a late reply to an earlier one is dropped. Default:
+   * false.
+   */
   declare correlate: boolean
-  /** Whether a new request may replace one that has no reply yet. Use it with `correlate`. Default: false. */
+  /**
+   * Whether a new request may replace one that has no reply yet. Use it with `correlate`. Default:
+   * false.
+   */
   declare relaxed: boolean
 
   constructor(options?: SocketOptions<Request>) {
@@ -77,7 +103,10 @@ export class Request extends DuplexSocket {
 
 /** Receives a request, and then sends the reply to the same peer. */
 export class Reply extends DuplexSocket {
-  /** The name by which a ROUTER knows this socket: at most 255 bytes. Default: the ROUTER chooses one. */
+  /**
+   * The name by which a ROUTER knows this socket: at most 255 bytes. Default: the ROUTER chooses
+   * one.
+   */
   declare routingId: string | null
 
   constructor(options?: SocketOptions<Reply>) {
@@ -87,9 +116,15 @@ export class Reply extends DuplexSocket {
 
 /** Sends to its peers in turn and receives from all of them, in any order. */
 export class Dealer extends DuplexSocket {
-  /** The name by which a ROUTER knows this socket: at most 255 bytes. Default: the ROUTER chooses one. */
+  /**
+   * The name by which a ROUTER knows this socket: at most 255 bytes. Default: the ROUTER chooses
+   * one.
+   */
   declare routingId: string | null
-  /** Whether each connection begins with an empty message, so that a ROUTER learns of this socket. Default: false. */
+  /**
+   * Whether each connection begins with an empty message, so that a ROUTER learns of this socket.
+   * Default: false.
+   */
   declare probeRouter: boolean
   /** Whether each queue keeps only its newest message. Default: false. */
   declare conflate: boolean
@@ -101,20 +136,34 @@ export class Dealer extends DuplexSocket {
 
 /** The first frame of each message, sent or received, is the routing id of the peer. */
 export class Router extends DuplexSocket {
-  /** The name by which a ROUTER knows this socket: at most 255 bytes. Default: the ROUTER chooses one. */
+  /**
+   * The name by which a ROUTER knows this socket: at most 255 bytes. Default: the ROUTER chooses
+   * one.
+   */
   declare routingId: string | null
-  /** Whether `send()` fails with `EHOSTUNREACH` for an unknown peer and waits for a full one, instead of dropping. Default: false. */
+  /**
+   * Whether `send()` fails with `EHOSTUNREACH` for an unknown peer and waits for a full one,
+   * instead of dropping. Default: false.
+   */
   declare mandatory: boolean
-  /** Whether each connection begins with an empty message, so that a ROUTER learns of this socket. Default: false. */
+  /**
+   * Whether each connection begins with an empty message, so that a ROUTER learns of this socket.
+   * Default: false.
+   */
   declare probeRouter: boolean
-  /** Whether a new peer replaces one with the same routing id, instead of being refused. Default: false. */
+  /**
+   * Whether a new peer replaces one with the same routing id, instead of being refused. Default:
+   * false.
+   */
   declare handover: boolean
 
   constructor(options?: SocketOptions<Router>) {
     super(SOCKET_TYPES.indexOf('ROUTER'), options)
   }
 
-  /** Like `connect()` of other sockets. With `routingId`, messages can be sent to the peer at once. */
+  /**
+   * Like `connect()` of other sockets. With `routingId`, messages can be sent to the peer at once.
+   */
   override connect(address: string, options: RouterConnectOptions = {}): void {
     connectAs(this, address, options)
   }
@@ -140,17 +189,29 @@ export class Push extends SendingSocket {
   }
 }
 
-/** A `Publisher` that also receives the subscriptions: a byte 1 or 0 for subscribe or cancel, and then the topic. */
+/**
+ * A `Publisher` that also receives the subscriptions: a byte 1 or 0 for subscribe or cancel, and
+ * then the topic.
+ */
 export class XPublisher extends DuplexSocket {
-  /** Whether `send()` waits for a subscriber whose queue is full, instead of skipping it. Default: false. */
+  /**
+   * Whether `send()` waits for a subscriber whose queue is full, instead of skipping it. Default:
+   * false.
+   */
   declare noDrop: boolean
   /** Not supported: setting it throws. */
   declare manual: boolean
   /** The first message of each connection. Subscribers need a topic that matches it. */
   declare welcomeMessage: string | null
-  /** Whether topics name the messages that a subscriber does not get. Set it on both sides. Default: false. */
+  /**
+   * Whether topics name the messages that a subscriber does not get. Set it on both sides. Default:
+   * false.
+   */
   declare invertMatching: boolean
-  /** Which subscriptions are reported. Default: null, only the first subscription and the last cancel of each topic. */
+  /**
+   * Which subscriptions are reported. Default: null, only the first subscription and the last
+   * cancel of each topic.
+   */
   declare verbosity: null | 'allSubs' | 'allSubsUnsubs'
 
   constructor(options?: SocketOptions<XPublisher>) {
@@ -165,7 +226,10 @@ export class XSubscriber extends DuplexSocket {
   }
 }
 
-/** Talks plain TCP. Each message is a routing id and some bytes. Sending no bytes closes that connection. */
+/**
+ * Talks plain TCP. Each message is a routing id and some bytes. Sending no bytes closes that
+ * connection.
+ */
 export class Stream extends DuplexSocket<[MessageLike, MessageLike], [Message, Message]> {
   /** Whether an empty frame reports the beginning and the end of each connection. Default: true. */
   declare notify: boolean
@@ -174,7 +238,9 @@ export class Stream extends DuplexSocket<[MessageLike, MessageLike], [Message, M
     super(SOCKET_TYPES.indexOf('STREAM'), options)
   }
 
-  /** Like `connect()` of other sockets. With `routingId`, messages can be sent to the peer at once. */
+  /**
+   * Like `connect()` of other sockets. With `routingId`, messages can be sent to the peer at once.
+   */
   override connect(address: string, options: StreamConnectOptions = {}): void {
     connectAs(this, address, options)
   }

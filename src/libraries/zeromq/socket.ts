@@ -44,11 +44,14 @@ export const SOCKET_TYPES: readonly PatternType[] = [
 ]
 
 /**
- * The base of all socket types. Times are in milliseconds. Most options apply only to later calls of `bind()` and `connect()`.
- * A socket keeps the process alive only while a call of it waits.
+ * The base of all socket types. Times are in milliseconds. Most options apply only to later calls
+ * of `bind()` and `connect()`. A socket keeps the process alive only while a call of it waits.
  */
 export abstract class Socket {
-  /** How long unsent messages may still leave after `close()`, `disconnect()` or the end of the program. Default: -1, for ever. */
+  /**
+   * How long unsent messages may still leave after `close()`, `disconnect()` or the end of the
+   * program. Default: -1, for ever.
+   */
   declare linger: number
   /** Whether messages wait only for peers that are connected. Default: false. */
   declare immediate: boolean
@@ -56,7 +59,10 @@ export abstract class Socket {
   declare ipv6: boolean
   /** The time before the socket dials again, or -1 for never. Default: 100. */
   declare reconnectInterval: number
-  /** If this is above `reconnectInterval`, the reconnect delay doubles after each failure, up to this limit. Default: 0. */
+  /**
+   * If this is above `reconnectInterval`, the reconnect delay doubles after each failure, up to
+   * this limit. Default: 0.
+   */
   declare reconnectMaxInterval: number
   /** How long TCP may take to connect. Default: 0, as long as the system allows. */
   declare connectTimeout: number
@@ -64,11 +70,20 @@ export abstract class Socket {
   declare handshakeInterval: number
   /** The time between two PINGs. Default: 0, none. */
   declare heartbeatInterval: number
-  /** A connection is closed if nothing arrives for this long after a PING. Default: -1, which means `heartbeatInterval`. */
+  /**
+   * A connection is closed if nothing arrives for this long after a PING. Default: -1, which means
+   * `heartbeatInterval`.
+   */
   declare heartbeatTimeout: number
-  /** Asks the peer to close the connection if nothing arrives from us for this long. Default: 0, never. */
+  /**
+   * Asks the peer to close the connection if nothing arrives from us for this long. Default: 0,
+   * never.
+   */
   declare heartbeatTimeToLive: number
-  /** A peer that announces a message with more bytes loses its connection. Default: -1, the limit of the context. */
+  /**
+   * A peer that announces a message with more bytes loses its connection. Default: -1, the limit of
+   * the context.
+   */
   declare maxMessageSize: number
   /** How many connections may wait until they are accepted. Default: 100. */
   declare backlog: number
@@ -76,11 +91,15 @@ export abstract class Socket {
   declare tcpKeepalive: number
   /** Seconds before the first keepalive. Default: -1, as the system has it. */
   declare tcpKeepaliveIdle: number
-  /** Whether peers need a name and a password that the ZAP handler accepts. PLAIN does not encrypt. */
+  /**
+   * Whether peers need a name and a password that the ZAP handler accepts. PLAIN does not encrypt.
+   */
   declare plainServer: boolean
   declare plainUsername: string | null
   declare plainPassword: string | null
-  /** Whether this is the side of CURVE whose public key the peers know. It needs `curveSecretKey`. */
+  /**
+   * Whether this is the side of CURVE whose public key the peers know. It needs `curveSecretKey`.
+   */
   declare curveServer: boolean
   /** Our public key in Z85. Lyre computes it from `curveSecretKey`. */
   declare curvePublicKey: string | null
@@ -88,9 +107,15 @@ export abstract class Socket {
   declare curveSecretKey: string | null
   /** The public key of the server in Z85. It makes this socket a client of CURVE. */
   declare curveServerKey: string | null
-  /** The domain in requests to the ZAP handler. With it, the handler is also asked about peers without a mechanism. */
+  /**
+   * The domain in requests to the ZAP handler. With it, the handler is also asked about peers
+   * without a mechanism.
+   */
   declare zapDomain: string | null
-  /** Whether a socket with `zapDomain` refuses all peers while there is no ZAP handler. Default: false. */
+  /**
+   * Whether a socket with `zapDomain` refuses all peers while there is no ZAP handler. Default:
+   * false.
+   */
   declare zapEnforceDomain: boolean
   /** The mechanism that the options have chosen. */
   declare readonly securityMechanism: null | 'plain' | 'curve' | 'gssapi'
@@ -181,7 +206,10 @@ export abstract class Socket {
     return coreOf(this).isWritable
   }
 
-  /** Accepts peers at an address such as `tcp://*:5555`, `ipc:///run/jobs` or `inproc://jobs`. Await it before the next bind(). */
+  /**
+   * Accepts peers at an address such as `tcp://*:5555`, `ipc:///run/jobs` or `inproc://jobs`. Await
+   * it before the next bind().
+   */
   bind(address: string): Promise<void> {
     return coreOf(this).bind(checkAddress(address))
   }
@@ -200,7 +228,10 @@ export abstract class Socket {
     coreOf(this).unbindSync(checkAddress(address))
   }
 
-  /** Dials an address in the background, and again whenever the connection ends. The peer need not be there yet. */
+  /**
+   * Dials an address in the background, and again whenever the connection ends. The peer need not
+   * be there yet.
+   */
   connect(address: string): void {
     coreOf(this).connect(checkAddress(address))
   }
@@ -210,12 +241,17 @@ export abstract class Socket {
     coreOf(this).disconnect(checkAddress(address))
   }
 
-  /** Waiting calls fail with `EAGAIN`, and `for await` ends. Unsent messages can still leave within `linger`. */
+  /**
+   * Waiting calls fail with `EAGAIN`, and `for await` ends. Unsent messages can still leave within
+   * `linger`.
+   */
   close(): void {
     coreOf(this).close()
   }
 
-  /** Socket types that can send make this method public. On other types it rejects with `ENOTSUP`. */
+  /**
+   * Socket types that can send make this method public. On other types it rejects with `ENOTSUP`.
+   */
   protected send(message: MessageLike | MessageLike[]): Promise<void> {
     return coreOf(this).send(framesOf(message))
   }

@@ -40,8 +40,8 @@ export interface ChannelNode {
 }
 
 /**
- * A protocol of your own, apart from the whispers and shouts of the application: `lyre.channel('acme/scores')`. A channel without
- * handlers ignores what arrives.
+ * A protocol of your own, apart from the whispers and shouts of the application:
+ * `lyre.channel('acme/scores')`. A channel without handlers ignores what arrives.
  */
 export class Channel extends EventEmitter<ChannelEvents> {
   readonly name: string
@@ -56,9 +56,12 @@ export class Channel extends EventEmitter<ChannelEvents> {
 
   /**
    * Sends a message to one peer in the channel.
-   * @param options if `signal` is aborted while the message waits in the queue for the peer, it is not sent.
-   * @returns 1 if it was queued, 0 if the peer is not in the channel or its queue is full, as in `lyre.whisper()`.
-   * @throws UsageError if the content exceeds a limit, or if `peer` is a name that no peer in the channel has, or several.
+   * @param options if `signal` is aborted while the message waits in the queue for the peer, it is
+   *   not sent.
+   * @returns 1 if it was queued, 0 if the peer is not in the channel or its queue is full, as in
+   *   `lyre.whisper()`.
+   * @throws UsageError if the content exceeds a limit, or if `peer` is a name that no peer in the
+   *   channel has, or several.
    */
   send(
     peer: Uuid | Peer,
@@ -72,7 +75,10 @@ export class Channel extends EventEmitter<ChannelEvents> {
     return this.#node.send(peerNamed(this.peers(), target).uuid, content, options.signal)
   }
 
-  /** Sends a message to all peers in the channel. @returns for how many it was queued. */
+  /**
+   * Sends a message to all peers in the channel.
+   * @returns for how many it was queued.
+   */
   shout(content: Content): number {
     return this.#node.shout(content)
   }

@@ -20,7 +20,10 @@ import { Channel, type Withdrawal } from './channel.ts'
 /** What the channels need of their node. */
 export interface ChannelsNode {
   readonly uuid: Uuid
-  /** Checks content and turns it into frames. @throws UsageError */
+  /**
+   * Checks content and turns it into frames.
+   * @throws UsageError
+   */
   frames(content: Content): Frames
   whisper(uuid: Uuid, frames: Frames, signal?: Withdrawal): number
   shout(group: string, frames: Frames): number
@@ -55,8 +58,9 @@ export class Channels {
   readonly #channels = new Map<string, Channel>()
   readonly #book: ChannelBook
   /**
-   * One abort flag per peer, which cancels the messages queued for the peer when it exits. Otherwise a peer that returns would get them
-   * while it is no longer in the channel, and mistake them for application messages.
+   * One abort flag per peer, which cancels the messages queued for the peer when it exits.
+   * Otherwise a peer that returns would get them while it is no longer in the channel, and mistake
+   * them for application messages.
    */
   readonly #sessions = new Map<Uuid, { aborted: boolean }>()
   /** The peer of the event that is being handled. It may have exited already. */
@@ -74,7 +78,8 @@ export class Channels {
 
   /**
    * Opens a channel, or returns it if it is open.
-   * @param joins if false, the node is in the channel only with peers that have joined its group (channels.md 2.7).
+   * @param joins if false, the node is in the channel only with peers that have joined its group
+   *   (channels.md 2.7).
    * @throws UsageError if the name is wrong.
    */
   open(name: string, { joins = true } = {}): Channel {
@@ -132,7 +137,10 @@ export class Channels {
     return [...this.#channels.keys()].some((name) => this.awaitsOpening(name))
   }
 
-  /** Whether a responsive peer has joined the group of this open channel, but has not opened the channel to this node yet. */
+  /**
+   * Whether a responsive peer has joined the group of this open channel, but has not opened the
+   * channel to this node yet.
+   */
   awaitsOpening(name: string): boolean {
     const isAwaited = ({ uuid, state }: Peer) =>
       state === 'entered' && !this.#book.isMember(name, uuid)
@@ -144,7 +152,10 @@ export class Channels {
     return this.#book.wrap(uuid, frames)
   }
 
-  /** Consumes the events that belong to a channel. @returns the event for the application, or undefined if it was consumed. */
+  /**
+   * Consumes the events that belong to a channel.
+   * @returns the event for the application, or undefined if it was consumed.
+   */
   take(event: LyreEvent): LyreEvent | undefined {
     if (!('peer' in event)) return event
     const { peer } = event

@@ -1,4 +1,5 @@
-// Backpressure: holds back messages for a peer with a long send queue, because the node would drop that peer at the queue limit.
+// Backpressure: holds back messages for a peer with a long send queue, because the node would drop
+// that peer at the queue limit.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 
@@ -14,7 +15,10 @@ export class SlowPeers {
   readonly #free: (uuid: Uuid) => void
   readonly #waits = new Map<Uuid, Promise<void>>()
 
-  /** @param free called once for each wait: when the queue has drained, the peer has exited, or the node has stopped. */
+  /**
+   * @param free called once for each wait: when the queue has drained, the peer has exited, or the
+   *   node has stopped.
+   */
   constructor(queues: Queues, free: (uuid: Uuid) => void) {
     this.#queues = queues
     this.#free = free

@@ -1,5 +1,6 @@
-// A node that collects the logs of others, and emits them in time order. Its peers send them over their existing sessions. Other
-// implementations and older versions of Lyre connect to the endpoint in its header X-ZRELOG.
+// A node that collects the logs of others, and emits them in time order. Its peers send them over
+// their existing sessions. Other implementations and older versions of Lyre connect to the endpoint
+// in its header X-ZRELOG.
 // Spec: log.md 5.7, 6 and 7.
 
 import { EventEmitter } from 'eventemitter3'
@@ -31,20 +32,21 @@ export interface CollectorOptions {
   /** The least severe level to collect: `error`, `warning`, `info` or `debug`. Default: `info`. */
   readonly level?: LogLevel | undefined
   /**
-   * Where Zyre nodes and earlier Lyres connect, `tcp://ADDRESS:PORT`: an IPv4 address of this machine or `*` for all, and a port or `*` for any free one.
-   * Nodes that do not run Lyre need an address. Default: `tcp://*:*`, or a loopback address if the node uses only loopback.
+   * Where Zyre nodes and earlier Lyres connect, `tcp://ADDRESS:PORT`: an IPv4 address of this
+   * machine or `*` for all, and a port or `*` for any free one. Nodes that do not run Lyre need an
+   * address. Default: `tcp://*:*`, or a loopback address if the node uses only loopback.
    */
   readonly listen?: string | undefined
   /**
-   * How long to hold each record, so that older ones that arrive later can be emitted first, in milliseconds, 0 to 60,000.
-   * Default: 200.
+   * How long to hold each record, so that older ones that arrive later can be emitted first, in
+   * milliseconds, 0 to 60,000. Default: 200.
    */
   readonly holdMs?: number | undefined
   /** How many nodes can be connected to `listen` at a time, 1 to 65,535. Default: 1,024. */
   readonly connectionsMax?: number | undefined
   /**
-   * False if the program does not save the records. Nodes then keep their unsaved records ("last words") for a collector that does.
-   * Default: true.
+   * False if the program does not save the records. Nodes then keep their unsaved records ("last
+   * words") for a collector that does. Default: true.
    */
   readonly keeps?: boolean | undefined
   /** Options of the collector's own node. With `log`, its records are collected too. */
@@ -55,11 +57,15 @@ export interface CollectorOptions {
 export type CollectorEvents = {
   [Type in LogLine['event']]: (line: Extract<LogLine, { event: Type }>) => void
 } & {
-  /** The collector's own node is about to start. A handler that you add to it here also gets the warnings of its start. */
+  /**
+   * The collector's own node is about to start. A handler that you add to it here also gets the
+   * warnings of its start.
+   */
   starting: (lyre: Lyre) => void
   /**
-   * The collector is about to tell nodes that all lines so far are saved, so they will erase their saved copies. Fsync your files before
-   * the handler returns, and set `keeps` to false if that fails. A handler of any event that throws sets it to false too.
+   * The collector is about to tell nodes that all lines so far are saved, so they will erase their
+   * saved copies. Fsync your files before the handler returns, and set `keeps` to false if that
+   * fails. A handler of any event that throws sets it to false too.
    */
   keep: () => void
 }
@@ -85,8 +91,8 @@ const OPTIONS: OptionNames<CollectorOptions> = {
 export const HOLD_MS = 200
 
 /**
- * Collects the logs of other nodes. Create it with createCollector(). It emits each log record as `record`. `gap` and `restart`
- * say that records are missing.
+ * Collects the logs of other nodes. Create it with createCollector(). It emits each log record as
+ * `record`. `gap` and `restart` say that records are missing.
  */
 export class Collector extends EventEmitter<CollectorEvents> {
   readonly #host: Host
@@ -140,7 +146,10 @@ export class Collector extends EventEmitter<CollectorEvents> {
     this.#session?.receiver.setLevel(level)
   }
 
-  /** Whether your program saves the records. Set it to false while it cannot. Back at true, nodes resend all that they still have. */
+  /**
+   * Whether your program saves the records. Set it to false while it cannot. Back at true, nodes
+   * resend all that they still have.
+   */
   get keeps(): boolean {
     return this.#keeps
   }
@@ -151,8 +160,10 @@ export class Collector extends EventEmitter<CollectorEvents> {
 
   /**
    * Joins the network and begins to collect. A started collector stays as it is.
-   * @param options if `signal` is aborted, the collector stops again and start() rejects with the signal's reason.
-   * @throws UsageError if no interface fits the option `interface`, NetworkError if a port is in use.
+   * @param options if `signal` is aborted, the collector stops again and start() rejects with the
+   *   signal's reason.
+   * @throws UsageError if no interface fits the option `interface`, NetworkError if a port is in
+   *   use.
    */
   async start(options: { readonly signal?: AbortSignal | undefined } = {}): Promise<void> {
     warnOfUnknownOptions(this.lyre, 'start()', options, { signal: true })
@@ -164,7 +175,10 @@ export class Collector extends EventEmitter<CollectorEvents> {
     signal.throwIfAborted()
   }
 
-  /** Leaves the network and emits the records that it still holds. You can start the collector again. */
+  /**
+   * Leaves the network and emits the records that it still holds. You can start the collector
+   * again.
+   */
   async stop(): Promise<void> {
     this.#stopCount++
     this.#stopNode()
@@ -193,7 +207,10 @@ export class Collector extends EventEmitter<CollectorEvents> {
     return this.#session?.receiver.diagnostics() ?? null
   }
 
-  /** Stops the collector's node at once, because stop() would otherwise block while the node waits for its interface. */
+  /**
+   * Stops the collector's node at once, because stop() would otherwise block while the node waits
+   * for its interface.
+   */
   #stopNode(): void {
     this.#session?.lyre.stop().catch(() => {})
   }
@@ -243,7 +260,10 @@ export class Collector extends EventEmitter<CollectorEvents> {
     }
   }
 
-  /** All addresses, or a loopback address if the node uses only loopback, so that other machines cannot connect. */
+  /**
+   * All addresses, or a loopback address if the node uses only loopback, so that other machines
+   * cannot connect.
+   */
   #defaultAddress(): Address {
     const { interfaces, awaitInterface } = resolveOptions(this.#node)
     const listed = listInterfaces(this.#host, interfaces)
@@ -253,7 +273,8 @@ export class Collector extends EventEmitter<CollectorEvents> {
       const isLocal = best !== undefined && chosen.every(({ loopback }) => loopback)
       return { address: isLocal ? best.address : ANY, port: 0 }
     } catch (error) {
-      // The interface is not up yet, so its address is unknown: listen on all addresses, unless only loopback is wanted.
+      // The interface is not up yet, so its address is unknown: listen on all addresses, unless
+      // only loopback is wanted.
       const isAwaited = awaitInterface || isOffline(listed, interfaces)
       if (!isAwaited || !(error instanceof UsageError)) throw error
       const isLocal = interfaces.length > 0 && interfaces.every((name) => name === LOOPBACK)

@@ -1,4 +1,5 @@
-// Decides for the connections of one node who the other side is, and whether the list of devices lets it in.
+// Decides for the connections of one node who the other side is, and whether the list of devices
+// lets it in.
 // Spec: device.md 4 and 6.
 
 import { fromHex, toHex, type Uuid } from '../../../protocol/base/bytes.ts'
@@ -29,13 +30,19 @@ import { OwnDevice } from './own-device.ts'
 /** The rule of all refusals by the list. */
 const GATE_RULE = 'device.md 6.1'
 
-/** For each lent copy of the network key: the lender's device, and what the borrowing node is a proxy for. */
+/**
+ * For each lent copy of the network key: the lender's device, and what the borrowing node is a
+ * proxy for.
+ */
 const loans = new WeakMap<
   NetworkKey,
   { readonly device: OwnDevice; readonly via?: Via | undefined }
 >()
 
-/** Returns a copy of the network key whose nodes act as `device`, regardless of the device key on their disk. */
+/**
+ * Returns a copy of the network key whose nodes act as `device`, regardless of the device key on
+ * their disk.
+ */
 export function keyOfDevice(key: NetworkKey, device: OwnDevice): NetworkKey {
   const copy = copyOfKey(key)
   loans.set(copy, { device })
@@ -44,7 +51,8 @@ export function keyOfDevice(key: NetworkKey, device: OwnDevice): NetworkKey {
 
 /**
  * The membership of a node, with a gate if its machine has a device key.
- * @param keys `deviceKey` is a path. Default: the key beside the file of the network key, if there is one.
+ * @param keys `deviceKey` is a path. Default: the key beside the file of the network key, if there
+ *   is one.
  * @throws UsageError if a key is missing or wrong.
  */
 export function membershipOf(
@@ -73,7 +81,10 @@ export class DeviceGate implements Gate {
   readonly holder: NonNullable<KeyHolder>
   /** The folder of the list in the state folder. */
   readonly stateFolder: ListFolder | undefined
-  /** Called at the end of each handshake with the other side's claim. It must not call the node synchronously. */
+  /**
+   * Called at the end of each handshake with the other side's claim. It must not call the node
+   * synchronously.
+   */
   onMet: (claim: Claim | undefined) => void = () => {}
   readonly #host: Host
   #salt: Uint8Array = new Uint8Array(SALT_BYTES)
@@ -208,7 +219,10 @@ export class DeviceGate implements Gate {
     this.onMet(claim)
   }
 
-  /** Whether the list admits both `holder` and this machine. Checking both makes the two sides of a handshake agree. */
+  /**
+   * Whether the list admits both `holder` and this machine. Checking both makes the two sides of a
+   * handshake agree.
+   */
   #admits(holder: KeyHolder): boolean {
     if (holder?.id !== this.holder.id && this.device.doubt !== undefined) return false
     return this.effectiveRights.admits(holder) && this.effectiveRights.admits(this.holder)
@@ -224,7 +238,10 @@ export class DeviceGate implements Gate {
   }
 }
 
-/** The permission of one connection. It is checked for each read and write, so the result is cached until the list changes. */
+/**
+ * The permission of one connection. It is checked for each read and write, so the result is cached
+ * until the list changes.
+ */
 class Pass {
   readonly #gate: DeviceGate
   readonly #permits: (claim: Claim | undefined) => boolean
@@ -245,7 +262,10 @@ class Pass {
     )
   }
 
-  /** Grants the pass if the list permits the other side's claim. @returns false if the other side is refused. */
+  /**
+   * Grants the pass if the list permits the other side's claim.
+   * @returns false if the other side is refused.
+   */
   issue(claim: Claim | undefined): boolean {
     if (!this.#permits(claim)) return false
     this.#claim = claim

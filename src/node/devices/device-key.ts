@@ -1,4 +1,5 @@
-// The file with the secret key of this machine. It is apart from the network key, because people copy that file to other machines.
+// The file with the secret key of this machine. It is apart from the network key, because people
+// copy that file to other machines.
 // Spec: device.md 8.
 
 import { fromHex, toHex } from '../../../protocol/base/bytes.ts'
@@ -25,7 +26,10 @@ export function devicePathOf(networkKeyPath: string): string {
   return `${networkKeyPath}.device`
 }
 
-/** Like devicePathOf(), but follows a symlinked network key if only its target has a device key beside it. */
+/**
+ * Like devicePathOf(), but follows a symlinked network key if only its target has a device key
+ * beside it.
+ */
 export function findDevicePath(storage: Storage, networkKeyPath: string): string {
   const beside = devicePathOf(networkKeyPath)
   const { folder, name } = placeOf(storage, networkKeyPath)
@@ -33,7 +37,10 @@ export function findDevicePath(storage: Storage, networkKeyPath: string): string
   return [beside, target].find((path) => readDeviceKey(storage, path) !== undefined) ?? beside
 }
 
-/** @returns undefined if the file is absent. @throws UsageError if it cannot be read, or has no key. */
+/**
+ * @returns undefined if the file is absent.
+ * @throws UsageError if it cannot be read, or has no key.
+ */
 export function readDeviceKey(storage: Storage, path: string): DeviceKey | undefined {
   const { folder, name } = placeOf(storage, path)
   const text = folder.read(name)
@@ -51,7 +58,8 @@ export function readDeviceKey(storage: Storage, path: string): DeviceKey | undef
 
 /**
  * Saves a device key, and returns once it is on the disk.
- * @param networkKeyPath a new file copies the owner, group and mode of the network key, because the same services read both.
+ * @param networkKeyPath a new file copies the owner, group and mode of the network key, because the
+ *   same services read both.
  * @throws UsageError if it cannot be written.
  */
 export function writeDeviceKey(
@@ -79,7 +87,10 @@ export function signaturesOf({ publicKeyOf, sign, verify }: Ciphers): Signatures
   throw new UsageError('a device key needs a host whose ciphers have publicKeyOf, sign and verify')
 }
 
-/** Parses a JSON object; empty if the text is not JSON. Tolerates the byte order mark of editors and the UTF-16 of PowerShell. */
+/**
+ * Parses a JSON object; empty if the text is not JSON. Tolerates the byte order mark of editors and
+ * the UTF-16 of PowerShell.
+ */
 export function fieldsOfJson(text: string): Record<string, unknown> {
   try {
     return Object(JSON.parse(text.replace(/^[\ufeff\ufffd]+|\0/g, '')))

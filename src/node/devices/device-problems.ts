@@ -113,7 +113,8 @@ export class DeviceProblems implements NodePart {
     const cloned = this.#findCloned()
     for (const id of this.#cloned) if (!cloned.has(id)) this.#warnings.clear('device-copied', id)
     for (const id of cloned) {
-      // Require two checks in a row, because after a reboot the machine's old node still looks present for a few seconds.
+      // Require two checks in a row, because after a reboot the machine's old node still looks
+      // present for a few seconds.
       if (!this.#cloned.has(id)) continue
       const name = this.#gate.effectiveRights.devices.get(id)?.name ?? id.slice(0, SHORT_ID_DIGITS)
       const text = `two machines have the device key of ${name}, as after cloning an SD card: run lyre revoke ${quoted(name)}, and pair both again`
@@ -148,7 +149,8 @@ export class DeviceProblems implements NodePart {
     if (!effectiveRights.admits(holder)) return
     const revoked = claim && effectiveRights.revoked.get(claim.id)
     if (revoked === undefined) {
-      // The refused address is only reported when the connection closes, right after this call, so that complaint is deferred.
+      // The refused address is only reported when the connection closes, right after this call, so
+      // that complaint is deferred.
       this.#refusedAddress = undefined
       const complain = (): unknown =>
         Rights.of(this.#lyre).refusal({ device: claim, address: this.#refusedAddress }, 'join', '')

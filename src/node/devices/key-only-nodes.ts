@@ -1,4 +1,5 @@
-// Remembers the nodes of the last day that had only the network key, so that `lyre devices enforce` can name those that are offline.
+// Remembers the nodes of the last day that had only the network key, so that `lyre devices enforce`
+// can name those that are offline.
 
 import { isLoopback } from '../../../protocol/base/addresses.ts'
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
@@ -41,7 +42,9 @@ export class KeyOnlyNodes {
     if (isPaired) Rights.of(this.#lyre).forgetKeyOnly()
   }
 
-  /** Reports the key-only nodes that have left. `lyre devices enforce` sees the present ones itself. */
+  /**
+   * Reports the key-only nodes that have left. `lyre devices enforce` sees the present ones itself.
+   */
   report(): void {
     const { effectiveRights } = this.#gate
     const now = this.#lyre.clock.now()
@@ -75,7 +78,10 @@ export class KeyOnlyNodes {
     this.#warnings.end('would-refuse')
   }
 
-  /** Forgets a node that is back with a device key. @returns whether it was known. Programs on this machine can have different keys. */
+  /**
+   * Forgets a node that is back with a device key.
+   * @returns whether it was known. Programs on this machine can have different keys.
+   */
   #handlePaired(peer: Peer): boolean {
     const host = hostOf(peer.endpoint)
     const labels = [isNameless(peer) ? [] : peer.name, isLoopback(host) ? [] : labelAt(host)].flat()

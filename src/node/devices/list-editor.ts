@@ -1,4 +1,5 @@
-// The changes that an owner makes to the list of devices. Each change is saved to disk before it takes effect.
+// The changes that an owner makes to the list of devices. Each change is saved to disk before it
+// takes effect.
 // Spec: device.md 3.
 
 import { VIAS } from '../../../protocol/devices/device.ts'
@@ -41,7 +42,10 @@ export type Some<Item> = Item | readonly Item[]
 const BUILT_IN: readonly string[] = [OWNER, EVERYONE, KEY_ONLY, ...VIAS]
 const WORD = /^[\p{L}\p{N}][\p{L}\p{M}\p{N}_.@-]{0,62}$/u
 
-/** Signs changes with the key of this machine. All methods throw a UsageError if the machine is no owner, or its disk fails. */
+/**
+ * Signs changes with the key of this machine. All methods throw a UsageError if the machine is no
+ * owner, or its disk fails.
+ */
 export class ListEditor {
   readonly #device: OwnDevice
 
@@ -50,14 +54,20 @@ export class ListEditor {
     this.#device = device
   }
 
-  /** The list with everything that programs of this machine have saved. @throws UsageError unless this machine is an owner. */
+  /**
+   * The list with everything that programs of this machine have saved.
+   * @throws UsageError unless this machine is an owner.
+   */
   get effectiveRights(): EffectiveRights {
     this.checkOwner()
     this.merge()
     return this.#device.list.effectiveRights
   }
 
-  /** On an owner, signs entries that merge concurrent changes. Until then, only what all of those changes allow is in effect. */
+  /**
+   * On an owner, signs entries that merge concurrent changes. Until then, only what all of those
+   * changes allow is in effect.
+   */
   merge(): void {
     const { list, id, doubt } = this.#device
     if (doubt !== undefined || !list.effectiveRights.devices.get(id)?.isOwner) return
@@ -65,7 +75,8 @@ export class ListEditor {
       try {
         this.#sign(merge)
       } catch (error) {
-        // Ignore a disk error or an exceeded limit here: the next change on this machine reports it.
+        // Ignore a disk error or an exceeded limit here: the next change on this machine reports
+        // it.
         if (!(error instanceof UsageError)) throw error
       }
     }
@@ -91,7 +102,10 @@ export class ListEditor {
     return findDevice(this.effectiveRights, word)
   }
 
-  /** Admits a device, or changes it. @param replaced the device whose place it takes, in the same change. */
+  /**
+   * Admits a device, or changes it.
+   * @param replaced the device whose place it takes, in the same change.
+   */
   grant(id: string, description: Description, replaced?: Granted): void {
     const { devices } = this.effectiveRights
     const before = devices.get(id)
@@ -118,14 +132,20 @@ export class ListEditor {
     )
   }
 
-  /** Whether this is a device's present or former name, or a node name granted to a device. A machine must not choose it for itself. */
+  /**
+   * Whether this is a device's present or former name, or a node name granted to a device. A
+   * machine must not choose it for itself.
+   */
   isUsed(name: string): boolean {
     const { devices, revoked } = this.#device.list.effectiveRights
     const isNode = [...devices.values()].some(({ nodes }) => nodes.includes(name))
     return isNode || this.isTaken(name) || [...revoked.values()].includes(name)
   }
 
-  /** Revokes a device, even if another owner already has, because a recovery can void that owner's revocation. */
+  /**
+   * Revokes a device, even if another owner already has, because a recovery can void that owner's
+   * revocation.
+   */
   revoke(word: string): void {
     const { revoked } = this.effectiveRights
     const earlier = this.isTaken(word)
@@ -152,7 +172,10 @@ export class ListEditor {
     this.#sign({ type: 'role', name: role, rules: [...rules, ...fresh], replaces: heads })
   }
 
-  /** Removes rules and those that they cover. @throws UsageError if a wider rule would still allow the same, or a rule never existed. */
+  /**
+   * Removes rules and those that they cover.
+   * @throws UsageError if a wider rule would still allow the same, or a rule never existed.
+   */
   disallow(role: string, rights: Some<Right>, patterns: Some<string>): void {
     const removed = checkRules(role, rights, patterns)
     const { rules = [], heads = [], isContested } = this.effectiveRights.roles.get(role) ?? {}

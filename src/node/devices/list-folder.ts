@@ -1,6 +1,7 @@
-// A folder with entries of the list of devices. Each file has the entries of one change, is named by its hash, and never changes. So all
-// programs of a machine can write the folder without a lock, and a power cut leaves a change whole or absent. Each file has a copy
-// ("twin"), because the loss of a file with a revocation could not be detected otherwise.
+// A folder with entries of the list of devices. Each file has the entries of one change, is named
+// by its hash, and never changes. So all programs of a machine can write the folder without a lock,
+// and a power cut leaves a change whole or absent. Each file has a copy ("twin"), because the loss
+// of a file with a revocation could not be detected otherwise.
 // Spec: device.md 8.
 
 import { fromBase64, toBase64 } from '../../../protocol/base/base64.ts'
@@ -21,9 +22,15 @@ const ENDINGS = ['.entries', '.copy']
 const STEM_DIGITS = 32
 /** The files are world-readable, because services have to read what root has written. */
 const PUBLIC = { isPublic: true }
-/** The most entry bytes in one file, so that its base64 stays below the 1 MiB read limit of a folder. */
+/**
+ * The most entry bytes in one file, so that its base64 stays below the 1 MiB read limit of a
+ * folder.
+ */
 const FILE_BYTES_MAX = 600_000
-/** The write order of entry types if a change needs several files. A power cut then never leaves more rights than the old or new list. */
+/**
+ * The write order of entry types if a change needs several files. A power cut then never leaves
+ * more rights than the old or new list.
+ */
 const ORDER = ['enforce', 'revoke', 'unknown', 'role', 'grant', 'base']
 
 /** Whether a folder has files of a list. */
@@ -66,7 +73,8 @@ export class ListFolder {
   }
 
   /**
-   * The entries of the files that are new since the last call. Their signatures were checked before they were written.
+   * The entries of the files that are new since the last call. Their signatures were checked before
+   * they were written.
    * @throws UsageError if the folder, or both twins, cannot be read.
    */
   read(): Entry[] {
@@ -82,7 +90,10 @@ export class ListFolder {
     return entries
   }
 
-  /** Writes what the folder lacks, and returns when it is on the disk. @throws UsageError */
+  /**
+   * Writes what the folder lacks, and returns when it is on the disk.
+   * @throws UsageError
+   */
   write(entries: Iterable<Entry>): void {
     for (const change of this.#changesOf(entries)) {
       const [name, twin] = twinsOf(change.stem) as [string, string]
@@ -98,7 +109,10 @@ export class ListFolder {
     }
   }
 
-  /** Writes the whole list without stopping the process, and then deletes the damaged files. @throws UsageError, or an error of the disk. */
+  /**
+   * Writes the whole list without stopping the process, and then deletes the damaged files.
+   * @throws UsageError, or an error of the disk.
+   */
   async save(): Promise<void> {
     const changes = this.#changesOf(this.#list.entries.values())
     for (const change of changes) {

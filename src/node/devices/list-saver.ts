@@ -1,4 +1,5 @@
-// Saves the list of devices beside the device key and in the state folder. One of the two is enough. It also reads what other programs save.
+// Saves the list of devices beside the device key and in the state folder. One of the two is
+// enough. It also reads what other programs save.
 // Spec: device.md 8.
 
 import { NEVER } from '../../../protocol/base/time.ts'
@@ -80,11 +81,15 @@ export class ListSaver implements NodePart {
         this.#read(),
       )
     } catch {
-      // The folder may not exist yet, or the system is out of watches. The periodic reads still find changes.
+      // The folder may not exist yet, or the system is out of watches. The periodic reads still
+      // find changes.
     }
   }
 
-  /** Reads what other programs of this machine have saved, because they may have peers that this node never meets. */
+  /**
+   * Reads what other programs of this machine have saved, because they may have peers that this
+   * node never meets.
+   */
   #read(): void {
     try {
       this.#gate.device.refresh(this.#folders)
@@ -129,7 +134,10 @@ export class ListSaver implements NodePart {
     this.#settled()
   }
 
-  /** Saves the list in one folder. @returns the error message, or undefined on success. */
+  /**
+   * Saves the list in one folder.
+   * @returns the error message, or undefined on success.
+   */
   async #saveIn(folder: ListFolder): Promise<string | undefined> {
     try {
       this.#gate.device.refresh([folder])

@@ -1,4 +1,5 @@
-// Spreads changes of the list of devices among the peers that are here. New connections compare their lists in the handshake.
+// Spreads changes of the list of devices among the peers that are here. New connections compare
+// their lists in the handshake.
 // Spec: device.md 10.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
@@ -36,7 +37,9 @@ export class ListSpreader implements NodePart {
   readonly #unnotified = new Set<Uuid>()
   /** The peers that want to know when we have saved the list. */
   readonly #askers = new Set<Uuid>()
-  /** The earlier hashes of our list. A peer that reports one of them has no entries that we lack. */
+  /**
+   * The earlier hashes of our list. A peer that reports one of them has no entries that we lack.
+   */
   readonly #formerHashes = new RecentMap<string, true>(FORMER_HASHES_MAX)
   readonly #listeners = new Set<() => void>()
   readonly #timer: ResettableTimer
@@ -100,7 +103,10 @@ export class ListSpreader implements NodePart {
     this.#send(uuid, encodeListNews({ type: 'ask' }))
   }
 
-  /** Calls back after each report. @returns a function that ends this. */
+  /**
+   * Calls back after each report.
+   * @returns a function that ends this.
+   */
   watch(listener: () => void): () => void {
     this.#listeners.add(listener)
     return () => void this.#listeners.delete(listener)
@@ -123,7 +129,10 @@ export class ListSpreader implements NodePart {
     if (this.#unnotified.size > 0) this.#timer.within(this.#secondEndsAt - now)
   }
 
-  /** Sends our hash to a peer that asked for it, but only once its entries are pulled and the attempt to save them is over. */
+  /**
+   * Sends our hash to a peer that asked for it, but only once its entries are pulled and the
+   * attempt to save them is over.
+   */
   #answer(uuid: Uuid): void {
     if (this.#exchanges.get(uuid)?.isPulling || !this.#saver.isSettled) return
     this.#askers.delete(uuid)

@@ -1,4 +1,5 @@
-// This machine as a device: its key, and its list of devices. A node shares it with its proxy nodes.
+// This machine as a device: its key, and its list of devices. A node shares it with its proxy
+// nodes.
 
 import { isEqual, toHex } from '../../../protocol/base/bytes.ts'
 import { DeviceList } from '../../../protocol/devices/device-list.ts'
@@ -25,15 +26,21 @@ export class OwnDevice {
   readonly #machine: ListMachine
   /** The folder beside the key, and those in the state folders of nodes. */
   readonly #folders: ListFolder[]
-  /** The other devices whose lists were merged into ours. `doubt` ends once they include an owner or form a majority. */
+  /**
+   * The other devices whose lists were merged into ours. `doubt` ends once they include an owner or
+   * form a majority.
+   */
   readonly #witnesses = new Set<string>()
   #isVouchedFor = false
 
   /**
    * Finds the device key of a node.
-   * @param networkKey its network key. @param given the option `deviceKey`. @param state its state folder.
+   * @param networkKey its network key.
+   * @param given the option `deviceKey`.
+   * @param state its state folder.
    * @returns undefined if the machine is no device.
-   * @throws UsageError if the key cannot be read, or is missing although the network key or a list shows that it is needed.
+   * @throws UsageError if the key cannot be read, or is missing although the network key or a list
+   *   shows that it is needed.
    */
   static find(
     machine: ListMachine,
@@ -67,7 +74,10 @@ export class OwnDevice {
     throw new UsageError(`${folder} has a list of devices, ${missing}, delete that folder`)
   }
 
-  /** Reads the list. @throws UsageError if its folder cannot be read. */
+  /**
+   * Reads the list.
+   * @throws UsageError if its folder cannot be read.
+   */
   constructor(machine: ListMachine, path: string, pair: SigningPair, network: string) {
     this.id = toHex(pair.publicKey)
     this.path = path
@@ -81,8 +91,8 @@ export class OwnDevice {
   }
 
   /**
-   * Why the list may lack a revocation that this machine once had, and what to do. A minority of devices cannot end that doubt, because
-   * they may be the revoked ones.
+   * Why the list may lack a revocation that this machine once had, and what to do. A minority of
+   * devices cannot end that doubt, because they may be the revoked ones.
    */
   get doubt(): string | undefined {
     if (this.#isVouchedFor) return undefined
@@ -96,7 +106,9 @@ export class OwnDevice {
     return `${this.folder.path} has no list of devices, ${wait}, or pair this machine again`
   }
 
-  /** Records that our list was merged with the list of device `id`, which is not in doubt itself. */
+  /**
+   * Records that our list was merged with the list of device `id`, which is not in doubt itself.
+   */
   handleCompared(id: string): void {
     const { devices } = this.list.effectiveRights
     if (this.#isVouchedFor || id === this.id || !devices.has(id)) return
@@ -113,11 +125,15 @@ export class OwnDevice {
     if (hadDoubt) this.#notify()
   }
 
-  /** Reads the list in a state folder too. @throws UsageError if a folder cannot be read. */
+  /**
+   * Reads the list in a state folder too.
+   * @throws UsageError if a folder cannot be read.
+   */
   addFolder(path: string): ListFolder {
     const folder = new ListFolder(this.#machine, this.list, path)
     this.#folders.push(folder)
-    // Read both folders together, because entries in one may only be valid with the `base` entry in the other.
+    // Read both folders together, because entries in one may only be valid with the `base` entry in
+    // the other.
     const beside = new ListFolder(this.#machine, this.list, this.folder.path)
     this.list.add([...beside.read(), ...folder.read()])
     return folder
@@ -147,14 +163,20 @@ export class OwnDevice {
     this.#networkSignatures = new NetworkSignatures(signatures, this.list.network)
   }
 
-  /** Reads what other programs of this machine have saved. @throws UsageError if the folder cannot be read. */
+  /**
+   * Reads what other programs of this machine have saved.
+   * @throws UsageError if the folder cannot be read.
+   */
   refresh(folders: readonly ListFolder[] = [this.folder]): void {
     const hadDoubt = this.doubt !== undefined
     this.list.add(folders.flatMap((folder) => folder.read()))
     if (hadDoubt !== (this.doubt !== undefined)) this.#notify()
   }
 
-  /** Calls back during each change of the list, and when a doubt begins or ends. @returns a function that ends this. */
+  /**
+   * Calls back during each change of the list, and when a doubt begins or ends.
+   * @returns a function that ends this.
+   */
   watch(listener: () => void): () => void {
     const entry = { listener }
     this.#listeners.add(entry)

@@ -1,4 +1,5 @@
-// The rights of peers and of the node itself, for everything that checks them. Without a device key, everything is allowed.
+// The rights of peers and of the node itself, for everything that checks them. Without a device
+// key, everything is allowed.
 // Spec: device.md 7.
 
 import { fromHex, isUuid, toHex } from '../../../protocol/base/bytes.ts'
@@ -17,7 +18,10 @@ import { LOSS_MS } from '../reporting/problems.ts'
 import { type WarningNode, Warnings } from '../reporting/warnings.ts'
 import type { DeviceGate } from './device-gate.ts'
 
-/** A peer, the node itself, or a signer. Rights are looked up by the device's `id` and `via`, so an old snapshot gets current rights. */
+/**
+ * A peer, the node itself, or a signer. Rights are looked up by the device's `id` and `via`, so an
+ * old snapshot gets current rights.
+ */
 export interface Actor {
   readonly device?: KeyHolder
   /** The address of a machine that may not join, and so has no name. */
@@ -44,7 +48,10 @@ interface Complaint {
 
 const COMPLAINTS_MAX = 256
 const QUIET_MS = 10_000
-/** How long a refusal stays listed as a problem. `would-refuse` stays for a day, so that `lyre devices enforce` can list it. */
+/**
+ * How long a refusal stays listed as a problem. `would-refuse` stays for a day, so that
+ * `lyre devices enforce` can list it.
+ */
 const LASTS_MS = { forbidden: 60_000, 'would-refuse': LOSS_MS }
 
 /** The internal interface of a node that `Rights.of()` uses. */
@@ -75,7 +82,10 @@ export class Rights {
     this.#woke = woke
   }
 
-  /** Whether the device list is enforced: actions without the right are refused, and names are verified. It never turns false again. */
+  /**
+   * Whether the device list is enforced: actions without the right are refused, and names are
+   * verified. It never turns false again.
+   */
   get isEnforced(): boolean {
     return this.#gate?.effectiveRights.isEnforced ?? false
   }
@@ -103,7 +113,10 @@ export class Rights {
     return this.#gate?.effectiveRights.formers ?? new Map()
   }
 
-  /** Whether a node name belonged to the revoked device `former`, and no listed device other than its replacement has that name too. */
+  /**
+   * Whether a node name belonged to the revoked device `former`, and no listed device other than
+   * its replacement has that name too.
+   */
   wasOf(former: Former, name: string): boolean {
     const isOf = (device: Pick<Former, 'name' | 'nodes'>): boolean =>
       name.split('/', 1)[0] === device.name || device.nodes.includes(name)
@@ -113,7 +126,10 @@ export class Rights {
     return isOf(former) && listed.every((device) => !isOf(device) || isSuccessor(device))
   }
 
-  /** Whether an actor has a right. Until the list is enforced, every actor that is not revoked has all rights. It never warns. */
+  /**
+   * Whether an actor has a right. Until the list is enforced, every actor that is not revoked has
+   * all rights. It never warns.
+   */
   allows({ device }: Actor, right: Right, name: string): boolean {
     const effectiveRights = this.#gate?.effectiveRights
     if (effectiveRights === undefined) return true
@@ -128,9 +144,10 @@ export class Rights {
   }
 
   /**
-   * Like allows(), but for an actual attempt: a missing right raises the warning and problem `forbidden`, or `would-refuse` until the list
-   * is enforced.
-   * @returns undefined if the action is allowed; otherwise a text that names the missing rule, and the command that adds it.
+   * Like allows(), but for an actual attempt: a missing right raises the warning and problem
+   * `forbidden`, or `would-refuse` until the list is enforced.
+   * @returns undefined if the action is allowed; otherwise a text that names the missing rule, and
+   *   the command that adds it.
    */
   refusal(actor: Actor, right: Right, name: string): string | undefined {
     const effectiveRights = this.#gate?.effectiveRights
@@ -158,11 +175,15 @@ export class Rights {
     return !this.isEnforced || (device?.via === undefined && device?.roles.includes(OWNER) === true)
   }
 
-  /** Whether a stable id can be trusted to identify the peers that claim it. With an enforced list, they must all be on one device. */
+  /**
+   * Whether a stable id can be trusted to identify the peers that claim it. With an enforced list,
+   * they must all be on one device.
+   */
   trustsId(id: string, claimants: readonly Actor[]): boolean {
     if (!this.isEnforced) return true
     const holders = new Set(claimants.map(({ device }) => `${device?.id} ${device?.via}`))
-    // Callers accept a name, a uuid or a stable id in the same argument, so an id must not look like a name or a device's uuid.
+    // Callers accept a name, a uuid or a stable id in the same argument, so an id must not look
+    // like a name or a device's uuid.
     return isUuid(id) && !isDeviceUuid(id) && holders.size <= 1
   }
 
@@ -171,13 +192,19 @@ export class Rights {
     return this.#gate?.effectiveRights.deviceOf(device)
   }
 
-  /** The name under which peers see an actor's node that calls itself `name`. Unchanged if the list lets the actor use that name. */
+  /**
+   * The name under which peers see an actor's node that calls itself `name`. Unchanged if the list
+   * lets the actor use that name.
+   */
   nameOf({ device }: Actor, name: string): string {
     const effectiveRights = this.#gate?.effectiveRights
     return effectiveRights?.isEnforced ? effectiveRights.nameOf(device, name) : name
   }
 
-  /** Calls back soon after each change of the list. @returns a function that ends this. */
+  /**
+   * Calls back soon after each change of the list.
+   * @returns a function that ends this.
+   */
   watch(listener: () => void): () => void {
     const unwatch = this.#gate?.watch(() => {
       listener()
@@ -195,7 +222,10 @@ export class Rights {
     return this.#gate?.via === undefined ? this.signAsHolder(label, data) : undefined
   }
 
-  /** Like sign(), but also for a tab or a proxy. `data` must therefore include `holder.via`, and receivers must check rights with it. */
+  /**
+   * Like sign(), but also for a tab or a proxy. `data` must therefore include `holder.via`, and
+   * receivers must check rights with it.
+   */
   signAsHolder(label: string, data: Uint8Array): Signed | undefined {
     if (this.#gate === undefined) return undefined
     const { device } = this.#gate
@@ -205,7 +235,10 @@ export class Rights {
     }
   }
 
-  /** Verifies an untrusted result of sign(). @returns the signer, whatever its rights are; undefined if the signature is invalid. */
+  /**
+   * Verifies an untrusted result of sign().
+   * @returns the signer, whatever its rights are; undefined if the signature is invalid.
+   */
   signerOf(label: string, data: Uint8Array, { signer, signature }: Signed): Actor | undefined {
     const isWellFormed = /^[\da-f]{64}$/.test(signer) && /^[\da-f]{128}$/.test(signature)
     const isGenuine =
@@ -229,7 +262,10 @@ export class Rights {
     }
   }
 
-  /** Ends the `would-refuse` problems about nodes without a device key. Call it once all of them have got a key. */
+  /**
+   * Ends the `would-refuse` problems about nodes without a device key. Call it once all of them
+   * have got a key.
+   */
   forgetKeyOnly(): void {
     for (const [topic, { holder, code }] of this.#complaints ?? []) {
       if (code === 'would-refuse' && this.#gate?.effectiveRights.deviceOf(holder) === undefined)

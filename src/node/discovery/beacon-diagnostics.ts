@@ -10,7 +10,10 @@ export type BeaconKind =
   | 'goodbye'
   /** This node sent it. That it comes back shows that UDP works on this machine. */
   | 'own'
-  /** It has the uuid of this node, but another address: a copy of the node, or something that repeats its beacons. */
+  /**
+   * It has the uuid of this node, but another address: a copy of the node, or something that
+   * repeats its beacons.
+   */
   | 'impostor'
   /** Its node is in a sealed network whose key this node does not have. */
   | 'secure'
@@ -92,11 +95,14 @@ export interface BeaconDiagnostics {
   >
   /** The last received datagram of each kind. */
   readonly last: Readonly<Partial<Record<BeaconKind, HeardBeacon>>>
-  /** `heard` and `last` without the datagrams of this machine. Missing if an older version wrote the diagnostics. */
+  /**
+   * `heard` and `last` without the datagrams of this machine. Missing if an older version wrote the
+   * diagnostics.
+   */
   readonly remote?: Pick<BeaconDiagnostics, 'heard' | 'last'>
   /**
-   * Received datagrams by network and kind. Unknown networks are taken as /24, or /64 for IPv6. Above 32 networks, the rest is
-   * counted as `other`.
+   * Received datagrams by network and kind. Unknown networks are taken as /24, or /64 for IPv6.
+   * Above 32 networks, the rest is counted as `other`.
    */
   readonly networks: Readonly<Record<string, BeaconCounts>>
 }

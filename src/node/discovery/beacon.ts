@@ -1,4 +1,5 @@
-// Discovery by UDP beacons: sends a beacon at each interval, and receives those of other nodes. harmony.ts decides what to believe.
+// Discovery by UDP beacons: sends a beacon at each interval, and receives those of other nodes.
+// harmony.ts decides what to believe.
 // Spec: beacon.md.
 
 import { formatNetwork, isLinkLocal, isLoopback } from '../../../protocol/base/addresses.ts'
@@ -75,13 +76,21 @@ interface Verdict {
   readonly publicKey: Uint8Array | undefined
   /** The address of the sender. */
   readonly address: string
-  /** Whether the sender is another node at one of this node's own addresses, other than loopback. */
+  /**
+   * Whether the sender is another node at one of this node's own addresses, other than loopback.
+   */
   readonly isSharer: boolean
   readonly endpoint: string
-  /** The interface on which the beacon arrived, if that interface is unused, or is used only because a neighbour was heard there. */
+  /**
+   * The interface on which the beacon arrived, if that interface is unused, or is used only because
+   * a neighbour was heard there.
+   */
   readonly elsewhere: NetworkInterface | undefined
   readonly counts: BeaconCounter
-  /** When this beacon last arrived, or -1. In whole milliseconds, because V8 stores small integers without an allocation. */
+  /**
+   * When this beacon last arrived, or -1. In whole milliseconds, because V8 stores small integers
+   * without an allocation.
+   */
   heardAt: number
   /** The estimated interval of the sender. */
   gapMs: number
@@ -115,17 +124,29 @@ const NOTHING_HEARD: BeaconDiagnostics['heard'] = {
   otherVersion: 0,
   noise: 0,
 }
-/** If more beacons than this are missing in a row, the sender was away, and they do not count as lost. */
+/**
+ * If more beacons than this are missing in a row, the sender was away, and they do not count as
+ * lost.
+ */
 const GAPS_MAX = 10
 /** Beacons of further networks are counted together. */
 const NETWORKS_MAX = 32
-/** How long an interface stays in use after the last beacon of a neighbour that the node receives only there. */
+/**
+ * How long an interface stays in use after the last beacon of a neighbour that the node receives
+ * only there.
+ */
 const HEARD_MS = 30_000
-/** An interface on which a neighbour was heard also stays in use for at least this many beacon intervals. */
+/**
+ * An interface on which a neighbour was heard also stays in use for at least this many beacon
+ * intervals.
+ */
 const MISSED_MAX = 5
 /** The shortest time between two answers, because many neighbours can appear at once. */
 const ANSWER_INTERVAL_MS = 100
-/** Reopen the sockets after this many of our own beacons fail to loop back. The second limit applies after a reopening. */
+/**
+ * Reopen the sockets after this many of our own beacons fail to loop back. The second limit applies
+ * after a reopening.
+ */
 const ECHOES_MISSED_MAX = 3
 const ECHOES_MISSED_AGAIN_MAX = 60
 /** The size of the cache of decoded beacons. */
@@ -137,8 +158,8 @@ export class BeaconDiscovery implements Discovery {
   readonly #options: BeaconOptions
   readonly #handlers: BeaconHandlers
   /**
-   * The last beacon of each neighbour, by keyOf(). Neighbours repeat the same beacon, and comparing it takes a fifth of the time of
-   * decoding it.
+   * The last beacon of each neighbour, by keyOf(). Neighbours repeat the same beacon, and comparing
+   * it takes a fifth of the time of decoding it.
    */
   readonly #verdicts = new Map<number, Verdict>()
   readonly #networks = new Map<string, BeaconCounter[]>()
@@ -160,8 +181,8 @@ export class BeaconDiscovery implements Discovery {
   /** Failures to send, by the address of this node. */
   readonly #failures = new Map<string, Omit<SendFailure, 'msAgo'> & { readonly at: number }>()
   /**
-   * For each own address, how many more of our beacons may fail to loop back. If an interface is recreated with the same address, the
-   * sockets stop receiving without an error.
+   * For each own address, how many more of our beacons may fail to loop back. If an interface is
+   * recreated with the same address, the sockets stop receiving without an error.
    */
   readonly #echoCredits = new Map<string, number>()
   /** The last error when opening a sender. */
@@ -175,7 +196,8 @@ export class BeaconDiscovery implements Discovery {
 
   /**
    * Sends a beacon at once, and uses only these places from now on.
-   * @throws NetworkError if the port cannot be opened at the first call. If only sending fails at a place, diagnostics() reports that.
+   * @throws NetworkError if the port cannot be opened at the first call. If only sending fails at a
+   *   place, diagnostics() reports that.
    */
   async start({ places, unused = [] }: Whereabouts): Promise<void> {
     const isFirst = this.#isNew
@@ -215,9 +237,10 @@ export class BeaconDiscovery implements Discovery {
   }
 
   /**
-   * Addresses of this machine that the node should use, because some neighbour's beacons arrive only there. Neighbours that are also heard
-   * on another interface are ignored: otherwise, two nodes that use an interface to reach a third would keep each other on it after the
-   * third is gone.
+   * Addresses of this machine that the node should use, because some neighbour's beacons arrive
+   * only there. Neighbours that are also heard on another interface are ignored: otherwise, two
+   * nodes that use an interface to reach a third would keep each other on it after the third is
+   * gone.
    */
   heardAddresses(): readonly string[] {
     const heard = this.#heardElsewhereAt
@@ -255,7 +278,8 @@ export class BeaconDiscovery implements Discovery {
       )
       this.#listener = { socket, multicast }
     } catch (error) {
-      // Only an interface that the node does not use needs the multicast group, so listen without it.
+      // Only an interface that the node does not use needs the multicast group, so listen without
+      // it.
       if (multicast !== null && this.#places.every(({ chosen }) => chosen.broadcasts)) {
         await this.#listen(null)
         return
@@ -275,7 +299,10 @@ export class BeaconDiscovery implements Discovery {
     }
   }
 
-  /** Opens a sender at each place and sends a beacon. @param reusable existing senders that may stay open. */
+  /**
+   * Opens a sender at each place and sends a beacon.
+   * @param reusable existing senders that may stay open.
+   */
   async #openSenders(reusable: readonly BeaconSender[]): Promise<void> {
     const opened = await Promise.all(this.#places.map((place) => this.#openSender(place, reusable)))
     const old = this.#senders.filter((sender) => !opened.includes(sender))
@@ -410,7 +437,8 @@ export class BeaconDiscovery implements Discovery {
 
   #send(): void {
     for (const sender of this.#senders) this.#transmit(sender)
-    // A random part of the interval is left out, so that nodes that started together do not always send together.
+    // A random part of the interval is left out, so that nodes that started together do not always
+    // send together.
     const jitter = ((this.#host.random(1)[0] ?? 0) / 0xff) * 0.1
     this.#beaconAt = this.#host.clock.now() + this.#options.intervalMs * (1 - jitter)
   }
@@ -422,7 +450,10 @@ export class BeaconDiscovery implements Discovery {
     socket.send(beacon, { address: chosen.beaconsTo, port: this.#options.port })
   }
 
-  /** Reads a datagram. @param at the interface on which it arrived, if that is known. */
+  /**
+   * Reads a datagram.
+   * @param at the interface on which it arrived, if that is known.
+   */
   receive(bytes: Uint8Array, from: Address, at?: ChosenInterface): void {
     const { address, port } = from
     const verdict = this.#findCached(bytes, address) ?? this.#classify(bytes, address, at)
@@ -477,7 +508,10 @@ export class BeaconDiscovery implements Discovery {
     this.#handlers.alive(verdict.uuid, verdict.endpoint)
   }
 
-  /** Answers a scan on behalf of the other nodes on this machine, which have not received its datagram (scan.md 3.2). */
+  /**
+   * Answers a scan on behalf of the other nodes on this machine, which have not received its
+   * datagram (scan.md 3.2).
+   */
   #handleScan(from: Address, now: number): void {
     const chosen = this.#senderFor(from.address)?.chosen
     if (chosen?.family !== 'IPv4') return
@@ -488,7 +522,10 @@ export class BeaconDiscovery implements Discovery {
     }
   }
 
-  /** Adds the interface on which a neighbour's beacon arrived to heardAddresses(), unless the neighbour is also heard on a regular one. */
+  /**
+   * Adds the interface on which a neighbour's beacon arrived to heardAddresses(), unless the
+   * neighbour is also heard on a regular one.
+   */
   #handleElsewhere(uuid: Uuid, { address }: NetworkInterface): void {
     const now = this.#host.clock.now()
     const since = Math.max(0, (now & 0x7fffffff) - HEARD_MS)
@@ -501,9 +538,10 @@ export class BeaconDiscovery implements Discovery {
   }
 
   /**
-   * Counts how many beacons of a neighbour should have arrived since its last one. Beacons do not contain their interval, so it is
-   * estimated. The estimate starts with our own interval, and approaches a low percentile of the gaps between beacons. A single lost
-   * beacon hardly changes it. If delayed beacons arrive together, they count as those that were missing before.
+   * Counts how many beacons of a neighbour should have arrived since its last one. Beacons do not
+   * contain their interval, so it is estimated. The estimate starts with our own interval, and
+   * approaches a low percentile of the gaps between beacons. A single lost beacon hardly changes
+   * it. If delayed beacons arrive together, they count as those that were missing before.
    */
   #estimateLoss(verdict: Verdict, now: number): void {
     // 31 bits of milliseconds are 24 days, which is enough.
@@ -526,7 +564,8 @@ export class BeaconDiscovery implements Discovery {
       return undefined
     }
     const { uuid, port, publicKey } = verdict
-    // Check the key again, because a former network key may have expired since the verdict was cached.
+    // Check the key again, because a former network key may have expired since the verdict was
+    // cached.
     if (publicKey !== undefined && !this.#options.membership.accepts(publicKey)) return undefined
     return isBeaconOf(bytes, { uuid, port, publicKey }) ? verdict : undefined
   }
@@ -604,8 +643,8 @@ export class BeaconDiscovery implements Discovery {
   }
 
   /**
-   * Sends a beacon at once to a new neighbour with a link-local address. C Zyre can dial such an address only if it learns it from
-   * a beacon before our HELLO arrives (beacon.md, Deviations).
+   * Sends a beacon at once to a new neighbour with a link-local address. C Zyre can dial such an
+   * address only if it learns it from a beacon before our HELLO arrives (beacon.md, Deviations).
    */
   #answer(at: ChosenInterface): void {
     const now = this.#host.clock.now()
@@ -697,8 +736,9 @@ function isIpv4({ chosen }: Place): boolean {
 }
 
 /**
- * The cache key of a beacon: some bytes of its uuid, and a hash of the address, because a node can send from several addresses. It has 30
- * bits, because V8 stores such small integers without an allocation.
+ * The cache key of a beacon: some bytes of its uuid, and a hash of the address, because a node can
+ * send from several addresses. It has 30 bits, because V8 stores such small integers without an
+ * allocation.
  */
 function keyOf(bytes: Uint8Array, address: string): number {
   const byte = (index: number) => bytes[index] ?? 0

@@ -8,7 +8,10 @@ import type { Whereabouts } from '../lifecycle/node-addresses.ts'
 export interface Discovery {
   /** Announces the node at these addresses only. Call it again when they change. */
   start(at: Whereabouts): Promise<void>
-  /** Reopens the sockets and announces the node at once. Call it after a sleep or an outage, when sockets may have stopped receiving. */
+  /**
+   * Reopens the sockets and announces the node at once. Call it after a sleep or an outage, when
+   * sockets may have stopped receiving.
+   */
   renew(): Promise<void>
   /** Whether start() could not do everything. Call it again after a moment. */
   readonly isPartial?: boolean

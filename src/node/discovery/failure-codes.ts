@@ -19,8 +19,8 @@ const BY_SYSTEM_CODE: ReadonlyMap<unknown, FailureCode> = new Map([
 ])
 
 /**
- * The code of an error, or of its message if nothing else was kept. Node.js does not give each error a code, but all messages
- * contain the name that the operating system uses, such as EPERM.
+ * The code of an error, or of its message if nothing else was kept. Node.js does not give each
+ * error a code, but all messages contain the name that the operating system uses, such as EPERM.
  */
 export function failureCodeOf(error: unknown): FailureCode {
   const { code, cause } = Object(error)

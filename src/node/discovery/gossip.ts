@@ -1,5 +1,6 @@
-// Discovery by gossip: connects to hubs, which know the endpoints of other nodes, and can be a hub itself. GossipTable decides what to
-// believe and what to pass on, and harmony.ts decides which nodes to dial.
+// Discovery by gossip: connects to hubs, which know the endpoints of other nodes, and can be a hub
+// itself. GossipTable decides what to believe and what to pass on, and harmony.ts decides which
+// nodes to dial.
 // Spec: gossip.md.
 
 import { isAddress } from '../../../protocol/base/addresses.ts'
@@ -45,7 +46,10 @@ export interface GossipOptions {
   readonly uuid: Uuid
   /** The address of our own hub, or its name within this process. Undefined: none. */
   readonly bind: Address | { readonly name: string } | undefined
-  /** Hubs to connect to: endpoints, or `inproc://name`. A host name stands for a hub at each of its addresses. */
+  /**
+   * Hubs to connect to: endpoints, or `inproc://name`. A host name stands for a hub at each of its
+   * addresses.
+   */
   readonly connect: readonly string[]
   readonly ttlMs: number
   readonly tuplesMax: number
@@ -65,7 +69,9 @@ export interface GossipHandlers extends DiscoveryHandlers {
   awaited(text: string): void
 }
 
-/** A hub of the option `gossipConnect`. If it is a host name, the state is that of its best address. */
+/**
+ * A hub of the option `gossipConnect`. If it is a host name, the state is that of its best address.
+ */
 export interface HubDiagnostics extends HubAddressDiagnostics {
   /** All addresses of the host name, if the hub has one. */
   readonly addresses?: readonly HubAddressDiagnostics[]
@@ -76,7 +82,10 @@ export interface HubAddressDiagnostics {
   readonly endpoint: string
   /** `self`: it is the hub of this node. */
   readonly state: 'waiting' | 'dialling' | 'connected' | 'self'
-  /** Whether it forgets nodes that are gone. Hubs of Lyre do, those of czmq do not. Null unless connected. */
+  /**
+   * Whether it forgets nodes that are gone. Hubs of Lyre do, those of czmq do not. Null unless
+   * connected.
+   */
   readonly leases: boolean | null
   /** Why the last connection failed or was lost. */
   readonly lastError: string | null
@@ -106,7 +115,10 @@ export interface GossipDiagnostics {
 const BACKLOG_BYTES_MAX = 4_194_304
 const INPROC = 'inproc://'
 const BEST_FIRST: readonly HubDiagnostics['state'][] = ['connected', 'dialling', 'waiting', 'self']
-/** The ZMTP limits for gossip. The extra kilobyte is for the parts of a message other than the value. */
+/**
+ * The ZMTP limits for gossip. The extra kilobyte is for the parts of a message other than the
+ * value.
+ */
 const LIMITS = {
   ...ZMTP_LIMITS,
   messageBytesMax: GOSSIP_VALUE_BYTES_MAX + 1_024,
@@ -180,11 +192,13 @@ export class GossipDiscovery implements Discovery {
     const isNew = this.#isStopped
     if (bind !== undefined && this.#bound === null) await this.#openHub(bind, at)
     this.#isStopped = false
-    // Keep the previous addresses while the node has no interface, because it has no endpoint to publish then.
+    // Keep the previous addresses while the node has no interface, because it has no endpoint to
+    // publish then.
     if (at.homes?.length !== 0) this.#at = at
     const now = this.#host.clock.now()
     const addresses = [...at.places.map(({ chosen }) => chosen), ...(at.unused ?? [])]
-    // Reconnect at once, so that the hubs learn the new address before peers conclude that this node has crashed.
+    // Reconnect at once, so that the hubs learn the new address before peers conclude that this
+    // node has crashed.
     if (!isNew) this.#connections.leaveOthers(addresses.map(({ address }) => address))
     const { host: advertised } = placeOf(at.endpoint)
     if (advertised !== undefined) this.#names.add(advertised, now)
@@ -203,7 +217,10 @@ export class GossipDiscovery implements Discovery {
     return this.#options.bind !== undefined && this.#bound === null
   }
 
-  /** Announces the node again, which reveals broken connections, and redials all disconnected hubs at once. */
+  /**
+   * Announces the node again, which reveals broken connections, and redials all disconnected hubs
+   * at once.
+   */
   async renew(): Promise<void> {
     if (this.#isStopped) return
     const now = this.#host.clock.now()
@@ -213,7 +230,10 @@ export class GossipDiscovery implements Discovery {
     this.#settle(now)
   }
 
-  /** Says goodbye, and closes everything. It does not wait for hubs, because the peers of this node pass its GOODBYE on too. */
+  /**
+   * Says goodbye, and closes everything. It does not wait for hubs, because the peers of this node
+   * pass its GOODBYE on too.
+   */
   async stop(): Promise<void> {
     this.#table.leave()
     this.#drain(this.#host.clock.now())
@@ -264,7 +284,10 @@ export class GossipDiscovery implements Discovery {
     }
   }
 
-  /** Publishes this node's endpoint to hubs and clients. @param ifChanged whether to skip that if it is unchanged. */
+  /**
+   * Publishes this node's endpoint to hubs and clients.
+   * @param ifChanged whether to skip that if it is unchanged.
+   */
   #publish(now: number, { ifChanged = false } = {}): void {
     if (this.#at === undefined) return
     const { endpoint, homes, places } = this.#at
@@ -315,7 +338,10 @@ export class GossipDiscovery implements Discovery {
     return addresses.map((address) => formatEndpoint(address, port))
   }
 
-  /** Connects to all hubs. Addresses that a host name no longer has are dropped, unless their connection still works. */
+  /**
+   * Connects to all hubs. Addresses that a host name no longer has are dropped, unless their
+   * connection still works.
+   */
   #connectAll(): void {
     const wanted = new Set(this.#options.connect.flatMap((hub) => this.#endpointsOf(hub)))
     for (const endpoint of wanted) this.#connections.keep(endpoint)
@@ -468,7 +494,10 @@ function withheldText(endpoint: string): string {
   return `gossip reports a node at ${JSON.stringify(endpoint.slice(0, 300))}, which is not dialled because a node looks up no host name that others tell it, and that node has not dialled this one; let that node advertise an address (advertise, --advertise), or name it here (seeds, --connect)`
 }
 
-/** Whether a peer that entered at `place` has the endpoint that gossip reports. For a host name, the same port is enough. */
+/**
+ * Whether a peer that entered at `place` has the endpoint that gossip reports. For a host name, the
+ * same port is enough.
+ */
 function isSamePlace(place: string, endpoint: string): boolean {
   if (place === endpoint) return true
   const reported = parseEndpoint(endpoint)

@@ -1,5 +1,5 @@
-// Streams within a process, for gossip hubs at `inproc://NAME`. Only nodes of the same process can connect to them. Messages between
-// peers still use TCP.
+// Streams within a process, for gossip hubs at `inproc://NAME`. Only nodes of the same process can
+// connect to them. Messages between peers still use TCP.
 
 import { NetworkError } from '../../errors.ts'
 import type { Host, Stream, StreamHandlers } from '../../host/host.ts'
@@ -9,7 +9,11 @@ type Accept = (stream: Stream) => StreamHandlers
 /** The inproc listeners of each host, by name. All nodes of a process share one host. */
 const listening = new WeakMap<Host, Map<string, Accept>>()
 
-/** Listens at `inproc://name`. @returns a function that stops listening. @throws NetworkError if the name is taken. */
+/**
+ * Listens at `inproc://name`.
+ * @returns a function that stops listening.
+ * @throws NetworkError if the name is taken.
+ */
 export function listenInproc(
   host: Host,
   { name, accept }: { readonly name: string; readonly accept: Accept },
@@ -43,7 +47,10 @@ export function connectInproc(
   return near
 }
 
-/** One end of an in-process stream. Its events are delivered in the next turn of the event loop, and held back while it is paused. */
+/**
+ * One end of an in-process stream. Its events are delivered in the next turn of the event loop, and
+ * held back while it is paused.
+ */
 class InprocStream implements Stream {
   readonly localAddress = ''
   readonly remoteAddress = ''

@@ -1,4 +1,5 @@
-// Chooses the interfaces that a node uses. Users need to understand the choice, so each interface gets a reason.
+// Chooses the interfaces that a node uses. Users need to understand the choice, so each interface
+// gets a reason.
 
 import {
   bitsOf,
@@ -16,9 +17,10 @@ import type { ChosenInterface } from '../lifecycle/node-addresses.ts'
 import type { SendFailure } from './beacon-diagnostics.ts'
 
 /**
- * Why a node does not use an interface. `excluded`: a pattern with `!` leaves it out. `not-named`: the option `interface` names others.
- * `ipv6-off`, `ipv4-there`: IPv6 is not wanted there. `no-multicast`: beacons of IPv6 cannot leave. `same-network`, `same-interface`:
- * another address is used. `other-kind`: there are better ones. `cannot-listen`: no TCP port could be opened.
+ * Why a node does not use an interface. `excluded`: a pattern with `!` leaves it out. `not-named`:
+ * the option `interface` names others. `ipv6-off`, `ipv4-there`: IPv6 is not wanted there.
+ * `no-multicast`: beacons of IPv6 cannot leave. `same-network`, `same-interface`: another address
+ * is used. `other-kind`: there are better ones. `cannot-listen`: no TCP port could be opened.
  */
 export type SkipCode =
   | 'excluded'
@@ -45,11 +47,16 @@ type Refusal = Required<Pick<SkippedInterface, 'code' | 'reason'>>
 
 /** The interfaces that a node uses, and those that it does not use. */
 export interface InterfaceChoice {
-  /** The interfaces in use. Nodes that are on none of their networks are given the address of the first. */
+  /**
+   * The interfaces in use. Nodes that are on none of their networks are given the address of the
+   * first.
+   */
   readonly chosen: readonly ChosenInterface[]
   /** Interfaces that the node does not use, with reasons. */
   readonly skipped: readonly SkippedInterface[]
-  /** Set if the operating system refused to list the interfaces. The node then uses the last list. */
+  /**
+   * Set if the operating system refused to list the interfaces. The node then uses the last list.
+   */
   readonly unlisted?: {
     /** How often it refused. */
     readonly count: number
@@ -67,12 +74,16 @@ export interface InterfacePreferences {
   readonly ipv6?: boolean | undefined
   /** Addresses that the node already uses. They win a tie against other addresses. */
   readonly held?: readonly string[]
-  /** The local addresses of interfaces that are the only ones on which some neighbour's beacons arrive. */
+  /**
+   * The local addresses of interfaces that are the only ones on which some neighbour's beacons
+   * arrive.
+   */
   readonly heard?: readonly string[]
 }
 
 /**
- * Lists the interfaces. If the operating system refuses, it falls back to the addresses in `wanted`, which suffice to open sockets.
+ * Lists the interfaces. If the operating system refuses, it falls back to the addresses in
+ * `wanted`, which suffice to open sockets.
  * @throws NetworkError if listing fails and `wanted` contains no address.
  */
 export function listInterfaces(
@@ -99,8 +110,9 @@ export function hasAddress(host: Pick<Host, 'interfaces'>, address: string): boo
 }
 
 /**
- * Builds an interface from an address that the user gave. `192.168.1.7/24` contains the network; without it, every address counts as
- * a neighbour. IPv6 beacons need the name of the interface, which only link-local addresses contain.
+ * Builds an interface from an address that the user gave. `192.168.1.7/24` contains the network;
+ * without it, every address counts as a neighbour. IPv6 beacons need the name of the interface,
+ * which only link-local addresses contain.
  */
 function interfaceAt(wanted: string): NetworkInterface | undefined {
   const [text = '', bits = '0'] = wanted.split('/')
@@ -122,13 +134,17 @@ function interfaceAt(wanted: string): NetworkInterface | undefined {
 /** Networks of containers and virtual machines, by name. */
 const VIRTUAL =
   /^(docker|podman|br-[\da-f]+$|veth|virbr|lxc|lxdbr|cni|flannel|cali|vmnet|vboxnet|awdl|llw|anpi|vEthernet \(|VirtualBox |VMware )/
-/** Tunnels, by name. Their other end may be anywhere in the world, so a beacon is not enough to use them. */
+/**
+ * Tunnels, by name. Their other end may be anywhere in the world, so a beacon is not enough to use
+ * them.
+ */
 const TUNNEL = /^(tun|tap|utun|wg|zt|tailscale|ppp|nordlynx|zerotier|openvpn|wireguard)/i
 
 /**
- * Chooses the interfaces that match `wanted`: names, addresses, networks (`10.0.0.0/8`, `fd00::/8`), or patterns with `*` and `?`.
- * `!` excludes. Without a name, it chooses the interfaces of the best kind (see RANKS), and those in `heard`.
- * It chooses one IPv6 address for each interface: preferably a unique-local one, because global ones can be reached from far away.
+ * Chooses the interfaces that match `wanted`: names, addresses, networks (`10.0.0.0/8`,
+ * `fd00::/8`), or patterns with `*` and `?`. `!` excludes. Without a name, it chooses the
+ * interfaces of the best kind (see RANKS), and those in `heard`. It chooses one IPv6 address for
+ * each interface: preferably a unique-local one, because global ones can be reached from far away.
  * @throws UsageError if no interface fits.
  */
 export function chooseInterfaces(
@@ -179,8 +195,8 @@ export function chooseInterfaces(
 }
 
 /**
- * Call it when no interface fits `wanted`. True if the machine is merely offline. False if it has interfaces and `wanted` names different
- * ones, which may be a wrong name.
+ * Call it when no interface fits `wanted`. True if the machine is merely offline. False if it has
+ * interfaces and `wanted` names different ones, which may be a wrong name.
  */
 export function isOffline(
   interfaces: readonly NetworkInterface[],
@@ -189,7 +205,10 @@ export function isOffline(
   return interfaces.length === 0 || wanted.every((pattern) => pattern.startsWith('!'))
 }
 
-/** Whether an address is only a fallback until the network is up: a link-local one, loopback, or a container bridge. */
+/**
+ * Whether an address is only a fallback until the network is up: a link-local one, loopback, or a
+ * container bridge.
+ */
 export function isFallback(chosen: ChosenInterface): boolean {
   const isSelfAssigned = isLinkLocal(chosen.address) || chosen.address.startsWith('169.254.')
   return isSelfAssigned || !(chosen.named || kindOf(chosen) === 'network')
@@ -218,7 +237,10 @@ function takenBy(chosen: readonly ChosenInterface[], found: NetworkInterface): R
   return { code: 'same-interface', reason: `${other.address} is used there` }
 }
 
-/** Whether no link-local address of this interface is chosen yet. One is needed for neighbours that have no other IPv6 address. */
+/**
+ * Whether no link-local address of this interface is chosen yet. One is needed for neighbours that
+ * have no other IPv6 address.
+ */
 function isFirstLinkLocal(
   { name, address }: NetworkInterface,
   chosen: readonly ChosenInterface[],
@@ -247,7 +269,10 @@ function nothingFits(interfaces: readonly NetworkInterface[], wanted: readonly s
   return `no interface has the name or address ${what}; this machine has ${there || 'none at all'}`
 }
 
-/** Linux lists an address with a label, such as `eth0:avahi` or `eth0:0`, under that label. The name of a device has no colon. */
+/**
+ * Linux lists an address with a label, such as `eth0:avahi` or `eth0:0`, under that label. The name
+ * of a device has no colon.
+ */
 function deviceOf({ name }: NetworkInterface): string {
   return name.replace(/:.*/, '')
 }
@@ -379,7 +404,10 @@ export function kindOf(found: NetworkInterface): (typeof KINDS)[number] {
   return KINDS[rankOf(found, false)] ?? 'network'
 }
 
-/** Ranks an interface; lower is better. Every interface has a link-local IPv6 address, so that is a last resort unless IPv6 is wanted. */
+/**
+ * Ranks an interface; lower is better. Every interface has a link-local IPv6 address, so that is a
+ * last resort unless IPv6 is wanted.
+ */
 function rankOf({ name, address, loopback }: NetworkInterface, isIpv6Wanted: boolean): number {
   if (loopback) return 3
   if (address.startsWith('169.254.') || (isLinkLocal(address) && !isIpv6Wanted)) return 2
@@ -398,8 +426,8 @@ function maskOf(bits: number): string {
 }
 
 /**
- * The directed broadcast address. A network of one or two addresses has none (RFC 3021), so it gets the limited broadcast address,
- * which also leaves by the interface of its sender.
+ * The directed broadcast address. A network of one or two addresses has none (RFC 3021), so it gets
+ * the limited broadcast address, which also leaves by the interface of its sender.
  */
 function broadcastOf(found: NetworkInterface): string {
   const { address, netmask, loopback } = found
@@ -411,7 +439,10 @@ function dotted(bits: number): string {
   return [24, 16, 8, 0].map((shift) => (bits >>> shift) & 0xff).join('.')
 }
 
-/** Parses an IPv4 address into 32 bits. It avoids split(), because it runs several times for each beacon. */
+/**
+ * Parses an IPv4 address into 32 bits. It avoids split(), because it runs several times for each
+ * beacon.
+ */
 function ipv4(text: string): number {
   let bits = 0
   let part = 0

@@ -1,5 +1,5 @@
-// Discovery by multicast DNS, with a socket for each interface. mdns-table.ts decides what to send. Errors never stop the node: they
-// appear in diagnostics(), and the socket is opened again later.
+// Discovery by multicast DNS, with a socket for each interface. mdns-table.ts decides what to send.
+// Errors never stop the node: they appear in diagnostics(), and the socket is opened again later.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { formatEndpoint } from '../../../protocol/base/endpoints.ts'
@@ -98,7 +98,10 @@ export class MdnsDiscovery implements Discovery {
     await Promise.all([...left.map((one) => one.stop()), ...added.map((one) => one.start())])
   }
 
-  /** Opens all sockets again, and announces the node, because the caches of others may have dropped it. */
+  /**
+   * Opens all sockets again, and announces the node, because the caches of others may have dropped
+   * it.
+   */
   async renew(): Promise<void> {
     await Promise.all(this.#interfaces.map((one) => one.renew()))
   }
@@ -208,7 +211,10 @@ class MdnsInterface {
     await socket?.close()
   }
 
-  /** Calls `input` with the table and carries out the effects. Does nothing while the socket is closed. */
+  /**
+   * Calls `input` with the table and carries out the effects. Does nothing while the socket is
+   * closed.
+   */
   withTable(input: (table: MdnsTable) => void): void {
     if (this.#socket === undefined) return
     input(this.#table)
@@ -257,7 +263,10 @@ class MdnsInterface {
     }
   }
 
-  /** Runs `act` with `#busy` set. @param act must never reject. */
+  /**
+   * Runs `act` with `#busy` set.
+   * @param act must never reject.
+   */
   async #do(act: () => Promise<void>): Promise<void> {
     this.#busy = act()
     await this.#busy
@@ -327,7 +336,10 @@ class MdnsInterface {
     return !this.#otherInterfaces.some((other) => onNetwork(address, other))
   }
 
-  /** Lists the other IPv4 interfaces to recognize their packets, because each socket receives those of all interfaces. */
+  /**
+   * Lists the other IPv4 interfaces to recognize their packets, because each socket receives those
+   * of all interfaces.
+   */
   #listOtherInterfaces(): void {
     const { address } = this.#options.place.chosen
     const isOther = (found: NetworkInterface) =>

@@ -9,7 +9,10 @@ import type { Host } from '../../host/host.ts'
 const SILENT_MS = 2_000
 const SILENT_NAMES_MAX = 1_024
 
-/** The names whose last lookup timed out. They are looked up one at a time, because Node.js has only two threads for lookups. */
+/**
+ * The names whose last lookup timed out. They are looked up one at a time, because Node.js has only
+ * two threads for lookups.
+ */
 interface Unanswered {
   readonly names: RecentMap<string, true>
   readonly jobs: SerialQueue

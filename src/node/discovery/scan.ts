@@ -1,4 +1,5 @@
-// Discovery by a scan: sends the beacon of the node to each address of its subnets. protocol/discovery/scan.ts sets the pace.
+// Discovery by a scan: sends the beacon of the node to each address of its subnets.
+// protocol/discovery/scan.ts sets the pace.
 // Spec: scan.md.
 
 import { parseEndpoint } from '../../../protocol/base/endpoints.ts'
@@ -47,7 +48,9 @@ interface InterfaceScan extends Place {
   lastError: string | null
 }
 
-/** How many exits are remembered: one for each address of the largest subnet that can be scanned. */
+/**
+ * How many exits are remembered: one for each address of the largest subnet that can be scanned.
+ */
 const EXITS_MAX = 1_024
 
 /** The scans of one node. */
@@ -55,7 +58,10 @@ export class ScanDiscovery implements Discovery {
   readonly #host: Host
   readonly #beaconPort: number
   readonly #handlers: ScanHandlers
-  /** When the last peer at each address exited. Kept to initialize the new scan of an interface that comes back. */
+  /**
+   * When the last peer at each address exited. Kept to initialize the new scan of an interface that
+   * comes back.
+   */
   readonly #exits = new RecentMap<string, number>(EXITS_MAX)
   #scans: readonly InterfaceScan[] = []
   #isNew = true
@@ -66,7 +72,10 @@ export class ScanDiscovery implements Discovery {
     this.#handlers = handlers
   }
 
-  /** @throws UsageError at the first call, if the node is on a network and all its subnets are too large. */
+  /**
+   * @throws UsageError at the first call, if the node is on a network and all its subnets are too
+   *   large.
+   */
   async start({ places: all }: Whereabouts): Promise<void> {
     const hasIpv4 = all.some(({ chosen }) => chosen.family === 'IPv4')
     const places = all.filter(({ chosen }) => (hasIpv4 ? chosen.family === 'IPv4' : !chosen.quiet))

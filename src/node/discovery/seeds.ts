@@ -1,5 +1,6 @@
-// Discovery by seeds: endpoints of other nodes that the application knows. protocol/discovery/seeds.ts decides when to dial each, and
-// harmony.ts finds out which node is there. This file connects the two, and looks up host names.
+// Discovery by seeds: endpoints of other nodes that the application knows.
+// protocol/discovery/seeds.ts decides when to dial each, and harmony.ts finds out which node is
+// there. This file connects the two, and looks up host names.
 // Spec: harmony.md 8.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
@@ -23,7 +24,10 @@ export interface SeedHandlers {
 }
 
 const FOUND_MAX = 1_024
-/** Moves of peers are polled, because no event reports them. The node wakes each second anyway while it has peers. */
+/**
+ * Moves of peers are polled, because no event reports them. The node wakes each second anyway while
+ * it has peers.
+ */
 const POLL_MS = 2_000
 
 /** The seeds of one node. */
@@ -32,7 +36,10 @@ export class SeedDiscovery implements Discovery {
   readonly #handlers: SeedHandlers
   readonly #list: readonly Seed[]
   readonly #seeds: Seeds
-  /** The last known endpoint of each node that answered at a seed. Undefined until the node has entered. */
+  /**
+   * The last known endpoint of each node that answered at a seed. Undefined until the node has
+   * entered.
+   */
   readonly #places = new RecentMap<Uuid, string | undefined>(FOUND_MAX)
   #pollAt = 0
   #isStopped = true

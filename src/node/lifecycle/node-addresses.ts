@@ -1,4 +1,5 @@
-// The interfaces and addresses that a node uses. The node passes them to its parts when it starts, and when they change.
+// The interfaces and addresses that a node uses. The node passes them to its parts when it starts,
+// and when they change.
 
 import type { OwnEndpoint } from '../../../protocol/base/endpoints.ts'
 import type { NetworkInterface } from '../../host/host.ts'
@@ -13,7 +14,10 @@ export interface ChosenInterface extends NetworkInterface {
   readonly named?: true
   /** The node uses it only because it receives beacons of other nodes there. */
   readonly heard?: true
-  /** The node accepts connections at this address, but sends its beacons from another address of the interface. */
+  /**
+   * The node accepts connections at this address, but sends its beacons from another address of the
+   * interface.
+   */
   readonly quiet?: true
 }
 

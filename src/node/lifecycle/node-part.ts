@@ -1,5 +1,6 @@
-// The interface of everything in a node that is not on the path of messages: discovery, logs, metrics, the state folder.
-// node-parts.ts lists the parts, and driver.ts calls them. To add a feature, implement this interface in a new file and add it to that list.
+// The interface of everything in a node that is not on the path of messages: discovery, logs,
+// metrics, the state folder. node-parts.ts lists the parts, and driver.ts calls them. To add a
+// feature, implement this interface in a new file and add it to that list.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import type { LinkChange, PeerEvent, Trace } from '../../../protocol/peers/effects.ts'
@@ -24,7 +25,10 @@ export type ConnectionChange =
 export interface AddressChange {
   /** Whether the node's addresses or ports have changed. */
   readonly isElsewhere: boolean
-  /** An address has returned, or the machine slept. Sockets may no longer receive anything, so open new ones. */
+  /**
+   * An address has returned, or the machine slept. Sockets may no longer receive anything, so open
+   * new ones.
+   */
   readonly isBack: boolean
 }
 
@@ -36,14 +40,16 @@ export interface Delay {
 }
 
 /**
- * A part of a node. It lives as long as the node, over all its starts and stops. All members are optional.
+ * A part of a node. It lives as long as the node, over all its starts and stops. All members are
+ * optional.
  * @typeParam Fields the type of diagnostics(). node-parts.ts checks that it fits.
  */
 export interface NodePart<Fields = object> extends StopParticipant {
   /** Headers for the HELLO of this node, beside those of the application. */
   readonly headers?: Headers
 
-  // The steps of a start, in order. These and the stop steps must also work after a start that failed halfway.
+  // The steps of a start, in order. These and the stop steps must also work after a start that
+  // failed halfway.
 
   /** The node starts, but has no address yet. If this throws or rejects, the start fails. */
   prepare?(): void | Promise<void>
@@ -59,13 +65,17 @@ export interface NodePart<Fields = object> extends StopParticipant {
   /** Whether start() could not do everything. The node then calls follow() every two seconds. */
   readonly isPartial?: boolean
 
-  // Timers. If pollTimeout() moves earlier outside of these methods, the part has to call `PartHandlers.sooner`.
+  // Timers. If pollTimeout() moves earlier outside of these methods, the part has to call
+  // `PartHandlers.sooner`.
 
   /** When to call handleTimeout(). Infinity: never. */
   pollTimeout?(): number
   /** Handles due timeouts, before Harmony handles its own. May be called before pollTimeout(). */
   handleTimeout?(now: number): void
-  /** Called after handleTimeout(), when Harmony has handled the time too. Emit events here: the application may call the node. */
+  /**
+   * Called after handleTimeout(), when Harmony has handled the time too. Emit events here: the
+   * application may call the node.
+   */
   report?(now: number): void
   /** Reports how late the timer fired. Called before each handleTimeout(). */
   handleDelay?(delay: Delay): void

@@ -1,5 +1,5 @@
-// Ties a resource to one run of its node. After `stop(); start()`, a new resource belongs to the next run, so it has to ignore the stop
-// that is still under way.
+// Ties a resource to one run of its node. After `stop(); start()`, a new resource belongs to the
+// next run, so it has to ignore the stop that is still under way.
 
 import type { EventEmitter } from 'eventemitter3'
 import type { LyreEvents } from '../reporting/events.ts'
@@ -12,7 +12,10 @@ export type RunningNode = EventEmitter<LyreEvents> & { readonly state: string }
 
 /** A resource that lasts for one run of its node. */
 export interface RunParticipant extends Pick<StopParticipant, 'endLoop' | 'flush'> {
-  /** Called when the node has stopped. endLoop() and flush() may be skipped if the resource opened during the stop, or time ran out. */
+  /**
+   * Called when the node has stopped. endLoop() and flush() may be skipped if the resource opened
+   * during the stop, or time ran out.
+   */
   end(): void
 }
 

@@ -24,7 +24,10 @@ interface StoppingNode {
   now(): number
   /** Carries out what Harmony has decided. */
   run(): void
-  /** Sends the last records. @returns a function that says whether the collectors have them, or undefined if there are none. */
+  /**
+   * Sends the last records.
+   * @returns a function that says whether the collectors have them, or undefined if there are none.
+   */
   finishLog(): (() => boolean) | undefined
   warn(text: string): void
 }
@@ -47,13 +50,22 @@ export interface WithShutdown {
 /** The default of `lingerMs`. */
 export const LINGER_MS = 1_000
 
-/** How long stop() waits by default for running work of the program. After this time, a handler counts as stuck. */
+/**
+ * How long stop() waits by default for running work of the program. After this time, a handler
+ * counts as stuck.
+ */
 const WORK_MS = 30_000
 
-/** The fraction of the flush time that running rounds of every() get to finish, before the libraries that they may use close. */
+/**
+ * The fraction of the flush time that running rounds of every() get to finish, before the libraries
+ * that they may use close.
+ */
 const ROUNDS_SHARE = 1 / 3
 
-/** The fraction of `lingerMs` for hooks to send and for peers to read. The rest is reserved for the goodbye. */
+/**
+ * The fraction of `lingerMs` for hooks to send and for peers to read. The rest is reserved for the
+ * goodbye.
+ */
 const READ_SHARE = 0.9
 
 /** How long a collector that does not read may delay stop(), whatever `lingerMs` is. */
@@ -62,7 +74,10 @@ const LOG_LINGER_MS = 5_000
 /** How long a part may delay stop(). */
 const PART_LINGER_MS = 1_000
 
-/** Registers a participant for every stop of a node. @returns a function that removes it. */
+/**
+ * Registers a participant for every stop of a node.
+ * @returns a function that removes it.
+ */
 export function joinStop(node: object, participant: StopParticipant): () => void {
   return (internalsOf(node) as WithShutdown).shutdown.join(participant)
 }
@@ -84,7 +99,10 @@ export class Shutdown {
     return () => void this.#participants.delete(participant)
   }
 
-  /** Step one of a stop, not queued behind start() or stop(): lets handlers finish. @param lingerMs undefined if the program gave none. */
+  /**
+   * Step one of a stop, not queued behind start() or stop(): lets handlers finish.
+   * @param lingerMs undefined if the program gave none.
+   */
   finishWork(lingerMs: number | undefined): Work {
     const ends = [...this.#participants].flatMap((participant) => participant.finishWork?.() ?? [])
     return {
@@ -148,7 +166,10 @@ export class Shutdown {
     ending.end()
   }
 
-  /** Ends the loops and flushes the libraries of a node whose start has not succeeded. Such a node has no connections to close. */
+  /**
+   * Ends the loops and flushes the libraries of a node whose start has not succeeded. Such a node
+   * has no connections to close.
+   */
   flushUnstarted({ lingerMs, signal }: Linger): Promise<void> | undefined {
     return this.#flush({ signal, timeoutMs: lingerMs * READ_SHARE })
   }
@@ -160,7 +181,10 @@ export class Shutdown {
     }
   }
 
-  /** Waits for the program's running work, within `limits`. Never rejects. @returns how long it waited. */
+  /**
+   * Waits for the program's running work, within `limits`. Never rejects.
+   * @returns how long it waited.
+   */
   async #awaitWork(ended: Promise<unknown>, limits: WaitLimits): Promise<number> {
     const beganAt = this.#node.now()
     const hasEnded = this.#follow([ended])
@@ -175,7 +199,10 @@ export class Shutdown {
     return this.#node.now() - beganAt
   }
 
-  /** Non-Lyre nodes discard unread messages when we say goodbye, so they get time to read them (harmony.md 6.6). */
+  /**
+   * Non-Lyre nodes discard unread messages when we say goodbye, so they get time to read them
+   * (harmony.md 6.6).
+   */
   async #letRead(limits: WaitLimits): Promise<void> {
     const { harmony, run } = this.#node
     harmony.askForeign()
@@ -205,7 +232,10 @@ export class Shutdown {
     return this.#node.waiters.wait({ ...limits, timeoutMs }, { poll, late }).catch(() => {})
   }
 
-  /** Ends all loops, then runs all flush hooks concurrently. @returns a promise that never rejects; undefined if nothing is pending. */
+  /**
+   * Ends all loops, then runs all flush hooks concurrently.
+   * @returns a promise that never rejects; undefined if nothing is pending.
+   */
   #flush(limits: WaitLimits): Promise<void> | undefined {
     const rounds = [...this.#participants].flatMap((participant) => participant.endLoop?.() ?? [])
     const hasHooks = [...this.#participants].some(({ flush }) => flush !== undefined)

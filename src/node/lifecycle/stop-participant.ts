@@ -1,4 +1,5 @@
-// The one way to take part in stop(), for the parts of a node, for libraries and for loops. shutdown.ts calls the steps.
+// The one way to take part in stop(), for the parts of a node, for libraries and for loops.
+// shutdown.ts calls the steps.
 
 /**
  * Sends what a library has queued. If it returns a promise, stop() waits for that.
@@ -6,11 +7,19 @@
  */
 export type StopHook = (context: { readonly signal: AbortSignal }) => unknown
 
-/** The steps of a stop, in their order. All are optional. A step that returns a promise is awaited, but only for its share of the time. */
+/**
+ * The steps of a stop, in their order. All are optional. A step that returns a promise is awaited,
+ * but only for its share of the time.
+ */
 export interface StopParticipant {
-  /** stop() was called. Lets a running handler of the program finish, while everything is still open. */
+  /**
+   * stop() was called. Lets a running handler of the program finish, while everything is still
+   * open.
+   */
   finishWork?(): Promise<unknown> | undefined
-  /** Ends a loop. Called before `flush`, because the loop's running round may still use libraries. */
+  /**
+   * Ends a loop. Called before `flush`, because the loop's running round may still use libraries.
+   */
   endLoop?(): Promise<void> | undefined
   /** Sends or saves what is queued. This is the hook of `lyre.beforeStop()`. */
   readonly flush?: StopHook

@@ -1,5 +1,6 @@
-// The log of a node: turns its events and the texts of the application into records, for collectors on the network and for channels
-// of `node:diagnostics_channel`. Creates no record that nobody wants. log-outputs.ts sends them.
+// The log of a node: turns its events and the texts of the application into records, for collectors
+// on the network and for channels of `node:diagnostics_channel`. Creates no record that nobody
+// wants. log-outputs.ts sends them.
 // Spec: log.md.
 
 import { isUuid, type Uuid } from '../../../protocol/base/bytes.ts'
@@ -34,7 +35,9 @@ export interface EventLoggerOptions {
   readonly stableId?: string | undefined
   /** See `State.epoch`. */
   readonly epoch?: number | undefined
-  /** This node's X-ZRELOG header, if it runs a collector that accepts records only at its own port. */
+  /**
+   * This node's X-ZRELOG header, if it runs a collector that accepts records only at its own port.
+   */
   readonly header: string | undefined
   readonly level: LogLevel | 'off'
   /** Whether collectors get the records. */
@@ -61,7 +64,9 @@ export interface LogDiagnostics extends LogSenderDiagnostics {
   readonly publish: boolean
 }
 
-/** A log record, as subscribers of the channels `lyre:EVENT` of `node:diagnostics_channel` get it. */
+/**
+ * A log record, as subscribers of the channels `lyre:EVENT` of `node:diagnostics_channel` get it.
+ */
 export interface Observation {
   /** The uuid of the node that logs. */
   readonly node: Uuid
@@ -101,11 +106,16 @@ export interface Status {
   readonly sent: number
   /** Whispers and shouts received. */
   readonly received: number
-  /** Messages that were lost, or dropped by the option `overflow`, counted once for each recipient. */
+  /**
+   * Messages that were lost, or dropped by the option `overflow`, counted once for each recipient.
+   */
   readonly dropped: number
 }
 
-/** Traces with a level and event of their own. The others have the level `debug` and the event `trace`. */
+/**
+ * Traces with a level and event of their own. The others have the level `debug` and the event
+ * `trace`.
+ */
 const TRACES: ReadonlyMap<string, readonly [LogLevel, LogEventName]> = new Map([
   ['refused', ['warning', 'refused']],
   ['arrival-closed', ['warning', 'refused']],
@@ -118,7 +128,9 @@ const TRACES: ReadonlyMap<string, readonly [LogLevel, LogEventName]> = new Map([
   ['traces-left-out', ['warning', 'trace']],
 ])
 
-/** How often to poll the collectors, because no event reports that the address of one has changed. */
+/**
+ * How often to poll the collectors, because no event reports that the address of one has changed.
+ */
 const CHECK_MS = 2_000
 const STATUS_INTERVAL_MS = 30_000
 /** After a longer delay, peers may have noticed the silence. */
@@ -138,7 +150,10 @@ const NOTHING: LogSenderDiagnostics = {
 /** A peer that collects logs at a port of its own. */
 interface Collecting {
   readonly header: string
-  /** Whether the endpoint in the header was refused. Remembered so that the refusal is counted only once. */
+  /**
+   * Whether the endpoint in the header was refused. Remembered so that the refusal is counted only
+   * once.
+   */
   isRefused: boolean
 }
 
@@ -150,7 +165,10 @@ export class EventLogger implements NodePart<{ readonly log: LogDiagnostics }> {
   #level: LogLevel | 'off'
   /** Created when the level is first above `off`. Undefined without `publish`. */
   #outlets: LogOutlets | undefined
-  /** Applies backpressure to the lines that are piped into logStream(). Created together with `#outlets`. */
+  /**
+   * Applies backpressure to the lines that are piped into logStream(). Created together with
+   * `#outlets`.
+   */
   #backpressure: StreamBackpressure | undefined
   /** Undefined unless the node is started. */
   #endpoint: string | undefined
@@ -160,12 +178,17 @@ export class EventLogger implements NodePart<{ readonly log: LogDiagnostics }> {
   /** The last trace, if it says why a peer is about to exit. */
   #drop: Trace | undefined
   #refusedCount = 0
-  /** When the next `status` record is due. Infinity while neither the log nor a subscriber wants it. */
+  /**
+   * When the next `status` record is due. Infinity while neither the log nor a subscriber wants it.
+   */
   #statusAt = NEVER
   #checkedAt = -NEVER
   /** The addresses of this node. */
   #addresses: readonly string[] = []
-  /** The uptime minus the monotonic clock, as measured after the last sleep. A later jump in it shows a real sleep. */
+  /**
+   * The uptime minus the monotonic clock, as measured after the last sleep. A later jump in it
+   * shows a real sleep.
+   */
   #asleepMs: number | undefined
   #hasCrashed = false
   #hasEnded = false
@@ -218,7 +241,11 @@ export class EventLogger implements NodePart<{ readonly log: LogDiagnostics }> {
     this.#handleOwn(at)
   }
 
-  /** The node is about to leave. @returns a test of whether its collectors have all records, or undefined if there is no need to wait. */
+  /**
+   * The node is about to leave.
+   * @returns a test of whether its collectors have all records, or undefined if there is no need to
+   *   wait.
+   */
   finish(): (() => boolean) | undefined {
     this.#backpressure?.flush()
     if (this.#isWanted('info', 'stop')) this.#record('info', 'stop', {})
@@ -248,7 +275,10 @@ export class EventLogger implements NodePart<{ readonly log: LogDiagnostics }> {
     this.#outlets?.sender.abort()
   }
 
-  /** Records a text of the application. @throws UsageError if an argument has the wrong type. */
+  /**
+   * Records a text of the application.
+   * @throws UsageError if an argument has the wrong type.
+   */
   logText(level: LogLevel, text: string, fields: LogFields | undefined): void {
     if (!Object.hasOwn(LOG_LEVELS, level)) {
       const levels = Object.keys(LOG_LEVELS).join(', ')
@@ -329,7 +359,10 @@ export class EventLogger implements NodePart<{ readonly log: LogDiagnostics }> {
     if (this.#isWanted(level, event)) this.#traces.handleTrace(trace, now)
   }
 
-  /** Also polls whether the `status` record is wanted, because diagnostics channels do not report new subscribers. */
+  /**
+   * Also polls whether the `status` record is wanted, because diagnostics channels do not report
+   * new subscribers.
+   */
   handleTimeout(now: number): void {
     this.#outlets?.handleTimeout(now)
     if (this.#endpoint !== undefined && now - this.#checkedAt >= CHECK_MS) {
@@ -378,7 +411,10 @@ export class EventLogger implements NodePart<{ readonly log: LogDiagnostics }> {
     this.#connect()
   }
 
-  /** Connects to all known collectors, including those that entered while the node was starting or its level was `off`. */
+  /**
+   * Connects to all known collectors, including those that entered while the node was starting or
+   * its level was `off`.
+   */
   #connect(): void {
     if (this.#endpoint === undefined) return
     this.#outlets?.start(this.#endpoint)
@@ -415,7 +451,8 @@ export class EventLogger implements NodePart<{ readonly log: LogDiagnostics }> {
     const reason = this.#drop?.uuid === uuid ? this.#drop.reason : undefined
     this.#drop = undefined
 
-    // The node itself stops, so nothing is wrong with the peer. Its collector stays connected for the last records.
+    // The node itself stops, so nothing is wrong with the peer. Its collector stays connected for
+    // the last records.
     if (cause === 'stop') {
       if (this.#isWanted('debug', 'exit')) this.#record('debug', 'exit', { peer, text: cause })
       return
@@ -442,7 +479,10 @@ export class EventLogger implements NodePart<{ readonly log: LogDiagnostics }> {
     if (this.#collectors.delete(uuid)) this.#outlets?.sender.forget(uuid)
   }
 
-  /** A wall clock that was set forward looks like a sleep, but only a real sleep makes the uptime jump. */
+  /**
+   * A wall clock that was set forward looks like a sleep, but only a real sleep makes the uptime
+   * jump.
+   */
   #uptimeJumpMs(sleptMs: number): number {
     const { clock } = this.#host
     if (sleptMs === 0 && this.#asleepMs !== undefined) return 0
@@ -452,7 +492,10 @@ export class EventLogger implements NodePart<{ readonly log: LogDiagnostics }> {
     return Number.isNaN(jumpMs) ? NEVER : jumpMs
   }
 
-  /** Logs an uncaught exception or the exit of the process, so that the log shows why the program died. */
+  /**
+   * Logs an uncaught exception or the exit of the process, so that the log shows why the program
+   * died.
+   */
   #handleEnd(end: ProcessEnd): void {
     if (end.type === 'exception') {
       this.#backpressure?.flush()
@@ -535,7 +578,10 @@ export class EventLogger implements NodePart<{ readonly log: LogDiagnostics }> {
   }
 }
 
-/** Converts a thrown value to text. A program can throw anything, even a value on which String() throws. */
+/**
+ * Converts a thrown value to text. A program can throw anything, even a value on which String()
+ * throws.
+ */
 function messageOf(error: unknown): string {
   try {
     return String(error)

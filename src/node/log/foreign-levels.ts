@@ -4,7 +4,9 @@ import { LOG_LEVELS, type LogLevel } from '../../../protocol/log/log.ts'
 
 const NAME_KEY = /^level_?name$/i
 const KEY = /^(?:(?:log[._]?)?level|lvl|@l)$/i
-/** Matches `severity` and its variants, which may be a level or an ordinary field of the program. */
+/**
+ * Matches `severity` and its variants, which may be a level or an ordinary field of the program.
+ */
 const SEVERITY_KEY = /^severity(?:_?text)?$/i
 
 const WORDS: readonly (readonly [LogLevel, string])[] = [
@@ -28,7 +30,10 @@ const NUMBERS: readonly (readonly [from: number, level: LogLevel])[] = [
   [10, 'debug'],
 ]
 
-/** Whether a key holds the name of a level. Loggers that write such a key number their levels differently from pino. */
+/**
+ * Whether a key holds the name of a level. Loggers that write such a key number their levels
+ * differently from pino.
+ */
 export function isNameKey(key: string): boolean {
   return NAME_KEY.test(key)
 }
@@ -52,13 +57,17 @@ export function levelKeyOf(line: Readonly<Record<string, unknown>>): string | un
   if (named !== undefined || plain === undefined || severity === undefined) {
     return named ?? plain ?? severity
   }
-  // A numeric `level` beside `"severity":"ERROR"` may be program data, such as a fill level, so use the more severe of the two.
+  // A numeric `level` beside `"severity":"ERROR"` may be program data, such as a fill level, so use
+  // the more severe of the two.
   const isName = (key: string) => Number.isNaN(Number(line[key]))
   const rankOf = (key: string) => LOG_LEVELS[levelOf(line[key]) as LogLevel]
   return !isName(plain) && isName(severity) && rankOf(severity) < rankOf(plain) ? severity : plain
 }
 
-/** Reads a name or a number. @returns undefined if it is no known level. */
+/**
+ * Reads a name or a number.
+ * @returns undefined if it is no known level.
+ */
 export function levelOf(level: unknown): LogLevel | undefined {
   if (typeof level !== 'string' && typeof level !== 'number') return undefined
   const word = String(level).trim().toLowerCase()

@@ -1,5 +1,5 @@
-// Collected logs as plain JSON, with the names of levels and events, and without empty fields. `lyre log --save` writes one
-// such object a line.
+// Collected logs as plain JSON, with the names of levels and events, and without empty fields.
+// `lyre log --save` writes one such object a line.
 // Spec: log.md 6.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
@@ -51,23 +51,35 @@ export type LogLine =
   | {
       readonly event: 'record'
       readonly time: number
-      /** The difference between `time` and `record.time`: about how far the clock of the node is behind. */
+      /**
+       * The difference between `time` and `record.time`: about how far the clock of the node is
+       * behind.
+       */
       readonly offsetMs: number
       readonly node: LogLineNode
       readonly record: LogLineRecord
     }
-  /** `count` records of one level are missing, from `sequence` on. Those that arrive later still become records. */
+  /**
+   * `count` records of one level are missing, from `sequence` on. Those that arrive later still
+   * become records.
+   */
   | {
       readonly event: 'gap'
       readonly time: number
       readonly node: LogLineNode
       readonly level: string
-      /** Identifies the node's run from which records are missing. Absent in gaps that an earlier Lyre has saved. */
+      /**
+       * Identifies the node's run from which records are missing. Absent in gaps that an earlier
+       * Lyre has saved.
+       */
       readonly epoch?: number
       readonly sequence: number
       readonly count: number
     }
-  /** The node has restarted its sequence numbers. Records from the end of its previous run may be missing. */
+  /**
+   * The node has restarted its sequence numbers. Records from the end of its previous run may be
+   * missing.
+   */
   | {
       readonly event: 'restart'
       readonly time: number

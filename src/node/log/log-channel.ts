@@ -28,7 +28,10 @@ export interface ExchangeNode {
   readonly messageBytesMax: number
   self(): Sender
   random(count: number): Uint8Array
-  /** Only collectors join the group of the channel, so that nodes that only log do not announce themselves to each other. */
+  /**
+   * Only collectors join the group of the channel, so that nodes that only log do not announce
+   * themselves to each other.
+   */
   channel(options: { readonly joins: boolean }): Channel
   /** Sends to a peer in the channel, bypassing this node's limits for message content. */
   send(uuid: Uuid, message: Uint8Array): void
@@ -96,7 +99,10 @@ export class LogExchange {
     for (const uuid of known) this.send(uuid, encodeLogMessage({ type: 'offer' }))
   }
 
-  /** Asks all nodes for their logs. @throws UsageError if the node is in too many groups. */
+  /**
+   * Asks all nodes for their logs.
+   * @throws UsageError if the node is in too many groups.
+   */
   collect(reader: LogReader): Reading {
     const known = this.#members()
     this.#open({ joins: true })

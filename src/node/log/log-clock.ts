@@ -1,9 +1,13 @@
-// Timestamps for log records. The uptime is derived from the monotonic clock, because asking the system costs more than a record.
+// Timestamps for log records. The uptime is derived from the monotonic clock, because asking the
+// system costs more than a record.
 
 import type { LogInstant } from '../../../protocol/log/log-batch-sender.ts'
 import type { Clock } from '../../host/host.ts'
 
-/** If the wall clock jumps by more than this, the machine may have slept, so the uptime is read again. */
+/**
+ * If the wall clock jumps by more than this, the machine may have slept, so the uptime is read
+ * again.
+ */
 const JUMP_MS = 100
 
 /** Extrapolates the uptime from the monotonic clock. */

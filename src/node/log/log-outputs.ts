@@ -1,5 +1,5 @@
-// The outputs of a node's log: its sessions with peers, a separate connection to each collector that is not Lyre or is an older version,
-// and the state folder.
+// The outputs of a node's log: its sessions with peers, a separate connection to each collector
+// that is not Lyre or is an older version, and the state folder.
 // Spec: log.md 5, 7 and 8.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
@@ -34,7 +34,10 @@ export interface OutletsNode {
   settle(): void
 }
 
-/** How long a new node waits for collectors to answer: MET_MS once it has met one, else SOUGHT_MS, which allows for a lost beacon. */
+/**
+ * How long a new node waits for collectors to answer: MET_MS once it has met one, else SOUGHT_MS,
+ * which allows for a lost beacon.
+ */
 const MET_MS = 300
 const SOUGHT_MS = 1_500
 /** A collector that is a peer, and has no connection after this time, is a problem. */
@@ -80,7 +83,10 @@ export class LogOutlets {
     return this.#isOff || (isDone && this.#host.clock.now() >= this.#discoveryEndAt)
   }
 
-  /** Whether it is safe to log more without evicting unsent records. Always false with a collector at its own port, which sends no acks. */
+  /**
+   * Whether it is safe to log more without evicting unsent records. Always false with a collector
+   * at its own port, which sends no acks.
+   */
   get isSent(): boolean {
     const isSent = this.#courier.isSent && this.#host.clock.now() >= this.#discoveryEndAt
     return !this.sender.hasCollector && (this.#isOff || isSent)
@@ -137,7 +143,10 @@ export class LogOutlets {
     )
   }
 
-  /** Raises a problem for each collector that listens on its own port and gets no records from this node. */
+  /**
+   * Raises a problem for each collector that listens on its own port and gets no records from this
+   * node.
+   */
   check(): void {
     const { problems } = this.#node
     const unreached = this.sender.unreached()
@@ -173,7 +182,11 @@ export class LogOutlets {
     this.#post(this.#courier.flush(this.sender.clock.read()))
   }
 
-  /** Saves undelivered records. @returns whether the important ones are now in the state folder or at a collector that saves them. */
+  /**
+   * Saves undelivered records.
+   * @returns whether the important ones are now in the state folder or at a collector that saves
+   *   them.
+   */
   save(): boolean {
     return this.#isOff || (this.#unsentRecords?.end(this.sender.clock.read()) ?? false)
   }
@@ -196,7 +209,10 @@ export class LogOutlets {
     return { ...all, collectors: [...peers, ...all.collectors] }
   }
 
-  /** Until when a newly started node waits for collectors to appear. It waits only if it has errors or application records. */
+  /**
+   * Until when a newly started node waits for collectors to appear. It waits only if it has errors
+   * or application records.
+   */
   get #discoveryEndAt(): number {
     const hasImportant = this.#courier.runs.some(({ levelBuffers }) =>
       [...levelBuffers].some(([level, { lastText }]) => lastText > 0 || level === LOG_LEVELS.error),

@@ -1,11 +1,15 @@
-// A streaming parser for the members of a JSON object that is malformed, or too long to buffer. It keeps the beginning of each member,
-// because a logger may write the level and the message after a huge field.
+// A streaming parser for the members of a JSON object that is malformed, or too long to buffer. It
+// keeps the beginning of each member, because a logger may write the level and the message after a
+// huge field.
 
 import { ELLIPSIS } from '../../../protocol/log/field-conversion.ts'
 
 /** The longest member, in characters. A record cannot hold more than this in its fields anyway. */
 const MEMBER_CHARS_MAX = 32_768
-/** Beyond this many characters, only members that `matters` accepts are kept, up to twice this limit. */
+/**
+ * Beyond this many characters, only members that `matters` accepts are kept, up to twice this
+ * limit.
+ */
 const CHARS_MAX = 262_144
 const KEY = /^\s*("[^"]*")\s*:\s*/
 /** Truncation may leave an incomplete escape sequence of up to this many characters. */
@@ -17,7 +21,10 @@ export class JsonMembers {
   readonly #members: string[] = []
   #chars = 0
   #omittedCount = 0
-  /** The beginning of the current member, up to one character over the limit, so that truncation can be detected. */
+  /**
+   * The beginning of the current member, up to one character over the limit, so that truncation can
+   * be detected.
+   */
   #member = ''
   #state: 'before' | 'inside' | 'after' | 'broken' = 'before'
   #depth = 0
@@ -29,7 +36,10 @@ export class JsonMembers {
     this.#matters = matters
   }
 
-  /** The JSON of each member so far, as an object of its own. A value that was too long is a string that ends with an ellipsis. */
+  /**
+   * The JSON of each member so far, as an object of its own. A value that was too long is a string
+   * that ends with an ellipsis.
+   */
   get parts(): string[] {
     return this.#members.map((member) => `{${member}}`)
   }

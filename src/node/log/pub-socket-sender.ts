@@ -1,5 +1,5 @@
-// Sends the log of a node to collectors that are not Lyre or are an older version, through a PUB socket that connects to each of them.
-// log-publisher.ts decides which records are kept and sent.
+// Sends the log of a node to collectors that are not Lyre or are an older version, through a PUB
+// socket that connects to each of them. log-publisher.ts decides which records are kept and sent.
 // Spec: log.md 5.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
@@ -55,7 +55,10 @@ export interface LogSenderDiagnostics {
 }
 
 const COLLECTORS_MAX = 4
-/** The high-water mark of a stream, in bytes. Further records wait in the publisher, which stores them anyway. */
+/**
+ * The high-water mark of a stream, in bytes. Further records wait in the publisher, which stores
+ * them anyway.
+ */
 const BACKLOG_BYTES_MAX = 262_144
 /** Bytes that are written at once. */
 const CHUNK_BYTES = 65_536
@@ -114,7 +117,8 @@ export class LogSender {
         event: (line, event) => {
           const { connection } = line
           if (event.type === 'ready') this.#publisher.handleOpen(connection)
-          // Ignore subscriptions at the level `off`, when a connection stays open only to deliver earlier records (log.md 5.8).
+          // Ignore subscriptions at the level `off`, when a connection stays open only to deliver
+          // earlier records (log.md 5.8).
           const isOff = this.#publisher.level === 0
           if (event.type === 'subscribe' && !isOff) {
             this.#publisher.handleSubscribe(connection, event.topic)
@@ -137,7 +141,10 @@ export class LogSender {
     return this.#connections.targets.some(({ state }) => state === 'connected')
   }
 
-  /** Maps the endpoint of each collector that receives no records to a text with the cause and the remedy. */
+  /**
+   * Maps the endpoint of each collector that receives no records to a text with the cause and the
+   * remedy.
+   */
   unreached(): Map<string, string> {
     const causes = new Map<string, string>()
     for (const { endpoint, state, lastError } of this.#connections.targets) {
@@ -200,7 +207,10 @@ export class LogSender {
     this.#settle()
   }
 
-  /** After a sleep, dials all collectors at once. The time of the sleep does not count as their silence (log.md 5.6). */
+  /**
+   * After a sleep, dials all collectors at once. The time of the sleep does not count as their
+   * silence (log.md 5.6).
+   */
   handleWake(now: number): void {
     if (!this.#isStarted) return
     this.#connections.renew(now)
@@ -218,7 +228,10 @@ export class LogSender {
     return this.#isStarted ? this.#connections.pollTimeout() : NEVER
   }
 
-  /** Closes all connections once the logged records are sent, or after `lingerMs`, and forgets all peers. */
+  /**
+   * Closes all connections once the logged records are sent, or after `lingerMs`, and forgets all
+   * peers.
+   */
   async stop(lingerMs = 0): Promise<void> {
     this.#drain()
     this.#isStarted = false
@@ -277,7 +290,10 @@ export class LogSender {
     }
   }
 
-  /** Writes until the stream reaches its high-water mark. @returns whether more records are waiting. */
+  /**
+   * Writes until the stream reaches its high-water mark.
+   * @returns whether more records are waiting.
+   */
   #write({ connection, zmtp, stream }: ServiceConnection): boolean {
     for (let backlogBytes = stream.backlogBytes; backlogBytes < BACKLOG_BYTES_MAX; ) {
       while (zmtp.outputBytes < CHUNK_BYTES) {

@@ -1,5 +1,5 @@
-// Receives the logs of nodes: over the sessions of a node with its peers, and at a SUB socket for other implementations and older versions
-// of Lyre. log-collector.ts orders the records.
+// Receives the logs of nodes: over the sessions of a node with its peers, and at a SUB socket for
+// other implementations and older versions of Lyre. log-collector.ts orders the records.
 // Spec: log.md 6 and 7.
 
 import { NO_BYTES } from '../../../protocol/base/bytes.ts'
@@ -143,7 +143,11 @@ export class LogReceiver {
     return endpoint
   }
 
-  /** Asks the peers of a node for their logs. @param keeps whether the records are saved. @internal */
+  /**
+   * Asks the peers of a node for their logs.
+   * @param keeps whether the records are saved.
+   * @internal
+   */
   attach(exchange: LogExchange, { keeps }: { readonly keeps: boolean }): void {
     const { clock } = this.#host
     this.#exchange = exchange
@@ -160,7 +164,10 @@ export class LogReceiver {
     })
   }
 
-  /** Sets whether records are saved. When saving resumes, some may have been lost, so it asks for all that nodes still have. */
+  /**
+   * Sets whether records are saved. When saving resumes, some may have been lost, so it asks for
+   * all that nodes still have.
+   */
   setKeeps(keeps: boolean): void {
     if (keeps === this.#keeps || this.#exchange === undefined) return
     this.#keeps = keeps
@@ -174,7 +181,10 @@ export class LogReceiver {
     this.attach(this.#exchange, { keeps })
   }
 
-  /** Emits the held records and acknowledges them as saved, because the sessions with the nodes are about to end. */
+  /**
+   * Emits the held records and acknowledges them as saved, because the sessions with the nodes are
+   * about to end.
+   */
   finish(): void {
     if (!this.#keeps) return
     this.#report(NEVER)

@@ -1,5 +1,5 @@
-// Schedules the acknowledgements by which a collector tells nodes that their records are saved. The nodes then erase the copies in their
-// state folders. Spec: log.md 7.5.
+// Schedules the acknowledgements by which a collector tells nodes that their records are saved. The
+// nodes then erase the copies in their state folders. Spec: log.md 7.5.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { NEVER } from '../../../protocol/base/time.ts'
@@ -12,7 +12,10 @@ export interface Acknowledgement {
   readonly number: number
 }
 
-/** The delays before acknowledging errors and warnings, which nodes wait for, and other records. Each round may cost an fsync. */
+/**
+ * The delays before acknowledging errors and warnings, which nodes wait for, and other records.
+ * Each round may cost an fsync.
+ */
 const SEVERE_MS = 500
 const ROUTINE_MS = 30_000
 
@@ -21,7 +24,10 @@ export class SaveAcknowledgements {
   readonly #holdMs: number
   #fresh = new Map<Uuid, Acknowledgement>()
   #freshAt = NEVER
-  /** The current round. It is due `at` the time when all records of its batches have been held for `holdMs` and emitted. */
+  /**
+   * The current round. It is due `at` the time when all records of its batches have been held for
+   * `holdMs` and emitted.
+   */
   #round: { readonly acknowledgements: readonly Acknowledgement[]; readonly at: number } | undefined
   #beganAt = -NEVER
 

@@ -1,5 +1,6 @@
-// Backpressure for log streams: passes lines to a node's log no faster than its collectors read, because the node keeps only its latest
-// records. It passes one slice of lines, and waits until each collector was sent that many records, or all that it wants.
+// Backpressure for log streams: passes lines to a node's log no faster than its collectors read,
+// because the node keeps only its latest records. It passes one slice of lines, and waits until
+// each collector was sent that many records, or all that it wants.
 
 import { Queue } from '../../../protocol/base/queue.ts'
 import type { Clock } from '../../host/host.ts'
@@ -22,18 +23,30 @@ export interface PacedLine {
 
 /** The most lines and characters in one slice: a quarter of what a node keeps by default. */
 const SLICE = { lines: 1_024, chars: 262_144 }
-/** The memory limit for queued lines. It has room for several chunks, because Node.js unpauses a child's output when the child exits. */
+/**
+ * The memory limit for queued lines. It has room for several chunks, because Node.js unpauses a
+ * child's output when the child exits.
+ */
 const WAITING_BYTES_MAX = 33_554_432
 /** The approximate memory overhead of a line, in addition to its characters. */
 const LINE_BYTES = 200
 const POLL_MS = 5
-/** How long to wait for a collector that makes no progress. Each timeout halves it, because the collector may have stopped reading. */
+/**
+ * How long to wait for a collector that makes no progress. Each timeout halves it, because the
+ * collector may have stopped reading.
+ */
 const TIMEOUT_MS = 1_000
-/** The minimum timeout for a collector that read only part of the last slice. It may just not want the levels of the other lines. */
+/**
+ * The minimum timeout for a collector that read only part of the last slice. It may just not want
+ * the levels of the other lines.
+ */
 const READING_TIMEOUT_MS = 250
 
 interface Reader {
-  /** How many records the collector had taken before this slice. `taken` is the same count at the last poll. */
+  /**
+   * How many records the collector had taken before this slice. `taken` is the same count at the
+   * last poll.
+   */
   readonly before: number
   readonly taken: number
   readonly movedAt: number
@@ -54,7 +67,9 @@ export class StreamBackpressure {
   #isWaiting = false
   #isClosed = false
 
-  /** @param exchange the node's log exchange, used as the key under which of() finds this object. */
+  /**
+   * @param exchange the node's log exchange, used as the key under which of() finds this object.
+   */
   constructor(exchange: LogExchange, log: PacedLog) {
     this.#log = log
     backpressures.set(exchange, this)
@@ -94,7 +109,10 @@ export class StreamBackpressure {
     this.#waiters.push(callback)
   }
 
-  /** Logs the oldest queued lines without waiting, until the queue fits `bytesMax`. The node counts any that it has to drop. */
+  /**
+   * Logs the oldest queued lines without waiting, until the queue fits `bytesMax`. The node counts
+   * any that it has to drop.
+   */
   #shrinkTo(bytesMax: number): void {
     while (this.#waitingBytes > bytesMax) this.#take()?.log()
   }
@@ -125,7 +143,10 @@ export class StreamBackpressure {
     for (const callback of this.#waiters.splice(0)) callback()
   }
 
-  /** @param isFirstCheck false during a wait. @returns false if a collector is still taking the last slice. */
+  /**
+   * @param isFirstCheck false during a wait.
+   * @returns false if a collector is still taking the last slice.
+   */
   #beginSlice(isFirstCheck: boolean): boolean {
     const now = this.#log.clock.now()
     const { records, collectors } = this.#log.diagnostics()

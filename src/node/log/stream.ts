@@ -12,16 +12,23 @@ import { isLevelKey, isNameKey, isSeverityKey, levelKeyOf, levelOf } from './for
 import { JsonMembers } from './partial-json-parser.ts'
 import { StreamBackpressure } from './stream-backpressure.ts'
 
-/** A `Writable` of Node.js for pino and other loggers that write lines of JSON, and for `pipe()`. Its type does not need `@types/node`. */
+/**
+ * A `Writable` of Node.js for pino and other loggers that write lines of JSON, and for `pipe()`.
+ * Its type does not need `@types/node`.
+ */
 export interface LogStream extends EventEmitter {
   /** pino recognizes a stream by this. */
   readonly writable: true
   /**
    * Takes lines, or parts of lines.
-   * @returns false if the caller has to wait for `drain`. Without a pipe or a listener for `drain`, it is always true.
+   * @returns false if the caller has to wait for `drain`. Without a pipe or a listener for `drain`,
+   *   it is always true.
    */
   write(chunk: string | Uint8Array): boolean
-  /** Logs the last line if it had no line feed, and emits `finish` when all streams that are piped into this one have ended. */
+  /**
+   * Logs the last line if it had no line feed, and emits `finish` when all streams that are piped
+   * into this one have ended.
+   */
   end(chunk?: string | Uint8Array | (() => void)): this
   prependListener(event: string | symbol, listener: EventEmitter.ListenerFn): this
   prependOnceListener(event: string | symbol, listener: EventEmitter.ListenerFn): this
@@ -30,7 +37,9 @@ export interface LogStream extends EventEmitter {
   getMaxListeners(): number
 }
 
-/** Takes the text of several sources. Each has its own writer, which joins the parts of its lines. */
+/**
+ * Takes the text of several sources. Each has its own writer, which joins the parts of its lines.
+ */
 interface LogSink {
   writer(): { write(chunk: string | Uint8Array): void; end(): void }
   /** Turns on backpressure: from now on, lines are queued until the collectors catch up. */
@@ -42,7 +51,10 @@ interface LogSink {
 /** The longest part of a line that is kept whole until its end arrives, in characters. */
 const LINE_CHARS_MAX = 262_144
 
-/** Finds Python's NaN and Infinity, which are invalid JSON. It also matches quotes and escapes, so that strings can be skipped. */
+/**
+ * Finds Python's NaN and Infinity, which are invalid JSON. It also matches quotes and escapes, so
+ * that strings can be skipped.
+ */
 const TOKEN = /\\.|"|NaN|-?Infinity/g
 
 /** A line, or what is kept of a long one. */
@@ -52,14 +64,19 @@ interface Line {
   readonly members?: JsonMembers
 }
 
-/** A record parsed from another logger's line. `level` is undefined if the line has no known level. */
+/**
+ * A record parsed from another logger's line. `level` is undefined if the line has no known level.
+ */
 interface ForeignRecord {
   readonly level: LogLevel | undefined
   readonly text: string
   readonly fields: LogFields
 }
 
-/** pino begins each line with its level. A field with the same key may follow, which would replace the level in JSON.parse(). */
+/**
+ * pino begins each line with its level. A field with the same key may follow, which would replace
+ * the level in JSON.parse().
+ */
 const LEADING_LEVEL = /^\{"level":(\d{1,9}|"\w{1,32}"),(?=")/
 
 /** pino writes its timestamp after the level. Here, too, a field with the same key may follow. */
@@ -69,7 +86,10 @@ const TIMESTAMP = /^(?:\d{10,19}(?:\.\d+)?$|\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d)/
 /** If a line has one of these keys, `time` is a field of the program. */
 const TIMESTAMP_KEYS: readonly string[] = ['timestamp', '@timestamp', '@t', 'ts', 'asctime']
 
-/** Turns the text that logStream() gets into records. src/host/system/line-stream.ts is the stream in front of it. */
+/**
+ * Turns the text that logStream() gets into records. src/host/system/line-stream.ts is the stream
+ * in front of it.
+ */
 export function logSink(
   lyre: { log(level: LogLevel, text: string, fields?: LogFields): void },
   options: { readonly messageKey?: string; readonly level?: LogLevel },
@@ -100,7 +120,8 @@ export function logSink(
       const line = begun.members ? extended(begun, last, messageKey) : { text: begun.text + last }
       begun = { text: '' }
       if (line.text.trim() === '') return
-      // Look for the StreamBackpressure again, because the node's log level may be turned on after the pipe has begun.
+      // Look for the StreamBackpressure again, because the node's log level may be turned on after
+      // the pipe has begun.
       if (isPaced) backpressure ??= StreamBackpressure.of(lyre)
       if (backpressure === undefined) log(line)
       else backpressure.add({ chars: line.text.length, log: () => log(line) })
@@ -147,7 +168,10 @@ function membersOf(text: string, messageKey: string | undefined): JsonMembers {
   return new JsonMembers((key) => keys.includes(key) || isLevelKey(key)).add(text)
 }
 
-/** A line that is not a JSON object is logged as plain text. Its level comes from those members that can still be parsed. */
+/**
+ * A line that is not a JSON object is logged as plain text. Its level comes from those members that
+ * can still be parsed.
+ */
 function recordOf(line: Line, messageKey: string | undefined): ForeignRecord {
   const { text } = line
   const whole = line.members === undefined ? recordOfJson(text, messageKey) : undefined
@@ -221,7 +245,10 @@ function withQuotedNumbers(json: string): string {
   })
 }
 
-/** The level for a line that has none: `info`, or the node's `logLevel` if that would filter out `info`. */
+/**
+ * The level for a line that has none: `info`, or the node's `logLevel` if that would filter out
+ * `info`.
+ */
 function recordedLevelOf(lyre: object): LogLevel {
   const { logLevel } = lyre as { readonly logLevel?: unknown }
   return logLevel === 'error' || logLevel === 'warning' ? logLevel : 'info'

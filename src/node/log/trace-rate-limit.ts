@@ -13,7 +13,10 @@ interface TraceCount {
   count: number
 }
 
-/** Reports at most 50 traces of each type in a second. The next one after that is preceded by the number of missing ones. */
+/**
+ * Reports at most 50 traces of each type in a second. The next one after that is preceded by the
+ * number of missing ones.
+ */
 export class Traces implements NodePart {
   readonly #report: (trace: Trace) => void
   readonly #counts = new Map<string, TraceCount>()

@@ -1,5 +1,5 @@
-// Saves the records that have reached no collector ("last words") in the state folder, so that the next start can send them. A node writes
-// nothing while its collector is reachable. Spec: log.md 8.
+// Saves the records that have reached no collector ("last words") in the state folder, so that the
+// next start can send them. A node writes nothing while its collector is reachable. Spec: log.md 8.
 
 import { NEVER } from '../../../protocol/base/time.ts'
 import { CLOCK_SET_MS_MIN } from '../../../protocol/log/clock-offset.ts'
@@ -16,7 +16,11 @@ import type { Clock, Timer } from '../../host/host.ts'
 
 /** The file in the state folder. */
 export interface UnsentRecordsFile {
-  /** Reads the saved runs. @param as decodes them, and throws if they are damaged. @returns undefined if the file is absent or damaged. */
+  /**
+   * Reads the saved runs.
+   * @param as decodes them, and throws if they are damaged.
+   * @returns undefined if the file is absent or damaged.
+   */
   readLog<Content>(as: (saved: SavedRuns) => Content): Content | undefined
   /** @returns false if the write failed. With `canWait`, the file retries a failed write itself. */
   saveLog(saved: SavedRuns, how: Pick<Saving, 'canWait'>): boolean
@@ -32,11 +36,20 @@ interface Saving {
   readonly canWait: boolean
 }
 
-/** How long to wait for a collector's acknowledgement before saving a record. A reachable collector answers within this time. */
+/**
+ * How long to wait for a collector's acknowledgement before saving a record. A reachable collector
+ * answers within this time.
+ */
 const UNCONFIRMED_MS = 2_000
-/** The pause between two writes doubles up to this time, so that a flood of records does not wear out an SD card. */
+/**
+ * The pause between two writes doubles up to this time, so that a flood of records does not wear
+ * out an SD card.
+ */
 const PAUSE_MS_MAX = 600_000
-/** How many runs are kept only for levels that the last collector did not want, in case a later one wants them. */
+/**
+ * How many runs are kept only for levels that the last collector did not want, in case a later one
+ * wants them.
+ */
 const UNWANTED_RUNS_MAX = 4
 
 /** What UnsentRecords needs of its node. */
@@ -83,7 +96,10 @@ export class UnsentRecords {
   /** Whether the last write ran in the background, and so may still be in progress. */
   #isPending = false
   readonly #backoff = new WriteBackoff()
-  /** The backoff for writes of severe records only, so that routine records do not delay saving the first error. */
+  /**
+   * The backoff for writes of severe records only, so that routine records do not delay saving the
+   * first error.
+   */
   readonly #severeBackoff = new WriteBackoff()
 
   constructor(file: UnsentRecordsFile, node: UnsentRecordsNode) {
@@ -109,14 +125,18 @@ export class UnsentRecords {
 
   /** Something was logged, or a collector has confirmed records. */
   handleChange({ isSevere }: { readonly isSevere: boolean }): void {
-    // The first severe record reschedules the check, because an earlier check would find that it is not yet overdue.
+    // The first severe record reschedules the check, because an earlier check would find that it is
+    // not yet overdue.
     if (this.#checkAt < NEVER && (this.#hasSevere || !isSevere)) return
     this.#hasSevere = isSevere
     const backoff = isSevere ? this.#severeBackoff : this.#backoff
     this.#setTimer(Math.max(this.#node.clock.now() + UNCONFIRMED_MS, backoff.endAt))
   }
 
-  /** Saves at once, because the node stops or its process ends. @returns whether the important records are safe now. */
+  /**
+   * Saves at once, because the node stops or its process ends.
+   * @returns whether the important records are safe now.
+   */
   end(instant: LogInstant): boolean {
     this.#setTimer(NEVER)
     if (this.#isPending) this.#saved = undefined
@@ -168,7 +188,8 @@ export class UnsentRecords {
 
   #unsafe({ at, timeMs }: LogInstant, { withOwn, isEnd }: Saving): DatedRun[] {
     const level = this.#courier.keptLevel ?? NEVER
-    // At the end, count sent records as safe. A short job exits before routine records are acknowledged, and would resend them each start.
+    // At the end, count sent records as safe. A short job exits before routine records are
+    // acknowledged, and would resend them each start.
     const positionOf = ({ safe, given }: LevelBuffer) => (isEnd ? Math.max(safe, given) : safe)
     const hasUnsafe = (run: LogRun, levelMax: number) =>
       urgentOf(run).length > 0 ||
@@ -190,7 +211,10 @@ function keyOf({ node, epoch }: LogRun): string {
   return `${node} ${epoch}`
 }
 
-/** Changes when a level is fully saved, and with each new record. It ignores `status` records, whose writes would wear out an SD card. */
+/**
+ * Changes when a level is fully saved, and with each new record. It ignores `status` records, whose
+ * writes would wear out an SD card.
+ */
 function fingerprintOf(runs: readonly LogRun[]): string {
   const lastsOf = ({ levelBuffers }: LogRun) =>
     Array.from(levelBuffers, ([level, { last, lastNonStatus, safe }]) => {

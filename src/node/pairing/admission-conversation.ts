@@ -1,4 +1,5 @@
-// The messages between the two nodes of one admission: first those of a pairing, then encrypted ones.
+// The messages between the two nodes of one admission: first those of a pairing, then encrypted
+// ones.
 // Spec: device.md 9.
 
 import { type Uuid, utf8, Writer } from '../../../protocol/base/bytes.ts'
@@ -27,7 +28,10 @@ type MessageOf<Type> = Extract<AdmissionMessage, { readonly type: Type }>
 
 /** Each side saves files before it answers, and one sync of an SD card can take seconds. */
 const ANSWER_MS = 60_000
-/** The most unread messages to queue. Neither side sends more than this without waiting for an answer. */
+/**
+ * The most unread messages to queue. Neither side sends more than this without waiting for an
+ * answer.
+ */
 const UNREAD_MAX = 4
 
 /** One side of one admission. Close it when it is over. */
@@ -49,7 +53,9 @@ export class AdmissionConversation {
     node.lyre.on('whisper', this.#handleWhisper).on('exit', this.#handleExit)
   }
 
-  /** Bytes that are unique to this conversation. A device signs them to prove that it holds its key. */
+  /**
+   * Bytes that are unique to this conversation. A device signs them to prove that it holds its key.
+   */
   get challenge(): Uint8Array {
     return this.#node.ciphers.prove(this.#key, utf8('LYRE-PAIRING CHALLENGE'))
   }
@@ -63,7 +69,10 @@ export class AdmissionConversation {
     this.#node.lyre.whisper(this.#peer, encodePairing(type, ...parts))
   }
 
-  /** The parts of the next message. @throws PairingError if it is another one, or the peer leaves; TimeoutError. */
+  /**
+   * The parts of the next message.
+   * @throws PairingError if it is another one, or the peer leaves; TimeoutError.
+   */
   async receivePairing(type: PairingMessage['type']): Promise<Parts> {
     if (this.#unread.length === 0 && !this.#isOver) {
       await new Promise<void>((resolve) => {

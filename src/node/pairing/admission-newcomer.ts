@@ -30,7 +30,10 @@ export interface Joining {
   readonly name: string
   /** The network key that it had before. */
   readonly formerKey: NetworkKey | undefined
-  /** Called to check the network's public recovery key, and later again with the network key. @throws UsageError to refuse either. */
+  /**
+   * Called to check the network's public recovery key, and later again with the network key.
+   * @throws UsageError to refuse either.
+   */
   check?(network: string, key?: NetworkKey): void
 }
 
@@ -40,7 +43,10 @@ export interface Joined {
   readonly device: Admitted
 }
 
-/** Resolves when everything is on the disk. @throws PairingError or TimeoutError if the owner fails; UsageError if this side does. */
+/**
+ * Resolves when everything is on the disk.
+ * @throws PairingError or TimeoutError if the owner fails; UsageError if this side does.
+ */
 export async function joinAsDevice(
   { host, ciphers }: { readonly host: Host; readonly ciphers: Ciphers },
   conversation: AdmissionConversation,
@@ -88,7 +94,8 @@ export async function joinAsDevice(
     throw new UsageError('the other machine is no owner any more, so its grant does not count')
   }
 
-  // Write the network key last, because with it alone the programs of this machine would obey no rule.
+  // Write the network key last, because with it alone the programs of this machine would obey no
+  // rule.
   device.folder.write(device.list.entries.values())
   if (device.folder.damaged.size > 0) await device.folder.save()
   writeDeviceKey(host.storage, path, { ...device.pair(), network })
@@ -102,8 +109,9 @@ export async function joinAsDevice(
 }
 
 /**
- * Loads or creates the device key. It is saved before it is sent, so that a pairing repeated after a power cut yields the same device. A
- * renewed key goes into a separate file, because the current key must keep working if the owner refuses.
+ * Loads or creates the device key. It is saved before it is sent, so that a pairing repeated after
+ * a power cut yields the same device. A renewed key goes into a separate file, because the current
+ * key must keep working if the owner refuses.
  */
 function keyFor(
   { host, ciphers }: { readonly host: Host; readonly ciphers: Ciphers },

@@ -1,4 +1,5 @@
-// The owner's side of an admission: it grants the key of a newcomer, and gives it the network key and the list.
+// The owner's side of an admission: it grants the key of a newcomer, and gives it the network key
+// and the list.
 // Spec: device.md 9.
 
 import type { Granted } from '../../../protocol/devices/effective-rights.ts'
@@ -13,7 +14,10 @@ import type { AdmissionConversation } from './admission-conversation.ts'
 
 /** The keys of a machine that admits others. */
 export interface OwnerKeys {
-  /** The key of the network, the text of its file, or its path. A former key that the network still accepts is not passed on. */
+  /**
+   * The key of the network, the text of its file, or its path. A former key that the network still
+   * accepts is not passed on.
+   */
   readonly networkKey: NetworkKey | string
   /** The path of the owner's device key, as in the options of a node. */
   readonly deviceKey?: string | undefined
@@ -29,8 +33,10 @@ export interface Admitted {
 
 /**
  * Chooses the entry that a newcomer gets in the device list.
- * @param listed the newcomer's current entry, if any. @param requestedName the name that the newcomer asks for.
- * @returns undefined if the newcomer needs a new key. @throws UsageError if it cannot be admitted.
+ * @param listed the newcomer's current entry, if any.
+ * @param requestedName the name that the newcomer asks for.
+ * @returns undefined if the newcomer needs a new key.
+ * @throws UsageError if it cannot be admitted.
  */
 export type Describe = (
   listed: Granted | undefined,
@@ -82,7 +88,8 @@ export class AdmissionOwner {
     granted?: (id: string) => void,
   ): Promise<Admitted> {
     const { networkSignatures, list } = this.#device
-    // Up to two renewals, because the newcomer's first replacement key may be left over from an earlier admission.
+    // Up to two renewals, because the newcomer's first replacement key may be left over from an
+    // earlier admission.
     for (const isRenewal of [false, true, true]) {
       conversation.send({ type: 'ask', network: this.network, isRenewal })
       const { id, signature, name: requestedName } = await conversation.receive('device')

@@ -1,4 +1,5 @@
-// The names of the nodes that pair. They are random, so that they reveal nothing about the machine, and easy to compare.
+// The names of the nodes that pair. They are random, so that they reveal nothing about the machine,
+// and easy to compare.
 
 const WORDS = [
   ...['amber', 'apple', 'aspen', 'badge', 'basil', 'beach', 'berry', 'birch'],
@@ -11,7 +12,10 @@ const WORDS = [
   ...['tulip', 'velvet', 'violin', 'walnut', 'willow', 'window', 'winter', 'wren'],
 ]
 
-/** Two words, such as `heron-violin`. @param random two random bytes. */
+/**
+ * Two words, such as `heron-violin`.
+ * @param random two random bytes.
+ */
 export function pairingName(random: Uint8Array): string {
   return Array.from(random, (octet) => WORDS[octet % WORDS.length]).join('-')
 }

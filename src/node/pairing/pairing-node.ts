@@ -1,4 +1,5 @@
-// Drives one side of a pairing on a dedicated node: forwards its events, sends whispers, and runs the timer.
+// Drives one side of a pairing on a dedicated node: forwards its events, sends whispers, and runs
+// the timer.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import type { Host, Timer } from '../../host/host.ts'
@@ -56,7 +57,8 @@ export class PairingNode<Effect extends { readonly type: string }> {
     try {
       await this.#lyre.start({ signal })
     } catch (error) {
-      // Stop after a failed start: a peer may already have entered and set the timer, which would keep the process alive.
+      // Stop after a failed start: a peer may already have entered and set the timer, which would
+      // keep the process alive.
       await this.stop()
       throw error
     }

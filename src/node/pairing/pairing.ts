@@ -1,5 +1,5 @@
-// Passes the key of a sealed network to another machine. Each machine runs a dedicated, unencrypted node; the pairing protocol itself keeps
-// the key secret.
+// Passes the key of a sealed network to another machine. Each machine runs a dedicated, unencrypted
+// node; the pairing protocol itself keeps the key secret.
 // Spec: pairing.md.
 
 import { EventEmitter } from 'eventemitter3'
@@ -44,7 +44,8 @@ import { pairingName } from './pairing-names.ts'
 import { PairingNode } from './pairing-node.ts'
 
 /**
- * The options that both sides of a pairing have. `scan`, `seeds` and `mailboxPort` are for networks without broadcasts, and for firewalls.
+ * The options that both sides of a pairing have. `scan`, `seeds` and `mailboxPort` are for networks
+ * without broadcasts, and for firewalls.
  */
 export interface PairingNetwork
   extends Pick<LyreOptions, 'interface' | 'mailboxPort' | 'scan' | 'seeds'> {
@@ -56,35 +57,46 @@ export interface PairingNetwork
 
 /** Options of openPairing(). */
 export interface PairingOptions extends PairingNetwork, OwnerKeys {
-  /** Admits the other machine as a device with this name. Only an owner can. Default: it gets the network key alone. */
+  /**
+   * Admits the other machine as a device with this name. Only an owner can. Default: it gets the
+   * network key alone.
+   */
   readonly as?: string | undefined
   /** With `as`: its roles. Default: none, or those that it has already. */
   readonly roles?: readonly string[] | undefined
   /** With `as`: the names that its nodes may have without a prefix. Default: as for `roles`. */
   readonly nodes?: readonly string[] | undefined
   /**
-   * With `as`: the other machine replaces the broken device of that name, and inherits its roles and names. The old device's key is
-   * revoked, but readers still get its feed entries.
+   * With `as`: the other machine replaces the broken device of that name, and inherits its roles
+   * and names. The old device's key is revoked, but readers still get its feed entries.
    */
   readonly replace?: boolean | undefined
-  /** How long to wait for a machine, in milliseconds, 1 to 3,600,000. Default: 300,000, which is 5 minutes. */
+  /**
+   * How long to wait for a machine, in milliseconds, 1 to 3,600,000. Default: 300,000, which is 5
+   * minutes.
+   */
   readonly forMs?: number | undefined
 }
 
 /** Options of pairWith(). */
 export interface PairWithOptions extends PairingNetwork {
-  /** The name that the other machine shows beside its code. Needed only if several machines are pairing. */
+  /**
+   * The name that the other machine shows beside its code. Needed only if several machines are
+   * pairing.
+   */
   readonly from?: string | undefined
-  /** What the other machine calls this one when it reports who joined. Default: two random words. */
+  /**
+   * What the other machine calls this one when it reports who joined. Default: two random words.
+   */
   readonly name?: string | undefined
   /**
-   * This machine's previous network key. If the network still accepts that key after a rotation, this machine accepts it too, and stays in
-   * touch with machines that do not have the new key yet.
+   * This machine's previous network key. If the network still accepts that key after a rotation,
+   * this machine accepts it too, and stays in touch with machines that do not have the new key yet.
    */
   readonly formerKey?: NetworkKey | undefined
   /**
-   * The path of the file in which to save the network key. A machine needs it to become a device, because it then also saves its own
-   * key and the list. Default: nothing is saved.
+   * The path of the file in which to save the network key. A machine needs it to become a device,
+   * because it then also saves its own key and the list. Default: nothing is saved.
    */
   readonly saveTo?: string | undefined
   /** The path of the device key. Default: `saveTo` with `.device` at its end. */
@@ -97,7 +109,9 @@ export interface PairWithOptions extends PairingNetwork {
 
 /** The handlers of a {@link Pairing}. */
 export interface PairingEvents {
-  /** The former code is no longer valid, because a machine used a wrong one or left. Show this one. */
+  /**
+   * The former code is no longer valid, because a machine used a wrong one or left. Show this one.
+   */
   code: (code: string) => void
 }
 
@@ -109,7 +123,10 @@ export interface PairingPlace {
 
 const DURATION = { min: 1, max: 3_600_000 }
 const JOIN_MS = 30_000
-/** The default timeout with `scan`. One round on the largest subnet takes 51 s, and longer while other nodes scan. */
+/**
+ * The default timeout with `scan`. One round on the largest subnet takes 51 s, and longer while
+ * other nodes scan.
+ */
 const SCAN_JOIN_MS = 120_000
 /** Errors name at most this many machines. */
 const NAMES_MAX = 10
@@ -132,16 +149,23 @@ export interface JoinedMachine {
 /** Admits the newcomer that has proved the code. */
 type Admit = (conversation: AdmissionConversation) => Promise<Admitted>
 
-/** Starts a pairing. It is not a method, because programs only get pairings that have already started. */
+/**
+ * Starts a pairing. It is not a method, because programs only get pairings that have already
+ * started.
+ */
 let startPairing: (pairing: Pairing) => Promise<void>
 
 /** Waits for a machine that gets the key of the network. Create it with openPairing(). */
 export class Pairing extends EventEmitter<PairingEvents> {
-  /** What this machine is called during the pairing, such as `heron-violin`. The other one needs it if several are pairing. */
+  /**
+   * What this machine is called during the pairing, such as `heron-violin`. The other one needs it
+   * if several are pairing.
+   */
   readonly name: string
   /**
-   * Resolves once a machine has the key. Rejects with a TimeoutError if none joined in time or the pairing was closed, with a
-   * PairingError after ten wrong codes, and with the reason of the signal if it is aborted.
+   * Resolves once a machine has the key. Rejects with a TimeoutError if none joined in time or the
+   * pairing was closed, with a PairingError after ten wrong codes, and with the reason of the
+   * signal if it is aborted.
    */
   readonly done: Promise<JoinedMachine>
   readonly #member: PairingMember
@@ -153,7 +177,10 @@ export class Pairing extends EventEmitter<PairingEvents> {
   #admitting: Promise<void> | undefined
   readonly #side: PairingSide
   readonly #admit: Admit | undefined
-  /** The stack at creation, attached to errors so that they point to the program that awaits openPairing(). */
+  /**
+   * The stack at creation, attached to errors so that they point to the program that awaits
+   * openPairing().
+   */
   readonly #site: CallSite = captureSite()
 
   static {
@@ -164,7 +191,10 @@ export class Pairing extends EventEmitter<PairingEvents> {
     }
   }
 
-  /** Use openPairing(). @internal */
+  /**
+   * Use openPairing().
+   * @internal
+   */
   constructor(
     node: PairingSide & { readonly host: Host },
     member: PairingMember,
@@ -191,14 +221,20 @@ export class Pairing extends EventEmitter<PairingEvents> {
     return this.#member.code
   }
 
-  /** Ends the pairing. After the first call, or after a machine has joined, it only waits for the end. */
+  /**
+   * Ends the pairing. After the first call, or after a machine has joined, it only waits for the
+   * end.
+   */
   close(): Promise<void> {
     return this.#end(() =>
       this.#fail(new TimeoutError('the pairing was closed before a machine joined')),
     )
   }
 
-  /** Calls close() at the end of the block: `await using pairing = await openPairing({ networkKey })`. */
+  /**
+   * Calls close() at the end of the block:
+   * `await using pairing = await openPairing({ networkKey })`.
+   */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close()
   }
@@ -213,7 +249,8 @@ export class Pairing extends EventEmitter<PairingEvents> {
 
   #handle(effect: Outcome): void {
     if (effect.type === 'code') {
-      // A newcomer leaves as soon as it has sent its last message, which the admission may not have read yet.
+      // A newcomer leaves as soon as it has sent its last message, which the admission may not have
+      // read yet.
       if (this.#admitting === undefined) this.emit('code', effect.code)
       else
         void this.#admitting.then(() => this.#ended !== undefined || this.emit('code', effect.code))
@@ -329,7 +366,8 @@ async function admitOf(host: Host, options: PairingOptions): Promise<Admit | und
     // A clone of another device must not take over that one's entry.
     if (listed !== undefined && listed.name !== name) return undefined
 
-    // A machine that is already listed under this name is repeating an interrupted pairing, so it replaces no device.
+    // A machine that is already listed under this name is repeating an interrupted pairing, so it
+    // replaces no device.
     const replaced = replace && listed === undefined ? admissionOwner.editor.find(name) : undefined
     const before = listed ?? replaced ?? { roles: [], nodes: [] }
     return {
@@ -422,7 +460,10 @@ export async function pairAt(
 /** The outcome of a pairing that does not admit the newcomer as a device. */
 type PlainOutcome = Exclude<PairingOutcome, { readonly type: 'proved' }>
 
-/** Runs a newcomer to its end, and stops its node. @returns the key if the machine has become a device. */
+/**
+ * Runs a newcomer to its end, and stops its node.
+ * @returns the key if the machine has become a device.
+ */
 function outcomeOf(
   node: PairingSide & { readonly host: Host },
   newcomer: PairingNewcomer,

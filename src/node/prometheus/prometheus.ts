@@ -1,5 +1,5 @@
-// Metrics of nodes in a registry of the package `prom-client`. The application passes the registry, so Lyre does not depend on
-// that package. Values are read when the registry asks for them.
+// Metrics of nodes in a registry of the package `prom-client`. The application passes the registry,
+// so Lyre does not depend on that package. Values are read when the registry asks for them.
 
 import { checkNode, checkObject } from '../../base/argument-checks.ts'
 import { warnOfUnknownOptions } from '../../base/unknown-options.ts'
@@ -17,7 +17,8 @@ import {
 
 /** A `Registry` of the package `prom-client`, such as its `register`. */
 export interface PrometheusRegistry {
-  // The parameter is `never`, so that prom-client's `Registry`, which expects its own metric class, is assignable to this type.
+  // The parameter is `never`, so that prom-client's `Registry`, which expects its own metric class,
+  // is assignable to this type.
   registerMetric(metric: never): void
   removeSingleMetric(name: string): void
   getSingleMetric?(name: string): unknown
@@ -34,7 +35,10 @@ class RegisteredNode {
     this.labels = labels
   }
 
-  /** Reads the metrics once for each scrape: a registry asks for one metric after the other, all in one turn. */
+  /**
+   * Reads the metrics once for each scrape: a registry asks for one metric after the other, all in
+   * one turn.
+   */
   read(): Metrics {
     if (this.#seen !== undefined) return this.#seen
     this.#seen = this.#lyre.metrics()
@@ -59,7 +63,10 @@ class PrometheusCollector {
     this.#nodes = nodes
   }
 
-  /** Returns the samples under `name` instead of the key in METRICS, because an OpenMetrics registry strips `_total` from `name`. */
+  /**
+   * Returns the samples under `name` instead of the key in METRICS, because an OpenMetrics registry
+   * strips `_total` from `name`.
+   */
   get() {
     const { help } = METRICS[this.#metric]
     const values = [...this.#nodes.values()].flatMap((node) =>
@@ -83,7 +90,10 @@ interface Registration {
 
 const registrations = new WeakMap<PrometheusRegistry, Registration>()
 
-/** Undefined if the registry has none of our metrics. The application may have called its clear(), which emits no event. */
+/**
+ * Undefined if the registry has none of our metrics. The application may have called its clear(),
+ * which emits no event.
+ */
 function registrationOf(registry: PrometheusRegistry): Registration | undefined {
   const registration = registrations.get(registry)
   if (registration === undefined || registry.getSingleMetric === undefined) return registration
@@ -104,8 +114,10 @@ function register(registry: PrometheusRegistry): Registration {
 }
 
 /**
- * Adds the metrics of a node to a registry of `prom-client`: `registerMetrics(lyre, register)`. After `register.clear()`, call it again.
- * @param options `labels` are added to each sample of this node. Several nodes in one registry need different labels.
+ * Adds the metrics of a node to a registry of `prom-client`: `registerMetrics(lyre, register)`.
+ * After `register.clear()`, call it again.
+ * @param options `labels` are added to each sample of this node. Several nodes in one registry need
+ *   different labels.
  * @returns a function that removes the metrics again.
  * @throws UsageError if the registry already has this node, or another node with the same labels.
  */

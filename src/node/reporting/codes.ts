@@ -1,6 +1,10 @@
-// The codes of all problems, warnings and findings. `npm run tables` makes docs/reference/codes.md of this file. Types only.
+// The codes of all problems, warnings and findings. `npm run tables` makes docs/reference/codes.md
+// of this file. Types only.
 
-/** `status`: `lyre status`. `event`: the event `warning`. `doctor`: findingsOf(). `machine`: only `lyre doctor`. */
+/**
+ * `status`: `lyre status`. `event`: the event `warning`. `doctor`: findingsOf(). `machine`: only
+ * `lyre doctor`.
+ */
 type Place = 'status' | 'event' | 'doctor' | 'machine'
 
 /** Where a code appears, and with which severities. */
@@ -21,84 +25,132 @@ interface Codes {
   'peer-missing': Code<'status', 'problem' | 'warning'>
   /** A peer has crashed and started again three times in ten minutes. */
   'peer-restarting': Code<'status', 'problem' | 'warning'>
-  /** In the last day, a node had more problems than it keeps. @see docs/reference/troubleshooting.md#problems-in-a-program */
+  /**
+   * In the last day, a node had more problems than it keeps.
+   * @see docs/reference/troubleshooting.md#problems-in-a-program
+   */
   'problems-omitted': Code<'status', 'problem' | 'warning'>
-  /** Messages to or from a peer do not get through, although connections succeed. @see docs/guide/guarantees.md#if-a-connection-breaks */
+  /**
+   * Messages to or from a peer do not get through, although connections succeed.
+   * @see docs/guide/guarantees.md#if-a-connection-breaks
+   */
   'contact-stuck': Code<'status' | 'event', 'problem'>
-  /** The clock of a node is a minute or more from that of most others. The node that asks for the status finds this. */
+  /**
+   * The clock of a node is a minute or more from that of most others. The node that asks for the
+   * status finds this.
+   */
   'clock-differs': Code<'status', 'warning'>
   /** Nodes with a state folder share a name and a service. Only `lyre status` finds this. */
   'server-duplicate': Code<'status', 'warning'>
-  /** Loss: a peer read too slowly, and its queue was dropped. @see docs/guide/guarantees.md#queue-limits */
+  /**
+   * Loss: a peer read too slowly, and its queue was dropped.
+   * @see docs/guide/guarantees.md#queue-limits
+   */
   'peer-too-slow': Code<'status', 'problem'>
   /** Loss: messages waited for a peer that did not come back. */
   'messages-lost': Code<'status', 'warning'>
   /**
-   * The node has had no peer for `lonelyAfterMs`; see `causes`. If `afterGoodbye` is set, the last peer stopped cleanly, so all may be
-   * well.
+   * The node has had no peer for `lonelyAfterMs`; see `causes`. If `afterGoodbye` is set, the last
+   * peer stopped cleanly, so all may be well.
    */
   'nobody-heard': Code<'status' | 'event', 'warning'>
   /** `start()` waits for an interface, or a hub waits for the address of `gossipBind`. */
   'interface-awaited': Code<'status' | 'event', 'problem'>
   /**
-   * It is not safe to connect to a discovered node: it is behind a multicast DNS repeater, or has a host name in gossip.
+   * It is not safe to connect to a discovered node: it is behind a multicast DNS repeater, or has a
+   * host name in gossip.
    * @see docs/reference/networks.md#across-subnets
    */
   'not-dialled': Code<'status' | 'event', 'warning'>
-  /** A node cannot talk with this one because of the network key. @see docs/guide/security.md */
+  /**
+   * A node cannot talk with this one because of the network key.
+   * @see docs/guide/security.md
+   */
   outsider: Code<'status' | 'event', 'warning'>
 
   // Devices and rights.
 
   /**
-   * In the last minute, a node lacked a right, or was not listed for a voter's name. The text has the command that fixes it.
+   * In the last minute, a node lacked a right, or was not listed for a voter's name. The text has
+   * the command that fixes it.
    * @see docs/guide/devices.md#rights
    */
   forbidden: Code<'status' | 'event', 'problem'>
   /**
-   * The device list is not enforced yet. If it were, it would have refused something in the last day, or would rename a node. It also names
-   * the nodes of the last day that had only the network key.
+   * The device list is not enforced yet. If it were, it would have refused something in the last
+   * day, or would rename a node. It also names the nodes of the last day that had only the network
+   * key.
    * @see docs/guide/devices.md#from-a-shared-key
    */
   'would-refuse': Code<'status' | 'event', 'warning'>
   /**
-   * This machine is revoked, is not listed, has no device key, or has a damaged list; or a revoked one still tries to connect.
+   * This machine is revoked, is not listed, has no device key, or has a damaged list; or a revoked
+   * one still tries to connect.
    * @see docs/reference/devices.md#files
    */
   'device-refused': Code<'status' | 'event' | 'doctor', 'problem' | 'warning'>
-  /** Two machines have the same device key. @see docs/reference/devices.md#many-machines */
+  /**
+   * Two machines have the same device key.
+   * @see docs/reference/devices.md#many-machines
+   */
   'device-copied': Code<'status' | 'event', 'problem'>
-  /** The list has given this node another name since it was created: restart it. @see docs/guide/devices.md#names */
+  /**
+   * The list has given this node another name since it was created: restart it.
+   * @see docs/guide/devices.md#names
+   */
   'device-renamed': Code<'status' | 'event', 'problem'>
-  /** The node cannot save the list of devices. @see docs/reference/devices.md#files */
+  /**
+   * The node cannot save the list of devices.
+   * @see docs/reference/devices.md#files
+   */
   'devices-unsaved': Code<'status' | 'event', 'problem'>
 
   // Loops and services.
 
   /**
-   * The callback of `every()` threw `error`, and has not succeeded since. Each loop warns at most once a minute.
+   * The callback of `every()` threw `error`, and has not succeeded since. Each loop warns at most
+   * once a minute.
    * @see docs/reference/api.md#repeat-work
    */
   'round-failed': Code<'status' | 'event', 'problem'>
-  /** The callback of `every()` has not returned for at least 30 s. @see docs/reference/troubleshooting.md#stuck-loops */
+  /**
+   * The callback of `every()` has not returned for at least 30 s.
+   * @see docs/reference/troubleshooting.md#stuck-loops
+   */
   'round-stuck': Code<'status' | 'event', 'problem'>
-  /** A handler of a service, or a listener of `onRenew()`, has thrown in the last 50 s. @see docs/guide/services.md#when-something-fails */
+  /**
+   * A handler of a service, or a listener of `onRenew()`, has thrown in the last 50 s.
+   * @see docs/guide/services.md#when-something-fails
+   */
   'handler-failed': Code<'status' | 'event', 'warning'>
   /**
-   * Calls of a method with `oneAtATime` wait for the handler of a cancelled call, or for a stream that its caller does not read.
+   * Calls of a method with `oneAtATime` wait for the handler of a cancelled call, or for a stream
+   * that its caller does not read.
    * @see docs/reference/services.md#one-call-at-a-time
    */
   'method-blocked': Code<'status' | 'event', 'problem'>
 
   // Feeds.
 
-  /** Loss: the reader of a feed will never get some entries. @see docs/reference/feeds.md#when-something-fails */
+  /**
+   * Loss: the reader of a feed will never get some entries.
+   * @see docs/reference/feeds.md#when-something-fails
+   */
   'feed-gap': Code<'status' | 'event', 'problem'>
-  /** Loss: the reader of a feed skips entries that its `schema` refuses. @see docs/reference/feeds.md#when-something-fails */
+  /**
+   * Loss: the reader of a feed skips entries that its `schema` refuses.
+   * @see docs/reference/feeds.md#when-something-fails
+   */
   'feed-invalid': Code<'status' | 'event', 'problem'>
-  /** Loss: a feed ran out of room, and deleted entries or forgot a node. @see docs/reference/troubleshooting.md#dropped-feed-data */
+  /**
+   * Loss: a feed ran out of room, and deleted entries or forgot a node.
+   * @see docs/reference/troubleshooting.md#dropped-feed-data
+   */
   'feed-dropped': Code<'status' | 'event', 'problem' | 'warning'>
-  /** Loss: a reader has skipped the entries of a revoked device. @see docs/guide/devices.md#see-and-revoke */
+  /**
+   * Loss: a reader has skipped the entries of a revoked device.
+   * @see docs/guide/devices.md#see-and-revoke
+   */
   'feed-withheld': Code<'status' | 'event', 'warning'>
   /**
    * A new reader has skipped entries that were delivered to its name before.
@@ -110,13 +162,19 @@ interface Codes {
    * @see docs/reference/feeds.md#replace-a-reader
    */
   'feed-may-repeat': Code<'status' | 'event', 'warning'>
-  /** A feed with `whenFull: 'refuse'` is full of unread entries, and refuses new ones. @see docs/reference/feeds.md#options */
+  /**
+   * A feed with `whenFull: 'refuse'` is full of unread entries, and refuses new ones.
+   * @see docs/reference/feeds.md#options
+   */
   'feed-full': Code<'status' | 'event', 'problem'>
   /** Loss: the disk was full before `bytesMax`, so a feed has deleted its oldest entries. */
   'feed-shrunk': Code<'status' | 'event', 'warning'>
   /** Loss: entries, limits or a position on this node's disk were damaged, emptied or deleted. */
   'feed-damaged': Code<'status' | 'event', 'problem'>
-  /** A feed waits for entries or for a device. @see docs/reference/troubleshooting.md#waiting-feeds */
+  /**
+   * A feed waits for entries or for a device.
+   * @see docs/reference/troubleshooting.md#waiting-feeds
+   */
   'feed-waiting': Code<'status' | 'event', 'problem'>
   /** The disk refuses a write to a feed. */
   'feed-unwritten': Code<'status' | 'event', 'problem'>
@@ -130,11 +188,15 @@ interface Codes {
   // Maps.
 
   /**
-   * Loss: two nodes changed a key of a map concurrently. Or a peer keeps an older value, because the last writer has lost its right.
+   * Loss: two nodes changed a key of a map concurrently. Or a peer keeps an older value, because
+   * the last writer has lost its right.
    * @see docs/reference/maps.md#conflicts
    */
   'map-conflict': Code<'status' | 'event', 'warning' | 'problem'>
-  /** `set()` has removed an expiry, or a field that the validator hides: use `update()`. @see docs/guide/maps.md#change-a-map */
+  /**
+   * `set()` has removed an expiry, or a field that the validator hides: use `update()`.
+   * @see docs/guide/maps.md#change-a-map
+   */
   'map-overwritten': Code<'event'>
   /** A call has waited a minute for other holders to confirm. */
   'map-waiting': Code<'status' | 'event', 'problem'>
@@ -143,27 +205,35 @@ interface Codes {
    * @see docs/reference/maps.md#other-networks
    */
   'map-foreign': Code<'status' | 'event', 'problem'>
-  /** A map has reached a limit. At twice the limit, it also refuses entries from peers. @see docs/guide/maps.md#limits */
+  /**
+   * A map has reached a limit. At twice the limit, it also refuses entries from peers.
+   * @see docs/guide/maps.md#limits
+   */
   'map-full': Code<'status' | 'event', 'warning' | 'problem'>
   /** The disk refuses to save a map, or has not answered for 30 s. */
   'map-unwritten': Code<'status' | 'event', 'problem'>
   /** Loss: the file of a map was damaged. */
   'map-damaged': Code<'status' | 'event', 'warning'>
   /**
-   * A value fails its validator, a peer sent something unreadable or wrongly signed, or the writer of some entries has lost its right.
+   * A value fails its validator, a peer sent something unreadable or wrongly signed, or the writer
+   * of some entries has lost its right.
    * @see docs/guide/maps.md#rights
    */
   'map-invalid': Code<'status' | 'event', 'problem' | 'warning'>
   /**
-   * A peer has different entries, and has sent none for 30 s. Or a node with `memory` shows changes that no connected node still has on
-   * disk. Or a peer has a later change whose writer has lost its right. Only a warning: `openMap()` got no answer from a node, or found no
-   * holder for `memory`.
+   * A peer has different entries, and has sent none for 30 s. Or a node with `memory` shows changes
+   * that no connected node still has on disk. Or a peer has a later change whose writer has lost
+   * its right. Only a warning: `openMap()` got no answer from a node, or found no holder for
+   * `memory`.
    */
   'map-behind': Code<'status' | 'event', 'problem'>
 
   // Leaders.
 
-  /** A role can have no leader, because too many voters are missing. @see docs/reference/leaders.md#warnings */
+  /**
+   * A role can have no leader, because too many voters are missing.
+   * @see docs/reference/leaders.md#warnings
+   */
   'no-majority': Code<'status' | 'event', 'problem'>
   /** Nodes have different `voters` or `leaseMs` for a role, or two voters have the same name. */
   'voters-differ': Code<'status' | 'event', 'problem'>
@@ -172,7 +242,8 @@ interface Codes {
   /** The work of a leader has failed. */
   'work-failed': Code<'status' | 'event', 'problem'>
   /**
-   * A role has contenders and enough voters, but has had no leader for three leases and 10 s; the text names the cause.
+   * A role has contenders and enough voters, but has had no leader for three leases and 10 s; the
+   * text names the cause.
    * @see docs/reference/leaders.md#warnings
    */
   'no-leader': Code<'status' | 'event', 'problem'>
@@ -189,9 +260,15 @@ interface Codes {
 
   // Files and updates.
 
-  /** The last update has failed. @see docs/guide/updates.md */
+  /**
+   * The last update has failed.
+   * @see docs/guide/updates.md
+   */
   'update-failed': Code<'status', 'problem'>
-  /** A program that `lyre install` has set up does not keep running, or the command of `lyre fetch --monitor` has failed for a minute. */
+  /**
+   * A program that `lyre install` has set up does not keep running, or the command of
+   * `lyre fetch --monitor` has failed for a minute.
+   */
   'monitor-failed': Code<'status', 'problem'>
   /**
    * The event loop of an installed program stands still, or it hangs before it starts its node.
@@ -200,12 +277,19 @@ interface Codes {
   'program-blocked': Code<'status', 'problem'>
   /** `--memory-max` or `--restart-blocked` has restarted a program within the last hour. */
   'program-restarted': Code<'status', 'warning'>
-  /** An update waits for disk space or for its publisher, or a new machine finds only a stopped rollout. */
+  /**
+   * An update waits for disk space or for its publisher, or a new machine finds only a stopped
+   * rollout.
+   */
   'update-waiting': Code<'status', 'problem'>
-  /** Neither of two versions replaces the other, so no machine switches. @see docs/reference/updates.md#two-publishers */
+  /**
+   * Neither of two versions replaces the other, so no machine switches.
+   * @see docs/reference/updates.md#two-publishers
+   */
   'update-conflict': Code<'status', 'problem'>
   /**
-   * The rollout of the running version stopped or ended before its last stage, or no allowed device signed it. Publish it again.
+   * The rollout of the running version stopped or ended before its last stage, or no allowed device
+   * signed it. Publish it again.
    * @see docs/guide/updates.md#stages
    */
   'update-unfinished': Code<'status', 'problem'>
@@ -215,42 +299,63 @@ interface Codes {
    */
   'update-replaced': Code<'status', 'problem'>
   /**
-   * An update could not move local files or data, or could not clean up. The text names the path and the cause. Remove the cause, and
-   * deploy again.
+   * An update could not move local files or data, or could not clean up. The text names the path
+   * and the cause. Remove the cause, and deploy again.
    * @see docs/reference/updates.md#on-the-disk
    */
   'update-step-failed': Code<'status', 'problem'>
-  /** An update has put files aside that are no part of the new version. @see docs/guide/updates.md#data */
+  /**
+   * An update has put files aside that are no part of the new version.
+   * @see docs/guide/updates.md#data
+   */
   'update-put-aside': Code<'event', 'warning'>
   /** No piece of a fetch or an update has arrived for 30 s. */
   'fetch-stuck': Code<'status', 'problem'>
-  /** This node or a peer has had trouble with files in the last 50 s. @see docs/guide/files.md */
+  /**
+   * This node or a peer has had trouble with files in the last 50 s.
+   * @see docs/guide/files.md
+   */
   'offer-failed': Code<'status' | 'event', 'warning'>
 
   // MQTT.
 
-  /** A bridge has no connection to its broker. It is a problem after 10 s. @see docs/reference/mqtt.md#when-something-fails */
+  /**
+   * A bridge has no connection to its broker. It is a problem after 10 s.
+   * @see docs/reference/mqtt.md#when-something-fails
+   */
   'mqtt-disconnected': Code<'status' | 'event', 'problem'>
   /** The broker has answered nothing for 30 s. */
   'mqtt-stuck': Code<'status', 'problem'>
-  /** Another bridge took over the site in the last 50 s: the network is split, or two networks use the same `--site`. */
+  /**
+   * Another bridge took over the site in the last 50 s: the network is split, or two networks use
+   * the same `--site`.
+   */
   'mqtt-evicted': Code<'status' | 'event', 'problem'>
   /** The broker refused a topic in the last 50 s. */
   'mqtt-refused': Code<'status' | 'event', 'problem'>
-  /** In the last 50 s, the bridge dropped a message that was too large, malformed or a retained command, or the broker was too slow. */
+  /**
+   * In the last 50 s, the bridge dropped a message that was too large, malformed or a retained
+   * command, or the broker was too slow.
+   */
   'mqtt-dropped': Code<'status' | 'event', 'problem'>
   /** A linked site has been unknown to the broker for 10 s, or has been offline for a minute. */
   'mqtt-unlinked': Code<'status' | 'event', 'problem'>
-  /** Some nodes or values of a linked site do not arrive even on request, usually because of an ACL. */
+  /**
+   * Some nodes or values of a linked site do not arrive even on request, usually because of an ACL.
+   */
   'mqtt-incomplete': Code<'status' | 'event', 'problem'>
   /**
-   * MQTT 5 properties are lost on the way to a linked site, or the broker sends no retained messages.
+   * MQTT 5 properties are lost on the way to a linked site, or the broker sends no retained
+   * messages.
    * @see docs/reference/mqtt.md#other-brokers
    */
   'mqtt-broker': Code<'status' | 'event', 'problem' | 'warning'>
   /** Another bridge of the site has different flags, so a takeover would change what crosses. */
   'mqtt-differs': Code<'status' | 'event', 'warning'>
-  /** The bridge cannot pass on a node, a device, or a hint or entity for Home Assistant. Or two topics of a device set the same key. */
+  /**
+   * The bridge cannot pass on a node, a device, or a hint or entity for Home Assistant. Or two
+   * topics of a device set the same key.
+   */
   'mqtt-skipped': Code<'status' | 'event', 'warning'>
   /** The bridge has too many values, or too many devices and remote nodes to show as peers. */
   'mqtt-limit': Code<'status' | 'event', 'warning'>
@@ -259,31 +364,46 @@ interface Codes {
 
   /** A socket has waited 10 s for a `lyre://` name that no socket has bound. */
   'socket-unbound': Code<'status' | 'event', 'warning'>
-  /** A socket has failed for 10 s to reach an announced socket, or cannot listen for its own name. */
+  /**
+   * A socket has failed for 10 s to reach an announced socket, or cannot listen for its own name.
+   */
   'socket-unreachable': Code<'status' | 'event', 'problem'>
-  /** Loss: errors or other log records of a node were gone before this collector got them. @see docs/reference/logs.md#collectors */
+  /**
+   * Loss: errors or other log records of a node were gone before this collector got them.
+   * @see docs/reference/logs.md#collectors
+   */
   'log-gap': Code<'status', 'problem' | 'warning'>
   /**
-   * A collector of Zyre or an earlier Lyre gets no logs from this node. As an event: the node stops before its records have reached a
-   * collector.
+   * A collector of Zyre or an earlier Lyre gets no logs from this node. As an event: the node stops
+   * before its records have reached a collector.
    * @see docs/reference/logs.md#crash-logs
    */
   'log-unsent': Code<'status' | 'event', 'warning'>
   /** `lyre log` cannot write to its folder or database, and continues to collect. */
   'log-unsaved': Code<'status', 'problem'>
-  /** A message about a shared document has exceeded a limit in the last 50 s. @see docs/reference/documents.md#limits */
+  /**
+   * A message about a shared document has exceeded a limit in the last 50 s.
+   * @see docs/reference/documents.md#limits
+   */
   'document-refused': Code<'status' | 'event', 'problem'>
-  /** `typedValues()` hides a value of a peer, because it fails its validator. @see docs/guide/values.md#types */
+  /**
+   * `typedValues()` hides a value of a peer, because it fails its validator.
+   * @see docs/guide/values.md#types
+   */
   'value-invalid': Code<'status' | 'event', 'problem'>
 
   // Mistakes of a program.
 
-  /** A `beforeStop()` hook threw or timed out, or an `every()` callback timed out while the node stopped. */
+  /**
+   * A `beforeStop()` hook threw or timed out, or an `every()` callback timed out while the node
+   * stopped.
+   */
   'stop-hook-failed': Code<'event'>
   /**
-   * A list such as `values()` or `servers()` was too short, and the program did not ask again within 5 s or before it stopped. Use its
-   * complete form. Also if the time of `all()` ended before the search for nodes, and if a node has not answered `settled()` of updates or
-   * `find()` of Automerge.
+   * A list such as `values()` or `servers()` was too short, and the program did not ask again
+   * within 5 s or before it stopped. Use its complete form. Also if the time of `all()` ended
+   * before the search for nodes, and if a node has not answered `settled()` of updates or `find()`
+   * of Automerge.
    * @see docs/guide/guarantees.md#complete-answers
    */
   'list-incomplete': Code<'event'>
@@ -292,7 +412,10 @@ interface Codes {
    * @see docs/guide/values.md#subscribe-to-keys
    */
   'value-unwanted': Code<'event'>
-  /** A function has ignored a misspelt option. @see docs/reference/api.md#misspelt-options */
+  /**
+   * A function has ignored a misspelt option.
+   * @see docs/reference/api.md#misspelt-options
+   */
   'option-unknown': Code<'event'>
 
   // Interfaces and discovery.
@@ -305,7 +428,8 @@ interface Codes {
   /** The system did not list the interfaces: too many open files, or a sandbox forbids it. */
   'interfaces-unlisted': Code<'status' | 'doctor', 'problem' | 'warning' | 'note'>
   /**
-   * No interface has an address, or none fits your option. The node joins when one comes up; until then its endpoint is `tcp://0.0.0.0:0`.
+   * No interface has an address, or none fits your option. The node joins when one comes up; until
+   * then its endpoint is `tcp://0.0.0.0:0`.
    */
   'no-interface': Code<'status' | 'event' | 'doctor', 'problem'>
   /** There was no better interface. */
@@ -361,11 +485,20 @@ interface Codes {
   'gossip-leads-nowhere': Code<'doctor', 'warning'>
   /** No node answers at a seed address; a note for remembered peers. */
   'seed-unreachable': Code<'status' | 'doctor', 'problem' | 'note'>
-  /** The state folder cannot be read or written, or its lock cannot be checked or was taken. The node keeps its current identity. */
+  /**
+   * The state folder cannot be read or written, or its lock cannot be checked or was taken. The
+   * node keeps its current identity.
+   */
   'state-unwritten': Code<'status' | 'event' | 'doctor', 'warning'>
-  /** The state folder, updates or saved logs are only in memory, so a reboot loses them. @see docs/reference/state.md#folders-in-memory */
+  /**
+   * The state folder, updates or saved logs are only in memory, so a reboot loses them.
+   * @see docs/reference/state.md#folders-in-memory
+   */
   'disk-volatile': Code<'status' | 'event', 'problem'>
-  /** Several nodes run with copies of one state folder: see cloned SD cards. @see docs/guide/state.md#cloned-sd-cards */
+  /**
+   * Several nodes run with copies of one state folder: see cloned SD cards.
+   * @see docs/guide/state.md#cloned-sd-cards
+   */
   'state-copied': Code<'status' | 'event' | 'doctor', 'problem' | 'warning'>
   /** Whether other machines show in multicast DNS. */
   'mdns-heard': Code<'doctor', 'ok' | 'note'>
@@ -375,7 +508,10 @@ interface Codes {
   'mdns-own-missing': Code<'status' | 'doctor', 'warning'>
   /** Nodes in multicast DNS have another beacon port. */
   'mdns-other-network': Code<'doctor', 'warning'>
-  /** Whether the scan has reached all addresses of a subnet. @see docs/guide/networks.md#scan */
+  /**
+   * Whether the scan has reached all addresses of a subnet.
+   * @see docs/guide/networks.md#scan
+   */
   'scan-done': Code<'doctor', 'ok' | 'warning' | 'note'>
   'scan-unfinished': Code<'doctor', 'ok' | 'warning' | 'note'>
   /** The subnet is too large for a scan, or no UDP port is free for it. */

@@ -1,5 +1,5 @@
-// The events of a node, and the queue behind `for await (const event of lyre.events())`. The queue is bounded so that a slow
-// reader cannot fill the memory.
+// The events of a node, and the queue behind `for await (const event of lyre.events())`. The queue
+// is bounded so that a slow reader cannot fill the memory.
 
 import type { PeerEvent } from '../../../protocol/peers/effects.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
@@ -19,19 +19,28 @@ export interface ValueEvent {
   readonly previous: unknown
   /** How long ago the owner set the value. 0 if it is gone. */
   readonly ageMs: number
-  /** The group for which the owner set the value. Missing if it is for all peers, or if an earlier Lyre has sent it. */
+  /**
+   * The group for which the owner set the value. Missing if it is for all peers, or if an earlier
+   * Lyre has sent it.
+   */
   readonly group?: string
   /** How long the value stays after its owner is gone. */
   readonly keepMs: number
 }
 
-/** An evasive or silent peer has been heard again. Only handlers get this event: it is not a {@link LyreEvent} of events(). */
+/**
+ * An evasive or silent peer has been heard again. Only handlers get this event: it is not a
+ * {@link LyreEvent} of events().
+ */
 export interface HeardEvent {
   readonly type: 'heard'
   readonly peer: Peer
 }
 
-/** The node has started, and start() is about to resolve. Only handlers get this event: it is no {@link LyreEvent} of events(). */
+/**
+ * The node has started, and start() is about to resolve. Only handlers get this event: it is no
+ * {@link LyreEvent} of events().
+ */
 export interface StartEvent {
   readonly type: 'start'
 }
@@ -39,7 +48,10 @@ export interface StartEvent {
 /** The events that only handlers get, not the streams of events(). */
 export type HandlerEvent = HeardEvent | StartEvent | ProblemEvent
 
-/** Any event in the stream of a node: about a peer, a live value, a warning, or `stop`, after which the node is stopped. */
+/**
+ * Any event in the stream of a node: about a peer, a live value, a warning, or `stop`, after which
+ * the node is stopped.
+ */
 export type LyreEvent = PeerEvent | ValueEvent | WarningEvent | { readonly type: 'stop' }
 
 /** The types of all events in the stream. */
@@ -58,7 +70,9 @@ export const EVENT_TYPES = [
   'stop',
 ] as const satisfies readonly LyreEvent['type'][]
 
-/** In the stream of `lyre.events()`: the loop read too slowly, so `count` events are missing here. */
+/**
+ * In the stream of `lyre.events()`: the loop read too slowly, so `count` events are missing here.
+ */
 export interface OverrunEvent {
   readonly type: 'overrun'
   readonly count: number
@@ -91,7 +105,9 @@ export const EVENT_NAMES: Readonly<Record<keyof LyreEvents, unknown>> = {
 
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true })
 
-/** Decodes content as UTF-8. Several frames are joined by line feeds. Invalid bytes become U+FFFD. */
+/**
+ * Decodes content as UTF-8. Several frames are joined by line feeds. Invalid bytes become U+FFFD.
+ */
 export function text(content: Uint8Array | readonly Uint8Array[]): string {
   if (ArrayBuffer.isView(content)) return decoder.decode(content)
   if (!Array.isArray(content)) throw new UsageError('text() takes the content of a message')
@@ -99,9 +115,10 @@ export function text(content: Uint8Array | readonly Uint8Array[]): string {
 }
 
 /**
- * Bytes that each queued object takes in addition to its data, measured with Node.js 20 and rounded up, so that
- * `eventBytesMax` limits all of it. `memory` is an ArrayBuffer that one frame owns, `shared` an object that several events
- * hold, `item` an element of an array. Each character of a text counts as two more bytes.
+ * Bytes that each queued object takes in addition to its data, measured with Node.js 20 and rounded
+ * up, so that `eventBytesMax` limits all of it. `memory` is an ArrayBuffer that one frame owns,
+ * `shared` an object that several events hold, `item` an element of an array. Each character of a
+ * text counts as two more bytes.
  */
 const COSTS = { event: 96, frame: 112, memory: 120, shared: 320, item: 8, header: 64, text: 24 }
 
@@ -111,7 +128,10 @@ interface Shared {
   eventCount: number
 }
 
-/** The events for one loop. It ends after `stop`, when its signal is aborted, or when the program leaves the loop. */
+/**
+ * The events for one loop. It ends after `stop`, when its signal is aborted, or when the program
+ * leaves the loop.
+ */
 export class EventStream implements AsyncIterableIterator<LyreEvent | OverrunEvent> {
   readonly #limits: { readonly eventsMax: number; readonly eventBytesMax: number }
   readonly #ended: (stream: EventStream) => void
@@ -119,7 +139,9 @@ export class EventStream implements AsyncIterableIterator<LyreEvent | OverrunEve
   #eventIndex = 0
   /** The approximate memory of the queued events. */
   #bytes = 0
-  /** Snapshots of peers and receive buffers. Many events hold the same one, so each is counted once. */
+  /**
+   * Snapshots of peers and receive buffers. Many events hold the same one, so each is counted once.
+   */
   readonly #shared = new Map<Peer | ArrayBufferLike, Shared>()
   #overrunCount = 0
   #done = false
@@ -191,7 +213,10 @@ export class EventStream implements AsyncIterableIterator<LyreEvent | OverrunEve
     return true
   }
 
-  /** Also resets the byte count, which drifts if the application transfers the buffer of a queued event. */
+  /**
+   * Also resets the byte count, which drifts if the application transfers the buffer of a queued
+   * event.
+   */
   #clear(): void {
     this.#events = []
     this.#eventIndex = 0
@@ -209,7 +234,8 @@ export class EventStream implements AsyncIterableIterator<LyreEvent | OverrunEve
     if ('content' in event) {
       bytes += COSTS.frame * event.content.length
       for (const frame of event.content) {
-        // A frame at offset 0 owns its buffer. Any other is a view, which keeps the whole receive buffer in memory.
+        // A frame at offset 0 owns its buffer. Any other is a view, which keeps the whole receive
+        // buffer in memory.
         if (frame.byteOffset === 0) bytes += COSTS.memory + frame.length
         else this.#share(frame.buffer, step)
       }
@@ -255,7 +281,10 @@ export class EventStream implements AsyncIterableIterator<LyreEvent | OverrunEve
   }
 }
 
-/** Strings are counted again for each snapshot of a peer, because any snapshot may be the last one that keeps them alive. */
+/**
+ * Strings are counted again for each snapshot of a peer, because any snapshot may be the last one
+ * that keeps them alive.
+ */
 function bytesOfPeer({ name, endpoint, headers, groups }: Peer): number {
   let bytes = bytesOfText(name) + bytesOfText(endpoint)
   for (const group of groups) bytes += COSTS.item + bytesOfText(group)

@@ -1,6 +1,9 @@
 // The type of a finding: one result of diagnosing why a node does or does not find peers.
 
-/** How bad a finding is. `problem`: it keeps peers away. `warning`: it may be why there are no peers. `note`: it does no harm. */
+/**
+ * How bad a finding is. `problem`: it keeps peers away. `warning`: it may be why there are no
+ * peers. `note`: it does no harm.
+ */
 export type Severity = 'problem' | 'warning' | 'note' | 'ok'
 
 /** The codes of all findings. docs/reference/codes.md explains each. */
@@ -56,7 +59,10 @@ export type FindingCode =
 export interface Finding {
   readonly code: FindingCode
   readonly severity: Severity
-  /** What was observed. The text can contain names from peers: remove control characters before you print it. */
+  /**
+   * What was observed. The text can contain names from peers: remove control characters before you
+   * print it.
+   */
   readonly seen: string
   /** What the observation means. Empty if the severity is `ok`. */
   readonly why: string

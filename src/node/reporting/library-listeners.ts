@@ -1,4 +1,5 @@
-// Lyre's own listeners to a node. They are kept apart from the handlers of the program, which may throw or be removed all at once.
+// Lyre's own listeners to a node. They are kept apart from the handlers of the program, which may
+// throw or be removed all at once.
 
 import type { EventEmitter } from 'eventemitter3'
 import { internalsOf } from '../../base/internals.ts'
@@ -20,7 +21,9 @@ export interface WithListeners {
 /** The listeners that libraries have on one node. */
 export class LibraryListeners {
   readonly #handlers: ListenerHandlers
-  /** Copy-on-write, so that an event goes to the listeners that were registered when it was emitted. */
+  /**
+   * Copy-on-write, so that an event goes to the listeners that were registered when it was emitted.
+   */
   readonly #byType = new Map<unknown, readonly { readonly listener: Listener }[]>()
 
   /** Undefined unless `emitter` is a node. */
@@ -69,7 +72,8 @@ export class LibraryListeners {
 }
 
 /**
- * Listens to a node or a channel. On a node, the listener gets each event before the handlers of the program.
+ * Listens to a node or a channel. On a node, the listener gets each event before the handlers of
+ * the program.
  * @returns a function that ends this.
  */
 export function listen<

@@ -1,4 +1,5 @@
-// The current problems of a node. The part that owns a problem raises and clears it. A problem about lost data stays for a day.
+// The current problems of a node. The part that owns a problem raises and clears it. A problem
+// about lost data stays for a day.
 
 import { cut } from '../../../protocol/base/bytes.ts'
 import { NEVER } from '../../../protocol/base/time.ts'
@@ -10,7 +11,10 @@ import {
 import { internalsOf } from '../../base/internals.ts'
 import { hideSecrets } from '../../base/secret-redaction.ts'
 
-/** A problem of this node has begun, changed or ended. Only handlers get this event: it is no `LyreEvent` of events(). */
+/**
+ * A problem of this node has begun, changed or ended. Only handlers get this event: it is no
+ * `LyreEvent` of events().
+ */
 export interface ProblemEvent {
   readonly type: 'problem'
   readonly problem: Problem
@@ -26,7 +30,10 @@ export interface ProblemOptions {
   readonly severity?: Problem['severity'] | undefined
   /** The problem shows only after this time, because it usually ends by itself. */
   readonly afterMs?: number | undefined
-  /** The problem expires after this time unless it is raised again, for owners that cannot detect its end. */
+  /**
+   * The problem expires after this time unless it is raised again, for owners that cannot detect
+   * its end.
+   */
   readonly lastsMs?: number | undefined
   /** How long the problem has already lasted. */
   readonly ageMs?: number | undefined
@@ -44,7 +51,10 @@ export const KIND_ENTRIES_MAX = 1_024
 const ENTRIES_MAX = 8_192
 /** The code of the problem that stands in for all that exceeded the limits. */
 const OMITTED = 'problems-omitted'
-/** Beyond this many problems with one code, the rest are listed last, so that they do not push other codes out of a status message. */
+/**
+ * Beyond this many problems with one code, the rest are listed last, so that they do not push other
+ * codes out of a status message.
+ */
 const PROMINENT_MAX = 16
 
 interface Entry {
@@ -84,7 +94,10 @@ export class Problems {
     this.#now = now
   }
 
-  /** Begins a problem, or changes its text. @returns a function that ends it, without affecting a later problem with the same topic. */
+  /**
+   * Begins a problem, or changes its text.
+   * @returns a function that ends it, without affecting a later problem with the same topic.
+   */
   raise(owner: object, code: string, text: string, options: ProblemOptions = {}): () => void {
     const entry = this.#put(owner, { code, text, count: null }, options)
     return () => {
@@ -105,7 +118,10 @@ export class Problems {
     this.#remove((entry) => !keys.includes(entry.topic), owner, code)
   }
 
-  /** Adds to the count of a problem about lost data. @param textOf makes its text from the new total. */
+  /**
+   * Adds to the count of a problem about lost data.
+   * @param textOf makes its text from the new total.
+   */
   lose(
     code: string,
     count: number,
@@ -161,7 +177,10 @@ export class Problems {
       .map((entry) => ({ ...problemOf(entry, now), topic: entry.topic }))
   }
 
-  /** The versions of the files that updates have installed, which a status shows beside the problems. */
+  /**
+   * The versions of the files that updates have installed, which a status shows beside the
+   * problems.
+   */
   get version(): string | null {
     const versions = [...this.#versions.values()].join(', ')
     return versions === '' ? null : cut(versions, PROBLEM_WORD_BYTES_MAX)

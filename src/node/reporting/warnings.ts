@@ -1,5 +1,5 @@
-// Raises the problems of one owner, and emits rate-limited warnings. A sensor may stay broken for a year, and peers can cause any number of
-// warnings.
+// Raises the problems of one owner, and emits rate-limited warnings. A sensor may stay broken for a
+// year, and peers can cause any number of warnings.
 
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import { NEVER } from '../../../protocol/base/time.ts'
@@ -18,11 +18,17 @@ export interface WarningNode {
 
 /** The rate limit of a warning, and its other options. */
 export interface WarningOptions extends Omit<ProblemOptions, 'topic' | 'lastsMs'> {
-  /** What it is about, such as a peer or a file. Default: its text, and for a lasting problem its subject. */
+  /**
+   * What it is about, such as a peer or a file. Default: its text, and for a lasting problem its
+   * subject.
+   */
   readonly topic?: string | undefined
   /** For this time, further warnings with this code and topic are left out. Default: a minute. */
   readonly quietMs?: number | undefined
-  /** How many warnings with this code may come in a minute, so that one kind does not hide the others. Default: 64. */
+  /**
+   * How many warnings with this code may come in a minute, so that one kind does not hide the
+   * others. Default: 64.
+   */
   readonly perMinuteMax?: number | undefined
   /** The field `error` of the event. */
   readonly error?: unknown
@@ -76,20 +82,29 @@ export class Warnings {
     this.#problems?.clear(this, code, topic)
   }
 
-  /** Ends the problem with this topic, or all with this code, and resets the rate limit, so that the next warning is emitted at once. */
+  /**
+   * Ends the problem with this topic, or all with this code, and resets the rate limit, so that the
+   * next warning is emitted at once.
+   */
   clear(code: string, topic?: string): void {
     this.end(code, topic)
     if (topic === undefined) this.#codes.delete(code)
     else this.#codes.get(code)?.quietUntil.delete(topic.slice(0, TOPIC_LENGTH_MAX))
   }
 
-  /** Ends all problems. Warnings are still emitted afterwards, because work that is still running may fail. */
+  /**
+   * Ends all problems. Warnings are still emitted afterwards, because work that is still running
+   * may fail.
+   */
   close(): void {
     this.#isClosed = true
     this.#problems?.clear(this)
   }
 
-  /** Emits a warning without raising a problem. It is deferred, so that a handler that throws cannot interrupt the caller. */
+  /**
+   * Emits a warning without raising a problem. It is deferred, so that a handler that throws cannot
+   * interrupt the caller.
+   */
   emit(code: WarningCode, text: string, options: WarningOptions = {}): void {
     if (!this.#admit(code, options.topic ?? text, options)) return
     const error = 'error' in options ? { error: options.error } : undefined

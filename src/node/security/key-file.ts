@@ -1,5 +1,5 @@
-// The file with the key of a sealed network. Many nodes of a user read it at the same time. CZMQ saves a pair of files: NAME has the
-// public half, and NAME_secret has both.
+// The file with the key of a sealed network. Many nodes of a user read it at the same time. CZMQ
+// saves a pair of files: NAME has the public half, and NAME_secret has both.
 
 import { UsageError } from '../../errors.ts'
 import type { Folder, Host, Storage } from '../../host/host.ts'
@@ -23,14 +23,16 @@ const paths = new WeakMap<NetworkKey, string>()
 
 /**
  * Reads a key file, and removes a former key from it whose time is over.
- * @returns undefined if the file is absent. @throws UsageError if it cannot be read, or contains no key.
+ * @returns undefined if the file is absent.
+ * @throws UsageError if it cannot be read, or contains no key.
  */
 export function readKeyFile(machine: Machine, path: string): NetworkKey | undefined {
   const found = read(machine.storage, path)
   if (found === undefined) return undefined
   const { key, writtenAt } = found
   if (writtenAt !== undefined) paths.set(key, path)
-  // The file's modification time is a lower bound for the current time, even if the clock is behind now.
+  // The file's modification time is a lower bound for the current time, even if the clock is behind
+  // now.
   return asOfNow(machine, key, (writtenAt ?? 0) + FILE_CLOCK_MS)
 }
 
@@ -47,7 +49,10 @@ export function findKey(machine: Machine, given: string): NetworkKey {
   )
 }
 
-/** The key without an expired former key. @param earliest a lower bound for the current time. */
+/**
+ * The key without an expired former key.
+ * @param earliest a lower bound for the current time.
+ */
 export function asOfNow(machine: Machine, key: NetworkKey, earliest = 0): NetworkKey {
   const [, former] = secretsOf(key)
   if (former === undefined || Math.max(machine.clock.wall(), earliest) < former.until) return key
@@ -63,7 +68,10 @@ export function pathOfKey(key: NetworkKey): string | undefined {
   return paths.get(key)
 }
 
-/** Removes the former key from the file that `key` came from, so that a clock that goes back cannot revive it. */
+/**
+ * Removes the former key from the file that `key` came from, so that a clock that goes back cannot
+ * revive it.
+ */
 export function saveEnd({ storage }: Machine, key: NetworkKey): void {
   const path = paths.get(key)
   if (path === undefined) return
@@ -77,7 +85,10 @@ export function saveEnd({ storage }: Machine, key: NetworkKey): void {
   }
 }
 
-/** Saves a key. If the path belongs to a CZMQ file pair, both files are replaced, or C Zyre would keep reading the old key. */
+/**
+ * Saves a key. If the path belongs to a CZMQ file pair, both files are replaced, or C Zyre would
+ * keep reading the old key.
+ */
 export function writeKeyFile(storage: Storage, path: string, key: NetworkKey): void {
   const { folder, name } = placeOf(storage, path)
   if (!(key instanceof NetworkKey)) throw new UsageError('key has to be a NetworkKey')
@@ -89,7 +100,10 @@ export function writeKeyFile(storage: Storage, path: string, key: NetworkKey): v
   if (isPublic) folder.write(base, formatPublic(key))
 }
 
-/** Splits a path into its folder and file name. @throws UsageError if it is not a valid path. */
+/**
+ * Splits a path into its folder and file name.
+ * @throws UsageError if it is not a valid path.
+ */
 export function placeOf(storage: Storage, path: string): Place {
   if (typeof path !== 'string' || path === '')
     throw new UsageError('the path of the file has to be a string that is not empty')
@@ -120,7 +134,10 @@ function hasSecret(text = ''): boolean {
   return fieldsOf(text).has('curve/secret-key')
 }
 
-/** Whether a file contains a public key. False if it is unreadable, as with too long a name, so that it is not replaced. */
+/**
+ * Whether a file contains a public key. False if it is unreadable, as with too long a name, so that
+ * it is not replaced.
+ */
 function isCertificate(folder: Folder, name: string): boolean {
   try {
     return fieldsOf(folder.read(name) ?? '').has('curve/public-key')

@@ -1,5 +1,6 @@
-// Reads the text of a key file in the forms in which people store it. Variables, dashboards and editors change its line feeds, quotes
-// and encoding. The keys themselves survive that, because Z85 has no spaces, quotes or backslashes.
+// Reads the text of a key file in the forms in which people store it. Variables, dashboards and
+// editors change its line feeds, quotes and encoding. The keys themselves survive that, because Z85
+// has no spaces, quotes or backslashes.
 
 import { textFromPastedBase64 } from '../../../protocol/base/base64.ts'
 import { decodeCertificate, decodeZ85 } from '../../../protocol/security/certificate.ts'
@@ -21,7 +22,8 @@ export function fieldsOf(given: string): ReadonlyMap<string, string> {
   const text = plainOf(given)
   const exact = decodeCertificate(text)
   if (exact.has('curve/secret-key')) return exact
-  // Keep comments if the text has lost its line breaks, because its first `#` would comment out everything.
+  // Keep comments if the text has lost its line breaks, because its first `#` would comment out
+  // everything.
   const lines = text.trim().split(/[\r\n]/)
   const kept = lines.length > 1 ? lines.filter((line) => !/^\s*#/.test(line)) : lines
   const words = kept.join(' ').replace(/\s+/g, ' ')
@@ -37,26 +39,36 @@ export function fieldsOf(given: string): ReadonlyMap<string, string> {
   return fields
 }
 
-/** Whether a text is the content of a key file in any form that NetworkKey.parse() reads, or half of a key, and so not a path. */
+/**
+ * Whether a text is the content of a key file in any form that NetworkKey.parse() reads, or half of
+ * a key, and so not a path.
+ */
 export function looksLikeKey(text: string): boolean {
   return KEY_FIELD.test(plainOf(text)) || isBareKey(text)
 }
 
-/** Whether a text is a bare 40-character public or secret key. Many paths are valid Z85 too, so it must contain a rare Z85 symbol. */
+/**
+ * Whether a text is a bare 40-character public or secret key. Many paths are valid Z85 too, so it
+ * must contain a rare Z85 symbol.
+ */
 export function isBareKey(given: string): boolean {
   const text = given.trim()
   const isZ85 = text.length === 40 && decodeZ85(text)?.length === KEY_BYTES
   return isZ85 && /[^\w./:-]/.test(text) && isRandom(text)
 }
 
-/** Rejects a key given as a path, because the file name would reveal it to everybody. @throws UsageError if the path looks like a key. */
+/**
+ * Rejects a key given as a path, because the file name would reveal it to everybody.
+ * @throws UsageError if the path looks like a key.
+ */
 export function refuseKey(what: string, path: string): void {
   if (looksLikeKey(path)) throw new UsageError(`${what} has to be a path, but looks like a key`)
 }
 
 /** Undoes base64, wide encodings and escapes. */
 function plainOf(given: string): string {
-  // Keys are ASCII, so UTF-16 or UTF-32 that was read as UTF-8 only needs its zeros and byte order mark removed.
+  // Keys are ASCII, so UTF-16 or UTF-32 that was read as UTF-8 only needs its zeros and byte order
+  // mark removed.
   const narrow = (text: string): string =>
     text.replace(/[\0\ufeff\ufffd\xfe\xff]|\xef\xbb\xbf/g, '')
   const text = unescaped(narrow(given))
@@ -70,7 +82,10 @@ const ESCAPES: ReadonlyMap<string, string> = new Map([
   ['t', '\t'],
 ])
 
-/** Undoes backslash escapes, even repeated ones, and straightens the curly quotes of word processors. */
+/**
+ * Undoes backslash escapes, even repeated ones, and straightens the curly quotes of word
+ * processors.
+ */
 function unescaped(text: string): string {
   return text
     .replace(/\\+(?:u([\da-f]{4})|([nrt]))?/g, (_, code?: string, letter = '') =>

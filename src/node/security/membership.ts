@@ -1,5 +1,5 @@
-// The sealed network of a node, if it is in one: its connections prove that both sides have the key, and encrypt everything.
-// In an open network, connections stay as they are.
+// The sealed network of a node, if it is in one: its connections prove that both sides have the
+// key, and encrypt everything. In an open network, connections stay as they are.
 // Spec: curve.md 7.
 
 import { isEqual } from '../../../protocol/base/bytes.ts'
@@ -25,21 +25,29 @@ import {
 export interface SecurityDiagnostics {
   /** The public half of the network key. */
   readonly publicKey: string
-  /** How long this node still accepts the former key, in milliseconds. Null without a former key. */
+  /**
+   * How long this node still accepts the former key, in milliseconds. Null without a former key.
+   */
   readonly formerMsLeft: number | null
   /** The public half of the key before the last rotation, while the key file has it. */
   readonly formerPublicKey: string | null
-  /** Identifies the network, even across key rotations. Null for a key of CZMQ or of an earlier Lyre. */
+  /**
+   * Identifies the network, even across key rotations. Null for a key of CZMQ or of an earlier
+   * Lyre.
+   */
   readonly networkId: string | null
 }
 
 /**
- * Why a node is outside of our network. `open`: it does not encrypt, and this node does. `sealed`: it encrypts, and this node does
- * not. `other-key`: both encrypt, with different keys.
+ * Why a node is outside of our network. `open`: it does not encrypt, and this node does. `sealed`:
+ * it encrypts, and this node does not. `other-key`: both encrypt, with different keys.
  */
 export type OutsiderKind = 'open' | 'sealed' | 'other-key'
 
-/** Remembers across restarts that a former key has expired. The state folder of a node implements it. */
+/**
+ * Remembers across restarts that a former key has expired. The state folder of a node implements
+ * it.
+ */
 export interface EndedKeyStore {
   /** The path of the state folder on the host's disk. The device list is saved there too. */
   readonly diskPath?: string
@@ -48,7 +56,10 @@ export interface EndedKeyStore {
   endKey(publicKey: string): void
 }
 
-/** The last dial to an endpoint, and the index of the key pair that it tried. Used while some members still have the former key. */
+/**
+ * The last dial to an endpoint, and the index of the key pair that it tried. Used while some
+ * members still have the former key.
+ */
 interface Attempt {
   readonly client: CurveClient
   readonly index: number
@@ -100,7 +111,8 @@ export class Membership<OwnGate extends Gate = Gate>
   }
 
   /**
-   * Copies the key for another node in this process. That node shares this node's device, device list and former-key expiry.
+   * Copies the key for another node in this process. That node shares this node's device, device
+   * list and former-key expiry.
    * @returns undefined in an open network.
    */
   lendKey(via?: Via): NetworkKey | undefined {
@@ -159,20 +171,29 @@ export class Membership<OwnGate extends Gate = Gate>
     this.#valid()
   }
 
-  /** Whether a node with this public key is in our network. Undefined stands for a node that does not encrypt. */
+  /**
+   * Whether a node with this public key is in our network. Undefined stands for a node that does
+   * not encrypt.
+   */
   accepts(publicKey: Uint8Array | string | undefined): boolean {
     if (publicKey === undefined || this.#key === undefined) return publicKey === this.#key
     const bytes = typeof publicKey === 'string' ? decodeZ85(publicKey) : publicKey
     return bytes !== undefined && this.#valid().some((pair) => isEqual(pair.publicKey, bytes))
   }
 
-  /** Whether a handshake with the node of another membership would succeed. Simulations need that without a handshake. */
+  /**
+   * Whether a handshake with the node of another membership would succeed. Simulations need that
+   * without a handshake.
+   */
   sharesKeyWith(other: Membership): boolean {
     if (!this.isSealed || !other.isSealed) return this.isSealed === other.isSealed
     return other.#valid().some(({ publicKey }) => this.accepts(publicKey))
   }
 
-  /** The mechanism of a connection that we dial. @param inner the mechanism that an open network uses. */
+  /**
+   * The mechanism of a connection that we dial.
+   * @param inner the mechanism that an open network uses.
+   */
   dial(inner: Mechanism, endpoint: string, terms?: Terms): Mechanism {
     if (this.#key === undefined) return inner
     const ciphers = this.#prepared()
@@ -234,7 +255,10 @@ export class Membership<OwnGate extends Gate = Gate>
     return this.#ciphers
   }
 
-  /** The key pairs that are valid now. An expired former pair is dropped for good, so that setting the clock back cannot revive it. */
+  /**
+   * The key pairs that are valid now. An expired former pair is dropped for good, so that setting
+   * the clock back cannot revive it.
+   */
   #valid(): readonly DatedPair[] {
     const [, former] = this.#pairs
     if (former === undefined || this.#msLeftOf(former) > 0) return this.#pairs

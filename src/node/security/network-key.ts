@@ -1,4 +1,5 @@
-// The key of a sealed network. All members have the same one, and it is all that they need (docs/guide/security.md).
+// The key of a sealed network. All members have the same one, and it is all that they need
+// (docs/guide/security.md).
 
 import { toHex } from '../../../protocol/base/bytes.ts'
 import { NEVER } from '../../../protocol/base/time.ts'
@@ -18,7 +19,10 @@ export interface DatedKey {
   readonly secretKey: Uint8Array
   readonly publicKey: Uint8Array
   readonly until: number
-  /** Identifies the network, and stays when its key is rotated. Keys of CZMQ and of earlier versions of Lyre have none. */
+  /**
+   * Identifies the network, and stays when its key is rotated. Keys of CZMQ and of earlier versions
+   * of Lyre have none.
+   */
   readonly networkId?: string | undefined
 }
 
@@ -32,9 +36,15 @@ const COMMENTS = [
   'Whoever has this file can read and say everything there.',
 ]
 
-/** The secrets of a key, the current one first. They are private fields of the key, so that logging it does not reveal them. */
+/**
+ * The secrets of a key, the current one first. They are private fields of the key, so that logging
+ * it does not reveal them.
+ */
 export let secretsOf: (key: NetworkKey) => readonly DatedKey[]
-/** Whether the key belongs to a device in an enforced list. The key file stores this flag, so a copy cannot bypass the rules by mistake. */
+/**
+ * Whether the key belongs to a device in an enforced list. The key file stores this flag, so a copy
+ * cannot bypass the rules by mistake.
+ */
 export let needsDeviceKey: (key: NetworkKey) => boolean
 let keyOf: (keys: readonly DatedKey[], isOfDevice?: boolean) => NetworkKey
 
@@ -59,8 +69,8 @@ export class NetworkKey {
   }
 
   /**
-   * Reads the content of a key file, as `lyre secure` and the `zcert` of CZMQ write it. It may have lost its line feeds and quotes,
-   * have escapes such as `\n`, or be in UTF-16 or base64.
+   * Reads the content of a key file, as `lyre secure` and the `zcert` of CZMQ write it. It may have
+   * lost its line feeds and quotes, have escapes such as `\n`, or be in UTF-16 or base64.
    * @throws UsageError if it has no valid key pair. The message never contains the key.
    */
   static parse(content: string | Uint8Array): NetworkKey {
@@ -97,7 +107,10 @@ export class NetworkKey {
   }
 }
 
-/** The same key as another object. @param isOfDevice whether its nodes need a device key. */
+/**
+ * The same key as another object.
+ * @param isOfDevice whether its nodes need a device key.
+ */
 export function copyOfKey(key: NetworkKey, isOfDevice = needsDeviceKey(key)): NetworkKey {
   return keyOf(secretsOf(key), isOfDevice)
 }
@@ -115,7 +128,10 @@ export function formatPublic({ publicKey }: NetworkKey): string {
   return encodeCertificate(comments, { curve: { 'public-key': publicKey } })
 }
 
-/** The key file text for a newcomer. It omits the secret half of a former key, which the newcomer may never have had. */
+/**
+ * The key file text for a newcomer. It omits the secret half of a former key, which the newcomer
+ * may never have had.
+ */
 export function formatForNewcomer(key: NetworkKey): string {
   const [current, former] = secretsOf(key)
   const own = { ...sectionOf(current as DatedKey), curve: keyFields(current as DatedKey) }
@@ -126,7 +142,8 @@ export function formatForNewcomer(key: NetworkKey): string {
 
 /**
  * Reads the result of formatForNewcomer().
- * @param own the newcomer's previous key. If the network still accepts that key, the result does too, until the same time.
+ * @param own the newcomer's previous key. If the network still accepts that key, the result does
+ *   too, until the same time.
  */
 export function parseAsNewcomer(text: string, own: NetworkKey | undefined): NetworkKey {
   const key = NetworkKey.parse(text)
@@ -143,7 +160,10 @@ export function drawNetworkKey(ciphers: Ciphers): NetworkKey {
   return keyOf([{ ...pair, until: NEVER, networkId: toHex(pair.publicKey.subarray(0, ID_BYTES)) }])
 }
 
-/** Rotates a key: nodes with the result also accept the current pair of `key`, until a time in milliseconds since 1970. */
+/**
+ * Rotates a key: nodes with the result also accept the current pair of `key`, until a time in
+ * milliseconds since 1970.
+ */
 export function succeed(ciphers: Ciphers, key: NetworkKey, until: number): NetworkKey {
   const [current] = secretsOf(key)
   const next = { ...drawPair(ciphers), until: NEVER, networkId: current?.networkId }
@@ -177,7 +197,8 @@ function explainMissing(text: string, fields: ReadonlyMap<string, string>): stri
   if (fields.has('curve/public-key')) {
     return 'this is a public certificate, without a secret-key: members need the secret one'
   }
-  // Refuse a bare key: it could be the public half, which looks the same, and anybody could join a network sealed with that.
+  // Refuse a bare key: it could be the public half, which looks the same, and anybody could join a
+  // network sealed with that.
   if (isBareKey(text)) return 'this is only half of a key: give the whole text of the key file'
   return 'this is no network key: a key file has the lines public-key and secret-key'
 }

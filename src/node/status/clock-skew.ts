@@ -1,4 +1,5 @@
-// Finds the peers whose wall clock is far from that of most nodes. A node cannot detect this about itself.
+// Finds the peers whose wall clock is far from that of most nodes. A node cannot detect this about
+// itself.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { CLOCK_SLACK_MS, type Problem } from '../../../protocol/status/status.ts'
@@ -12,7 +13,10 @@ export interface PeerClock {
 
 const UNITS = Object.entries({ days: 86_400_000, h: 3_600_000 })
 
-/** A `clock-differs` warning for each peer whose clock is far from the median. Our own clock is not the reference: it can be wrong too. */
+/**
+ * A `clock-differs` warning for each peer whose clock is far from the median. Our own clock is not
+ * the reference: it can be wrong too.
+ */
 export function clockProblems(clocks: readonly PeerClock[], ownMs: number): Map<Uuid, Problem> {
   const all = [ownMs, ...clocks.map(({ wallMs }) => wallMs)].sort((one, other) => one - other)
   const low = all[(all.length - 1) >> 1] as number

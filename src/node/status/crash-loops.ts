@@ -1,4 +1,5 @@
-// Detects crash loops (`peer-restarting`). A program that a service manager keeps restarting would otherwise mostly look healthy.
+// Detects crash loops (`peer-restarting`). A program that a service manager keeps restarting would
+// otherwise mostly look healthy.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
@@ -10,7 +11,10 @@ import { ownedId } from './peer-identity.ts'
 /** This many restarts after a crash, within this time, count as a crash loop. */
 const RESTARTS_MAX = 3
 const RESTARTS_MS = 600_000
-/** A crash loop is over once the program has run for this multiple of its previous run time, and for at least a minute. */
+/**
+ * A crash loop is over once the program has run for this multiple of its previous run time, and for
+ * at least a minute.
+ */
 const LIVES_FACTOR = 2
 const RUNNING_MS_MIN = 60_000
 const NODES_MAX = 256

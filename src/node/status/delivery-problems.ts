@@ -1,4 +1,5 @@
-// Reports delivery problems: sessions with peers that are stalled (`Jam`), and messages that were dropped without an event.
+// Reports delivery problems: sessions with peers that are stalled (`Jam`), and messages that were
+// dropped without an event.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
@@ -23,7 +24,9 @@ export class DeliveryProblems implements NodePart {
   readonly #stalls: () => Jam[]
   readonly #warn: (warning: WarningEvent) => void
   #topics: readonly string[] = []
-  /** The names of exited peers, kept to report their queued messages, which are only dropped later. */
+  /**
+   * The names of exited peers, kept to report their queued messages, which are only dropped later.
+   */
   readonly #names = new RecentMap<Uuid, string>(NAMES_MAX)
 
   constructor(problems: Problems, jams: () => Jam[], warn: (warning: WarningEvent) => void) {
@@ -56,7 +59,10 @@ export class DeliveryProblems implements NodePart {
     this.#problems.lose('messages-lost', count, textOf, { subject: name, severity: 'warning' })
   }
 
-  /** Raises `contact-stuck` for stalled sessions. The node calls this at least once a second while it has peers. */
+  /**
+   * Raises `contact-stuck` for stalled sessions. The node calls this at least once a second while
+   * it has peers.
+   */
   report(): void {
     const jams = this.#stalls()
     const before = this.#topics

@@ -23,7 +23,10 @@ export interface Diagnostics {
   readonly endpoint: string | null
   /** Groups that this node is in. */
   readonly groups: readonly string[]
-  /** The interfaces that the node uses and those that it does not, with reasons. Null unless started. */
+  /**
+   * The interfaces that the node uses and those that it does not, with reasons. Null unless
+   * started.
+   */
   readonly interface: InterfaceChoice | null
   /** Null if the node is not started, or has `beacon: false`. */
   readonly beacon: BeaconDiagnostics | null
@@ -39,7 +42,10 @@ export interface Diagnostics {
   readonly identity: StateDiagnostics | null
   /** Empty unless started. */
   readonly seeds: readonly SeedDiagnostics[]
-  /** All known peers, entered or not. `backlogBytes` counts the bytes that were written for the peer but have not left this machine. */
+  /**
+   * All known peers, entered or not. `backlogBytes` counts the bytes that were written for the peer
+   * but have not left this machine.
+   */
   readonly peers: readonly (PeerDiagnostics & { readonly backlogBytes: number })[]
   /** The log of the node, and the collectors that get it. */
   readonly log: LogDiagnostics

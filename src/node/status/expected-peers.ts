@@ -1,4 +1,5 @@
-// Saves the peers with a stable id in the state folder. Otherwise a node that does not come up after a power cut would go unnoticed.
+// Saves the peers with a stable id in the state folder. Otherwise a node that does not come up
+// after a power cut would go unnoticed.
 
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import { NEVER } from '../../../protocol/base/time.ts'
@@ -9,12 +10,20 @@ import type { NodePart, PeerChange } from '../lifecycle/node-part.ts'
 import { KIND_ENTRIES_MAX, LOSS_MS } from '../reporting/problems.ts'
 import type { Expected, MissingPeers } from './missing-peers.ts'
 
-/** The delay before a new peer is saved, so that short-lived peers such as `lyre` commands are left out. */
+/**
+ * The delay before a new peer is saved, so that short-lived peers such as `lyre` commands are left
+ * out.
+ */
 const SETTLED_MS = 10_000
-/** The pause between two writes grows with the uptime, up to this time, so that peers that come and go do not wear out the SD card. */
+/**
+ * The pause between two writes grows with the uptime, up to this time, so that peers that come and
+ * go do not wear out the SD card.
+ */
 const PAUSE_MS_MAX = 600_000
 
-/** The nodes that a node expects. The stamp is the instant at which their `missingMs` was measured. */
+/**
+ * The nodes that a node expects. The stamp is the instant at which their `missingMs` was measured.
+ */
 export interface SavedExpected extends Stamp {
   readonly nodes: readonly Expected[]
 }
@@ -34,7 +43,10 @@ export class ExpectedPeers implements NodePart {
   #startedAt: number | undefined
   /** A fingerprint of the nodes in the file, without their times. */
   #saved = ''
-  /** The nodes at the time of the goodbye. They are written after it, because an SD card can be slow. */
+  /**
+   * The nodes at the time of the goodbye. They are written after it, because an SD card can be
+   * slow.
+   */
   #last: readonly Expected[] | undefined
   readonly #met = new RecentMap<string, true>(KIND_ENTRIES_MAX)
   #saveAt = NEVER
@@ -63,7 +75,10 @@ export class ExpectedPeers implements NodePart {
     this.#saveAt = now + PAUSE_MS_MAX
   }
 
-  /** Snapshots the expected peers before our goodbye, because one may have just died, or may not come back from a shared reboot. */
+  /**
+   * Snapshots the expected peers before our goodbye, because one may have just died, or may not
+   * come back from a shared reboot.
+   */
   leave(): void {
     if (this.#startedAt !== undefined) this.#last = this.#missing.expected(this.#clock.now())
   }

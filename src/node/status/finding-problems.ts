@@ -1,4 +1,5 @@
-// Runs the checks of `lyre doctor` on a running node, and raises problems for findings that persist.
+// Runs the checks of `lyre doctor` on a running node, and raises problems for findings that
+// persist.
 
 import { NEVER } from '../../../protocol/base/time.ts'
 import type { Problem } from '../../../protocol/status/status.ts'
@@ -10,12 +11,21 @@ import type { Diagnostics } from './diagnostics.ts'
 import { findingsOf } from './findings.ts'
 
 const CHECK_MS = 10_000
-/** How long a finding must persist to become a problem. Longer than CHECK_MS, so that it spans two checks. */
+/**
+ * How long a finding must persist to become a problem. Longer than CHECK_MS, so that it spans two
+ * checks.
+ */
 const AFTER_MS = 15_000
-/** An unreachable node counts only while its beacons arrive or its gossip lease is valid. Otherwise it may just be gone. */
+/**
+ * An unreachable node counts only while its beacons arrive or its gossip lease is valid. Otherwise
+ * it may just be gone.
+ */
 const BEACON_MS_MAX = 5_000
 
-/** The findings below severity `problem` that are raised all the same. Other such findings only explain why a node has no peers. */
+/**
+ * The findings below severity `problem` that are raised all the same. Other such findings only
+ * explain why a node has no peers.
+ */
 const SEVERITIES: ReadonlyMap<FindingCode, Problem['severity']> = new Map([
   ['state-copied', 'problem'],
   ['inbox-failed', 'warning'],

@@ -1,5 +1,6 @@
-// Finds out from the diagnostics of a node why it has no peers. The functions are pure, so that the event `warning`, `lyre doctor`
-// and tests get the same findings. Those about interfaces, beacons and peers are in findings/.
+// Finds out from the diagnostics of a node why it has no peers. The functions are pure, so that the
+// event `warning`, `lyre doctor` and tests get the same findings. Those about interfaces, beacons
+// and peers are in findings/.
 
 import type { MdnsDiagnostics } from '../discovery/mdns.ts'
 import type { Finding, Severity } from '../reporting/finding.ts'
@@ -21,8 +22,9 @@ export type { Evidence, SeedEvidence } from './findings/evidence.ts'
 export const SEVERITIES: readonly Severity[] = ['problem', 'warning', 'note', 'ok']
 
 /**
- * Finds what helps or hinders a node to find peers, the worst first: `findingsOf(lyre.diagnostics())`. Call it some seconds after
- * start(), when the node has had time to hear others.
+ * Finds what helps or hinders a node to find peers, the worst first:
+ * `findingsOf(lyre.diagnostics())`. Call it some seconds after start(), when the node has had time
+ * to hear others.
  */
 export function findingsOf(given: Evidence): Finding[] {
   const evidence = withCodes(given)

@@ -1,4 +1,5 @@
-// Emits `heard` when an evasive or silent peer is heard again. Harmony does not report this, because it would cost a check per read.
+// Emits `heard` when an evasive or silent peer is heard again. Harmony does not report this,
+// because it would cost a check per read.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
@@ -15,7 +16,10 @@ export class HeardEvents {
     this.#emit = emit
   }
 
-  /** Call it before the application gets the event, so that `heard` comes before the messages of the peer. */
+  /**
+   * Call it before the application gets the event, so that `heard` comes before the messages of the
+   * peer.
+   */
   handleEvent(event: LyreEvent): void {
     if (event.type === 'evasive') this.#uuids.add(event.peer.uuid)
     else if (this.#uuids.size === 0 || !('peer' in event)) return
@@ -23,7 +27,10 @@ export class HeardEvents {
     else this.#check(event.peer)
   }
 
-  /** Finds the peers that have sent only beacons or answers. Call it whenever the node checks its timeouts. */
+  /**
+   * Finds the peers that have sent only beacons or answers. Call it whenever the node checks its
+   * timeouts.
+   */
   poll(): void {
     for (const uuid of this.#uuids) this.#check(this.#peerOf(uuid))
   }

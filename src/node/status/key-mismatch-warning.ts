@@ -1,4 +1,5 @@
-// The warning `outsider`: a node was found that cannot talk with this one because of the network key.
+// The warning `outsider`: a node was found that cannot talk with this one because of the network
+// key.
 
 import { NEVER } from '../../../protocol/base/time.ts'
 import type { ConnectionId } from '../../../protocol/peers/link-state.ts'
@@ -70,7 +71,10 @@ export class OutsiderWarning implements NodePart {
     }
   }
 
-  /** Warns a refused node that has only the network key. A node with a device key has the list, and knows why it is refused. */
+  /**
+   * Warns a refused node that has only the network key. A node with a device key has the list, and
+   * knows why it is refused.
+   */
   #handleKeyOnly(): void {
     const text =
       'the devices of this network refuse this node, because it has only the network key, and it obeys none of their rules. If the machine is a device, give the node the path of the key file or deviceKey (--device-key); otherwise an owner admits it with lyre pair --as NAME'

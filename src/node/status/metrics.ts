@@ -1,5 +1,6 @@
-// The metrics of a node, with names, units and labels as Prometheus wants them. Most values come from diagnostics(); the others
-// are counted here. docs/reference/observability.md lists all metrics.
+// The metrics of a node, with names, units and labels as Prometheus wants them. Most values come
+// from diagnostics(); the others are counted here. docs/reference/observability.md lists all
+// metrics.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import type { ConnectionId } from '../../../protocol/peers/link-state.ts'
@@ -328,7 +329,10 @@ export class Meter implements NodePart {
   readonly #links = new Map<string, number>()
   readonly #roundTrips = new Histogram(ROUND_TRIP_BOUNDS_MS)
   readonly #lags = new Histogram(LAG_BOUNDS_MS)
-  /** Round-trip times by peer. Not collected until the first call of metrics(), because a node in a large mesh has many peers. */
+  /**
+   * Round-trip times by peer. Not collected until the first call of metrics(), because a node in a
+   * large mesh has many peers.
+   */
   #roundTripsByPeer: Map<Uuid, Histogram> | undefined
   /** Totals at the last status(). */
   #reported = { sent: 0, received: 0, dropped: 0 }

@@ -12,9 +12,15 @@ import { KIND_ENTRIES_MAX, LOSS_MS, type Problems } from '../reporting/problems.
 import { CrashLoops } from './crash-loops.ts'
 import { isNameless, ownedId } from './peer-identity.ts'
 
-/** How long a peer must be gone to count as missing. A service manager restarts a program within this time. */
+/**
+ * How long a peer must be gone to count as missing. A service manager restarts a program within
+ * this time.
+ */
 const MISSING_AFTER_MS = 10_000
-/** How long to wait for the peers of an earlier start. After a power cut, all machines have booted and met within this time. */
+/**
+ * How long to wait for the peers of an earlier start. After a power cut, all machines have booted
+ * and met within this time.
+ */
 const BOOTED_MS = 120_000
 
 const REASONS = {
@@ -49,7 +55,10 @@ interface Absence extends Omit<Expected, 'missingMs'> {
 
 interface Newcomer {
   readonly peer: Peer
-  /** When it entered, on a clock that excludes pauses of this node. A successor inherits the time of the peer that it replaces. */
+  /**
+   * When it entered, on a clock that excludes pauses of this node. A successor inherits the time of
+   * the peer that it replaces.
+   */
   enteredAt: number
 }
 
@@ -77,7 +86,10 @@ export class MissingPeers implements NodePart {
   /** The peers that entered with an unknown id and replaced no missing node, oldest first. */
   readonly #newcomers = new Map<Uuid, Newcomer>()
   readonly #ids = new RecentMap<string, true>(KIND_ENTRIES_MAX)
-  /** The present peers that are silent, with the keys of their absences. A peer that was replaced has no absence. */
+  /**
+   * The present peers that are silent, with the keys of their absences. A peer that was replaced
+   * has no absence.
+   */
   readonly #silent = new Map<Uuid, string>()
   #overAt = NEVER
   /** The time between two checks of the peers. */
@@ -133,7 +145,8 @@ export class MissingPeers implements NodePart {
     else if (event.type === 'silent') this.#handleLoss(peer, 'silence', now)
     else if (event.type === 'exit') {
       const { cause } = event
-      // The queue for a dead peer may overflow before the peer counts as silent. A peer that is merely slow reconnects at once.
+      // The queue for a dead peer may overflow before the peer counts as silent. A peer that is
+      // merely slow reconnects at once.
       if (cause === 'expired' || cause === 'limit') this.#handleLoss(peer, 'silence', now)
       else if (cause === 'link' || cause === 'restart') this.#handleLoss(peer, 'crash', now)
       else if (cause !== 'stop' && this.#silent.has(peer.uuid)) this.#end(keyOf(peer))
@@ -165,7 +178,10 @@ export class MissingPeers implements NodePart {
     }
   }
 
-  /** How long this node has run. Gaps longer than the check interval are pauses, in which it could notice no loss, and do not count. */
+  /**
+   * How long this node has run. Gaps longer than the check interval are pauses, in which it could
+   * notice no loss, and do not count.
+   */
   #countAwakeMs(now: number): number {
     this.#awakeMs += Math.min(now - this.#checkedAt, this.#checkMs)
     this.#checkedAt = now
@@ -208,7 +224,10 @@ export class MissingPeers implements NodePart {
     this.#begin(absence, REASONS[reason], { afterMs, now })
   }
 
-  /** A newcomer that has crashed is kept for a moment, because the crash of its predecessor may be noticed later. */
+  /**
+   * A newcomer that has crashed is kept for a moment, because the crash of its predecessor may be
+   * noticed later.
+   */
   #forgetNewcomers(left: Uuid | undefined, now: number): void {
     const oldAt = this.#countAwakeMs(now) - this.#own.silentTimeoutMs - this.#checkMs
     for (const [uuid, { enteredAt }] of this.#newcomers) {
@@ -222,7 +241,10 @@ export class MissingPeers implements NodePart {
     return others.some((other) => other.name === peer.name && keyOf(other) !== keyOf(peer))
   }
 
-  /** The peer that replaces a lost one. A crashed program may restart before its loss is noticed, even several times in a crash loop. */
+  /**
+   * The peer that replaces a lost one. A crashed program may restart before its loss is noticed,
+   * even several times in a crash loop.
+   */
   #successorOf(peer: Peer, others: readonly Peer[], now: number): Peer | undefined {
     const { name, id, isVisitor } = identityOf(peer)
     const enteredAt = this.#newcomers.get(peer.uuid)?.enteredAt ?? -NEVER
@@ -262,7 +284,10 @@ export class MissingPeers implements NodePart {
   }
 }
 
-/** Skips browser tabs, which come and go, and nodes with neither a name nor an id, which cannot be recognized after a restart. */
+/**
+ * Skips browser tabs, which come and go, and nodes with neither a name nor an id, which cannot be
+ * recognized after a restart.
+ */
 function isWatched({ uuid, name, headers }: Peer): boolean {
   if (Object.hasOwn(headers, BROWSER_HEADER)) return false
   return !isNameless({ uuid, name }) || Object.hasOwn(headers, ID_HEADER)
@@ -283,8 +308,9 @@ function keyOfAbsence({ uuid, id, device }: Absence): string {
 }
 
 /**
- * Whether a new peer can be the missing node of the same name. Its device may differ, as after pairing the machine. Its id may differ, as
- * after a new SD card, unless several nodes share that name.
+ * Whether a new peer can be the missing node of the same name. Its device may differ, as after
+ * pairing the machine. Its id may differ, as after a new SD card, unless several nodes share that
+ * name.
  */
 function canReplace(
   { name, id, isVisitor }: Identity,

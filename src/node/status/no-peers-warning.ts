@@ -1,4 +1,5 @@
-// The warning `nobody-heard`: a node has had no peer for the time that the option `lonelyAfterMs` sets.
+// The warning `nobody-heard`: a node has had no peer for the time that the option `lonelyAfterMs`
+// sets.
 
 import { NEVER } from '../../../protocol/base/time.ts'
 import type { Harmony } from '../../../protocol/peers/harmony.ts'

@@ -1,4 +1,5 @@
-// The timeline of a simulated run, for people to read. The simulator produces it, and lyre/web shows it.
+// The timeline of a simulated run, for people to read. The simulator produces it, and lyre/web
+// shows it.
 
 /** `trouble`: a node has noticed a problem. `fault`: the simulator has caused one. */
 export type MomentKind = 'change' | 'message' | 'trouble' | 'fault'
@@ -8,7 +9,10 @@ export type NodeCondition = 'here' | 'evasive' | 'silent' | 'asleep' | 'crashed'
 
 /** The state of the node on one machine. */
 export interface NodeFacts {
-  /** The node's name, as used in findings and traces. The next node on the same machine gets another name. */
+  /**
+   * The node's name, as used in findings and traces. The next node on the same machine gets another
+   * name.
+   */
   readonly name: string
   readonly condition: NodeCondition
   readonly uuid: string
@@ -23,7 +27,10 @@ export interface LastingFault {
   readonly text: string
   /** When it ends by itself. */
   readonly untilAt?: number
-  /** Groups of machines that cannot reach each other. If there is only one group, it is cut off from all other machines. */
+  /**
+   * Groups of machines that cannot reach each other. If there is only one group, it is cut off from
+   * all other machines.
+   */
   readonly sides?: readonly (readonly string[])[]
   /** Whether the sides are those of a partition. A stall also has sides. */
   readonly isPartition?: boolean

@@ -19,10 +19,16 @@ export interface ReporterNode extends Queues {
   readonly clock: NodeClock
   readonly messageBytesMax: number
   statusFor(uuid: Uuid): NodeStatus
-  /** Whether a peer has announced support for status messages. Joining the group is not enough: some programs join every group. */
+  /**
+   * Whether a peer has announced support for status messages. Joining the group is not enough: some
+   * programs join every group.
+   */
   tellsStatus(uuid: Uuid): boolean
   send(uuid: Uuid, message: Uint8Array): void
-  /** Ends the problems about lost data, if this group acknowledges them and the peer has the right to do so. */
+  /**
+   * Ends the problems about lost data, if this group acknowledges them and the peer has the right
+   * to do so.
+   */
   acknowledge(peer: Peer, group: string): void
 }
 
@@ -54,7 +60,9 @@ export class StatusReporter {
     this.#clockTimer = new ResettableTimer(node.clock, () => this.#watchClock(true))
   }
 
-  /** Handles any event of the node, including those about groups that the application does not see. */
+  /**
+   * Handles any event of the node, including those about groups that the application does not see.
+   */
   handleEvent(event: LyreEvent): void {
     if (event.type === 'join' && event.group === GROUP) {
       const { uuid } = event.peer
@@ -77,7 +85,10 @@ export class StatusReporter {
       this.#timer.by(Math.max(this.#node.clock.now(), this.#sentAt + INTERVAL_MS))
   }
 
-  /** Resends the status if the wall clock has jumped. @param isKnown whether a peer has already received our wall clock. */
+  /**
+   * Resends the status if the wall clock has jumped.
+   * @param isKnown whether a peer has already received our wall clock.
+   */
   #watchClock(isKnown: boolean): void {
     const { clock } = this.#node
     const offsetMs = clock.wall() - clock.now()

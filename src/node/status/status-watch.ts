@@ -19,7 +19,10 @@ import { clockProblems } from './clock-skew.ts'
 /** The status that a peer has reported. */
 export interface PeerStatus {
   readonly peer: Peer
-  /** `pending`: its answer has not come yet. `unknown`: it is a Zyre node or an earlier Lyre, and cannot answer. */
+  /**
+   * `pending`: its answer has not come yet. `unknown`: it is a Zyre node or an earlier Lyre, and
+   * cannot answer.
+   */
   readonly state: 'known' | 'pending' | 'unknown'
   /** The time since its start(). Null unless it is `known`. */
   readonly uptimeMs: number | null
@@ -54,7 +57,10 @@ export interface WatchingNode {
   surface(error: unknown): void
 }
 
-/** The version to assume if a status names none. This is the only release that sends a status without its version. */
+/**
+ * The version to assume if a status names none. This is the only release that sends a status
+ * without its version.
+ */
 const VERSION_WITHOUT_FIELD = '0.4'
 const NOTHING = {
   uptimeMs: null,
@@ -88,7 +94,10 @@ export class StatusWatch extends EventEmitter<StatusWatchEvents> {
     return this.#list()
   }
 
-  /** Asks each peer to end the problems about lost data that list() has now. With an enforced list of devices, peers obey only an owner. */
+  /**
+   * Asks each peer to end the problems about lost data that list() has now. With an enforced list
+   * of devices, peers obey only an owner.
+   */
   acknowledge(): void {
     for (const { peer, problems } of this.list()) {
       const hasLost = problems.some(({ count }) => count !== null)
@@ -96,7 +105,10 @@ export class StatusWatch extends EventEmitter<StatusWatchEvents> {
     }
   }
 
-  /** Closes this watch, and is idempotent. Peers stop sending their status once the node's last watch is closed. */
+  /**
+   * Closes this watch, and is idempotent. Peers stop sending their status once the node's last
+   * watch is closed.
+   */
   close(): void {
     this.#close()
   }

@@ -1,4 +1,5 @@
-// Turns the problems of a node into events, metrics and status messages, and saves those about lost data in the state folder.
+// Turns the problems of a node into events, metrics and status messages, and saves those about lost
+// data in the state folder.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { NEVER } from '../../../protocol/base/time.ts'
@@ -13,7 +14,10 @@ import type { MetricSource } from './library-metrics.ts'
 
 /** Limits the writes, so that a flood of losses does not wear out the SD card. */
 const SAVE_INTERVAL_MS = 60_000
-/** Only peers that have been present this long are counted, which leaves out short-lived ones such as `lyre` commands. */
+/**
+ * Only peers that have been present this long are counted, which leaves out short-lived ones such
+ * as `lyre` commands.
+ */
 const SETTLED_MS = 10_000
 
 /** The problems about lost data. The stamp is the instant at which their `ageMs` was measured. */
@@ -116,7 +120,10 @@ export class Status implements NodePart {
     if (now >= this.#saveAt) this.#save(this.#node.problems.losses())
   }
 
-  /** Handlers are deferred, so that one that throws cannot interrupt the code that raised the problem. */
+  /**
+   * Handlers are deferred, so that one that throws cannot interrupt the code that raised the
+   * problem.
+   */
   #handleChange(): void {
     if (this.#isDeferred) return
     this.#isDeferred = true

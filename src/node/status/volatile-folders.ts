@@ -25,7 +25,10 @@ export class VolatileFolders implements NodePart {
   /** Whether each path is in memory. Each start checks again, because mounts change. */
   readonly #answers = new Map<string, Promise<boolean>>()
 
-  /** Undefined if there is nothing to report: the disk cannot detect volatile folders, or `allowVolatile` is set. */
+  /**
+   * Undefined if there is nothing to report: the disk cannot detect volatile folders, or
+   * `allowVolatile` is set.
+   */
   static of(
     node: WarningNode,
     { host: { disk }, settings, identity }: Saver,
@@ -41,14 +44,20 @@ export class VolatileFolders implements NodePart {
     this.#ofState = new Warnings(node)
   }
 
-  /** Checks a path outside of the state folder. @returns a function that ends its problem. */
+  /**
+   * Checks a path outside of the state folder.
+   * @returns a function that ends its problem.
+   */
   add(path: string): () => void {
     const warnings = new Warnings(this.#node)
     void this.#check(warnings, path)
     return () => warnings.close()
   }
 
-  /** Checks the state folder, and then its subfolder `inner`, which may be a link or a mount into memory even if the rest is on disk. */
+  /**
+   * Checks the state folder, and then its subfolder `inner`, which may be a link or a mount into
+   * memory even if the rest is on disk.
+   */
   async checkState(inner?: string): Promise<void> {
     for (const path of [this.#statePath, inner]) {
       if (path === undefined) return

@@ -1,5 +1,5 @@
-// The events of the option `wire`: each message between the node and its peers, changes of connections, and how much peers have
-// read. Without that option, the node creates no WireReporter.
+// The events of the option `wire`: each message between the node and its peers, changes of
+// connections, and how much peers have read. Without that option, the node creates no WireReporter.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import type { Harmony } from '../../../protocol/peers/harmony.ts'
@@ -12,19 +12,25 @@ import type { Passage } from '../transport/traffic-counters.ts'
 /** The fields that all events of the option `wire` have. */
 export interface WireMoment {
   /**
-   * Milliseconds since 1970, with microseconds as decimals. It never goes back, and does not change when somebody sets the
-   * clock of the machine.
+   * Milliseconds since 1970, with microseconds as decimals. It never goes back, and does not change
+   * when somebody sets the clock of the machine.
    */
   readonly time: number
   /** The uuid of this node. */
   readonly node: Uuid
-  /** Positive if this node dialled the connection and sends over it. Negative if it accepted the connection and receives over it. */
+  /**
+   * Positive if this node dialled the connection and sends over it. Negative if it accepted the
+   * connection and receives over it.
+   */
   readonly connection: ConnectionId
   /** The node at the other end, or null while it is unknown. */
   readonly peer: Uuid | null
 }
 
-/** A message was sent or received; the node has not acted on it yet. Do not change its content: it is not a copy. */
+/**
+ * A message was sent or received; the node has not acted on it yet. Do not change its content: it
+ * is not a copy.
+ */
 export interface WireMessage extends WireMoment {
   readonly type: 'message'
   readonly direction: 'in' | 'out'
@@ -37,8 +43,8 @@ export interface WireMessage extends WireMoment {
 export interface WireLink extends WireMoment {
   readonly type: 'link'
   /**
-   * `dial`: this node began to dial. `up`: the handshake is done. `lost`: the connection broke. `refused`: one side broke the
-   * protocol. `closed`: this node closed it.
+   * `dial`: this node began to dial. `up`: the handshake is done. `lost`: the connection broke.
+   * `refused`: one side broke the protocol. `closed`: this node closed it.
    */
   readonly change: 'dial' | 'up' | 'lost' | 'refused' | 'closed'
   /** For `dial` the endpoint, for `up` null, else why the connection ended. */
@@ -63,7 +69,10 @@ export class WireReporter implements NodePart {
   readonly #report: (event: WireEvent) => void
   /** The sequence of the last `confirmed` event of each connection. */
   readonly #read = new Map<ConnectionId, number>()
-  /** The peer of each connection, because Harmony has already forgotten it when a stopping node says goodbye. */
+  /**
+   * The peer of each connection, because Harmony has already forgotten it when a stopping node says
+   * goodbye.
+   */
   readonly #peers = new Map<ConnectionId, Uuid>()
 
   constructor(

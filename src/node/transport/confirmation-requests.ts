@@ -7,14 +7,15 @@ import type { Link } from './link.ts'
 import { PingNumbers } from './ping-nonces.ts'
 
 /**
- * A confirmation is requested after this many bytes, or after a quarter of `keptBytesMax` if that is less. Each request costs both sides a
- * system call and an event loop turn: with one per 128 KiB, small messages take 5 % longer.
+ * A confirmation is requested after this many bytes, or after a quarter of `keptBytesMax` if that
+ * is less. Each request costs both sides a system call and an event loop turn: with one per 128
+ * KiB, small messages take 5 % longer.
  */
 const LINK_BYTES = 1_048_576
 const KEPT_SHARE = 4
 /**
- * All links together may write this many bytes between two requests, because reusing memory soon is faster than allocating more. A link's
- * share is never below LINK_BYTES_MIN.
+ * All links together may write this many bytes between two requests, because reusing memory soon is
+ * faster than allocating more. A link's share is never below LINK_BYTES_MIN.
  */
 const TOTAL_BYTES = 8_388_608
 const LINK_BYTES_MIN = 131_072

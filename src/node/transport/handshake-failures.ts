@@ -1,5 +1,5 @@
-// Refuses connections from an address whose handshakes fail too often. In a sealed network, one handshake costs as much CPU time as a
-// hundred messages.
+// Refuses connections from an address whose handshakes fail too often. In a sealed network, one
+// handshake costs as much CPU time as a hundred messages.
 
 /** Failures of one address within a second, after which its connections are refused. */
 const FAILURES_MAX = 100

@@ -1,4 +1,5 @@
-// Chooses the ports of inboxes. Peers, firewalls and C Zyre remember ports, so a node keeps its own as long as they are free.
+// Chooses the ports of inboxes. Peers, firewalls and C Zyre remember ports, so a node keeps its own
+// as long as they are free.
 
 import { NetworkError } from '../../errors.ts'
 
@@ -16,8 +17,10 @@ export class InboxPorts {
   readonly #byAddress = new Map<string, number>()
 
   /**
-   * Opens an inbox at the port that it had at this address before, or at the node's first port, or else at a free port.
-   * @throws the error of `open`: at once, unless it means that the port is taken; else after the last port.
+   * Opens an inbox at the port that it had at this address before, or at the node's first port, or
+   * else at a free port.
+   * @throws the error of `open`: at once, unless it means that the port is taken; else after the
+   *   last port.
    */
   async listen<Server extends { readonly port: number }>(
     address: string,
@@ -54,7 +57,10 @@ async function listenAt<Server>(
   return open(to)
 }
 
-/** Whether another port may be free. Windows answers EACCES for ports that it reserves, for example for Hyper-V. */
+/**
+ * Whether another port may be free. Windows answers EACCES for ports that it reserves, for example
+ * for Hyper-V.
+ */
 function isPortTaken(error: unknown): boolean {
   const cause = error instanceof NetworkError ? error.cause : undefined
   const code = cause instanceof Error && 'code' in cause ? cause.code : undefined

@@ -1,6 +1,7 @@
-// One connection of a mesh. `Link` holds the state that mesh.ts keeps per connection. Subclasses carry the messages: ZmtpLink as bytes, and
-// the simulator's MessageLink as objects. This uses inheritance instead of a second object per link, because creating that object takes 7 %
-// of the time when many nodes come and go.
+// One connection of a mesh. `Link` holds the state that mesh.ts keeps per connection. Subclasses
+// carry the messages: ZmtpLink as bytes, and the simulator's MessageLink as objects. This uses
+// inheritance instead of a second object per link, because creating that object takes 7 % of the
+// time when many nodes come and go.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import type { WireError } from '../../../protocol/base/errors.ts'
@@ -24,7 +25,10 @@ import { type Counts, countMessage, type Tap, type Traffic } from './traffic-cou
 /** The data about a node that its links need. */
 export interface LinkOptions {
   readonly uuid: Uuid
-  /** The limits for peers. Before its HELLO, a peer can send at most STRANGER_BYTES_MAX in a message. */
+  /**
+   * The limits for peers. Before its HELLO, a peer can send at most STRANGER_BYTES_MAX in a
+   * message.
+   */
   readonly zmtp: ZmtpLimits
   /** Encrypts the connections of a sealed network. */
   readonly membership: Membership
@@ -34,21 +38,25 @@ export interface LinkOptions {
 }
 
 /**
- * Deadline for the handshake of a connection that we dial. It is longer than for accepted connections, because a process with
- * many nodes accepts only one connection per node and turn, and dialling again would add to its work.
+ * Deadline for the handshake of a connection that we dial. It is longer than for accepted
+ * connections, because a process with many nodes accepts only one connection per node and turn, and
+ * dialling again would add to its work.
  */
 export function dialTimeoutMs({ handshakeTimeoutMs }: ZmtpLimits): number {
   return 3 * handshakeTimeoutMs
 }
 
-/** The largest HELLO, and the largest message before it, so that strangers cannot make us allocate more. */
+/**
+ * The largest HELLO, and the largest message before it, so that strangers cannot make us allocate
+ * more.
+ */
 export const STRANGER_BYTES_MAX = HELLO_BYTES_MAX + 64
 
 /** An event of a link. Messages are separate. */
 export type LinkEvent =
   /**
-   * The handshake is done. `sequence`: the message after which an older Lyre wants to resume. `agreement`: what the handshake settled about
-   * resuming the contact, if both sides support that.
+   * The handshake is done. `sequence`: the message after which an older Lyre wants to resume.
+   * `agreement`: what the handshake settled about resuming the contact, if both sides support that.
    */
   | {
       readonly type: 'ready'
@@ -71,7 +79,10 @@ export interface LinkOwner {
   readonly sent: Counts
   readonly tap: Tap | undefined
   open(link: Link): void
-  /** Reports that bytes have arrived. @returns the timestamp for all messages in them. */
+  /**
+   * Reports that bytes have arrived.
+   * @returns the timestamp for all messages in them.
+   */
   hear(link: Link): number
   /** Asks the mesh to read the link's messages, after the link has buffered the new bytes. */
   read(link: Link, bytes: number, now: number): void
@@ -89,7 +100,10 @@ export interface Dial {
   readonly continues: Continuation | undefined
 }
 
-/** Creates the link of a connection. @param dial undefined if the connection was accepted. */
+/**
+ * Creates the link of a connection.
+ * @param dial undefined if the connection was accepted.
+ */
 export type CreateLink = (owner: LinkOwner, connection: ConnectionId, dial?: Dial) => Link
 
 /** A PING that has not been answered yet. */
@@ -104,14 +118,22 @@ interface Ping {
   readonly mark: Mark | undefined
 }
 
-/** The most unanswered PINGs, because the other side answers no more than this at once (zmtp.md 5.3). */
+/**
+ * The most unanswered PINGs, because the other side answers no more than this at once
+ * (zmtp.md 5.3).
+ */
 const PINGS_MAX = 16
-/** The longest time for which we receive data without sending a progress report back (zmtp.md 8.7). */
+/**
+ * The longest time for which we receive data without sending a progress report back (zmtp.md 8.7).
+ */
 const PROGRESS_MS = 1_000
 /** A read of at least this size may have been in transit for a long time. */
 const LARGE_PIECE_BYTES = 32_768
 
-/** One connection, accepted or dialled. If its contact can be continued, it keeps unconfirmed messages, even after it is lost. */
+/**
+ * One connection, accepted or dialled. If its contact can be continued, it keeps unconfirmed
+ * messages, even after it is lost.
+ */
 export abstract class Link implements StreamHandlers, Wire, KeptMessages {
   readonly connection: ConnectionId
   /** Set before the link gets any event. */
@@ -142,7 +164,8 @@ export abstract class Link implements StreamHandlers, Wire, KeptMessages {
   ended = false
 
   /**
-   * Whether this node sends messages over it. It does so over dialled connections, and over accepted ones after Mesh.share().
+   * Whether this node sends messages over it. It does so over dialled connections, and over
+   * accepted ones after Mesh.share().
    */
   writes: boolean
   /** Whether both sides can continue their contact over another connection. */
@@ -193,7 +216,10 @@ export abstract class Link implements StreamHandlers, Wire, KeptMessages {
 
   /** @returns the next message or event, or undefined if more bytes are needed. */
   abstract poll(now: number): ZreMessage | LinkEvent | undefined
-  /** Queues a message. @returns its bytes, counted like `messageBytes`. */
+  /**
+   * Queues a message.
+   * @returns its bytes, counted like `messageBytes`.
+   */
   protected abstract queue(command: ZreCommand, sequence: number): number
   /** Queues a PING behind all messages that were queued before it. */
   protected abstract ping(number: number): void
@@ -210,7 +236,8 @@ export abstract class Link implements StreamHandlers, Wire, KeptMessages {
   /** Frees the memory up to a position, because the other side has everything before it. */
   protected abstract free(position: number): void
   /**
-   * Queues the messages that another link of the same contact has kept, except the first `read` messages of the contact.
+   * Queues the messages that another link of the same contact has kept, except the first `read`
+   * messages of the contact.
    * @returns how many of these messages came from the application.
    */
   abstract repeat(other: KeptMessages, read: number): number
@@ -226,7 +253,8 @@ export abstract class Link implements StreamHandlers, Wire, KeptMessages {
 
   /**
    * Asks the other side to confirm everything that was written so far.
-   * @param number identifies the PING. It must be impossible to guess, because an answer frees memory.
+   * @param number identifies the PING. It must be impossible to guess, because an answer frees
+   *   memory.
    */
   ask(number: number, now: number, mailbox: Mailbox | undefined): void {
     const pings = this.#pings ?? []
@@ -244,7 +272,10 @@ export abstract class Link implements StreamHandlers, Wire, KeptMessages {
     return this.position - this.#pingedTo
   }
 
-  /** A PONG arrived. @returns the PING that it answers, if there is one. */
+  /**
+   * A PONG arrived.
+   * @returns the PING that it answers, if there is one.
+   */
   handlePong(number: number | undefined): Ping | undefined {
     const index = this.#pings?.findIndex((ping) => ping.number === number) ?? -1
     const ping = this.#pings?.[index]
@@ -263,7 +294,10 @@ export abstract class Link implements StreamHandlers, Wire, KeptMessages {
     if (this.up) this.readingSince ??= bytes < LARGE_PIECE_BYTES ? now : this.#reportedAt
   }
 
-  /** Everything that has arrived was read. Reports progress to the other side if it has had no reply for a while. */
+  /**
+   * Everything that has arrived was read. Reports progress to the other side if it has had no reply
+   * for a while.
+   */
   handleRead(now: number, progressMs: number): void {
     const since = this.readingSince
     if (since === undefined || !this.resumable) return

@@ -1,5 +1,6 @@
-// The connections of a node. Peers dial our inboxes, and we dial theirs to write our mailboxes. harmony.ts decides which peers to dial,
-// which connections to hold and which to close; the mesh does it. Its links carry the messages as bytes or, in the simulator, as objects.
+// The connections of a node. Peers dial our inboxes, and we dial theirs to write our mailboxes.
+// harmony.ts decides which peers to dial, which connections to hold and which to close; the mesh
+// does it. Its links carry the messages as bytes or, in the simulator, as objects.
 // Spec: harmony.md 2, zmtp.md.
 
 import { parseEndpoint } from '../../../protocol/base/endpoints.ts'
@@ -25,23 +26,31 @@ import { zmtpLinks } from './zmtp-link.ts'
 export interface MeshOptions extends LinkOptions {
   /** The most accepted connections whose handshake is not done. */
   readonly handshakesMax: number
-  /** The most unsent bytes of a stream. Above it, messages stay in their mailbox, which has limits of its own. */
+  /**
+   * The most unsent bytes of a stream. Above it, messages stay in their mailbox, which has limits
+   * of its own.
+   */
   readonly backlogBytesMax: number
   /** The most bytes of unfinished and unread messages, over all connections. */
   readonly unreadBytesMax: number
   /** The most unconfirmed bytes of a connection. Above it, messages stay in their mailbox. */
   readonly keptBytesMax: number
-  /** The longest time for which we receive data without sending a progress report back. Capped at a second (zmtp.md 8.7). */
+  /**
+   * The longest time for which we receive data without sending a progress report back. Capped at a
+   * second (zmtp.md 8.7).
+   */
   readonly progressMs: number
 }
 
 /**
- * The functions that the mesh calls. While one of its own methods runs, it calls only `mailbox`, `contactWith`, `written` and
- * `sooner`.
+ * The functions that the mesh calls. While one of its own methods runs, it calls only `mailbox`,
+ * `contactWith`, `written` and `sooner`.
  */
 export interface MeshHandlers {
   link(connection: ConnectionId, change: LinkChange): void
-  /** Bytes arrived. The calls for the messages in them follow with the same `now`, and then heard(). */
+  /**
+   * Bytes arrived. The calls for the messages in them follow with the same `now`, and then heard().
+   */
   activity(connection: ConnectionId, now: number): void
   message(connection: ConnectionId, message: ZreMessage, now: number): void
   roll(connection: ConnectionId, command: RollCall | Roll, now: number): void
@@ -57,7 +66,10 @@ export interface MeshHandlers {
   sooner(): void
 }
 
-/** If a timer fires this late, the process was not running, and bytes that arrived in time may still be unread. */
+/**
+ * If a timer fires this late, the process was not running, and bytes that arrived in time may still
+ * be unread.
+ */
 export const LATE_MS = 1_000
 /** A held connection is read until this many bytes are buffered, so that we notice if it closes. */
 const HELD_BYTES_MAX = 16_384
@@ -66,7 +78,10 @@ const MESSAGE_COST = 512
 /** All meshes with nothing to write share this list, which never changes. */
 const NO_LINKS: Link[] = []
 
-/** All connections of one node. Accepted connections have numbers below 0, and dialled ones have numbers above 0. */
+/**
+ * All connections of one node. Accepted connections have numbers below 0, and dialled ones have
+ * numbers above 0.
+ */
 export class Mesh {
   readonly #host: Host
   readonly #options: MeshOptions
@@ -139,7 +154,9 @@ export class Mesh {
     this.#servers.delete(address)
   }
 
-  /** Closes the inbox and all connections at one of our addresses, because this machine has lost it. */
+  /**
+   * Closes the inbox and all connections at one of our addresses, because this machine has lost it.
+   */
   leave(address: string): void {
     this.unlisten(address)
     for (const link of [...this.#links.values()]) {
@@ -147,7 +164,10 @@ export class Mesh {
     }
   }
 
-  /** Dials a peer's inbox. @param continues the contact to continue over this connection. */
+  /**
+   * Dials a peer's inbox.
+   * @param continues the contact to continue over this connection.
+   */
   dial(connection: ConnectionId, endpoint: string, continues?: Continuation): void {
     const to = parseEndpoint(endpoint)
     if (to === undefined) {
@@ -162,11 +182,14 @@ export class Mesh {
     this.#add(link)
   }
 
-  /** Writes the mailbox of a connection soon, together with everything that is queued until then. */
+  /**
+   * Writes the mailbox of a connection soon, together with everything that is queued until then.
+   */
   write(connection: ConnectionId): void {
     const link = this.#links.get(connection)
     if (link === undefined) return
-    // A second request within one event loop turn means that the mailbox has many bytes, so flush at once.
+    // A second request within one event loop turn means that the mailbox has many bytes, so flush
+    // at once.
     if (link.isWriteRequested) {
       this.#flush(link)
     } else {
@@ -180,7 +203,10 @@ export class Mesh {
     for (const link of [...this.#links.values()]) this.#flush(link)
   }
 
-  /** Asks the other side with a ZMTP PING what it has read, if it supports PING. The PING is sent with this turn's messages. */
+  /**
+   * Asks the other side with a ZMTP PING what it has read, if it supports PING. The PING is sent
+   * with this turn's messages.
+   */
   measure(connection: ConnectionId): void {
     const link = this.#links.get(connection)
     if (link === undefined) return
@@ -188,7 +214,10 @@ export class Mesh {
     this.#schedule(link)
   }
 
-  /** Sends an indirect-heartbeat command. It is dropped if the other side does not read, because a later one replaces it. */
+  /**
+   * Sends an indirect-heartbeat command. It is dropped if the other side does not read, because a
+   * later one replaces it.
+   */
   roll(connection: ConnectionId, command: RollCall | Roll): void {
     const link = this.#links.get(connection)
     if (
@@ -208,7 +237,9 @@ export class Mesh {
     this.#schedule(link)
   }
 
-  /** Delivers no more messages of a connection until resume(), so that its peer soon has to wait. */
+  /**
+   * Delivers no more messages of a connection until resume(), so that its peer soon has to wait.
+   */
   hold(connection: ConnectionId): void {
     const link = this.#links.get(connection)
     if (link === undefined) return
@@ -264,7 +295,10 @@ export class Mesh {
     return this.#wakeAt
   }
 
-  /** Accepts no more connections, writes the mailboxes, and closes everything after `lingerMs` at the latest. */
+  /**
+   * Accepts no more connections, writes the mailboxes, and closes everything after `lingerMs` at
+   * the latest.
+   */
   async stop(lingerMs: number): Promise<void> {
     for (const server of this.#servers.values()) server.close()
     this.#servers.clear()
@@ -274,7 +308,8 @@ export class Mesh {
         this.close(link.connection)
         continue
       }
-      // Messages that do not fit into the stream yet stay in the mailbox until there is room, so that they use no extra memory.
+      // Messages that do not fit into the stream yet stay in the mailbox until there is room, so
+      // that they use no extra memory.
       link.ending = true
       this.#flush(link)
     }
@@ -393,8 +428,9 @@ export class Mesh {
   }
 
   /**
-   * Closes a link whose other side broke the protocol. During the handshake, ZMTP also tells it the reason. If somebody on the way
-   * changed encrypted data, only the link is lost, and the contact can continue.
+   * Closes a link whose other side broke the protocol. During the handshake, ZMTP also tells it the
+   * reason. If somebody on the way changed encrypted data, only the link is lost, and the contact
+   * can continue.
    */
   #refuse(link: Link, error: WireError): void {
     this.#count(`refused: ${error.rule}`)
@@ -443,7 +479,10 @@ export class Mesh {
 
   // Incoming messages.
 
-  /** Delivers messages until there are no more, the link is held or closed, or its share of the turn is used up. */
+  /**
+   * Delivers messages until there are no more, the link is held or closed, or its share of the turn
+   * is used up.
+   */
   #read(link: Link, now: number): void {
     const costMax = this.#readFairness.leftOf(link)
     let cost = 0
@@ -491,7 +530,10 @@ export class Mesh {
     if (!isFull && !link.resting && link.live) link.stream.resume()
   }
 
-  /** Stops reading from the stream. Until we read again, silence does not mean that the peer is late. */
+  /**
+   * Stops reading from the stream. Until we read again, silence does not mean that the peer is
+   * late.
+   */
   #pause(link: Link): void {
     link.stream.pause()
     this.#timed.delete(link)
@@ -507,7 +549,8 @@ export class Mesh {
         if (contact !== undefined) link.agree(contact)
 
         const { remoteAddress: address } = stream
-        // Read the local address only for dialled connections, which need it. Node.js caches each address that is read, which costs memory.
+        // Read the local address only for dialled connections, which need it. Node.js caches each
+        // address that is read, which costs memory.
         const localAddress = connection > 0 ? stream.localAddress : ''
         const answers = link.heartbeats
         const up = { type: 'up', uuid, address, answers, sequence, localAddress, contact } as const
@@ -554,7 +597,9 @@ export class Mesh {
     this.#handlers.message(connection, message, now)
   }
 
-  /** Counts the unread bytes of a link. If all links together have too many, closes the worst one. */
+  /**
+   * Counts the unread bytes of a link. If all links together have too many, closes the worst one.
+   */
   #account(link: Link, now: number): void {
     if (!link.live || !this.#unread.update(link, now)) return
     const worst = worstOf(link, this.#links.values(), now)
@@ -564,7 +609,10 @@ export class Mesh {
 
   // Outgoing messages.
 
-  /** Schedules one flush for all that a link queues in this turn. This batching is the largest single speedup (docs/adr/0003). */
+  /**
+   * Schedules one flush for all that a link queues in this turn. This batching is the largest
+   * single speedup (docs/adr/0003).
+   */
   #schedule(link: Link): void {
     if (link.dirty) return
     link.dirty = true
@@ -615,7 +663,10 @@ export class Mesh {
     this.#handlers.written(connection)
   }
 
-  /** Passes the queue of a link to its stream. After many bytes, it also asks the peer what it has read, to free kept messages. */
+  /**
+   * Passes the queue of a link to its stream. After many bytes, it also asks the peer what it has
+   * read, to free kept messages.
+   */
   #write(link: Link, mailbox: Mailbox | undefined): void {
     const requests = this.#confirmationRequests
     if (link.asks || requests.isDue(link, this.#links.size)) requests.send(link, mailbox)
@@ -636,7 +687,10 @@ export class Mesh {
     return mailbox
   }
 
-  /** Writes the mailbox of a peer over this link from now on. Messages that the peer has not confirmed are written again first. */
+  /**
+   * Writes the mailbox of a peer over this link from now on. Messages that the peer has not
+   * confirmed are written again first.
+   */
   #begin(link: Link, mailbox: Mailbox): void {
     link.hasMailbox = true
     if (!link.resumable) return
@@ -647,14 +701,18 @@ export class Mesh {
       link.confirmed = 0
       return
     }
-    // A contact keeps its token, no matter which side dialled the connection that continues it. But if our HELLO has not arrived, the
-    // other side does not know that token, and gets the HELLO over this connection.
+    // A contact keeps its token, no matter which side dialled the connection that continues it. But
+    // if our HELLO has not arrived, the other side does not know that token, and gets the HELLO
+    // over this connection.
     if (link.confirmed > 0) link.token = kept.token
     mailbox.confirmCount(link.confirmed, link.repeat(kept, link.confirmed))
   }
 }
 
-/** Moves messages from a mailbox to its link until the link has queued `bytes`. @returns whether the mailbox may have more. */
+/**
+ * Moves messages from a mailbox to its link until the link has queued `bytes`.
+ * @returns whether the mailbox may have more.
+ */
 function fill(link: Link, mailbox: Mailbox, bytes: number): boolean {
   do {
     const command = mailbox.poll()
@@ -664,7 +722,9 @@ function fill(link: Link, mailbox: Mailbox, bytes: number): boolean {
   return true
 }
 
-/** libzmq closes the connection without a reason when it does not accept our greeting (zmtp.md 2.4). */
+/**
+ * libzmq closes the connection without a reason when it does not accept our greeting (zmtp.md 2.4).
+ */
 function explain(reason: string): string {
   return `${reason} before the handshake was done: it may not be a ZRE node, or it may want another security mechanism`
 }

@@ -1,5 +1,5 @@
-// Timeouts for dials whose TCP connection is not established yet. TCP retransmits with exponential backoff, so after an outage a new dial
-// is faster.
+// Timeouts for dials whose TCP connection is not established yet. TCP retransmits with exponential
+// backoff, so after an outage a new dial is faster.
 
 /** Links that are being connected, the oldest first. */
 export class PendingDials<Link> {
@@ -20,7 +20,10 @@ export class PendingDials<Link> {
     this.#deadlines.delete(link)
   }
 
-  /** Restarts all deadlines after a pause of the process, during which it could not notice completed connections. */
+  /**
+   * Restarts all deadlines after a pause of the process, during which it could not notice completed
+   * connections.
+   */
   restartDeadlines(now: number): void {
     for (const link of this.#deadlines.keys()) this.add(link, now)
   }

@@ -1,11 +1,12 @@
-// The numbers in our PINGs. They must be impossible to guess, because the answer to a PING frees memory.
+// The numbers in our PINGs. They must be impossible to guess, because the answer to a PING frees
+// memory.
 
 import type { Host } from '../../host/host.ts'
 
 const NUMBER_BYTES = 6
 /**
- * How many nonces are generated at once. A batch takes as long as a single nonce, and generating them singly took 7 % of a busy sender's
- * time.
+ * How many nonces are generated at once. A batch takes as long as a single nonce, and generating
+ * them singly took 7 % of a busy sender's time.
  */
 const DRAWN_COUNT = 32
 

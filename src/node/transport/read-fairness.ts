@@ -1,5 +1,6 @@
-// Shares each turn of the event loop between connections, so that one that sends very much cannot delay the others. libuv reads
-// up to 2 MiB from one socket in a row, and handling that many small messages can take a second.
+// Shares each turn of the event loop between connections, so that one that sends very much cannot
+// delay the others. libuv reads up to 2 MiB from one socket in a row, and handling that many small
+// messages can take a second.
 
 import type { Clock } from '../../host/host.ts'
 
@@ -33,7 +34,10 @@ export class ReadFairness<Connection extends CostedConnection> {
     this.#next = next
   }
 
-  /** Adds to a connection's cost in this turn. The turn's end is only scheduled from TURN_COST_MIN on, so a quiet node has no overhead. */
+  /**
+   * Adds to a connection's cost in this turn. The turn's end is only scheduled from TURN_COST_MIN
+   * on, so a quiet node has no overhead.
+   */
   spend(connection: Connection, cost: number): void {
     if (connection.turn !== this.#turn) {
       connection.turn = this.#turn

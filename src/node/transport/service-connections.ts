@@ -1,6 +1,6 @@
-// Connections for gossip and logs, which are separate from those to peers. Each is a ZmtpConnection over a stream, accepted or
-// dialled. Wanted endpoints are dialled again until they are dropped, and no connection can delay the others. The owner handles
-// the messages.
+// Connections for gossip and logs, which are separate from those to peers. Each is a ZmtpConnection
+// over a stream, accepted or dialled. Wanted endpoints are dialled again until they are dropped,
+// and no connection can delay the others. The owner handles the messages.
 // Spec: zmtp.md.
 
 import { isAddress } from '../../../protocol/base/addresses.ts'
@@ -24,13 +24,16 @@ import { writeOutput } from './zmtp-link.ts'
 /** The kind of connections, and their limits. */
 export interface ServiceConnectionOptions {
   readonly limits: ZmtpLimits
-  /** The most accepted connections. Beyond it, the address with the most connections loses its oldest one. */
+  /**
+   * The most accepted connections. Beyond it, the address with the most connections loses its
+   * oldest one.
+   */
   readonly acceptedMax: number
   /** The name of the counter for connections that were closed because of `acceptedMax`. */
   readonly crowded: string
   /**
-   * How many bytes may wait for a connection that does not read. With more, it is closed. If this is undefined, the owner limits
-   * what it sends.
+   * How many bytes may wait for a connection that does not read. With more, it is closed. If this
+   * is undefined, the owner limits what it sends.
    */
   readonly backlogBytesMax?: number
   /** Encrypts the connections of a sealed network. */
@@ -52,8 +55,10 @@ export interface ServiceConnectionHandlers {
   /** A connection has ended, for any reason. No more events follow. */
   closed(line: ServiceConnection): void
   /**
-   * Asks the owner for more data, because the stream has room again or the connection is about to close.
-   * @returns whether the owner has more data than the stream can take now. If so, this is called again when there is room.
+   * Asks the owner for more data, because the stream has room again or the connection is about to
+   * close.
+   * @returns whether the owner has more data than the stream can take now. If so, this is called
+   *   again when there is room.
    */
   drained(line: ServiceConnection): boolean
   /** Called after each batch of events. pollTimeout() may have changed. */
@@ -133,8 +138,8 @@ export class ServiceConnections {
   readonly #failures = new HandshakeFailures()
   readonly #counters = new Map<string, number>()
   /**
-   * The earliest time at which a connection or target has something to do. Checking each of them at every read would take
-   * quadratic time.
+   * The earliest time at which a connection or target has something to do. Checking each of them at
+   * every read would take quadratic time.
    */
   #wakeAt = NEVER
   /** The number of the last connection. */
@@ -180,7 +185,10 @@ export class ServiceConnections {
     this.#dial(target)
   }
 
-  /** Stops dialling an endpoint. Its connection is closed when its data has left, or after `lingerMs`. */
+  /**
+   * Stops dialling an endpoint. Its connection is closed when its data has left, or after
+   * `lingerMs`.
+   */
   drop(endpoint: string, lingerMs = 0): void {
     const target = this.#targets.get(endpoint)
     if (target === undefined) return
@@ -221,7 +229,10 @@ export class ServiceConnections {
     this.#close(line, reason)
   }
 
-  /** Closes a connection that the owner does not need now, and dials its endpoint again after `restMs`. */
+  /**
+   * Closes a connection that the owner does not need now, and dials its endpoint again after
+   * `restMs`.
+   */
   rest(connection: number, reason: string, restMs: number): void {
     const line = this.#connections.get(connection)
     if (line === undefined) return
@@ -229,7 +240,9 @@ export class ServiceConnections {
     if (line.target !== undefined) line.target.dialAt = this.#host.clock.now() + restMs
   }
 
-  /** Closes a connection whose other side broke the protocol. ZMTP tells it the reason if possible. */
+  /**
+   * Closes a connection whose other side broke the protocol. ZMTP tells it the reason if possible.
+   */
   refuse(connection: number, error: WireError): void {
     const line = this.#connections.get(connection)
     if (line === undefined) return
@@ -240,7 +253,10 @@ export class ServiceConnections {
     this.#host.clock.defer(() => line.stream.destroy())
   }
 
-  /** Writes the queued data of a connection to its stream. @returns how many bytes have not left. */
+  /**
+   * Writes the queued data of a connection to its stream.
+   * @returns how many bytes have not left.
+   */
   flush(connection: number): number {
     const line = this.#connections.get(connection)
     if (line === undefined) return 0
@@ -253,7 +269,10 @@ export class ServiceConnections {
     for (const line of this.#connections.values()) if (line.zmtp.outputBytes > 0) this.#write(line)
   }
 
-  /** The machine slept, or the network was interrupted. Dials all targets without a connection now, and extends all deadlines. */
+  /**
+   * The machine slept, or the network was interrupted. Dials all targets without a connection now,
+   * and extends all deadlines.
+   */
   renew(now: number): void {
     this.#restartDeadlines(now)
     for (const target of this.#targets.values()) {
@@ -265,7 +284,10 @@ export class ServiceConnections {
     }
   }
 
-  /** The machine has only these addresses now. Redials the connections whose local address is not among them. */
+  /**
+   * The machine has only these addresses now. Redials the connections whose local address is not
+   * among them.
+   */
   leaveOthers(addresses: readonly string[]): void {
     for (const target of this.#targets.values()) {
       const { line } = target
@@ -277,8 +299,8 @@ export class ServiceConnections {
   }
 
   /**
-   * @param dueAt when the owner wanted to call this. If that was long ago, the process did not run, so no connection counts as
-   * late.
+   * @param dueAt when the owner wanted to call this. If that was long ago, the process did not run,
+   *   so no connection counts as late.
    */
   handleTimeout(now: number, dueAt: number): void {
     if (now - dueAt > LATE_MS) this.#restartDeadlines(now)
@@ -299,7 +321,10 @@ export class ServiceConnections {
     return this.#wakeAt
   }
 
-  /** Closes all connections when their data has left, or after `lingerMs`, and waits until they have ended. */
+  /**
+   * Closes all connections when their data has left, or after `lingerMs`, and waits until they have
+   * ended.
+   */
   async stop(lingerMs = 0): Promise<void> {
     this.#targets.clear()
     this.#unwatch?.()

@@ -1,6 +1,6 @@
-// Shouts to the members of a group differ only in their sequence number, so a small shout is encoded once and copied. A receiver decodes
-// the group name only if it differs from that of the last shout. Without these caches, each delivery in a group of 25 took an eighth
-// longer.
+// Shouts to the members of a group differ only in their sequence number, so a small shout is
+// encoded once and copied. A receiver decodes the group name only if it differs from that of the
+// last shout. Without these caches, each delivery in a group of 25 took an eighth longer.
 
 import { ZmtpConnection, type ZmtpMessage } from '../../../protocol/zmtp/zmtp.ts'
 import {
@@ -35,7 +35,10 @@ const header = new Uint8Array(HEADER_BYTES_MAX)
 let headerBytes = 0
 let group = ''
 
-/** @returns the bytes of a shout, valid until another one is encoded; undefined if it is too large to be copied. */
+/**
+ * @returns the bytes of a shout, valid until another one is encoded; undefined if it is too large
+ *   to be copied.
+ */
 export function encodeShout(shout: Shout, sequence: number): EncodedShout | undefined {
   if (encoded?.shout !== shout) {
     const { content } = shout

@@ -1,10 +1,13 @@
-// Counts of the ZRE messages between a node and its peers, and the type of functions that observe each message. A count is only two
-// numbers, because a node may count a million messages a second.
+// Counts of the ZRE messages between a node and its peers, and the type of functions that observe
+// each message. A count is only two numbers, because a node may count a million messages a second.
 
 import type { ConnectionId } from '../../../protocol/peers/link-state.ts'
 import type { Frames, ZreMessage } from '../../../protocol/zre/zre.ts'
 
-/** The commands of ZRE, with the names that metrics use. `unknown` is a received command that this version does not know. */
+/**
+ * The commands of ZRE, with the names that metrics use. `unknown` is a received command that this
+ * version does not know.
+ */
 export const COMMANDS = [
   'hello',
   'whisper',
@@ -53,7 +56,8 @@ export function createTraffic(): Traffic {
 
 /** Counts a message. */
 export function countMessage(counts: Counts, type: ZreMessage['type'], bytes: number): void {
-  // Most messages are whispers or shouts, and a fixed property access is faster than `counts[type]`.
+  // Most messages are whispers or shouts, and a fixed property access is faster than
+  // `counts[type]`.
   const count = type === 'whisper' ? counts.whisper : type === 'shout' ? counts.shout : counts[type]
   count.messages++
   count.bytes += bytes

@@ -1,4 +1,5 @@
-// Limits the memory of unfinished and unread messages over all connections, and chooses the connection that has to be closed.
+// Limits the memory of unfinished and unread messages over all connections, and chooses the
+// connection that has to be closed.
 // Spec: harmony.md 7.9.
 
 /** A connection, and the memory of its unread data. */
@@ -21,7 +22,10 @@ export class UnreadMemory {
     this.#bytesMax = bytesMax
   }
 
-  /** Updates the sum after a connection was read. @returns whether the sum is too large. */
+  /**
+   * Updates the sum after a connection was read.
+   * @returns whether the sum is too large.
+   */
   update(connection: UnreadConnection, now: number): boolean {
     const { unreadBytes } = connection
     if (unreadBytes === 0) connection.unreadSince = undefined
@@ -38,8 +42,9 @@ export class UnreadMemory {
 }
 
 /**
- * Chooses the connection to close: strangers before peers, then the highest product of unread bytes and their age. So a peer that sends a
- * large message without a pause is not chosen, even if many others hold a little less each.
+ * Chooses the connection to close: strangers before peers, then the highest product of unread bytes
+ * and their age. So a peer that sends a large message without a pause is not chosen, even if many
+ * others hold a little less each.
  */
 export function worstOf<Connection extends UnreadConnection>(
   first: Connection,

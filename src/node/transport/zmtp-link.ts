@@ -78,7 +78,10 @@ export function zmtpLinks(
   }
 }
 
-/** The handshake terms of a peer connection. They store the device claim that the handshake has proved. */
+/**
+ * The handshake terms of a peer connection. They store the device claim that the handshake has
+ * proved.
+ */
 class ContactTerms implements Terms {
   readonly isContact = true
   claim: Claim | undefined

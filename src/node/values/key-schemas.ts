@@ -1,4 +1,5 @@
-// The option `keys` of maps and typed values: a validator for each key, and the types that follow from it.
+// The option `keys` of maps and typed values: a validator for each key, and the types that follow
+// from it.
 
 import { matches } from '../../../protocol/base/glob-patterns.ts'
 import { checkObject, shown } from '../../base/argument-checks.ts'
@@ -12,8 +13,9 @@ import {
 import { UsageError } from '../../errors.ts'
 
 /**
- * Synchronous validators by key or pattern: `{ limit: z.number(), 'card/*': z.string() }`. The validator of a key is that of the
- * key itself, or else that of the longest pattern that matches it, not counting its stars.
+ * Synchronous validators by key or pattern: `{ limit: z.number(), 'card/*': z.string() }`. The
+ * validator of a key is that of the key itself, or else that of the longest pattern that matches
+ * it, not counting its stars.
  */
 export type KeySchemas = { readonly [pattern: string]: StandardSchema }
 
@@ -22,7 +24,10 @@ export type KeysMatching<Pattern> = Pattern extends `${infer Start}*${infer Rest
   ? `${Start}${string}${KeysMatching<Rest>}`
   : Pattern
 
-/** The validators with their names converted to strings, because the name in `{ 17: z.string() }` has a number type. */
+/**
+ * The validators with their names converted to strings, because the name in `{ 17: z.string() }`
+ * has a number type.
+ */
 export type SchemasByText<Keys> = {
   [Name in keyof Keys as `${Name & (string | number)}`]: Keys[Name]
 }
@@ -82,7 +87,10 @@ export type InputAt<Keys, Key> = (
 /** The type that a program reads from a key, or from the keys of a pattern. */
 export type OutputAt<Keys, Pattern> = SchemaOutput<SchemaNamed<Keys, PatternsAt<Keys, Pattern>>>
 
-/** A union with one member per name, which pairs the matching keys with their value type. Checking `key` narrows `value`. */
+/**
+ * A union with one member per name, which pairs the matching keys with their value type. Checking
+ * `key` narrows `value`.
+ */
 export type KeyedValue<Keys, Name, Missing = never> = Name extends unknown
   ? {
       readonly key: KeysMatching<Name>
@@ -100,8 +108,8 @@ export type Validated =
     }
 
 /**
- * The validators of the option `keys`. Writers validate a value and send it as it was given. Readers validate it again and show the
- * result, so a validator may transform it.
+ * The validators of the option `keys`. Writers validate a value and send it as it was given.
+ * Readers validate it again and show the result, so a validator may transform it.
  */
 export class KeyValidators {
   /** The keys and patterns, as they were given. */
@@ -147,7 +155,9 @@ export class KeyValidators {
     return ofKey ?? this.#ofPatterns.find(({ pattern }) => pattern === name)?.schema
   }
 
-  /** Never throws, because the value may come from a peer. A key without a validator is a failure. */
+  /**
+   * Never throws, because the value may come from a peer. A key without a validator is a failure.
+   */
   validate(key: string, value: unknown): Validated {
     const schema = this.schemaOf(key)
     if (schema === undefined) return { failure: this.#unnamed(key) }
@@ -167,13 +177,19 @@ export class KeyValidators {
     }
   }
 
-  /** Checks a key that the program uses. @throws UsageError if it has no validator. */
+  /**
+   * Checks a key that the program uses.
+   * @throws UsageError if it has no validator.
+   */
   checkKey(key: string): void {
     if (typeof key === 'string' && this.schemaOf(key) !== undefined) return
     throw new UsageError(this.#unnamed(key))
   }
 
-  /** Checks a value that the program writes. @throws UsageError if its key has no validator, or if the validator refuses it. */
+  /**
+   * Checks a value that the program writes.
+   * @throws UsageError if its key has no validator, or if the validator refuses it.
+   */
   check(key: string, value: unknown): void {
     this.checkKey(key)
     const { failure } = this.validate(key, value)
@@ -185,7 +201,10 @@ export class KeyValidators {
   }
 }
 
-/** Wraps the option `schema` as the validator of all keys. @throws UsageError if it is not a Standard Schema. */
+/**
+ * Wraps the option `schema` as the validator of all keys.
+ * @throws UsageError if it is not a Standard Schema.
+ */
 export function validatorsOf(schema: StandardSchema | undefined): KeyValidators | undefined {
   if (schema === undefined) return undefined
   if (isSchema(schema)) return new KeyValidators({ '*': schema })
@@ -196,12 +215,18 @@ export function validatorsOf(schema: StandardSchema | undefined): KeyValidators 
 
 const EXAMPLE = "{ limit: z.number(), 'card/*': z.string() }"
 
-/** Whether a value is a Standard Schema. It need not be an object: ArkType's validators are functions. */
+/**
+ * Whether a value is a Standard Schema. It need not be an object: ArkType's validators are
+ * functions.
+ */
 function isSchema(value: unknown): value is StandardSchema {
   return typeof (value as StandardSchema | undefined)?.['~standard']?.validate === 'function'
 }
 
-/** The names in `keys`, including inherited getters, because the object may be an instance of a class. */
+/**
+ * The names in `keys`, including inherited getters, because the object may be an instance of a
+ * class.
+ */
 function namesOf(keys: KeySchemas): string[] {
   const names = new Set(Object.keys(keys))
   for (let at = Object.getPrototypeOf(keys); at !== null; at = Object.getPrototypeOf(at)) {

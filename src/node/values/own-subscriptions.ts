@@ -1,4 +1,5 @@
-// The subscriptions of this node, from the option `want` and from want(). The node joins one group for each. Spec: values.md 4.
+// The subscriptions of this node, from the option `want` and from want(). The node joins one group
+// for each. Spec: values.md 4.
 
 import {
   EVERY_KEY,
@@ -14,12 +15,19 @@ import type { WarningNode } from '../reporting/warnings.ts'
 
 /** What the subscriptions need of their node. */
 export interface SubscriptionsNode {
-  /** Also joins groups that the application cannot join. @throws UsageError if the node is in too many groups. */
+  /**
+   * Also joins groups that the application cannot join.
+   * @throws UsageError if the node is in too many groups.
+   */
   join(group: string): void
   leave(group: string): void
 }
 
-/** Checks the option `want`, or the argument of want(). @returns the subscriptions without duplicates. @throws UsageError */
+/**
+ * Checks the option `want`, or the argument of want().
+ * @returns the subscriptions without duplicates.
+ * @throws UsageError
+ */
 export function checkSubscriptions(
   given: string | readonly string[],
   node?: WarningNode,
@@ -40,10 +48,16 @@ export function checkSubscriptions(
   return limited(new Set(subscriptions as readonly string[]))
 }
 
-/** All subscriptions of one node. They add up: a key is wanted until the last subscription for it is withdrawn. */
+/**
+ * All subscriptions of one node. They add up: a key is wanted until the last subscription for it is
+ * withdrawn.
+ */
 export class OwnSubscriptions {
   readonly #node: SubscriptionsNode
-  /** Whether the option `want` covers all values. Further subscriptions then change nothing, and peers need not be told of any. */
+  /**
+   * Whether the option `want` covers all values. Further subscriptions then change nothing, and
+   * peers need not be told of any.
+   */
   readonly #isForAll: boolean
   /** The reference count of each subscription whose values the program sees. */
   readonly #subscriptionCounts = new Map<string, number>()
@@ -52,7 +66,10 @@ export class OwnSubscriptions {
   /** How many subscriptions need each group. Long subscriptions can share one. */
   readonly #groupCounts = new Map<string, number>()
 
-  /** @param subscriptions the option `want`. @throws UsageError if the node is in too many groups. */
+  /**
+   * @param subscriptions the option `want`.
+   * @throws UsageError if the node is in too many groups.
+   */
   constructor(node: SubscriptionsNode, subscriptions: readonly string[]) {
     this.#node = node
     this.#isForAll = subscriptions.includes(EVERY_KEY)
@@ -65,7 +82,10 @@ export class OwnSubscriptions {
     return [...this.#subscriptionCounts.keys()].filter((subscription) => subscription !== NO_KEY)
   }
 
-  /** @returns a function that withdraws them. @throws UsageError if a limit is exceeded; then nothing has changed. */
+  /**
+   * @returns a function that withdraws them.
+   * @throws UsageError if a limit is exceeded; then nothing has changed.
+   */
   add(subscriptions: readonly string[], { isSeen = true } = {}): () => void {
     if (this.#isForAll) return () => {}
     limited(new Set([...this.list(), ...this.#unseenCounts.keys(), ...subscriptions]))
@@ -96,7 +116,10 @@ export class OwnSubscriptions {
   }
 }
 
-/** Changes a count, and forgets it at 0. @returns the new count. */
+/**
+ * Changes a count, and forgets it at 0.
+ * @returns the new count.
+ */
 function count(counts: Map<string, number>, key: string, change: 1 | -1): number {
   const sum = (counts.get(key) ?? 0) + change
   if (sum === 0) counts.delete(key)

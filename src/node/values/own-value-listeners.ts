@@ -7,7 +7,10 @@ import type { OwnChange, OwnValue } from './values.ts'
 /** The type under which a node passes an {@link OwnChange} to its library listeners. */
 export const OWN_CHANGE: unique symbol = Symbol('own value')
 
-/** The listener gets each value as peers get it. @returns a function that ends this. */
+/**
+ * The listener gets each value as peers get it.
+ * @returns a function that ends this.
+ */
 export function listenToOwnValues(
   node: object,
   listener: (value: Pick<OwnValue, 'key' | 'value' | 'ageMs'>) => void,

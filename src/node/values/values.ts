@@ -42,9 +42,15 @@ export interface OwnChange {
 export interface ValueOptions {
   /** Only peers in this group get the value, also if they join it later. Default: all peers. */
   readonly group?: string | undefined
-  /** How long others keep the value after this node is gone, in milliseconds, up to 7 days. Default: 0. */
+  /**
+   * How long others keep the value after this node is gone, in milliseconds, up to 7 days.
+   * Default: 0.
+   */
   readonly keepMs?: number | undefined
-  /** How old the value is already, in milliseconds, if it was measured earlier or elsewhere. Default: 0. */
+  /**
+   * How old the value is already, in milliseconds, if it was measured earlier or elsewhere.
+   * Default: 0.
+   */
   readonly ageMs?: number | undefined
 }
 
@@ -124,16 +130,25 @@ export class Values {
   readonly #timer: Timer
   readonly #ownSubscriptions: OwnSubscriptions
   readonly #peerSubscriptions = new PeerSubscriptions()
-  /** The subscriptions whose values the application sees. Copied from #ownSubscriptions a turn later, so that want() emits no event. */
+  /**
+   * The subscriptions whose values the application sees. Copied from #ownSubscriptions a turn
+   * later, so that want() emits no event.
+   */
   #shown: readonly string[]
   readonly #showTimer: Timer
-  /** Peers with a long send queue. Changes for them are coalesced, and sent when the queue has drained. */
+  /**
+   * Peers with a long send queue. Changes for them are coalesced, and sent when the queue has
+   * drained.
+   */
   readonly #slowPeers: SlowPeers
   readonly #unseenListeners = new Set<(change: ValueChange) => void>()
   readonly #changeCounts = { in: 0, out: 0 }
   #hasWarned = false
 
-  /** Opens the channel. @throws UsageError if the node is in too many groups. */
+  /**
+   * Opens the channel.
+   * @throws UsageError if the node is in too many groups.
+   */
   constructor(node: ValuesNode) {
     this.#node = node
     this.#slowPeers = new SlowPeers(node, (uuid) => this.#write(uuid))
@@ -217,7 +232,8 @@ export class Values {
   }
 
   list(key: string | undefined): PeerValue[] {
-    // Libraries may read their keys without a subscription, so only the program's keys cause the warning.
+    // Libraries may read their keys without a subscription, so only the program's keys cause the
+    // warning.
     const isOfProgram = typeof key === 'string' && !key.startsWith(LIBRARY_PREFIX)
     if (isOfProgram && !this.#hasWarned && !mayBeWanted(this.#ownSubscriptions.list(), key)) {
       this.#hasWarned = true
@@ -228,7 +244,10 @@ export class Values {
     return known.filter((value) => isWanted(this.#shown, value.key))
   }
 
-  /** @returns a function that withdraws the subscriptions. @throws UsageError if a limit is exceeded. */
+  /**
+   * @returns a function that withdraws the subscriptions.
+   * @throws UsageError if a limit is exceeded.
+   */
   want(subscriptions: readonly string[]): () => void {
     const withdraw = this.#ownSubscriptions.add(subscriptions)
     const showSoon = () => this.#showTimer.set(this.#node.clock.now())
@@ -256,7 +275,9 @@ export class Values {
     }
   }
 
-  /** Handles any event of the node, including those about groups that the application does not see. */
+  /**
+   * Handles any event of the node, including those about groups that the application does not see.
+   */
   handleEvent(event: LyreEvent): void {
     if (event.type === 'join' || event.type === 'leave') {
       const { uuid } = event.peer
@@ -270,7 +291,8 @@ export class Values {
       if (this.#own.isPending(uuid)) this.#send(uuid)
     } else if (event.type === 'exit') this.#peerSubscriptions.handleExit(event.peer.uuid)
     else if (event.type === 'stop') this.#forget(this.#theirs.clear())
-    // Raise the problem again, because it expires after a minute, and a new peer such as `lyre status` has to see it.
+    // Raise the problem again, because it expires after a minute, and a new peer such as
+    // `lyre status` has to see it.
     else if (event.type === 'enter' && this.#node.rights.hasDevices) this.#checkOwn()
   }
 
@@ -280,7 +302,10 @@ export class Values {
     this.#notify(this.#theirs.reconsider(this.#node.clock.now()))
   }
 
-  /** Warns of each own value that this node lacks the right to set. Peers still receive it, and show it once a rule allows it. */
+  /**
+   * Warns of each own value that this node lacks the right to set. Peers still receive it, and show
+   * it once a rule allows it.
+   */
   #checkOwn(): void {
     for (const { key } of this.#own.list()) this.#maySet(this.#node.self, key)
   }
@@ -298,7 +323,10 @@ export class Values {
     return key.startsWith(LIBRARY_PREFIX) || !this.#node.rights.refusal(actor, 'set', key)
   }
 
-  /** Emits events for the values that a new subscription shows, and for those that a withdrawn one hides (values.md 4.6). */
+  /**
+   * Emits events for the values that a new subscription shows, and for those that a withdrawn one
+   * hides (values.md 4.6).
+   */
   #show(): void {
     const before = this.#shown
     const after = this.#ownSubscriptions.list()
@@ -331,7 +359,8 @@ export class Values {
     )
       return undefined
 
-    // Wait for the channel: a sensor may stop as soon as it has a peer, but the channel opens half a round trip later.
+    // Wait for the channel: a sensor may stop as soon as it has a peer, but the channel opens half
+    // a round trip later.
     const { clock } = this.#node
     return new Promise((resolve) => {
       const check = () => this.#node.awaitsOpening(VALUES_CHANNEL) || end()
@@ -359,7 +388,10 @@ export class Values {
     }
   }
 
-  /** Sends all values to a new peer, ignoring backpressure: once the peer has read our queue, it assumes that it has them all. */
+  /**
+   * Sends all values to a new peer, ignoring backpressure: once the peer has read our queue, it
+   * assumes that it has them all.
+   */
   #enter({ uuid }: Peer): void {
     this.#own.handleEnter(uuid)
     this.#send(uuid)
@@ -391,7 +423,10 @@ export class Values {
     }
   }
 
-  /** Emits the expired values of departed peers, and resets the expiry timer. Messages never move an expiry earlier. */
+  /**
+   * Emits the expired values of departed peers, and resets the expiry timer. Messages never move an
+   * expiry earlier.
+   */
   #forget(changes: readonly ValueChange[]): void {
     this.#timer.set(this.#theirs.pollTimeout())
     this.#notify(changes)

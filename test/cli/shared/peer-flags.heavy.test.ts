@@ -11,7 +11,9 @@ import { defineService, serve } from '../../../src/libraries/services/index.ts'
 import { callCommand, type Given, lyre, network } from '../../support/command.ts'
 import { startNodes } from '../../support/simulation.ts'
 
-/** Three nodes that start in the wrong order. Each has two of everything, also in the wrong order. */
+/**
+ * Three nodes that start in the wrong order. Each has two of everything, also in the wrong order.
+ */
 async function startPis(t: Test) {
   const names = ['pi-10', 'pi-3', 'pi-2']
   const { simulation, nodes } = await startNodes(t, ...names.map((name) => ({ name })))

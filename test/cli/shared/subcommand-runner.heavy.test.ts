@@ -1,4 +1,7 @@
-/** Subcommands that do one thing and leave, in a simulated network: peers, watch and bench. send.test.ts has more. */
+/**
+ * Subcommands that do one thing and leave, in a simulated network: peers, watch and bench.
+ * send.test.ts has more.
+ */
 
 import { PassThrough } from 'node:stream'
 import t from 'tap'

@@ -97,7 +97,8 @@ t.test('zsh completes commands and flags', { skip: noZsh }, async (t) => {
   await eventually('it is there', () => isAfter('complete'))
   for (const [index, [line, wanted]] of CASES.entries()) {
     output = ''
-    // Ctrl-D lists all completions, and Ctrl-U clears the line. Output of the next line shows that the list is complete.
+    // Ctrl-D lists all completions, and Ctrl-U clears the line. Output of the next line shows that
+    // the list is complete.
     terminal.stdin.write(`\x15${line}\x04\x15echo li''sted ${index}\n`)
     await eventually(`what ${line} could become`, () => isAfter(`listed ${index}`))
     check(t, line, output.split(/\s+/), wanted)

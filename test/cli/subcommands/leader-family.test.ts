@@ -1,4 +1,6 @@
-/** The processes of a command. test/end-to-end/leader.slow.test.ts ends those that leave its group. */
+/**
+ * The processes of a command. test/end-to-end/leader.slow.test.ts ends those that leave its group.
+ */
 
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'

@@ -59,7 +59,10 @@ async function fleet(t) {
   return { simulation, given, start, command: (line) => lyre(line.split(' '), given) }
 }
 
-/** Sends requests without the command. @returns the replies, including later ones. */
+/**
+ * Sends requests without the command.
+ * @returns the replies, including later ones.
+ */
 async function ask(simulation, node, updater, ...requests) {
   const replies: unknown[] = []
   const channel = node.channel('lyre/programs')

@@ -1,4 +1,7 @@
-/** Calls and live values between this version and the first one that has them, in one process on loopback. */
+/**
+ * Calls and live values between this version and the first one that has them, in one process on
+ * loopback.
+ */
 
 import t from 'tap'
 import { createLyre, type Lyre } from '../../../src/index.ts'

@@ -1,4 +1,7 @@
-/** Cases of heartbeats, reconnects and full queues. Noise may break a connection with a short timeout early, but fails no case. */
+/**
+ * Cases of heartbeats, reconnects and full queues. Noise may break a connection with a short
+ * timeout early, but fails no case.
+ */
 
 import { once } from 'node:events'
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
@@ -103,7 +106,8 @@ export async function resubscribe(t: Test, dialling: Remote, binding: Remote): P
   assertFrames(t, await publisher.receive(), ['\x01news'], 'the subscription')
   cable.cut()
   await subscriber.reports('disconnect')
-  // The new connection can arrive before the end of the old one. Then the topic stays, and the XPUB would report nothing.
+  // The new connection can arrive before the end of the old one. Then the topic stays, and the XPUB
+  // would report nothing.
   await untilSubscribed(publisher, subscriber, 'news')
   await publisher.send(MESSAGE)
   assertFrames(t, await subscriber.receive(), MESSAGE, 'the new connection has the topic')

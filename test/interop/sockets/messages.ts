@@ -4,7 +4,10 @@ import type { Test } from 'tap'
 import { digest, pattern } from '../../support/octets.ts'
 import type { Frames, RemoteSocket } from './remote.ts'
 
-/** It has an empty frame, the largest short frame, the smallest long one, and one that needs several reads. */
+/**
+ * It has an empty frame, the largest short frame, the smallest long one, and one that needs several
+ * reads.
+ */
 export const MESSAGE: Frames = ['news', '', pattern(255), pattern(256), pattern(70_000), 'end']
 
 export function assertFrames(t: Test, found: Frames, wanted: Frames, text: string): void {
@@ -13,7 +16,10 @@ export function assertFrames(t: Test, found: Frames, wanted: Frames, text: strin
   t.same(found.map(show), wanted.map(show), text)
 }
 
-/** Publishes probes until one arrives, because a PUB does not report subscriptions. All probes are read when it resolves. */
+/**
+ * Publishes probes until one arrives, because a PUB does not report subscriptions. All probes are
+ * read when it resolves.
+ */
 export async function untilSubscribed(
   publisher: RemoteSocket,
   subscriber: RemoteSocket,

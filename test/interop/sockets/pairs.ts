@@ -12,7 +12,10 @@ interface Pair {
 
 const NAMED = [{ routingId: 'ada' }, { mandatory: true }] as const
 
-/** An exchange in both directions, twice. Each side sends and receives its own envelope before the message. */
+/**
+ * An exchange in both directions, twice. Each side sends and receives its own envelope before the
+ * message.
+ */
 function bothWays(ones: readonly string[], others: readonly string[]): Pair['exchange'] {
   return async (t, one, other) => {
     for (const body of [MESSAGE, ['again']]) {
@@ -55,7 +58,9 @@ async function publish(t: Test, publisher: RemoteSocket, subscriber: RemoteSocke
   assertFrames(t, await subscriber.receive(), ['older'], 'nothing of a cancelled topic')
 }
 
-/** Probes must not fill the queue, because the publisher would then drop the messages that count. */
+/**
+ * Probes must not fill the queue, because the publisher would then drop the messages that count.
+ */
 const UNLIMITED = [{ sendHighWaterMark: 0 }, {}] as const
 
 export const PAIRS: readonly Pair[] = [

@@ -1,4 +1,5 @@
-// Plays one side of a script with the module in its argument, which is `zeromq` or `lyre/zeromq`. lazy-scripts.ts describes the commands.
+// Plays one side of a script with the module in its argument, which is `zeromq` or `lyre/zeromq`.
+// lazy-scripts.ts describes the commands.
 
 import { createRequire } from 'node:module'
 import { createInterface } from 'node:readline'

@@ -1,4 +1,7 @@
-/** Operates sockets of the built entry in its argument for a test, on any runtime. remote-proxy.ts describes the commands. */
+/**
+ * Operates sockets of the built entry in its argument for a test, on any runtime. remote-proxy.ts
+ * describes the commands.
+ */
 
 import { createInterface } from 'node:readline'
 import type * as Zeromq from 'lyre/zeromq'

@@ -1,7 +1,8 @@
 /**
- * Sockets in another process, which a test operates with lines of JSON. Lyre and pyzmq take the same commands, so each case runs
- * with either on either side. Each command is answered with `{ id, result }` or `{ id, error }`, and each event of a socket is a line
- * `{ socket, event }`. Frames are Base64, and options and events have their names in JavaScript.
+ * Sockets in another process, which a test operates with lines of JSON. Lyre and pyzmq take the
+ * same commands, so each case runs with either on either side. Each command is answered with
+ * `{ id, result }` or `{ id, error }`, and each event of a socket is a line `{ socket, event }`.
+ * Frames are Base64, and options and events have their names in JavaScript.
  */
 
 import type { Test } from 'tap'

@@ -1,6 +1,7 @@
 /**
- * Random scripts for two sockets, and two processes that play them. Either side binds, starts late, restarts, blocks or closes.
- * No event says that a message will never come, so each step is followed by a pause.
+ * Random scripts for two sockets, and two processes that play them. Either side binds, starts late,
+ * restarts, blocks or closes. No event says that a message will never come, so each step is
+ * followed by a pause.
  */
 
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -90,7 +91,8 @@ export function drawScript(seed: number): Script {
       const other = at === 0 ? 1 : 0
       const meanwhile = Array.from({ length: 1 + random.below(3) }, () => draw(other))
 
-      // No program can know of a peer that has bound and closed while it could not dial, as the reference says.
+      // No program can know of a peer that has bound and closed while it could not dial, as the
+      // reference says.
       const opened = meanwhile.findIndex(({ verb }) => verb === 'open')
       const closed = meanwhile.findLastIndex(({ verb }) => verb === 'close')
       if (other === binder && opened >= 0 && closed > opened) {

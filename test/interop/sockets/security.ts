@@ -1,4 +1,7 @@
-/** Cases of PLAIN, CURVE and ZAP. The test itself is the ZAP handler, through a REP in the process of the server. */
+/**
+ * Cases of PLAIN, CURVE and ZAP. The test itself is the ZAP handler, through a REP in the process
+ * of the server.
+ */
 
 import type { Test } from 'tap'
 import { curveKeyPair } from 'zeromq'

@@ -1,5 +1,6 @@
-// `node.exe relay.mjs PORT ARGUMENTS` runs `node.exe ARGUMENTS` with its input and output on a connection to that port of loopback.
-// Under Wine, Node.js fails with EBADF if a standard stream is a pipe of Linux. Pipes between two Windows processes work.
+// `node.exe relay.mjs PORT ARGUMENTS` runs `node.exe ARGUMENTS` with its input and output on a
+// connection to that port of loopback. Under Wine, Node.js fails with EBADF if a standard stream is
+// a pipe of Linux. Pipes between two Windows processes work.
 
 import { spawn } from 'node:child_process'
 import { connect } from 'node:net'

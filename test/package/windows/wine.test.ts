@@ -1,4 +1,7 @@
-/** The packed package on Node.js for Windows under Wine, beside the same package on Linux. They find each other by beacons on loopback. */
+/**
+ * The packed package on Node.js for Windows under Wine, beside the same package on Linux. They find
+ * each other by beacons on loopback.
+ */
 
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'

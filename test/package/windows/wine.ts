@@ -1,4 +1,7 @@
-/** Node.js for Windows under Wine. `LYRE_WINDOWS_NODEJS` is the path of its node.exe; `.ci/run windows` provides it. */
+/**
+ * Node.js for Windows under Wine. `LYRE_WINDOWS_NODEJS` is the path of its node.exe;
+ * `.ci/run windows` provides it.
+ */
 
 import { execFileSync, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
@@ -25,7 +28,8 @@ export function installWindows(t: Pick<Test, 'teardown'>): StartOnWindows {
   const { LYRE_WINDOWS_NODEJS: node, PATH, HOME } = process.env
   if (!node) throw new Error('LYRE_WINDOWS_NODEJS names no node.exe: run `.ci/run windows`')
   const WINEPREFIX = mkdtempSync(join(tmpdir(), 'lyre-wine-'))
-  // Without the overrides, Wine offers to download Mono and Gecko, and adds entries to the menu of the desktop.
+  // Without the overrides, Wine offers to download Mono and Gecko, and adds entries to the menu of
+  // the desktop.
   const WINEDLLOVERRIDES = 'mscoree,mshtml,winemenubuilder.exe='
   // The locale decides how Wine spells file names.
   const env = { PATH, HOME, LC_ALL: 'C.UTF-8', WINEPREFIX, WINEDLLOVERRIDES, WINEDEBUG: '-all' }

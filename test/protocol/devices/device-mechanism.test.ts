@@ -90,7 +90,10 @@ function deviceOf(
   }
 }
 
-/** Lets one exchange pull from another. @returns the sizes of all messages. */
+/**
+ * Lets one exchange pull from another.
+ * @returns the sizes of all messages.
+ */
 function pull(list: DeviceList, from: DeviceList, each = () => {}): number[] {
   const ours = new ListExchange(list, NETWORK_SIGNATURES)
   const theirs = new ListExchange(from, NETWORK_SIGNATURES)

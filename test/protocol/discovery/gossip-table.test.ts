@@ -330,7 +330,8 @@ t.test('renewals do not circulate in a ring of hubs (gossip.md 4.4)', async (t) 
   for (const node of ring) t.equal(node.held.filter((word) => word.endsWith('leased')).length, 3)
   const before = circle.messageCount
   circle.advance(10 * TTL_MS)
-  // Each node causes 3 renewals every TTL / 8 at most, and each connection a PING and a PONG every 2 s.
+  // Each node causes 3 renewals every TTL / 8 at most, and each connection a PING and a PONG every
+  // 2 s.
   const most = 4 * 30 * 8 + 4 * 150 * 2
   t.ok(circle.messageCount - before <= most, `${circle.messageCount - before} of ${most}`)
   t.ok(circle.messageCount - before > 4 * 30)

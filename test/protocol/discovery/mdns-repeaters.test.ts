@@ -10,7 +10,10 @@ function far(index: number, address = `10.2.0.${index}`): MdnsNode {
   return { ...nodeOf(index), address }
 }
 
-/** Node 5 on 10.1.0.0/24, ten seconds after its start. Node 4 is its peer, and keeps the pulse unless node 5 does. */
+/**
+ * Node 5 on 10.1.0.0/24, ten seconds after its start. Node 4 is its peer, and keeps the pulse
+ * unless node 5 does.
+ */
 class Near extends Tested {
   readonly peers: Map<string, string>
   readonly #isKeeper: boolean

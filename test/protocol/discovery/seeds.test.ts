@@ -33,7 +33,10 @@ class Garden {
     return lines
   }
 
-  /** Advances time to the next timer. @returns the milliseconds that passed. */
+  /**
+   * Advances time to the next timer.
+   * @returns the milliseconds that passed.
+   */
   next(): number {
     const before = this.now
     this.now = this.seeds.pollTimeout()

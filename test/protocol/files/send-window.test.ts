@@ -5,7 +5,10 @@ import { SendWindow } from '../../../protocol/files/send-window.ts'
 
 const PART = 65_536
 
-/** Sends through a link of this speed for a while. @returns the longest delay of a part, and the share of time in use, both in the second half. */
+/**
+ * Sends through a link of this speed for a while.
+ * @returns the longest delay of a part, and the share of time in use, both in the second half.
+ */
 function send(
   bytesPerMs: number,
   latencyMs = (_: number) => 2,

@@ -1,4 +1,7 @@
-/** Signed offers. The rules that need a list of devices are also tested with nodes, in test/src/libraries/files/rights.heavy.test.ts. */
+/**
+ * Signed offers. The rules that need a list of devices are also tested with nodes, in
+ * test/src/libraries/files/rights.heavy.test.ts.
+ */
 
 import t from 'tap'
 import { readOffer } from '../../../protocol/files/files.ts'

@@ -6,7 +6,9 @@ import { Voter } from '../../../protocol/leaders/voter.ts'
 
 const [ADA, BOB, CAROL] = [1, 2, 3].map((term) => ({ id: 10 * term, term }))
 
-/** A voter that has started at -5,000, so that it is free from 0 on. `hear()` returns its answer. */
+/**
+ * A voter that has started at -5,000, so that it is free from 0 on. `hear()` returns its answer.
+ */
 function createVoter(saved = { claim: { id: 0, term: 0 }, leaseMs: 5_000 }) {
   const voter = new Voter(5_000, saved, -5_000)
   const hear = (now, type, claim = undefined) => {

@@ -1,4 +1,6 @@
-/** Logs over a contact: from the records of a run, through batches, to the events of a collector. */
+/**
+ * Logs over a contact: from the records of a run, through batches, to the events of a collector.
+ */
 
 import t from 'tap'
 import { WireError } from '../../../protocol/base/errors.ts'
@@ -31,7 +33,10 @@ function runOf(node = NODE, recordsMax = 100) {
   return new OwnRun(options, () => {})
 }
 
-/** A node whose clock is in 1970, and a collector whose clock is right. Both count their uptime from 0. */
+/**
+ * A node whose clock is in 1970, and a collector whose clock is right. Both count their uptime
+ * from 0.
+ */
 function create(recordsMax = 100) {
   const run = runOf(NODE, recordsMax)
   const courier = new LogCourier(run)
@@ -137,7 +142,11 @@ t.test('a collector that does not read has two small batches waiting (log.md 7.3
   t.same([world.poll(), world.courier.pollTimeout()], [[], Infinity])
 })
 
-/** Sends a backlog for 20 rounds. @returns the unconfirmed KiB after each round. @param pass confirms some batches, and takes them. */
+/**
+ * Sends a backlog for 20 rounds.
+ * @returns the unconfirmed KiB after each round.
+ * @param pass confirms some batches, and takes them.
+ */
 function flyingOf(pass) {
   const world = create(1e4)
   const flying = []

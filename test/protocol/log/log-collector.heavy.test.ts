@@ -211,7 +211,8 @@ t.test('the offset of a clock is corrected (log.md 6.7)', async (t) => {
   const collector = collectorOf()
   const source = { ...SOURCE, timeMs: EPOCH - 3_600_000 }
   collector.handleOpen(1, { ...ABOUT, source }, { now: 0, timeMs: EPOCH + 40 })
-  // The clock is an hour behind, the way takes 40 ms, and the ring has a record that is an hour old.
+  // The clock is an hour behind, the way takes 40 ms, and the ring has a record that is an hour
+  // old.
   come(collector, { sequence: 1, sentMs: -7_200_000 }, 41)
   t.match(collectedOf(collector, 1e9), [{ timeMs: EPOCH - 3_600_000 + 40, offsetMs: 3_600_040 }])
   come(collector, { sequence: 2, sentMs: 100 - 3_600_000 }, 105)

@@ -9,7 +9,10 @@ interface Link {
 
 const BATCH = { positions: new Map(), bytes: STEP_BYTES, isRushed: false }
 
-/** Floods a link. @returns its utilisation and the median round trip of the last 2,000 batches. */
+/**
+ * Floods a link.
+ * @returns its utilisation and the median round trip of the last 2,000 batches.
+ */
 function flood(linkOf: (number: number) => Link): { utilisation: number; roundTripMs: number } {
   const window = new LogWindow()
   const batches: { at: number; confirmedAt: number }[] = []

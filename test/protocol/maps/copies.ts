@@ -23,7 +23,9 @@ export function entryOf(key, value, head = {}) {
 
 let runCount = 100
 
-/** A table with its drafts. The writer `forger` signs wrongly, and those in `banned` lack the right. */
+/**
+ * A table with its drafts. The writer `forger` signs wrongly, and those in `banned` lack the right.
+ */
 export class Copy {
   banned = new Set()
 

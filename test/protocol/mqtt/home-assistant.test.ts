@@ -1,4 +1,7 @@
-/** The discovery messages for Home Assistant. The expected messages are written by hand from its schemas. */
+/**
+ * The discovery messages for Home Assistant. The expected messages are written by hand from its
+ * schemas.
+ */
 
 import t from 'tap'
 import { fromUtf8, utf8 } from '../../../protocol/base/bytes.ts'

@@ -7,7 +7,10 @@ import { endpointOf, Machine, type MachineOptions, uuidOf } from '../../support/
 /** A number that no invented node has. */
 const HONEST = 9_999
 
-/** A node whose dials are refused after 1 ms, except those to real peers. Time advances by milliseconds. */
+/**
+ * A node whose dials are refused after 1 ms, except those to real peers. Time advances by
+ * milliseconds.
+ */
 class Target {
   readonly machine: Machine
   /** When invented nodes were dialled. */

@@ -1,11 +1,15 @@
-// Nodes that meet on machines so busy that one gives up its connection before it reads the HELLO of the other. Rule 5.7.
+// Nodes that meet on machines so busy that one gives up its connection before it reads the HELLO of
+// the other. Rule 5.7.
 
 import t from 'tap'
 import { helloOf, Machine, uuidOf } from '../../support/harmony.ts'
 
 const BEGINS = { continues: false, told: 0, read: 0, token: 'token' }
 
-/** Peer 1 enters over its own connection, which then breaks. Twice its inbox does not know the contact. */
+/**
+ * Peer 1 enters over its own connection, which then breaks. Twice its inbox does not know the
+ * contact.
+ */
 function loseShared({ confirmed }: { readonly confirmed: number }) {
   const machine = new Machine()
   machine.tokens.set(-1, 'token')

@@ -59,7 +59,10 @@ t.test('a repeated message is not reported again (harmony.md 5.7)', async (t) =>
   t.same(machine.say(-2, WHISPER, 4), ['whisper p1'])
 })
 
-/** Refuses each dial until an instant. @returns the events, each with its time. */
+/**
+ * Refuses each dial until an instant.
+ * @returns the events, each with its time.
+ */
 function refuse(machine: Machine, first: string[], end: number, eachStep = () => {}) {
   const events: string[] = []
   for (let lines = first; machine.now < end; lines = machine.at(machine.now + 50)) {

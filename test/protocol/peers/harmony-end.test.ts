@@ -1,4 +1,5 @@
-// Harmony and the end of a contact: restarts, lost connections, causes, our own stop. Rules 5.1, 5.2 and 6.
+// Harmony and the end of a contact: restarts, lost connections, causes, our own stop. Rules 5.1,
+// 5.2 and 6.
 
 import t from 'tap'
 import type { ZreCommand } from '../../../protocol/zre/zre.ts'

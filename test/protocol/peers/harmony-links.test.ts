@@ -1,4 +1,5 @@
-// Harmony and its connections: which nodes it dials and when, and which accepted connections it believes. Rules 2 and 5.3 to 5.6.
+// Harmony and its connections: which nodes it dials and when, and which accepted connections it
+// believes. Rules 2 and 5.3 to 5.6.
 
 import t from 'tap'
 import { formatEndpoint, parseEndpoint } from '../../../protocol/base/endpoints.ts'

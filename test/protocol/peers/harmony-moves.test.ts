@@ -1,4 +1,7 @@
-/** Nodes that move to other addresses or are on several networks, and the address that each peer is told. */
+/**
+ * Nodes that move to other addresses or are on several networks, and the address that each peer is
+ * told.
+ */
 
 import t from 'tap'
 import { endpointOf, helloOf, line, Machine, uuidOf } from '../../support/harmony.ts'

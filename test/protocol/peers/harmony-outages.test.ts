@@ -1,4 +1,5 @@
-// What a node does when many peers fall silent together, and in a crowd on a slow network. Rules 4.14 to 4.16, 5.16, 5.17 and 7.14.
+// What a node does when many peers fall silent together, and in a crowd on a slow network. Rules
+// 4.14 to 4.16, 5.16, 5.17 and 7.14.
 
 import t from 'tap'
 import { helloOf, line, Machine, uuidOf } from '../../support/harmony.ts'

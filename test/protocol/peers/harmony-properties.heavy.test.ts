@@ -69,7 +69,10 @@ function does<const D extends string, T extends object>(
   return fc.record(parts).map((made) => ({ do: happening, ...(made as T) }))
 }
 
-/** Everything that can happen. Peers enter often, because most rules are about peers that have entered. */
+/**
+ * Everything that can happen. Peers enter often, because most rules are about peers that have
+ * entered.
+ */
 const happening = fc.oneof(
   { weight: 6, arbitrary: does('met', { peer, groups, incarnation: fc.nat(3) }) },
   { weight: 12, arbitrary: does('heard', { pick, said, sequence }) },

@@ -1,4 +1,5 @@
-// Lyre nodes that watch their own connections need few pings, and replace dead connections soon. Rules 4.12, 4.13 and 5.16.
+// Lyre nodes that watch their own connections need few pings, and replace dead connections soon.
+// Rules 4.12, 4.13 and 5.16.
 
 import t from 'tap'
 import { endpointOf, harmonyOf, helloOf, line, uuidOf } from '../../support/harmony.ts'

@@ -1,5 +1,6 @@
-// A node is killed, and another starts at its port and says HELLO from there. Inboxes of C Zyre do not
-// name themselves, so our dial for the dead peer reaches the new node, and neither side notices.
+// A node is killed, and another starts at its port and says HELLO from there. Inboxes of C Zyre do
+// not name themselves, so our dial for the dead peer reaches the new node, and neither side
+// notices.
 
 import t from 'tap'
 import { endpointOf, helloOf, Machine, uuidOf } from '../../support/harmony.ts'

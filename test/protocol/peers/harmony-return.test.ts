@@ -1,4 +1,5 @@
-// What Harmony does after a connection is lost: the contact continues, or ends if messages are unconfirmed.
+// What Harmony does after a connection is lost: the contact continues, or ends if messages are
+// unconfirmed.
 
 import t from 'tap'
 import type { Hello } from '../../../protocol/index.ts'
@@ -6,7 +7,10 @@ import { endpointOf, Machine, uuidOf } from '../../support/harmony.ts'
 
 const PING_OK = { type: 'ping-ok' } as const
 
-/** Peer 1 has entered over connections 1 and -1, names itself as Lyre does, and has confirmed all messages. */
+/**
+ * Peer 1 has entered over connections 1 and -1, names itself as Lyre does, and has confirmed all
+ * messages.
+ */
 function machineWithPeer(hello: Partial<Hello> = { groups: ['A'] }): Machine {
   const machine = new Machine()
   machine.discover(1)

@@ -6,7 +6,9 @@ import { endpointOf, helloOf, Machine, uuidOf } from '../../support/harmony.ts'
 const AT = endpointOf(1)
 const FOUND = `seed ${AT} 0001`
 
-/** A seed that is dialled over connection 1, and whose inbox does not name itself, as with libzmq. */
+/**
+ * A seed that is dialled over connection 1, and whose inbox does not name itself, as with libzmq.
+ */
 function greeted(): Machine {
   const machine = new Machine()
   machine.seed(AT)
@@ -196,7 +198,8 @@ t.test('a node that stops says GOODBYE to a greeted seed (harmony.md 6.4)', asyn
 })
 
 t.test('a Zyre that restarts over the connection of a seed enters (harmony.md 8.3)', async (t) => {
-  // The libzmq inbox replaced our first connection by the second, and its node restarts the contact.
+  // The libzmq inbox replaced our first connection by the second, and its node restarts the
+  // contact.
   const machine = new Machine()
   machine.enter(1)
   machine.seed('tcp://10.0.9.1:49152')

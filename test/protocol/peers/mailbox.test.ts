@@ -1,4 +1,5 @@
-// The mailbox of a peer alone: its order, its counts, and what happens to both when a connection ends.
+// The mailbox of a peer alone: its order, its counts, and what happens to both when a connection
+// ends.
 
 import fc from 'fast-check'
 import t from 'tap'

@@ -1,4 +1,7 @@
-/** Contacts whose messages do not get through, and what else a node says about its peers for a status. */
+/**
+ * Contacts whose messages do not get through, and what else a node says about its peers for a
+ * status.
+ */
 
 import t from 'tap'
 import { Machine, uuidOf } from '../../support/harmony.ts'
@@ -18,7 +21,10 @@ function blocked(): Machine {
   return machine
 }
 
-/** Our connection breaks at an instant, and the next one continues. @returns what its handshake claims. */
+/**
+ * Our connection breaks at an instant, and the next one continues.
+ * @returns what its handshake claims.
+ */
 function renew(machine: Machine, at: number, connection: number) {
   machine.at(at)
   machine.harmony.handleLink(connection - 1, { type: 'lost', reason: 'reset' }, at)

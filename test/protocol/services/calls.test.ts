@@ -263,7 +263,10 @@ class TestCallee {
     this.callee.handleMessage(BOB, { type: 'cancel', id })
   }
 
-  /** Lets the time pass from one instant to another. @returns what has happened. */
+  /**
+   * Lets the time pass from one instant to another.
+   * @returns what has happened.
+   */
   pass(from: number, to: number): string[] {
     for (let now = from; now <= to; now = this.callee.pollTimeout()) this.callee.handleTimeout(now)
     return this.take()

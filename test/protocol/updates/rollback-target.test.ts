@@ -3,7 +3,10 @@
 import t from 'tap'
 import { rollbackOf } from '../../../protocol/updates/rollback-target.ts'
 
-/** `3:stopped 2` is a machine with version 3, whose rollout has stopped, and version 2 before it. An earlier Lyre names no stage. */
+/**
+ * `3:stopped 2` is a machine with version 3, whose rollout has stopped, and version 2 before it. An
+ * earlier Lyre names no stage.
+ */
 function choose(machines: string[], offered = []) {
   const keptOf = (word) => {
     const [id, stage] = word?.split(':') ?? []

@@ -67,7 +67,10 @@ function createFolder(current = ONE, more = {}) {
       machine.handleOffer(offer)
       return offer
     },
-    /** Takes the steps of the round, up to one of this kind. @returns their names, without the usual ones. */
+    /**
+     * Takes the steps of the round, up to one of this kind.
+     * @returns their names, without the usual ones.
+     */
     run(last = undefined) {
       const names = []
       for (let step = machine.pollStep(); step; step = machine.pollStep()) {

@@ -13,7 +13,10 @@ import {
 const utf8 = (text: string) => new TextEncoder().encode(text)
 const deep = (depth: number) => `${'['.repeat(depth)}${']'.repeat(depth)}`
 
-/** Worked by hand from the grammar: door is "open" since 258 ms and stays for 1 s, and temperature was taken back. */
+/**
+ * Worked by hand from the grammar: door is "open" since 258 ms and stays for 1 s, and temperature
+ * was taken back.
+ */
 const MESSAGE = Uint8Array.from([
   ...[2, 4, ...utf8('door'), 0, 0, 0, 7, 1, ...utf8('"open"'), 0, 0, 1, 2, 0, 0, 3, 232],
   ...[11, ...utf8('temperature'), 0, 0, 0, 0],

@@ -66,7 +66,10 @@ class Pair {
     return this.own.set(key, data && { data, group, keepMs, at: this.now })
   }
 
-  /** Delivers what the reader has to be told. @returns the messages as lists of changes. */
+  /**
+   * Delivers what the reader has to be told.
+   * @returns the messages as lists of changes.
+   */
   deliver(): string[][] {
     return this.own
       .take(READER, this.now)

@@ -9,7 +9,9 @@ const MASK = 0x5a
 const RECORD_BYTES = 100
 const masked = (octets: Uint8Array) => octets.map((octet) => octet ^ MASK)
 
-/** Seals blocks of 100 bytes, like a block cipher: the rest waits for more bytes, or for the end. */
+/**
+ * Seals blocks of 100 bytes, like a block cipher: the rest waits for more bytes, or for the end.
+ */
 class Records extends NullMechanism {
   readonly #arrived: number[] = []
   readonly seal = {
@@ -45,7 +47,10 @@ function connectionWith(mechanism: Mechanism, socketType: 'DEALER' | 'ROUTER'): 
   return new ZmtpConnection({ socketType, mechanism, limits: ZMTP_LIMITS }, 0)
 }
 
-/** Carries all bytes from one connection to another, in pieces. @returns the bytes and the events. */
+/**
+ * Carries all bytes from one connection to another, in pieces.
+ * @returns the bytes and the events.
+ */
 function carry(from: ZmtpConnection, to: ZmtpConnection, pieceBytes = 7) {
   const parts: Uint8Array[] = []
   for (let part = from.pollOutput(); part !== undefined; part = from.pollOutput()) {

@@ -28,7 +28,10 @@ function octetsOf(flags: number, body: Uint8Array): Uint8Array {
   return concat(Uint8Array.from(header), body)
 }
 
-/** The frames that a reader finds in the chunks, as text, then 'starved' or the rule that was broken. */
+/**
+ * The frames that a reader finds in the chunks, as text, then 'starved' or the rule that was
+ * broken.
+ */
 function read(chunks: readonly Uint8Array[], bytesMax = LIMIT): string[] {
   const reader = new FrameReader()
   const frames: string[] = []

@@ -1,4 +1,5 @@
-// Who owns memory: FrameReader lets sockets write directly into its memory, and FrameWriter reuses chunks.
+// Who owns memory: FrameReader lets sockets write directly into its memory, and FrameWriter reuses
+// chunks.
 
 import { createHash, type Hash } from 'node:crypto'
 import fc from 'fast-check'
@@ -34,7 +35,10 @@ function octetsOf(frames: readonly { readonly flags: number; readonly size: numb
   return written(writer)
 }
 
-/** Copies bytes to where the reader wants them. @returns how many fitted. */
+/**
+ * Copies bytes to where the reader wants them.
+ * @returns how many fitted.
+ */
 function put(reader: FrameReader, octets: Uint8Array, room = reader.room()): number {
   if (room === undefined) {
     reader.add(octets.slice())

@@ -33,7 +33,10 @@ function accepting(known?: KnownContact): AcceptingMechanism {
   })
 }
 
-/** Passes all commands of one side to the other. @returns their names. */
+/**
+ * Passes all commands of one side to the other.
+ * @returns their names.
+ */
 function pass(from: Mechanism, to: Mechanism, change = (command: Command) => command): string[] {
   const names: string[] = []
   for (let body = from.pollCommand(); body !== undefined; body = from.pollCommand()) {

@@ -1,4 +1,5 @@
-// ZmtpConnection as a whole: captured sessions, observed behaviour of libzmq, two of our connections back to back, properties.
+// ZmtpConnection as a whole: captured sessions, observed behaviour of libzmq, two of our
+// connections back to back, properties.
 
 import fc from 'fast-check'
 import t from 'tap'
@@ -38,7 +39,9 @@ const READY = findVector(VECTORS, 'ready-dealer-empty-identity').bytes
 const EMPTY = new Uint8Array(0)
 const MIB = 2 ** 20
 
-/** As libzmq would have written it, except for its padding, which holds the length of an identity. */
+/**
+ * As libzmq would have written it, except for its padding, which holds the length of an identity.
+ */
 function withoutPadding(octets: Uint8Array): string {
   return toHex(concat(octets.subarray(0, 1), new Uint8Array(8), octets.subarray(9)))
 }

@@ -13,8 +13,9 @@ const CONDITIONS = {
 }
 
 /**
- * Checks what alice whispers to bob, and returns the findings. Each step is one millisecond after the last, and is one of
- * `NODE enter`, `NODE exit LOST`, `alice sends TEXT` and `bob receives TEXT`.
+ * Checks what alice whispers to bob, and returns the findings. Each step is one millisecond after
+ * the last, and is one of `NODE enter`, `NODE exit LOST`, `alice sends TEXT` and
+ * `bob receives TEXT`.
  */
 function checker(steps: readonly string[]): string[] {
   const clock = { now: 0 }

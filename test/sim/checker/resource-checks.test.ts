@@ -1,4 +1,6 @@
-/** The checker of the work that nodes do in a calm network, with histories that are written by hand. */
+/**
+ * The checker of the work that nodes do in a calm network, with histories that are written by hand.
+ */
 
 import t from 'tap'
 import type { ExitCause } from '../../../protocol/peers/peer-record.ts'
@@ -7,7 +9,10 @@ import { LimitChecks } from '../../../sim/checker/resource-checks.ts'
 
 const EMPTY = { peers: [], connections: 0, dials: 0, arrivals: 0, counters: {}, log: {} }
 
-/** Checks a node that opens a connection in the quiet time, this long after the exit of its peer, and returns the findings. */
+/**
+ * Checks a node that opens a connection in the quiet time, this long after the exit of its peer,
+ * and returns the findings.
+ */
 function checker(cause: ExitCause, afterMs: number): string[] {
   const clock = { now: 0 }
   const nodes = new CheckedNodes(clock)

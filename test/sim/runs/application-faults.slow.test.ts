@@ -1,4 +1,7 @@
-/** Applications that misbehave: their nodes go on, errors surface, and slow readers get what the guide promises. */
+/**
+ * Applications that misbehave: their nodes go on, errors surface, and slow readers get what the
+ * guide promises.
+ */
 
 import t from 'tap'
 import { planRun, type RunOptions, run, Simulation } from '../../../sim/index.ts'

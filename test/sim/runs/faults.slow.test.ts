@@ -196,7 +196,8 @@ for (const fidelity of FIDELITIES) {
         const [ada, bob] = lyres as [Lyre, Lyre]
         const address = simulation.moveTo(bob, undefined, { reset })
         t.equal(simulation.node(bob).address, address)
-        // Two seconds until the node looks at its addresses, and some more until its beacons came only from there for a while.
+        // Two seconds until the node looks at its addresses, and some more until its beacons came
+        // only from there for a while.
         await simulation.run(8_000)
         t.same(told.take('ada', 'bob'), [])
         t.same(told.take('bob', 'ada'), [])

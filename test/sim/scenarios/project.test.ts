@@ -12,7 +12,10 @@ const START = `import { startLyre } from 'lyre'; import fs from 'node:fs'
 const ONE = { run: 'one.mjs' }
 const PAIR = { programs: { one: ONE, two: ONE }, machines: { pi: { programs: ['one', 'two'] } } }
 
-/** Writes a project whose program `one` has this code. @returns the project file. */
+/**
+ * Writes a project whose program `one` has this code.
+ * @returns the project file.
+ */
 function write(t: Test, code: string, settings: object = {}, files: object = {}): string {
   const base = { programs: { one: ONE }, machines: { pi: { programs: ['one'] } } }
   const text = JSON.stringify({ name: 'site', app: 'dist', ...base, ...settings })

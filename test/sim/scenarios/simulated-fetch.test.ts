@@ -17,7 +17,10 @@ function playWith(servers, main, schedule = []) {
   return play(define, schedule)
 }
 
-/** Posts once, after the faults have begun. @returns what the server and the program have seen, with the times. */
+/**
+ * Posts once, after the faults have begun.
+ * @returns what the server and the program have seen, with the times.
+ */
 async function exchange(schedule, options = () => ({})) {
   const seen = []
   const see = (text) => seen.push(`${Math.round(performance.now())} ${text}`)

@@ -1,4 +1,7 @@
-/** Nodes find each other by multicast DNS in virtual time. They send one beacon a minute, so beacons do not find them first. */
+/**
+ * Nodes find each other by multicast DNS in virtual time. They send one beacon a minute, so beacons
+ * do not find them first.
+ */
 
 import t from 'tap'
 import { Simulation } from '../../../sim/index.ts'

@@ -1,4 +1,6 @@
-/** Libraries reach the internals of a node also through a proxy of it, as frameworks create them. */
+/**
+ * Libraries reach the internals of a node also through a proxy of it, as frameworks create them.
+ */
 
 import t from 'tap'
 import { watchLogs } from '../../../src/index.ts'

@@ -47,7 +47,10 @@ class Tested {
     })
   }
 
-  /** Advances time, lets the watcher look, and follows any change. @returns its actions and their result. */
+  /**
+   * Advances time, lets the watcher look, and follows any change.
+   * @returns its actions and their result.
+   */
   async after(ms: number, ...interfaces: readonly NetworkInterface[]) {
     this.world.interfaces = interfaces
     this.world.now += ms

@@ -1,4 +1,7 @@
-/** A new node asks an established network one question, on each kind of link. LYRE_SEEDS=1..20 gives the figures of the guide. */
+/**
+ * A new node asks an established network one question, on each kind of link. LYRE_SEEDS=1..20 gives
+ * the figures of the guide.
+ */
 
 import t from 'tap'
 import { equip, QUESTIONS, startDoors } from '../../support/fleet.ts'

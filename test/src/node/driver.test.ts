@@ -6,7 +6,10 @@ import type { Host, NetworkInterface } from '../../../src/host/host.ts'
 import { Lyre } from '../../../src/node/lyre.ts'
 import { World } from '../../support/world.ts'
 
-/** A host that refuses everything while `refuses()` is true, as the system does to a process without file descriptors. */
+/**
+ * A host that refuses everything while `refuses()` is true, as the system does to a process without
+ * file descriptors.
+ */
 function exhausted(host: Host, refuses: () => boolean): Host {
   const check = () => {
     if (refuses()) throw new NetworkError('EMFILE: too many open files')

@@ -1,4 +1,5 @@
-// The part `behaviour`: plays each situation with fixed seeds in the simulator of the measured build.
+// The part `behaviour`: plays each situation with fixed seeds in the simulator of the measured
+// build.
 
 import { createRequire } from 'node:module'
 import type * as Sim from 'lyre/sim'

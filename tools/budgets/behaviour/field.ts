@@ -1,5 +1,6 @@
-// One run of a situation: a simulation of the measured build, with the ways to fill it and to measure it. It uses only what
-// `lyre/sim` has had since 689a6d5, so that situations run on that release too.
+// One run of a situation: a simulation of the measured build, with the ways to fill it and to
+// measure it. It uses only what `lyre/sim` has had since 689a6d5, so that situations run on that
+// release too.
 
 import type { Lyre, LyreOptions } from 'lyre'
 import type * as Protocol from 'lyre/protocol'
@@ -73,7 +74,9 @@ export class Field {
     return nodes
   }
 
-  /** Lets `ms` and a random part of a second pass. Then the counts of dials and exits begin again. */
+  /**
+   * Lets `ms` and a random part of a second pass. Then the counts of dials and exits begin again.
+   */
   async settle(ms = 5_000): Promise<void> {
     await this.simulation.run(ms + this.random.between(0, 1_000))
     this.dials = 0
@@ -92,7 +95,10 @@ export class Field {
     return this.waitForPeers(() => !dead.some(isListed))
   }
 
-  /** Like wait(), but much faster, because it checks the condition only after a peer has entered or left. */
+  /**
+   * Like wait(), but much faster, because it checks the condition only after a peer has entered or
+   * left.
+   */
   waitForPeers(condition: () => boolean): Promise<number> {
     this.#peersHaveChanged = true
     return this.wait(() => {
@@ -123,7 +129,10 @@ export class Field {
     })
   }
 
-  /** The time for which the WiFi was in use since the last call, without the beacons of the access point. */
+  /**
+   * The time for which the WiFi was in use since the last call, without the beacons of the access
+   * point.
+   */
   takeAirtimeMs(): number {
     const { mean, byPurpose, ms } = this.simulation.airtime({ reset: true })
     return (mean - byPurpose.accessPoint.mean) * ms

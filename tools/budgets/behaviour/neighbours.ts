@@ -5,14 +5,20 @@ import type { Field } from './field.ts'
 
 const GOSSIP_PORT = 5671
 
-/** Starts a gossip hub. @returns it, and the options with which other nodes use it in place of beacons. */
+/**
+ * Starts a gossip hub.
+ * @returns it, and the options with which other nodes use it in place of beacons.
+ */
 export async function startHub(field: Field): Promise<{ hub: Lyre; gossip: LyreOptions }> {
   const hub = await field.start({ beacon: false, gossipBind: `tcp://*:${GOSSIP_PORT}` })
   const gossipConnect = `tcp://${field.simulation.node(hub).address}:${GOSSIP_PORT}`
   return { hub, gossip: { beacon: false, gossipConnect } }
 }
 
-/** Starts a node that can only dial out, as behind NAT: it announces an address at which no machine answers. */
+/**
+ * Starts a node that can only dial out, as behind NAT: it announces an address at which no machine
+ * answers.
+ */
 export function startBehindNat(field: Field, options: LyreOptions): Promise<Lyre> {
   const { nodes } = field.simulation
   const network = nodes[0]!.address.split('.', 2).join('.')
@@ -26,7 +32,10 @@ export function savePower(field: Field, nodes: readonly Lyre[]): void {
   }
 }
 
-/** From now on, the program of this node computes for 7 s in every 12 s. That is long enough to look silent. */
+/**
+ * From now on, the program of this node computes for 7 s in every 12 s. That is long enough to look
+ * silent.
+ */
 export function keepBusy(field: Field, node: Lyre): void {
   const { simulation } = field
   const compute = () => {

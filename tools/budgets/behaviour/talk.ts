@@ -12,7 +12,10 @@ export interface Pace {
   readonly intervalMs: number
 }
 
-/** Each speaker shouts `count` times. @returns how many shouts the listeners have missed, and the mean delay of the others. */
+/**
+ * Each speaker shouts `count` times.
+ * @returns how many shouts the listeners have missed, and the mean delay of the others.
+ */
 export async function talk(
   field: Field,
   { speakers, listeners }: Record<'speakers' | 'listeners', readonly Lyre[]>,

@@ -1,5 +1,6 @@
-// A neighbour that speaks plain ZRE, as C Zyre does: two connections for each peer, and none of Lyre's extensions. It needs the fidelity
-// `wire`. It is a model; test/interop/ has the real foreign nodes.
+// A neighbour that speaks plain ZRE, as C Zyre does: two connections for each peer, and none of
+// Lyre's extensions. It needs the fidelity `wire`. It is a model; test/interop/ has the real
+// foreign nodes.
 
 import type { Frames, ZreCommand } from 'lyre/protocol'
 import type { Address, CompleteHost, Stream, StreamHandlers } from 'lyre/sim'
@@ -29,7 +30,10 @@ export class Zyre {
     this.#host = simulation.createHost({ machine: this.machine })
   }
 
-  /** Starts the node in the group `all`. @param options `isDialable`: false closes its port. */
+  /**
+   * Starts the node in the group `all`.
+   * @param options `isDialable`: false closes its port.
+   */
   async start({ isDialable = true } = {}): Promise<this> {
     const { BEACON_PORT, encodeBeacon } = this.#field.protocol
     const { streams, datagrams, clock } = this.#host

@@ -1,4 +1,5 @@
-// The measured process: `child.js METER BUILD` does all operations, and prints the counts for one of each as JSON.
+// The measured process: `child.js METER BUILD` does all operations, and prints the counts for one
+// of each as JSON.
 
 import crypto from 'node:crypto'
 import { writeSync } from 'node:fs'

@@ -1,5 +1,6 @@
-// Replaces the clocks and timers of this process. Otherwise a slow run would have more beacons and pings for each operation than a
-// fast one. The real functions are still called, so that their cost counts.
+// Replaces the clocks and timers of this process. Otherwise a slow run would have more beacons and
+// pings for each operation than a fast one. The real functions are still called, so that their cost
+// counts.
 
 import os from 'node:os'
 import timers from 'node:timers'
@@ -19,7 +20,10 @@ export interface ReplacedClock {
 const NEVER_MS = 1e9
 const WALL_MS = 1_800_000_000_000
 
-/** Numbers in fields are changed in place, while each new fraction in a variable of a closure would be allocated. */
+/**
+ * Numbers in fields are changed in place, while each new fraction in a variable of a closure would
+ * be allocated.
+ */
 const time = { now: 1_000.5, nextAt: Number.POSITIVE_INFINITY, readCount: 0 }
 const due = new Map<NodeJS.Timeout, { readonly at: number; readonly callback: () => void }>()
 
@@ -76,7 +80,10 @@ function fire(): void {
   })
 }
 
-/** Turns the event loop until two turns in a row have found no input. A node reads the clock for each input. */
+/**
+ * Turns the event loop until two turns in a row have found no input. A node reads the clock for
+ * each input.
+ */
 async function settle(): Promise<void> {
   for (let quietCount = 0; quietCount < 2; ) {
     const { readCount } = time

@@ -1,4 +1,5 @@
-// The part `instructions`: what the processor executes outside the kernel and the optimizing compiler, counted by callgrind.
+// The part `instructions`: what the processor executes outside the kernel and the optimizing
+// compiler, counted by callgrind.
 
 import { spawnSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
@@ -21,7 +22,10 @@ const CALLGRIND = [
 export const instructions: Part = {
   attemptCount: 2,
 
-  /** V8, OpenSSL and glibc choose their code by the features of the processor. Valgrind shows them one of a few fixed processors. */
+  /**
+   * V8, OpenSSL and glibc choose their code by the features of the processor. Valgrind shows them
+   * one of a few fixed processors.
+   */
   surroundings() {
     const run = (...args: string[]) => spawnSync('valgrind', args, { encoding: 'utf8' })
     const version = run('--version')

@@ -1,5 +1,5 @@
-// Runs child.ts so that its counts depend on nothing but the build: not on the path of the checkout, the variables of the caller, the
-// interfaces of the machine, or other nodes on it.
+// Runs child.ts so that its counts depend on nothing but the build: not on the path of the
+// checkout, the variables of the caller, the interfaces of the machine, or other nodes on it.
 
 import { spawnSync } from 'node:child_process'
 import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
@@ -13,7 +13,8 @@ const NODE_FLAGS = [
   '--predictable',
   '--random-seed=1',
   '--hash-seed=1',
-  // No collection of old objects that falls into one run and not into another, whatever memory the machine has.
+  // No collection of old objects that falls into one run and not into another, whatever memory the
+  // machine has.
   '--predictable-gc-schedule',
   '--no-incremental-marking',
   '--initial-old-space-size=512',
@@ -30,7 +31,10 @@ const ENV = { PATH: `${PATH}:/usr/sbin:/sbin` }
 /** Ends a build that waits for ever. It is long, because the machine may be busy. */
 const TIMEOUT_MS = 1_500_000
 
-/** Calls `use` with a folder that has links to the build and to this tool. The paths in it always have the same length. */
+/**
+ * Calls `use` with a folder that has links to the build and to this tool. The paths in it always
+ * have the same length.
+ */
 export function withFolder<Result>(build: string, use: (folder: string) => Result): Result {
   const folder = mkdtempSync('/tmp/lyre-cost-')
   try {

@@ -7,7 +7,10 @@ import { pathToFileURL } from 'node:url'
 import v8 from 'node:v8'
 import type { Figures } from '../sheet.ts'
 
-/** Does the work. @returns its counts by their kind. */
+/**
+ * Does the work.
+ * @returns its counts by their kind.
+ */
 type Meter = (work: () => Promise<unknown>) => Promise<Figures>
 
 export type MeterName = keyof typeof METERS

@@ -1,5 +1,5 @@
-// The operations whose cost is counted. Each figure covers the sender and the receiver. They share one process in this order, so the
-// later ones run in a process in which nodes have come and gone.
+// The operations whose cost is counted. Each figure covers the sender and the receiver. They share
+// one process in this order, so the later ones run in a process in which nodes have come and gone.
 
 import type { Lyre } from 'lyre'
 import type * as Services from 'lyre/services'

@@ -67,7 +67,10 @@ export class Graph {
     this.#drawSoon()
   }
 
-  /** The new events to animate. Compares ids, because a filter change also brings old events. Only a simulated run can be rewound. */
+  /**
+   * The new events to animate. Compares ids, because a filter change also brings old events. Only a
+   * simulated run can be rewound.
+   */
   #takeNewEvents({ events, run, timeline }: ViewModel): ViewEvent[] {
     const lastId = this.#lastId ?? Number.POSITIVE_INFINITY
     this.#lastId = run ? events[0]?.id : Math.max(this.#lastId ?? 0, events[0]?.id ?? 0)
@@ -209,7 +212,10 @@ export class Graph {
     }
   }
 
-  /** Draws a ring that spreads from the node and, for a message, dots that travel to its receivers. @param part the progress, 0 to 1. */
+  /**
+   * Draws a ring that spreads from the node and, for a message, dots that travel to its receivers.
+   * @param part the progress, 0 to 1.
+   */
   #drawPulse(painter: Painter, { node = '', peer, group, kind }: ViewEvent, part: number): void {
     const { spots, radius } = this.#layout
     const from = spots.get(node)

@@ -1,5 +1,6 @@
-// Finds a place for each node. In a real network, members gather around their groups. In a run, each machine keeps its place, so that
-// the eye can follow the links, until a partition moves its sides apart.
+// Finds a place for each node. In a real network, members gather around their groups. In a run,
+// each machine keeps its place, so that the eye can follow the links, until a partition moves its
+// sides apart.
 
 import {
   forceCollide,
@@ -13,7 +14,9 @@ import {
 import { membersOf, type ViewModel, type ViewNode } from '../../shared/view-model.ts'
 import { groupsOf } from '../text-formatting.ts'
 
-/** Draw at most this many groups, so that nodes stay visible. The rest can be chosen in the filter. */
+/**
+ * Draw at most this many groups, so that nodes stay visible. The rest can be chosen in the filter.
+ */
 const GROUPS_MAX = 12
 const RING_MAX = 40
 /** The fraction of the distance to its destination that a node moves in one frame. */

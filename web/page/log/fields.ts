@@ -9,7 +9,10 @@ export interface Parts {
   readonly stacks: readonly string[]
 }
 
-/** The fields in one line: `bed=3 error="dry"`. It leaves out what the text of the record says already. */
+/**
+ * The fields in one line: `bed=3 error="dry"`. It leaves out what the text of the record says
+ * already.
+ */
 export function summaryOf(json: string, text: string): string {
   return entriesOf(json)
     .map(([name, value]) => [name, isError(value, name) ? value.message : value, value] as const)

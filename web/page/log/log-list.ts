@@ -74,7 +74,8 @@ export class LogList {
   }
 
   #extend(page: LogPage): void {
-    // If the list or the reply omits earlier rows, drop everything before its first row, because the merged list would have holes there.
+    // If the list or the reply omits earlier rows, drop everything before its first row, because
+    // the merged list would have holes there.
     const starts = [this, page].flatMap(({ hasEarlier, rows }) => (hasEarlier && rows[0]) || [])
     const all = [...this.rows, ...page.rows].sort(byPlace)
     const whole = all.filter((row) => starts.every((start) => byPlace(start, row) <= 0))

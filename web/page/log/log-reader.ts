@@ -84,7 +84,8 @@ export class LogReader {
       const askedAt = performance.now()
       const page = await this.#pageState.request<LogPage>({ readLog })
       const offsetMs = Date.now() - page.now
-      // Ignore small changes of the offset, so that varying latency does not make the displayed times flicker.
+      // Ignore small changes of the offset, so that varying latency does not make the displayed
+      // times flicker.
       const noiseMs = 2_000 + performance.now() - askedAt
       if (Math.abs(offsetMs - this.clockOffsetMs) > noiseMs) this.clockOffsetMs = offsetMs
       this.failure = undefined

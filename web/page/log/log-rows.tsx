@@ -6,7 +6,10 @@ import { patternOf, wordsOf } from '../../shared/log.ts'
 import type { LogReader } from './log-reader.ts'
 import { Row } from './log-row.tsx'
 
-/** The list counts as scrolled to its end within this tolerance, because a zoomed page scrolls by fractions of a pixel. */
+/**
+ * The list counts as scrolled to its end within this tolerance, because a zoomed page scrolls by
+ * fractions of a pixel.
+ */
 const END_PIXELS = 4
 
 export function Rows(props: {
@@ -101,7 +104,9 @@ function isInUse(list: Element): boolean {
   return hasSelection() || list.querySelector('[open], :focus-visible') !== null
 }
 
-/** Moves the focus between rows with the arrow keys, so that the whole list needs only one tab stop. */
+/**
+ * Moves the focus between rows with the arrow keys, so that the whole list needs only one tab stop.
+ */
 function moveFocus(event: KeyboardEvent): void {
   const rows = [...(event.currentTarget as Element).querySelectorAll('summary')]
   const index = rows.indexOf(event.target as HTMLElement)

@@ -1,4 +1,5 @@
-// The Log view. It is a separate bundle, with its own copy of Preact, because a first visit does not need it.
+// The Log view. It is a separate bundle, with its own copy of Preact, because a first visit does
+// not need it.
 
 import { render, type VNode } from 'preact'
 import { useLayoutEffect, useState } from 'preact/hooks'

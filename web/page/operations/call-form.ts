@@ -7,7 +7,10 @@ import type { DescribedArguments } from './described-arguments.ts'
 export type CallRequest = Omit<Invocation, 'id' | 'isConfirmed'>
 export type ChosenNode = Pick<ServiceNode, 'uuid' | 'name'>
 
-/** The chosen node stays selected after it leaves. Otherwise a call could reach a different device than the user saw. */
+/**
+ * The chosen node stays selected after it leaves. Otherwise a call could reach a different device
+ * than the user saw.
+ */
 export class CallForm {
   service: string | undefined
   /** The node to call. Null: the least busy node. Undefined: not chosen yet. */
@@ -16,7 +19,10 @@ export class CallForm {
   args: readonly string[] = ['']
   /** Takes the place of `args` if the method is described. */
   described: DescribedArguments | undefined
-  /** Whether another node shared the chosen node's name when it was last present. If so, a namesake is not taken as its restart. */
+  /**
+   * Whether another node shared the chosen node's name when it was last present. If so, a namesake
+   * is not taken as its restart.
+   */
   #hadTwin = false
 
   /** @param node default: the first one. */
@@ -42,7 +48,8 @@ export class CallForm {
 
   /**
    * Fills in what is not chosen yet, and follows a node that has restarted.
-   * @returns `nodes`: the service's nodes, sorted by name. `targets`: the nodes that the call may go to.
+   * @returns `nodes`: the service's nodes, sorted by name. `targets`: the nodes that the call may
+   *   go to.
    */
   settle(services: readonly ServiceRow[]): Record<'nodes' | 'targets', readonly ServiceNode[]> {
     this.service ??= services.map(({ name }) => name).sort(inOrder)[0]

@@ -19,7 +19,10 @@ export interface LoggedCall {
   /** The wall-clock time at which the call was made. */
   readonly at: number
   readonly startBy: number
-  /** `lost`: the server has forgotten the tab. `ended`: the call returned a stream, which has finished. */
+  /**
+   * `lost`: the server has forgotten the tab. `ended`: the call returned a stream, which has
+   * finished.
+   */
   state: 'waiting' | 'streaming' | 'done' | 'ended' | 'failed' | 'cancelled' | 'lost'
   /** The call's result or streamed values, newest first. */
   values: readonly ShownValue[]
@@ -37,7 +40,10 @@ export class CallLog {
   readonly #pageState: PageState
   readonly #update: () => void
   #count = 0
-  /** The last request as JSON, when it was sent, and any warnings about its arguments that made the server hold it back. */
+  /**
+   * The last request as JSON, when it was sent, and any warnings about its arguments that made the
+   * server hold it back.
+   */
   #last = { json: '', at: 0, doubts: [] as readonly string[] }
 
   constructor(pageState: PageState, update: () => void) {
@@ -52,7 +58,10 @@ export class CallLog {
     return this.calls.some((call) => isOpen(call) && JSON.stringify(call.request) === json)
   }
 
-  /** The warnings about its arguments that made the server hold this call back. Repeating the call confirms it. */
+  /**
+   * The warnings about its arguments that made the server hold this call back. Repeating the call
+   * confirms it.
+   */
   doubtsAbout(request: CallRequest): readonly string[] {
     return JSON.stringify(request) === this.#last.json ? this.#last.doubts : []
   }

@@ -18,7 +18,8 @@ export function Call(props: {
   const card = useRef<HTMLLIElement>(null)
   const isWaiting = state === 'waiting'
 
-  // Scrolls the answer to the latest call into view, because on a phone it would appear off screen below the form.
+  // Scrolls the answer to the latest call into view, because on a phone it would appear off screen
+  // below the form.
   const hasWaited = useRef(isWaiting)
   useLayoutEffect(() => {
     if (isWaiting || !hasWaited.current || card.current?.previousSibling) return

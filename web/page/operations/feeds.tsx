@@ -10,7 +10,10 @@ type Reader = FeedRow['readers'][number]
 
 /** A present reader clears a shorter backlog quickly, so only a longer one is a warning. */
 const LONG_BACKLOG = 1_000
-/** A backlog above this fraction of a feed's capacity is an error, because a full feed deletes its oldest entries. */
+/**
+ * A backlog above this fraction of a feed's capacity is an error, because a full feed deletes its
+ * oldest entries.
+ */
 const NEARLY_FULL = 0.8
 
 export function troubleOfFeed(row: FeedRow): Trouble {

@@ -126,12 +126,18 @@ function Offer(props: OfferProps): VNode {
   )
 }
 
-/** Includes the name and the publisher, so that the server still finds the offer after it got a new version. */
+/**
+ * Includes the name and the publisher, so that the server still finds the offer after it got a new
+ * version.
+ */
 function keyOf({ id, group, name, from }: OfferRow): OfferKey {
   return { id, group, name, from }
 }
 
-/** Sends a command, and returns its latest reply. The command is sent again whenever `command` or `round` changes. */
+/**
+ * Sends a command, and returns its latest reply. The command is sent again whenever `command` or
+ * `round` changes.
+ */
 function useReply<Reply>(
   pageState: PageState,
   command: TabLine,

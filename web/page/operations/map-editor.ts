@@ -178,7 +178,10 @@ async function saveChange(
   }
 }
 
-/** Formats a value for the form as JSON, so that the string "17" stays a string when it is saved again. */
+/**
+ * Formats a value for the form as JSON, so that the string "17" stays a string when it is saved
+ * again.
+ */
 export function textOf(value: unknown): string {
   return JSON.stringify(value instanceof Uint8Array ? { base64: toBase64(value) } : value) ?? ''
 }

@@ -10,13 +10,19 @@ import { age, counted } from '../text-formatting.ts'
 /** How long the page waits until all present holders have saved a change. */
 const CONFIRM_MS = 10_000
 
-/** The result of the last change. `doubt` is a warning: nothing was written, and pressing Save again confirms it. */
+/**
+ * The result of the last change. `doubt` is a warning: nothing was written, and pressing Save again
+ * confirms it.
+ */
 export interface Outcome {
   readonly kind: 'waiting' | 'done' | 'doubt' | 'failed'
   readonly text: string
 }
 
-/** Why programs would ignore a value, as sentences. @param isExplained by the form itself. */
+/**
+ * Why programs would ignore a value, as sentences.
+ * @param isExplained by the form itself.
+ */
 export function objectionsOf({ refusals, unused }: KeysCheck, isExplained: boolean): string[] {
   const sentences = unused.map(
     (text) => `${text.replace(/^no/, 'No')}${text.endsWith('?') ? '' : '.'}`,
@@ -57,7 +63,10 @@ export function failureOf(error: Error): Outcome {
   return { kind: 'failed', text: `${result}: ${error.message}` }
 }
 
-/** Warnings about likely mistakes in a typed value. @param hasInputs whether its type is known. */
+/**
+ * Warnings about likely mistakes in a typed value.
+ * @param hasInputs whether its type is known.
+ */
 export function doubtsOf(
   { value, expiresMs, doubt }: TypedValue,
   previous: MapEntry | undefined,

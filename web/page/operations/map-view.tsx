@@ -1,4 +1,5 @@
-// The keys of one map. It is a separate bundle, with its own copy of Preact, because a first visit does not need it.
+// The keys of one map. It is a separate bundle, with its own copy of Preact, because a first visit
+// does not need it.
 
 import { render, type VNode } from 'preact'
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
@@ -53,7 +54,10 @@ function useCopy(
   return { copy, ...state }
 }
 
-/** The stranded values (whose writers lack the right), fetched again when their number or the nodes that store the map change. */
+/**
+ * The stranded values (whose writers lack the right), fetched again when their number or the nodes
+ * that store the map change.
+ */
 function useStranded(copy: MapCopy): readonly MapEntry[] {
   const [entries, setEntries] = useState<readonly MapEntry[]>([])
   const { stranded: count = 0, holders = [] } = copy.status ?? {}

@@ -21,7 +21,10 @@ export function operatorOf(pageState: PageState): Operator {
   return operator
 }
 
-/** Polls the overview while the component is mounted, and renders the component again after each change. */
+/**
+ * Polls the overview while the component is mounted, and renders the component again after each
+ * change.
+ */
 export function useOperator(pageState: PageState): Operator {
   const operator = operatorOf(pageState)
   const [, setCount] = useState(0)
@@ -29,7 +32,10 @@ export function useOperator(pageState: PageState): Operator {
   return operator
 }
 
-/** The rows of one list of the overview. Empty if the list is missing, or the server sent an error text instead. */
+/**
+ * The rows of one list of the overview. Empty if the list is missing, or the server sent an error
+ * text instead.
+ */
 export function rowsOf<Row>(list: readonly Row[] | string | undefined): readonly Row[] {
   return typeof list === 'object' ? list : []
 }
@@ -53,7 +59,10 @@ export class Operator {
     this.#pageState = pageState
   }
 
-  /** Polls the overview while the view is visible. @returns a function that stops the polling. */
+  /**
+   * Polls the overview while the view is visible.
+   * @returns a function that stops the polling.
+   */
   show(draw: () => void): () => void {
     this.#draw = draw
     if (!this.#isFollowing) void this.#follow()

@@ -15,7 +15,10 @@ import type { Operator } from './operations-state.ts'
 import { methodsOf } from './service-list.tsx'
 
 const ARGUMENTS_MAX = 16
-/** Input attributes that stop phones from capitalizing `true` and from turning quotes into curly ones. */
+/**
+ * Input attributes that stop phones from capitalizing `true` and from turning quotes into curly
+ * ones.
+ */
 const LITERAL = { autocapitalize: 'off', autocomplete: 'off', spellcheck: false } as const
 
 export interface CallerProps extends PaneProps {
@@ -171,7 +174,8 @@ function Choice(props: {
   readonly options: readonly Option[]
   readonly onChange: (value: string) => void
 }): VNode {
-  // Also handles `input`, which fires first. A render between it and `change` would reset the selection.
+  // Also handles `input`, which fires first. A render between it and `change` would reset the
+  // selection.
   const take = (event: Event): void => {
     const { value } = event.currentTarget as HTMLSelectElement
     if (value !== props.value) props.onChange(value)

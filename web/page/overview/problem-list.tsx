@@ -45,7 +45,10 @@ export function TroubleList(props: PaneProps & { readonly troubles: readonly Tro
   )
 }
 
-/** The heading above the list of problems, and its severity. It reports that all is well only when that is certain. */
+/**
+ * The heading above the list of problems, and its severity. It reports that all is well only when
+ * that is certain.
+ */
 function verdictOf({
   pageState,
   viewModel,

@@ -23,7 +23,10 @@ export interface Trouble {
   readonly text: string
   readonly node?: ViewNode | undefined
   readonly beganAt?: number
-  /** Whether the text is quoted from the node, instead of continuing a sentence that begins with its name. */
+  /**
+   * Whether the text is quoted from the node, instead of continuing a sentence that begins with its
+   * name.
+   */
   readonly isQuote?: boolean
   /** Whether this is a one-off loss at `beganAt`, not an ongoing problem. */
   readonly isPast?: boolean
@@ -71,7 +74,10 @@ function unreachableOf({ nodes, answers }: ViewModel): Trouble[] {
     .map(({ name }) => ({ kind: 'warn', who: name, text }))
 }
 
-/** Whether a dead node is listed under its missing device, so that a machine that is off is one problem. Not if both have the same name. */
+/**
+ * Whether a dead node is listed under its missing device, so that a machine that is off is one
+ * problem. Not if both have the same name.
+ */
 function isGoneWithDevice(
   { missingDevices = [] }: ViewModel,
   { name, death, device }: ViewNode,
@@ -101,7 +107,10 @@ function missingDevicesOf(viewModel: ViewModel): Trouble[] {
     })
 }
 
-/** The problems, crashes and failed updates that the nodes report, and the devices and nodes that are missing. */
+/**
+ * The problems, crashes and failed updates that the nodes report, and the devices and nodes that
+ * are missing.
+ */
 export function reportedTroubles(viewModel: ViewModel): Trouble[] {
   const { nodes, statuses = [], crashes = [], failedUpdates = [] } = viewModel
   const byId = new Map(nodes.map((node) => [node.id, node]))
@@ -157,8 +166,8 @@ function lineOf({
 }
 
 /**
- * Problems of leader roles and feeds that the server detects itself. They are listed only for nodes with an older Lyre, which cannot report
- * them.
+ * Problems of leader roles and feeds that the server detects itself. They are listed only for nodes
+ * with an older Lyre, which cannot report them.
  */
 function seenTroubles(
   { nodes, statuses = [] }: ViewModel,

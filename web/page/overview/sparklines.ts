@@ -6,7 +6,10 @@ import type { LinePart, LineQuery } from '../../shared/values.ts'
 const STEPS = 50
 const STEP_MS = 6_000
 const REFRESH_MS = 2_000
-/** The most sparklines requested, which is as many as fit into one reply. Further values get no sparkline. */
+/**
+ * The most sparklines requested, which is as many as fit into one reply. Further values get no
+ * sparkline.
+ */
 const LINES_MAX = 256
 
 export class Sparklines {
@@ -26,12 +29,18 @@ export class Sparklines {
     this.#lines = new Map(parts.map(([id, , , numbers]) => [id, numbers]))
   }
 
-  /** Call this when the server has forgotten the tab, because a restarted server has different row ids. */
+  /**
+   * Call this when the server has forgotten the tab, because a restarted server has different row
+   * ids.
+   */
   clear(): void {
     this.#lines.clear()
   }
 
-  /** SVG paths in a square of size 1. They begin with the first number, and have gaps where the row had none. */
+  /**
+   * SVG paths in a square of size 1. They begin with the first number, and have gaps where the row
+   * had none.
+   */
   pathsOf(row: number): Record<'line' | 'area', string> {
     const all = this.#lines.get(row) ?? []
     const numbers = all.slice(all.findIndex((number) => number !== null))

@@ -1,6 +1,9 @@
 // Round numbers for the axis of a plot, whatever the size of the values.
 
-/** If the range of the values is below this fraction of their magnitude, it is floating-point noise, and the plot is flat. */
+/**
+ * If the range of the values is below this fraction of their magnitude, it is floating-point noise,
+ * and the plot is flat.
+ */
 const SPREAD_MIN = 1e-11
 const SPACES = 4
 

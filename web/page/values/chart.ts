@@ -54,7 +54,10 @@ export class Chart {
     element.onpointerleave = () => this.#plot?.setCursor({ left: -10, top: -10 })
   }
 
-  /** Passes uPlot axis positions instead of raw values, because its own axes fail for very large, very small and nearly equal values. */
+  /**
+   * Passes uPlot axis positions instead of raw values, because its own axes fail for very large,
+   * very small and nearly equal values.
+   */
   draw({ times, lines, states }: ChartData): void {
     let least = Number.POSITIVE_INFINITY
     let most = Number.NEGATIVE_INFINITY
@@ -125,7 +128,8 @@ export class Chart {
         {
           ...axis,
           size: 22,
-          // Leave more room between ticks once they are 30 seconds apart or less, because their labels then include seconds.
+          // Leave more room between ticks once they are 30 seconds apart or less, because their
+          // labels then include seconds.
           space: (_, _axis, from, to, width) => ((width * 30_000) / (to - from) < 42 ? 42 : 64),
           values: (_, times, _axis, _space, stepMs) => times.map((at) => timeLabel(at, stepMs)),
         },
@@ -152,7 +156,10 @@ export class Chart {
   }
 }
 
-/** A value holds until the next one is set. The steps of uPlot would also draw a vertical line at the end of each gap. */
+/**
+ * A value holds until the next one is set. The steps of uPlot would also draw a vertical line at
+ * the end of each gap.
+ */
 function stepsOf(plot: UPlot, series: number): UPlot.Series.Paths {
   const stroke = new Path2D()
   const times = plot.data[0]

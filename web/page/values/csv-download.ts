@@ -8,7 +8,10 @@ import type { Period, Plot } from './plots.ts'
 /** Safari reads the blob only after the user has confirmed the download. */
 const BLOB_MS = 60_000
 
-/** Saves the lines that are shown. @throws Error if the server has forgotten the tab. */
+/**
+ * Saves the lines that are shown.
+ * @throws Error if the server has forgotten the tab.
+ */
 export async function savePoints(pageState: PageState, plot: Plot, period: Period): Promise<void> {
   const lines: CsvLine[] = []
   for (const row of plot.rows) {

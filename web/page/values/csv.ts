@@ -14,7 +14,10 @@ export interface CsvLine {
 /** A spreadsheet may also begin a cell after a semicolon or a tab, whatever the quotes say. */
 const FORMULA = /(^|[,;\t\r\n])(?=[\s"\p{C}]*[-+=@＝＋－＠])/gu
 
-/** Splits a row's key into key and field, because the field `a` of `m` and the key `m.a` would otherwise look the same. */
+/**
+ * Splits a row's key into key and field, because the field `a` of `m` and the key `m.a` would
+ * otherwise look the same.
+ */
 export function csvLineOf(
   { key, keyLength }: ValueRow,
   node: string,
@@ -24,7 +27,10 @@ export function csvLineOf(
   return { node, key: key.slice(0, keyLength), field, points }
 }
 
-/** One row for each point, the oldest first. @param offsetMs turns the time of a point into the time of day. */
+/**
+ * One row for each point, the oldest first.
+ * @param offsetMs turns the time of a point into the time of day.
+ */
 export function csvOf(lines: readonly CsvLine[], offsetMs: number): string {
   const rows = lines
     .flatMap(({ node, key, field, points }) => {
@@ -40,7 +46,10 @@ export function csvOf(lines: readonly CsvLine[], offsetMs: number): string {
   return `\ufefftime,node,key,field,value,unit\r\n${rows.join('')}`
 }
 
-/** Prevents CSV formula injection: peers choose these strings, and a leading apostrophe disables a formula. */
+/**
+ * Prevents CSV formula injection: peers choose these strings, and a leading apostrophe disables a
+ * formula.
+ */
 function cellOf(text: string): string {
   return `"${text.replace(FORMULA, "$1'").replaceAll('"', '""')}"`
 }

@@ -45,7 +45,8 @@ export function PlotCard({
     return undefined
   }, [chart])
 
-  // Scrolls to the top, where a new plot appears. Which of these two elements scrolls depends on the screen size.
+  // Scrolls to the top, where a new plot appears. Which of these two elements scrolls depends on
+  // the screen size.
   useEffect(() => {
     for (const name of ['.plots', '.values']) element.current?.closest(name)?.scrollTo(0, 0)
   }, [])
@@ -221,7 +222,10 @@ function Legend({ pageState, plot, texts }: LegendProps): VNode {
   )
 }
 
-/** Moves the focus between entries with the arrow keys, so that the whole legend needs only one tab stop. */
+/**
+ * Moves the focus between entries with the arrow keys, so that the whole legend needs only one tab
+ * stop.
+ */
 function moveFocus({ key, target }: KeyboardEvent): void {
   const { previousElementSibling, nextElementSibling } = target as Element
   const next = { ArrowLeft: previousElementSibling, ArrowRight: nextElementSibling }[key]

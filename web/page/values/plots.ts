@@ -22,7 +22,10 @@ export const SPANS: ReadonlyMap<string, number> = new Map([
 /** Opening one more plot closes the oldest. */
 const PLOTS_MAX = 4
 const REFRESH_MS = 1_000
-/** A plot with more lines than this is drawn at a lower resolution: COARSE_STEPS instead of FINE_STEPS. */
+/**
+ * A plot with more lines than this is drawn at a lower resolution: COARSE_STEPS instead of
+ * FINE_STEPS.
+ */
 const FINE_LINES_MAX = 24
 const FINE_STEPS = 300
 const COARSE_STEPS = 60
@@ -59,7 +62,10 @@ export class Plots {
   /** All open plots, newest first. */
   all: Plot[] = []
   spanMs = 300_000
-  /** The fixed period that all plots show while zoomed. If undefined, they show the last `spanMs` and scroll with time. */
+  /**
+   * The fixed period that all plots show while zoomed. If undefined, they show the last `spanMs`
+   * and scroll with time.
+   */
   zoom: Period | undefined
   /** Grows whenever there is something new to draw. */
   version = 0
@@ -67,7 +73,10 @@ export class Plots {
   #lines = new Map<number, LinePart>()
   /** For each row, the revision that its plot line will have once the last query is answered. */
   readonly #asked = new WeakMap<ValueRow, number | undefined>()
-  /** For each row, the revision of the plot line that has arrived. It can lag behind `#asked`, because a long reply omits lines. */
+  /**
+   * For each row, the revision of the plot line that has arrived. It can lag behind `#asked`,
+   * because a long reply omits lines.
+   */
   readonly #revisions = new WeakMap<ValueRow, number | undefined>()
   #askedAt = 0
 
@@ -91,7 +100,10 @@ export class Plots {
     this.#findRows()
   }
 
-  /** Call this when the server has forgotten the tab, because a restarted server has different row ids. */
+  /**
+   * Call this when the server has forgotten the tab, because a restarted server has different row
+   * ids.
+   */
   clear(): void {
     this.zoom = undefined
     this.#lines.clear()
@@ -102,7 +114,10 @@ export class Plots {
     return this.zoom ?? { fromAt: now - this.spanMs, toAt: now }
   }
 
-  /** Zooms to a fixed period, shifted if needed so that it does not end in the future. Undefined returns to the live view. */
+  /**
+   * Zooms to a fixed period, shifted if needed so that it does not end in the future. Undefined
+   * returns to the live view.
+   */
   zoomTo(period: Period | undefined, now: number): void {
     this.version++
     this.zoom = undefined
@@ -119,7 +134,10 @@ export class Plots {
     this.zoomTo({ fromAt: fromAt + from * spanMs, toAt: toAt + to * spanMs }, now)
   }
 
-  /** The next queries for plot data: only the new points of known lines, and the whole period of new lines. */
+  /**
+   * The next queries for plot data: only the new points of known lines, and the whole period of new
+   * lines.
+   */
   query(now: number): LineQuery[] | undefined {
     const isDue = Math.abs(now - this.#askedAt) >= REFRESH_MS
     if (isDue) this.#askedAt = now

@@ -18,7 +18,10 @@ export type Column = keyof typeof COLUMNS
 /** Rows that change their places more often than this cannot be read or tapped. */
 const REORDER_MS = 1_000
 
-/** Clears a row's optional fields before an update is merged, because JSON omits fields that have become undefined. */
+/**
+ * Clears a row's optional fields before an update is merged, because JSON omits fields that have
+ * become undefined.
+ */
 const OPTIONAL_FIELDS = {
   number: undefined,
   line: undefined,
@@ -85,7 +88,10 @@ export class SortedTable {
     this.column = column
   }
 
-  /** The sorted rows that match the filter. @param isHeld if true, changes of values do not reorder the rows. */
+  /**
+   * The sorted rows that match the filter.
+   * @param isHeld if true, changes of values do not reorder the rows.
+   */
   list(now: number, isHeld: boolean): readonly ValueRow[] {
     const wanted = [this.shape, this.column, this.isDescending, this.filter].join()
     const isDue = !isHeld && Math.abs(now - this.#listedAt) >= REORDER_MS
@@ -128,7 +134,8 @@ export class SortedTable {
     }
     if (one.number !== undefined && other.number !== undefined) return one.number - other.number
     if (one.number === other.number) return compareTexts(one.text, other.text)
-    // Strings sort after numbers in both directions, so that descending order starts with the largest number.
+    // Strings sort after numbers in both directions, so that descending order starts with the
+    // largest number.
     return (one.number === undefined) === this.isDescending ? -1 : 1
   }
 }

@@ -1,4 +1,5 @@
-// The table of values. Only the rows in sight are in the document, so that its length costs nothing.
+// The table of values. Only the rows in sight are in the document, so that its length costs
+// nothing.
 
 import type { VNode } from 'preact'
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
@@ -48,7 +49,8 @@ export function ValueRows(props: RowsProps): VNode {
   const inSight = rows.slice(first, first + count + 2 * SPARE)
   const tabStop = inSight.find(({ id }) => id === current?.id) ?? rows[top] ?? inSight[0]
 
-  // Moves the focus between rows with the arrow keys, so that Tab does not have to step through every row.
+  // Moves the focus between rows with the arrow keys, so that Tab does not have to step through
+  // every row.
   const moveFocus = (event: KeyboardEvent): void => {
     const moves = { ArrowUp: -1, ArrowDown: 1, PageUp: -count, PageDown: count }
     const by = { ...moves, Home: -rows.length, End: rows.length }[event.key]

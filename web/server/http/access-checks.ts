@@ -1,4 +1,5 @@
-// Access checks for requests: the token, and the Host and Origin headers against DNS rebinding and cross-site requests.
+// Access checks for requests: the token, and the Host and Origin headers against DNS rebinding and
+// cross-site requests.
 
 import { createHash, timingSafeEqual } from 'node:crypto'
 import type { IncomingMessage } from 'node:http'
@@ -35,7 +36,8 @@ export function checkOrigin({ headers }: IncomingMessage, addresses: Addresses):
 function isOwnOrigin(origin: string, host: string, { roots, aliasNames }: Addresses): boolean {
   const authority = /^https?:\/\/(.+)/.exec(origin)?.[1] ?? 'null:'
   if (authority === host || roots.some((root) => root.origin === origin)) return true
-  // Match aliases without the port, because a proxy may replace `Host` or drop its port. If `Host` has the alias with another port, refuse.
+  // Match aliases without the port, because a proxy may replace `Host` or drop its port. If `Host`
+  // has the alias with another port, refuse.
   const name = nameOf(authority)
   return aliasNames.includes(name) && !host.startsWith(`${name}:`)
 }
@@ -45,8 +47,8 @@ export function nameOf(authority: string): string {
 }
 
 /**
- * A server without a token is for this machine alone, and a proxy would let everybody in. With its defaults, nginx adds no header,
- * but speaks HTTP/1.0, which no browser does.
+ * A server without a token is for this machine alone, and a proxy would let everybody in. With its
+ * defaults, nginx adds no header, but speaks HTTP/1.0, which no browser does.
  * @throws HttpError if the request has passed a proxy.
  */
 export function checkDirect({ headers, httpVersion }: IncomingMessage): void {
@@ -60,7 +62,8 @@ export function tokenOf({ headers }: IncomingMessage): string | undefined {
 }
 
 /**
- * A request needs some token even if the server has none, because browsers do not let other sites set a header.
+ * A request needs some token even if the server has none, because browsers do not let other sites
+ * set a header.
  * @throws HttpError without the token.
  */
 export function checkToken(given: string | undefined, token: string | undefined): void {

@@ -17,7 +17,10 @@ export function isLoopback(host: string): boolean {
   return /^(127(\.\d+){3}|\[::1\]|localhost)$/.test(inUrl(host))
 }
 
-/** Parses an alias as the root URL of a server, with a trailing slash. Undefined if the alias is not a plain HTTP(S) URL. */
+/**
+ * Parses an alias as the root URL of a server, with a trailing slash. Undefined if the alias is not
+ * a plain HTTP(S) URL.
+ */
 export function rootOf(alias: string): URL | undefined {
   if (!/^https?:\/\/[^?#@\s]+$/i.test(alias) || !URL.canParse(alias)) return undefined
   return new URL(alias.replace(/\/*$/, '/'))
@@ -81,7 +84,10 @@ export class Addresses {
       : `http://${own}:${port}/`
   }
 
-  /** Picks a host for links that the certificate covers. The server's address wins over the certificate's other names, which need DNS. */
+  /**
+   * Picks a host for links that the certificate covers. The server's address wins over the
+   * certificate's other names, which need DNS.
+   */
   #certifiedName(address: string): string | undefined {
     const { host, certificate } = this.#options
     const local = isLoopback(host) ? ['localhost'] : []
@@ -92,7 +98,10 @@ export class Addresses {
   }
 }
 
-/** The address to put in a link. A server bound to all interfaces uses its node's current address, which may change. */
+/**
+ * The address to put in a link. A server bound to all interfaces uses its node's current address,
+ * which may change.
+ */
 function reachable(address: string, lyre: Lyre | undefined): string {
   if (address !== '0.0.0.0' && address !== '::') return inUrl(address)
   const own = /^tcp:\/\/(?!127\.)([\d.]+):/.exec(lyre?.endpoint ?? '')?.[1]

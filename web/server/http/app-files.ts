@@ -18,10 +18,17 @@ export const UNKNOWN_PATH =
   'there is no such page. Below the path of a proxy, give the server its URL in aliases (--alias URL)'
 const OUTSIDE_APP =
   'there is no such page: your pages are below /app/, so a router needs that as its base. Only if a proxy has added a path, give the server its URL in aliases (--alias URL)'
-/** Larger scripts and JSON files are streamed without conversion to UTF-8, because they come from tools that write UTF-8 anyway. */
+/**
+ * Larger scripts and JSON files are streamed without conversion to UTF-8, because they come from
+ * tools that write UTF-8 anyway.
+ */
 const SOURCE_BYTES_MAX = 4_194_304
 
-/** Finds the page or the folder of the user. @returns its absolute path. @throws UsageError if there is no page. */
+/**
+ * Finds the page or the folder of the user.
+ * @returns its absolute path.
+ * @throws UsageError if there is no page.
+ */
 export async function findApp(path: string): Promise<string> {
   try {
     const app = resolve(path)
@@ -55,7 +62,8 @@ export async function serveAppFile(
     })
 
   if (found === 'folder') {
-    // Redirect to a relative location, so that it also works behind a proxy that adds a path prefix.
+    // Redirect to a relative location, so that it also works behind a proxy that adds a path
+    // prefix.
     const query = /\?.*/.exec(request.url ?? '')?.[0] ?? ''
     response.writeHead(307, { location: `.${path.slice(path.lastIndexOf('/'))}/${query}` }).end()
     return
@@ -89,7 +97,10 @@ async function openIndex(app: string, route: string): Promise<OpenFile> {
   return { name, depth, stats: await stat(name), handle: await open(name) }
 }
 
-/** @returns `folder` if the path lacks its last slash. @throws if there is nothing to serve. */
+/**
+ * @returns `folder` if the path lacks its last slash.
+ * @throws if there is nothing to serve.
+ */
 async function openFile(app: string, path: string): Promise<OpenFile | 'folder'> {
   if (`${path}/` === APP_PATH) return 'folder'
   const wanted = decodeURIComponent(path.slice(APP_PATH.length))
@@ -101,7 +112,8 @@ async function openFile(app: string, path: string): Promise<OpenFile | 'folder'>
 }
 
 async function fileOf(given: string, name: string): Promise<string> {
-  // Resolved for each request, because an update may point a symlink to another version while the server runs.
+  // Resolved for each request, because an update may point a symlink to another version while the
+  // server runs.
   const app = await realpath(given)
   if (name === '' && (await stat(app)).isFile()) return app
   const file = await realpath(join(app, name.replace(/(^|\/)$/, '$1index.html')))

@@ -1,4 +1,5 @@
-// The certificate of a server with HTTPS: reads its files, says what is wrong with them, and notices when they are renewed.
+// The certificate of a server with HTTPS: reads its files, says what is wrong with them, and
+// notices when they are renewed.
 
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
@@ -58,7 +59,11 @@ export class Certificate {
     return Boolean(isIP(plain) ? this.#leaf.checkIP(plain) : this.#leaf.checkHost(plain))
   }
 
-  /** Reads the files again. Unusable ones change nothing, because a renewal writes one after the other. @returns whether `pem` is new. */
+  /**
+   * Reads the files again. Unusable ones change nothing, because a renewal writes one after the
+   * other.
+   * @returns whether `pem` is new.
+   */
   renew(): Promise<boolean> {
     this.#renewing ??= this.#renew().finally(() => {
       this.#renewing = undefined
@@ -107,14 +112,18 @@ async function readText(option: string, path: string): Promise<string> {
   try {
     return await readFile(path, 'utf8')
   } catch (error) {
-    // Omit the path from the message, because the user may have passed an encoded private key instead of a path.
+    // Omit the path from the message, because the user may have passed an encoded private key
+    // instead of a path.
     const { code } = error as NodeJS.ErrnoException
     const advice = code === 'EACCES' ? 'let this user read it' : 'check its path'
     throw new UsageError(`the file of ${option} cannot be read (${code}): ${advice}`)
   }
 }
 
-/** @returns the first certificate of the chain. @throws UsageError */
+/**
+ * @returns the first certificate of the chain.
+ * @throws UsageError
+ */
 function checkPem({ cert, certKey }: CertificateFiles, pem: Pem): X509Certificate {
   const leaf = parseLeaf(pem.cert)
   if (leaf === undefined) {

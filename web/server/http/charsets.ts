@@ -1,4 +1,5 @@
-// Reads pages and scripts in the encodings that editors and shells of Windows write. Browsers take modules and JSON only as UTF-8.
+// Reads pages and scripts in the encodings that editors and shells of Windows write. Browsers take
+// modules and JSON only as UTF-8.
 
 import { isUtf8 } from 'node:buffer'
 
@@ -23,7 +24,10 @@ function encodingOf(bytes: Buffer): string {
   return declaredIn(head) ?? (isDamagedUtf8(bytes) ? 'utf-8' : 'windows-1252')
 }
 
-/** The encoding that a file declares. A declaration of UTF is ignored, because templates contain it however the editor saves the file. */
+/**
+ * The encoding that a file declares. A declaration of UTF is ignored, because templates contain it
+ * however the editor saves the file.
+ */
 function declaredIn(head: string): string | undefined {
   try {
     const { encoding } = new TextDecoder(DECLARATION.exec(head)?.[1])
@@ -33,7 +37,10 @@ function declaredIn(head: string): string | undefined {
   }
 }
 
-/** Whether at least half of the non-ASCII characters are valid UTF-8, which rarely happens by chance in other encodings. */
+/**
+ * Whether at least half of the non-ASCII characters are valid UTF-8, which rarely happens by chance
+ * in other encodings.
+ */
 function isDamagedUtf8(bytes: Buffer): boolean {
   const special = String(bytes).replace(/\p{ASCII}+/gu, '')
   return special.replaceAll('\ufffd', '').length * 2 >= special.length

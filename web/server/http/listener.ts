@@ -21,7 +21,10 @@ export interface Listener {
   close(): void
 }
 
-/** @param port if undefined: the default port, or any free port if that is taken. @throws NetworkError if the address is not available. */
+/**
+ * @param port if undefined: the default port, or any free port if that is taken.
+ * @throws NetworkError if the address is not available.
+ */
 export async function listen(
   host: string,
   port: number | undefined,
@@ -55,7 +58,10 @@ export async function listen(
   }
 }
 
-/** Creates an HTTPS server that also accepts plain HTTP, so that people who type the address without `https://` can be redirected. */
+/**
+ * Creates an HTTPS server that also accepts plain HTTP, so that people who type the address without
+ * `https://` can be redirected.
+ */
 function createTlsServer(certificate: Certificate): Server {
   const server = createSecureServer(certificate.pem)
   const handshakes = server.listeners('connection')

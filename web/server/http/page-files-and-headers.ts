@@ -16,7 +16,10 @@ const MORE_TYPES: ReadonlyMap<string, string> = new Map([
 
 const NEVER = "object-src 'none'; base-uri 'none'; form-action 'none'"
 
-/** The content security policies. `hashes` allows only the file's own inline scripts, not any in markup from peers. */
+/**
+ * The content security policies. `hashes` allows only the file's own inline scripts, not any in
+ * markup from peers.
+ */
 const POLICIES = {
   lyre: (hashes: string): string =>
     `default-src 'self'; script-src 'self'${hashes}; style-src 'self'; img-src 'self' blob: data:; ${NEVER}`,
@@ -56,7 +59,10 @@ export function isSource(name: string): boolean {
   return /^text\/(javascript|css)|[/+]json$/.test(typeOf(name))
 }
 
-/** The type and the policy of a file. @param html the text of the file if it is HTML. */
+/**
+ * The type and the policy of a file.
+ * @param html the text of the file if it is HTML.
+ */
 export function headersOf(
   owner: keyof typeof POLICIES,
   name: string,

@@ -37,7 +37,10 @@ export class PostReader {
   }
 }
 
-/** Parses and validates a post, except for its commands, which each get their own error reply. @throws as read() does. */
+/**
+ * Parses and validates a post, except for its commands, which each get their own error reply.
+ * @throws as read() does.
+ */
 export function parsePost(body: Uint8Array): TabPost {
   const excess = jsonExcess(measureJson(body), JSON_BYTES_MAX)
   if (excess !== undefined) throw new HttpError(413, `this post has ${excess}`)

@@ -20,12 +20,18 @@ import { APP_PATH, serveAppFile, UNKNOWN_PATH } from './app-files.ts'
 import { builtFile, type Headers } from './page-files-and-headers.ts'
 import { type PostReader, SHORT_POST_BYTES } from './post-reader.ts'
 
-/** Only heartbeats are written to a full stream. After this many it is closed, and its tabs continue on a new one. */
+/**
+ * Only heartbeats are written to a full stream. After this many it is closed, and its tabs continue
+ * on a new one.
+ */
 const UNREAD_BEATS_MAX = 120
 
 /** Matches the paths that this server serves. */
 const OWN_PATH = /^\/($|index\.html$|lyre\.js$|lyre\/|app(\/|$))/
-/** Exempt from the origin check, so that the page can show why its origin is refused. Without CORS headers, other sites cannot use it. */
+/**
+ * Exempt from the origin check, so that the page can show why its origin is refused. Without CORS
+ * headers, other sites cannot use it.
+ */
 const PAGE_SCRIPT = '/lyre/page.js'
 const TAB_PATHS: readonly string[] = [EVENTS_PATH, POST_PATH, GOODBYE_PATH]
 
@@ -75,7 +81,10 @@ export async function answer(
   }
 }
 
-/** The request path without the prefix that a reverse proxy may have left on it, which can be just an extra slash. */
+/**
+ * The request path without the prefix that a reverse proxy may have left on it, which can be just
+ * an extra slash.
+ */
 function pathOf({ addresses, app }: Site, url: string): string {
   const path = url.replace(/\?.*/, '').replace(/^\/+/, '/')
   if (app !== undefined && path.startsWith(APP_PATH)) return path
@@ -121,8 +130,8 @@ async function answerFile(
 }
 
 /**
- * Reads the last post of a closing tab. Its token is in the body, so it is read before authentication. The JSON content type keeps other
- * sites out.
+ * Reads the last post of a closing tab. Its token is in the body, so it is read before
+ * authentication. The JSON content type keeps other sites out.
  */
 async function readGoodbye(site: Site, request: IncomingMessage): Promise<TabPost> {
   if (request.headers['content-type'] !== 'application/json') {

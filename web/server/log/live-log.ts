@@ -8,9 +8,15 @@ import { SyncMonitor } from '../sync-monitor.ts'
 import { LogHistory } from './log-history.ts'
 import { rowOf } from './log-rows.ts'
 
-/** A watch outlasts the last query by this time, so that a brief switch to another view loses nothing. */
+/**
+ * A watch outlasts the last query by this time, so that a brief switch to another view loses
+ * nothing.
+ */
 const LINGER_MS = 60_000
-/** If the wall clock deviates from its expected value by more than this, it is assumed to have been set. */
+/**
+ * If the wall clock deviates from its expected value by more than this, it is assumed to have been
+ * set.
+ */
 const JUMP_MS = 2_000
 
 const LEVEL = field(`one of ${LEVELS.join(', ')}`, (value) => LEVELS.some((each) => each === value))
@@ -26,7 +32,10 @@ export const LOG_QUERY: Field = objectOf({
   optional: { node: TEXT, afterId: COUNT, before: PLACE },
 })
 
-/** Debug records cost the most traffic, so they have a watch of their own, which is open only while a tab asks for them. */
+/**
+ * Debug records cost the most traffic, so they have a watch of their own, which is open only while
+ * a tab asks for them.
+ */
 type Depth = 'info' | 'debug'
 
 interface Watching {
@@ -113,7 +122,8 @@ export class LiveLog {
     const { clock } = this.#lyre
     const skewMs = clock.wall() - clock.now()
     if (Math.abs(skewMs - this.#skewMs) > JUMP_MS) {
-      // Only the uptime distinguishes a jump from a sleep, and it is too costly to read for each record.
+      // Only the uptime distinguishes a jump from a sleep, and it is too costly to read for each
+      // record.
       const bootAt = clock.wall() - clock.uptime()
       this.#jumpedMs += bootAt - this.#bootAt
       this.#bootAt = bootAt

@@ -22,7 +22,9 @@ const BYTES_MAX: Readonly<Record<Level, number>> = {
   info: 24_000_000,
   debug: 8_000_000,
 }
-/** A reply with large records has fewer rows, so that it does not fill the send queue of its tab. */
+/**
+ * A reply with large records has fewer rows, so that it does not fill the send queue of its tab.
+ */
 const PAGE_BYTES_MAX = 300_000
 
 /** The recent log rows of all nodes, with a memory limit for each level. */

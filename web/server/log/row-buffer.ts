@@ -6,7 +6,9 @@ import { byPlace, type LogRow } from '../../shared/log.ts'
 const NODES_MAX = 1_000
 /** The memory of a row without its texts. */
 const ROW_BYTES = 200
-/** A node drops this fraction of its rows at once, because each drop shifts the rest of the array. */
+/**
+ * A node drops this fraction of its rows at once, because each drop shifts the rest of the array.
+ */
 const DROPPED_SHARE = 1 / 16
 
 /** The rows of one node. */
@@ -19,7 +21,10 @@ export interface NodeRows {
   cutAt: number
 }
 
-/** The log rows of one level, by node. When the buffer is full, the node that uses the most bytes loses its oldest rows. */
+/**
+ * The log rows of one level, by node. When the buffer is full, the node that uses the most bytes
+ * loses its oldest rows.
+ */
 export class RowBuffer {
   /** The time of the newest row that was lost by evicting a whole node from the buffer. */
   cutAt: number = Number.NEGATIVE_INFINITY

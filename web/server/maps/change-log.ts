@@ -1,4 +1,5 @@
-// A log of the changed keys of one map. All tabs read the same log with their own cursors, so the server needs no memory per tab.
+// A log of the changed keys of one map. All tabs read the same log with their own cursors, so the
+// server needs no memory per tab.
 
 import { randomUUID } from 'node:crypto'
 import { bytesOfData } from '../../../json/data.ts'
@@ -39,7 +40,10 @@ export class ChangeLog {
     })
   }
 
-  /** @param waits whether to wait a while if nothing has changed. @throws UsageError if the map is closed. */
+  /**
+   * @param waits whether to wait a while if nothing has changed.
+   * @throws UsageError if the map is closed.
+   */
   async read(after: MapCursor | undefined, waits: boolean): Promise<MapChanges> {
     const isKnown = after?.opening === this.#opening
     let count = isKnown ? after.count : 0
@@ -100,7 +104,10 @@ export class ChangeLog {
   }
 }
 
-/** Converts the first entries to JSON, as many as fit into one reply. Entries without a value are skipped. */
+/**
+ * Converts the first entries to JSON, as many as fit into one reply. Entries without a value are
+ * skipped.
+ */
 export function firstToJson(entries: readonly MapEntry[]): ChangedEntry[] {
   const first: ChangedEntry[] = []
   let bytes = 0

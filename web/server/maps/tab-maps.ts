@@ -1,4 +1,5 @@
-// The maps that the page and tabs use. One diskless node opens each map once for all tabs. That node has only the rights of a tab.
+// The maps that the page and tabs use. One diskless node opens each map once for all tabs. That
+// node has only the rights of a tab.
 
 import {
   ANY,
@@ -97,7 +98,10 @@ export class TabMaps {
     this.#parent = parent
   }
 
-  /** Runs any command of a map. @throws UsageError if it is wrong, or exceeds a limit. */
+  /**
+   * Runs any command of a map.
+   * @throws UsageError if it is wrong, or exceeds a limit.
+   */
   async run(
     command: Command,
   ): Promise<MapChanges | ChangedEntry[] | MapCheck | MapRefusal | undefined> {
@@ -174,7 +178,8 @@ export class TabMaps {
   #createNode(): Lyre {
     const headers = { [BROWSER_HEADER]: this.#parent.uuid, [VISITOR_HEADER]: 'yes' }
     const node = this.#parent.createSibling({ name: 'page', headers, via: 'tab' })
-    // Close all maps when this node stops, as it does with its parent, so that a new node is created if the parent restarts.
+    // Close all maps when this node stops, as it does with its parent, so that a new node is
+    // created if the parent restarts.
     return node.on('stop', () => this.#node === node && void this.close())
   }
 

@@ -1,4 +1,5 @@
-// Streams the files of offers to browsers. A browser sends no token when it follows a link, so the link has a ticket.
+// Streams the files of offers to browsers. A browser sends no token when it follows a link, so the
+// link has a ticket.
 
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
@@ -10,15 +11,24 @@ import { type Part, writeRangeHead } from '../range-requests.ts'
 import type { ListedOffer } from './offered-files.ts'
 import { archiveOf, bytesOfArchive, fitsArchive } from './zip-archive.ts'
 
-/** A ticket stays valid this long after its last use, because browsers hand the link to download managers, and continue after a break. */
+/**
+ * A ticket stays valid this long after its last use, because browsers hand the link to download
+ * managers, and continue after a break.
+ */
 const TICKET_MS = 900_000
 const TICKETS_MAX = 10_000
-/** The most distinct offers and file lists that tickets may refer to, because a ticket keeps its source in memory. */
+/**
+ * The most distinct offers and file lists that tickets may refer to, because a ticket keeps its
+ * source in memory.
+ */
 const SOURCES_MAX = 64
 const TOO_MANY = 'too many downloads have begun within 15 minutes: try again later'
 /** Each download holds about 12 MiB. */
 const RUNNING_MAX = 6
-/** A download fails if one piece takes this long to arrive from the offering nodes, or to be accepted by the browser. */
+/**
+ * A download fails if one piece takes this long to arrive from the offering nodes, or to be
+ * accepted by the browser.
+ */
 const STALL_MS = 120_000
 const BUSY = `${RUNNING_MAX} downloads are running: try again when one has ended`
 
@@ -47,7 +57,8 @@ export class Downloads {
   /**
    * @param file its name in the offer. Default: all files, as an archive.
    * @param timeZone that of the browser, for the dates in an archive.
-   * @returns a ticket. @throws UsageError if there is no such file, or too many downloads are running or have tickets.
+   * @returns a ticket.
+   * @throws UsageError if there is no such file, or too many downloads are running or have tickets.
    */
   allow(listed: ListedOffer, file: string | undefined, timeZone?: string): string {
     if (this.#running.size >= RUNNING_MAX) throw new UsageError(BUSY)
@@ -65,7 +76,10 @@ export class Downloads {
       if (endsAt <= now) this.#tickets.delete(ticket)
   }
 
-  /** Answers a GET or HEAD for a ticket. @throws HttpError, only before it has written anything. */
+  /**
+   * Answers a GET or HEAD for a ticket.
+   * @throws HttpError, only before it has written anything.
+   */
   async answer(ticket: string, request: IncomingMessage, response: ServerResponse): Promise<void> {
     const download = this.#tickets.get(ticket)
     if (download === undefined) {
@@ -90,7 +104,10 @@ export class Downloads {
     }
   }
 
-  /** Ends the stale response of a resumed download. The browser notices a broken WiFi first, and the server would wait until STALL_MS. */
+  /**
+   * Ends the stale response of a resumed download. The browser notices a broken WiFi first, and the
+   * server would wait until STALL_MS.
+   */
   #endOldest(ticket: string): void {
     const [response] = [...this.#running].find(([, each]) => each === ticket) ?? []
     if (response !== undefined) this.#running.delete(response.destroy())
@@ -155,7 +172,10 @@ function allFiles(listed: ListedOffer, timeZone: string | undefined): Download {
   }
 }
 
-/** Forces a download. Any peer can offer HTML with scripts, which could read the token of this origin if a browser rendered it. */
+/**
+ * Forces a download. Any peer can offer HTML with scripts, which could read the token of this
+ * origin if a browser rendered it.
+ */
 function headersOf({ name }: Download): OutgoingHttpHeaders {
   return {
     'cache-control': 'no-store, no-transform',
@@ -169,7 +189,10 @@ function headersOf({ name }: Download): OutgoingHttpHeaders {
   }
 }
 
-/** The name in ASCII and in UTF-8 (RFC 6266), without characters that name a folder or hide its true ending. */
+/**
+ * The name in ASCII and in UTF-8 (RFC 6266), without characters that name a folder or hide its true
+ * ending.
+ */
 function dispositionOf(name: string): string {
   const safe = name.replace(/[/\\\p{Cc}\p{Cs}\p{Bidi_Control}]/gu, '_')
   const ascii = safe.replace(/[^\w .,()+-]/g, '_')

@@ -77,7 +77,9 @@ export class FeedTails {
   }
 }
 
-/** Keeps the order of each writer. Between writers, ages count before clocks, which may be wrong. */
+/**
+ * Keeps the order of each writer. Between writers, ages count before clocks, which may be wrong.
+ */
 function insert(latest: TailEntry[], { id, writer, to, writtenAt, ageMs, value }: FeedEntry): void {
   const isEarlier = (other: TailEntry): boolean => {
     if (other.ageMs !== undefined && ageMs !== undefined) return other.ageMs >= ageMs

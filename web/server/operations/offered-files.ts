@@ -41,7 +41,10 @@ export class OfferedFiles {
     throw new UsageError('this version is not offered any more')
   }
 
-  /** @throws UsageError as find() does, or if too many lists are on their way; TimeoutError; OfferEndedError. */
+  /**
+   * @throws UsageError as find() does, or if too many lists are on their way; TimeoutError;
+   *   OfferEndedError.
+   */
   async list(key: OfferKey): Promise<ListedOffer> {
     const offer = this.find(key)
     const name = JSON.stringify([offer.id, offer.from, offer.name, offer.group])

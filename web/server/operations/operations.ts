@@ -52,7 +52,10 @@ const QUERIES: Readonly<Record<string, Shape>> = {
   mapStranded: STRANDED_QUERY,
 }
 
-/** The schema of each command, for checkCommand(). Their replies are described in web/shared/operations.ts. */
+/**
+ * The schema of each command, for checkCommand(). Their replies are described in
+ * web/shared/operations.ts.
+ */
 export const OPERATION_COMMANDS: Readonly<Record<string, Shape>> = {
   ...QUERIES,
   invoke: {
@@ -87,7 +90,10 @@ export interface OperationsOptions {
 
 /** What one tab does in the Operate view. */
 export interface TabOperations {
-  /** Runs one of OPERATION_COMMANDS. @throws UsageError if it is an action, and the page is read-only. */
+  /**
+   * Runs one of OPERATION_COMMANDS.
+   * @throws UsageError if it is an action, and the page is read-only.
+   */
   run(command: Command): unknown
   /** Cancels its calls. */
   close(): void

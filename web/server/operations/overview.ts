@@ -35,7 +35,9 @@ const WORST_FIRST: readonly MemberState[] = [
   'done',
 ]
 
-/** Builds and caches the overview. The server's node queries no peers until a tab first requests it. */
+/**
+ * Builds and caches the overview. The server's node queries no peers until a tab first requests it.
+ */
 export class Overviews {
   readonly #lyre: Lyre
   readonly #descriptions: NodeDescriptions
@@ -51,7 +53,8 @@ export class Overviews {
     const lyre = this.#lyre
     const at = lyre.clock.now()
     if (this.#last !== undefined && at - this.#last.at < FRESH_MS) return this.#last.overview
-    // Uses peek(), because the node may belong to a user's program, which must not get warnings about the page's queries.
+    // Uses peek(), because the node may belong to a user's program, which must not get warnings
+    // about the page's queries.
     const overview = listsOf(lyre).peek(() => ({
       services: orWhyNot(() => servicesOf(lyre)),
       offers: orWhyNot(() => listOffers(lyre).map(rowOf)),
@@ -66,7 +69,10 @@ export class Overviews {
     return overview
   }
 
-  /** Waits for the lists that the first get() has requested from the peers. The view model names the peers that do not answer. */
+  /**
+   * Waits for the lists that the first get() has requested from the peers. The view model names the
+   * peers that do not answer.
+   */
   #awaitAnswers(): void {
     this.#search = 'running'
     this.#lyre.synced().then(
@@ -89,7 +95,10 @@ export function membersOf({ fleet }: Offer): MemberRow[] {
   return WORST_FIRST.flatMap((wanted) => members.filter(({ state }) => state === wanted))
 }
 
-/** The limits of a node may forbid one list, for example if it can join no more groups. The other lists still work. */
+/**
+ * The limits of a node may forbid one list, for example if it can join no more groups. The other
+ * lists still work.
+ */
 function orWhyNot<Row>(list: () => Row[]): Row[] | string {
   try {
     return list()

@@ -32,13 +32,18 @@ export class OwnCaller {
     this.#lyre = lyre
   }
 
-  /** Returns the node to call from. @param callee the uuid of the node to call, if the user chose one. @param signal releases the node. */
+  /**
+   * Returns the node to call from.
+   * @param callee the uuid of the node to call, if the user chose one.
+   * @param signal releases the node.
+   */
   async borrow(callee: string | undefined, signal: AbortSignal): Promise<Lyre> {
     const isDevice = this.#lyre.device !== undefined
     if (!isDevice && callee !== this.#lyre.uuid) return this.#lyre
     if (this.#sibling === undefined) {
       const headers = { [BROWSER_HEADER]: this.#lyre.uuid, [VISITOR_HEADER]: 'yes' }
-      // With a device key, use a full node, because a lightweight one would not meet the proxies of a bridge in this process.
+      // With a device key, use a full node, because a lightweight one would not meet the proxies of
+      // a bridge in this process.
       const lightweight = !isDevice
       const lyre = this.#lyre.createSibling({ name: 'page', headers, lightweight, via: 'tab' })
       this.#sibling = { lyre, started: lyre.start() }
@@ -67,7 +72,10 @@ export class PageCalls {
     this.#ownCaller = ownCaller
   }
 
-  /** Starts a call. @throws UsageError if the call could not be started; otherwise the error of the call. */
+  /**
+   * Starts a call.
+   * @throws UsageError if the call could not be started; otherwise the error of the call.
+   */
   async invoke(invocation: Invocation): Promise<CallReply> {
     const {
       id,
@@ -101,7 +109,10 @@ export class PageCalls {
     })
   }
 
-  /** Pulls the next value of a stream. @throws UsageError if no stream with this id is waiting; otherwise the error of the call. */
+  /**
+   * Pulls the next value of a stream.
+   * @throws UsageError if no stream with this id is waiting; otherwise the error of the call.
+   */
   async next(id: number): Promise<CallReply> {
     const call = this.#open.get(id)
     const values = call?.values

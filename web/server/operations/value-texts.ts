@@ -12,7 +12,9 @@ const SHOWN_LENGTH_MAX = 10_000
 const SHOWN_BYTES_MAX = 64
 /** JSON longer than this is pretty-printed on several lines. */
 const LINE_LENGTH_MAX = 40
-/** Matches the advice about shell quoting in a warning, which does not apply to input from the page. */
+/**
+ * Matches the advice about shell quoting in a warning, which does not apply to input from the page.
+ */
 const ABOUT_SHELLS = /, which a shell .*|; in cmd\.exe.*/
 
 /** Arguments, and what may be wrong with them. */
@@ -21,7 +23,10 @@ export interface TypedArguments {
   readonly doubts: readonly string[]
 }
 
-/** Parses each word as `lyre call` does: as JSON, or else as text. `{"base64":...}` is bytes. @throws UsageError if one exceeds a limit. */
+/**
+ * Parses each word as `lyre call` does: as JSON, or else as text. `{"base64":...}` is bytes.
+ * @throws UsageError if one exceeds a limit.
+ */
 export function readArguments(words: readonly string[], bytesMax: number): TypedArguments {
   const read = words.map((word) => readWord(word, bytesMax))
   return {
@@ -32,14 +37,21 @@ export function readArguments(words: readonly string[], bytesMax: number): Typed
   }
 }
 
-/** Reads the fields of the form of a map. @param expires a duration, or empty. @throws UsageError if one is wrong. */
+/**
+ * Reads the fields of the form of a map.
+ * @param expires a duration, or empty.
+ * @throws UsageError if one is wrong.
+ */
 export function readValue(word: string, expires: string, bytesMax: number): TypedValue {
   const { value, warning } = readWord(word, bytesMax)
   const expiresMs = expires === '' ? undefined : parseDuration(expires.replaceAll(' ', ''))
   return { value, expiresMs, doubt: warning?.replace(ABOUT_SHELLS, '') }
 }
 
-/** Phones turn quotes into curly ones. They are straightened only if that turns invalid JSON into valid JSON. */
+/**
+ * Phones turn quotes into curly ones. They are straightened only if that turns invalid JSON into
+ * valid JSON.
+ */
 function readWord(word: string, bytesMax: number): TypedData {
   const typed = parseData(word, bytesMax)
   if (typed.value !== word) return typed
@@ -71,6 +83,7 @@ function jsonOf(value: unknown): string {
   if (text.length <= LINE_LENGTH_MAX) return text
   const parsed: unknown = JSON.parse(text)
   const indented = JSON.stringify(parsed, null, 2)
-  // Use the indented form only if the JSON survives a round trip, because parsing rounds a large bigint.
+  // Use the indented form only if the JSON survives a round trip, because parsing rounds a large
+  // bigint.
   return JSON.stringify(parsed) === text && indented.length <= SHOWN_LENGTH_MAX ? indented : text
 }

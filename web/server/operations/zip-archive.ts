@@ -1,6 +1,7 @@
-// Writes the files of an offer as a ZIP archive, without compression, so that its size is known before it begins.
-// The format is that of APPNOTE.TXT by PKWARE, section 4.3, without ZIP64.
-// Streaming readers find the end of an entry only with Deflate, so the content goes into its stored blocks (RFC 1951, 3.2.4).
+// Writes the files of an offer as a ZIP archive, without compression, so that its size is known
+// before it begins. The format is that of APPNOTE.TXT by PKWARE, section 4.3, without ZIP64.
+// Streaming readers find the end of an entry only with Deflate, so the content goes into its stored
+// blocks (RFC 1951, 3.2.4).
 
 import { crc32 } from 'node:zlib'
 import type { FileEntry, Offer } from '../../../src/libraries/files/index.ts'
@@ -118,7 +119,10 @@ export async function* archiveOf(
   yield record([[0x06054b50, 4], [0, 4], count, count, [entries.length, 4], [offset, 4], [0, 2]])
 }
 
-/** The size of a file in stored Deflate blocks, including their headers. An empty file still has one block. */
+/**
+ * The size of a file in stored Deflate blocks, including their headers. An empty file still has one
+ * block.
+ */
 function bytesInBlocks(bytes: number): number {
   return bytes + BLOCK.headBytes * Math.max(1, Math.ceil(bytes / BLOCK.bytesMax))
 }
@@ -161,7 +165,10 @@ async function collect(pieces: AsyncIterable<Uint8Array>): Promise<Uint8Array[]>
   return all
 }
 
-/** Percent-encodes backslashes and colons, which Windows treats as folder and drive separators. Distinct names stay distinct. */
+/**
+ * Percent-encodes backslashes and colons, which Windows treats as folder and drive separators.
+ * Distinct names stay distinct.
+ */
 function nameOf({ name }: FileEntry): Buffer {
   return Buffer.from(name.replace(/[\\:]|%(?=3A|5C|25)/g, encodeURIComponent))
 }
@@ -189,7 +196,10 @@ function calendarOf(timeZone: string | undefined): Intl.DateTimeFormat {
   }
 }
 
-/** The MS-DOS timestamp, the only one that some readers know. It is local time, from 1980 to 2107, in steps of two seconds. */
+/**
+ * The MS-DOS timestamp, the only one that some readers know. It is local time, from 1980 to 2107,
+ * in steps of two seconds.
+ */
 function dosTimeOf({ modifiedAt = 0 }: FileEntry, calendar: Intl.DateTimeFormat): number {
   if (!(modifiedAt > 0 && modifiedAt < Date.UTC(2107, 0))) return EARLIEST_DOS_TIME
   const parts = calendar.formatToParts(modifiedAt)

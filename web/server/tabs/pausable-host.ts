@@ -1,4 +1,5 @@
-// A host that can suspend its node, as if the process were stopped. Peers, also Zyre ones, notice the silence by their normal timeouts.
+// A host that can suspend its node, as if the process were stopped. Peers, also Zyre ones, notice
+// the silence by their normal timeouts.
 
 import type { Host, Stream, StreamHandlers, Timer } from '../../../src/host/host.ts'
 

@@ -28,11 +28,16 @@ import { TabDescription, type TabSchema } from './tab-description.ts'
 
 type AnyMethods = Record<string, (...args: readonly unknown[]) => unknown>
 
-/** The parameter count that our handlers declare. service() passes the context only to a handler with more parameters than arguments. */
+/**
+ * The parameter count that our handlers declare. service() passes the context only to a handler
+ * with more parameters than arguments.
+ */
 const PARAMETERS = 256
 /** The memory budget for a tab's open calls. New calls are refused once it is used up. */
 const MEMORY_BYTES_MAX = 33_554_432
-/** Estimates of memory overhead: CALL_BYTES per open call, and VALUE_BYTES per parsed JSON value. */
+/**
+ * Estimates of memory overhead: CALL_BYTES per open call, and VALUE_BYTES per parsed JSON value.
+ */
 const CALL_BYTES = 4_096
 const VALUE_BYTES = 64
 
@@ -79,7 +84,8 @@ export class TabNodeCalls {
   #handleStep(step: CallStep): void {
     const { name, limits } = this.#lyre
     const json = measureJson(utf8(step.data))
-    // Skip the byte limit here, because `json.bytes` includes binary data. The node checks the bytes when it sends the call.
+    // Skip the byte limit here, because `json.bytes` includes binary data. The node checks the
+    // bytes when it sends the call.
     const excess = excessOf({ ...json, bytes: 0 }, limits.jsonBytesMax, name)
     const isCall = step.step === 'call'
     if (excess !== undefined) {

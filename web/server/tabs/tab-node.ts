@@ -86,7 +86,10 @@ export class TabNode {
     return { ...identityOf(this.#lyre), endpoint, headers, now, isReadOnly: this.#isReadOnly }
   }
 
-  /** Commands take effect in their order. For backpressure, the reply to a send waits until congested queues drain. */
+  /**
+   * Commands take effect in their order. For backpressure, the reply to a send waits until
+   * congested queues drain.
+   */
   run(command: Command): unknown {
     if (this.#isReadOnly && !READING.includes(command.type)) throw new UsageError(READ_ONLY)
     if (this.#calls.run(command.fields)) return undefined
@@ -114,7 +117,8 @@ export class TabNode {
     this.#lyre.off('heard', this.#forwardHeard, this)
     this.#leaving.abort()
     this.#calls.close()
-    // Wakes the node only after stop() has begun. Otherwise it would reconnect to the peers that have expired it.
+    // Wakes the node only after stop() has begun. Otherwise it would reconnect to the peers that
+    // have expired it.
     this.#parent.clock.defer(() => this.#host.wake())
     await this.#lyre.stop()
   }
@@ -161,7 +165,10 @@ export class TabNode {
   }
 }
 
-/** Turns long call data into bytes, because it is already JSON, and a second copy as a string may not fit into the heap. */
+/**
+ * Turns long call data into bytes, because it is already JSON, and a second copy as a string may
+ * not fit into the heap.
+ */
 function withLongData(line: TabLine): TabLine {
   const { call } = line as { readonly call: CallStep }
   if (call.data.length <= TEXT_BYTES_MAX && call.frames === undefined) return line

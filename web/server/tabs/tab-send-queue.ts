@@ -1,4 +1,5 @@
-// The send queue of one tab. Each line (a reply or an event) is kept until the tab confirms it, so that it can be resent on a new stream.
+// The send queue of one tab. Each line (a reply or an event) is kept until the tab confirms it, so
+// that it can be resent on a new stream.
 
 import { encodeJson } from '../../../json/json-writer.ts'
 import type { StreamData, TabLine } from '../../shared/tab-protocol.ts'
@@ -51,7 +52,10 @@ export class TabLines {
     this.#total = total
   }
 
-  /** Whether the tab's unconfirmed lines exceed the high-water mark, so that its commands and events have to wait. */
+  /**
+   * Whether the tab's unconfirmed lines exceed the high-water mark, so that its commands and events
+   * have to wait.
+   */
   get isBehind(): boolean {
     return this.#bytes > UNSEEN_BYTES_MAX / (this.#total.bytes > CROWDED_BYTES ? 16 : 1)
   }
@@ -77,7 +81,10 @@ export class TabLines {
     this.#writtenCount = Math.max(this.#writtenCount, this.#seenCount)
   }
 
-  /** Sets the tab's event stream. If the stream or the attempt is new, it resends all unconfirmed lines, which the tab may have missed. */
+  /**
+   * Sets the tab's event stream. If the stream or the attempt is new, it resends all unconfirmed
+   * lines, which the tab may have missed.
+   */
   listen(stream: BrowserStream | undefined, attempt: number): void {
     if (stream !== this.#stream || attempt !== this.#attempt) this.#writtenCount = this.#seenCount
     this.#stream = stream

@@ -1,4 +1,5 @@
-// The server's side of one tab. Commands run exactly once, and replies and events arrive exactly once, even across broken connections.
+// The server's side of one tab. Commands run exactly once, and replies and events arrive exactly
+// once, even across broken connections.
 
 import { checkCommand } from '../../../json/command-schemas.ts'
 import { type LyreOptions, UsageError } from '../../../src/index.ts'
@@ -14,11 +15,17 @@ import { type BrowserStream, type LineTotal, TabLines } from './tab-send-queue.t
 
 /** The node of a tab is paused when the tab has missed a heartbeat. */
 const AWAKE_MS = 1.5 * BEAT_MS
-/** The time budget for one post, so that a tab cannot block the server. The remaining commands wait for the tab's next post. */
+/**
+ * The time budget for one post, so that a tab cannot block the server. The remaining commands wait
+ * for the tab's next post.
+ */
 const TIME_SLICE_MS = 50
 /** The last post of a tab gets more time, because it is short and no post follows it. */
 const LAST_TIME_SLICE_MS = 1_000
-/** The most commands of a tab that may be awaiting their replies. Further commands wait for a later post. */
+/**
+ * The most commands of a tab that may be awaiting their replies. Further commands wait for a later
+ * post.
+ */
 const OPEN_COMMANDS_MAX = 1_024
 
 /** What tabs can ask for, and what they share. */
@@ -67,7 +74,8 @@ export class Tab {
     this.#lines.confirm(seen)
     this.#lines.listen(stream, attempt)
     const endAt = this.heardAt + (isLast ? LAST_TIME_SLICE_MS : TIME_SLICE_MS)
-    // Run the commands before waking the node, because a flood of events would otherwise refill the send queue and starve them.
+    // Run the commands before waking the node, because a flood of events would otherwise refill the
+    // send queue and starve them.
     for (let index = this.#commandCount + 1 - first; index in commands; index++) {
       if (!isLast && (this.#lines.isBehind || this.#openCount >= OPEN_COMMANDS_MAX)) break
       if (Object.hasOwn(Object(commands[index]), 'start') && this.#services.isEarly()) break
@@ -97,7 +105,10 @@ export class Tab {
     await tabNode?.stop()
   }
 
-  /** Runs a command. A synchronous result is sent at once, so that it counts towards the send queue's limit before the next command. */
+  /**
+   * Runs a command. A synchronous result is sent at once, so that it counts towards the send
+   * queue's limit before the next command.
+   */
   #run(command: unknown, to: number): void {
     const fail = (error: unknown): void => this.#send({ to, error: errorToData(error) })
     try {

@@ -16,7 +16,10 @@ import { type BrowserStream, type EncodedEvent, formatEvent } from './tab-send-q
 
 /** The limit is high, because tabs without a node cost little. */
 const TABS_MAX = 1_024
-/** A silent tab is kept this much longer than the expiry timeout, so that peers report its node as timed out instead of as stopped. */
+/**
+ * A silent tab is kept this much longer than the expiry timeout, so that peers report its node as
+ * timed out instead of as stopped.
+ */
 const GRACE_MS = 5_000
 /** Tabs answer each heartbeat with a post, so a stream is unused after this many without one. */
 const UNANSWERED_BEATS_MAX = 7
@@ -128,7 +131,10 @@ export class Tabs {
     return () => this.#streams.delete(stream)
   }
 
-  /** @returns how many commands of the tab have run. @throws HttpError */
+  /**
+   * @returns how many commands of the tab have run.
+   * @throws HttpError
+   */
   handlePost(post: TabPost): number {
     let tab = this.#tabs.get(post.tab)
     if (tab === undefined) {

@@ -1,4 +1,5 @@
-// Corrects the ages of the values sent to a tab. While the tab is away, its node is paused, and cannot know how long values were queued.
+// Corrects the ages of the values sent to a tab. While the tab is away, its node is paused, and
+// cannot know how long values were queued.
 
 import { isDeepStrictEqual } from 'node:util'
 import type { Lyre, ValueEvent } from '../../../src/index.ts'
@@ -11,7 +12,10 @@ const BACKLOG_MS = 2_000
 export class ValueAges {
   readonly #parent: Lyre
   #sleptAt: number | undefined
-  /** The longest recent pause of the node: its duration, and until when values queued during it may still arrive. */
+  /**
+   * The longest recent pause of the node: its duration, and until when values queued during it may
+   * still arrive.
+   */
   #sleep = { ms: 0, untilAt: Number.NEGATIVE_INFINITY }
 
   constructor(parent: Lyre) {
@@ -25,7 +29,10 @@ export class ValueAges {
     if (isAwake && ms > this.#waitedMsMax()) this.#sleep = { ms, untilAt: now + BACKLOG_MS }
   }
 
-  /** The corrected age of a value. If the server's node lacks the value because of its group, assume it was queued for the whole pause. */
+  /**
+   * The corrected age of a value. If the server's node lacks the value because of its group, assume
+   * it was queued for the whole pause.
+   */
   of({ peer, key, value, ageMs }: ValueEvent): number {
     const ageMsMax = ageMs + Math.round(this.#waitedMsMax())
     if (ageMsMax === ageMs || value === undefined) return ageMs

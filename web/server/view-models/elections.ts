@@ -7,7 +7,10 @@ import type { Leader } from '../../../src/libraries/leaders/types.ts'
 import { watchLeader } from '../../../src/libraries/leaders/watch.ts'
 import type { NewViewEvent } from '../../shared/view-model.ts'
 
-/** The most roles watched, because peers can create any number. The least recently active role is evicted first. */
+/**
+ * The most roles watched, because peers can create any number. The least recently active role is
+ * evicted first.
+ */
 const ROLES_MAX = 256
 
 /** Watches each role that appears in a value, until close(). */
@@ -21,7 +24,10 @@ export class Elections {
     this.#emit = emit
   }
 
-  /** Called with the key of each live value. If the key belongs to a leader role, it starts watching that role. */
+  /**
+   * Called with the key of each live value. If the key belongs to a leader role, it starts watching
+   * that role.
+   */
   handleKey(key: string): void {
     if (!key.startsWith(ROLE_PREFIX)) return
     const role = key.slice(ROLE_PREFIX.length)

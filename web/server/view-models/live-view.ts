@@ -41,11 +41,17 @@ import { UpdateLog } from './update-log.ts'
 import { cut, isInternal, show } from './value-readings.ts'
 import { ValueTable, type ValueUpdate } from './value-table.ts'
 
-/** How many events are kept per kind (messages, values, other). Each kind has its own list, so that a flood of one hides no other. */
+/**
+ * How many events are kept per kind (messages, values, other). Each kind has its own list, so that
+ * a flood of one hides no other.
+ */
 const KEPT_MAX = 1_000
 const LISTED_MAX = 50
 const BAR_MS = 3_000
-/** A smaller difference between the clocks is noise, and would make each view model differ from the last one. */
+/**
+ * A smaller difference between the clocks is noise, and would make each view model differ from the
+ * last one.
+ */
 const CLOCK_JUMP_MS = 1_000
 /** How often the view polls quiet peers, and the values that the libraries of its own node set. */
 const POLL_MS = 500
@@ -100,7 +106,10 @@ export class LiveView {
   readonly #unwatchServers: () => void
   #cancelPoll = (): void => {}
   #count = 0
-  /** The wall-clock time at which `clock.uptime()` was 0. Events and timeline bars store uptimes, because the wall clock can jump. */
+  /**
+   * The wall-clock time at which `clock.uptime()` was 0. Events and timeline bars store uptimes,
+   * because the wall clock can jump.
+   */
   #bootAt = Number.NEGATIVE_INFINITY
 
   constructor(lyre: Lyre) {
@@ -146,7 +155,10 @@ export class LiveView {
     for (const unlisten of this.#unlistens) unlisten()
   }
 
-  /** Dismisses a dead node or a missing device, or all for `*`. For a node that is known only from peers' reports, `id` is its name. */
+  /**
+   * Dismisses a dead node or a missing device, or all for `*`. For a node that is known only from
+   * peers' reports, `id` is its name.
+   */
   dismiss(id: string): void {
     this.#missingDevices.dismiss(id)
     const byName = { subjects: [id.slice(0, NAME_LENGTH_MAX)], enteredAt: Number.NEGATIVE_INFINITY }
@@ -243,13 +255,17 @@ export class LiveView {
     else this.#add(update, update.kind === 'message' ? this.#messages : this.#changes)
   }
 
-  /** Records a value update. @returns whether the value is a reading that the page shows. */
+  /**
+   * Records a value update.
+   * @returns whether the value is a reading that the page shows.
+   */
   #takeValue(update: ValueUpdate & Pick<ValueEvent, 'peer'>): boolean {
     const { uuid } = update.peer
     const now = this.#lyre.clock.uptime()
     this.#handleLibraryValue(update)
     this.#updates.handleStatus(update, Math.round(now - update.ageMs))
-    // Ignore the deletions that follow a peer's exit, so that the page keeps showing its last values.
+    // Ignore the deletions that follow a peer's exit, so that the page keeps showing its last
+    // values.
     if (this.#lyre.peer(uuid) === undefined) return false
     const isShown = !isInternal(update.key)
     this.#nodeTable.handleWork(uuid, isShown ? 'values' : 'work', now)
@@ -288,7 +304,10 @@ export class LiveView {
   }
 }
 
-/** Whether a key holds application data, as opposed to an internal value or a display hint for another value. */
+/**
+ * Whether a key holds application data, as opposed to an internal value or a display hint for
+ * another value.
+ */
 function isReading(key: string): boolean {
   return !isInternal(key) && !key.startsWith(HINT_PREFIX)
 }
@@ -327,7 +346,8 @@ function describe(event: WatchedEvent, host: Lyre): NewViewEvent {
         quote: quoteOf(event.content),
       }
     case 'whisper':
-      // Omit the content, because a whisper is meant for the program, not for everybody who sees the page.
+      // Omit the content, because a whisper is meant for the program, not for everybody who sees
+      // the page.
       return { kind: 'message', text: `whispered to ${host.name}`, peer: host.uuid }
 
     case 'value': {
@@ -348,7 +368,10 @@ function quoteOf(content: readonly Uint8Array[]): string {
   return isBinary ? `${content.reduce((sum, { length }) => sum + length, 0)} bytes` : quote
 }
 
-/** Uses peek(), because the node may belong to a user's program, which must not get warnings about the page's queries. */
+/**
+ * Uses peek(), because the node may belong to a user's program, which must not get warnings about
+ * the page's queries.
+ */
 function knownServers(lyre: Lyre): Server[] {
   return listsOf(lyre).peek(() => servers(lyre))
 }

@@ -10,11 +10,16 @@ import type { ViewDetails, ViewDevice } from '../../shared/view-model.ts'
 export class MissingDevices {
   readonly #lyre: Lyre
   readonly #unwatch: () => void = () => {}
-  /** The ids of the missing devices that a user has dismissed. An id is removed when its device returns. */
+  /**
+   * The ids of the missing devices that a user has dismissed. An id is removed when its device
+   * returns.
+   */
   readonly #dismissed = new Set<string>()
   #listing: DeviceListing | undefined
 
-  /** @param handleRevoked called with the ids of all revoked devices after each change of the list. */
+  /**
+   * @param handleRevoked called with the ids of all revoked devices after each change of the list.
+   */
   constructor(lyre: Lyre, handleRevoked: (ids: ReadonlySet<string>) => void) {
     this.#lyre = lyre
     if (!hasDevices(lyre)) return
@@ -44,7 +49,10 @@ export class MissingDevices {
     return this.#absent().filter(({ id }) => !this.#dismissed.has(id))
   }
 
-  /** The listed devices without a node. Owners are left out, because they are usually laptops that come and go. */
+  /**
+   * The listed devices without a node. Owners are left out, because they are usually laptops that
+   * come and go.
+   */
   #absent(): ViewDevice[] {
     if (this.#listing === undefined) return []
     const here = new Set([this.#lyre, ...this.#lyre.peers()].map(({ device }) => device?.id))

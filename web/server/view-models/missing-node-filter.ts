@@ -1,4 +1,5 @@
-// Filters the peers' reports of missing nodes. It hides a report if the page already lists the node, or a user has dismissed the report.
+// Filters the peers' reports of missing nodes. It hides a report if the page already lists the
+// node, or a user has dismissed the report.
 
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import type { ViewProblem } from '../../shared/view-model.ts'
@@ -15,7 +16,10 @@ const SLACK_MS = 5_000
 export interface Absence {
   /** What peers call the node: its name, and its tagged name if another node has the same name. */
   readonly subjects: readonly string[]
-  /** When the node entered. An absence that began before this time belongs to another node with the same name. */
+  /**
+   * When the node entered. An absence that began before this time belongs to another node with the
+   * same name.
+   */
   readonly enteredAt: number
 }
 
@@ -24,7 +28,10 @@ interface Span {
   readonly toAt: number
 }
 
-/** Remembers dismissed absences, and filters the reports of missing nodes. Times are on `clock.uptime()`. */
+/**
+ * Remembers dismissed absences, and filters the reports of missing nodes. Times are on
+ * `clock.uptime()`.
+ */
 export class MissingNodeFilter {
   /** For each node name, time spans: an absence that began within one of them is dismissed. */
   readonly #dismissed = new RecentMap<string, readonly Span[]>(DISMISSED_MAX)
@@ -37,7 +44,10 @@ export class MissingNodeFilter {
     }
   }
 
-  /** The reports to show, one per code and subject. @param shown the nodes that the page already shows as silent or dead. */
+  /**
+   * The reports to show, one per code and subject.
+   * @param shown the nodes that the page already shows as silent or dead.
+   */
   select(reports: readonly ViewProblem[], shown: readonly Absence[]): ViewProblem[] {
     const enteredAts = new Map<string, number>()
     for (const { subjects, enteredAt } of shown) {

@@ -31,15 +31,18 @@ export function flagDuplicates(one: Identity, other: Identity): void {
   if (one.id === other.id && one.name !== other.name) one.isClone = other.isClone = true
 }
 
-/** A restarted node keeps the flag for a duplicate name or id, unless that name or id has changed. */
+/**
+ * A restarted node keeps the flag for a duplicate name or id, unless that name or id has changed.
+ */
 export function inheritFlags(earlier: Identity, later: Identity): void {
   later.isTwin ||= earlier.isTwin && later.name === earlier.name
   later.isClone ||= earlier.isClone && later.id === earlier.id
 }
 
 /**
- * Scores whether `later` is a restart of `earlier`. 3: same name and id. 2: same id, renamed. 1: only the same name, as with a new SD card.
- * 0: another node. A command or a tab never matches a dead program, even with the same name.
+ * Scores whether `later` is a restart of `earlier`. 3: same name and id. 2: same id, renamed. 1:
+ * only the same name, as with a new SD card. 0: another node. A command or a tab never matches a
+ * dead program, even with the same name.
  */
 export function matchScore(earlier: Identity, later: Identity): number {
   if (earlier.role === 'browser' || earlier.role !== later.role) return 0

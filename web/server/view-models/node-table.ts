@@ -1,4 +1,5 @@
-// The nodes of a real network: those that are here, those that have died, and which one takes the place of which.
+// The nodes of a real network: those that are here, those that have died, and which one takes the
+// place of which.
 
 import { taggedName } from '../../../protocol/status/status.ts'
 import { BROWSER_HEADER, ID_HEADER } from '../../../protocol/zre/zre.ts'
@@ -20,11 +21,19 @@ import type { ValueTable } from './value-table.ts'
 const DEAD_MAX = 250
 /** How long a node stays in the graph after its exit, if it is not kept as a dead node. */
 const LINGER_MS = 4_000
-/** When a node restarts, the last values of its old run can arrive this long after the new run has entered. */
+/**
+ * When a node restarts, the last values of its old run can arrive this long after the new run has
+ * entered.
+ */
 const OVERLAP_MS = 4_000
-/** An unnamed node that stops cleanly within this time counts as a test, and is not kept, because no restart could ever replace it. */
+/**
+ * An unnamed node that stops cleanly within this time counts as a test, and is not kept, because no
+ * restart could ever replace it.
+ */
 const TRIAL_MS = 60_000
-/** The most groups or headers kept per node. The details of a running node still list all of them. */
+/**
+ * The most groups or headers kept per node. The details of a running node still list all of them.
+ */
 const LISTED_MAX = 32
 const HEADER_LENGTH_MAX = 200
 
@@ -38,18 +47,27 @@ interface LiveNode {
   quietAt?: number | undefined
   /** The total time for which the earlier runs of this node were present. */
   formerMs: number
-  /** `values`: it has set values that the page shows. `work`: it has served, or used a library of Lyre. */
+  /**
+   * `values`: it has set values that the page shows. `work`: it has served, or used a library of
+   * Lyre.
+   */
   has: 'nothing' | 'work' | 'values'
 }
 
 interface Dead extends Pick<LiveNode, 'identity' | 'formerMs' | 'has'> {
   readonly node: ViewNode
   readonly details: ViewDetails
-  /** Undefined for a command that has ended. The page hides such a node, but keeps its plot lines for its next run. */
+  /**
+   * Undefined for a command that has ended. The page hides such a node, but keeps its plot lines
+   * for its next run.
+   */
   readonly absence: Absence | undefined
 }
 
-/** Tracks running and dead nodes, and keeps the ValueTable in sync with them. Times are on `clock.uptime()`. */
+/**
+ * Tracks running and dead nodes, and keeps the ValueTable in sync with them. Times are on
+ * `clock.uptime()`.
+ */
 export class NodeTable {
   readonly #lyre: Lyre
   readonly #table: ValueTable
@@ -160,7 +178,10 @@ export class NodeTable {
     if (this.#dead.size > DEAD_MAX) this.dismiss(leastOf([...this.#dead.values()])!.node.id)
   }
 
-  /** Forgets a dead node, or all of them for `*`. @returns their absences. */
+  /**
+   * Forgets a dead node, or all of them for `*`.
+   * @returns their absences.
+   */
   dismiss(id: string): Absence[] {
     return (id === '*' ? [...this.#dead.keys()] : [id]).flatMap((each) => {
       const absence = this.#dead.get(each)?.absence
@@ -176,13 +197,19 @@ export class NodeTable {
     }
   }
 
-  /** Takes the rows of a dead node out of the table, to free space for running nodes. The node stays. */
+  /**
+   * Takes the rows of a dead node out of the table, to free space for running nodes. The node
+   * stays.
+   */
   evictDeadRows(): void {
     const least = leastOf([...this.#dead.values()].filter(({ node }) => this.#table.has(node.id)))
     if (least !== undefined) this.#table.forget(least.node.id)
   }
 
-  /** Finds an exited node's restart, which enters before a crashed run expires. A node that ran concurrently is another machine. */
+  /**
+   * Finds an exited node's restart, which enters before a crashed run expires. A node that ran
+   * concurrently is another machine.
+   */
   #findSuccessor(ended: LiveNode, now: number): [uuid: string, life: LiveNode] | undefined {
     const { identity, enteredAt, activeAt, quietAt } = ended
     const heardAt = Math.max(activeAt, quietAt ?? now - this.#lyre.timeouts.evasiveTimeoutMs)
@@ -212,7 +239,10 @@ function bestOf<Item>(all: readonly Item[], scoreOf: (item: Item) => number): It
   return all.filter((item) => scoreOf(item) > 0).sort((a, b) => scoreOf(b) - scoreOf(a))[0]
 }
 
-/** The node to evict: the one that ran for the shortest time, so that a flood of new names does not push out a sensor. */
+/**
+ * The node to evict: the one that ran for the shortest time, so that a flood of new names does not
+ * push out a sensor.
+ */
 function leastOf(all: Dead[]): Dead | undefined {
   return all.sort((one, other) => one.formerMs - other.formerMs)[0]
 }
@@ -221,7 +251,10 @@ function absenceOf({ uuid, name, headers }: Peer, { enteredAt }: LiveNode): Abse
   return { subjects: [name, taggedName(name, headers[ID_HEADER] ?? uuid)], enteredAt }
 }
 
-/** Whether a node stays on the page after its exit, so that users can see that it is gone, and read its last values. */
+/**
+ * Whether a node stays on the page after its exit, so that users can see that it is gone, and read
+ * its last values.
+ */
 function isKept(peer: Peer, { node, has, formerMs, identity }: Dead): boolean {
   if (node.kind === 'browser') return false
   if (identity.role === 'visitor' && has !== 'values') return false

@@ -1,18 +1,26 @@
-// Puts gaps into the plot lines of a node while the server does not hear it, because the node is quiet or the server is suspended.
+// Puts gaps into the plot lines of a node while the server does not hear it, because the node is
+// quiet or the server is suspended.
 
 import type { Lyre } from '../../../src/index.ts'
 import type { ValueTable } from './value-table.ts'
 
 /** If the server does nothing for longer, it has slept. */
 const SLEEP_MS = 1_500
-/** Values that were queued while the server was suspended arrive within this time after it wakes. */
+/**
+ * Values that were queued while the server was suspended arrive within this time after it wakes.
+ */
 const BACKLOG_MS = 5_000
-/** The delayed values of one node arrive in a burst, which takes at most this fraction of the sleep. */
+/**
+ * The delayed values of one node arrive in a burst, which takes at most this fraction of the sleep.
+ */
 const BURST_SHARE = 0.05
 
 /** Why the lines of a node are interrupted. */
 interface Away {
-  /** Until this time, the node's values count as stale, because they may have been queued while the server was suspended. */
+  /**
+   * Until this time, the node's values count as stale, because they may have been queued while the
+   * server was suspended.
+   */
   untilAt: number
   /** The longest expected duration of the burst of queued values. */
   readonly burstMs: number
@@ -34,7 +42,10 @@ export class Gaps {
     this.#awakeAt = lyre.clock.uptime()
   }
 
-  /** Detects that the server was suspended. Call it before every read or change of the table, since any may be the first after waking. */
+  /**
+   * Detects that the server was suspended. Call it before every read or change of the table, since
+   * any may be the first after waking.
+   */
   noticeSleep(now: number): void {
     const sleptAt = this.#awakeAt
     this.#awakeAt = now
@@ -63,12 +74,18 @@ export class Gaps {
     if (untilAt <= now) this.#away.set(uuid, { untilAt: now, burstMs: 0 })
   }
 
-  /** Stops tracking the gap of a node that enters again, because its new session resends all values with their true ages. */
+  /**
+   * Stops tracking the gap of a node that enters again, because its new session resends all values
+   * with their true ages.
+   */
   handleEnter(uuid: string): void {
     this.#away.delete(uuid)
   }
 
-  /** Call this before adding a value to the table. @returns whether its age is unknown, as it may have been queued during a suspend. */
+  /**
+   * Call this before adding a value to the table.
+   * @returns whether its age is unknown, as it may have been queued during a suspend.
+   */
   handleValue(uuid: string, now: number): boolean {
     const away = this.#away.get(uuid)
     if (away === undefined) return false

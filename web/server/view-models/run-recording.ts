@@ -22,11 +22,17 @@ import {
   sidesOf,
 } from './run-state.ts'
 
-/** The most moments kept. A longer run loses its earliest moments, because a failure comes at the end. */
+/**
+ * The most moments kept. A longer run loses its earliest moments, because a failure comes at the
+ * end.
+ */
 const MOMENTS_MAX = 500_000
 /** The event list has at most this many messages, plus at most this many other events. */
 const LISTED_MAX = 50
-/** The most faults listed in a run's result. The latest are kept, because they are closest to the failure. */
+/**
+ * The most faults listed in a run's result. The latest are kept, because they are closest to the
+ * failure.
+ */
 const FAULTS_MAX = 200
 
 /** A run that may still be going on. */
@@ -118,7 +124,9 @@ export class Recording {
     }
   }
 
-  /** The moment that advanced the run from `step - 1` to `step`. Undefined outside the recording. */
+  /**
+   * The moment that advanced the run from `step - 1` to `step`. Undefined outside the recording.
+   */
   #momentOf(step: number): Moment | undefined {
     return this.#moments[step - this.#first.step - 1]
   }
@@ -134,7 +142,10 @@ export class Recording {
     return this.#first.step + low
   }
 
-  /** The nearest step from `from` in `direction` whose moment matches `fits`. Without a match, the first step out of range. */
+  /**
+   * The nearest step from `from` in `direction` whose moment matches `fits`. Without a match, the
+   * first step out of range.
+   */
   #find(from: number, direction: 1 | -1, fits: (moment: Moment) => boolean): number {
     for (let step = from + direction; ; step += direction) {
       const moment = this.#momentOf(step)

@@ -56,7 +56,10 @@ export function faultsOf({ faults }: RunState, at: number): LastingFault[] {
   return [...faults.values()].filter(({ untilAt }) => untilAt === undefined || untilAt > at)
 }
 
-/** The sides into which partitions divide the nodes. Two nodes share a side if they do so in each partition. */
+/**
+ * The sides into which partitions divide the nodes. Two nodes share a side if they do so in each
+ * partition.
+ */
 export function sidesOf(state: RunState, at: number): string[][] {
   const partitions = faultsOf(state, at).flatMap(({ sides, isPartition }) =>
     isPartition && sides ? [sideFinder(sides)] : [],
@@ -72,7 +75,10 @@ export function sidesOf(state: RunState, at: number): string[][] {
   return [...sides.values()]
 }
 
-/** The links between nodes. Above LINKS_MAX, only the chosen node's links or, if none is chosen, a sample of the unhealthy links. */
+/**
+ * The links between nodes. Above LINKS_MAX, only the chosen node's links or, if none is chosen, a
+ * sample of the unhealthy links.
+ */
 export function linksOf(
   state: RunState,
   { at, chosen }: { at: number; chosen: string | undefined },
@@ -108,7 +114,10 @@ function separationBy(
   }
 }
 
-/** Returns a function that finds the side of a node. With a single side, all other nodes form the second. */
+/**
+ * Returns a function that finds the side of a node. With a single side, all other nodes form the
+ * second.
+ */
 function sideFinder(sides: readonly (readonly string[])[]): (id: string) => number | undefined {
   const sideOf = new Map(sides.flatMap((side, index) => side.map((id) => [id, index] as const)))
   return (id) => sideOf.get(id) ?? (sides.length === 1 ? 1 : undefined)

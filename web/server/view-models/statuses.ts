@@ -12,11 +12,15 @@ import { Problems } from '../../../src/node/reporting/problems.ts'
 import type { NodeStatus, ViewProblem } from '../../shared/view-model.ts'
 import { MISSING } from './missing-node-filter.ts'
 
-/** The watch closes after this long without a query. A visible page queries several times a second. */
+/**
+ * The watch closes after this long without a query. A visible page queries several times a second.
+ */
 const IDLE_MS = 10_000
 /** All tabs get the same list for this long. */
 const FRESH_MS = 500
-/** Ages are rounded. A smaller difference must not make each view model differ from the last one. */
+/**
+ * Ages are rounded. A smaller difference must not make each view model differ from the last one.
+ */
 const NOISE_MS = 1_000
 /** The problem codes with which peers report another node's crash. */
 const CRASH_CODES = [MISSING, 'peer-restarting']
@@ -38,7 +42,10 @@ type ReportedStatus = Pick<
 export class Statuses {
   readonly #lyre: Lyre
   readonly #unlisten: () => void
-  /** The `clock.now()` time at which the node started. Null if it has not started since this object was created. */
+  /**
+   * The `clock.now()` time at which the node started. Null if it has not started since this object
+   * was created.
+   */
   #startedAt: number | null = null
   #watch: StatusWatch | undefined
   #cancelIdle = (): void => {}

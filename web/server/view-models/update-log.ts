@@ -1,4 +1,5 @@
-// Tracks peers' updates from file offers. A failure is remembered even after the publisher gives up and its offer ends.
+// Tracks peers' updates from file offers. A failure is remembered even after the publisher gives up
+// and its offer ends.
 
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import { groupOfOffer, readOffer } from '../../../protocol/files/files.ts'
@@ -38,7 +39,10 @@ export class UpdateLog {
       .map(({ key, ...failure }) => ({ ...failure, name: this.#nameOf(key) }))
   }
 
-  /** Called with the live values of any node, including the server's own. It remembers those that describe an offer. */
+  /**
+   * Called with the live values of any node, including the server's own. It remembers those that
+   * describe an offer.
+   */
   handleOffer(key: string, value: unknown): void {
     const offer = groupOfOffer(key) === undefined ? undefined : readOffer(value)
     if (offer === undefined) return

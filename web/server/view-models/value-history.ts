@@ -1,4 +1,5 @@
-// The history of numbers, in bounded memory. The older a part is, the fewer of its points are kept, but peaks and gaps stay.
+// The history of numbers, in bounded memory. The older a part is, the fewer of its points are kept,
+// but peaks and gaps stay.
 
 import type { Point, PointsQuery } from '../../shared/values.ts'
 
@@ -60,7 +61,10 @@ export class ValueHistory {
     else series.units?.splice(-1, 1, unit)
   }
 
-  /** Moves all points of `earlier` to the front of `series`. Points of `series` that are older than `fromAt` move to `fromAt`. */
+  /**
+   * Moves all points of `earlier` to the front of `series`. Points of `series` that are older than
+   * `fromAt` move to `fromAt`.
+   */
   prepend(series: Series, earlier: Series, fromAt: number): void {
     if (earlier.points.length === 0) return
     fillUnit(earlier, series.units?.[0] ?? '')
@@ -79,7 +83,10 @@ export class ValueHistory {
     series.units = undefined
   }
 
-  /** Downsamples a series to three quarters of `countMax`, so that it rarely has to be thinned again. */
+  /**
+   * Downsamples a series to three quarters of `countMax`, so that it rarely has to be thinned
+   * again.
+   */
   #thin(series: Series, now: number, countMax: number): void {
     const before = series.points.length
     for (let detail = countMax / 16; series.points.length / 2 > 0.75 * countMax; detail /= 1.5) {
@@ -96,7 +103,10 @@ function unitsOf({ points, units }: Series): string[] {
   return units ?? Array<string>(points.length / 2).fill('')
 }
 
-/** Backfills `unit` into the trailing points that have none, unless the series had a different unit before them. */
+/**
+ * Backfills `unit` into the trailing points that have none, unless the series had a different unit
+ * before them.
+ */
 export function fillUnit(series: Series, unit: string): void {
   if (unit === '') return
   series.units = unitsOf(series)
@@ -104,7 +114,10 @@ export function fillUnit(series: Series, unit: string): void {
   if ((series.units[last] ?? unit) === unit) series.units.fill(unit, last + 1)
 }
 
-/** The indexes to keep: the lowest, highest and last point, and one gap, of each time bucket. A bucket spans about its age / `detail`. */
+/**
+ * The indexes to keep: the lowest, highest and last point, and one gap, of each time bucket. A
+ * bucket spans about its age / `detail`.
+ */
 function thinned(points: readonly number[], now: number, detail: number): number[] {
   const kept: number[] = []
   let index = 0
@@ -121,7 +134,10 @@ function thinned(points: readonly number[], now: number, detail: number): number
   return kept
 }
 
-/** Scans from index `begin` until `endAt`. @returns the indexes of the lowest point, highest point and last gap (or -1), and of the end. */
+/**
+ * Scans from index `begin` until `endAt`.
+ * @returns the indexes of the lowest point, highest point and last gap (or -1), and of the end.
+ */
 function survey(
   points: readonly number[],
   begin: number,

@@ -3,7 +3,10 @@
 import { createHash } from 'node:crypto'
 import { type Format, isDecimal } from '../../shared/values.ts'
 
-/** The most fields of an object that get their own rows. A larger object also gets one row for the whole value. */
+/**
+ * The most fields of an object that get their own rows. A larger object also gets one row for the
+ * whole value.
+ */
 const FIELDS_MAX = 32
 const DEPTH_MAX = 3
 /** A longer list is one text. */
@@ -18,7 +21,10 @@ const SWITCHES = new Map(Object.entries({ false: 0, true: 1, off: 0, on: 1 }))
 export interface Reading {
   readonly text: string
   readonly number: number | undefined
-  /** The suffix that is appended to the value's key to find this field's display hint, such as `/humidity`. */
+  /**
+   * The suffix that is appended to the value's key to find this field's display hint, such as
+   * `/humidity`.
+   */
   readonly hintPath: string
 }
 
@@ -37,7 +43,9 @@ export function isInternal(name: string): boolean {
   return name.startsWith('lyre/')
 }
 
-/** The readings of a value by their paths: '' for a plain value, `.humidity` or `[0]` for a field. */
+/**
+ * The readings of a value by their paths: '' for a plain value, `.humidity` or `[0]` for a field.
+ */
 export function readingsOf(value: unknown): Map<string, Reading> {
   const readings = new Map<string, Reading>()
   if (value === undefined) return readings
@@ -73,7 +81,10 @@ function* fieldsOf(whole: Field, depth: number): Generator<Field> {
   }
 }
 
-/** The path segment for a field name, such as `.humidity`. Distinct names give distinct segments, because each field needs its own row. */
+/**
+ * The path segment for a field name, such as `.humidity`. Distinct names give distinct segments,
+ * because each field needs its own row.
+ */
 function stepOf(name: string): string {
   if (name.length <= FIELD_LENGTH_MAX)
     return /[.[]/.test(name) ? `[${JSON.stringify(name)}]` : `.${name}`

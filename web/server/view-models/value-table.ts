@@ -25,7 +25,10 @@ const ROWS_MAX = 20_000
 const NODE_ROWS_MAX = 2_000
 /** How many deleted values keep their history, in case they are set again. */
 const DELETED_MAX = 2_000
-/** A point added further in the past than this increments the line's revision, because tabs otherwise poll only the end of a line. */
+/**
+ * A point added further in the past than this increments the line's revision, because tabs
+ * otherwise poll only the end of a line.
+ */
 const AMENDMENT_MS = 1_000
 const REMOVALS_MAX = 10_000
 /** The rest of a long reply waits for the next query. */
@@ -42,14 +45,20 @@ interface Entry extends Series {
   datedAt: number
   /** When its first value arrived. */
   foundAt: number
-  /** The end of the plot history inherited from the node's earlier runs. New values never change points before this time. */
+  /**
+   * The end of the plot history inherited from the node's earlier runs. New values never change
+   * points before this time.
+   */
   fixedAt: number
   latest: Latest | undefined
   revision: number
   /** The row id, or 0 while the row is hidden. */
   id: number
   version: number
-  /** Whether this entry was one of the last values of the node's previous run, and has not been set again since. */
+  /**
+   * Whether this entry was one of the last values of the node's previous run, and has not been set
+   * again since.
+   */
   isInherited: boolean
 }
 
@@ -57,7 +66,10 @@ interface Owner {
   readonly node: string
   /** By key and path. */
   readonly entries: Map<string, Map<string, Entry>>
-  /** The display hints, by their key without HINT_PREFIX. The node's limits on live values bound the size of this map. */
+  /**
+   * The display hints, by their key without HINT_PREFIX. The node's limits on live values bound the
+   * size of this map.
+   */
   readonly formats: Map<string, Format>
   /** The controls in its hints, by the same names. */
   readonly hinted: Map<string, DeclaredControl>
@@ -89,7 +101,10 @@ export class ValueTable {
   /** In the order of their ids. */
   readonly #rows = new Map<number, Entry>()
   readonly #deleted = new Set<Entry>()
-  /** Hidden entries, whose history is kept for their node's next run. It holds up to ROWS_MAX, because all nodes may restart at once. */
+  /**
+   * Hidden entries, whose history is kept for their node's next run. It holds up to ROWS_MAX,
+   * because all nodes may restart at once.
+   */
   readonly #waiting = new Set<Entry>()
   readonly #removed: number[] = []
   #removals = 0
@@ -134,7 +149,8 @@ export class ValueTable {
     for (const entry of owner.entries.get(key)?.values() ?? []) {
       if (readings.has(entry.path)) continue
       const { id, path, points, reading } = entry
-      // A failing sensor sets null or an error string instead of its object. Its fields then show that, and keep their plot lines.
+      // A failing sensor sets null or an error string instead of its object. Its fields then show
+      // that, and keep their plot lines.
       if (isFailure && id !== 0 && points.length > 0)
         readings.set(path, { ...whole, hintPath: reading.hintPath })
       else {
@@ -148,7 +164,8 @@ export class ValueTable {
       if (!known?.id && !this.#ensureCapacity(owner)) continue
       const entry = known ?? adopt({ owner, key, path, reading, setAt, ...blankLine(now) })
 
-      // Plot a resent old value at its arrival time, so that it does not fill the gap during which its node was away.
+      // Plot a resent old value at its arrival time, so that it does not fill the gap during which
+      // its node was away.
       const isOld = reading.number === entry.reading.number && setAt < entry.points.at(-2)!
       Object.assign(entry, { reading, setAt, isInherited: false })
       if (!isStale) {
@@ -195,7 +212,10 @@ export class ValueTable {
     }
   }
 
-  /** Ends the plot lines of a node that is gone, but keeps its rows. If it never set a value, its previous run's rows are shown again. */
+  /**
+   * Ends the plot lines of a node that is gone, but keeps its rows. If it never set a value, its
+   * previous run's rows are shown again.
+   */
   end(node: string, at: number): void {
     const isEmpty = !this.has(node)
     this.interrupt(node, at)
@@ -204,7 +224,10 @@ export class ValueTable {
     }
   }
 
-  /** A node takes the place of one that has ended, and continues its lines. Both may have the same id. */
+  /**
+   * A node takes the place of one that has ended, and continues its lines. Both may have the same
+   * id.
+   */
   inherit(node: string, former: string): void {
     const entries = this.#entriesOf(former)
     this.#owners.delete(former)
@@ -305,12 +328,18 @@ export class ValueTable {
     this.#show(entry)
   }
 
-  /** Adds a point, but never before the latest value, so that values stay in the order in which they were set, whatever their ages. */
+  /**
+   * Adds a point, but never before the latest value, so that values stay in the order in which they
+   * were set, whatever their ages.
+   */
   #addPoint(entry: Entry, at: number, number: number): void {
     this.#history.add(entry, Math.max(entry.datedAt, Math.round(at)), number, unitOf(entry))
   }
 
-  /** Prepends an earlier run's history. If the two overlap, the successor's line starts no earlier than the arrival of its first value. */
+  /**
+   * Prepends an earlier run's history. If the two overlap, the successor's line starts no earlier
+   * than the arrival of its first value.
+   */
   #prepend(successor: Entry, earlier: Entry): void {
     const { fixedAt, foundAt } = earlier
     const fromAt = successor.points[0]! < fixedAt ? Math.max(fixedAt, successor.foundAt) : fixedAt

@@ -16,7 +16,10 @@ const HOP_HEADER = /^(:.*|connection|keep-alive|transfer-encoding)$/
 /** How long a silent server keeps a request that the browser has given up. */
 const ABANDONED_MS = 5_000
 
-/** @returns the status of the answer. @throws if there is none. */
+/**
+ * @returns the status of the answer.
+ * @throws if there is none.
+ */
 export function forward(
   request: IncomingMessage,
   response: ServerResponse,

@@ -6,7 +6,10 @@ import { findProjectFile } from '../../../project/find.ts'
 import { UsageError } from '../../../src/errors.ts'
 import { DEFAULT_PORT } from '../http/listener.ts'
 
-/** @returns the root of the server, with the token. @throws UsageError if it is no link. */
+/**
+ * @returns the root of the server, with the token.
+ * @throws UsageError if it is no link.
+ */
 export function parseLink(text: string): URL {
   if (!/^https?:\/\//.test(text) || !URL.canParse(text)) {
     throw new UsageError(

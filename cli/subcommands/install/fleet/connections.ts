@@ -13,7 +13,10 @@ export class SshConnections {
     this.#passwords = passwords
   }
 
-  /** Begins at once, but prompts only when all earlier calls have ended. @throws as connect() */
+  /**
+   * Begins at once, but prompts only when all earlier calls have ended.
+   * @throws as connect()
+   */
   open(host: string): Promise<Target> {
     const turn = Promise.allSettled(this.#opened)
     const askPassword = (attempt: number): Promise<string> =>

@@ -46,7 +46,8 @@ export async function findStoredMaps(connected: readonly Connected[]): Promise<S
 
 /**
  * Runs `install` while this computer is a holder of the maps. Its copy stays unless other holders
- * confirm them afterwards. @returns the exit code.
+ * confirm them afterwards.
+ * @returns the exit code.
  * @throws UsageError before `install` if no node has one of the maps open.
  */
 export async function withMapsHeld(

@@ -37,7 +37,8 @@ export function findMoves(
 
 /**
  * Finds the machines that have to stay as they are, because the other side of a move cannot be
- * installed in this run. @returns the reason for each.
+ * installed in this run.
+ * @returns the reason for each.
  */
 export function findWaiting(
   project: Project,

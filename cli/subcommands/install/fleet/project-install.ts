@@ -23,7 +23,10 @@ import { withRights } from './rights.ts'
 import { type Connected, checkAll, type FleetRun, installAll, setupOf } from './rollout.ts'
 import { chooseMachines, flagsToRepeat } from './usage.ts'
 
-/** @returns the exit code. @throws UsageError before any machine is changed. */
+/**
+ * @returns the exit code.
+ * @throws UsageError before any machine is changed.
+ */
 export async function installProject(
   project: Project,
   flags: InstallFlags,

@@ -61,7 +61,10 @@ export class InstallReport {
     )
   }
 
-  /** @param flags those that a further run needs again. @returns whether all have passed. */
+  /**
+   * @param flags those that a further run needs again.
+   * @returns whether all have passed.
+   */
   end(project: Project, flags: readonly string[]): boolean {
     const { print, printJson, warn } = this.#hooks
     const machines = this.#machines.map((machine) => ({

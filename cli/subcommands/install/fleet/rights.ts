@@ -16,7 +16,10 @@ interface Machines {
   readonly connected: readonly Connected[]
 }
 
-/** @returns the exit code of the changes to the list. @throws UsageError before `install`. */
+/**
+ * @returns the exit code of the changes to the list.
+ * @throws UsageError before `install`.
+ */
 export async function withRights(
   run: FleetRun,
   { machines, connected }: Machines,

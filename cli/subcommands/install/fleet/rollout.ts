@@ -41,7 +41,10 @@ export function setupOf(run: FleetRun, machine: ProjectMachine, target: Target):
   }
 }
 
-/** Finds mistakes such as a missing secret before any change. @returns whether there are none. */
+/**
+ * Finds mistakes such as a missing secret before any change.
+ * @returns whether there are none.
+ */
 export async function checkAll(run: FleetRun, connected: readonly Connected[]): Promise<boolean> {
   let isSound = true
   for (const { machine, target, findings } of connected) {

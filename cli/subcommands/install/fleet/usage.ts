@@ -24,7 +24,10 @@ const KEYS = new Map<keyof InstallFlags, string>([
   ['node', 'nodes'],
 ])
 
-/** @param words names or ssh destinations. None means all machines. @throws UsageError */
+/**
+ * @param words names or ssh destinations. None means all machines.
+ * @throws UsageError
+ */
 export function chooseMachines(
   project: Project,
   flags: InstallFlags,

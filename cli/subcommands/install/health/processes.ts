@@ -11,7 +11,10 @@ export function uptimeMsOf(machine: Machine): number {
   return (Number.parseFloat(read(machine, '/proc/uptime')) || 0) * 1_000
 }
 
-/** When a process or thread has started. @returns undefined if it has ended. */
+/**
+ * When a process or thread has started.
+ * @returns undefined if it has ended.
+ */
 export function startOf(machine: Machine, pid: number): number | undefined {
   const fields = statOf(machine, pid)
   return ['', 'Z', 'X'].includes(fields[0] ?? '')

@@ -88,7 +88,10 @@ export class StartTrial {
     this.#runs = await this.#findRuns()
   }
 
-  /** Waits until all programs have loaded, however slow the machine is. @throws ProgramError */
+  /**
+   * Waits until all programs have loaded, however slow the machine is.
+   * @throws ProgramError
+   */
   async settle(): Promise<void> {
     const programs = (this.#runs ?? []).map((run): Loading => ({ run, busyMs: 0, idleMs: 0 }))
     for (let waitedMs = ROUND_MS, isDone = false; !isDone; waitedMs += ROUND_MS) {
@@ -135,7 +138,10 @@ export class StartTrial {
     return program.idleMs >= STEADY_MS || waitedMs >= LOADING_MS
   }
 
-  /** @param needsNode whether the time for loading is over. @throws ProgramError */
+  /**
+   * @param needsNode whether the time for loading is over.
+   * @throws ProgramError
+   */
   async #checkHealth(run: ProgramRun, needsNode: boolean): Promise<Observation> {
     const { app, settings, isExempt } = this.#options
     const seen = run.observe()

@@ -13,7 +13,10 @@ export interface FoundUnit {
   readonly name: string
   /** The text of the unit file, or of its template if it has no file. */
   readonly text: string
-  /** `hand`: a person wrote the unit for this application. `other`: the unit belongs to another program. */
+  /**
+   * `hand`: a person wrote the unit for this application. `other`: the unit belongs to another
+   * program.
+   */
   readonly author: 'install' | 'hand' | 'other'
 }
 
@@ -23,7 +26,10 @@ const NETWORK_FLAGS: readonly TextOption[] = Object.values(TEXT_OPTIONS).filter(
   ({ option }) => !['name', 'state', 'remember', 'networkKey', 'deviceKey'].includes(option),
 )
 
-/** Finds the application's units in /etc, including enabled instances of a template. The template itself is sorted last. */
+/**
+ * Finds the application's units in /etc, including enabled instances of a template. The template
+ * itself is sorted last.
+ */
 export function findUnits(machine: Machine, app: string): FoundUnit[] {
   const template = `${app}@.service`
   const names = new Set([...machine.list(UNITS), ...machine.list(ENABLED)])
@@ -35,7 +41,8 @@ export function findUnits(machine: Machine, app: string): FoundUnit[] {
       const fallback = name.includes('@') ? machine.read(`${UNITS}/${template}`) : undefined
       const text = machine.read(`${UNITS}/${name}`) ?? fallback
       if (text === undefined) return []
-      // An empty unit file was truncated by a power cut, unless it is a symlink: a link to /dev/null masks the unit.
+      // An empty unit file was truncated by a power cut, unless it is a symlink: a link to
+      // /dev/null masks the unit.
       const isEmptied =
         text === '' &&
         !lstatSync(machine.at(`${UNITS}/${name}`), { throwIfNoEntry: false })?.isSymbolicLink()
@@ -49,7 +56,10 @@ function authorOf(app: string, text: string): FoundUnit['author'] {
   return text.includes(`${APPS}/${app}`) || text.includes(`lyre fetch ${app} `) ? 'hand' : 'other'
 }
 
-/** @throws Error if the installation would replace or shadow a unit or state folder of another program. */
+/**
+ * @throws Error if the installation would replace or shadow a unit or state folder of another
+ *   program.
+ */
 export function refuseForeign(machine: Machine, app: string, found: readonly FoundUnit[]): void {
   const has = (path: string): boolean => existsSync(machine.at(path))
   const packaged = ['/usr/lib', '/lib'].flatMap((top) =>
@@ -98,7 +108,10 @@ function programOf(app: string, { name: unit, text }: FoundUnit): Program {
   return index < 0 ? { name } : { name, command: [file.slice(folder.length), ...args] }
 }
 
-/** Backs up a hand-written unit before it is replaced or removed. @param staying whether to keep its custom settings in a drop-in. */
+/**
+ * Backs up a hand-written unit before it is replaced or removed.
+ * @param staying whether to keep its custom settings in a drop-in.
+ */
 export async function preserve(
   machine: Machine,
   app: string,

@@ -1,5 +1,6 @@
-// The installation steps that run on the target machine. Each is atomic, and they are ordered so that working services survive a power cut:
-// a single rename switches the generation, which activates the new units and deactivates the obsolete ones.
+// The installation steps that run on the target machine. Each is atomic, and they are ordered so
+// that working services survive a power cut: a single rename switches the generation, which
+// activates the new units and deactivates the obsolete ones.
 
 import { createHash, randomBytes } from 'node:crypto'
 import { once } from 'node:events'
@@ -91,13 +92,19 @@ export interface RunOptions {
   readonly probationMs?: number
 }
 
-/** A marker file in the folder of received files. If it is missing, a later run of the installer has deleted those files. */
+/**
+ * A marker file in the folder of received files. If it is missing, a later run of the installer has
+ * deleted those files.
+ */
 const BEGUN = '.begun'
 const PLACES = [APPS, KEYS, UNITS, '/var/lib']
 /** Matches the folders that one run of the installer creates. */
 const RUN_FOLDER = /^[\da-f]{12}(\.incoming)?$/
 
-/** The installer of this process. @throws Error unless it runs as root on Linux. */
+/**
+ * The installer of this process.
+ * @throws Error unless it runs as root on Linux.
+ */
 export function createInstaller(app: string, { file, variables }: ProcessIo): Installer {
   if (process.platform !== 'linux') throw new Error('only Linux with systemd is supported')
   if (process.getuid?.() !== 0) throw new Error('only root can install: run this with sudo')
@@ -108,7 +115,9 @@ export function createInstaller(app: string, { file, variables }: ProcessIo): In
   return new Installer(new Machine({ ...options, root: '', run: runCommand }), app)
 }
 
-/** One run for one application. Arguments and results are JSON, because they may travel over ssh. */
+/**
+ * One run for one application. Arguments and results are JSON, because they may travel over ssh.
+ */
 export class Installer {
   readonly #machine: Machine
   readonly #app: string
@@ -123,7 +132,10 @@ export class Installer {
     this.#installFolder = `${INSTALLATIONS}/${app}`
   }
 
-  /** Inspects the machine without changing it. @throws Error if another program uses the application's name. */
+  /**
+   * Inspects the machine without changing it.
+   * @throws Error if another program uses the application's name.
+   */
   async look(): Promise<Findings> {
     const machine = this.#machine
     const app = this.#app
@@ -154,14 +166,18 @@ export class Installer {
     return paths.filter((path) => !existsSync(this.#machine.at(path)))
   }
 
-  /** Has npm install native packages, as buildPackages() describes. @returns warnings. */
+  /**
+   * Has npm install native packages, as buildPackages() describes.
+   * @returns warnings.
+   */
   build(missing: readonly MissingBuild[], needed: readonly string[]): Promise<string[]> {
     return this.#locked(() => buildPackages(this.#machine, this.#app, missing, needed))
   }
 
   async receive(pieces: readonly Piece[]): Promise<void> {
     this.#prepared ??= this.#locked(async () => {
-      // First delete the files of interrupted runs, because the SD card may have no space for another copy.
+      // First delete the files of interrupted runs, because the SD card may have no space for
+      // another copy.
       await this.#tidy()
       await this.#machine.write(`${this.#incoming}/${BEGUN}`, '')
     })
@@ -183,7 +199,8 @@ export class Installer {
 
   /**
    * Switches to the settings and the files that have arrived, and starts the services.
-   * @returns warnings. @throws as activate()
+   * @returns warnings.
+   * @throws as activate()
    */
   install(settings: Settings, options: RunOptions = {}): Promise<string[]> {
     const { isSettingsOnly, isWithoutNode = false, probationMs = 0 } = options
@@ -225,14 +242,19 @@ export class Installer {
       })
 
       warnings.push(...(await this.#linkCommand(app)))
-      // Skip the cleanup if this process runs from the former generation (with --local), because it may still load files from there.
+      // Skip the cleanup if this process runs from the former generation (with --local), because it
+      // may still load files from there.
       if (!machine.options.lyre.startsWith(this.#installFolder)) await this.#tidy()
 
       return warnings
     })
   }
 
-  /** Waits until the services have started. @returns the machine's IP addresses. @throws Error if a service exits. */
+  /**
+   * Waits until the services have started.
+   * @returns the machine's IP addresses.
+   * @throws Error if a service exits.
+   */
   async settle(): Promise<string[]> {
     await Promise.all(this.#services.map((services) => services.settle()))
     return Object.values(networkInterfaces()).flatMap((all = []) =>
@@ -240,7 +262,10 @@ export class Installer {
     )
   }
 
-  /** @returns the end of the journal. @throws Error if a service has ended. */
+  /**
+   * @returns the end of the journal.
+   * @throws Error if a service has ended.
+   */
   async check(): Promise<string> {
     for (const services of this.#services) await services.check()
     const units = this.#machine.list(`${currentOf(this.#app)}/units`)
@@ -277,7 +302,9 @@ export class Installer {
     })
   }
 
-  /** Deletes this run's received files, and its generation unless that has become the current one. */
+  /**
+   * Deletes this run's received files, and its generation unless that has become the current one.
+   */
   async close(): Promise<void> {
     const isCurrent = (await this.#machine.targetOf(currentOf(this.#app))) === this.#id
     await this.#machine.remove(this.#incoming)
@@ -305,7 +332,10 @@ export class Installer {
     return `${this.#installFolder}/${this.#id}.incoming`
   }
 
-  /** Points the command `lyre` to the copy of an application, or removes it. @returns warnings. */
+  /**
+   * Points the command `lyre` to the copy of an application, or removes it.
+   * @returns warnings.
+   */
   async #linkCommand(app: string | undefined): Promise<string[]> {
     const machine = this.#machine
     const isOurs = (await machine.targetOf(COMMAND))?.startsWith(INSTALLATIONS)
@@ -336,7 +366,10 @@ export class Installer {
     return { machine: this.#machine, app: this.#app, isBooted }
   }
 
-  /** Runs `act` under a lock. The lock is an abstract socket, which disappears with its process, so a power cut leaves no stale lock. */
+  /**
+   * Runs `act` under a lock. The lock is an abstract socket, which disappears with its process, so
+   * a power cut leaves no stale lock.
+   */
   async #locked<Result>(act: () => Promise<Result>): Promise<Result> {
     // Containers and chroots can share these sockets, although each has its own files.
     const { dev, ino } = lstatSync(this.#machine.at('/'))

@@ -11,7 +11,10 @@ export interface PublicKeys {
   readonly network: string | undefined
   /** Undefined unless the machine has been admitted. */
   readonly device: string | undefined
-  /** The device key from an interrupted admission. The owner may already have added it to the device list. */
+  /**
+   * The device key from an interrupted admission. The owner may already have added it to the device
+   * list.
+   */
   readonly offered?: string | undefined
 }
 
@@ -36,7 +39,11 @@ export function publicKeysOf(machine: Machine): PublicKeys {
   }
 }
 
-/** Saves the network key. @param isOfOtherNetwork whether the machine's device key belongs to another network, and is moved aside. */
+/**
+ * Saves the network key.
+ * @param isOfOtherNetwork whether the machine's device key belongs to another network, and is moved
+ *   aside.
+ */
 export async function saveKey(
   machine: Machine,
   text: string,
@@ -51,7 +58,10 @@ export async function saveKey(
   saveNetworkKey(machine.at(NETWORK_KEY), NetworkKey.parse(text))
 }
 
-/** Admits this machine as a device through an ordinary pairing, so that its secret key is generated here and never transmitted. */
+/**
+ * Admits this machine as a device through an ordinary pairing, so that its secret key is generated
+ * here and never transmitted.
+ */
 export async function join(
   machine: Machine,
   { code, from }: PairingCode,
@@ -74,7 +84,8 @@ export async function join(
 /** Lets the services and the user read the keys. */
 export async function shareKeys(machine: Machine): Promise<void> {
   const { user } = machine.options
-  // Prefer systemd-sysusers, because groupadd refuses to run if a power cut has left its lock file behind.
+  // Prefer systemd-sysusers, because groupadd refuses to run if a power cut has left its lock file
+  // behind.
   const add = async (line: string, ...fallback: [string, ...string[]]): Promise<void> => {
     const { isOk } = await machine.attempt('systemd-sysusers', '--inline', line)
     if (!isOk) await machine.run(...fallback)

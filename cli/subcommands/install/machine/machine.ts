@@ -1,4 +1,5 @@
-// The machine on which the installer runs: the paths of an installation, and the operations that read and change them.
+// The machine on which the installer runs: the paths of an installation, and the operations that
+// read and change them.
 
 import { execFile } from 'node:child_process'
 import { readdirSync, readFileSync } from 'node:fs'
@@ -39,7 +40,10 @@ export interface MachineOptions {
   readonly run: (command: string, args: readonly string[]) => Promise<Outcome>
 }
 
-/** The path of the symlink to the active generation: the folder with Lyre, Node.js, the settings and the scripts. */
+/**
+ * The path of the symlink to the active generation: the folder with Lyre, Node.js, the settings and
+ * the scripts.
+ */
 export function currentOf(app: string): string {
   return `${INSTALLATIONS}/${app}/current`
 }
@@ -54,7 +58,10 @@ export function runCommand(command: string, args: readonly string[]): Promise<Ou
   })
 }
 
-/** File and command access to the machine. Paths omit the `root` prefix. Each change is atomic, and durable once it resolves. */
+/**
+ * File and command access to the machine. Paths omit the `root` prefix. Each change is atomic, and
+ * durable once it resolves.
+ */
 export class Machine {
   readonly options: MachineOptions
 
@@ -122,7 +129,10 @@ export class Machine {
     return this.options.run(command, args)
   }
 
-  /** @returns its output. @throws Error if it fails. */
+  /**
+   * @returns its output.
+   * @throws Error if it fails.
+   */
   async run(command: string, ...args: readonly string[]): Promise<string> {
     const { isOk, output, errors } = await this.attempt(command, ...args)
     if (isOk) return output

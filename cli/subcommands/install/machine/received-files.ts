@@ -1,4 +1,5 @@
-// Writes the files of a version, which arrive in pieces, into a staging folder. They need no fsync, because installVersion() copies them.
+// Writes the files of a version, which arrive in pieces, into a staging folder. They need no fsync,
+// because installVersion() copies them.
 
 import {
   appendFileSync,
@@ -19,7 +20,10 @@ export interface Piece {
   readonly content?: string
 }
 
-/** Uses synchronous calls, because on one slow core the thread pool costs more than the calls themselves. */
+/**
+ * Uses synchronous calls, because on one slow core the thread pool costs more than the calls
+ * themselves.
+ */
 export function writePieces(folder: string, pieces: readonly Piece[]): void {
   mkdirSync(folder, { recursive: true })
   // The files have the open modes of the version, also those that are private.
@@ -29,7 +33,8 @@ export function writePieces(folder: string, pieces: readonly Piece[]): void {
     if (entry.kind === 'folder') mkdirSync(path)
     else if (entry.kind === 'link') symlinkSync(entry.target, path)
     else {
-      // Normalize the mode, because the service runs as another user, and Windows reports files as writable for everyone.
+      // Normalize the mode, because the service runs as another user, and Windows reports files as
+      // writable for everyone.
       appendFileSync(path, content, {
         encoding: 'base64',
         mode: entry.mode & 0o100 ? 0o755 : 0o644,
@@ -39,7 +44,10 @@ export function writePieces(folder: string, pieces: readonly Piece[]): void {
   }
 }
 
-/** Zeroes the timestamps of folders and symlinks. Timestamps are part of a version's id, which should be the same on all machines. */
+/**
+ * Zeroes the timestamps of folders and symlinks. Timestamps are part of a version's id, which
+ * should be the same on all machines.
+ */
 export function clearDates(folder: string): void {
   for (const entry of readdirSync(folder, { withFileTypes: true })) {
     const path = join(folder, entry.name)

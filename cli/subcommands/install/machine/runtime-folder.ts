@@ -1,5 +1,6 @@
-// A generation is a folder with everything that an installation needs besides the application: Lyre, Node.js, the settings and the scripts.
-// The symlink `current` always points to a complete, synced generation.
+// A generation is a folder with everything that an installation needs besides the application:
+// Lyre, Node.js, the settings and the scripts. The symlink `current` always points to a complete,
+// synced generation.
 
 import { statSync } from 'node:fs'
 import { chmod, copyFile, mkdir, readFile, symlink, writeFile } from 'node:fs/promises'
@@ -24,12 +25,18 @@ import {
 
 /** Folders that are hidden from a sandboxed service, or whose content is temporary. */
 const UNUSABLE = ['/home/', '/root/', '/tmp/', '/var/tmp/', '/run/', `${INSTALLATIONS}/`]
-/** The variables that `lyre` in a shell needs to find the services. Others, such as a listening port, must not be shared. */
+/**
+ * The variables that `lyre` in a shell needs to find the services. Others, such as a listening
+ * port, must not be shared.
+ */
 const SHARED_VARIABLES: readonly string[] = (
   ['interface', 'port', 'connect', 'gossipConnect', 'mdns', 'scan', 'ipv6'] as const
 ).map((key) => TEXT_OPTIONS[key].variable)
 
-/** @returns undefined if the application is not installed. @throws Error if the file is damaged. */
+/**
+ * @returns undefined if the application is not installed.
+ * @throws Error if the file is damaged.
+ */
 export function readSettings(machine: Machine, app: string): Settings | undefined {
   const path = `${currentOf(app)}/settings.json`
   const text = machine.read(path)
@@ -45,7 +52,10 @@ export function variablesOf(machine: Machine, app: string, settings: Settings): 
   return [...new Map([...defaultsOf(machine, app), ...settings.variables])]
 }
 
-/** Whether Node.js has to be copied because the services cannot use it in place, as when nvm installed it in a home folder. */
+/**
+ * Whether Node.js has to be copied because the services cannot use it in place, as when nvm
+ * installed it in a home folder.
+ */
 export function needsCopyOfNode({ options: { node } }: Machine): boolean {
   const isOpen = (path: string): boolean =>
     (statSync(path).mode & 0o001) !== 0 && (dirname(path) === path || isOpen(dirname(path)))
@@ -70,7 +80,8 @@ export async function writeGeneration(
   const variables: Variable[] = [
     ['LYRE_AWAIT_INTERFACE', '1'],
     ['LYRE_KEY_FILE', NETWORK_KEY],
-    // With this variable set, a device refuses to start without its key, so it never runs without access rules.
+    // With this variable set, a device refuses to start without its key, so it never runs without
+    // access rules.
     ...(isDevice ? [['LYRE_DEVICE_KEY', DEVICE_KEY] as const] : []),
     ...settings.variables,
   ]
@@ -90,7 +101,8 @@ export async function writeGeneration(
   await put('variables', variablesFile(variables), 0o600)
   await put('data.sh', selectBuildsScript(app) + dataScript(app))
   await put('lyre.sh', commandScript(app, shared), 0o755)
-  // Always write this script, because the unit of an invited machine refers to it until a later installation replaces that unit.
+  // Always write this script, because the unit of an invited machine refers to it until a later
+  // installation replaces that unit.
   await put('join.sh', joinScript(app))
 
   if (needsCopyOfNode(machine)) {

@@ -5,7 +5,10 @@ import { ProgramError, StartTrial, type StartTrialOptions } from '../health/star
 import type { Machine } from './machine.ts'
 
 const JOURNAL_LINES = 30
-/** Matches blank lines and internal stack frames of Node.js, which would crowd out the error message. */
+/**
+ * Matches blank lines and internal stack frames of Node.js, which would crowd out the error
+ * message.
+ */
 const NOISE = /^( *at .*node:.*)?\n/gm
 
 /** The units of an installation, from their restart on. */
@@ -30,7 +33,10 @@ export class Services {
     await trial.restart()
   }
 
-  /** Waits until the programs have loaded, however slow the machine is. @throws as check() */
+  /**
+   * Waits until the programs have loaded, however slow the machine is.
+   * @throws as check()
+   */
   settle(): Promise<void> {
     return this.#explain(this.#trial.settle())
   }
@@ -42,7 +48,8 @@ export class Services {
 
   /** The last lines of the journal, with a heading. */
   async journal(units = this.#options.units): Promise<string> {
-    // Show only this boot: entries of earlier boots may have later dates, because a clock without a battery goes back at each boot.
+    // Show only this boot: entries of earlier boots may have later dates, because a clock without a
+    // battery goes back at each boot.
     const flags = ['--boot', '--quiet', '--no-pager', '--output=cat', `--lines=${JOURNAL_LINES}`]
     await this.#machine.attempt('journalctl', '--sync')
     const named = units.map((unit) => `--unit=${unit}`)

@@ -46,7 +46,8 @@ function programUnit({ app, settings, groups }: Installation, program: Program):
   const [file = '', ...args] = commandOf(program, settings)
   const isCommand = program.kind === 'lyre'
   const state = stateOf(app, program)
-  // Use a relative path. The working folder is resolved without symlinks, so process.argv[1] matches the program's real path.
+  // Use a relative path. The working folder is resolved without symlinks, so process.argv[1]
+  // matches the program's real path.
   const start = isCommand ? [`${currentOf(app)}/${MAIN}`, file] : [`./${file}`]
   const words = [...start, ...args].map(unitWord)
   return unit(app, unitOf(app, program), `Lyre program ${state}`, [
@@ -139,7 +140,10 @@ exec "$@"
 `
 }
 
-/** The wrapper script that provides the `lyre` command in shells. @param variables the variables that select the network. */
+/**
+ * The wrapper script that provides the `lyre` command in shells.
+ * @param variables the variables that select the network.
+ */
 export function commandScript(app: string, variables: readonly Variable[]): string {
   const defaults = [['LYRE_KEY_FILE', NETWORK_KEY] as const, ...variables].map(
     ([name, value]) => `[ -n "$${name}" ] || export ${name}=${shellWord(value)}`,

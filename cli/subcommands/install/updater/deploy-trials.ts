@@ -33,7 +33,10 @@ export class DeployTrials {
     this.#pause = pause
   }
 
-  /** Restarts the programs, and waits until they have loaded. @throws Error if one fails. */
+  /**
+   * Restarts the programs, and waits until they have loaded.
+   * @throws Error if one fails.
+   */
   async trial({ isReturn, isBack, attempt, signal }: Trial): Promise<void> {
     const { machine, app } = this.#installed
     const isExempt = isReturn || isBack || this.#isWithoutNode()

@@ -1,4 +1,5 @@
-// What the updater of `lyre install` knows about its own installation (`lyre fetch --installation`).
+// What the updater of `lyre install` knows about its own installation
+// (`lyre fetch --installation`).
 
 import { hostname } from 'node:os'
 import { basename, dirname, resolve } from 'node:path'
@@ -25,7 +26,10 @@ export function installationIn(command: string | undefined): string | undefined 
   return /^sh (\/opt\/lyre\/\.install\/[^/]+\/current)\/trial\.sh$/.exec(command ?? '')?.[1]
 }
 
-/** @param folder the link to the active generation. @throws UsageError if it has no settings. */
+/**
+ * @param folder the link to the active generation.
+ * @throws UsageError if it has no settings.
+ */
 export function openInstalledApp(folder: string): InstalledApp {
   const path = resolve(folder)
   const app = basename(dirname(path))

@@ -40,7 +40,10 @@ const EXHAUSTION: Fault = { kind: 'memory', text: "was about to use up the machi
 type Reporter = Pick<Lyre, 'report' | 'every'>
 type Report = Parameters<Lyre['report']>
 
-/** Watches all programs until the node stops. @param print writes to the updater's journal. */
+/**
+ * Watches all programs until the node stops.
+ * @param print writes to the updater's journal.
+ */
 export function monitorPrograms(
   lyre: Reporter,
   installed: InstalledApp,
@@ -183,7 +186,10 @@ class ProgramMonitor {
     return subjects.map((subject) => ['program-blocked', text, { subject }])
   }
 
-  /** Also remembers a node that has lasted. @returns undefined if the program needs no node. */
+  /**
+   * Also remembers a node that has lasted.
+   * @returns undefined if the program needs no node.
+   */
   async #expectedLoadMs(seen: Observation): Promise<number | undefined> {
     const { machine, app } = this.#installed
     const kept = readKeptNodes(machine, app)

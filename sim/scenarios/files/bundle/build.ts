@@ -12,7 +12,9 @@ import { type BundleRequest, type Imported, ORIGINAL, programPlugin } from './pl
 import { findWaiting } from './top-level-await.ts'
 import { ENTRY, type SpecialFiles } from './virtual-modules.ts'
 
-/** Matches dynamic loading, which esbuild cannot follow. A require() of a JSON file does not count. */
+/**
+ * Matches dynamic loading, which esbuild cannot follow. A require() of a JSON file does not count.
+ */
 const LOADS_LATE = /\b__require\d*\((?!\)|"[^"]*\.json"\))|createRequire|getBuiltinModule/
 
 /** What esbuild has made of a program. Its paths are relative to the project. */
@@ -94,7 +96,8 @@ async function buildOnce(
     conditions: [],
     // An import() of a computed name becomes a require(), which the simulated process handles.
     supported: { 'dynamic-import': false },
-    // Keep code marked as free of side effects, because Node.js runs it. `treeShaking: false` would also do so, but reorders imports.
+    // Keep code marked as free of side effects, because Node.js runs it. `treeShaking: false` would
+    // also do so, but reorders imports.
     ignoreAnnotations: true,
     keepNames: true,
     sourcemap: 'external',

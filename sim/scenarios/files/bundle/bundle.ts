@@ -1,4 +1,5 @@
-// Bundles a program and its packages into one function with esbuild. Each call of that function gets fresh modules (docs/adr/0029).
+// Bundles a program and its packages into one function with esbuild. Each call of that function
+// gets fresh modules (docs/adr/0029).
 
 import { createRequire } from 'node:module'
 import { join, resolve } from 'node:path'
@@ -46,9 +47,15 @@ export interface Loader {
   addon(path: string): never
   /** Fails the run: the program calls import() in code that it has compiled at run time. */
   refuseImport(): never
-  /** Called at the beginning of each catch block. @throws Error if the process has ended. */
+  /**
+   * Called at the beginning of each catch block.
+   * @throws Error if the process has ended.
+   */
   checkAlive(): void
-  /** Called before the program runs. @param read returns the exports of the program's file, or undefined while its imports load. */
+  /**
+   * Called before the program runs.
+   * @param read returns the exports of the program's file, or undefined while its imports load.
+   */
   expose(read: () => Readonly<Record<string, unknown>> | undefined): void
 }
 
@@ -66,7 +73,10 @@ export interface Bundle extends Pick<BundleRequest, 'app'> {
   start(loader: Loader, globals: OwnGlobals): Promise<void>
 }
 
-/** The compiled bundle. It returns accessors for the variables that shadow globals, and the program's top level as a function. */
+/**
+ * The compiled bundle. It returns accessors for the variables that shadow globals, and the
+ * program's top level as a function.
+ */
 type Compiled = (
   lateScope: object,
 ) => (
@@ -76,14 +86,20 @@ type Compiled = (
   createModule: (path: string) => object,
 ) => [globals: object, run: () => Promise<void>]
 
-/** Matches the idioms with which packages get the global object, such as `Function("return this")()`, in esbuild's output. */
+/**
+ * Matches the idioms with which packages get the global object, such as
+ * `Function("return this")()`, in esbuild's output.
+ */
 const FINDS_GLOBAL = /(?<![\w$.])(new )?Function\("return this;?"\)\(\)|\(0, eval\)\("this"\)/g
 /** Matches the idiom with which packages hide an import() from compilers, in esbuild's output. */
 const HIDES_IMPORT = /(?<![\w$.])(new )?Function\("\w+", "return import\(\w+\);?"\)/g
 
 const bundles = new Map<string, Bundle>()
 
-/** Bundles the programs that this thread has not bundled yet. @throws UsageError if esbuild is missing, or refuses a file. */
+/**
+ * Bundles the programs that this thread has not bundled yet.
+ * @throws UsageError if esbuild is missing, or refuses a file.
+ */
 export async function bundleAll(requests: readonly BundleRequest[]): Promise<Bundle[]> {
   const used = new Set<typeof Esbuild>()
   try {

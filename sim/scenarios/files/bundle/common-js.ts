@@ -5,7 +5,10 @@ import type { Metafile } from 'esbuild'
 import type { Project } from '../project-paths.ts'
 import { VIRTUAL } from './virtual-modules.ts'
 
-/** Matches where esbuild's helper creates `module`. The capture group is the expression for the file's path. */
+/**
+ * Matches where esbuild's helper creates `module`. The capture group is the expression for the
+ * file's path.
+ */
 const NEW_MODULE = /(?<=\[(\w+\(\w+\)\[0\])\]\)\(\(\w+ = )\{ exports: \{\} \}/
 
 /** The `module` objects of one process. Paths are those of esbuild. */
@@ -16,13 +19,17 @@ export interface ModuleObjects {
   create(path: string): object
 }
 
-/** Rewrites a bundle so that a function creates each `module` object. @param create the code of `ModuleObjects.create`. */
+/**
+ * Rewrites a bundle so that a function creates each `module` object.
+ * @param create the code of `ModuleObjects.create`.
+ */
 export function askForModuleObjects(code: string, create: string): string {
   return code.replace(NEW_MODULE, `${create}($1)`)
 }
 
 /**
- * Returns a factory for `module` objects. Call it at each start, with the createRequire() of the new process.
+ * Returns a factory for `module` objects. Call it at each start, with the createRequire() of the
+ * new process.
  * @param main the path of the program's file among `inputs`.
  */
 export function prepareModuleObjects(

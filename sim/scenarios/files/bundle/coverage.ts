@@ -1,5 +1,6 @@
-// Lets c8 and other V8 coverage tools report a program's original lines. They look for source maps in the coverage folder, but Node.js
-// saves only the maps of modules there, so this file saves the map of the bundle.
+// Lets c8 and other V8 coverage tools report a program's original lines. They look for source maps
+// in the coverage folder, but Node.js saves only the maps of modules there, so this file saves the
+// map of the bundle.
 
 import { createHash } from 'node:crypto'
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
@@ -24,7 +25,8 @@ export interface CoveredScript {
 
 /**
  * Saves the source map of a script, if V8 coverage is on.
- * @returns the file name to give the script. It is beside the program, so that the same coverage patterns match both.
+ * @returns the file name to give the script. It is beside the program, so that the same coverage
+ *   patterns match both.
  */
 export function prepareCoverage(script: CoveredScript): string | undefined {
   const coverage = coverageFolder()
@@ -41,9 +43,11 @@ export function prepareCoverage(script: CoveredScript): string | undefined {
 }
 
 /**
- * The modules that have to keep their unused exports, because c8 counts a line that is missing in the bundle as covered.
+ * The modules that have to keep their unused exports, because c8 counts a line that is missing in
+ * the bundle as covered.
  * @param own the ES modules of the program itself.
- * @returns the modules that `main` imports statically. Lazily loaded modules keep all exports anyway.
+ * @returns the modules that `main` imports statically. Lazily loaded modules keep all exports
+ *   anyway.
  */
 export function coveredModules(
   inputs: Metafile['inputs'],

@@ -11,7 +11,10 @@ interface Config {
   readonly compilerOptions?: { readonly emitDecoratorMetadata?: boolean }
 }
 
-/** Finds a tsconfig.json that enables `emitDecoratorMetadata`, if the bundle has decorators. @param files real paths. */
+/**
+ * Finds a tsconfig.json that enables `emitDecoratorMetadata`, if the bundle has decorators.
+ * @param files real paths.
+ */
 export function findMetadataRequest(code: string, files: readonly string[]): string | undefined {
   if (!code.includes('__decorateClass(')) return undefined
   const configs = new Set(files.filter(isTypeScript).map((file) => configIn(dirname(file))))
@@ -24,10 +27,14 @@ function configIn(folder: string): string | undefined {
   return dirname(folder) === folder ? undefined : configIn(dirname(folder))
 }
 
-/** Whether a tsconfig enables `emitDecoratorMetadata`. @param extenders the configs that extend it, to detect cycles. */
+/**
+ * Whether a tsconfig enables `emitDecoratorMetadata`.
+ * @param extenders the configs that extend it, to detect cycles.
+ */
 function asksForMetadata(path: string, extenders: readonly string[]): boolean | undefined {
   if (extenders.includes(path)) return undefined
-  // esbuild has accepted the file as JSON. It may have comments and trailing commas, as JavaScript may.
+  // esbuild has accepted the file as JSON. It may have comments and trailing commas, as JavaScript
+  // may.
   const [config = {}]: Config[] = runInNewContext(`[${readFileSync(path, 'utf8')}\n]`)
   const inherited = [config.extends ?? []]
     .flat()

@@ -7,7 +7,10 @@ import type * as Esbuild from 'esbuild'
 const ASSIGNED = /(?<![\w$.#])[A-Za-z_$][\w$]*(?= = )|(?<=\bfor \()[A-Za-z_$][\w$]*(?= (?:in|of) )/g
 const PREFIX = '__lyreUndeclared_'
 
-/** Finds the variables that a script assigns but never declares. It uses esbuild's `define`, which replaces only undeclared names. */
+/**
+ * Finds the variables that a script assigns but never declares. It uses esbuild's `define`, which
+ * replaces only undeclared names.
+ */
 export async function findUndeclared(esbuild: typeof Esbuild, script: string): Promise<string[]> {
   const names = [...new Set(script.match(ASSIGNED))].filter(isVariable)
   const define = Object.fromEntries(names.map((name) => [name, PREFIX + name]))

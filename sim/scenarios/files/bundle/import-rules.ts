@@ -14,7 +14,10 @@ export interface LoadError {
   readonly message: string
 }
 
-/** Why Node.js refuses an import in JavaScript, if it does. @param found the file that esbuild has found for it. */
+/**
+ * Why Node.js refuses an import in JavaScript, if it does.
+ * @param found the file that esbuild has found for it.
+ */
 export function errorOfImport(args: Esbuild.OnResolveArgs, found: string): LoadError | undefined {
   const { path, resolveDir } = args
   const lacksEnding = isPath(path)
@@ -55,7 +58,8 @@ export function importKey({ importer, path }: Esbuild.OnResolveArgs): string {
 }
 
 /**
- * Checks named imports from Node.js, Lyre, JSON and replaced files. The bundle loads these as CommonJS, where esbuild accepts any name.
+ * Checks named imports from Node.js, Lyre, JSON and replaced files. The bundle loads these as
+ * CommonJS, where esbuild accepts any name.
  * @param modules the modules whose exports are checked.
  * @param replaced the real paths of the replaced files, by `importKey()`.
  * @throws Esbuild.BuildFailure if one lacks a name.
@@ -85,7 +89,8 @@ export async function checkImportedNames(
       if (kind === 'entry-point') return undefined
       const names = kind === 'import-statement' ? await namesOf(args) : undefined
       if (names === undefined) return { path, external: true }
-      // The suffix keeps imports with different export lists apart, because the same specifier may refer to two different files.
+      // The suffix keeps imports with different export lists apart, because the same specifier may
+      // refer to two different files.
       const suffix = `?${names.join()}`
       return { path: nameOf(path), suffix, namespace: 'names', pluginData: names }
     })
@@ -108,7 +113,10 @@ export async function checkImportedNames(
   })
 }
 
-/** A file's export names. Undefined if only running it would tell, or if it fails to load, which may be why it was replaced. */
+/**
+ * A file's export names. Undefined if only running it would tell, or if it fails to load, which may
+ * be why it was replaced.
+ */
 async function exportsOfFile(
   esbuild: typeof Esbuild,
   file: string,

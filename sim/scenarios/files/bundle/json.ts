@@ -1,11 +1,15 @@
-// The JSON files of a project come from the simulated disk, because a program may have changed them.
+// The JSON files of a project come from the simulated disk, because a program may have changed
+// them.
 
 import { extname, isAbsolute, resolve } from 'node:path'
 import type { OnResolveArgs } from 'esbuild'
 import { isOfPackage, type Project } from '../project-paths.ts'
 import { IMPORT_JSON, isPath, LOADER, quote } from './module-names.ts'
 
-/** The simulated path of a project JSON file. Undefined for other files, including the JSON files of packages, which stay bundled. */
+/**
+ * The simulated path of a project JSON file. Undefined for other files, including the JSON files of
+ * packages, which stay bundled.
+ */
 export function diskPathOf(project: Project, real: string): string | undefined {
   if (!real.endsWith('.json')) return undefined
   const path = project.simulatedPathOf(real)

@@ -9,7 +9,10 @@ import type { Built } from './build.ts'
 import { LOADER } from './module-names.ts'
 import type { BundleRequest } from './plugin.ts'
 
-/** Called by each function of a mock. @param line its line in esbuild's output. */
+/**
+ * Called by each function of a mock.
+ * @param line its line in esbuild's output.
+ */
 export type NoteCall = (line: number, args: ArrayLike<unknown> | undefined) => void
 
 /** Matches the head of a function or a method. esbuild ends the line after its brace. */

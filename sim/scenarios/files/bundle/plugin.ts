@@ -12,9 +12,15 @@ import { isPath, isTypeScript, nameOf, quote } from './module-names.ts'
 import { withSimulatedPaths } from './simulated-paths.ts'
 import { type SpecialFiles, VIRTUAL, VirtualModules } from './virtual-modules.ts'
 
-/** Matches Lyre's entry points, except the Yjs and Automerge adapters. Those import a package of the user, so they are bundled. */
+/**
+ * Matches Lyre's entry points, except the Yjs and Automerge adapters. Those import a package of the
+ * user, so they are bundled.
+ */
 const LYRE = /^lyre($|\/(?!yjs$|automerge$|package\.json$))/
-/** Matches the adapter files. They import errors from Lyre's main entry point by a relative path, which has to resolve to `lyre`. */
+/**
+ * Matches the adapter files. They import errors from Lyre's main entry point by a relative path,
+ * which has to resolve to `lyre`.
+ */
 const ADAPTER_FILE = /[\\/]services[\\/]documents[\\/](yjs|automerge)\.mjs$/
 const RELATIVE_SCRIPT = /^\.\.?\/.*\.[cm]?js$/
 /** Marks the plugin's own calls of build.resolve(), so that it does not handle them recursively. */
@@ -50,7 +56,10 @@ interface Context {
   readonly project: Project
   readonly imported: Imported
   readonly virtual: VirtualModules
-  /** Maps each replaced module (a file by its real path, any other by name) to its key in the option `modules`. */
+  /**
+   * Maps each replaced module (a file by its real path, any other by name) to its key in the option
+   * `modules`.
+   */
   readonly keys: ReadonlyMap<string, string>
   /** Like `keys`, but maps to the files that the project file names as mocks. */
   readonly mocks: ReadonlyMap<string, string>
@@ -80,7 +89,8 @@ export function programPlugin(
         resolveDir: project.folder,
       }))
 
-      // Replace files here too, because esbuild skips onResolve() for the files that match an import() with a pattern.
+      // Replace files here too, because esbuild skips onResolve() for the files that match an
+      // import() with a pattern.
       build.onLoad({ filter: /./, namespace: 'file' }, ({ path, suffix }) => {
         const key = keys.get(path)
         if (key !== undefined) {
@@ -148,7 +158,8 @@ async function resolve(
   const json = isImport ? undefined : diskPathOf(project, found)
   if (json !== undefined) {
     imported.requiredJson.add(json)
-    // Mark the file as external, so that each require() of it goes to the simulated process and respects `require.cache`.
+    // Mark the file as external, so that each require() of it goes to the simulated process and
+    // respects `require.cache`.
     return { path: json, external: true }
   }
 
@@ -168,7 +179,10 @@ async function findFile(build: PluginBuild, args: OnResolveArgs): Promise<string
   return found.errors.length === 0 ? found.path : undefined
 }
 
-/** Resolves a missing module to one that fails only when it is loaded, because packages probe for optional dependencies. */
+/**
+ * Resolves a missing module to one that fails only when it is loaded, because packages probe for
+ * optional dependencies.
+ */
 function resolveAbsent(args: OnResolveArgs, context: Context): OnResolveResult {
   const { path, kind } = args
   const { project, virtual } = context
@@ -182,7 +196,9 @@ function resolveAbsent(args: OnResolveArgs, context: Context): OnResolveResult {
   return error ? virtual.failing(path, error) : virtual.add('json', json, importOfJson(json))
 }
 
-/** Whether the import rules of Node.js apply. TypeScript compilers and runners have their own rules. */
+/**
+ * Whether the import rules of Node.js apply. TypeScript compilers and runners have their own rules.
+ */
 function isPlainImport({ kind, namespace, importer }: OnResolveArgs, { file }: Context): boolean {
   return kind !== 'require-call' && namespace === 'file' && ![file, importer].some(isTypeScript)
 }

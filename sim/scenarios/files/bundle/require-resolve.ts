@@ -12,7 +12,11 @@ export function resolveIn(project: Project): void {
   projects.set(currentExecutionContext() as ExecutionContext, project)
 }
 
-/** The path that a process sees for a module. @param folder as the process sees it. @returns undefined if there is no such module. */
+/**
+ * The path that a process sees for a module.
+ * @param folder as the process sees it.
+ * @returns undefined if there is no such module.
+ */
 export function findModule(
   executionContext: ExecutionContext,
   name: string,

@@ -1,4 +1,5 @@
-// Puts simulated paths into `import.meta`, `__dirname` and the like, and hides the variables of CommonJS from ES modules.
+// Puts simulated paths into `import.meta`, `__dirname` and the like, and hides the variables of
+// CommonJS from ES modules.
 
 import { readFileSync } from 'node:fs'
 import { dirname, extname, posix } from 'node:path'
@@ -7,7 +8,10 @@ import { isOfPackage, type Project, urlOf } from '../project-paths.ts'
 import { isTypeScript, LOADER, META_RESOLVE, quote } from './module-names.ts'
 
 const READS_OWN_PATH = /import\.meta|__dirname|__filename|require\.(main|resolve)/
-/** Matches `require` in `const require = createRequire(...)`. It is renamed, because esbuild does not follow a shadowed require(). */
+/**
+ * Matches `require` in `const require = createRequire(...)`. It is renamed, because esbuild does
+ * not follow a shadowed require().
+ */
 const OWN_REQUIRE =
   /(?<=\b(?:const|let|var) )require(?= = [\w.]*createRequire\(import\.meta\.url\))/
 
@@ -31,7 +35,8 @@ export async function withSimulatedPaths(
   if (!readsOwnPath && !asksRequire) return undefined
 
   const filename = project.simulatedPathOf(real)
-  // Of TypeScript files, only `.mts` counts as an ES module. The others may be compiled to CommonJS, or run by tsx.
+  // Of TypeScript files, only `.mts` counts as an ES module. The others may be compiled to
+  // CommonJS, or run by tsx.
   const isModule = isTypeScript(real)
     ? extname(real) === '.mts'
     : await isEsModule(esbuild, real, text, isOfPackage(filename))
@@ -89,7 +94,8 @@ async function isEsModule(
   isPackaged: boolean,
 ): Promise<boolean> {
   if (extname(real) !== '.js') return extname(real) === '.mjs'
-  // Rule out most package files with a regular expression, because running esbuild on each would be too slow.
+  // Rule out most package files with a regular expression, because running esbuild on each would be
+  // too slow.
   if (isPackaged && !/^(import|export)\b/m.test(text)) return false
   const { metafile } = await esbuild.build({
     entryPoints: [real],

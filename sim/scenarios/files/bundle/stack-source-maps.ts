@@ -1,5 +1,6 @@
-// Makes stacks name the files and lines of a program in place of those of its bundle. The source maps of Node.js would also change
-// the frames of Lyre, and have to be turned on for the whole thread.
+// Makes stacks name the files and lines of a program in place of those of its bundle. The source
+// maps of Node.js would also change the frames of Lyre, and have to be turned on for the whole
+// thread.
 
 import type { SourceMapping } from 'node:module'
 import { resolve } from 'node:path'

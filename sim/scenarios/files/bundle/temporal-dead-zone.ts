@@ -1,5 +1,5 @@
-// Restores the temporal dead zone. esbuild turns each top-level const, let and class into a var, which is undefined where Node.js throws.
-// The source map shows which declarations it has changed.
+// Restores the temporal dead zone. esbuild turns each top-level const, let and class into a var,
+// which is undefined where Node.js throws. The source map shows which declarations it has changed.
 
 import { readFileSync } from 'node:fs'
 import type { SourceMap, SourceMapping } from 'node:module'
@@ -8,14 +8,20 @@ import { VIRTUAL } from './virtual-modules.ts'
 
 const DECLARES = /^(export\s+)?(abstract\s+)?(const(?!\s+enum\b)|let|class)\b/
 const BEFORE_NAME = /\b(const|let|class)\s+$/
-/** esbuild wraps a lazily loaded module in a function, which assigns to variables that are declared outside of it. */
+/**
+ * esbuild wraps a lazily loaded module in a function, which assigns to variables that are declared
+ * outside of it.
+ */
 const ASSIGNS = /^ {4}([\w$]+) = /
 const DECLARED_OUTSIDE = /^var [\w$, ]+;$/gm
 
 /** A bundle with its declarations restored. Line and column positions are unchanged. */
 export interface Declarations {
   readonly code: string
-  /** The variables of the program's lazily loaded modules. `let` cannot give them a dead zone, so `createLateScope()` does. */
+  /**
+   * The variables of the program's lazily loaded modules. `let` cannot give them a dead zone, so
+   * `createLateScope()` does.
+   */
   readonly late: readonly string[]
 }
 
@@ -50,7 +56,10 @@ export function restoreDeclarations(code: string, map: SourceMap, folder: string
   return { code: code.split('\n').map(restore).join('\n'), late }
 }
 
-/** The lines of a source file. Empty if it cannot be read, because a package's source map may name files that it does not ship. */
+/**
+ * The lines of a source file. Empty if it cannot be read, because a package's source map may name
+ * files that it does not ship.
+ */
 function linesOf(path: string): string[] {
   try {
     return readFileSync(path, 'utf8').split(/\r\n|[\n\r\u2028\u2029]/)
@@ -59,7 +68,10 @@ function linesOf(path: string): string[] {
   }
 }
 
-/** Removes the declarations of the `late` variables, so that they resolve to the scope object of an enclosing `with` statement. */
+/**
+ * Removes the declarations of the `late` variables, so that they resolve to the scope object of an
+ * enclosing `with` statement.
+ */
 export function withoutLate({ code, late }: Declarations): string {
   const names = new Set(late)
   return code.replace(DECLARED_OUTSIDE, (line) =>
@@ -67,7 +79,10 @@ export function withoutLate({ code, late }: Declarations): string {
   )
 }
 
-/** Creates the scope object for the `late` variables. Reading a property throws until it has been assigned. */
+/**
+ * Creates the scope object for the `late` variables. Reading a property throws until it has been
+ * assigned.
+ */
 export function createLateScope(names: readonly string[]): object {
   const scope: object = Object.create(null)
   for (const name of names) {
@@ -82,7 +97,10 @@ export function createLateScope(names: readonly string[]): object {
   return scope
 }
 
-/** Makes uninitialized exports read as undefined instead of throwing, because a check may read them at any time. */
+/**
+ * Makes uninitialized exports read as undefined instead of throwing, because a check may read them
+ * at any time.
+ */
 export function withEarlyReads<Exports extends object>(
   read: () => Exports | undefined,
 ): () => Exports | undefined {

@@ -1,5 +1,6 @@
-// Makes top-level await block only a module's importers, as in Node.js. In a plain bundle it blocks all later modules. The fix: esbuild
-// wraps each target of an import() in a function, and these functions can run concurrently.
+// Makes top-level await block only a module's importers, as in Node.js. In a plain bundle it blocks
+// all later modules. The fix: esbuild wraps each target of an import() in a function, and these
+// functions can run concurrently.
 
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -11,7 +12,8 @@ const CALL = /^( {4})?(await )?([\w$]+)\(\);$/
 const OTHER_IMPORT = /^ *((var )?[\w$]+ = __toESM\d*\(require_|__reExport\d*\()/
 
 /**
- * Finds the files that esbuild has to wrap in functions: those with a top-level await, and their importers.
+ * Finds the files that esbuild has to wrap in functions: those with a top-level await, and their
+ * importers.
  * @param files the paths among `inputs` to look at.
  * @param main the program's file. It is excluded, because it runs last and blocks nothing.
  */
@@ -48,7 +50,8 @@ async function hasAwait(esbuild: typeof Esbuild, path: string): Promise<boolean>
 }
 
 /**
- * Rewrites a bundle so that each module starts all its imports before it awaits them. Line numbers are preserved.
+ * Rewrites a bundle so that each module starts all its imports before it awaits them. Line numbers
+ * are preserved.
  * @param files the paths of all files. esbuild prints each in a comment before its code.
  */
 export function awaitImportsTogether(code: string, files: readonly string[], main: string): string {
@@ -62,7 +65,8 @@ export function awaitImportsTogether(code: string, files: readonly string[], mai
     while (isImport(lines[last + 1])) last++
     const kept = (lines[last] as string).replace(/^\/\/.*/, '')
     const all = `[${calls.join()}]`
-    // Await only if an import returned a promise. A cyclic import returns nothing, and must not delay the importing module.
+    // Await only if an import returned a promise. A cyclic import returns nothing, and must not
+    // delay the importing module.
     lines[last] = `${kept} if (${all}.some((one) => one)) await Promise.all(${all});`
   }
 

@@ -4,13 +4,19 @@ import type { OnResolveResult } from 'esbuild'
 import type { LoadError } from './import-rules.ts'
 import { LOADER, quote } from './module-names.ts'
 
-/** The namespace of the modules that the plugin generates. Stacks show their frames as those of Node.js. */
+/**
+ * The namespace of the modules that the plugin generates. Stacks show their frames as those of
+ * Node.js.
+ */
 export const VIRTUAL = 'node'
 export const ENTRY = 'lyre-program:entry'
 
 /** The files that a second build treats differently, by their real paths. */
 export interface SpecialFiles {
-  /** esbuild has to wrap these in functions (see top-level-await.ts). An import() that never runs forces that. */
+  /**
+   * esbuild has to wrap these in functions (see top-level-await.ts). An import() that never runs
+   * forces that.
+   */
   readonly waiting: readonly string[]
   /** Files whose unused exports have to stay in the bundle. */
   readonly whole: readonly string[]
@@ -32,7 +38,8 @@ export class VirtualModules {
       ),
     ].join('')
     this.#replacements = replacements
-    // `first` imports `main` cyclically, so it runs before the program and can expose the exports while the top level is still awaiting.
+    // `first` imports `main` cyclically, so it runs before the program and can expose the exports
+    // while the top level is still awaiting.
     this.texts = new Map([
       [ENTRY, `import 'lyre-program:main'${imports}`],
       ['lyre-program:main', `import 'lyre-program:first'; export * as all from ${quote(file)}`],
@@ -61,7 +68,10 @@ export class VirtualModules {
     return this.add(code, path, `module.exports = {}; throw ${error}`)
   }
 
-  /** A default import gets the replacement's `default` if it has one, and otherwise the whole replacement. */
+  /**
+   * A default import gets the replacement's `default` if it has one, and otherwise the whole
+   * replacement.
+   */
   importOf(key: string): string {
     const from = quote(this.fromLoader('replacement', key).path)
     return `export * from ${from}; const all = require(${from}); export default 'default' in all ? all.default : all`

@@ -6,7 +6,10 @@ import { bytesOf, flagsOf, modeOf, type Options, pathOf, positionOf } from './ar
 import { statsOf } from './path-functions.ts'
 import { call, type Steps } from './syscall-generators.ts'
 
-/** Added to the disk's descriptors, which begin at 1, so that they do not collide with the standard streams. */
+/**
+ * Added to the disk's descriptors, which begin at 1, so that they do not collide with the standard
+ * streams.
+ */
 const FD_BASE = 16
 
 /** The functions of one process, by their names in node:fs. */
@@ -73,7 +76,10 @@ function isOutput(fd: number): boolean {
   return fd === 1 || fd === 2
 }
 
-/** The buffer slice and file position that a call names. @param rest the offset, length and position, or an object with them. */
+/**
+ * The buffer slice and file position that a call names.
+ * @param rest the offset, length and position, or an object with them.
+ */
 function partOf(
   buffer: unknown,
   rest: readonly unknown[],

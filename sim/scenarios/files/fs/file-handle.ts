@@ -5,11 +5,16 @@ import { createInterface } from 'node:readline'
 import { noteWork } from '../../../../src/base/work-observer.ts'
 import { type Machine, refusing } from '../process-interface.ts'
 
-/** The key of a FileHandle method that fills in a stream's options, so that the stream closes the handle. */
+/**
+ * The key of a FileHandle method that fills in a stream's options, so that the stream closes the
+ * handle.
+ */
 export const STREAM_OPTIONS = Symbol('stream options')
 
 const READ_BYTES = 16_384
-/** Maps each FileHandle method that only forwards its arguments to the fs function that it calls. */
+/**
+ * Maps each FileHandle method that only forwards its arguments to the fs function that it calls.
+ */
 const METHODS = {
   readFile: 'readFile',
   writeFile: 'writeFile',
@@ -22,14 +27,21 @@ const METHODS = {
   datasync: 'fdatasync',
 }
 
-/** Normalizes the arguments of read() so that the buffer comes first. Callers may omit the buffer, or pass it in the options. */
+/**
+ * Normalizes the arguments of read() so that the buffer comes first. Callers may omit the buffer,
+ * or pass it in the options.
+ */
 export function readArguments(args: readonly unknown[]): readonly unknown[] {
   const [first] = args
   if (ArrayBuffer.isView(first)) return args
   return [Object(first).buffer ?? Buffer.alloc(READ_BYTES), first]
 }
 
-/** Creates a FileHandle. @param promised the promise versions of the node:fs functions, including those that take a descriptor. */
+/**
+ * Creates a FileHandle.
+ * @param promised the promise versions of the node:fs functions, including those that take a
+ *   descriptor.
+ */
 export function createHandle(
   machine: Machine,
   module: typeof fs,

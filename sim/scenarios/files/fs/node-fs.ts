@@ -1,4 +1,5 @@
-// The module node:fs of a program file: each function in its blocking form, with a callback and with a promise, and the streams.
+// The module node:fs of a program file: each function in its blocking form, with a callback and
+// with a promise, and the streams.
 
 import realFs from 'node:fs'
 import { buffer } from 'node:stream/consumers'
@@ -37,7 +38,10 @@ export function createNodeFs(machine: Machine, files: FileSystem): NodeFs {
   const fs = refusingMembers(machine, 'node:fs', realFs, (key) => !HARMLESS.test(key)) as Functions
   const promises = refusingMembers(machine, 'node:fs/promises', realFs.promises, () => true)
 
-  /** Includes the functions that take a descriptor, which node:fs/promises offers only as methods of a FileHandle. */
+  /**
+   * Includes the functions that take a descriptor, which node:fs/promises offers only as methods of
+   * a FileHandle.
+   */
   const promised: Record<string, (...args: unknown[]) => Promise<unknown>> = {}
   for (const [name, steps] of Object.entries(functions) as [string, Stepper][]) {
     const start = (...args: unknown[]) => {
@@ -81,7 +85,10 @@ export function createNodeFs(machine: Machine, files: FileSystem): NodeFs {
   return module
 }
 
-/** Tracks calls that change the disk, so that the failure report can list those that a crash has interrupted. */
+/**
+ * Tracks calls that change the disk, so that the failure report can list those that a crash has
+ * interrupted.
+ */
 function noted(name: string, act: Functions[string]): Functions[string] {
   if (!CHANGES.test(name)) return act
   const method = (...args: unknown[]): unknown =>
@@ -153,7 +160,10 @@ function existenceOf(machine: Machine, { accessSync, promises }: NodeFs): object
   }
 }
 
-/** Creates the stream classes. They are the real ones, given the simulated functions through their `fs` option. */
+/**
+ * Creates the stream classes. They are the real ones, given the simulated functions through their
+ * `fs` option.
+ */
 function streamsOf({ open, close, read, write, fsync }: NodeFs): object {
   const streams: Record<string, unknown> = {}
   for (const name of ['ReadStream', 'WriteStream'] as const) {

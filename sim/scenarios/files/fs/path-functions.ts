@@ -74,7 +74,8 @@ export function statsOf(stats: DiskStats, options: unknown): fs.Stats {
   }
   return Object.create(fs.Stats.prototype, {
     ...Object.getOwnPropertyDescriptors(members),
-    // isFile(), isDirectory() etc. call this method. The original one does not work with a bigint mode.
+    // isFile(), isDirectory() etc. call this method. The original one does not work with a bigint
+    // mode.
     _checkModeProperty: { value: (type: number) => (mode & TYPE_BITS) === type },
   })
 }
@@ -103,7 +104,10 @@ function* readdir(given: unknown, options?: unknown): Steps<(string | fs.Dirent)
   return found
 }
 
-/** Reads all entries up front. That is valid, because Linux may also omit entries that are created after opendir(). */
+/**
+ * Reads all entries up front. That is valid, because Linux may also omit entries that are created
+ * after opendir().
+ */
 function* opendir(given: unknown, options?: unknown): Steps<object> {
   const entries = yield* readdir(given, { ...optionsOf(options), withFileTypes: true })
   const readSync = () => entries.shift() ?? null

@@ -1,5 +1,5 @@
-// The file system as the code of a program file uses it. Blocking calls take no virtual time, so a crash between two of them has to
-// unwind the program.
+// The file system as the code of a program file uses it. Blocking calls take no virtual time, so a
+// crash between two of them has to unwind the program.
 
 import type { FileCalls, FileSystem } from '../../../../src/host/disk/file-system.ts'
 import { createFileSystem } from '../../../world/disk/file-system.ts'
@@ -9,13 +9,19 @@ import type { ProjectFiles } from './project-files.ts'
 
 /** The files of one process. */
 export class ProcessFiles {
-  /** The file system that the program uses. It checks paths, and records blocking calls in the history. */
+  /**
+   * The file system that the program uses. It checks paths, and records blocking calls in the
+   * history.
+   */
   readonly system: FileSystem
   /** The same file system without checks and recording, for the simulator itself. */
   readonly raw: FileSystem
   #pendingCount = 0
 
-  /** @param blocked is called after each blocking call, and fires the crash that the call has triggered, if any. */
+  /**
+   * @param blocked is called after each blocking call, and fires the crash that the call has
+   *   triggered, if any.
+   */
   constructor(machine: Machine, process: Process, project: ProjectFiles, blocked: () => void) {
     const raw = createFileSystem(process)
     const check = (name: keyof FileCalls, args: readonly unknown[]) => {

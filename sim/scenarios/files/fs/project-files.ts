@@ -1,5 +1,6 @@
-// Decides which project files appear on the simulated disk. The scenario has to declare the content of a project file that the program
-// reads, because a program that misses the file would silently use its defaults.
+// Decides which project files appear on the simulated disk. The scenario has to declare the content
+// of a project file that the program reads, because a program that misses the file would silently
+// use its defaults.
 // With a project file, the disk has the files that a deploy would bring.
 
 import { readdirSync, readFileSync, statSync } from 'node:fs'
@@ -35,7 +36,10 @@ const CREATING_CALLS: ReadonlyMap<string, number> = new Map([
 export class ProjectFiles {
   readonly #bundle: Bundle
   readonly #disk: () => SimulatedDisk
-  /** Paths that need no further check: those in `files`, and project paths that the program has created or that were copied. */
+  /**
+   * Paths that need no further check: those in `files`, and project paths that the program has
+   * created or that were copied.
+   */
   readonly #settled: Set<string>
 
   /** @param settled an empty set, which the copies of one machine share. */
@@ -45,7 +49,10 @@ export class ProjectFiles {
     this.#disk = disk
   }
 
-  /** Fills a new disk: with the folders that each machine has, those of the program's code, and the option `files`. */
+  /**
+   * Fills a new disk: with the folders that each machine has, those of the program's code, and the
+   * option `files`.
+   */
   install(fs: FileSystem, files: readonly (readonly [string, string | Uint8Array | null])[]): void {
     const folders = new Set(['/home', '/tmp', ...[...this.#bundle.sources].map(posix.dirname)])
     for (const folder of [...folders].sort()) makeFolder(fs, folder)
@@ -58,7 +65,10 @@ export class ProjectFiles {
     }
   }
 
-  /** Call this before each call of the program. It copies the code that the call needs to the disk, or fails the run. */
+  /**
+   * Call this before each call of the program. It copies the code that the call needs to the disk,
+   * or fails the run.
+   */
   check(machine: Machine, fs: FileSystem, call: keyof FileCalls, args: readonly unknown[]): void {
     const given = args[CREATING_CALLS.get(call) ?? 0]
     if (typeof given !== 'string') return
@@ -119,7 +129,8 @@ export class ProjectFiles {
     if (real === undefined) return
     if (statSync(real).isDirectory()) {
       if (isOfPackage(path)) makeFolder(fs, path)
-      // Refuse only listing an undeclared folder, because programs often test whether a folder exists and then create it.
+      // Refuse only listing an undeclared folder, because programs often test whether a folder
+      // exists and then create it.
       else if (call === 'readdir') this.#refuseUnnamed(machine, path, real)
     } else if (sources.has(path) || isOfPackage(path) || path === '/package.json') {
       this.#disk().writeFile(path, readFileSync(real))
@@ -132,7 +143,8 @@ export class ProjectFiles {
     const path = posix.resolve('/', given)
     const folder = posix.dirname(path)
     if (project.find(given) !== undefined) this.#settled.add(path)
-    // Allow mkdir() without a parent folder, because a recursive mkdir() tries the innermost folder first.
+    // Allow mkdir() without a parent folder, because a recursive mkdir() tries the innermost folder
+    // first.
     if (call === 'mkdir' || this.#settled.has(folder) || exists(fs, folder)) return
     const real = project.find(posix.dirname(given))
     if (real !== undefined) this.#refuseUnnamed(machine, folder, real)

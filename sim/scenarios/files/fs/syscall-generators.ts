@@ -1,4 +1,5 @@
-// Each function of node:fs is written once, as a generator of system calls. These drivers run it synchronously or asynchronously.
+// Each function of node:fs is written once, as a generator of system calls. These drivers run it
+// synchronously or asynchronously.
 
 import { constants } from 'node:os'
 import { codeOf } from '../../../../src/base/disk-helpers.ts'
@@ -68,7 +69,10 @@ function withErrno(error: unknown): unknown {
   return typeof number === 'number' ? Object.assign(error as Error, { errno: -number }) : error
 }
 
-/** Makes a generator abortable: once the signal is aborted, each further system call throws, except close(). */
+/**
+ * Makes a generator abortable: once the signal is aborted, each further system call throws, except
+ * close().
+ */
 export function* abortable<Result>(steps: Steps<Result>, signal: AbortSignal): Steps<Result> {
   let step = steps.next()
   while (!step.done) {

@@ -1,4 +1,5 @@
-// Stores the files of a feed in a subfolder of the state folder. The subfolder is created with the first file.
+// Stores the files of a feed in a subfolder of the state folder. The subfolder is created with the
+// first file.
 
 import { concatenate, NO_BYTES } from '../../../../protocol/base/bytes.ts'
 import { markFreeable } from '../../../../protocol/feeds/batch-buffers.ts'
@@ -10,7 +11,10 @@ import type { Files } from './file-interface.ts'
 
 /** The most segment files that stay open for writing. */
 const OPEN_MAX = 4
-/** The minimum time between two stat() checks of a file. One for each append would cost a tenth of the throughput in a burst. */
+/**
+ * The minimum time between two stat() checks of a file. One for each append would cost a tenth of
+ * the throughput in a burst.
+ */
 const STAT_MS = 20
 /** The error codes with which creating the folder for feeds fails on a read-only or full disk. */
 const UNWRITABLE: readonly unknown[] = ['EROFS', 'ENOSPC', 'EDQUOT']
@@ -104,7 +108,8 @@ export class DiskFiles implements Files {
       await file.datasync()
       if (!this.#named.has(name)) await this.#lyre.disk.sync(this.#folder as string)
     } catch (error) {
-      // A failed fsync marks pages as clean although they are not on the disk, so the next attempt has to write them again.
+      // A failed fsync marks pages as clean although they are not on the disk, so the next attempt
+      // has to write them again.
       this.#spoiled.set(name, offset)
       this.#padded.delete(name)
       await (offset === 0 ? this.remove(name) : file.truncate(offset)).catch(ignore)
@@ -117,7 +122,8 @@ export class DiskFiles implements Files {
     this.#latest = { name, offset, bytes }
     if (!(await isUnlinked)) return
 
-    // The file was deleted or replaced by a copy, so append again, and fsync the directory entries anew.
+    // The file was deleted or replaced by a copy, so append again, and fsync the directory entries
+    // anew.
     this.#isFolderSynced = false
     this.#named.clear()
     await this.#closeFile(name)
@@ -129,7 +135,8 @@ export class DiskFiles implements Files {
   }
 
   async overwrite(name: string, bytes: Uint8Array): Promise<void> {
-    // Pad to whole blocks, so that the file size stays the same. A sync then writes no metadata, and the write works on a full disk.
+    // Pad to whole blocks, so that the file size stays the same. A sync then writes no metadata,
+    // and the write works on a full disk.
     const blocks = new Uint8Array(Math.ceil(bytes.length / BLOCK_BYTES) * BLOCK_BYTES)
     blocks.set(bytes)
     await closeAfter(this.#openToWrite(name), async (file) => {
@@ -178,7 +185,10 @@ export class DiskFiles implements Files {
     if (end > start) this.#padded.set(name, { start, end })
   }
 
-  /** Shortens a file. If that fails, the next append does it. @returns whether the file changed. */
+  /**
+   * Shortens a file. If that fails, the next append does it.
+   * @returns whether the file changed.
+   */
   async #cut(name: string, size: number): Promise<boolean> {
     this.#padded.delete(name)
     try {
@@ -191,7 +201,10 @@ export class DiskFiles implements Files {
     }
   }
 
-  /** Whether the open file was deleted or replaced by a copy. Compares inodes, because writes to such a file still succeed. */
+  /**
+   * Whether the open file was deleted or replaced by a copy. Compares inodes, because writes to
+   * such a file still succeed.
+   */
   async #isUnlinked(name: string, file: DiskFile): Promise<boolean> {
     const now = this.#lyre.clock.now()
     if (name === this.#seen?.name && now < this.#seen.at + STAT_MS) return false
@@ -214,7 +227,8 @@ export class DiskFiles implements Files {
 
   async #openToWrite(name: string): Promise<DiskFile> {
     const { disk } = this.#lyre
-    // Fsync the folder before the first write, because a killed process may have left it, or a name in it, unsynced.
+    // Fsync the folder before the first write, because a killed process may have left it, or a name
+    // in it, unsynced.
     if (!this.#isFolderSynced) await this.#createFolder()
     return await disk.open(this.pathOf(name), 'r+').catch(async (error: unknown) => {
       if (!isMissing(error)) throw error
@@ -246,7 +260,8 @@ export class DiskFiles implements Files {
 }
 
 /**
- * Reads block by block, and leaves out the blocks that a worn SD card cannot read. The checksums then find them as damage.
+ * Reads block by block, and leaves out the blocks that a worn SD card cannot read. The checksums
+ * then find them as damage.
  * @returns false if the whole disk fails, which may be temporary.
  */
 async function salvage(file: DiskFile, bytes: Uint8Array, start: number): Promise<boolean> {
@@ -261,7 +276,8 @@ async function salvage(file: DiskFile, bytes: Uint8Array, start: number): Promis
     else bad.push(at)
   }
   if (good === undefined) return false
-  // Retry the bad blocks, then a good one. If that one now fails too, the fault is in the whole disk and not in single blocks.
+  // Retry the bad blocks, then a good one. If that one now fails too, the fault is in the whole
+  // disk and not in single blocks.
   for (const at of bad) await read(at)
   return (await read(good)) === true
 }

@@ -2,14 +2,20 @@
 
 import { NO_BYTES, Writer } from '../../../../protocol/base/bytes.ts'
 
-/** The files of one feed. Changes must not overlap in time, except those of different journals. Reads may overlap with everything. */
+/**
+ * The files of one feed. Changes must not overlap in time, except those of different journals.
+ * Reads may overlap with everything.
+ */
 export interface Files {
   /** The path of a file, for use in messages. */
   pathOf(name: string): string
   /** The names of all files, sorted. */
   list(): Promise<string[]>
   sizeOf(name: string): Promise<number>
-  /** The bytes from `start` to before `end`, which the caller must not change. There are fewer if the file is shorter or absent. */
+  /**
+   * The bytes from `start` to before `end`, which the caller must not change. There are fewer if
+   * the file is shorter or absent.
+   */
   read(name: string, start?: number, end?: number): Promise<Uint8Array>
   /**
    * Appends and syncs bytes, and may put padding behind them. `offset` must be the file's current

@@ -1,4 +1,5 @@
-// A small state in two files that are overwritten alternately, so that one always survives a torn write. storage.md, section 6.
+// A small state in two files that are overwritten alternately, so that one always survives a torn
+// write. storage.md, section 6.
 
 import { NO_BYTES } from '../../../../protocol/base/bytes.ts'
 import { decodeState, encodeState } from '../../../../protocol/base/checksummed-records.ts'
@@ -8,7 +9,10 @@ import { SerialQueue, UsageError } from '../../kit.ts'
 import type { Files } from './file-interface.ts'
 import type { Journal, StoreProblem } from './types.ts'
 
-/** Losing these journals loses or repeats entries, so each gets a witness: an empty file that proves a state was once saved. */
+/**
+ * Losing these journals loses or repeats entries, so each gets a witness: an empty file that proves
+ * a state was once saved.
+ */
 const WITNESSED: readonly string[] = ['settings', 'position']
 
 /** What a journal needs from its store. */
@@ -69,7 +73,8 @@ export class FileJournal implements Journal {
       this.#count = count + 1
       if (this.#unsaved === state) this.#unsaved = undefined
       if (this.#hasWitness || !WITNESSED.includes(this.#name)) return
-      // The witness file only helps to report a loss, so a failure is ignored. The next save retries it.
+      // The witness file only helps to report a loss, so a failure is ignored. The next save
+      // retries it.
       const writing = this.#context.files.overwrite(witnessFileOf(this.#name), NO_BYTES)
       this.#hasWitness = await writing.then(
         () => true,
@@ -78,7 +83,9 @@ export class FileJournal implements Journal {
     })
   }
 
-  /** Call it when the feed's folder has vanished, so that the next save recreates the witness file. */
+  /**
+   * Call it when the feed's folder has vanished, so that the next save recreates the witness file.
+   */
   handleLoss(): void {
     this.#hasWitness = false
   }
@@ -120,7 +127,10 @@ export class FileJournal implements Journal {
   }
 }
 
-/** The state in a journal. @throws UsageError if a later version of Lyre has saved it; the errors of the disk. */
+/**
+ * The state in a journal.
+ * @throws UsageError if a later version of Lyre has saved it; the errors of the disk.
+ */
 export async function loadState<State>(
   journal: Journal,
   decode: (bytes: Uint8Array) => State,

@@ -1,4 +1,5 @@
-// The retention limits of a store: the given options, or else the values saved earlier. storage.md, section 8.
+// The retention limits of a store: the given options, or else the values saved earlier. storage.md,
+// section 8.
 
 import { isEqual } from '../../../../protocol/base/bytes.ts'
 import {
@@ -11,7 +12,10 @@ import { type FileJournal, loadState } from './journal.ts'
 import type { GivenLimits } from './types.ts'
 
 const NONE: SavedLimits = { bytesMax: 0, keepMs: 0, keepsUnread: false, fullBytes: 0 }
-/** The fallback if the saved limits are lost. It keeps unread entries, because those limits may have protected them. */
+/**
+ * The fallback if the saved limits are lost. It keeps unread entries, because those limits may have
+ * protected them.
+ */
 const LOST: SavedLimits = { ...NONE, keepsUnread: true }
 
 /** The size and age limits of a store, persisted in a journal. */
@@ -52,7 +56,11 @@ export class Limits {
     return this.#limits.fullBytes
   }
 
-  /** @param bytes the size of the store. @returns false if the saved limits were lost to damage. @throws as loadState(). */
+  /**
+   * @param bytes the size of the store.
+   * @returns false if the saved limits were lost to damage.
+   * @throws as loadState().
+   */
   async load(given: GivenLimits, bytes: number, feed: string): Promise<boolean> {
     const loaded = await loadState(this.#journal, decodeLimits, feed)
     const { isLost } = this.#journal
@@ -83,7 +91,10 @@ export class Limits {
     if (!isEqual(encodeLimits(this.#limits), encodeLimits(NONE))) this.#saved = NONE
   }
 
-  /** Saves changed limits to both journal files, because damage to one would otherwise bring back an old limit. */
+  /**
+   * Saves changed limits to both journal files, because damage to one would otherwise bring back an
+   * old limit.
+   */
   async save(): Promise<void> {
     if (!this.isChanged) return
     const limits = this.#limits

@@ -1,4 +1,5 @@
-// Records each log's end in a separate journal, so that a store notices when its newest segments are gone. storage.md, section 9.
+// Records each log's end in a separate journal, so that a store notices when its newest segments
+// are gone. storage.md, section 9.
 
 import { isEqual, NO_BYTES } from '../../../../protocol/base/bytes.ts'
 import { tipOf, undisputedUpTo } from '../../../../protocol/feeds/history-comparison.ts'
@@ -12,7 +13,10 @@ import { loadState } from './journal.ts'
 import { type Log, type LogContext, type LogState, reportHole } from './log.ts'
 import type { Journal } from './types.ts'
 
-/** Saves the last entry number (the tip) of each log. It only helps to report losses, so a failure to save it is no error. */
+/**
+ * Saves the last entry number (the tip) of each log. It only helps to report losses, so a failure
+ * to save it is no error.
+ */
 export class LogEndJournal {
   readonly #journal: Journal
   readonly #context: LogContext
@@ -25,7 +29,10 @@ export class LogEndJournal {
     this.#context = context
   }
 
-  /** Compares the logs with their saved tips, and reports losses. @returns the logs, with lost own entries marked as damaged. */
+  /**
+   * Compares the logs with their saved tips, and reports losses.
+   * @returns the logs, with lost own entries marked as damaged.
+   */
   async check(states: readonly LogState[], feed: string): Promise<readonly LogState[]> {
     const saved = await loadState(this.#journal, decodeTips, feed)
     if (saved === undefined) return states
@@ -46,7 +53,10 @@ export class LogEndJournal {
     return mended === undefined ? states : [...states.filter((it) => it !== found), mended]
   }
 
-  /** Saves the tips of the log that this node appends to, and of `copies`. All of these logs must already be synced. */
+  /**
+   * Saves the tips of the log that this node appends to, and of `copies`. All of these logs must
+   * already be synced.
+   */
   save(own: Log | undefined, copies: readonly Log[] = []): Promise<void> {
     if (own !== undefined) this.#own = [{ ...own.summary, first: own.span.first }]
     return this.#save(copies)
@@ -68,7 +78,10 @@ export class LogEndJournal {
     return this.#saving
   }
 
-  /** Marks the entries missing from the end of an own log as damaged. @returns the new state, or undefined if none are missing. */
+  /**
+   * Marks the entries missing from the end of an own log as damaged.
+   * @returns the new state, or undefined if none are missing.
+   */
   async #mend(tip: OwnTip, found: LogState | undefined): Promise<LogState | undefined> {
     const { files, now } = this.#context
     const first = found === undefined ? tip.first : tipOf(found.epochRanges) + 1
@@ -81,7 +94,8 @@ export class LogEndJournal {
     const log = { ...tip, isOwn: true, stamp: found?.stamp ?? now(), isTorn: true }
     const damaged = [...(found?.damaged ?? []), hole]
     if (found !== undefined) return { ...log, damaged, segments: found.segments }
-    // Create an empty segment, or the next opening would assume that retention deleted these entries.
+    // Create an empty segment, or the next opening would assume that retention deleted these
+    // entries.
     await files.append(file, 0, NO_BYTES).catch(() => {})
     return { ...log, damaged, segments: [{ first, size: 0 }] }
   }

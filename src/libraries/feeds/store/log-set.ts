@@ -1,4 +1,5 @@
-// The logs of a store, and the deletions that keep them within its limits. Callers must serialize changes.
+// The logs of a store, and the deletions that keep them within its limits. Callers must serialize
+// changes.
 
 import type { Batch } from '../../../../protocol/feeds/batch.ts'
 import { ageAt } from '../../../../protocol/feeds/entry-ages.ts'
@@ -51,7 +52,10 @@ export class LogSet {
     return this.#logs.some((log) => this.#isPinned(log))
   }
 
-  /** Adds consecutive batches to the log that they continue, or to a new one. @throws FeedFullError; the errors of the disk. */
+  /**
+   * Adds consecutive batches to the log that they continue, or to a new one.
+   * @throws FeedFullError; the errors of the disk.
+   */
   async add(source: Source, batches: readonly Batch[]): Promise<void> {
     const { feed, limits, segmentBytes, syncMs, drawName, now, onChange } = this.#context
     const { bytesMax } = limits
@@ -65,7 +69,8 @@ export class LogSet {
     await this.trim(bytesMax - Math.min(bytes, segmentBytes()), known)
     const isFull = (): boolean =>
       source.isOwn && limits.keepsUnread && this.#charge + bytes > bytesMax && this.isPinned
-    // Trim again for the full size, because an entry can be larger than a segment, and there may still be copies to evict.
+    // Trim again for the full size, because an entry can be larger than a segment, and there may
+    // still be copies to evict.
     if (isFull()) await this.trim(bytesMax - bytes, known)
     if (isFull()) {
       throw new FeedFullError(
@@ -81,7 +86,8 @@ export class LogSet {
     await this.#retryOnFullDisk(log, bytes, () => log.add(source.writer, batches, mayWait))
     if (known === undefined) this.#logs = [...this.#logs, log]
 
-    // Ignore a failed trim, because the batches are already stored. The next call reports the failure.
+    // Ignore a failed trim, because the batches are already stored. The next call reports the
+    // failure.
     await this.trim(bytesMax, log).catch(() => {})
     onChange()
   }
@@ -95,7 +101,8 @@ export class LogSet {
   /**
    * Deletes segments until all logs together fit into `bytesMax`.
    * @param spared a log that must not be deleted entirely.
-   * @param mayLose whether a log may lose its entries up to `last`, by dropping its oldest segment or (`isWhole`) the whole log.
+   * @param mayLose whether a log may lose its entries up to `last`, by dropping its oldest segment
+   *   or (`isWhole`) the whole log.
    */
   async trim(
     bytesMax: number,
@@ -150,7 +157,10 @@ export class LogSet {
     onChange()
   }
 
-  /** On a full disk, deletes old entries and retries once. Unread ones are deleted only down to half the store (storage.md 7.4). */
+  /**
+   * On a full disk, deletes old entries and retries once. Unread ones are deleted only down to half
+   * the store (storage.md 7.4).
+   */
   async #retryOnFullDisk(log: Log, bytes: number, write: () => Promise<void>): Promise<void> {
     try {
       await write()
@@ -162,7 +172,8 @@ export class LogSet {
       const restOf = (victim: Log, isWhole: boolean) =>
         this.#charge - (isWhole ? victim.charge : (victim.segments[0] as Segment).size)
       const mayLose = (victim: Log, last: number, isWhole: boolean) =>
-        // Keep a log's last segment, because dropping it means writing a header first, and the disk has no space for that.
+        // Keep a log's last segment, because dropping it means writing a header first, and the disk
+        // has no space for that.
         (isWhole || victim.segments.length > 1) &&
         (restOf(victim, isWhole) >= floor || this.#countUnread(victim, last) === 0)
       const bytesMax = bytesOnFullDisk(before, bytes + log.unsyncedBytes)

@@ -1,4 +1,5 @@
-// One log: tracks its segments and epoch ranges, and writes and deletes its files. Callers must serialize changes.
+// One log: tracks its segments and epoch ranges, and writes and deletes its files. Callers must
+// serialize changes.
 
 import { concatenate, Writer } from '../../../../protocol/base/bytes.ts'
 import { FRAME_BYTES, writeRecord } from '../../../../protocol/base/checksummed-records.ts'
@@ -19,9 +20,15 @@ import type { Files } from './file-interface.ts'
 import type { Limits } from './limits.ts'
 import type { LogSummary, StoreOptions } from './types.ts'
 
-/** The most holes (damaged entry ranges) that a log remembers. A forgotten hole is found again when it is read. */
+/**
+ * The most holes (damaged entry ranges) that a log remembers. A forgotten hole is found again when
+ * it is read.
+ */
 const HOLES_MAX = 32
-/** How many file offsets are cached. A puller resumes where its last read ended, or at a recent batch if it is at the tip. */
+/**
+ * How many file offsets are cached. A puller resumes where its last read ended, or at a recent
+ * batch if it is at the tip.
+ */
 const SEEK_POINTS_MAX = 32
 
 /** What the logs of a store share. */
@@ -33,7 +40,9 @@ export interface LogContext extends Pick<StoreOptions, 'onChange' | 'onProblem'>
   readonly now: () => Stamp
 }
 
-/** One file of a log. It holds the entries from number `first` up to the start of the next segment. */
+/**
+ * One file of a log. It holds the entries from number `first` up to the start of the next segment.
+ */
 export interface Segment {
   readonly first: number
   /** The size in bytes, including buffered bytes that are not written yet, but not padding. */
@@ -53,14 +62,19 @@ export interface LogState extends Omit<LogSummary, 'ranges' | 'bytes'> {
   readonly isTorn?: boolean
 }
 
-/** A cached read position: all records before `offset` in the segment hold entry numbers below `first`. */
+/**
+ * A cached read position: all records before `offset` in the segment hold entry numbers below
+ * `first`.
+ */
 export interface SeekPoint {
   readonly segment: Segment
   readonly first: number
   readonly offset: number
 }
 
-/** One history of one origin. A new one has neither epoch ranges nor segments until add() succeeds. */
+/**
+ * One history of one origin. A new one has neither epoch ranges nor segments until add() succeeds.
+ */
 export class Log implements Usage {
   readonly id: string
   readonly origin: string
@@ -77,11 +91,15 @@ export class Log implements Usage {
   #seekPoints: SeekPoint[] = []
   /** Write buffer: the end of the last segment that is not in the file yet. */
   #unsynced = new Writer()
-  /** Whether the last write succeeded. Only then are appends buffered, so that append() rejects on a full or read-only disk. */
+  /**
+   * Whether the last write succeeded. Only then are appends buffered, so that append() rejects on a
+   * full or read-only disk.
+   */
   #isWritable = false
   /**
-   * Whether the next write must start a new segment. Set after a torn end, which may be a bad block or become readable later. Also set
-   * after a failed attempt to start a segment, whose leftover file would hide later entries in the current one.
+   * Whether the next write must start a new segment. Set after a torn end, which may be a bad block
+   * or become readable later. Also set after a failed attempt to start a segment, whose leftover
+   * file would hide later entries in the current one.
    */
   #isRolling: boolean
   #bytes = 0
@@ -107,7 +125,10 @@ export class Log implements Usage {
     return this.#epochRanges
   }
 
-  /** The epoch range that the next batch has to continue. Undefined if the end of the log is damaged. */
+  /**
+   * The epoch range that the next batch has to continue. Undefined if the end of the log is
+   * damaged.
+   */
   get tip(): EpochRange | undefined {
     const epochRange = this.#epochRanges.at(-1)
     return epochRange?.last === this.#next - 1 ? epochRange : undefined
@@ -163,7 +184,8 @@ export class Log implements Usage {
   }
 
   /**
-   * Appends batches that continue the tip, with at most one write and one sync unless a segment is full. A failure changes nothing.
+   * Appends batches that continue the tip, with at most one write and one sync unless a segment is
+   * full. A failure changes nothing.
    * @param mayWait whether the bytes may stay in memory until flush().
    */
   async add(writer: string, batches: readonly Batch[], mayWait: boolean): Promise<void> {
@@ -190,7 +212,8 @@ export class Log implements Usage {
   }
 
   /**
-   * Deletes the oldest segment of a non-empty log. If it is the only one, a header replaces it, to keep epoch ranges and numbering.
+   * Deletes the oldest segment of a non-empty log. If it is the only one, a header replaces it, to
+   * keep epoch ranges and numbering.
    */
   async dropOldest(): Promise<void> {
     if (this.segments.length === 1) await this.#write([], true, false)
@@ -253,7 +276,10 @@ export class Log implements Usage {
     return last.size + size > bytesMax || spanMs > limits.keepMs / SEGMENTS_PER_LIMIT
   }
 
-  /** Writes or buffers records, in a new segment if `isNew`. @returns the segment that holds them. */
+  /**
+   * Writes or buffers records, in a new segment if `isNew`.
+   * @returns the segment that holds them.
+   */
   async #write(bodies: readonly Uint8Array[], isNew: boolean, mayWait: boolean): Promise<Segment> {
     if (isNew) {
       await this.flush()
@@ -298,7 +324,8 @@ export class Log implements Usage {
   }
 
   async #removeOldest(): Promise<void> {
-    // Unlist the segment first, because a read reports damage if the file of a listed segment is missing.
+    // Unlist the segment first, because a read reports damage if the file of a listed segment is
+    // missing.
     const oldest = this.segments.shift() as Segment
     this.#count(oldest.size, 0)
     try {

@@ -19,7 +19,10 @@ import { type LogContext, type LogState, reportHole, type Segment } from './log.
 type Identity = Pick<SegmentName, 'isOwn' | 'id'>
 type Knowledge = Pick<LogState, 'origin' | 'writer' | 'stamp' | 'since' | 'epochRanges'>
 
-/** Lists the files, and replays the last segment of each log. @throws UsageError if a file has a later format. */
+/**
+ * Lists the files, and replays the last segment of each log.
+ * @throws UsageError if a file has a later format.
+ */
 export async function recoverLogs(context: LogContext): Promise<LogState[]> {
   const { files } = context
   const names = await files.list()
@@ -77,7 +80,10 @@ async function recoverLog(
   return undefined
 }
 
-/** Returns the log's state, and the holes and valid length of its last segment. @param limit the first number of the next segment. */
+/**
+ * Returns the log's state, and the holes and valid length of its last segment.
+ * @param limit the first number of the next segment.
+ */
 async function replay(
   context: LogContext,
   identity: Identity,

@@ -25,10 +25,13 @@ interface Found {
   readonly content: Header | StoredBatch
 }
 
-/** Yields the valid records of a segment from the offset `start` on, in one array per piece read. */
+/**
+ * Yields the valid records of a segment from the offset `start` on, in one array per piece read.
+ */
 async function* piecesOf(log: Log, segment: Segment, start: number): AsyncIterable<Found[]> {
   const { size } = segment
-  // Ignore records past the limit: a torn end may become readable later, but the next segment has reused its entry numbers.
+  // Ignore records past the limit: a torn end may become readable later, but the next segment has
+  // reused its entry numbers.
   const limit = log.endOf(segment)
   const file = log.fileOf(segment.first)
   for (let length = PIECE_BYTES; start < size; ) {
@@ -46,7 +49,10 @@ async function* piecesOf(log: Log, segment: Segment, start: number): AsyncIterab
   }
 }
 
-/** Reads consecutive batches from entry `from` up to a hole or the segment's end. Empty if the log lacks that entry. */
+/**
+ * Reads consecutive batches from entry `from` up to a hole or the segment's end. Empty if the log
+ * lacks that entry.
+ */
 export async function readBatches(
   log: Log,
   from: number,
@@ -92,14 +98,18 @@ export async function readBatches(
     }
   }
 
-  // Report damage only if the segment is still listed, because retention may have deleted it during the read.
+  // Report damage only if the segment is still listed, because retention may have deleted it during
+  // the read.
   if (batches.length === 0 && log.segments.includes(segment)) {
     log.lose(segment, { first: holeFirst, last: end - 1 })
   }
   return batches
 }
 
-/** The epoch range that contains an entry number. Reads the segments if the range is no longer in memory. */
+/**
+ * The epoch range that contains an entry number. Reads the segments if the range is no longer in
+ * memory.
+ */
 export async function findEpochRange(log: Log, number: number): Promise<EpochRange | undefined> {
   const known = rangeAt(log.epochRanges, number)
   if (known !== undefined || number > log.span.last) return known

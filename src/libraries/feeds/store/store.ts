@@ -31,8 +31,10 @@ const EXPIRY_MS_MIN = 100
 const EXPIRY_MS_MAX = 300_000
 
 /**
- * Opens the store of a feed. Only one store at a time may use a folder, so the node has to hold its state folder.
- * @throws UsageError if the node has no state folder or a file has a later format; the errors of the disk.
+ * Opens the store of a feed. Only one store at a time may use a folder, so the node has to hold its
+ * state folder.
+ * @throws UsageError if the node has no state folder or a file has a later format; the errors of
+ *   the disk.
  */
 export async function openStore(lyre: Lyre, name: string, options: StoreOptions): Promise<Store> {
   const store = new FileStore(lyre, name, options)
@@ -60,7 +62,10 @@ class FileStore implements Store {
   #tipSegment: unknown
   readonly #syncTimer: ResettableTimer
   readonly #expiryTimer: ResettableTimer
-  /** The last reported error code for each action, so that a full disk is not reported again at each attempt. */
+  /**
+   * The last reported error code for each action, so that a full disk is not reported again at each
+   * attempt.
+   */
   readonly #failures = new Map<string, unknown>()
   #closed: Promise<void> | undefined
 
@@ -81,7 +86,8 @@ class FileStore implements Store {
     const files = options.memory
       ? createMemoryFiles()
       : new DiskFiles(lyre, name, () => this.#limits.handleLoss())
-    // Limits and LogEndJournal handle damage to these journals themselves, and a failure to save them must not fail a sync.
+    // Limits and LogEndJournal handle damage to these journals themselves, and a failure to save
+    // them must not fail a sync.
     const quiet = { files, checkOpen() {}, syncLater() {}, onProblem() {} }
     this.#limits = new Limits(new FileJournal('settings', quiet))
 
@@ -94,7 +100,8 @@ class FileStore implements Store {
       segmentBytes: () => segmentBytesOf(this.bytesMax, this.#logSet.logs.length),
       now: () => this.#now(),
       drawName: () => bytesToName(lyre.randomBytes(NAME_BYTES)),
-      // Do not call onChange() while opening, because the caller of openStore() does not have the store yet.
+      // Do not call onChange() while opening, because the caller of openStore() does not have the
+      // store yet.
       onChange: () => this.#writeBatcher !== undefined && options.onChange(),
     }
     this.#logEnds = new LogEndJournal(new FileJournal('tips', quiet), this.#context)
@@ -235,7 +242,10 @@ class FileStore implements Store {
     })
   }
 
-  /** Defers the write, so that callers whose appends have just resolved can append again and share the next fsync. */
+  /**
+   * Defers the write, so that callers whose appends have just resolved can append again and share
+   * the next fsync.
+   */
   #stepSoon(): void {
     if (this.#isStepDue) return
     this.#isStepDue = true
@@ -265,7 +275,8 @@ class FileStore implements Store {
       while (!this.#writeBatcher.isEmpty) await this.#writeBatcher.step()
       this.#syncTimer.clear()
       const errors: unknown[] = []
-      // Journals come first, so that their file timestamps reach the disk together with the sizes of the segments.
+      // Journals come first, so that their file timestamps reach the disk together with the sizes
+      // of the segments.
       const note = (error: unknown) => errors.push(error)
       for (const journal of this.#journals.values()) await journal.flush().catch(note)
       for (const log of this.#logSet.logs) await this.#logSet.flush(log).catch(note)
@@ -283,7 +294,8 @@ class FileStore implements Store {
     await this.#changes.take(() =>
       this.#attempt('delete old entries', async () => {
         const errors: unknown[] = []
-        // Continue after an error, because on a full disk, expiring one log can free the space that another needs for its header.
+        // Continue after an error, because on a full disk, expiring one log can free the space that
+        // another needs for its header.
         for (const log of this.#logSet.logs) {
           await this.#logSet.expire(log, keepMs).catch((error: unknown) => errors.push(error))
         }
@@ -294,7 +306,10 @@ class FileStore implements Store {
     this.#expiryTimer.within(ms)
   }
 
-  /** Saves the store's clock if no recent record has. Otherwise each reboot would lose the elapsed time, and `keepMs` never be reached. */
+  /**
+   * Saves the store's clock if no recent record has. Otherwise each reboot would lose the elapsed
+   * time, and `keepMs` never be reached.
+   */
   async #saveClock(afterMs: number): Promise<void> {
     const { logs } = this.#logSet
     if (!Number.isFinite(this.#limits.keepMs) || logs.every(({ isEmpty }) => isEmpty)) return
@@ -311,7 +326,10 @@ class FileStore implements Store {
     if (this.#limits.isChanged) this.#syncLater(RETRY_MS)
   }
 
-  /** Runs a background job. Reports its failure, unless the last attempt failed with the same error code. */
+  /**
+   * Runs a background job. Reports its failure, unless the last attempt failed with the same error
+   * code.
+   */
   async #attempt(what: string, job: () => Promise<void>): Promise<void> {
     try {
       await job()

@@ -37,9 +37,14 @@ export interface OwnOrigins {
 export interface StoreOptions extends GivenLimits {
   /** Whether the files are kept only in memory, and are lost when the store closes. */
   readonly memory: boolean
-  /** How long entries may stay buffered in memory before they are synced. They can be read meanwhile. */
+  /**
+   * How long entries may stay buffered in memory before they are synced. They can be read
+   * meanwhile.
+   */
   readonly syncMs: number
-  /** Called after logs() has changed: entries were added, deleted by retention, or found damaged. */
+  /**
+   * Called after logs() has changed: entries were added, deleted by retention, or found damaged.
+   */
   readonly onChange: () => void
   readonly onProblem: (problem: StoreProblem) => void
   /** Returns the entry numbers of a log that all its readers have finished. */
@@ -55,24 +60,39 @@ export interface LogSummary {
   readonly origin: string
   /** The name of the node that wrote the latest entries. */
   readonly writer: string
-  /** Whether the entries were appended here, and are not copies. Damage can leave more than one own log. */
+  /**
+   * Whether the entries were appended here, and are not copies. Damage can leave more than one own
+   * log.
+   */
   readonly isOwn: boolean
-  /** The epoch ranges in ascending order, possibly thinned out. Never empty, and the last one ends at the log's newest entry. */
+  /**
+   * The epoch ranges in ascending order, possibly thinned out. Never empty, and the last one ends
+   * at the log's newest entry.
+   */
   readonly epochRanges: readonly EpochRange[]
   /** The numbers that can be read, as far as is known. At most 33 ranges. */
   readonly ranges: readonly Range[]
   /** The numbers that were found damaged. At most 32 ranges. */
   readonly damaged: readonly Range[]
-  /** The first number that the log ever had. Retention deleted the numbers up to the tip that are neither in `ranges` nor `damaged`. */
+  /**
+   * The first number that the log ever had. Retention deleted the numbers up to the tip that are
+   * neither in `ranges` nor `damaged`.
+   */
   readonly since: number
   readonly bytes: number
 }
 
 /** The result of reading a log from an entry number on. */
 export interface Excerpt {
-  /** The epoch range that contains the requested entry, if known. The range may end before its epoch does. */
+  /**
+   * The epoch range that contains the requested entry, if known. The range may end before its epoch
+   * does.
+   */
   readonly epochRange: EpochRange | undefined
-  /** Consecutive batches that start at the requested entry. Empty if the log does not have that entry. */
+  /**
+   * Consecutive batches that start at the requested entry. Empty if the log does not have that
+   * entry.
+   */
   readonly batches: readonly Batch[]
 }
 
@@ -80,9 +100,15 @@ export interface Excerpt {
 export interface Journal {
   /** The latest undamaged state. Undefined if there is none. */
   load(): Promise<Uint8Array | undefined>
-  /** Resolves when this state, or a later one, is synced. Each call writes to the disk. Rejects with the error of the disk. */
+  /**
+   * Resolves when this state, or a later one, is synced. Each call writes to the disk. Rejects with
+   * the error of the disk.
+   */
   save(state: Uint8Array): Promise<void>
-  /** Saves the state within `syncMs`, together with the entries, to reduce SD card wear. A failure goes to `onProblem`. */
+  /**
+   * Saves the state within `syncMs`, together with the entries, to reduce SD card wear. A failure
+   * goes to `onProblem`.
+   */
   saveLater(state: Uint8Array): void
 }
 
@@ -97,20 +123,31 @@ export interface Store {
   /** The summaries of all logs. A summary keeps its object identity until its log changes. */
   logs(): readonly LogSummary[]
   /**
-   * Appends an own entry, whose bytes must not change until the promise settles. Concurrent calls share one write and one sync.
-   * Rejects with the error of the disk, or with a UsageError if the entry does not fit into `bytesMax`, or with a FeedFullError.
+   * Appends an own entry, whose bytes must not change until the promise settles. Concurrent calls
+   * share one write and one sync. Rejects with the error of the disk, or with a UsageError if the
+   * entry does not fit into `bytesMax`, or with a FeedFullError.
    */
   append(entry: Entry): Promise<{ readonly epoch: string; readonly number: number }>
   /**
-   * Stores a copy of another writer's batch. Call it for all available batches before awaiting, so that they share one sync. A batch that
-   * is too large for `bytesMax` counts as deleted by retention. Rejects with the error of the disk.
+   * Stores a copy of another writer's batch. Call it for all available batches before awaiting, so
+   * that they share one sync. A batch that is too large for `bytesMax` counts as deleted by
+   * retention. Rejects with the error of the disk.
    */
   keep(origin: string, writer: string, batch: Batch): Promise<void>
-  /** Reads at least one entry, and more while their size on disk fits into `bytesMax`. Rejects with the error of the disk. */
+  /**
+   * Reads at least one entry, and more while their size on disk fits into `bytesMax`. Rejects with
+   * the error of the disk.
+   */
   read(logId: string, from: number, bytesMax: number): Promise<Excerpt>
-  /** The epoch range that contains an entry, even if thinned out, up to the epoch's end in this log. Undefined if no longer known. */
+  /**
+   * The epoch range that contains an entry, even if thinned out, up to the epoch's end in this log.
+   * Undefined if no longer known.
+   */
   epochRangeAt(logId: string, number: number): Promise<EpochRange | undefined>
-  /** @param name lower-case letters, and not `clock`, `settings` or `tips`. The same name gives the same object. */
+  /**
+   * @param name lower-case letters, and not `clock`, `settings` or `tips`. The same name gives the
+   *   same object.
+   */
   journal(name: string): Journal
   /** Resolves when all earlier entries and states are synced. */
   sync(): Promise<void>

@@ -1,4 +1,5 @@
-// Group commit: batches pending appends and copies so that they share writes and fsyncs. It also numbers own entries.
+// Group commit: batches pending appends and copies so that they share writes and fsyncs. It also
+// numbers own entries.
 
 import { type Batch, type Entry, epochRangeOf } from '../../../../protocol/feeds/batch.ts'
 import {
@@ -42,7 +43,10 @@ export class WriteBatcher {
   readonly #appenders: Waiter<Id>[] = []
   /** The pending copies by origin. The origins are written in round-robin order. */
   readonly #copies = new Map<string, Copy[]>()
-  /** The epoch that new entries join. Undefined before the first append and after a failed one, so that a new epoch starts. */
+  /**
+   * The epoch that new entries join. Undefined before the first append and after a failed one, so
+   * that a new epoch starts.
+   */
   #epoch: Pick<Batch, 'epoch' | 'epochFirst' | 'parent'> | undefined
 
   constructor(logSet: LogSet, context: WriteBatcherContext) {
@@ -68,7 +72,10 @@ export class WriteBatcher {
     await Promise.all(stored)
   }
 
-  /** Writes some own entries, and some copies of the next origin in round-robin order. It never rejects. */
+  /**
+   * Writes some own entries, and some copies of the next origin in round-robin order. It never
+   * rejects.
+   */
   async step(): Promise<void> {
     if (this.#entries.length > 0) await this.#writeOwn()
     const [next] = this.#copies
@@ -100,7 +107,8 @@ export class WriteBatcher {
       for (const [index, { resolve }] of appenders.entries())
         resolve({ epoch, number: first + index })
     } catch (error) {
-      // Start a new epoch so that these ids are not reused: despite the error, the entries may be on the disk, or on a copy of it.
+      // Start a new epoch so that these ids are not reused: despite the error, the entries may be
+      // on the disk, or on a copy of it.
       this.#epoch = undefined
       for (const { reject } of appenders) reject(error)
     }

@@ -1,4 +1,5 @@
-// Sets the modes and dates of entries, as far as the file system supports them. A probe file tests that support, only when needed.
+// Sets the modes and dates of entries, as far as the file system supports them. A probe file tests
+// that support, only when needed.
 
 import type { Attributes, SeriesId } from '../../../../protocol/files/files.ts'
 import { codeOf } from '../../kit.ts'
@@ -22,7 +23,10 @@ export type DesiredAttributes = { readonly [Key in keyof Attributes]?: number | 
 
 /** Sets the modes and dates of the entries in one folder. */
 export class AttributeWriter {
-  /** False on Windows, where modes are not set: it has only a read-only flag, which would block later updates of a file. */
+  /**
+   * False on Windows, where modes are not set: it has only a read-only flag, which would block
+   * later updates of a file.
+   */
   readonly hasModes: boolean
   readonly #store: FileStore
   readonly #folder: string
@@ -36,7 +40,10 @@ export class AttributeWriter {
     this.#probe = `.lyre-${seriesPrefixOf(series)}.probe`
   }
 
-  /** Detects what the file system supports. The first call writes a probe file into the folder, and removes it again. */
+  /**
+   * Detects what the file system supports. The first call writes a probe file into the folder, and
+   * removes it again.
+   */
   traits(): Promise<DiskTraits> {
     this.#traits ??= this.#examine().catch((error: unknown) => {
       this.#traits = undefined
@@ -50,7 +57,10 @@ export class AttributeWriter {
     return (await this.traits()).newMode & (kind === 'folder' ? 0o777 : 0o666)
   }
 
-  /** The desired attributes that the entry does not have yet. @returns undefined if all of them match. */
+  /**
+   * The desired attributes that the entry does not have yet.
+   * @returns undefined if all of them match.
+   */
   lacking(entry: StoreEntry, desired: DesiredAttributes): DesiredAttributes | undefined {
     const mode = this.hasModes && desired.mode !== entry.mode ? desired.mode : undefined
     const modifiedAt = desired.modifiedAt === entry.modifiedAt ? undefined : desired.modifiedAt
@@ -114,7 +124,10 @@ async function isAccepted(call: Promise<void> | undefined): Promise<boolean> {
   }
 }
 
-/** Converts to seconds for utimes(). Adds a tiny offset, because systems truncate, and the nearest float can be just too low. */
+/**
+ * Converts to seconds for utimes(). Adds a tiny offset, because systems truncate, and the nearest
+ * float can be just too low.
+ */
 export function secondsOf(ms: number): number {
   return (ms % 1_000 === 0 ? ms : ms + 0.0002) / 1_000
 }

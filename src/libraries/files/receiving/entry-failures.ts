@@ -25,7 +25,10 @@ const REASONS: ReadonlyMap<string, string> = new Map([
 /** The failure reason when an untracked or modified entry occupies the path. */
 export const IN_THE_WAY = 'something else is in the way'
 
-/** Retries an operation while the disk is full. It throws the disk-full error only if the fetch is aborted. */
+/**
+ * Retries an operation while the disk is full. It throws the disk-full error only if the fetch is
+ * aborted.
+ */
 export type RetryWhileFull = (act: () => Promise<unknown>) => Promise<void>
 
 /** Whether an error means that the disk or the quota is full. */
@@ -60,14 +63,20 @@ export class Failures {
     return !this.isEmpty && isWithin(name, this.#reasons)
   }
 
-  /** Marks an entry as failed. @param why a reason or an error. Only the first one for each entry is kept. */
+  /**
+   * Marks an entry as failed.
+   * @param why a reason or an error. Only the first one for each entry is kept.
+   */
   add(name: string, why: unknown): void {
     if (this.#reasons.has(name)) return
     if (typeof why !== 'string') this.#firstError ??= why
     this.#reasons.set(name, typeof why === 'string' ? why : reasonOf(why))
   }
 
-  /** Runs `act` for an entry that has not failed yet. A disk error marks the entry as failed, and a full disk causes retries. */
+  /**
+   * Runs `act` for an entry that has not failed yet. A disk error marks the entry as failed, and a
+   * full disk causes retries.
+   */
   async attempt(name: string, act: () => Promise<unknown>): Promise<void> {
     if (this.has(name)) return
     try {
@@ -78,7 +87,10 @@ export class Failures {
     }
   }
 
-  /** @param names all entries of the offer. @throws IncompleteFetchError if any entry has failed. */
+  /**
+   * @param names all entries of the offer.
+   * @throws IncompleteFetchError if any entry has failed.
+   */
   check(folder: string, names: Iterable<string>): void {
     if (this.isEmpty) return
     const entries = [...this.#reasons].map(([name, reason]) => ({ name, reason }))
@@ -92,7 +104,10 @@ export class Failures {
   }
 }
 
-/** Creates the error for a fetch that wrote nothing, because the user's own entries occupy these names. */
+/**
+ * Creates the error for a fetch that wrote nothing, because the user's own entries occupy these
+ * names.
+ */
 export function inTheWay(folder: string, names: readonly string[]): IncompleteFetchError {
   const entries = [...names].sort().map((name) => ({ name, reason: IN_THE_WAY }))
   const list = listOf(entries, ({ name }) => name)
@@ -106,7 +121,10 @@ function listOf(entries: readonly FailedEntry[], format: (entry: FailedEntry) =>
   return entries.slice(0, NAMES_MAX).map(format).join(', ') + andMore(entries.length - NAMES_MAX)
 }
 
-/** Describes an error without the system's message, which contains a local path, because reasons are also sent to the publisher. */
+/**
+ * Describes an error without the system's message, which contains a local path, because reasons are
+ * also sent to the publisher.
+ */
 function reasonOf(error: unknown): string {
   if (error instanceof UsageError) return error.message
   const code = String(codeOf(error))

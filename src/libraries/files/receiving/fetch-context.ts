@@ -17,7 +17,10 @@ export interface FetchContext {
   readonly overwrite: boolean
 }
 
-/** The mode that the user has set for an entry, in this folder or the earlier version. @param entry what is now at its path. */
+/**
+ * The mode that the user has set for an entry, in this folder or the earlier version.
+ * @param entry what is now at its path.
+ */
 export async function userModeOf(
   { inspector, like, attributes }: FetchContext,
   { name, kind }: Pick<EntryState, 'name' | 'kind'>,

@@ -1,5 +1,5 @@
-// Renames temporary files to their final paths, but only after content, mode and date are fsynced. Files that become
-// complete during an fsync, or soon after it, are batched into the next one.
+// Renames temporary files to their final paths, but only after content, mode and date are fsynced.
+// Files that become complete during an fsync, or soon after it, are batched into the next one.
 
 import { parentOf } from '../../../../protocol/files/file-names.ts'
 import {
@@ -19,21 +19,33 @@ import { foldedName } from './name-checks.ts'
 import type { TempFiles } from './temp-files.ts'
 import type { EntryState } from './write-record.ts'
 
-/** The pause between fsync batches. An fsync delays other writes, and takes little longer for many files than for one. */
+/**
+ * The pause between fsync batches. An fsync delays other writes, and takes little longer for many
+ * files than for one.
+ */
 const PAUSE_MS = 1_000
-/** A large temporary file is fsynced whenever it has grown by this much, so that the final fsync, for which the user waits, is short. */
+/**
+ * A large temporary file is fsynced whenever it has grown by this much, so that the final fsync,
+ * for which the user waits, is short.
+ */
 const UNSYNCED_BYTES_MAX = 33_554_432
 /** With at least this many files, listing their folder is faster than a stat of each name. */
 const LISTED_MIN = 4
 /** With at least this many small files, a bulk writer saves more time than it takes to start. */
 const BULK_FILES_MIN = 500
-/** The largest file for the bulk writer. It copies the content, which for larger files costs more than it saves. */
+/**
+ * The largest file for the bulk writer. It copies the content, which for larger files costs more
+ * than it saves.
+ */
 const BULK_BYTES_MAX = 65_536
 const READABLE = 0o400
 /** The errors of symlink() if the disk has no symlinks, or a Windows user lacks the privilege. */
 const NO_LINKS: readonly unknown[] = ['EPERM', 'ENOSYS', 'ENOTSUP']
 
-/** Calls back later. @returns a function that cancels this. */
+/**
+ * Calls back later.
+ * @returns a function that cancels this.
+ */
 export type Schedule = (ms: number, callback: () => void) => () => void
 
 /** A file of the version. */
@@ -91,7 +103,10 @@ export class FilePlacer {
     return true
   }
 
-  /** Hard-links the identical file of the earlier version. @returns false if its attributes differ, or the link fails. */
+  /**
+   * Hard-links the identical file of the earlier version.
+   * @returns false if its attributes differ, or the link fails.
+   */
   async share({ wanted }: WantedFile, entry: StoreEntry, from: string): Promise<boolean> {
     const { store, inspector, attributes } = this.#context
     if (attributes.lacking(entry, await this.#desiredFor(wanted, undefined))) return false
@@ -104,7 +119,10 @@ export class FilePlacer {
     return true
   }
 
-  /** Counts the bytes added to a temporary file, and may fsync it in the background. Waits for the previous fsync, as backpressure. */
+  /**
+   * Counts the bytes added to a temporary file, and may fsync it in the background. Waits for the
+   * previous fsync, as backpressure.
+   */
   async handleGrowth(file: WantedFile, bytes: number): Promise<void> {
     const unsynced = (this.#unsyncedBytes.get(file.index) ?? 0) + bytes
     this.#unsyncedBytes.set(file.index, unsynced % UNSYNCED_BYTES_MAX)
@@ -114,7 +132,9 @@ export class FilePlacer {
     await before
   }
 
-  /** Sets the attributes of a complete temporary file. It is fsynced and renamed in the background. */
+  /**
+   * Sets the attributes of a complete temporary file. It is fsynced and renamed in the background.
+   */
   async add(file: WantedFile): Promise<void> {
     const { store, attributes } = this.#context
     const { wanted, found } = file
@@ -126,7 +146,8 @@ export class FilePlacer {
     else {
       await this.#earlySync
       if (this.#context.failures.has(wanted.name)) return
-      // Fsync now through an open handle, because the final mode forbids reading, so a later fsync could not open the file.
+      // Fsync now through an open handle, because the final mode forbids reading, so a later fsync
+      // could not open the file.
       await closeAfter(store.disk.open(tempPath, 'r+'), async (opened) => {
         await attributes.set(tempPath, { ...desired, mode })
         await opened.sync()
@@ -136,7 +157,10 @@ export class FilePlacer {
     this.#renameLater(file)
   }
 
-  /** Writes a small file with the bulk writer, and queues its rename. @returns false if it has to be written the normal way. */
+  /**
+   * Writes a small file with the bulk writer, and queues its rename.
+   * @returns false if it has to be written the normal way.
+   */
   async addWhole(file: WantedFile, content: Uint8Array): Promise<boolean> {
     const { index, wanted, found } = file
     const writer = this.#writer && isSmall(wanted) ? await this.#writer : undefined
@@ -213,7 +237,10 @@ export class FilePlacer {
     cancel()
   }
 
-  /** Fsyncs temporary files. @returns false if that failed, which marks all of them as failed. */
+  /**
+   * Fsyncs temporary files.
+   * @returns false if that failed, which marks all of them as failed.
+   */
   async #sync(files: readonly WantedFile[]): Promise<boolean> {
     const { store, failures } = this.#context
     const tempFiles = files.map(({ wanted }) => this.#tempFiles.pathOf(wanted.name))
@@ -221,7 +248,8 @@ export class FilePlacer {
       await store.syncAll(tempFiles)
       return true
     } catch (error) {
-      // Fail the files instead of retrying, because a second fsync would report no error although the content may be lost.
+      // Fail the files instead of retrying, because a second fsync would report no error although
+      // the content may be lost.
       for (const { wanted } of files) failures.add(wanted.name, error)
       await forEachAtOnce(tempFiles, (tempPath) => store.remove(tempPath).catch(() => undefined))
       return false
@@ -231,7 +259,8 @@ export class FilePlacer {
   async #renameWaiting(): Promise<void> {
     const files = this.#waiting
     this.#waiting = []
-    // Wait for the background fsync, because it may be the only one that reports a write error for these files.
+    // Wait for the background fsync, because it may be the only one that reports a write error for
+    // these files.
     await this.#earlySync
     if (!(await this.#sync(files))) return
     const folders = new Map<string, WantedFile[]>()
@@ -242,7 +271,10 @@ export class FilePlacer {
     await forEachAtOnce(folders, ([folder, inside]) => this.#renameIn(folder, inside))
   }
 
-  /** Renames the files whose paths were free and still are. @returns the other files. */
+  /**
+   * Renames the files whose paths were free and still are.
+   * @returns the other files.
+   */
   async #renameInBulk(files: readonly WantedFile[]): Promise<WantedFile[]> {
     const { inspector, failures } = this.#context
     const writer = await this.#writer
@@ -274,7 +306,10 @@ export class FilePlacer {
     })
   }
 
-  /** Renames a file into place. Rechecks its path unless `isFree`, because the user or another fetch may have taken it meanwhile. */
+  /**
+   * Renames a file into place. Rechecks its path unless `isFree`, because the user or another fetch
+   * may have taken it meanwhile.
+   */
   async #rename({ index, wanted, found }: WantedFile, isFree = false): Promise<void> {
     const { store, inspector, attributes, overwrite } = this.#context
     const tempPath = this.#tempFiles.pathOf(wanted.name)

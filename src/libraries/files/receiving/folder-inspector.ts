@@ -1,4 +1,5 @@
-// Inspects a folder, and distinguishes tracked entries (ours) from the user's. It changes nothing, and never follows symlinks.
+// Inspects a folder, and distinguishes tracked entries (ours) from the user's. It changes nothing,
+// and never follows symlinks.
 
 import { parentOf } from '../../../../protocol/files/file-names.ts'
 import { PIECE_BYTES, piecesOf, type SeriesId } from '../../../../protocol/files/files.ts'
@@ -9,17 +10,25 @@ import { foldedName, isTempName } from './name-checks.ts'
 import { contentOf, type EntryState, type RecordMemory, WriteRecord } from './write-record.ts'
 
 const HASH_BYTES = 32
-/** The names of the folder itself and its parent, which pathOf() must normalize. No other name contains `.` or `..` segments. */
+/**
+ * The names of the folder itself and its parent, which pathOf() must normalize. No other name
+ * contains `.` or `..` segments.
+ */
 const OWN_FOLDERS = ['', '.', '..']
 
-/** What is at the path of an offered entry. `same`: it has the offered content. `replaceable`: nothing is lost if it is replaced. */
+/**
+ * What is at the path of an offered entry. `same`: it has the offered content. `replaceable`:
+ * nothing is lost if it is replaced.
+ */
 export type Finding =
   | { readonly verdict: 'free'; readonly entry?: undefined }
   | { readonly verdict: 'same' | 'replaceable' | 'blocked'; readonly entry: StoreEntry }
 
 /** The options of compare(). */
 export interface CompareOptions {
-  /** Whether the user's own entries may be replaced: a file by a file or link, and a link by a link. */
+  /**
+   * Whether the user's own entries may be replaced: a file by a file or link, and a link by a link.
+   */
   readonly overwrite?: boolean
   /** Called with the size of each piece that was read. It may throw to end the reading. */
   readonly onRead?: (bytes: number) => void
@@ -35,12 +44,21 @@ export class FolderInspector {
   readonly #series: SeriesId
   /** Caches isFolder() by name. */
   readonly #folders = new Map<string, Promise<boolean>>()
-  /** Caches the content hashes of large files, because they are compared again before they are replaced. */
+  /**
+   * Caches the content hashes of large files, because they are compared again before they are
+   * replaced.
+   */
   readonly #contents = new Map<string, { readonly version: string; readonly content: string }>()
-  /** The names in the write record, keyed by their case-folded form. Built when an entry first seems to be in the way. */
+  /**
+   * The names in the write record, keyed by their case-folded form. Built when an entry first seems
+   * to be in the way.
+   */
   #spellings: Map<string, string[]> | undefined
 
-  /** Creates an inspector and loads its write record. Neither the folder nor the record has to exist. */
+  /**
+   * Creates an inspector and loads its write record. Neither the folder nor the record has to
+   * exist.
+   */
   static async of(store: FileStore, folder: string, series: SeriesId): Promise<FolderInspector> {
     const inspector = new FolderInspector(store, folder, series)
     await inspector.record.load()
@@ -67,7 +85,10 @@ export class FolderInspector {
     return (await this.isFolder(parentOf(name))) ? this.#store.stat(this.pathOf(name)) : undefined
   }
 
-  /** Whether a name is a folder with no symlink in its path. The answer is cached until handleChange(). */
+  /**
+   * Whether a name is a folder with no symlink in its path. The answer is cached until
+   * handleChange().
+   */
   isFolder(name: string): Promise<boolean> {
     const known = name === '' ? Promise.resolve(true) : this.#folders.get(name)
     if (known !== undefined) return known
@@ -107,7 +128,10 @@ export class FolderInspector {
     return { verdict: isReplaceable ? 'replaceable' : 'blocked', entry }
   }
 
-  /** The mode that the user has given a file or folder, if any. An untracked entry is compared with the default modes. */
+  /**
+   * The mode that the user has given a file or folder, if any. An untracked entry is compared with
+   * the default modes.
+   */
   async userModeOf(
     name: string,
     { kind, mode }: StoreEntry,
@@ -121,7 +145,10 @@ export class FolderInspector {
     return isUsual || mode === (await attributes.newModeOf(kind)) ? undefined : mode
   }
 
-  /** Whether we wrote this file under a name that differs only in case, which many disks treat as the same name. */
+  /**
+   * Whether we wrote this file under a name that differs only in case, which many disks treat as
+   * the same name.
+   */
   async #isRespelled(name: string, entry: StoreEntry): Promise<boolean> {
     if (entry.kind === 'folder') return false
     if (this.#spellings === undefined) {
@@ -147,7 +174,9 @@ export class FolderInspector {
     return true
   }
 
-  /** The first of these states whose content matches the entry. They must be of the entry's kind. */
+  /**
+   * The first of these states whose content matches the entry. They must be of the entry's kind.
+   */
   async #match(
     name: string,
     entry: StoreEntry,
@@ -169,7 +198,8 @@ export class FolderInspector {
     } catch (error) {
       if (codeOf(error) !== 'EACCES') throw error
 
-      // The file is unreadable, so compare its size and date instead. Versions with the same date cannot be told apart.
+      // The file is unreadable, so compare its size and date instead. Versions with the same date
+      // cannot be told apart.
       const written = this.record
         .statesOf(name, 'file')
         .filter(({ bytes }) => bytes === entry.bytes)

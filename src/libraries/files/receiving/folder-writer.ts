@@ -1,4 +1,5 @@
-// Creates the folders of one fetch. They stay writable for their owner during the fetch, and get their final modes and dates at its end.
+// Creates the folders of one fetch. They stay writable for their owner during the fetch, and get
+// their final modes and dates at its end.
 
 import { forEachAtOnce, UsageError } from '../../kit.ts'
 import { IN_THE_WAY } from './entry-failures.ts'
@@ -27,7 +28,10 @@ export class Folders {
     this.#context = context
   }
 
-  /** Chooses the final modes, and records the temporary ones. Call it before the new version is added to the record. */
+  /**
+   * Chooses the final modes, and records the temporary ones. Call it before the new version is
+   * added to the record.
+   */
   async plan(offered: readonly EntryState[]): Promise<void> {
     const { inspector } = this.#context
     const { record } = inspector
@@ -76,7 +80,10 @@ export class Folders {
     }
   }
 
-  /** Gives the folders their final dates and modes. @param sync called with their paths, while their owner can still open them. */
+  /**
+   * Gives the folders their final dates and modes.
+   * @param sync called with their paths, while their owner can still open them.
+   */
   async close(sync?: (paths: string[]) => Promise<void>): Promise<void> {
     const { inspector, attributes } = this.#context
     const paths: string[] = []
@@ -119,7 +126,8 @@ export class Folders {
         await store.remove(path)
       }
       await store.disk.mkdir(path, mode === undefined ? 0o777 : OWNER).catch(async (error) => {
-        // Ignore the error if the folder exists now, because the fetch of another offer may have created it.
+        // Ignore the error if the folder exists now, because the fetch of another offer may have
+        // created it.
         if ((await inspector.stat(name))?.kind !== 'folder') throw error
       })
     }

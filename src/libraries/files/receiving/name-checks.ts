@@ -1,5 +1,6 @@
-// Checks which names of an offer are valid on this machine, and names their temporary files. Names that only a particular file system
-// forbids are not checked here, because writing them fails anyway.
+// Checks which names of an offer are valid on this machine, and names their temporary files. Names
+// that only a particular file system forbids are not checked here, because writing them fails
+// anyway.
 
 import { utf8 } from '../../../../protocol/base/bytes.ts'
 import { parentOf } from '../../../../protocol/files/file-names.ts'
@@ -10,7 +11,10 @@ import { type EntryState, seriesPrefixOf } from './write-record.ts'
 const NAME_BYTES_MAX = 255
 /** Matches the names that Lyre reserves for its write records, piece lists and install roots. */
 const RESERVED = /^\.lyre-[\da-f]{8}|^lyre-[\da-f]+~\d/i
-/** Names that Windows forbids. Checked up front, because it would accept some as aliases, alternate data streams or devices. */
+/**
+ * Names that Windows forbids. Checked up front, because it would accept some as aliases, alternate
+ * data streams or devices.
+ */
 const NOT_ON_WINDOWS =
   // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what it looks for.
   /[\u0000-\u001f<>:"\\|?*]|[. ]$|^(con|prn|aux|nul|conin\$|conout\$|(com|lpt)[0-9¹²³]) *(\.|$)/i
@@ -49,7 +53,10 @@ export function isTempName(name: string, series: SeriesId): boolean {
   return name.endsWith(`.${seriesPrefixOf(series)}.part`)
 }
 
-/** A file's temporary name, `NAME.SERIES.part`. NAME becomes a hash if the result is too long, or is itself an offered name. */
+/**
+ * A file's temporary name, `NAME.SERIES.part`. NAME becomes a hash if the result is too long, or is
+ * itself an offered name.
+ */
 export function tempNameOf(
   store: FileStore,
   name: string,

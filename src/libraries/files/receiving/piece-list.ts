@@ -1,5 +1,6 @@
-// A file that lists the pieces in the temporary files of a version: the version's id, then the number of each piece.
-// It only spares a resumed fetch from reading the other pieces. Each listed piece is still verified.
+// A file that lists the pieces in the temporary files of a version: the version's id, then the
+// number of each piece. It only spares a resumed fetch from reading the other pieces. Each listed
+// piece is still verified.
 
 import { isEqual } from '../../../../protocol/base/bytes.ts'
 import { idToBytes, type OfferId } from '../../../../protocol/files/files.ts'

@@ -6,8 +6,10 @@ import type { FetchContext } from './fetch-context.ts'
 import { foldedName, isWithin } from './name-checks.ts'
 
 /**
- * Deletes the entries that are no longer offered. Entries that the user has changed stay, and so do their parent folders.
- * @param deletes if false, nothing is deleted. Entries that are already gone are still found, so that the record can drop them.
+ * Deletes the entries that are no longer offered. Entries that the user has changed stay, and so do
+ * their parent folders.
+ * @param deletes if false, nothing is deleted. Entries that are already gone are still found, so
+ *   that the record can drop them.
  * @returns the names that are gone.
  */
 export async function removeFormer(
@@ -17,7 +19,8 @@ export async function removeFormer(
   deletes: boolean,
 ): Promise<string[]> {
   const { record } = inspector
-  // Delete nothing if an older Lyre has relayed only the plain part of a version, because it does not say which entries it dropped.
+  // Delete nothing if an older Lyre has relayed only the plain part of a version, because it does
+  // not say which entries it dropped.
   const mayRemove = deletes && !(isPlain && record.hasAttributes)
   const spared = new Set(leftOut.map(({ name }) => name))
   const former = record.names().filter((name) => !offered.has(name) && !isWithin(name, spared))

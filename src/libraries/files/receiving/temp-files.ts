@@ -1,5 +1,6 @@
-// Tracks the received pieces of a version. Each file is written to a temporary file that only its owner can read, and then renamed. A
-// resumed fetch verifies the temporary files, so it does not matter what happened to them meanwhile.
+// Tracks the received pieces of a version. Each file is written to a temporary file that only its
+// owner can read, and then renamed. A resumed fetch verifies the temporary files, so it does not
+// matter what happened to them meanwhile.
 
 import { isEqual } from '../../../../protocol/base/bytes.ts'
 import { parentOf } from '../../../../protocol/files/file-names.ts'
@@ -27,11 +28,17 @@ export interface TempFilesOptions {
   readonly manifest: Manifest
   /** The names of all entries in the version. */
   readonly offered: ReadonlySet<string>
-  /** Whether a list of the received pieces is kept on disk. Without it, a resumed fetch reads each temporary file in full. */
+  /**
+   * Whether a list of the received pieces is kept on disk. Without it, a resumed fetch reads each
+   * temporary file in full.
+   */
   readonly hasList: boolean
 }
 
-/** Called after each piece is read, with the number of reusable bytes found. It may throw to end the reading. */
+/**
+ * Called after each piece is read, with the number of reusable bytes found. It may throw to end the
+ * reading.
+ */
 type OnFound = (bytes: number) => void
 
 /** The pieces of one fetch. A `file` is an index in the manifest. */
@@ -84,7 +91,10 @@ export class TempFiles {
     this.#placed.add(file)
   }
 
-  /** Finds temporary files left by earlier fetches, and the reusable pieces of the `needed` files. It writes nothing. */
+  /**
+   * Finds temporary files left by earlier fetches, and the reusable pieces of the `needed` files.
+   * It writes nothing.
+   */
   async check(needed: readonly number[], onFound: OnFound): Promise<void> {
     const { offered, series } = this.#options
     const { record } = this.#inspector
@@ -117,7 +127,10 @@ export class TempFiles {
     await this.#list?.begin(inTempFile)
   }
 
-  /** Writes a verified piece. It can be retried after a failure. @returns whether the piece has completed its file. */
+  /**
+   * Writes a verified piece. It can be retried after a failure.
+   * @returns whether the piece has completed its file.
+   */
   async write(piece: number, content: Uint8Array): Promise<boolean> {
     const { file, offset } = this.pieces.placeOf(piece)
     const { name, bytes } = this.#fileAt(file)
@@ -147,7 +160,10 @@ export class TempFiles {
     }
   }
 
-  /** Reads a piece. @returns undefined if it is not there any more. */
+  /**
+   * Reads a piece.
+   * @returns undefined if it is not there any more.
+   */
   async read(piece: number): Promise<Uint8Array | undefined> {
     const { file } = this.pieces.placeOf(piece)
     const { name } = this.#fileAt(file)
@@ -180,7 +196,10 @@ export class TempFiles {
     this.#counts[file] = (this.#counts[file] as number) + 1
   }
 
-  /** Verifies the listed pieces of a leftover temporary file. Hashes all if there is no list, or the file has only one piece. */
+  /**
+   * Verifies the listed pieces of a leftover temporary file. Hashes all if there is no list, or the
+   * file has only one piece.
+   */
   async #checkTempFile(
     file: number,
     listed: ReadonlySet<number> | undefined,

@@ -1,6 +1,7 @@
-// Tracks what fetches of one offer have written into a folder. The record is saved before the entries, like a write-ahead log, so that
-// after a crash ours never look like the user's. An entry can thus have several possible states until a fetch confirms one.
-// The file is JSON lines: `{"version":1}` with the `latest` version of the offer, and then one line for each state.
+// Tracks what fetches of one offer have written into a folder. The record is saved before the
+// entries, like a write-ahead log, so that after a crash ours never look like the user's. An entry
+// can thus have several possible states until a fetch confirms one. The file is JSON lines:
+// `{"version":1}` with the `latest` version of the offer, and then one line for each state.
 
 import type { RecentMap } from '../../../../protocol/base/recent-map.ts'
 import { bytesToId, type FileEntry, type SeriesId } from '../../../../protocol/files/files.ts'
@@ -14,7 +15,10 @@ const HASH_BYTES = 32
 const RECORD = /^\.lyre-([\da-f]{8})\.files$/
 const TEXT_LENGTH = 32_768
 
-/** An entry as we wrote it, or are about to. Its attributes are the publisher's. Without a mode, it has the default mode. */
+/**
+ * An entry as we wrote it, or are about to. Its attributes are the publisher's. Without a mode, it
+ * has the default mode.
+ */
 export interface EntryState {
   readonly name: string
   readonly kind: 'file' | 'folder' | 'link'
@@ -23,7 +27,10 @@ export interface EntryState {
   readonly bytes?: number
   readonly mode?: number | undefined
   readonly modifiedAt?: number | undefined
-  /** Marks a state that holds only a folder's temporary mode, which applies while a fetch writes into it. */
+  /**
+   * Marks a state that holds only a folder's temporary mode, which applies while a fetch writes
+   * into it.
+   */
   readonly isTemporary?: true
   /** The user's own mode, which replaces the temporary one after the fetch. */
   readonly userMode?: number
@@ -48,13 +55,17 @@ export function recordName(series: SeriesId): string {
   return `.lyre-${seriesPrefixOf(series)}.files`
 }
 
-/** Identifies the content of a file: the hash of its only piece, or else the hash of the hashes of all pieces. */
+/**
+ * Identifies the content of a file: the hash of its only piece, or else the hash of the hashes of
+ * all pieces.
+ */
 export function contentOf(store: FileStore, hashes: Uint8Array): string {
   return bytesToId(hashes.length === HASH_BYTES ? hashes : store.hash(hashes))
 }
 
 /**
- * Builds the state of a manifest file. To save memory, it reuses an equal state or content string from `record`.
+ * Builds the state of a manifest file. To save memory, it reuses an equal state or content string
+ * from `record`.
  * @param hashes the hashes of the file's pieces.
  */
 export function fileStateOf(
@@ -65,7 +76,8 @@ export function fileStateOf(
 ): EntryState {
   const content = contentOf(store, hashes)
   const known = record.statesOf(name, 'file').find((one) => one.content === content)
-  // List the fields explicitly, because an object built with a spread takes several times as much memory.
+  // List the fields explicitly, because an object built with a spread takes several times as much
+  // memory.
   const state: EntryState = {
     name,
     kind: 'file',
@@ -83,9 +95,15 @@ export class WriteRecord {
   readonly #folder: string
   readonly #path: string
   readonly #memory: RecordMemory | undefined
-  /** The possible states of each entry. A single state, the usual case, is stored without an array to save memory. */
+  /**
+   * The possible states of each entry. A single state, the usual case, is stored without an array
+   * to save memory.
+   */
   readonly #states = new Map<string, EntryState | EntryState[]>()
-  /** Whether the record needs saving. True at first, because a crash may have left the loaded file unsynced. */
+  /**
+   * Whether the record needs saving. True at first, because a crash may have left the loaded file
+   * unsynced.
+   */
   #isChanged = true
   #latest: VersionStamp | undefined
   /** The name of the offer. */
@@ -99,7 +117,10 @@ export class WriteRecord {
     this.#path = store.join(folder, recordName(series))
   }
 
-  /** Damaged lines are skipped, so their entries become untracked. @throws UsageError if a later Lyre has written the file. */
+  /**
+   * Damaged lines are skipped, so their entries become untracked.
+   * @throws UsageError if a later Lyre has written the file.
+   */
   async load(): Promise<void> {
     let text = this.#memory?.get(this.#path)
     if (this.#memory === undefined && (await this.#store.stat(this.#path))?.kind === 'file') {
@@ -118,14 +139,18 @@ export class WriteRecord {
     for (const state of lines) if (isState(state)) this.expect(state)
   }
 
-  /** If this series has no record yet, imports the records of other series with the same offer name. Call it after load(). */
+  /**
+   * If this series has no record yet, imports the records of other series with the same offer name.
+   * Call it after load().
+   */
   async inherit(name: string): Promise<void> {
     if (this.#latest !== undefined) return
     for (const file of await this.#store.list(this.#folder).catch(() => [])) {
       const [, seriesPrefix] = RECORD.exec(file) ?? []
       if (seriesPrefix === undefined) continue
       const other = new WriteRecord(this.#store, this.#folder, seriesPrefix)
-      // Skip an unreadable record, such as another user's. Its files then count as being in the way.
+      // Skip an unreadable record, such as another user's. Its files then count as being in the
+      // way.
       await other.load().catch(() => undefined)
       const files = other.names().filter((one) => other.statesOf(one, 'file').length > 0)
       // A record without a name is matched by its default title, which is derived from its files.
@@ -190,13 +215,19 @@ export class WriteRecord {
     return states.find(({ mode, isTemporary }) => mode !== undefined && !isTemporary)?.mode
   }
 
-  /** Whether we set the mode of the entry, as opposed to a mode that it had before or got by default. */
+  /**
+   * Whether we set the mode of the entry, as opposed to a mode that it had before or got by
+   * default.
+   */
   hasModeOf(name: string, kind: string): boolean {
     const states = this.statesOf(name, kind)
     return states.length > 0 && states.every(({ mode }) => mode !== undefined)
   }
 
-  /** Whether this is the entry's only state: a fetch has confirmed it on the disk, and no other write has begun since. */
+  /**
+   * Whether this is the entry's only state: a fetch has confirmed it on the disk, and no other
+   * write has begun since.
+   */
   isSettled(state: EntryState): boolean {
     const [first, second] = this.#allOf(state.name)
     return first !== undefined && second === undefined && isSame(first, state)
@@ -246,7 +277,8 @@ export class WriteRecord {
       await store.rename(tempPath, this.#path)
     } catch (error) {
       await store.remove(tempPath).catch(() => undefined)
-      // Ignore a missing temporary file, because another program that fetches the same offer may have renamed it.
+      // Ignore a missing temporary file, because another program that fetches the same offer may
+      // have renamed it.
       if (!isMissing(error)) throw error
     }
 

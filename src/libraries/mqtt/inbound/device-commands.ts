@@ -16,8 +16,8 @@ import type { ProxyNode } from './proxy-node.ts'
 type Handler = (...args: unknown[]) => Promise<void>
 
 /**
- * Serves a device's command topics as methods. The service is named after the proxy, so that a call without `peer` cannot reach another
- * device (devices.md 4.1).
+ * Serves a device's command topics as methods. The service is named after the proxy, so that a call
+ * without `peer` cannot reach another device (devices.md 4.1).
  */
 export function serveCommands(session: Session, proxy: ProxyNode, node: string): void {
   const methods: [string, Handler][] = []
@@ -68,7 +68,10 @@ function payloadOf(argument: unknown): Uint8Array {
   }
 }
 
-/** @throws CallError if another site's bridge shows a device with the same name, because a call by name could then reach either. */
+/**
+ * @throws CallError if another site's bridge shows a device with the same name, because a call by
+ *   name could then reach either.
+ */
 function checkUnique({ lyre, settings }: Session, name: string): void {
   for (const site of sitesShowing(lyre, name)) {
     if (site === settings.site) continue

@@ -10,7 +10,10 @@ import {
 import type { Session } from '../session.ts'
 import type { ProxyNode } from './proxy-node.ts'
 
-/** After the proxy has refused this many fields of one message, the remaining new fields are skipped, because each refusal is slow. */
+/**
+ * After the proxy has refused this many fields of one message, the remaining new fields are
+ * skipped, because each refusal is slow.
+ */
 const REFUSED_MAX = 8
 
 /** Where a value came from. */
@@ -24,7 +27,10 @@ export interface Origin extends Pick<DeviceReport, 'source' | 'hasFields'> {
 /** Which topics have set a key so far. */
 interface Use {
   latest: Origin
-  /** `short`: only the plain key is set. `long`: each topic sets its own key from longKeyOf() instead. `both`: both are set. */
+  /**
+   * `short`: only the plain key is set. `long`: each topic sets its own key from longKeyOf()
+   * instead. `both`: both are set.
+   */
   form: 'short' | 'both' | 'long'
   /** The proxy's keys, short or long, that hold the values for this key, each with its origin. */
   readonly proxyKeys: Map<string, Origin>
@@ -35,7 +41,10 @@ export class DeviceValues {
   readonly #session: Session
   readonly #proxy: ProxyNode
   readonly #uses = new Map<string, Use>()
-  /** The sender (`model`, `channel` and `id`) and the topic of the last payload that had both `model` and `id`. */
+  /**
+   * The sender (`model`, `channel` and `id`) and the topic of the last payload that had both
+   * `model` and `id`.
+   */
   #identity: { readonly topic: string; readonly text: string } | undefined
 
   constructor(session: Session, proxy: ProxyNode) {
@@ -47,7 +56,10 @@ export class DeviceValues {
     return this.#uses.size === 0
   }
 
-  /** @param mayBeOutdated true if these values may be stale, so that they must not replace those from live messages. */
+  /**
+   * @param mayBeOutdated true if these values may be stale, so that they must not replace those
+   *   from live messages.
+   */
   update(values: DeviceReport['values'], origin: Origin, mayBeOutdated: boolean): void {
     this.#checkIdentity(new Map(values), origin)
     let refusedCount = 0
@@ -90,7 +102,10 @@ export class DeviceValues {
     return isSet
   }
 
-  /** If two topics set the same key and may describe different things, gives each topic its own long key (devices.md 1.6, 1.7). */
+  /**
+   * If two topics set the same key and may describe different things, gives each topic its own long
+   * key (devices.md 1.6, 1.7).
+   */
   #separate(key: string, use: Use, origin: Origin): void {
     const { latest, form } = use
     if (form === 'long' || latest.source === origin.source) return
@@ -110,7 +125,10 @@ export class DeviceValues {
     this.#set(use, longKeyOf(key, latest), { value: former.value, ageMs: former.ageMs }, latest)
   }
 
-  /** Warns if several senders share a topic: a receiver may publish everything on one topic, with the sender in the payload. */
+  /**
+   * Warns if several senders share a topic: a receiver may publish everything on one topic, with
+   * the sender in the payload.
+   */
   #checkIdentity(fields: ReadonlyMap<string, unknown>, { topic }: Origin): void {
     if (!fields.has('model') || !fields.has('id')) return
     const former = this.#identity
@@ -123,7 +141,10 @@ export class DeviceValues {
   }
 }
 
-/** Whether the `held` value may be newer than the `stored` one. The broker keeps only the latest retained message of each topic. */
+/**
+ * Whether the `held` value may be newer than the `stored` one. The broker keeps only the latest
+ * retained message of each topic.
+ */
 function isNewer(held: Origin | undefined, stored: Origin): boolean {
   if (held === undefined || held.isStored) return false
   return !held.isRetained || !stored.isRetained || held.topic !== stored.topic
@@ -134,7 +155,9 @@ function longKeyOf(key: string, { source, hasFields }: Origin): string {
   return hasFields ? `${source}/${key}` : source
 }
 
-/** The last level of the topic without digits, so that `switch:0` and `switch:1` compare as equal. */
+/**
+ * The last level of the topic without digits, so that `switch:0` and `switch:1` compare as equal.
+ */
 function endOf({ topic }: Origin): string {
   return lastLevelOf(topic).replace(/\d+/g, '')
 }

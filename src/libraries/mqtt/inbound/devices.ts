@@ -15,7 +15,10 @@ import type { ProxyNode } from './proxy-node.ts'
 export const BROKER_NAME = 'mqtt'
 /** The size limit of each of the sets `#absent` and `#refused`. */
 const ABSENT_MAX = 4_096
-/** The longest topic whose name is remembered. A name is a substring of its topic, and keeps the whole topic in memory. */
+/**
+ * The longest topic whose name is remembered. A name is a substring of its topic, and keeps the
+ * whole topic in memory.
+ */
 const ABSENT_TOPIC_MAX = 1_024
 
 interface Device {
@@ -34,11 +37,17 @@ export class MqttDevices {
   readonly #devices = new Map<string, Device>()
   /** The devices that have reported themselves offline. */
   readonly #absent = new Set<string>()
-  /** The gateways that have reported themselves offline, each with the rules of the devices behind it. */
+  /**
+   * The gateways that have reported themselves offline, each with the rules of the devices behind
+   * it.
+   */
   readonly #absentGateways = new Map<DeviceRule, DeviceRule[]>()
   /** The devices that were refused because of `proxiesMax`. */
   readonly #refused = new Set<string>()
-  /** Whether the initial retained messages have all arrived. They come in any order, so proxies start only afterwards. */
+  /**
+   * Whether the initial retained messages have all arrived. They come in any order, so proxies
+   * start only afterwards.
+   */
   #isSettled = false
 
   constructor(session: Session, proxies: Proxies) {
@@ -79,7 +88,8 @@ export class MqttDevices {
     if (type === 'cleared') this.#clear(node, message.topic)
     else if (type === 'offline') this.#markAbsent(node, message)
     else {
-      // A live message shows that the device is back. So does a stored `online` after startup, which replaces a dropped live message.
+      // A live message shows that the device is back. So does a stored `online` after startup,
+      // which replaces a dropped live message.
       if (!isStored || (type === 'online' && this.#isSettled)) this.#absent.delete(node)
       const former = this.#devices.get(node)
       this.#update(rule, message, report, isStored && !this.#isSettled)
@@ -106,7 +116,10 @@ export class MqttDevices {
     remember(this.#absent, node, topic)
   }
 
-  /** Retries the refused devices. One that has only retained messages would otherwise never get another chance. */
+  /**
+   * Retries the refused devices. One that has only retained messages would otherwise never get
+   * another chance.
+   */
   async #admitNext(): Promise<void> {
     for (const node of [...this.#refused]) {
       if (!this.#proxies.hasCapacity || this.#session.signal.aborted) return
@@ -114,7 +127,10 @@ export class MqttDevices {
     }
   }
 
-  /** Reads the retained messages of a device that has just entered, so that it has the same values as after a start of the bridge. */
+  /**
+   * Reads the retained messages of a device that has just entered, so that it has the same values
+   * as after a start of the bridge.
+   */
   async #readDevice(node: string): Promise<void> {
     const reads = this.#session.settings.devices.map((rule) => {
       const levels = rule.role === 'values' ? withNode(rule.levels, node) : undefined
@@ -127,7 +143,8 @@ export class MqttDevices {
     const following = this.#session.follow(filter, (message) => {
       const report = message.isStored ? this.#decode(rule, message) : undefined
       if (report?.type === 'values' || report?.type === 'online') {
-        // Do not overwrite live values: this may be a retained copy of the message that made the device enter.
+        // Do not overwrite live values: this may be a retained copy of the message that made the
+        // device enter.
         this.#update(rule, { ...message, isRetained: false }, report, true)
       }
     })

@@ -1,5 +1,5 @@
-// Compares what this bridge has of a linked site with the digest of that site, and repairs the parts that differ: first from
-// the broker, and if that does not help, from the site itself.
+// Compares what this bridge has of a linked site with the digest of that site, and repairs the
+// parts that differ: first from the broker, and if that does not help, from the site itself.
 // Spec: sites.md.
 
 import {
@@ -14,7 +14,10 @@ import type { SiteRoster } from '../../../../protocol/mqtt/sites.ts'
 import { topicOf } from '../../../../protocol/mqtt/topics.ts'
 import type { Following, Repair, Session } from '../session.ts'
 
-/** After this many resend requests without effect, a digest part is reported as a problem and requested only after a pause. */
+/**
+ * After this many resend requests without effect, a digest part is reported as a problem and
+ * requested only after a pause.
+ */
 const REQUESTS_MAX = 3
 const PAUSE_MS = 600_000
 
@@ -45,7 +48,8 @@ export class SiteCheck {
 
   /**
    * Compares a site's digest with ours, and repairs the parts that differ.
-   * @param isStored whether the digest is a retained message, so that values may have changed since.
+   * @param isStored whether the digest is a retained message, so that values may have changed
+   *   since.
    */
   compare(theirs: Digest | undefined, isStored: boolean): void {
     const mine = this.#digest()

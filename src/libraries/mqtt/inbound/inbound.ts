@@ -1,4 +1,5 @@
-// Starts everything that enters a site from the broker through proxies: shouts, devices, and the nodes of linked sites.
+// Starts everything that enters a site from the broker through proxies: shouts, devices, and the
+// nodes of linked sites.
 // Spec: sites.md.
 
 import { decodeShout } from '../../../../protocol/mqtt/payloads.ts'
@@ -10,7 +11,10 @@ import { LocalDuplicates } from './local-duplicates.ts'
 import { Proxies } from './proxies.ts'
 import { RemoteCalls } from './remote-calls.ts'
 
-/** Subscribes to the groups, devices and sites that the options list. The proxies exit at the end of the session. */
+/**
+ * Subscribes to the groups, devices and sites that the options list. The proxies exit at the end of
+ * the session.
+ */
 export const startInbound: Part = (session) => {
   const { groups, devices, sites } = session.settings
   const proxies = new Proxies(session)

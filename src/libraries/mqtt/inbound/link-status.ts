@@ -8,9 +8,15 @@ import { topicOf } from '../../../../protocol/mqtt/topics.ts'
 import type { ResettableTimer } from '../../kit.ts'
 import type { Message, Session } from '../session.ts'
 
-/** While `online` is overdue, the status is read this often: the broker may have dropped an `offline`. */
+/**
+ * While `online` is overdue, the status is read this often: the broker may have dropped an
+ * `offline`.
+ */
 const OVERDUE_MS = 3_000
-/** How long a site may be missing before that is reported. Its bridge may be starting at the same time. */
+/**
+ * How long a site may be missing before that is reported. Its bridge may be starting at the same
+ * time.
+ */
 const MISSING_MS = { neverSeen: 10_000, offline: 60_000 }
 
 /** The callbacks from a LinkStatus to its LinkedSite. */
@@ -24,7 +30,10 @@ export interface StatusHandlers {
 /** The status of one linked site, for one session. */
 export class LinkStatus {
   isOnline = false
-  /** False if MQTT 5 properties are lost on the way from the site, as between brokers joined by MQTT 3.1.1. */
+  /**
+   * False if MQTT 5 properties are lost on the way from the site, as between brokers joined by MQTT
+   * 3.1.1.
+   */
   hasProperties = true
   readonly #session: Session
   readonly #site: string

@@ -21,7 +21,10 @@ export interface SharedBySites {
   readonly localDuplicates: LocalDuplicates
 }
 
-/** The most by which this bridge may lag behind another bridge on the same network in seeing a node enter or exit. */
+/**
+ * The most by which this bridge may lag behind another bridge on the same network in seeing a node
+ * enter or exit.
+ */
 const DOUBT_MS = 5_000
 
 /** A site that this bridge links, for one session. */
@@ -33,9 +36,15 @@ export class LinkedSite {
   readonly #present = new Map<string, RemoteNode>()
   /** The nodes that are in the local network, or have a proxy of another site there. */
   readonly #local = new Set<string>()
-  /** The nodes whose proxies are delayed because they may turn out to be local, each with the function that cancels its timer. */
+  /**
+   * The nodes whose proxies are delayed because they may turn out to be local, each with the
+   * function that cancels its timer.
+   */
   readonly #doubtful = new Map<string, () => void>()
-  /** The buffered shouts of the nodes in `#doubtful`, by proxy name. Held back because local nodes may have received them directly. */
+  /**
+   * The buffered shouts of the nodes in `#doubtful`, by proxy name. Held back because local nodes
+   * may have received them directly.
+   */
   readonly #undecided: HeldShouts
   readonly #status: LinkStatus
   readonly #check: SiteCheck
@@ -149,7 +158,8 @@ export class LinkedSite {
     if (isLocal) this.#shared.proxies.takeShouts(this.#nameOf(node))
 
     const remote = this.#present.get(node)
-    // If the node is offline, delete its `keepMs` values: its own site publishes `offline` only after dropping them (mqtt.md 2.6).
+    // If the node is offline, delete its `keepMs` values: its own site publishes `offline` only
+    // after dropping them (mqtt.md 2.6).
     if (!this.#roster.isOnline(node)) remote?.proxy.takeBackKept()
     if (remote && (remote.origin.uuid !== info?.uuid || remote.proxy.isLeaving))
       this.#remove(remote)

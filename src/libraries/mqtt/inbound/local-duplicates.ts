@@ -21,7 +21,8 @@ export function sitesShowing(lyre: Lyre, name: string): string[] {
   return lyre.peers().flatMap((peer) => {
     const site = peer.headers[BRIDGED_HEADER]
     if (site === undefined || !hasName(lyre, peer, name)) return []
-    // Any member can set the header, so trust it only if the peer's machine has the right to bridge that site.
+    // Any member can set the header, so trust it only if the peer's machine has the right to bridge
+    // that site.
     const device = peer.device && { id: peer.device.id, via: undefined }
     return Rights.of(lyre).allows({ device }, 'lead', roleOf(site)) ? [site] : []
   })
@@ -33,7 +34,10 @@ export class LocalDuplicates {
   readonly #listeners: ((peer: Peer) => void)[] = []
   /** The peers that have most recently entered or exited. */
   readonly #recent = new RecentMap<Uuid, true>(RECENT_MAX)
-  /** For each remote node, and each group that it shouts to: the name of the one proxy that forwards those shouts. */
+  /**
+   * For each remote node, and each group that it shouts to: the name of the one proxy that forwards
+   * those shouts.
+   */
   readonly #speakers = new Map<Uuid, Map<string, string>>()
 
   constructor(session: Session) {
@@ -64,20 +68,29 @@ export class LocalDuplicates {
     return this.#recent.has(uuid)
   }
 
-  /** Whether another site's bridge already has a proxy with this name here, and takes precedence because its site name sorts first. */
+  /**
+   * Whether another site's bridge already has a proxy with this name here, and takes precedence
+   * because its site name sorts first.
+   */
   isProxied(name: string): boolean {
     const { lyre, settings } = this.#session
     return sitesShowing(lyre, name).some((site) => site < settings.site)
   }
 
-  /** Whether the proxy `name` forwards this shout. Only one proxy may, because two linked sites on one network both export it. */
+  /**
+   * Whether the proxy `name` forwards this shout. Only one proxy may, because two linked sites on
+   * one network both export it.
+   */
   speaksFor(name: string, uuid: Uuid, group: string): boolean {
     const speakers = this.#speakers.get(uuid) ?? new Map<string, string>()
     if (!speakers.has(group)) this.#speakers.set(uuid, speakers.set(group, name))
     return speakers.get(group) === name
   }
 
-  /** Called when the proxy `name` stops representing the node `uuid`, so that another proxy can forward that node's shouts. */
+  /**
+   * Called when the proxy `name` stops representing the node `uuid`, so that another proxy can
+   * forward that node's shouts.
+   */
   handleGone(name: string, uuid: Uuid): void {
     const speakers = this.#speakers.get(uuid)
     for (const [group, speaker] of speakers ?? []) if (speaker === name) speakers?.delete(group)

@@ -49,7 +49,8 @@ export class Proxies {
 
   /**
    * Creates a proxy. It enters when you call its start().
-   * @returns undefined, after a warning, if the name is taken or too long, or if there are too many.
+   * @returns undefined, after a warning, if the name is taken or too long, or if there are too
+   *   many.
    */
   create(name: string, { isCounted = true } = {}): ProxyNode | undefined {
     const session = this.#session
@@ -77,14 +78,20 @@ export class Proxies {
     this.#listeners.push(listener)
   }
 
-  /** Passes a shout to the proxy with this name. It waits if there is none yet: a shout can overtake the status of its node. */
+  /**
+   * Passes a shout to the proxy with this name. It waits if there is none yet: a shout can overtake
+   * the status of its node.
+   */
   shout(name: string, shout: Shout): void {
     const proxy = this.#byName.get(name)
     if (proxy === undefined || proxy.isLeaving) this.#held.add(name, shout)
     else proxy.shout(shout)
   }
 
-  /** Removes the shouts that wait for this name. @returns them in their order. */
+  /**
+   * Removes the shouts that wait for this name.
+   * @returns them in their order.
+   */
   takeShouts(name: string): readonly Shout[] {
     return this.#held.take(name)
   }

@@ -14,22 +14,37 @@ const RETRY_MS = 10_000
 /** The state that all proxies of a session share. */
 export interface ProxyRegistry {
   readonly held: HeldShouts
-  /** Takes the name for a proxy. @returns false while a former proxy with this name runs. */
+  /**
+   * Takes the name for a proxy.
+   * @returns false while a former proxy with this name runs.
+   */
   occupy(proxy: ProxyNode): boolean
   /** A proxy has stopped. */
   vacate(proxy: ProxyNode): void
 }
 
-/** One proxy, from its creation to its exit. Its values, groups and services can be set before it starts. */
+/**
+ * One proxy, from its creation to its exit. Its values, groups and services can be set before it
+ * starts.
+ */
 export class ProxyNode {
-  /** The name that the bridge gives it. In a network with a device list, its node's name also has the prefix `DEVICE/bridge/`. */
+  /**
+   * The name that the bridge gives it. In a network with a device list, its node's name also has
+   * the prefix `DEVICE/bridge/`.
+   */
   readonly name: string
   readonly lyre: Lyre
   readonly #session: Session
   readonly #proxies: ProxyRegistry
-  /** Owns the wait for the proxy's peers, or the pause after a failed start. This scope may outlast the session. */
+  /**
+   * Owns the wait for the proxy's peers, or the pause after a failed start. This scope may outlast
+   * the session.
+   */
   readonly #wait: Scope
-  /** `waiting`: the previous proxy with its name still runs. `meeting`: it is connecting to its peers, and its shouts are buffered. */
+  /**
+   * `waiting`: the previous proxy with its name still runs. `meeting`: it is connecting to its
+   * peers, and its shouts are buffered.
+   */
   #state: 'new' | 'waiting' | 'starting' | 'meeting' | 'ready' | 'failed' | 'stopped' = 'new'
   #isLeaving = false
 
@@ -39,7 +54,8 @@ export class ProxyNode {
     this.lyre = session.lyre.createSibling({
       name,
       headers: { [BRIDGED_HEADER]: site },
-      // A fixed identity tells peers that this proxy replaces an earlier one, even one from a bridge that has lost power.
+      // A fixed identity tells peers that this proxy replaces an earlier one, even one from a
+      // bridge that has lost power.
       identity: JSON.stringify([BRIDGED_HEADER, site, name]),
       want: [],
       lightweight: true,
@@ -81,7 +97,8 @@ export class ProxyNode {
 
   /**
    * Sets or deletes a value.
-   * @param options `isTentative`: the caller will try again, so a limit is no reason for a warning yet.
+   * @param options `isTentative`: the caller will try again, so a limit is no reason for a warning
+   *   yet.
    * @returns false, after a warning, if the value is left out.
    */
   set(
@@ -90,7 +107,8 @@ export class ProxyNode {
     { isTentative = false } = {},
   ): boolean {
     const { name } = this
-    // Refuse Lyre's own keys. They would make the proxy contend for leadership, and offer files and feeds that it does not have.
+    // Refuse Lyre's own keys. They would make the proxy contend for leadership, and offer files and
+    // feeds that it does not have.
     if (key.startsWith(`${ROOT}/`)) {
       const text = `${name} lacks the value ${key.slice(0, 255)}: Lyre's own values below ${ROOT}/ hold only in their own network`
       this.#session.warn('mqtt-skipped', text, `values of ${name}`)
@@ -121,7 +139,10 @@ export class ProxyNode {
     else this.#proxies.held.add(this.name, shout)
   }
 
-  /** Flushes the buffered shouts to the peers that are connected now. @returns false if it has not started. */
+  /**
+   * Flushes the buffered shouts to the peers that are connected now.
+   * @returns false if it has not started.
+   */
   release(): boolean {
     if (this.#state !== 'meeting') return false
     this.#state = 'ready'

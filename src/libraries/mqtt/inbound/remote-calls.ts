@@ -27,7 +27,8 @@ export class RemoteCalls {
 
   /**
    * Calls the method of a topic, and waits for its answer.
-   * @param signal cancels the call. It is aborted when the caller gives up, and when the proxy stops.
+   * @param signal cancels the call. It is aborted when the caller gives up, and when the proxy
+   *   stops.
    * @throws CallError with the code and the message that the other site answers.
    */
   async call(topic: string, args: readonly unknown[], signal: AbortSignal): Promise<unknown> {
@@ -63,7 +64,8 @@ export class RemoteCalls {
 }
 
 function encodeArguments(args: readonly unknown[]): Body {
-  // Drop trailing undefined arguments, because a bridge of an older version would turn them into null.
+  // Drop trailing undefined arguments, because a bridge of an older version would turn them into
+  // null.
   const given = args.slice(0, args.findLastIndex((argument) => argument !== undefined) + 1)
   try {
     return encodeCall({ args: given, timeoutMs: CALL_MS.max })

@@ -30,10 +30,16 @@ export class RemoteNode {
   readonly #session: Session
   readonly #calls: RemoteCalls
   readonly #closeValues: () => void
-  /** The services that the proxy serves, by their names at the remote site. `methods` is the list of method names as JSON. */
+  /**
+   * The services that the proxy serves, by their names at the remote site. `methods` is the list of
+   * method names as JSON.
+   */
   readonly #services = new Map<string, { readonly methods: string; readonly serving: Serving }>()
 
-  /** Subscribes to the values of this node alone, so that absent nodes cost no memory and no traffic. */
+  /**
+   * Subscribes to the values of this node alone, so that absent nodes cost no memory and no
+   * traffic.
+   */
   constructor(session: Session, proxy: ProxyNode, calls: RemoteCalls, origin: Origin) {
     this.origin = origin
     this.proxy = proxy
@@ -75,7 +81,10 @@ export class RemoteNode {
     this.proxy.leave()
   }
 
-  /** The service name is prefixed with the site, so that a call of a local service never goes to another site. */
+  /**
+   * The service name is prefixed with the site, so that a call of a local service never goes to
+   * another site.
+   */
   #serve(service: string, names: readonly string[]): void {
     const { site, node } = this.origin
     const { lyre } = this.proxy
@@ -94,7 +103,8 @@ export class RemoteNode {
     const handlers = Object.fromEntries(names.map((method) => [method, handlerOf(method)]))
     try {
       const definition = defineService<typeof handlers>(`${site}/${service}`)
-      // Do not report errors here: the caller receives each one, and the remote site reports the failures of its own handlers.
+      // Do not report errors here: the caller receives each one, and the remote site reports the
+      // failures of its own handlers.
       const serving = serve(lyre, definition, handlers, { onError() {} })
       this.#services.set(service, { methods: JSON.stringify(names), serving })
     } catch (error) {

@@ -1,5 +1,5 @@
-// Applies the values of one linked node to its proxy. The full set fits a node's limits, but updates arrive in any order, so a value may be
-// refused until a later change frees capacity.
+// Applies the values of one linked node to its proxy. The full set fits a node's limits, but
+// updates arrive in any order, so a value may be refused until a later change frees capacity.
 // Spec: sites.md.
 
 import { type BridgedValue, decodeValue } from '../../../../protocol/mqtt/payloads.ts'
@@ -9,7 +9,9 @@ import type { Message } from '../session.ts'
 import type { ProxyNode } from './proxy-node.ts'
 
 const RETRY_MS = 500
-/** The memory budget for refused values that wait for a retry: several times what one node may hold. */
+/**
+ * The memory budget for refused values that wait for a retry: several times what one node may hold.
+ */
 const WAITING_BYTES_MAX = 524_288
 /** The approximate memory overhead of a waiting value, excluding its topic and its payload. */
 const OVERHEAD_BYTES = 512
@@ -35,7 +37,8 @@ export class RemoteValues {
 
   /** @param time as for decodeValue(). */
   handle(key: string, message: Message, time: number | undefined): void {
-    // Skip the value `lyre/problems`: the remote bridge generates it for MQTT clients, and the node itself never set it.
+    // Skip the value `lyre/problems`: the remote bridge generates it for MQTT clients, and the node
+    // itself never set it.
     if (key === PROBLEMS_KEY) return
     const proxy = this.#proxy
     const value = decodeValue(message, time)

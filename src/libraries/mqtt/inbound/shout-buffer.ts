@@ -33,7 +33,10 @@ export class HeldShouts {
   readonly #queues = new Map<string, Queue>()
   #bytes = 0
 
-  /** @param late is called when the oldest shout for a proxy name has waited for `holdMs`. It must call take(). */
+  /**
+   * @param late is called when the oldest shout for a proxy name has waited for `holdMs`. It must
+   *   call take().
+   */
   constructor(session: Session, late: (name: string) => void, holdMs: number = HOLD_MS) {
     this.#session = session
     this.#holdMs = holdMs
@@ -61,7 +64,10 @@ export class HeldShouts {
     this.#weigh(queue, bytes)
   }
 
-  /** Removes the shouts of a name. @returns them in their order. */
+  /**
+   * Removes the shouts of a name.
+   * @returns them in their order.
+   */
   take(name: string): readonly Shout[] {
     const queue = this.#queues.get(name)
     if (queue === undefined) return []

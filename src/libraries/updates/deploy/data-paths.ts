@@ -1,4 +1,5 @@
-// Decides which paths a release declares as application data, which all versions on a machine share.
+// Decides which paths a release declares as application data, which all versions on a machine
+// share.
 // Spec: releases.md and signatures.md.
 
 import { decodeManifest } from '../../../../protocol/files/files.ts'
@@ -64,7 +65,10 @@ function byName(paths: readonly string[] = []): Paths {
   return new Map(paths.map((path) => [path.replace(/\/$/, ''), path]))
 }
 
-/** Tests whether the version ships files at a path. Updates skip data paths, so a false claim to such a path could block new code. */
+/**
+ * Tests whether the version ships files at a path. Updates skip data paths, so a false claim to
+ * such a path could block new code.
+ */
 function shippedBy({ manifest }: FolderSnapshot): (path: [string, string]) => boolean {
   const { files, links } = decodeManifest(manifest)
   return ([top]) => [...files, ...links].some(({ name }) => `${name}/`.startsWith(`${top}/`))

@@ -1,4 +1,5 @@
-// Collects what a group's machines report about an application before a deploy: its series, its versions and its data paths.
+// Collects what a group's machines report about an application before a deploy: its series, its
+// versions and its data paths.
 
 import { groupOfOffer, type OfferValue } from '../../../../protocol/files/files.ts'
 import type { KeptVersion, MachineValue } from '../../../../protocol/files/machine-status.ts'
@@ -28,7 +29,10 @@ export class DeployHistory {
   readonly machines: readonly MachineRecord[]
   readonly #offered: readonly OfferValue[]
   readonly #hub: FilesHub
-  /** The machines whose reports are trusted. Empty with an enforced device list, or the publisher would sign unverified claims. */
+  /**
+   * The machines whose reports are trusted. Empty with an enforced device list, or the publisher
+   * would sign unverified claims.
+   */
   readonly #trusted: readonly MachineRecord[]
   /** The machines whose data paths are trusted. This includes those named in `expect`. */
   readonly #trustedForData: readonly MachineRecord[]
@@ -56,7 +60,8 @@ export class DeployHistory {
       isTrusted(one) ? [] : { machine: one.peer.name, paths: one.value.data ?? [] },
     )
 
-    // Vote for a key. Machines with an earlier Lyre only offer and cannot change their series, so they get a full vote and others half.
+    // Vote for a key. Machines with an earlier Lyre only offer and cannot change their series, so
+    // they get a full vote and others half.
     const votes = new Map<string, number>()
     for (const { key } of offered) votes.set(key, (votes.get(key) ?? 0) + 1)
     for (const { offerKey: key } of this.machines) votes.set(key, (votes.get(key) ?? 0) - 0.5)
@@ -66,7 +71,10 @@ export class DeployHistory {
     this.keys = enforced === undefined ? keysByVotes : [enforced]
   }
 
-  /** The only application that machines of the group have. @throws UsageError if there is none, or several. */
+  /**
+   * The only application that machines of the group have.
+   * @throws UsageError if there is none, or several.
+   */
   static onlyNameIn(hub: FilesHub, group: string): string {
     const machines = hub.machines.list().filter((one) => one.group === group)
     const [name, ...others] = [...new Set(machines.map(({ value }) => value.name))].sort()
@@ -97,11 +105,15 @@ export class DeployHistory {
     ]
   }
 
-  /** The paths that the latest release has declared to be no longer data. Machines that were off still have them as data. */
+  /**
+   * The paths that the latest release has declared to be no longer data. Machines that were off
+   * still have them as data.
+   */
   get notData(): readonly string[] {
     const taken = this.#offered.filter(({ release }) => release?.stage === 'open')
     const { at = 0, release } = latestOf(taken) ?? {}
-    // Leave out the paths that a later release has made data again, even if that release has not reached all machines.
+    // Leave out the paths that a later release has made data again, even if that release has not
+    // reached all machines.
     const again = [
       ...this.#offered.flatMap((one) => (one.at > at && one.release?.data) || []),
       ...this.#trusted.flatMap(({ value }) => ((value.current?.at ?? 0) > at && value.data) || []),

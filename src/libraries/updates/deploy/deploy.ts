@@ -112,7 +112,10 @@ export async function runDeploy(
   })
 }
 
-/** Waits until the group has a member, and all members have reported their state. @throws TimeoutError; the signal's reason. */
+/**
+ * Waits until the group has a member, and all members have reported their state.
+ * @throws TimeoutError; the signal's reason.
+ */
 async function awaitMembers(
   { lyre, signal }: Scope,
   { group, waitMs = WAIT_MS }: DeployOrder,

@@ -23,8 +23,9 @@ const TRIAL_MS = 60_000
 /** How long to wait while no machine makes progress. */
 export const WAIT_MS = 600_000
 /**
- * How long to wait for machines to read their disks and answer an offer. Limited, because members that are not machines never answer. A
- * slower machine still gets its turn, or takes the version from its peers.
+ * How long to wait for machines to read their disks and answer an offer. Limited, because members
+ * that are not machines never answer. A slower machine still gets its turn, or takes the version
+ * from its peers.
  */
 const DISK_MS = 2_000
 /** Changes that come within this time are handled together. */
@@ -58,12 +59,17 @@ export class Deployment {
   readonly #statuses: ReturnType<Lyre['watchStatus']>
   readonly #timer: ResettableTimer
   #holding: Holding & Pick<Content, 'value'>
-  /** The JSON of the last rollout passed to `onRollout`. #changedAt is the time of its last change. */
+  /**
+   * The JSON of the last rollout passed to `onRollout`. #changedAt is the time of its last change.
+   */
   #shown = ''
   #changedAt = 0
   /** Tracks the wait until all members have received the offer in its current stage. */
   #search: Search | undefined
-  /** When the first wait for members in this stage ended. `waitMs` counts from then, because no machine can make progress earlier. */
+  /**
+   * When the first wait for members in this stage ended. `waitMs` counts from then, because no
+   * machine can make progress earlier.
+   */
   #searchedAt = Number.POSITIVE_INFINITY
   /** Why the rollout cannot continue, if the cause is not the failure of a machine. */
   #obstacle: string | undefined
@@ -212,7 +218,8 @@ export class Deployment {
       ? await awaitAnswers(lyre, groupOfChannel(FILES_CHANNEL), signal)
       : members
     if (members === undefined || fetchers === undefined) return
-    // Ignore silent members that are not in the files channel, such as `lyre watch`, because they are not part of the fleet.
+    // Ignore silent members that are not in the files channel, such as `lyre watch`, because they
+    // are not part of the fleet.
     const missing = members.missing.filter(({ uuid }) =>
       fetchers.missing.some((peer) => peer.uuid === uuid),
     )
@@ -222,7 +229,10 @@ export class Deployment {
     this.#timer.within(0)
   }
 
-  /** Whether the members have got the offer in its present stage, and have had the time to read their disks. */
+  /**
+   * Whether the members have got the offer in its present stage, and have had the time to read
+   * their disks.
+   */
   #hasWaited(now: number): boolean {
     return now >= (this.#search?.result?.at ?? now) + DISK_MS
   }
@@ -235,7 +245,10 @@ export class Deployment {
     return members.every(({ uuid }) => known.has(uuid)) || this.#hasWaited(now)
   }
 
-  /** Whether no machine of the fleet supports staged rollouts. Such machines get the version only in the last stage. */
+  /**
+   * Whether no machine of the fleet supports staged rollouts. Such machines get the version only in
+   * the last stage.
+   */
   #isUnstaged(now: number): boolean {
     const { machines } = this.#rolloutTable
     if (!machines.some(({ isHere }) => isHere) || machines.some(({ isStaged }) => isStaged))
@@ -259,7 +272,8 @@ export class Deployment {
     this.#obstacle ??= this.#refusal()
 
     let release = this.#release
-    // Before the stage `open`, ignore failures of unstaged machines, which may stem from an earlier deploy of the same files.
+    // Before the stage `open`, ignore failures of unstaged machines, which may stem from an earlier
+    // deploy of the same files.
     const failed = rolloutTable.machines.find(
       ({ peer, state, isStaged }) =>
         state === 'failed' &&
@@ -344,7 +358,10 @@ export class Deployment {
     return new RolloutError([start, ...parts.filter(Boolean)].join('; '), rollout)
   }
 
-  /** Ends the rollout if a piece has changed on the disk or is unreadable, unless a connected machine has the whole version. */
+  /**
+   * Ends the rollout if a piece has changed on the disk or is unreadable, unless a connected
+   * machine has the whole version.
+   */
   async #watchRead(reading: Promise<Uint8Array | undefined>): Promise<Uint8Array | undefined> {
     const content = await reading.catch(() => undefined)
     if (

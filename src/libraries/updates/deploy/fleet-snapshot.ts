@@ -24,7 +24,10 @@ interface Order extends DeployOptions {
   readonly early: FolderSnapshot | undefined
 }
 
-/** Takes the snapshot for the machines that are here, and emits its warnings. @throws UsageError */
+/**
+ * Takes the snapshot for the machines that are here, and emits its warnings.
+ * @throws UsageError
+ */
 export async function snapshotForFleet(
   store: FileStore,
   sourceReader: SourceReader,

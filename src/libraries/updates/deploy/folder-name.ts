@@ -4,7 +4,10 @@ import { isSafeName } from '../../../../protocol/files/file-names.ts'
 import type { FileStore } from '../../files/file-store.ts'
 import { UsageError } from '../../kit.ts'
 
-/** A view of the store in which `folder` is called `name`. @throws UsageError */
+/**
+ * A view of the store in which `folder` is called `name`.
+ * @throws UsageError
+ */
 export function withFolderName(
   store: FileStore,
   folder: string,

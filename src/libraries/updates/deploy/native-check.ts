@@ -16,7 +16,10 @@ interface Order extends Pick<DeployOptions, 'exclude' | 'expect' | 'folderName'>
   readonly folder: string
 }
 
-/** @returns the facts for the version. @throws UsageError if a machine lacks a build. */
+/**
+ * @returns the facts for the version.
+ * @throws UsageError if a machine lacks a build.
+ */
 export async function checkNativePackages(
   store: FileStore,
   scope: Scope,

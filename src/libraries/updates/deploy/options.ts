@@ -21,9 +21,14 @@ import { checkFacts } from './version-facts.ts'
 
 /** How a version reaches the machines. */
 export interface RolloutOptions {
-  /** The name of the offer. Default: the folder's name; for deployBack(), the name of the only application on the machines. */
+  /**
+   * The name of the offer. Default: the folder's name; for deployBack(), the name of the only
+   * application on the machines.
+   */
   readonly name?: string | undefined
-  /** How long the `check` of each machine must keep succeeding, in milliseconds. Default: 30,000. */
+  /**
+   * How long the `check` of each machine must keep succeeding, in milliseconds. Default: 30,000.
+   */
   readonly probationMs?: number | undefined
   /** How many machines update at once, after the first one has passed. Default: 5. */
   readonly batch?: number | undefined
@@ -44,15 +49,18 @@ export interface DeployOptions extends RolloutOptions {
   /** Entries that are not sent, as in a .gitignore in the folder: `['*.log', '/cache/']`. */
   readonly exclude?: readonly string[] | undefined
   /**
-   * The paths in the folder that hold the data of the application, such as `['data/', 'shop.db']`. All versions on a machine share
-   * them. Paths that earlier deploys have named stay data.
+   * The paths in the folder that hold the data of the application, such as `['data/', 'shop.db']`.
+   * All versions on a machine share them. Paths that earlier deploys have named stay data.
    */
   readonly data?: readonly string[] | undefined
-  /** Paths that earlier deploys have named as data by mistake. Machines move their content to the backup folder `aside`. */
+  /**
+   * Paths that earlier deploys have named as data by mistake. Machines move their content to the
+   * backup folder `aside`.
+   */
   readonly notData?: readonly string[] | undefined
   /**
-   * Whether the version includes the packages that the project of the folder needs in production. Default: if a machine asks for them
-   * with the option `packages` of updates().
+   * Whether the version includes the packages that the project of the folder needs in production.
+   * Default: if a machine asks for them with the option `packages` of updates().
    */
   readonly packages?: boolean | undefined
   /** What the version tells the updaters, in its file `.lyre-facts.json`. Lyre adds to it. */
@@ -100,7 +108,10 @@ export interface RolloutMachine {
   readonly progress: number
   /** Why it has failed, refuses or cannot go on. The text comes from the peer. */
   readonly reason: string | undefined
-  /** Whether it takes part in the staged rollout. With an earlier Lyre or without `--atomic`, it gets the version in the last stage. */
+  /**
+   * Whether it takes part in the staged rollout. With an earlier Lyre or without `--atomic`, it
+   * gets the version in the last stage.
+   */
   readonly isStaged: boolean
   /** Whether it has a `check`. Without one, a version has no probation there. */
   readonly hasCheck: boolean
@@ -115,11 +126,17 @@ export interface Rollout {
   readonly bytes: number
   /** The data paths, each with the name of the folder in front. */
   readonly data: readonly string[]
-  /** `staged`: machines wait for their turn. `open`: any machine may take the version, now or later. `stopped`: no machine may. */
+  /**
+   * `staged`: machines wait for their turn. `open`: any machine may take the version, now or later.
+   * `stopped`: no machine may.
+   */
   readonly stage: Stage
   /** Sorted by name. */
   readonly machines: readonly RolloutMachine[]
-  /** The names in `expect` that match no known machine, and the names of group members that do not answer. */
+  /**
+   * The names in `expect` that match no known machine, and the names of group members that do not
+   * answer.
+   */
   readonly missing: readonly string[]
 }
 

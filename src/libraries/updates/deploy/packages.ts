@@ -9,13 +9,19 @@ import { type Listing, type SourceEntry, SourceTree } from '../../files/source-t
 import { UsageError } from '../../kit.ts'
 import { namesPackages, type Package, readProject } from './project-dependencies.ts'
 
-/** Patterns left out of each package. `node_gyp_bins` is listed because node-gyp leaves a link to Python there. */
+/**
+ * Patterns left out of each package. `node_gyp_bins` is listed because node-gyp leaves a link to
+ * Python there.
+ */
 const NO_PART_OF_A_PACKAGE = ['/node_modules', '.git', '.npmrc', 'node_gyp_bins']
-/** Leaves out all of Lyre except the 140 or so files needed at run time. A Pi would write thousands more, twice per version. */
+/**
+ * Leaves out all of Lyre except the 140 or so files needed at run time. A Pi would write thousands
+ * more, twice per version.
+ */
 const NO_PART_OF_LYRE = ['/*', '!/package.json', '!/LICENSE', '!/dist', '*.ts', '*.mts', '*.map']
 /**
- * Matches the `exclude` patterns that apply to packages. All other patterns apply only to the application, because excluding `test/` or
- * `*.md` could break a package.
+ * Matches the `exclude` patterns that apply to packages. All other patterns apply only to the
+ * application, because excluding `test/` or `*.md` could break a package.
  */
 const PACKAGE_PATTERN = /^\/?node_modules\/[^*]/
 
@@ -51,10 +57,12 @@ interface PackingOptions {
 }
 
 /**
- * Returns the listing with the project's packages added. Modes are normalized to 755 and 644, because the service runs as another user, and
- * the same files must give the same version id on every computer.
+ * Returns the listing with the project's packages added. Modes are normalized to 755 and 644,
+ * because the service runs as another user, and the same files must give the same version id on
+ * every computer.
  * @param listing the entries of `options.folder`.
- * @throws UsageError if a package is not installed, or there are too many files; the signal's reason.
+ * @throws UsageError if a package is not installed, or there are too many files; the signal's
+ *   reason.
  */
 export async function withPackages(
   store: FileStore,
@@ -137,8 +145,9 @@ async function addPackages(
 }
 
 /**
- * Gives each package one path, so that its module is loaded once. A package is hoisted to the top if its name is free there and not
- * shadowed, and otherwise nested in its first dependent. Other dependents that would not find it get a symlink.
+ * Gives each package one path, so that its module is loaded once. A package is hoisted to the top
+ * if its name is free there and not shadowed, and otherwise nested in its first dependent. Other
+ * dependents that would not find it get a symlink.
  * @param staysBehind such a package gets a path, but the packages that only it needs get none.
  */
 export function layOut(
@@ -167,14 +176,18 @@ export function layOut(
   }
 
   serve(project, top)
-  // `places` grows during the loop, so each package is visited after the packages that it is nested in.
+  // `places` grows during the loop, so each package is visited after the packages that it is nested
+  // in.
   for (const [user, place] of places) {
     if (!staysBehind(user, place.slice(top.length + 1))) serve(user, place)
   }
   return { places, links }
 }
 
-/** Lists a package's entries, relative to its folder. For a linked package, lists only those that npm would publish. */
+/**
+ * Lists a package's entries, relative to its folder. For a linked package, lists only those that
+ * npm would publish.
+ */
 export async function entriesOf(
   store: FileStore,
   { folder, fields: { name: title, files, main, bin } }: Package,
@@ -205,7 +218,9 @@ function commandsOf(project: Package, places: Layout['places'], top: string): [s
   })
 }
 
-/** The relative path from a symlink to its target. Both must be inside the top-level `node_modules`. */
+/**
+ * The relative path from a symlink to its target. Both must be inside the top-level `node_modules`.
+ */
 function wayFrom(link: string, target: string): string {
   return '../'.repeat(link.split('/').length - 3) + target.split('/').slice(2).join('/')
 }

@@ -1,4 +1,5 @@
-// Finds the project of a folder, and the packages that it needs in production, as Node.js resolves them.
+// Finds the project of a folder, and the packages that it needs in production, as Node.js resolves
+// them.
 
 import type { FileStore } from '../../files/file-store.ts'
 import { isMissing, UsageError } from '../../kit.ts'
@@ -14,20 +15,25 @@ export interface Package {
   readonly fields: Readonly<Record<string, unknown>>
   /** Keyed by import name. */
   readonly dependencies: Map<string, Package>
-  /** Whether importing this package's name from the project's folder would resolve to a different package. */
+  /**
+   * Whether importing this package's name from the project's folder would resolve to a different
+   * package.
+   */
   isShadowed?: boolean
 }
 
 /**
  * Finds the project that contains a folder, and resolves its dependencies.
  * @param folder a real path, with symlinks resolved.
- * @returns undefined if there is no package.json. @throws UsageError if one is damaged, or a package is not installed.
+ * @returns undefined if there is no package.json.
+ * @throws UsageError if one is damaged, or a package is not installed.
  */
 export async function readProject(store: FileStore, folder: string): Promise<Package | undefined> {
   let project: Package | undefined
   for (const one of upFrom(store, folder)) {
     project = await readPackage(store, one)
-    // Skip the folder's own package.json if it has no dependencies, because a build often writes one with only "type".
+    // Skip the folder's own package.json if it has no dependencies, because a build often writes
+    // one with only "type".
     if (project !== undefined && (one !== folder || needsOf(project).size > 0)) break
   }
   if (project !== undefined) await addDependencies(store, project)
@@ -71,7 +77,10 @@ async function addDependencies(store: FileStore, project: Package): Promise<void
   }
 }
 
-/** A package's dependencies. `offered` is an optional peer, perhaps a dev install, so it ships only if another package needs it. */
+/**
+ * A package's dependencies. `offered` is an optional peer, perhaps a dev install, so it ships only
+ * if another package needs it.
+ */
 function needsOf({ fields }: Package): Map<string, 'required' | 'optional' | 'offered'> {
   const { peerDependenciesMeta } = fields
   const namesIn = (field: string): string[] =>

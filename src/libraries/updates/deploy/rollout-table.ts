@@ -1,4 +1,5 @@
-// Tracks the machines of one rollout, including those that have left, and decides whose turn it is to update.
+// Tracks the machines of one rollout, including those that have left, and decides whose turn it is
+// to update.
 // Spec: releases.md.
 
 import { parseEndpoint } from '../../../../protocol/base/endpoints.ts'
@@ -22,7 +23,10 @@ export interface RolloutTableSubject {
   readonly batch: number
   /** Whether the list of devices is enforced. */
   readonly isEnforced?: boolean
-  /** Selects the trusted machines. They update first, and no other machine can speed up or stop their updates. */
+  /**
+   * Selects the trusted machines. They update first, and no other machine can speed up or stop
+   * their updates.
+   */
   readonly isTrusted?: ((peer: Peer) => boolean) | undefined
 }
 
@@ -33,13 +37,21 @@ interface Row extends RolloutMachine {
   readonly hasAnswered: boolean
   /** The rollout stage that the machine has saved to its disk. */
   readonly stage: Stage | undefined
-  /** How thoroughly the machine tests a version: the sum of 1 for a trial and 2 for a health check. */
+  /**
+   * How thoroughly the machine tests a version: the sum of 1 for a trial and 2 for a health check.
+   */
   readonly testStrength: number
   /** Whether the machine already has the deployed files, as its previous version. */
   readonly hasFiles: boolean
-  /** `given`: the rollout has let it update. `free`: it already ran the version, so its success proves nothing. */
+  /**
+   * `given`: the rollout has let it update. `free`: it already ran the version, so its success
+   * proves nothing.
+   */
   turn: 'given' | 'free' | undefined
-  /** The machine count when this one got its turn, or else was found. Only a later `number` can be this machine after a restart. */
+  /**
+   * The machine count when this one got its turn, or else was found. Only a later `number` can be
+   * this machine after a restart.
+   */
   countAtTurn: number
 }
 
@@ -48,7 +60,10 @@ export class RolloutTable {
   readonly #subject: RolloutTableSubject
   /** Keyed by name, address and folder, because those survive a restart of the machine. */
   readonly #rows = new RecentMap<string, Row>(MACHINES_MAX)
-  /** Each name and address that a machine in `#rows` has had, so that it is not also listed in `#others`. */
+  /**
+   * Each name and address that a machine in `#rows` has had, so that it is not also listed in
+   * `#others`.
+   */
   readonly #places = new RecentMap<string, true>(MACHINES_MAX)
   /** The machines that do not support staged rollouts. */
   #others: RolloutMachine[] = []
@@ -103,7 +118,8 @@ export class RolloutTable {
   update(all: readonly MachineRecord[], fleet: readonly FleetMember[]): void {
     const { id, mark, name } = this.#subject
     const members = new Map(fleet.map((member) => [member.peer.uuid, member]))
-    // Prefer a node's record that answers this release: it may have a second folder of that name, from a series it no longer follows.
+    // Prefer a node's record that answers this release: it may have a second folder of that name,
+    // from a series it no longer follows.
     const answered = new Set(
       all.flatMap(({ peer, value }) => (value.answer?.mark === mark ? peer.uuid : [])),
     )
@@ -163,12 +179,14 @@ export class RolloutTable {
     )
     const waiting = this.#postponeBroken(candidates, broken)
 
-    // Success on a machine with weaker tests (no trial or check) proves nothing for machines with stronger ones.
+    // Success on a machine with weaker tests (no trial or check) proves nothing for machines with
+    // stronger ones.
     const needed = waiting.reduce((most, { testStrength }) => Math.max(most, testStrength), 0)
     const isProven = this.#all.some(
       (row) => row.turn === 'given' && row.state === 'done' && row.testStrength >= needed,
     )
-    // Prefer a machine that has the files, because it can serve the others, and then one with stronger tests, which find more faults.
+    // Prefer a machine that has the files, because it can serve the others, and then one with
+    // stronger tests, which find more faults.
     const rankOf = (row: Row): number => 4 * Number(row.hasFiles) + row.testStrength
     waiting.sort((one, other) => rankOf(other) - rankOf(one) || byName(one, other))
     for (const row of waiting.slice(0, isProven ? this.#subject.batch : 1)) {
@@ -186,14 +204,18 @@ export class RolloutTable {
     return healthy.length === 0 || lacksSource ? waiting : healthy
   }
 
-  /** Merges the rows of a machine that came back with a new address or name, recognized by its name or by progress without a turn. */
+  /**
+   * Merges the rows of a machine that came back with a new address or name, recognized by its name
+   * or by progress without a turn.
+   */
   #mergeReturned(): void {
     for (const [place, gone] of [...this.#rows]) {
       if (gone.isHere || !isOpen(gone.state)) continue
       const successor = this.#all.find(({ isHere, peer, state, turn, number }) => {
         const hasBegun =
           gone.turn === 'given' && turn !== 'given' && state !== 'waiting' && state !== 'refused'
-        // A machine in a trial would resume it, so a waiting machine with the same name is a different one.
+        // A machine in a trial would resume it, so a waiting machine with the same name is a
+        // different one.
         const hasSameName = peer.name === gone.peer.name && gone.state !== 'trying'
         const isSameDevice = !this.#subject.isEnforced || peer.device?.id === gone.peer.device?.id
         return isHere && isSameDevice && number > gone.countAtTurn && (hasBegun || hasSameName)
@@ -225,7 +247,10 @@ export class RolloutTable {
       : this.#all
   }
 
-  /** The machines whose turn is not over. One that disconnects in its turn stays busy, because the version may have crashed it. */
+  /**
+   * The machines whose turn is not over. One that disconnects in its turn stays busy, because the
+   * version may have crashed it.
+   */
   get #busy(): Row[] {
     return this.#eligible.filter(
       ({ turn, state, isHere }) =>
@@ -239,7 +264,10 @@ export function isOpen(state: RolloutMachine['state']): boolean {
   return state === 'waiting' || state === 'fetching' || state === 'trying'
 }
 
-/** Whether a name in `expect` matches this peer. Headers and uuid prefixes can be forged, so an enforced device list ignores them. */
+/**
+ * Whether a name in `expect` matches this peer. Headers and uuid prefixes can be forged, so an
+ * enforced device list ignores them.
+ */
 export function isCalled(
   { name: own, uuid, headers, device }: Peer,
   name: string,

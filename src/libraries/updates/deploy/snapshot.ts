@@ -16,7 +16,10 @@ import { withRunnableScripts } from './scripts.ts'
 import { withFacts, withPrivate } from './version-facts.ts'
 import { patternWarningsOf, shippingWarnings } from './version-review.ts'
 
-/** How much of the files is cached in memory, so that a rebuild during the rollout does no harm. The rest is reread and verified. */
+/**
+ * How much of the files is cached in memory, so that a rebuild during the rollout does no harm. The
+ * rest is reread and verified.
+ */
 const KEPT_BYTES_MAX = 268_435_456
 const JOURNAL = /-(?:wal|shm|journal)$/
 
@@ -34,7 +37,8 @@ export interface FolderSnapshot extends Pick<Snapshot, 'manifest' | 'version' | 
 /**
  * Reads and hashes a folder.
  * @param sourceReader caches hashes, so that a file from an earlier snapshot is not hashed again.
- * @throws UsageError if the folder changes meanwhile, or has entries that cannot be sent; the signal's reason.
+ * @throws UsageError if the folder changes meanwhile, or has entries that cannot be sent; the
+ *   signal's reason.
  */
 export async function takeSnapshot(
   store: FileStore,
@@ -107,7 +111,9 @@ export async function takeSnapshot(
   }
 }
 
-/** @throws UsageError if entries cannot be sent, or a SQLite database still has its journal files. */
+/**
+ * @throws UsageError if entries cannot be sent, or a SQLite database still has its journal files.
+ */
 export function refuseIncomplete(
   folder: string,
   { files, leftOut }: Pick<Manifest, 'files' | 'leftOut'>,
@@ -137,7 +143,10 @@ function firstDifference(former: Listing, later: Listing): string | undefined {
   return [...former.keys(), ...later.keys()].find(differs)
 }
 
-/** Normalizes a data path: in `app`, `data`, `./data` and `app/data` become `app/data/`. A missing path with a dot counts as a file. */
+/**
+ * Normalizes a data path: in `app`, `data`, `./data` and `app/data` become `app/data/`. A missing
+ * path with a dot counts as a file.
+ */
 export async function dataPathOf(store: FileStore, folder: string, typed: string): Promise<string> {
   const top = { name: store.nameOf(folder), typed: folder, path: await store.resolve(folder) }
   const portable = typed.replaceAll(store.disk.path.sep, '/')

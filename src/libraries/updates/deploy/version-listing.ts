@@ -1,4 +1,5 @@
-// Lists the entries of a version, for programs that copy it to a machine themselves, such as `lyre install`.
+// Lists the entries of a version, for programs that copy it to a machine themselves, such as
+// `lyre install`.
 
 import { leavingLinks } from '../../../../protocol/files/symlink-safety.ts'
 import type { FileStore } from '../../files/file-store.ts'
@@ -53,8 +54,9 @@ export async function listContents(
 }
 
 /**
- * Lists the entries as they will be on a machine after an installation. Dates are part of the version id, so only the dates that survive
- * the transfer are kept: those of files, in whole seconds.
+ * Lists the entries as they will be on a machine after an installation. Dates are part of the
+ * version id, so only the dates that survive the transfer are kept: those of files, in whole
+ * seconds.
  * @throws as listVersion()
  */
 export async function listInstalled(

@@ -52,7 +52,8 @@ export async function signFolder(
     await awaitAnswers(lyre, group, signal)
     signal.throwIfAborted()
 
-    // Sign a time just after all versions that the machines have run, so that the next deploy is still later.
+    // Sign a time just after all versions that the machines have run, so that the next deploy is
+    // still later.
     const ats = hub.machines
       .list()
       .flatMap(({ value: { floor } }) =>

@@ -1,6 +1,7 @@
-// The backup folder `aside`, for local entries that are not part of the visible version. Nothing there is overwritten or deleted.
-// A carried entry (a local file from before the first deploy) moves back when the visible version no longer ships its name.
-// The other entries of the previous version move back in a rollback to that version.
+// The backup folder `aside`, for local entries that are not part of the visible version. Nothing
+// there is overwritten or deleted. A carried entry (a local file from before the first deploy)
+// moves back when the visible version no longer ships its name. The other entries of the previous
+// version move back in a rollback to that version.
 
 import type { Move, Mover } from './file-mover.ts'
 import {
@@ -18,7 +19,10 @@ import { BACKUP_FOLDER, CURRENT, type InstallRoot, linkTo } from './install-root
 import type { PutAside } from './options.ts'
 import type { ReleaseFolder } from './release-folder.ts'
 
-/** The file that records the backup location of each carried entry that a shipped entry has displaced. */
+/**
+ * The file that records the backup location of each carried entry that a shipped entry has
+ * displaced.
+ */
 export const DISPLACED = 'displaced.json'
 
 /** The file that records the backup locations of a release folder's other local entries. */
@@ -84,7 +88,8 @@ export class Backups {
   }
 
   /**
-   * Moves entries of a release folder to `aside`, and leaves symlinks for a program that still runs in that folder.
+   * Moves entries of a release folder to `aside`, and leaves symlinks for a program that still runs
+   * in that folder.
    * @param listOf the file in which to record an entry, so that putBack() can restore it later.
    * @returns the names that cannot move.
    */
@@ -121,7 +126,10 @@ export class Backups {
     return [...moves].flatMap(([name, move]) => (errors.has(move) ? [name] : []))
   }
 
-  /** Moves displaced entries back into the visible release folder once their names are free, and reports those that cannot move. */
+  /**
+   * Moves displaced entries back into the visible release folder once their names are free, and
+   * reports those that cannot move.
+   */
   async putBack(visible: ReleaseFolder, isData: (name: string) => boolean): Promise<void> {
     const displaced = await this.#readPlaces(DISPLACED)
     const count = displaced.size
@@ -165,8 +173,10 @@ export class Backups {
   }
 
   /**
-   * Moves an entry to `aside` together with its SQLite sidecar files, so that no database is paired with another one's journal.
-   * @param successor the path of the entry that will take the name. Hard links to it, left by an interrupted move, are just deleted.
+   * Moves an entry to `aside` together with its SQLite sidecar files, so that no database is paired
+   * with another one's journal.
+   * @param successor the path of the entry that will take the name. Hard links to it, left by an
+   *   interrupted move, are just deleted.
    */
   async clear(folder: string, name: string, reason: string, successor?: string): Promise<void> {
     const { disk } = this.#root
@@ -188,7 +198,10 @@ export class Backups {
     }
   }
 
-  /** Restores a backup, and leaves a symlink because a former release folder links to it. @returns false if it stays in `aside`. */
+  /**
+   * Restores a backup, and leaves a symlink because a former release folder links to it.
+   * @returns false if it stays in `aside`.
+   */
   async #moveBack(name: string, place: string, visible: ReleaseFolder): Promise<boolean> {
     const root = this.#root
     const { disk, store } = root
@@ -220,7 +233,10 @@ export class Backups {
     await disk.sync(path)
   }
 
-  /** Creates a backup folder where `name` and its SQLite sidecar names are free. @returns its path relative to the install root. */
+  /**
+   * Creates a backup folder where `name` and its SQLite sidecar names are free.
+   * @returns its path relative to the install root.
+   */
   async #findPlace(label: string, name: string): Promise<string> {
     const root = this.#root
     for (let count = 1; ; count++) {
@@ -233,12 +249,16 @@ export class Backups {
     }
   }
 
-  /** Creates a backup's parent folders, owner-only, because the entry loses the protection of its original folders. */
+  /**
+   * Creates a backup's parent folders, owner-only, because the entry loses the protection of its
+   * original folders.
+   */
   async #makeFolders(name: string): Promise<boolean> {
     const { disk, store } = this.#root
     for (const folder of foldersAbove(name)) {
       const path = this.#root.at(folder)
-      // Follow a symlink only for `aside` itself, which the operator may have linked to another place.
+      // Follow a symlink only for `aside` itself, which the operator may have linked to another
+      // place.
       const there = await orAbsent(folder === BACKUP_FOLDER ? disk.stat(path) : disk.lstat(path))
       if (there?.isDirectory() === false && folder !== BACKUP_FOLDER) return false
       if (there?.isDirectory()) continue

@@ -1,4 +1,5 @@
-// Best-effort steps, such as removing an old version. A failure is reported as a problem, and does not block an update or a rollback.
+// Best-effort steps, such as removing an old version. A failure is reported as a problem, and does
+// not block an update or a rollback.
 
 /** Runs the best-effort steps of one install root, and remembers their failures. */
 export class BestEffortSteps {
@@ -11,7 +12,8 @@ export class BestEffortSteps {
 
   /**
    * Waits for a step, and never rejects. A success clears an earlier failure of the same task.
-   * @param task describes the step, to follow "cannot" in a message. @returns the step's result, or undefined if it failed.
+   * @param task describes the step, to follow "cannot" in a message.
+   * @returns the step's result, or undefined if it failed.
    */
   async attempt<Result>(task: string, act: Promise<Result>): Promise<Result | undefined> {
     try {
@@ -28,7 +30,10 @@ export class BestEffortSteps {
     this.#failures.set(task, error instanceof Error ? error.message : String(error))
   }
 
-  /** Forgets all failures. Call it before the steps are repeated. @returns whether there were any. */
+  /**
+   * Forgets all failures. Call it before the steps are repeated.
+   * @returns whether there were any.
+   */
   reset(): boolean {
     const hasFailed = this.#failures.size > 0
     this.#failures.clear()

@@ -1,4 +1,5 @@
-// Fixes relative symlinks that point out of a folder, which would break when it moves two levels deeper to become a release folder.
+// Fixes relative symlinks that point out of a folder, which would break when it moves two levels
+// deeper to become a release folder.
 
 import { codeOf, UsageError } from '../../kit.ts'
 import { changeFolder, orAbsent } from './fs-helpers.ts'
@@ -7,8 +8,10 @@ import { type InstallRoot, TEMP_LINK } from './install-root.ts'
 const REFUSALS = ['EACCES', 'EPERM']
 
 /**
- * Makes outward relative symlinks absolute, so that they work before and after the move. It can be called again after a crash.
- * @param tops the names in `TO` that will move. @throws UsageError if this user cannot replace a link.
+ * Makes outward relative symlinks absolute, so that they work before and after the move. It can be
+ * called again after a crash.
+ * @param tops the names in `TO` that will move.
+ * @throws UsageError if this user cannot replace a link.
  */
 export async function pinOutwardLinks(root: InstallRoot, tops: readonly string[]): Promise<void> {
   const { disk, store, to } = root
@@ -27,7 +30,10 @@ export async function pinOutwardLinks(root: InstallRoot, tops: readonly string[]
   for (const top of tops) await visit(top).catch(skipUnreadable)
 }
 
-/** The absolute target for a symlink that the move would break. @returns undefined if the link stays valid. */
+/**
+ * The absolute target for a symlink that the move would break.
+ * @returns undefined if the link stays valid.
+ */
 async function outwardTargetOf(
   { disk, store, to }: InstallRoot,
   name: string,
@@ -66,7 +72,10 @@ async function replaceLink({ disk }: InstallRoot, path: string, target: string):
   await disk.sync(folder)
 }
 
-/** Ignores errors from a folder that belongs to another user or was just removed, so that it does not block the update. */
+/**
+ * Ignores errors from a folder that belongs to another user or was just removed, so that it does
+ * not block the update.
+ */
 function skipUnreadable(error: unknown): void {
   if (![...REFUSALS, 'ENOENT'].includes(`${codeOf(error)}`)) throw error
 }

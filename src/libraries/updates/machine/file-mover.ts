@@ -1,5 +1,6 @@
-// Moves entries that a program may be using. A move keeps owners and open files, and leaves a symlink at the old path.
-// A file is hard-linked before its old path is replaced, so a SQLite database has its sidecar files at both paths.
+// Moves entries that a program may be using. A move keeps owners and open files, and leaves a
+// symlink at the old path. A file is hard-linked before its old path is replaced, so a SQLite
+// database has its sidecar files at both paths.
 
 import type { FileStore } from '../../files/file-store.ts'
 import { codeOf, forEachAtOnce } from '../../kit.ts'
@@ -7,20 +8,32 @@ import { changeFolder, isSameFile, orAbsent, SIDECAR_SUFFIXES } from './fs-helpe
 import { TEMP_LINK } from './install-root.ts'
 import { leadsInto, listPrograms } from './process-list.ts'
 
-/** Errors that mean a move can never succeed, because the entry belongs to another user or is a mount point. */
+/**
+ * Errors that mean a move can never succeed, because the entry belongs to another user or is a
+ * mount point.
+ */
 const REFUSALS: readonly unknown[] = ['EACCES', 'EPERM', 'EBUSY', 'EXDEV']
 
-/** How long SQLite sidecar files must persist to count as steady: they then belong to a long-lived connection, or to none. */
+/**
+ * How long SQLite sidecar files must persist to count as steady: they then belong to a long-lived
+ * connection, or to none.
+ */
 const STEADY_MS = 500
 const ROUNDS_MAX = 3
 
-/** One entry to move. The parent folder of `to` must exist, and `to` must be free except for leftovers of an interrupted move. */
+/**
+ * One entry to move. The parent folder of `to` must exist, and `to` must be free except for
+ * leftovers of an interrupted move.
+ */
 export interface Move {
   readonly from: string
   readonly to: string
   /** The target of the symlink that is left at `from`. */
   readonly link: string
-  /** Whether the move fails if the symlink at `from` cannot be created. If false, the move also works on a full disk. */
+  /**
+   * Whether the move fails if the symlink at `from` cannot be created. If false, the move also
+   * works on a full disk.
+   */
   readonly needsLink?: boolean
   /** If the system refuses the move, the entry stays, and `to` becomes a link with this target. */
   readonly linkBack?: string | undefined
@@ -36,7 +49,10 @@ export class Mover {
     this.#pause = pause
   }
 
-  /** Resolves when the moves would survive a power cut. @returns the errors of those that have failed. */
+  /**
+   * Resolves when the moves would survive a power cut.
+   * @returns the errors of those that have failed.
+   */
   async moveAll(moves: readonly Move[]): Promise<Map<Move, unknown>> {
     const store = this.#store
     const { dirname } = store.disk.path
@@ -44,7 +60,8 @@ export class Mover {
     if (moves.length === 0) return errors
     const steps = moves.map((move) => new Moving(store, move, this.#pause))
     const targets = [...new Set(moves.map(({ to }) => dirname(to)))]
-    // Ignore a refused hard link, as on a full disk or for another user's file, because end() then falls back to a rename.
+    // Ignore a refused hard link, as on a full disk or for another user's file, because end() then
+    // falls back to a rename.
     for (const step of steps) await step.begin().catch(() => undefined)
     await store.syncAll(targets)
     for (const step of steps)
@@ -132,7 +149,10 @@ class Moving {
     })
   }
 
-  /** Whether an idle journal exists. A live one must not move: SQLite commits by deleting it, so a hard link would cause a rollback. */
+  /**
+   * Whether an idle journal exists. A live one must not move: SQLite commits by deleting it, so a
+   * hard link would cause a rollback.
+   */
   async #hasIdleJournal(): Promise<boolean> {
     const store = this.#store
     const path = `${this.move.from}-journal`
@@ -144,8 +164,9 @@ class Moving {
   }
 
   /**
-   * Hard-links the sidecar files only if they persist. A program that reopens its database for each request recreates them, and a stale one
-   * at the new path would undo later transactions. Leaving them is safe, because that program empties them on close.
+   * Hard-links the sidecar files only if they persist. A program that reopens its database for each
+   * request recreates them, and a stale one at the new path would undo later transactions. Leaving
+   * them is safe, because that program empties them on close.
    */
   async #awaitSteadySidecars(): Promise<void> {
     const { disk } = this.#store
@@ -164,7 +185,10 @@ class Moving {
     for (const ending of this.#endings) await disk.rm(to + ending, { force: true })
   }
 
-  /** Hard-links the sidecar files to the new path. @returns whether there are any. */
+  /**
+   * Hard-links the sidecar files to the new path.
+   * @returns whether there are any.
+   */
   async #linkSidecars(): Promise<boolean> {
     const { disk } = this.#store
     let hasAny = false

@@ -1,4 +1,5 @@
-// Cleans up inactive release folders: moves their local entries to `aside`, and deletes a folder once no program runs from it.
+// Cleans up inactive release folders: moves their local entries to `aside`, and deletes a folder
+// once no program runs from it.
 
 import { isWithin } from '../../files/receiving/name-checks.ts'
 import { UsageError } from '../../kit.ts'
@@ -16,11 +17,17 @@ import { leadsInto, listPrograms, type Program } from './process-list.ts'
 import type { Contents, ReleaseFolder } from './release-folder.ts'
 import type { DataPaths } from './shared-data.ts'
 
-/** Matches the name of a release folder. One with a numeric suffix was renamed to make way for a clean one of the same version. */
+/**
+ * Matches the name of a release folder. One with a numeric suffix was renamed to make way for a
+ * clean one of the same version.
+ */
 const RELEASE_FOLDER = /^(?:[\da-f]{16}|found)(?:\.\d+)?$/
 /** The file that lists the processes that were started while a release folder was visible. */
 const USERS = `${OWN_PREFIX}users`
-/** How many deleted release folders remain as symlinks to `current`, for programs that still use them but do not show in /proc. */
+/**
+ * How many deleted release folders remain as symlinks to `current`, for programs that still use
+ * them but do not show in /proc.
+ */
 const REDIRECTS_MAX = 8
 
 /** What decides the fate of the local entries in a former release folder. */
@@ -45,8 +52,8 @@ export class FormerReleaseFolders {
   }
 
   /**
-   * Records which programs were started through the symlinks in `TO`. Call it before switching away from the release folder, because those
-   * symlinks lead elsewhere afterwards.
+   * Records which programs were started through the symlinks in `TO`. Call it before switching away
+   * from the release folder, because those symlinks lead elsewhere afterwards.
    */
   async noteUsers(releaseFolder: string, tops: readonly string[]): Promise<void> {
     const root = this.#root
@@ -74,7 +81,10 @@ export class FormerReleaseFolders {
     )
   }
 
-  /** Moves the local entries of a release folder to `aside`. With `removes`, deletes the rest. An entry that cannot move stays. */
+  /**
+   * Moves the local entries of a release folder to `aside`. With `removes`, deletes the rest. An
+   * entry that cannot move stays.
+   */
   async clean(
     releaseFolder: ReleaseFolder,
     visible: ReleaseFolder | undefined,
@@ -110,7 +120,8 @@ export class FormerReleaseFolders {
     if (!removes) return
     if (stuck.length > 0) return await this.#removeExcept(releaseFolder, new Set(stuck), '')
 
-    // Rename it first: in a half-deleted release folder without its record, all files would look like local ones.
+    // Rename it first: in a half-deleted release folder without its record, all files would look
+    // like local ones.
     const trash = root.at(`${releaseFolder.name}.draft`)
     await removeAll(root.disk, trash)
     await root.disk.rename(releaseFolder.folder, trash)
@@ -125,8 +136,10 @@ export class FormerReleaseFolders {
   }
 
   /**
-   * Renames a release folder to free its name. A program that runs in it keeps its working folder and its open files.
-   * @throws UsageError if the visible release folder has symlinks into the folder, which the rename would break.
+   * Renames a release folder to free its name. A program that runs in it keeps its working folder
+   * and its open files.
+   * @throws UsageError if the visible release folder has symlinks into the folder, which the rename
+   *   would break.
    */
   async makeWay(former: ReleaseFolder, visible: ReleaseFolder, data: DataPaths): Promise<void> {
     const root = this.#root
@@ -152,7 +165,10 @@ export class FormerReleaseFolders {
       await this.#root.disk.unlink(this.#root.at(name))
   }
 
-  /** Scans a former release folder. `anchored` lists entries that could not move, and that the visible version uses through a link. */
+  /**
+   * Scans a former release folder. `anchored` lists entries that could not move, and that the
+   * visible version uses through a link.
+   */
   async #scan(
     releaseFolder: ReleaseFolder,
     visible: ReleaseFolder | undefined,

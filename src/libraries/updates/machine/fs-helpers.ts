@@ -25,12 +25,18 @@ export function orUnreachable<Result>(call: Promise<Result>): Promise<Result | u
   return unless(UNREACHABLE, call)
 }
 
-/** Awaits a call that sets an owner, mode or date. Ignores errors if the entry is another user's, or the file system lacks support. */
+/**
+ * Awaits a call that sets an owner, mode or date. Ignores errors if the entry is another user's, or
+ * the file system lacks support.
+ */
 export function ifAllowed(call: Promise<unknown>): Promise<unknown> {
   return unless([...UNREACHABLE, 'EINVAL', 'ENOTSUP', 'ENOSYS'], call)
 }
 
-/** Reads the target of a symlink. @returns undefined if the entry is no symlink, which Windows reports as UNKNOWN. */
+/**
+ * Reads the target of a symlink.
+ * @returns undefined if the entry is no symlink, which Windows reports as UNKNOWN.
+ */
 export function targetAt(disk: Disk, path: string): Promise<string | undefined> {
   return unless([...UNREACHABLE, 'EINVAL', 'UNKNOWN'], disk.readlink(path))
 }
@@ -95,7 +101,10 @@ export async function copyFile(store: FileStore, from: string, to: string): Prom
   }
 }
 
-/** Sets the owner and group of an entry. If this user may not change the owner, it tries to set only the group. */
+/**
+ * Sets the owner and group of an entry. If this user may not change the owner, it tries to set only
+ * the group.
+ */
 export async function copyOwner(
   disk: Disk,
   path: string,
@@ -118,8 +127,10 @@ export async function copyRights(disk: Disk, path: string, model: DiskStats): Pr
 }
 
 /**
- * Creates the parent folders of `name` in `root`. Each gets the owner and mode of its counterpart in `model`, or else of its parent.
- * @returns false if a file or symlink occupies one of the paths. Symlinks are not followed, because they could lead anywhere.
+ * Creates the parent folders of `name` in `root`. Each gets the owner and mode of its counterpart
+ * in `model`, or else of its parent.
+ * @returns false if a file or symlink occupies one of the paths. Symlinks are not followed, because
+ *   they could lead anywhere.
  */
 export async function makeFoldersAbove(
   disk: Disk,
@@ -142,7 +153,10 @@ export async function makeFoldersAbove(
   return true
 }
 
-/** Runs `act`, which changes a folder's entries, and then restores the folder's mode and date. Only the folder's owner can do that. */
+/**
+ * Runs `act`, which changes a folder's entries, and then restores the folder's mode and date. Only
+ * the folder's owner can do that.
+ */
 export async function changeFolder(
   disk: Disk,
   folder: string,
@@ -172,7 +186,10 @@ export async function removeAll(disk: Disk, path: string): Promise<void> {
   }
 }
 
-/** Reads one of Lyre's JSON files that holds a list. @returns an empty list if it is absent or damaged. */
+/**
+ * Reads one of Lyre's JSON files that holds a list.
+ * @returns an empty list if it is absent or damaged.
+ */
 export async function readList<Item>(disk: Disk, path: string): Promise<Item[]> {
   const text = (await orUnreachable(disk.readFile(path, 'utf8'))) ?? ''
   try {

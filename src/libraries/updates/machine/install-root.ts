@@ -1,5 +1,6 @@
-// The layout of the install root, which holds all versions of one offer. MARK is a prefix of the series id. The visible version is
-// the active one, and one atomic rename of `current` switches to another:
+// The layout of the install root, which holds all versions of one offer. MARK is a prefix of the
+// series id. The visible version is the active one, and one atomic rename of `current` switches to
+// another:
 //
 //   TO/app -> .lyre-MARK/current/app
 //   TO/.lyre-MARK/current -> ID
@@ -33,7 +34,10 @@ export class InstallRoot {
   readonly to: string
   readonly name: string
   readonly path: string
-  /** The MARK in the folder's name. It is used in the names of Lyre's own files, even for a version from another series. */
+  /**
+   * The MARK in the folder's name. It is used in the names of Lyre's own files, even for a version
+   * from another series.
+   */
   readonly seriesPrefix: string
   readonly bestEffort = new BestEffortSteps()
 
@@ -52,12 +56,18 @@ export class InstallRoot {
   }
 }
 
-/** The relative symlink target from `name` in a release folder to the same name in `place`, another folder of the install root. */
+/**
+ * The relative symlink target from `name` in a release folder to the same name in `place`, another
+ * folder of the install root.
+ */
 export function linkTo(place: string, name: string): string {
   return `${'../'.repeat(name.split('/').length)}${place}/${name}`
 }
 
-/** The folder (`current`, `data` or `aside`) that one of Lyre's symlinks points into. @returns undefined for other links. */
+/**
+ * The folder (`current`, `data` or `aside`) that one of Lyre's symlinks points into.
+ * @returns undefined for other links.
+ */
 export function placeOf(name: string, target: string): string | undefined {
   const [, place, kind] = /^(?:\.\.\/)+((current|data)|aside\/[^/]+)\//.exec(target) ?? []
   return place !== undefined && target === linkTo(place, name) ? (kind ?? BACKUP_FOLDER) : undefined

@@ -1,4 +1,5 @@
-// Takes one version through fetch, switch and trial, and owns the stored state. The updater chooses the version.
+// Takes one version through fetch, switch and trial, and owns the stored state. The updater chooses
+// the version.
 
 import type { Manifest } from '../../../../protocol/files/files.ts'
 import { ROLLBACK_PREFIX } from '../../../../protocol/files/releases.ts'
@@ -30,7 +31,10 @@ import { type TrialContext, triesVersions, tryOnce, tryVersion } from './trial-a
 import type { Confirm, VersionSource } from './version-source.ts'
 import { isDiskFull, type VersionStore } from './version-store.ts'
 
-/** How often a trial may be interrupted, so that a version that crashes the machine each time eventually counts as failed. */
+/**
+ * How often a trial may be interrupted, so that a version that crashes the machine each time
+ * eventually counts as failed.
+ */
 const ATTEMPTS_MAX = 10
 const FULL_MS = 5_000
 /** The program of the previous version has this many seconds to exit after the probation. */
@@ -79,7 +83,8 @@ export class VersionInstaller {
   async open(): Promise<void> {
     const versions = this.#versions
     await this.#retryWhileFull(() => versions.lock())
-    // Reload the state, because another program may have changed it, or a write that reported an error may have taken effect.
+    // Reload the state, because another program may have changed it, or a write that reported an
+    // error may have taken effect.
     const stored = await versions.load()
     const { key, name, from } = this.#state
     this.#state = stored ?? { key, name, from, current: await versions.linked(), failed: [] }
@@ -88,12 +93,16 @@ export class VersionInstaller {
   /** Saves a partial change of the state. */
   amend(change: Partial<UpdateState>): Promise<void> {
     const state = { ...this.#state, ...change }
-    // Set `inherits` so that local files are still carried if an earlier Lyre installed the version without knowing of its release.
+    // Set `inherits` so that local files are still carried if an earlier Lyre installed the version
+    // without knowing of its release.
     const inherits = carriesAll(this.#state) && !carriesAll(state)
     return this.#save(inherits ? { ...state, inherits } : state)
   }
 
-  /** Finishes an interrupted switch. @throws UsageError if the switch needs a trial or check that the options lack. */
+  /**
+   * Finishes an interrupted switch.
+   * @throws UsageError if the switch needs a trial or check that the options lack.
+   */
   async resume(pending: Pending): Promise<void> {
     const { options } = this.#context
     const lacking = (pending.needs ?? []).filter((step) => options[step] === undefined)
@@ -107,7 +116,10 @@ export class VersionInstaller {
     await this.#settle(pending.version)
   }
 
-  /** Ends an interrupted switch. If that would need a trial, it rolls back, without marking the new version as failed. */
+  /**
+   * Ends an interrupted switch. If that would need a trial, it rolls back, without marking the new
+   * version as failed.
+   */
   async resumeWithoutTrial(): Promise<void> {
     const { pending } = this.#state
     if (pending === undefined) return
@@ -118,9 +130,11 @@ export class VersionInstaller {
   }
 
   /**
-   * Repairs the version that is installed already: the fetch verifies its originals, and missing files are restored.
+   * Repairs the version that is installed already: the fetch verifies its originals, and missing
+   * files are restored.
    * @param confirm as in replace().
-   * @throws if a new deploy finds that the version does not work, or if it is merely re-offered after an operator's manual switch.
+   * @throws if a new deploy finds that the version does not work, or if it is merely re-offered
+   *   after an operator's manual switch.
    */
   async repair(source: VersionSource, confirm: Confirm): Promise<void> {
     const { key, name, from, version } = source
@@ -167,7 +181,8 @@ export class VersionInstaller {
 
   /**
    * Fetches a version, switches to it, and runs its trial.
-   * @param confirm called during the fetch, before the switch, and while the disk is full. It throws if the version is no longer wanted.
+   * @param confirm called during the fetch, before the switch, and while the disk is full. It
+   *   throws if the version is no longer wanted.
    */
   async replace(source: VersionSource, confirm: Confirm): Promise<void> {
     const { key, name, from, version } = source
@@ -187,7 +202,8 @@ export class VersionInstaller {
 
     const conflicts = await versions.inTheWay(topsOf(manifest))
     const found = conflicts.map(({ name }) => name)
-    // Before the first update, existing entries are checked for conflicts one by one, as in a plain fetch.
+    // Before the first update, existing entries are checked for conflicts one by one, as in a plain
+    // fetch.
     const isFirst = current === undefined || current.id === FOUND.id
     const isCheckedPerEntry = isFirst && conflicts.every(({ isLink }) => !isLink)
     if (!isCheckedPerEntry && !overwrite) this.#refuse(conflicts)
@@ -196,7 +212,8 @@ export class VersionInstaller {
     this.#refuse(
       (await versions.inTheWay(topsOf(manifest))).filter(({ name }) => !found.includes(name)),
     )
-    // Check native addons only for deploys and local installs, because a share may be a mirror of packages for other machines.
+    // Check native addons only for deploys and local installs, because a share may be a mirror of
+    // packages for other machines.
     if (version.release || source.isLocal) {
       const originals = versions.pristineCopies.folderOf(version)
       await checkAddons(versions.root, originals, manifest, versions.platform)
@@ -241,7 +258,8 @@ export class VersionInstaller {
       }
       await this.#save(state, confirm)
     } catch (error) {
-      // Check the stored state before cleaning up, because the failed write may have taken effect anyway.
+      // Check the stored state before cleaning up, because the failed write may have taken effect
+      // anyway.
       if ((await versions.load())?.pending === undefined)
         await this.#releaseFolders.removeTempFiles()
       throw error
@@ -331,7 +349,10 @@ export class VersionInstaller {
     await this.#save({ ...this.#state, retired: undefined }, confirm)
   }
 
-  /** Retests the already installed version for a new deploy. @throws if it does not work. */
+  /**
+   * Retests the already installed version for a new deploy.
+   * @throws if it does not work.
+   */
   async #checkAgain({ version, name, from }: VersionSource): Promise<void> {
     const { needsStart } = this.#state
     const { options, trials } = this.#context
@@ -357,7 +378,10 @@ export class VersionInstaller {
     )
   }
 
-  /** Fetches what the pristine copy of a version lacks. @param found the names that already existed in `to`. */
+  /**
+   * Fetches what the pristine copy of a version lacks.
+   * @param found the names that already existed in `to`.
+   */
   async #fetch(
     source: VersionSource,
     manifest: Manifest,
@@ -370,7 +394,8 @@ export class VersionInstaller {
     const isOther = current !== undefined && !isSame(current, version)
     const like =
       isOther && (await pristineCopies.has(current)) ? pristineCopies.folderOf(current) : undefined
-    // Collect folders to seed the fetch from, because release folders of an earlier Lyre and plain fetches have no pristine copies.
+    // Collect folders to seed the fetch from, because release folders of an earlier Lyre and plain
+    // fetches have no pristine copies.
     const releaseFolders = (await this.#releaseFolders.has(version))
       ? [root.at(nameOf(version))]
       : []
@@ -394,7 +419,9 @@ export class VersionInstaller {
 
   /**
    * Activates and tests versions until no switch is pending.
-   * @param before the state whose key, name and publisher are restored if the version cannot become visible. @throws in that case.
+   * @param before the state whose key, name and publisher are restored if the version cannot become
+   *   visible.
+   * @throws in that case.
    * @param confirm absent after a restart.
    */
   async #settle(
@@ -410,11 +437,13 @@ export class VersionInstaller {
     }
 
     for (let { pending } = this.#state; pending !== undefined; { pending } = this.#state) {
-      // The version never ran, so it does not count as failed. If the cause persists, the next attempt reports it.
+      // The version never ran, so it does not count as failed. If the cause persists, the next
+      // attempt reports it.
       if (pending.isUntried) return this.#withdraw(before)
       if (pending.kind === ROLLBACK) this.#context.report('returning', errorNow())
 
-      // After a restart there is no `confirm` to cancel a wait for disk space, so an inactive version does not wait.
+      // After a restart there is no `confirm` to cancel a wait for disk space, so an inactive
+      // version does not wait.
       const mayWait =
         confirm !== undefined ||
         pending.kind === ROLLBACK ||
@@ -426,7 +455,8 @@ export class VersionInstaller {
           : activate())
       } catch (error) {
         if (pending.kind === ROLLBACK || this.#signal.aborted) throw error
-        // Do not withdraw a version that may be running from an earlier attempt. Only a failed trial may roll it back.
+        // Do not withdraw a version that may be running from an earlier attempt. Only a failed
+        // trial may roll it back.
         if (pending.attempts > 1 && isSame(await this.#versions.linked(), pending.version)) {
           await this.amend({ pending: { ...pending, attempts: pending.attempts - 1 } })
           throw error
@@ -463,7 +493,10 @@ export class VersionInstaller {
     await this.#releaseFolders.removeTempFiles()
   }
 
-  /** Runs the trial and probation of the visible version. @returns why it failed, or undefined if it passed. */
+  /**
+   * Runs the trial and probation of the visible version.
+   * @returns why it failed, or undefined if it passed.
+   */
   async #try({ kind, attempts }: Pending): Promise<string | undefined> {
     const { options, trials } = this.#context
     const { name, from } = this.#state
@@ -494,7 +527,10 @@ export class VersionInstaller {
     return isBack ? { isBack } : {}
   }
 
-  /** Waits for programs of former versions to exit. @returns a failure message if one keeps running. */
+  /**
+   * Waits for programs of former versions to exit.
+   * @returns a failure message if one keeps running.
+   */
   async #findStale(version: Version, before: readonly Program[]): Promise<string | undefined> {
     const { bestEffort, to } = this.#versions.root
     for (let seconds = 0; ; seconds++) {

@@ -59,7 +59,9 @@ export class LocalFiles {
     }
   }
 
-  /** Finds the files to move. It is a separate step, because it takes much longer than moving them. */
+  /**
+   * Finds the files to move. It is a separate step, because it takes much longer than moving them.
+   */
   async find(): Promise<void> {
     const { from, to, kept, carried, excluded, kind } = this.#migration
     const isSelective = LOCAL_RULES.added[kind] === 'stays'
@@ -77,7 +79,10 @@ export class LocalFiles {
     for (const local of locals) if (await this.#shouldMove(local)) this.#names.push(local.name)
   }
 
-  /** Moves the files from find(). @throws the first error, after moving all other files. A failure to move a cache is ignored. */
+  /**
+   * Moves the files from find().
+   * @throws the first error, after moving all other files. A failure to move a cache is ignored.
+   */
   async move(): Promise<void> {
     const { store, disk } = this.#root
     const { from, to } = this.#migration
@@ -114,7 +119,9 @@ export class LocalFiles {
     return carried.has(name) || excluded.has(name, !isFile) ? 'carried' : 'added'
   }
 
-  /** Whether LOCAL_RULES moves an entry, and the other release folder has no newer one of that name. */
+  /**
+   * Whether LOCAL_RULES moves an entry, and the other release folder has no newer one of that name.
+   */
   async #shouldMove({ name, stats }: LocalEntry): Promise<boolean> {
     const { disk } = this.#root
     const { to, kind } = this.#migration
@@ -124,7 +131,8 @@ export class LocalFiles {
     const there = await orAbsent(disk.lstat(to.pathOf(name)))
     if (there === undefined || there.ino === stats.ino) return true
     if (!stats.isFile() || !there.isFile() || to.isShipped(name)) return false
-    // Programs of both versions have written this file, so keep the newer copy. The older one goes to the backup folder.
+    // Programs of both versions have written this file, so keep the newer copy. The older one goes
+    // to the backup folder.
     return stats.mtimeMs > there.mtimeMs
   }
 }

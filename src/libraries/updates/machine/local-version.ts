@@ -41,13 +41,18 @@ const OTHER_FILES =
 
 /** The options of installVersion(). */
 export interface InstallVersionOptions {
-  /** The target folder of updates(). The version appears in it under the name of the source folder. */
+  /**
+   * The target folder of updates(). The version appears in it under the name of the source folder.
+   */
   readonly to: string
   /** The group that is passed to updates() for this folder. */
   readonly group: string
   /** The name under which later versions are deployed. Default: that of the folder. */
   readonly name?: string | undefined
-  /** A result of signVersion(). In a network with device keys, a rollback can return only to a signed version. */
+  /**
+   * A result of signVersion(). In a network with device keys, a rollback can return only to a
+   * signed version.
+   */
   readonly signature?: Proof | undefined
   /** Further files or folders in it that all versions share, as in deploy(). */
   readonly data?: readonly string[] | undefined
@@ -81,7 +86,9 @@ export interface InstalledVersion {
   readonly isNew: boolean
   /** The local entries that were in the way or left over, and were moved to a backup folder. */
   readonly putAside: readonly PutAside[]
-  /** The steps that have failed without holding up the version, such as the removal of an old one. */
+  /**
+   * The steps that have failed without holding up the version, such as the removal of an old one.
+   */
   readonly warnings: readonly string[]
 }
 
@@ -263,7 +270,10 @@ function check(folder: string, options: InstallVersionOptions): void {
   }
 }
 
-/** Reads and hashes a folder. @throws UsageError if any entry cannot be read or installed. */
+/**
+ * Reads and hashes a folder.
+ * @throws UsageError if any entry cannot be read or installed.
+ */
 async function readFolder(store: FileStore, folder: string): Promise<Snapshot> {
   const hooks = { onFolder() {}, async onTop() {}, onExcluded() {} }
   const listing = await new SourceTree(store, [folder]).scan(hooks)
@@ -278,7 +288,10 @@ async function readFolder(store: FileStore, folder: string): Promise<Snapshot> {
   )
 }
 
-/** Finds an application's install root. If there are several, because another series took over, it picks the visible one. */
+/**
+ * Finds an application's install root. If there are several, because another series took over, it
+ * picks the visible one.
+ */
 async function findRoot(
   tools: VersionsDisk,
   to: string,
@@ -295,7 +308,10 @@ async function findRoot(
   return found
 }
 
-/** The current version's manifest if it equals `manifest`. Dates are ignored, because copying often changes them. */
+/**
+ * The current version's manifest if it equals `manifest`. Dates are ignored, because copying often
+ * changes them.
+ */
 async function sameManifest(
   store: FileStore,
   versions: VersionStore,

@@ -1,4 +1,5 @@
-// Announces an updated folder to peers: its running version, which the node also serves, and its rollout status (its "answer").
+// Announces an updated folder to peers: its running version, which the node also serves, and its
+// rollout status (its "answer").
 // Spec: releases.md.
 
 import {
@@ -119,7 +120,8 @@ export class MachineAnnouncer {
     const keptOf = (version: Version | undefined): KeptVersion | undefined => {
       const id = version && idOf(version)
       if (version === undefined || id === undefined) return undefined
-      // Fall back to zero sizes if the manifest is missing, so that the version is still announced and can be replaced.
+      // Fall back to zero sizes if the manifest is missing, so that the version is still announced
+      // and can be replaced.
       const none = { files: 0, bytes: 0, pieces: 0 }
       const plain = version.plainId === undefined ? undefined : { id: version.plainId, ...none }
       // An installed version has no stage, because the other machines may never have run it.
@@ -189,7 +191,10 @@ function stopOf({ failed, current }: UpdateState, machine: string): Stop | undef
   return { mark: release.mark, id, at, reason: `it has failed on ${machine}: ${reason}` }
 }
 
-/** Runs `act`, and ignores that the node has reached its limit on live values, because updates must not fail for that reason. */
+/**
+ * Runs `act`, and ignores that the node has reached its limit on live values, because updates must
+ * not fail for that reason.
+ */
 function unlessUsedUp(act: () => void): void {
   try {
     act()

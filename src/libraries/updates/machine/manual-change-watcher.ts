@@ -17,7 +17,10 @@ import type { VersionStore } from './version-store.ts'
 
 /** Changes that come within this time are handled together. */
 const STEP_MS = 100
-/** Only code is watched, because applications and operators routinely change other shipped files, such as settings. */
+/**
+ * Only code is watched, because applications and operators routinely change other shipped files,
+ * such as settings.
+ */
 const CODE = /\.(?:[cm]?[jt]s|py|sh)$/
 const FOLDERS_MAX = 64
 
@@ -80,7 +83,10 @@ export class ManualChangeWatcher {
     this.renew()
   }
 
-  /** Looks for a manual change. Each folder is watched before it is scanned, so that no change is missed. */
+  /**
+   * Looks for a manual change. Each folder is watched before it is scanned, so that no change is
+   * missed.
+   */
   async #find(current: Version, data: DataPaths): Promise<ManualChange | undefined> {
     const versions = this.#versions
     const { root } = versions
@@ -126,7 +132,8 @@ export class ManualChangeWatcher {
     try {
       this.#ends.push(this.#scope.own(this.#versions.root.disk.watch(folder, handle)))
     } catch {
-      // Ignore the error. If the folder is gone, the scan detects that. If the system is out of watchers, the next start scans again.
+      // Ignore the error. If the folder is gone, the scan detects that. If the system is out of
+      // watchers, the next start scans again.
     }
   }
 }

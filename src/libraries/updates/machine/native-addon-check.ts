@@ -1,4 +1,5 @@
-// Refuses packages whose native addons cannot run on this machine. The first bytes of an addon name its system and its processor.
+// Refuses packages whose native addons cannot run on this machine. The first bytes of an addon name
+// its system and its processor.
 
 import type { Manifest } from '../../../../protocol/files/files.ts'
 import {
@@ -15,7 +16,9 @@ import { orAbsent } from './fs-helpers.ts'
 import type { InstallRoot } from './install-root.ts'
 import { findBuilds } from './native-builds.ts'
 
-/** Matches the path of a native addon. Captures the folder and the name of the innermost package. */
+/**
+ * Matches the path of a native addon. Captures the folder and the name of the innermost package.
+ */
 const ADDON = /^(.*\/node_modules\/((?:@[^/]+\/)?[^/]+))\/.+\.node$/
 
 /**
@@ -66,7 +69,10 @@ export async function checkAddons(
   )
 }
 
-/** Whether a package is only for other operating systems, on any processor, like fsevents. Programs run without it here. */
+/**
+ * Whether a package is only for other operating systems, on any processor, like fsevents. Programs
+ * run without it here.
+ */
 async function isForOtherSystems(
   store: FileStore,
   folder: string,

@@ -8,27 +8,37 @@ import type { OptionNames } from '../../kit.ts'
 
 /** Where to keep the versions, and how to try them. */
 export interface UpdateOptions extends Pick<FetchOptions, 'to' | 'overwrite' | 'bytesMax'> {
-  /** Chooses offers by their name and publisher. An offer is taken if the awaited result is truthy. Default: all. */
+  /**
+   * Chooses offers by their name and publisher. An offer is taken if the awaited result is truthy.
+   * Default: all.
+   */
   readonly accept?:
     | ((offer: Pick<Offer, 'name' | 'from'>) => boolean | PromiseLike<boolean>)
     | undefined
   /**
-   * Starts and checks the version that has become visible. If it throws, rejects or returns false, Lyre rolls back, and calls it
-   * again for the previous version. It needs a sealed network.
+   * Starts and checks the version that has become visible. If it throws, rejects or returns false,
+   * Lyre rolls back, and calls it again for the previous version. It needs a sealed network.
    */
   readonly trial?: ((trial: Trial) => unknown) | undefined
-  /** The time limit of a trial, in milliseconds. A trial that exceeds it has failed. Default: 60,000. */
+  /**
+   * The time limit of a trial, in milliseconds. A trial that exceeds it has failed. Default:
+   * 60,000.
+   */
   readonly trialMs?: number | undefined
   /**
-   * A health check that tests the version without starting it. It is called repeatedly after the trial, until the probation is over. If it
-   * throws, rejects or returns false, the version has failed. It has the time limit of the trial, and needs a sealed network.
+   * A health check that tests the version without starting it. It is called repeatedly after the
+   * trial, until the probation is over. If it throws, rejects or returns false, the version has
+   * failed. It has the time limit of the trial, and needs a sealed network.
    */
   readonly check?: ((trial: Trial) => unknown) | undefined
-  /** How long `check` must keep succeeding, unless the deploy has set its own `probationMs`. Default: 30,000. */
+  /**
+   * How long `check` must keep succeeding, unless the deploy has set its own `probationMs`.
+   * Default: 30,000.
+   */
   readonly probationMs?: number | undefined
   /**
-   * Asks each deploy to include the npm packages that the application needs. A list limits this to the applications with these names.
-   * Default: false.
+   * Asks each deploy to include the npm packages that the application needs. A list limits this to
+   * the applications with these names. Default: false.
    */
   readonly packages?: boolean | readonly string[] | undefined
   /** What this machine tells each deploy about one application. Each update rereads it. */
@@ -83,9 +93,10 @@ export interface Trial {
 /** A step of an update. */
 export interface Update {
   /**
-   * `waiting`: the machine waits for its turn, or the offer may be incomplete or conflicts with another one. `full`: it waits for disk
-   * space. `returning`: the trial has failed, and Lyre rolls back to the previous version. `outdated`: there is a newer version, here or on
-   * offer, or the rollout has stopped. The last step is `done`, `failed` or `outdated`.
+   * `waiting`: the machine waits for its turn, or the offer may be incomplete or conflicts with
+   * another one. `full`: it waits for disk space. `returning`: the trial has failed, and Lyre rolls
+   * back to the previous version. `outdated`: there is a newer version, here or on offer, or the
+   * rollout has stopped. The last step is `done`, `failed` or `outdated`.
    */
   readonly state:
     | 'fetching'
@@ -105,11 +116,17 @@ export interface Update {
   readonly offer: Offer | undefined
   /** The reason of `waiting`, `returning` and `failed`. */
   readonly error: Error | undefined
-  /** With `done` and `failed`: the local entries that were in the way or left over, and were moved to a backup folder. */
+  /**
+   * With `done` and `failed`: the local entries that were in the way or left over, and were moved
+   * to a backup folder.
+   */
   readonly putAside?: readonly PutAside[] | undefined
 }
 
-/** A local file or folder that is not part of the visible version, and was moved to a backup folder. Lyre never deletes it. */
+/**
+ * A local file or folder that is not part of the visible version, and was moved to a backup folder.
+ * Lyre never deletes it.
+ */
 export interface PutAside {
   /** Where it was, relative to `to`. */
   readonly name: string

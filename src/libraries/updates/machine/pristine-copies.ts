@@ -1,4 +1,5 @@
-// Pristine copies ("originals") of published versions, which are served to peers. No program runs from them, so they can share hard links.
+// Pristine copies ("originals") of published versions, which are served to peers. No program runs
+// from them, so they can share hard links.
 
 import { concatenate } from '../../../../protocol/base/bytes.ts'
 import { JSON_BYTES_MAX } from '../../../../protocol/base/json-size.ts'
@@ -39,7 +40,10 @@ export async function factsIn(
   return decodeFacts(await store.disk.readFile(store.join(originals, file.name)))
 }
 
-/** The originals and manifests in an install root. A version that an earlier Lyre has installed has neither. */
+/**
+ * The originals and manifests in an install root. A version that an earlier Lyre has installed has
+ * neither.
+ */
 export class PristineCopies {
   readonly #root: InstallRoot
 
@@ -63,7 +67,10 @@ export class PristineCopies {
     return (await this.#root.store.stat(this.folderOf(version))) !== undefined
   }
 
-  /** Creates the folder for a version's originals, seeded with files of the right size from `releaseFolders`. The fetch verifies them. */
+  /**
+   * Creates the folder for a version's originals, seeded with files of the right size from
+   * `releaseFolders`. The fetch verifies them.
+   */
   async begin(
     version: Version,
     { files }: Manifest,
@@ -97,11 +104,14 @@ export class PristineCopies {
     await disk.sync(path)
   }
 
-  /** The encoded manifest whose hash is the id of the version, if it is available. It never rejects. */
+  /**
+   * The encoded manifest whose hash is the id of the version, if it is available. It never rejects.
+   */
   async manifestOf(version: Version): Promise<Uint8Array | undefined> {
     const stored = await this.readManifest(version)
     if (stored !== undefined) return stored
-    // Rebuilding fails if the release folder was changed or removed. Peers then have to send the manifest.
+    // Rebuilding fails if the release folder was changed or removed. Peers then have to send the
+    // manifest.
     const rebuilt = await this.#rebuildManifest(version).catch(() => undefined)
     // Save the result, because rebuilding reads all large files.
     if (rebuilt !== undefined) {
@@ -113,7 +123,10 @@ export class PristineCopies {
     return rebuilt
   }
 
-  /** Finds the pieces of a version that this machine can serve. Their content is verified only when read() is called. */
+  /**
+   * Finds the pieces of a version that this machine can serve. Their content is verified only when
+   * read() is called.
+   */
   async serve(version: Version): Promise<Served | undefined> {
     const { store } = this.#root
     const manifest = await this.manifestOf(version)
@@ -156,7 +169,10 @@ export class PristineCopies {
     return encoded && this.#isOf(version, encoded) ? encoded : undefined
   }
 
-  /** Rebuilds a manifest from the release folder's write record, which has the same order but lacks the entries that were left out. */
+  /**
+   * Rebuilds a manifest from the release folder's write record, which has the same order but lacks
+   * the entries that were left out.
+   */
   async #rebuildManifest(version: Version): Promise<Uint8Array | undefined> {
     const { store, seriesPrefix } = this.#root
     const folder = this.#root.at(nameOf(version))

@@ -1,4 +1,5 @@
-// Lists the processes of this machine and the files that they use, from /proc. Without /proc, the list is empty.
+// Lists the processes of this machine and the files that they use, from /proc. Without /proc, the
+// list is empty.
 
 import { type Disk, forEachAtOnce } from '../../kit.ts'
 
@@ -16,13 +17,17 @@ export interface Program {
   readonly words: readonly string[]
   /** Its working folder, its executable and its open files, as real paths. */
   readonly paths: readonly string[]
-  /** Its arguments, resolved as absolute paths. Needed because Node.js and Python do not keep their script open. */
+  /**
+   * Its arguments, resolved as absolute paths. Needed because Node.js and Python do not keep their
+   * script open.
+   */
   readonly arguments: readonly string[]
 }
 
 /** All processes but this one. */
 export async function listPrograms(disk: Disk): Promise<Program[]> {
-  // Ignore all errors, because a process can end at any moment, and the files of other users' processes are hidden.
+  // Ignore all errors, because a process can end at any moment, and the files of other users'
+  // processes are hidden.
   const read = (path: string): Promise<string> => disk.readFile(path, 'utf8').catch(() => '')
   const follow = (path: string): Promise<string> => disk.readlink(path).catch(() => '')
   const list = (path: string): Promise<string[]> => disk.readdir(path).catch(() => [])
@@ -43,7 +48,8 @@ export async function listPrograms(disk: Disk): Promise<Program[]> {
   await forEachAtOnce(pids, async (pid) => {
     const folder = `/proc/${pid}`
     const line = await read(`${folder}/cmdline`)
-    // Skip this process, and those with an empty command line: kernel threads and processes that have ended.
+    // Skip this process, and those with an empty command line: kernel threads and processes that
+    // have ended.
     if (pid === own || line === '') return
 
     const id = `${boot.trim()} ${pid} ${(await statOf(pid))[FIELDS.start]}`
@@ -51,7 +57,8 @@ export async function listPrograms(disk: Disk): Promise<Program[]> {
     const paths = [cwd, await follow(`${folder}/exe`)]
     for (const fd of await list(`${folder}/fd`)) paths.push(await follow(`${folder}/fd/${fd}`))
     const resolved = line.split('\0').map((word) => disk.path.resolve('/', cwd, word))
-    // Split a single argument at spaces, because that is how a program that has set its title appears.
+    // Split a single argument at spaces, because that is how a program that has set its title
+    // appears.
     const words = line.split(/\0[^\0]/.test(line) ? '\0' : /[ \0]/).filter(Boolean)
     programs.push({ id, pid, isAncestor: ancestors.has(pid), words, paths, arguments: resolved })
   })

@@ -1,4 +1,5 @@
-// Builds the release folder of a version: a copy of its originals, without hard links to them, plus the operator's changes.
+// Builds the release folder of a version: a copy of its originals, without hard links to them, plus
+// the operator's changes.
 
 import { parentOf } from '../../../../protocol/files/file-names.ts'
 import { AttributeWriter } from '../../files/receiving/attribute-writer.ts'
@@ -44,14 +45,18 @@ export async function buildReleaseFolder(
   { plan, originals, outgoing, leftOut }: BuildInput,
 ): Promise<Map<string, unknown>> {
   const { store, disk, seriesPrefix } = root
-  // Create the folder owner-only, so that other users cannot get in while its entries change owners.
+  // Create the folder owner-only, so that other users cannot get in while its entries change
+  // owners.
   await disk.mkdir(folder, OWNER)
   const releaseFolder = await ReleaseFolder.of(store, folder, seriesPrefix)
   const attributes = new AttributeWriter(store, folder, seriesPrefix)
   const own = await disk.lstat(folder)
 
   const unsynced: string[] = []
-  /** Final modes, by path, that are applied last because they would keep the owner from writing or syncing the entry. */
+  /**
+   * Final modes, by path, that are applied last because they would keep the owner from writing or
+   * syncing the entry.
+   */
   const lateModes = new Map<string, number>()
   const finish = async (
     state: EntryState,
@@ -131,7 +136,8 @@ export async function buildReleaseFolder(
 }
 
 /**
- * Restores the shipped entries that are missing from the release folder `outgoing`. The plan must be for that release folder's own version.
+ * Restores the shipped entries that are missing from the release folder `outgoing`. The plan must
+ * be for that release folder's own version.
  * @param announce called before the first entry is restored.
  */
 export async function restoreReleaseFolder(
@@ -142,7 +148,8 @@ export async function restoreReleaseFolder(
 ): Promise<void> {
   const { store, disk } = root
   const { plan, outgoing } = input
-  // SQLite deletes its sidecar files itself, so they must not be restored beside an existing database.
+  // SQLite deletes its sidecar files itself, so they must not be restored beside an existing
+  // database.
   const missing = plan.written
     .map(({ name }) => name)
     .filter((name) => !plan.former.has(name) && !plan.former.has(databaseOf(name) ?? ''))
@@ -173,7 +180,10 @@ export async function restoreReleaseFolder(
   }
 }
 
-/** The mode for a new entry: the one that the operator gave the entry it replaces, or else the publisher's last one. */
+/**
+ * The mode for a new entry: the one that the operator gave the entry it replaces, or else the
+ * publisher's last one.
+ */
 function modeOf(
   state: EntryState,
   former: Ownership | undefined,

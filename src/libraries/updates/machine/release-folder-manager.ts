@@ -1,5 +1,6 @@
-// Builds, activates and removes the release folders of an install root, in an order that keeps the visible version complete and its data
-// reachable. Each method can be called again after a crash or an error.
+// Builds, activates and removes the release folders of an install root, in an order that keeps the
+// visible version complete and its data reachable. Each method can be called again after a crash or
+// an error.
 
 import { parentOf } from '../../../../protocol/files/file-names.ts'
 import { decodeManifest, type Manifest, seriesOf } from '../../../../protocol/files/files.ts'
@@ -47,7 +48,10 @@ const TEMP_NAME = /^(?:[\da-f]{16}|found|\d+)(?:\.\d+)?\.(?:draft|seed)$/
 
 type Sides = Pick<Migration, 'from' | 'to' | 'kind'>
 
-/** The fields of a plan that a switch needs. The others are dropped, because they grow with the number of files. */
+/**
+ * The fields of a plan that a switch needs. The others are dropped, because they grow with the
+ * number of files.
+ */
 export type PlanSummary = Pick<
   Plan,
   'moved' | 'before' | 'data' | 'shared' | 'carried' | 'excluded'
@@ -97,14 +101,20 @@ export class ReleaseFolders {
     return (await this.#root.store.stat(this.#root.at(nameOf(version))))?.kind === 'folder'
   }
 
-  /** The version that an operator has linked in place of the current one. Call it while no switch is pending. */
+  /**
+   * The version that an operator has linked in place of the current one. Call it while no switch is
+   * pending.
+   */
   async linkedByHand({ current }: UpdateState): Promise<Version | undefined> {
     const linked = await this.#versions.linked()
     if (current === undefined || linked === undefined || isSame(linked, current)) return undefined
     return (await this.has(linked)) ? linked : undefined
   }
 
-  /** After an operator's manual switch, moves files that were saved over data symlinks into the shared data, for the next version. */
+  /**
+   * After an operator's manual switch, moves files that were saved over data symlinks into the
+   * shared data, for the next version.
+   */
   async gatherLinkedByHand(state: UpdateState): Promise<void> {
     const linked = await this.linkedByHand(state)
     if (state.current === undefined || linked === undefined) return
@@ -114,7 +124,10 @@ export class ReleaseFolders {
     }
   }
 
-  /** Finds a process that runs a former version instead of `visible`. @param before the processes from before the trial. */
+  /**
+   * Finds a process that runs a former version instead of `visible`.
+   * @param before the processes from before the trial.
+   */
   findStale(visible: Version, before: readonly Program[]): Promise<Program | undefined> {
     return findStaleProgram(this.#root, this.#former, nameOf(visible), before)
   }
@@ -124,7 +137,10 @@ export class ReleaseFolders {
     return summaryOf(await this.#plan(state, incoming, await this.#outgoingFor(state, incoming)))
   }
 
-  /** Restores shipped entries that are missing from the visible release folder. @param announce called first, if there are any. */
+  /**
+   * Restores shipped entries that are missing from the visible release folder.
+   * @param announce called first, if there are any.
+   */
   async restore(
     state: UpdateState,
     incoming: IncomingVersion,
@@ -152,7 +168,10 @@ export class ReleaseFolders {
     }
   }
 
-  /** Removes our symlinks that occupy the new data paths in the folder `data`. Call it before these paths are saved in the state. */
+  /**
+   * Removes our symlinks that occupy the new data paths in the folder `data`. Call it before these
+   * paths are saved in the state.
+   */
   async admitData({ before, shared }: PlanSummary): Promise<void> {
     await this.#sharedData(before).removeLinksToCurrent(
       (name) => shared.has(name) || shared.isAbove(name),
@@ -168,8 +187,9 @@ export class ReleaseFolders {
   }
 
   /**
-   * Runs the trial of a switch while watching the outgoing release folder for saved files. The old program may save one by atomic rename as
-   * it stops, and the new program needs it at once. If a move fails, tidy() retries it.
+   * Runs the trial of a switch while watching the outgoing release folder for saved files. The old
+   * program may save one by atomic rename as it stops, and the new program needs it at once. If a
+   * move fails, tidy() retries it.
    */
   async followSaves<Result>(state: UpdateState, trial: () => Promise<Result>): Promise<Result> {
     const outgoing = outgoingIn(state)
@@ -299,7 +319,8 @@ export class ReleaseFolders {
         ? await this.#releaseFolderOf(nameOf(outgoing))
         : undefined
 
-    // In a rollback, the steps are best-effort, so that nothing the failed version did keeps the previous one from starting.
+    // In a rollback, the steps are best-effort, so that nothing the failed version did keeps the
+    // previous one from starting.
     const attempt = (task: string, act: Promise<unknown>): Promise<unknown> =>
       isRollback ? bestEffort.attempt(task, act) : act
     await attempt('move the data', this.#shareData(state, from, to))
@@ -342,8 +363,9 @@ export class ReleaseFolders {
   }
 
   /**
-   * Collects files that programs have written into former release folders, and removes what no version needs. It never rejects: anything
-   * that cannot be moved or removed is reported as a failed step, and stays until the next call.
+   * Collects files that programs have written into former release folders, and removes what no
+   * version needs. It never rejects: anything that cannot be moved or removed is reported as a
+   * failed step, and stays until the next call.
    * @param coming a version that is about to be installed, whose originals are kept.
    */
   async tidy(state: UpdateState, coming?: Version): Promise<void> {
@@ -391,7 +413,8 @@ export class ReleaseFolders {
 
   /** Moves files that a program has saved in a former release folder to the visible one. */
   async #collect(state: UpdateState, shared: SharedData, sides: Sides): Promise<void> {
-    // Gather the visible folder last, so that its copy wins if the programs of both versions have saved a file.
+    // Gather the visible folder last, so that its copy wins if the programs of both versions have
+    // saved a file.
     if (await shared.gather(sides.from, false)) await shared.gather(sides.to, true)
     const local = this.#localFiles({ ...state, pending: undefined }, sides)
     await local.find()
@@ -487,8 +510,8 @@ export class ReleaseFolders {
   }
 
   /**
-   * Moves entries in `TO` that block the new version into the outgoing release folder. An entry whose name is taken there goes to `aside`
-   * instead.
+   * Moves entries in `TO` that block the new version into the outgoing release folder. An entry
+   * whose name is taken there goes to `aside` instead.
    */
   async #takeOver(key: string, outgoing: Version, names: readonly string[]): Promise<void> {
     const { disk, store, to, seriesPrefix } = this.#root
@@ -542,7 +565,9 @@ function summaryOf({ moved, before, data, shared, carried, excluded }: Plan): Pl
   return { moved, before, data, shared, carried, excluded }
 }
 
-/** Rethrows the error of a rename, as a UsageError with advice if the folder can never be renamed. */
+/**
+ * Rethrows the error of a rename, as a UsageError with advice if the folder can never be renamed.
+ */
 function refuseFixed(path: string, cause: unknown): never {
   const reasons = new Map<unknown, string>([
     [

@@ -1,4 +1,5 @@
-// Inspects a release folder, from which a program runs. Its "local" entries are those that Lyre did not write, or that have changed.
+// Inspects a release folder, from which a program runs. Its "local" entries are those that Lyre did
+// not write, or that have changed.
 
 import { parentOf } from '../../../../protocol/files/file-names.ts'
 import type { FileStore } from '../../files/file-store.ts'
@@ -18,16 +19,25 @@ import { DATA, linkTo, OWN_PREFIX, placeOf, TEMP_LINK } from './install-root.ts'
 
 const COPIES = `${OWN_PREFIX}copies`
 
-/** A local entry. A folder's entry covers its contents, and a SQLite database's entry covers its sidecar files. */
+/**
+ * A local entry. A folder's entry covers its contents, and a SQLite database's entry covers its
+ * sidecar files.
+ */
 export interface LocalEntry {
   readonly name: string
   readonly stats: DiskStats
-  /** False for an unchanged shipped database, which counts as local only because it has sidecar files. */
+  /**
+   * False for an unchanged shipped database, which counts as local only because it has sidecar
+   * files.
+   */
   readonly isChanged: boolean
   readonly hasSidecars: boolean
 }
 
-/** The kind, owner and mode of an entry. Equal objects are shared between entries, because full stats would take too much memory. */
+/**
+ * The kind, owner and mode of an entry. Equal objects are shared between entries, because full
+ * stats would take too much memory.
+ */
 export interface Ownership extends Pick<DiskStats, 'mode' | 'uid' | 'gid'> {
   readonly kind: 'file' | 'folder' | 'other'
 }
@@ -38,13 +48,19 @@ export interface Contents {
   readonly locals: readonly LocalEntry[]
   /** Maps each of Lyre's symlinks to the folder of the install root that it points into. */
   readonly links: ReadonlyMap<string, string>
-  /** SQLite sidecar files next to one of Lyre's symlinks. A program that opened its database before the move may still use them. */
+  /**
+   * SQLite sidecar files next to one of Lyre's symlinks. A program that opened its database before
+   * the move may still use them.
+   */
   readonly strays: readonly string[]
 }
 
 /** The options of scan(). */
 export interface ScanOptions {
-  /** Whether to descend into a local folder and list its entries, instead of listing the folder as one entry. */
+  /**
+   * Whether to descend into a local folder and list its entries, instead of listing the folder as
+   * one entry.
+   */
   enters(name: string): boolean | Promise<boolean>
   /** Whether to treat an entry as local even if Lyre wrote it. */
   isKept?(name: string, stats: DiskStats): boolean | Promise<boolean>
@@ -63,7 +79,10 @@ export class ReleaseFolder {
   readonly #series: string
   readonly #tops: readonly string[] | undefined
 
-  /** Loads a release folder, which need not exist. @param tops the top-level names that belong to it. Default: all. */
+  /**
+   * Loads a release folder, which need not exist.
+   * @param tops the top-level names that belong to it. Default: all.
+   */
   static async of(
     store: FileStore,
     folder: string,
@@ -100,7 +119,9 @@ export class ReleaseFolder {
     return stats !== undefined && (await this.#isOurs(name, stats, { isQuick: true }))
   }
 
-  /** The parent folders of Lyre's symlinks to the data, including symlinks for former data paths. */
+  /**
+   * The parent folders of Lyre's symlinks to the data, including symlinks for former data paths.
+   */
   foldersAboveData(): Set<string> {
     const linked = this.record.names().filter((name) => this.wasLinked(name))
     return new Set(linked.flatMap(foldersAbove))
@@ -111,7 +132,10 @@ export class ReleaseFolder {
     return this.record.statesOf(name, 'link').some(({ content }) => content === linkTo(DATA, name))
   }
 
-  /** Whether this folder is a cache that its program can rebuild: `__pycache__`, or one with a CACHEDIR.TAG. */
+  /**
+   * Whether this folder is a cache that its program can rebuild: `__pycache__`, or one with a
+   * CACHEDIR.TAG.
+   */
   async isCache(name: string): Promise<boolean> {
     if (name.split('/').includes('__pycache__')) return true
     const tag = this.#store.stat(this.pathOf(`${name}/CACHEDIR.TAG`))
@@ -125,7 +149,10 @@ export class ReleaseFolder {
     return placeOf(name, (await orAbsent(this.#store.disk.readlink(this.pathOf(name)))) ?? '')
   }
 
-  /** A fingerprint of an entry's content: a file's hash, or a link's target. Undefined for other entries. */
+  /**
+   * A fingerprint of an entry's content: a file's hash, or a link's target. Undefined for other
+   * entries.
+   */
   async contentOf(name: string): Promise<string | undefined> {
     const store = this.#store
     const path = this.pathOf(name)
@@ -136,15 +163,18 @@ export class ReleaseFolder {
   }
 
   /**
-   * The content hashes, by name, of local entries that also exist in another release folder. These entries need no backup when this folder
-   * is deleted.
+   * The content hashes, by name, of local entries that also exist in another release folder. These
+   * entries need no backup when this folder is deleted.
    */
   async readCopies(): Promise<Map<string, unknown>> {
     const list = await readList<[string, unknown]>(this.#store.disk, this.pathOf(COPIES))
     return new Map(list.filter(Array.isArray) as [string, unknown][])
   }
 
-  /** Saves the list that readCopies() returns. It is static, so that the folder's write record need not be loaded. */
+  /**
+   * Saves the list that readCopies() returns. It is static, so that the folder's write record need
+   * not be loaded.
+   */
   static async writeCopies(
     store: FileStore,
     folder: string,

@@ -1,4 +1,5 @@
-// Tracks the status that a machine reports (its "answer") for the last release that a deploy has offered it.
+// Tracks the status that a machine reports (its "answer") for the last release that a deploy has
+// offered it.
 // Spec: releases.md.
 
 import type { Answer } from '../../../../protocol/files/machine-status.ts'
@@ -27,7 +28,10 @@ export class RolloutStatus {
     this.#last = { mark, state: 'refused', reason }
   }
 
-  /** Records a step of the update to a release. @param isIdle whether the machine is not working on it. */
+  /**
+   * Records a step of the update to a release.
+   * @param isIdle whether the machine is not working on it.
+   */
   handleUpdate(
     mark: string,
     { state, error, putAside = [] }: Pick<Update, 'state' | 'error' | 'putAside'>,

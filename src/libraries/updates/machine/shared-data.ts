@@ -1,5 +1,6 @@
-// Manages the application's data. It exists once, in the folder `data` of the install root, and each release folder has symlinks to it.
-// SQLite resolves symlinks first, so the sidecar files of a database are beside the real file.
+// Manages the application's data. It exists once, in the folder `data` of the install root, and
+// each release folder has symlinks to it. SQLite resolves symlinks first, so the sidecar files of a
+// database are beside the real file.
 
 import { parentOf } from '../../../../protocol/files/file-names.ts'
 import type { FileEntry, Manifest } from '../../../../protocol/files/files.ts'
@@ -27,7 +28,10 @@ import {
 import { CURRENT, DATA, type InstallRoot, linkTo } from './install-root.ts'
 import type { ReleaseFolder } from './release-folder.ts'
 
-/** The name of a temporary hard link to a saved file. The link is then renamed into the folder `data`. */
+/**
+ * The name of a temporary hard link to a saved file. The link is then renamed into the folder
+ * `data`.
+ */
 const TEMP_SAVE = 'save.draft'
 
 /** Initial data: a shipped file at a data path, and the path of its temporary copy. */
@@ -77,7 +81,8 @@ export class SharedData {
   readonly #data: DataPaths
   readonly #folder: string
   /**
-   * Stamps of the files gathered from an outgoing release folder. If its program saves one again, it is overwritten without a backup.
+   * Stamps of the files gathered from an outgoing release folder. If its program saves one again,
+   * it is overwritten without a backup.
    */
   readonly #lateSaves = new Map<string, string>()
 
@@ -91,8 +96,8 @@ export class SharedData {
 
   /**
    * Moves the entries that a release folder has at the data paths into the shared folder `data`.
-   * @param isInUse false for an outgoing or former release folder, which has newer data only where its program has replaced a symlink by a
-   * file.
+   * @param isInUse false for an outgoing or former release folder, which has newer data only where
+   *   its program has replaced a symlink by a file.
    * @returns whether anything was moved.
    */
   async gather(releaseFolder: ReleaseFolder, isInUse: boolean): Promise<boolean> {
@@ -108,7 +113,8 @@ export class SharedData {
       if (await leadsTo(disk, to, from)) return
 
       const isMerged = stats.isDirectory() && (await store.stat(to))?.kind === 'folder'
-      // Merge the folder entry by entry, because some of its entries became data paths before the folder did.
+      // Merge the folder entry by entry, because some of its entries became data paths before the
+      // folder did.
       if (isMerged && !releaseFolder.wasLinked(name)) {
         const inside = await disk.readdir(from)
         for (const one of inside) {
@@ -116,7 +122,8 @@ export class SharedData {
         }
         merged.push(name)
       } else {
-        // If the disk refuses the hard link, fall back to two renames, which report their own errors.
+        // If the disk refuses the hard link, fall back to two renames, which report their own
+        // errors.
         const isReplaced = await this.#replaceFile(name, from, isInUse).catch(() => false)
         if (!isReplaced) await this.#backups.clear(this.#folder, name, REASONS.earlier, from)
         if (!isInUse) this.#lateSaves.set(name, stampOf(stats))
@@ -140,7 +147,10 @@ export class SharedData {
     return moves.length > 0
   }
 
-  /** Backs up the data files whose links are gone from the visible release folder, because its program has deleted them. */
+  /**
+   * Backs up the data files whose links are gone from the visible release folder, because its
+   * program has deleted them.
+   */
   async dropDeleted(releaseFolder: ReleaseFolder): Promise<void> {
     const { store } = this.#root
     for (const name of this.#data.names) {
@@ -155,7 +165,10 @@ export class SharedData {
     }
   }
 
-  /** Moves a former data path to `aside`, except the parts that are still data, and removes its link from the visible release folder. */
+  /**
+   * Moves a former data path to `aside`, except the parts that are still data, and removes its link
+   * from the visible release folder.
+   */
   async retire(name: string, visible: ReleaseFolder): Promise<void> {
     const { store, disk } = this.#root
     if (this.#data.has(name)) return
@@ -171,7 +184,10 @@ export class SharedData {
     } else await this.#backups.clear(this.#folder, name, REASONS.retired)
   }
 
-  /** Adds symlinks in the folder `data` to the visible version's neighboring entries, so that relative links in the data resolve. */
+  /**
+   * Adds symlinks in the folder `data` to the visible version's neighboring entries, so that
+   * relative links in the data resolve.
+   */
   async addLinksToCurrent(
     visible: ReleaseFolder,
     isWanted: (name: string) => boolean,
@@ -228,7 +244,10 @@ export class SharedData {
     await store.syncAll(tempFiles)
   }
 
-  /** Adds the entries that a version ships at data paths, and that are absent here. Call prepareInitialData() first. */
+  /**
+   * Adds the entries that a version ships at data paths, and that are absent here. Call
+   * prepareInitialData() first.
+   */
   async addInitialData(releaseFolder: ReleaseFolder, manifest: Manifest): Promise<void> {
     const { store, disk } = this.#root
     const { dirname } = disk.path
@@ -248,7 +267,8 @@ export class SharedData {
         if (await store.stat(initial.tempPath)) copied.push(initial)
       if (copied.length === 0 || !(await isFree(name))) continue
 
-      // Back up old sidecar files only on the first attempt. If temporary files are gone, an interrupted call has already moved ours here.
+      // Back up old sidecar files only on the first attempt. If temporary files are gone, an
+      // interrupted call has already moved ours here.
       if (copied.length === initialFiles.length)
         await this.#backups.clear(this.#folder, name, REASONS.earlier)
       for (const { file, tempPath } of copied) {
@@ -270,8 +290,8 @@ export class SharedData {
   }
 
   /**
-   * Creates the symlinks from a release folder to the data. The data's parent folders get the owner and mode of their counterparts in the
-   * release folder.
+   * Creates the symlinks from a release folder to the data. The data's parent folders get the owner
+   * and mode of their counterparts in the release folder.
    */
   async link(releaseFolder: ReleaseFolder): Promise<void> {
     const { store, disk } = this.#root
@@ -312,7 +332,10 @@ export class SharedData {
     if (!isRecorded) await releaseFolder.record.save()
   }
 
-  /** The files of a version at data paths, by name. Each database is grouped with its sidecar files, and comes after them. */
+  /**
+   * The files of a version at data paths, by name. Each database is grouped with its sidecar files,
+   * and comes after them.
+   */
   #initialFilesOf({ files }: Manifest): Map<string, InitialFile[]> {
     const all = new Map<string, InitialFile>()
     for (const [index, file] of files.entries()) {
@@ -328,7 +351,10 @@ export class SharedData {
     )
   }
 
-  /** Replaces a regular file atomically, so that a program that starts meanwhile finds it. @returns false for other entries. */
+  /**
+   * Replaces a regular file atomically, so that a program that starts meanwhile finds it.
+   * @returns false for other entries.
+   */
   async #replaceFile(name: string, from: string, isInUse: boolean): Promise<boolean> {
     const { store, disk } = this.#root
     const to = this.#pathOf(name)
@@ -366,7 +392,10 @@ export class SharedData {
     await disk.sync(disk.path.dirname(path))
   }
 
-  /** Creates a data folder with the same owner as its parent folder, since that user would otherwise have created it. */
+  /**
+   * Creates a data folder with the same owner as its parent folder, since that user would otherwise
+   * have created it.
+   */
   async #makeFolder(name: string, mode?: number): Promise<void> {
     const { disk } = this.#root
     const path = this.#pathOf(name)

@@ -1,12 +1,16 @@
-// Finds out whether a former version still runs after a trial. That happens with a process manager such as pm2, which resolves the
-// application's symlink once and keeps starting the program from the old folder.
+// Finds out whether a former version still runs after a trial. That happens with a process manager
+// such as pm2, which resolves the application's symlink once and keeps starting the program from
+// the old folder.
 
 import type { FormerReleaseFolders } from './former-release-folders.ts'
 import { orUnreachable } from './fs-helpers.ts'
 import type { InstallRoot } from './install-root.ts'
 import { leadsInto, listPrograms, type Program } from './process-list.ts'
 
-/** Programs that run their argument as code. Others that name a file of the version, such as an editor or nginx, are ignored. */
+/**
+ * Programs that run their argument as code. Others that name a file of the version, such as an
+ * editor or nginx, are ignored.
+ */
 const INTERPRETER = /^(?:node|nodejs|bun|deno|python|ruby|perl|php|java|dotnet|lua)[\d.]*(?: |$)/
 const SHELL = /^(?:(?:a|ba|da|z)?sh|busybox)(?: |$)/
 
@@ -18,8 +22,9 @@ interface Origin {
 }
 
 /**
- * Finds a process that runs from a former release folder. It counts only if the trial started it, or if no process runs from the visible
- * folder, so that an old program may finish its work beside its successor.
+ * Finds a process that runs from a former release folder. It counts only if the trial started it,
+ * or if no process runs from the visible folder, so that an old program may finish its work beside
+ * its successor.
  * @param before the processes from before the trial.
  */
 export async function findStaleProgram(
@@ -57,7 +62,8 @@ export async function findStaleProgram(
       ? await orUnreachable(root.disk.realpath(resolve('/', cwd ?? '', script)))
       : undefined
 
-    // Prefer the recorded folder, because the path of a script that was started through the symlink now leads to the visible version.
+    // Prefer the recorded folder, because the path of a script that was started through the symlink
+    // now leads to the visible version.
     const releaseFolder =
       releaseFolderOf(executable) ??
       (releaseFolderOf(real) && (users.get(id) ?? releaseFolderOf(real)))

@@ -22,7 +22,8 @@ export function encodeState(state: UpdateState): string {
 
 /**
  * Parses the content of state.json.
- * @returns undefined if it is damaged. @throws UsageError if a later version of Lyre wrote it.
+ * @returns undefined if it is damaged.
+ * @throws UsageError if a later version of Lyre wrote it.
  */
 export function decodeState(text: string, path: string): UpdateState | undefined {
   let stored: UpdateState & { readonly version?: unknown }

@@ -1,4 +1,5 @@
-// Reports updates in the status of a node: the installed versions, and updates that fail, wait or have stopped halfway.
+// Reports updates in the status of a node: the installed versions, and updates that fail, wait or
+// have stopped halfway.
 
 import { andMore } from '../../../../protocol/base/short-lists.ts'
 import type { OfferValue } from '../../../../protocol/files/files.ts'
@@ -8,9 +9,15 @@ import type { Scope } from '../../kit.ts'
 import type { ManualChange } from './manual-change-watcher.ts'
 import type { Update } from './options.ts'
 
-/** How long an update may wait before that is reported. The delay lets a publisher finish a file or come back. */
+/**
+ * How long an update may wait before that is reported. The delay lets a publisher finish a file or
+ * come back.
+ */
 const WAITING_MS = 60_000
-/** How long a machine may have no version before that is reported. The delay lets peers with another version answer. */
+/**
+ * How long a machine may have no version before that is reported. The delay lets peers with another
+ * version answer.
+ */
 const NO_VERSION_MS = 10_000
 const NAMES_MAX = 5
 
@@ -24,7 +31,10 @@ export class UpdatesStatus {
     this.#scope = scope
   }
 
-  /** Creates the status reporter for one series. @param state the stored state from an earlier run. */
+  /**
+   * Creates the status reporter for one series.
+   * @param state the stored state from an earlier run.
+   */
   of(rootName: string, state: UpdateState): FolderStatus {
     return new FolderStatus(this.#scope, rootName, state, (id) => {
       if (id === undefined || !/^[\da-f]+$/.test(id)) return
@@ -55,7 +65,10 @@ export class FolderStatus {
     this.#showStoredFailure(state)
   }
 
-  /** Reports a step of an update. @param isIdle whether the machine only waits for its turn, or does not want the version. */
+  /**
+   * Reports a step of an update.
+   * @param isIdle whether the machine only waits for its turn, or does not want the version.
+   */
   handleUpdate(
     { state, id, name, has, error, putAside = [] }: Update,
     { stored, isIdle }: { readonly stored: UpdateState; readonly isIdle: boolean },
@@ -81,7 +94,10 @@ export class FolderStatus {
     })
   }
 
-  /** Reports failed best-effort steps. @param failures their messages. An empty list clears the problem. */
+  /**
+   * Reports failed best-effort steps.
+   * @param failures their messages. An empty list clears the problem.
+   */
   handleFailedSteps(name: string, [first, ...others]: readonly string[]): void {
     const topic = this.#topic
     if (first === undefined) this.#scope.clear('update-step-failed', topic)
@@ -92,7 +108,10 @@ export class FolderStatus {
     }
   }
 
-  /** Reports a manual change to the active version. @param change undefined clears the problem. */
+  /**
+   * Reports a manual change to the active version.
+   * @param change undefined clears the problem.
+   */
   handleManualChange({ name, current }: UpdateState, change: ManualChange | undefined): void {
     const topic = this.#topic
     if (change === undefined) this.#scope.clear('update-replaced', topic)
@@ -105,7 +124,10 @@ export class FolderStatus {
     }
   }
 
-  /** Reports two offered versions of which neither replaces the other. @param conflict undefined clears the problem. */
+  /**
+   * Reports two offered versions of which neither replaces the other.
+   * @param conflict undefined clears the problem.
+   */
   handleConflict(
     conflict: { readonly name: string; readonly ids: readonly string[] } | undefined,
   ): void {
@@ -117,7 +139,10 @@ export class FolderStatus {
     this.#scope.note('update-conflict', text, { subject: conflict.name, topic: this.#topic })
   }
 
-  /** Reports that this machine has no version. @param stopped the stopped release that it may not take. Undefined clears the problem. */
+  /**
+   * Reports that this machine has no version.
+   * @param stopped the stopped release that it may not take. Undefined clears the problem.
+   */
   handleNoVersion(stopped: OfferValue | undefined): void {
     const topic = `${this.#topic} void`
     if (stopped === undefined) this.#scope.clear('update-waiting', topic)
@@ -131,7 +156,9 @@ export class FolderStatus {
     }
   }
 
-  /** Reports a problem if this machine runs a release whose rollout has stopped or was abandoned. */
+  /**
+   * Reports a problem if this machine runs a release whose rollout has stopped or was abandoned.
+   */
   handleRelease({ name, current }: UpdateState, hasPublisher: boolean): void {
     const { stage, reason = 'its deploy has ended before the last stage' } = current?.release ?? {}
     const isUnfinished = stage === 'stopped' || (stage === 'staged' && !hasPublisher)
@@ -149,7 +176,10 @@ export class FolderStatus {
     else this.#scope.note('update-unfinished', text, options)
   }
 
-  /** @param isUnauthorized whether the current version lacks the signature of a device that may update. */
+  /**
+   * @param isUnauthorized whether the current version lacks the signature of a device that may
+   *   update.
+   */
   handleSigner({ name, current }: UpdateState, isUnauthorized: boolean): void {
     const topic = `${this.#topic} signer`
     if (
@@ -166,7 +196,10 @@ export class FolderStatus {
     this.#scope.note('update-unfinished', text, { subject: name, topic })
   }
 
-  /** Reports the last stored failure, unless it is older than the current version. @returns whether it was reported. */
+  /**
+   * Reports the last stored failure, unless it is older than the current version.
+   * @returns whether it was reported.
+   */
   #showStoredFailure({ name, current, failed }: UpdateState): boolean {
     const last = failed.at(-1)
     if (last === undefined || last.at < (current?.at ?? 0)) return false

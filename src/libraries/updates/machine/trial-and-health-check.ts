@@ -1,4 +1,5 @@
-// Tests the visible version: `trial` starts it, and `check` must then keep succeeding until the probation is over.
+// Tests the visible version: `trial` starts it, and `check` must then keep succeeding until the
+// probation is over.
 
 import { PROBATION_MS } from '../../../../protocol/files/releases.ts'
 import { onAbort, pause, type Scope, TimeoutError } from '../../kit.ts'
@@ -22,7 +23,8 @@ export function triesVersions({ trial, check }: UpdateOptions): boolean {
 /**
  * Runs the trial and the probation. After a rollback, the version is checked only once.
  * @param probationMs the release's probation time, if the version was deployed.
- * @returns why the version fails, if it does. @throws the reason of the signal, because an interrupted trial has not failed.
+ * @returns why the version fails, if it does.
+ * @throws the reason of the signal, because an interrupted trial has not failed.
  */
 export async function tryVersion(
   context: TrialContext,
@@ -36,7 +38,8 @@ export async function tryVersion(
   if (facts.isReturn) return await tryOnce(context, 'check', facts)
   const startedAt = clock.now()
   for (let leftMs = probationMs; ; leftMs = startedAt + probationMs - clock.now()) {
-    // Pause before the first check too, because without a trial, another program needs a moment to start the version.
+    // Pause before the first check too, because without a trial, another program needs a moment to
+    // start the version.
     if (leftMs > 0) await pause(clock, Math.min(CHECK_INTERVAL_MS, leftMs), scope.signal)
     const reason = await tryOnce(context, 'check', facts)
     const seconds = Math.round((clock.now() - startedAt) / 1_000)
@@ -45,7 +48,10 @@ export async function tryVersion(
   }
 }
 
-/** Calls `trial` or `check` once, if it is set. @returns why it failed, or undefined if it passed. */
+/**
+ * Calls `trial` or `check` once, if it is set.
+ * @returns why it failed, or undefined if it passed.
+ */
 export async function tryOnce(
   { scope, options }: TrialContext,
   step: 'trial' | 'check',
@@ -55,7 +61,8 @@ export async function tryOnce(
   const { signal } = scope
   signal.throwIfAborted()
 
-  // Use a plain controller: a scope would also abort the signal after a passed trial, and so end a program started with it.
+  // Use a plain controller: a scope would also abort the signal after a passed trial, and so end a
+  // program started with it.
   const ending = new AbortController()
   const forget = onAbort(signal, () => ending.abort(signal.reason))
   const cancel = scope.after(trialMs, () =>

@@ -1,4 +1,5 @@
-// Plans what happens to the local entries of the visible release folder in an update. It changes nothing.
+// Plans what happens to the local entries of the visible release folder in an update. It changes
+// nothing.
 
 import { parentOf } from '../../../../protocol/files/file-names.ts'
 import type { Manifest } from '../../../../protocol/files/files.ts'
@@ -34,7 +35,10 @@ export interface PlanInput {
   /** The paths that the release declares to be no longer data. */
   readonly notData: readonly string[] | undefined
   readonly carried: readonly string[]
-  /** Whether all present local entries become carried, which means that they move along to each later version. */
+  /**
+   * Whether all present local entries become carried, which means that they move along to each
+   * later version.
+   */
   readonly inherits: boolean
   /** Whether the version mirrors a shared folder, and is neither deployed nor installed. */
   readonly isShared: boolean
@@ -48,7 +52,10 @@ export interface Plan extends Pick<PlanInput, 'earlier' | 'excluded' | 'privateF
   readonly shipped: readonly EntryState[]
   /** The shipped entries that are written into the new release folder. */
   readonly written: readonly EntryState[]
-  /** The entries of the outgoing release folder, with the owners and modes that the operator gave them. */
+  /**
+   * The entries of the outgoing release folder, with the owners and modes that the operator gave
+   * them.
+   */
   readonly former: ReadonlyMap<string, Ownership>
   /** The local entries of the outgoing release folder, which a rollback to it restores. */
   readonly locals: readonly string[]
@@ -101,7 +108,8 @@ export async function planReleaseFolder(store: FileStore, input: PlanInput): Pro
   )
   const renewed = renewedAmong(shipped, outgoing)
 
-  // Also derive the data paths from the release folder's symlinks, because a damaged state may have lost them.
+  // Also derive the data paths from the release folder's symlinks, because a damaged state may have
+  // lost them.
   const linked = [...links].flatMap(([name, place]) => (place === DATA ? [name] : [])).sort()
   const before = new DataPaths([...linked, ...input.data])
   const known = new DataPaths([...before.paths, ...named.paths])
@@ -117,7 +125,8 @@ export async function planReleaseFolder(store: FileStore, input: PlanInput): Pro
     const { name, isChanged } = local
     const state = wanted.get(name)
     if (known.has(name) || isWithin(name, leftOut)) continue
-    // A shipped entry wins over a carried one, which moves to `aside` when the outgoing release folder is cleaned.
+    // A shipped entry wins over a carried one, which moves to `aside` when the outgoing release
+    // folder is cleaned.
     const yields = wasCarried.has(name) && !outgoing.isShipped(name)
     if (state === undefined) {
       if ((await outgoing.isCache(name)) || wanted.has(databaseOf(name) ?? '')) continue
@@ -125,7 +134,8 @@ export async function planReleaseFolder(store: FileStore, input: PlanInput): Pro
       if (above.some((one) => (wanted.get(one)?.kind ?? 'folder') !== 'folder')) {
         if (!yields) inTheWay.push(name)
       } else if (above.length > 0) {
-        // The data is behind a symlink in place of a parent folder, so the symlink becomes a data path.
+        // The data is behind a symlink in place of a parent folder, so the symlink becomes a data
+        // path.
         if (listed.isAbove(name)) paths.push(name)
         else if (inherits || isOwnEnvFile(outgoing, name)) carried.push(name)
       }

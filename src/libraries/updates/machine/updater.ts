@@ -1,4 +1,5 @@
-// Updates one folder from the offers of one series: runs the steps that `UpdateMachine` chooses, and reports them.
+// Updates one folder from the offers of one series: runs the steps that `UpdateMachine` chooses,
+// and reports them.
 
 import { UNFINISHED } from '../../../../protocol/files/debounce.ts'
 import {
@@ -115,7 +116,8 @@ export class Updater {
     this.#subject = { id: pending?.version.id ?? '', name, from, offer: undefined }
     this.#rolloutStatus = new RolloutStatus(state)
 
-    // Take the lock now, to keep installVersion() out. If that fails, the next update retries, and reports the error.
+    // Take the lock now, to keep installVersion() out. If that fails, the next update retries, and
+    // reports the error.
     this.#claiming = current && versions.lock().catch(() => undefined)
     const { key } = this.state
     if (current !== undefined) context.hub.catalog.learn(key, metadataOf(context.hub, key, current))
@@ -163,7 +165,8 @@ export class Updater {
   async close(): Promise<void> {
     await this.#work
     this.#versions.unlock()
-    // Stop serving the unfinished version, so that the next updater gets it: no handler is called for a version that the node serves.
+    // Stop serving the unfinished version, so that the next updater gets it: no handler is called
+    // for a version that the node serves.
     this.#machine.wanted?.close()
   }
 
@@ -261,7 +264,10 @@ export class Updater {
     )
   }
 
-  /** Reports why an offer is not installed. @throws UsageError if the user has to step in. */
+  /**
+   * Reports why an offer is not installed.
+   * @throws UsageError if the user has to step in.
+   */
   #decline(offer: Offer, { verdict, rival }: Choice): void {
     const { name, from } = offer
     const report = (state: Update['state'], text?: string): void =>
@@ -300,7 +306,10 @@ export class Updater {
     return verdict === 'held' ? `the rollout of ${offer.name} has stopped` : undefined
   }
 
-  /** Fetches the manifest. Any other offer cancels the wait, because no publisher knows yet which version this machine is waiting for. */
+  /**
+   * Fetches the manifest. Any other offer cancels the wait, because no publisher knows yet which
+   * version this machine is waiting for.
+   */
   async #list(offer: Offer): Promise<void> {
     const internals = internalsOf(offer)
     const stored = await this.#versions.manifestOf(internals.version)

@@ -1,4 +1,5 @@
-// Implements updates(): keeps a folder at the latest version of the offers in a group, and switches versions atomically.
+// Implements updates(): keeps a folder at the latest version of the offers in a group, and switches
+// versions atomically.
 
 import { RecentMap } from '../../../../protocol/base/recent-map.ts'
 import {
@@ -39,7 +40,10 @@ import { UpdatesStatus } from './status.ts'
 import { Updater } from './updater.ts'
 import { rootNameOf, rootNamesIn, VersionStore, type VersionsDisk } from './version-store.ts'
 
-/** The most series that one updates() call follows, because peers can create any number of offers, and each needs an install root. */
+/**
+ * The most series that one updates() call follows, because peers can create any number of offers,
+ * and each needs an install root.
+ */
 const SERIES_MAX = 64
 const ACCEPTED_MAX = 1_024
 /** The longest delay that setTimeout() accepts. */
@@ -55,7 +59,9 @@ interface Run {
   readonly dormant: Map<string, { readonly rootName: string; readonly state: UpdateState }>
   /** The names of the offers that the program has accepted. */
   readonly accepted: RecentMap<string, true>
-  /** The pending results of `accept`, by offer key. Only the result for the latest version is used. */
+  /**
+   * The pending results of `accept`, by offer key. Only the result for the latest version is used.
+   */
   readonly choices: Map<string, Promise<unknown>>
   /** Resolves when the previous run has ended, and interrupted trials have been restarted. */
   readonly ready: Promise<void>
@@ -93,8 +99,9 @@ export class Updates {
   }
 
   /**
-   * Resolves when all members of the group have answered, and each version that they offer is installed or has failed. This includes trials
-   * that a crash has interrupted. The warning `list-incomplete` names the members that have not answered.
+   * Resolves when all members of the group have answered, and each version that they offer is
+   * installed or has failed. This includes trials that a crash has interrupted. The warning
+   * `list-incomplete` names the members that have not answered.
    */
   async settled(): Promise<void> {
     const run = this.#run
@@ -109,8 +116,8 @@ export class Updates {
   }
 
   /**
-   * Stops updating and calling handlers, and resolves when the folder is unlocked. An interrupted trial is repeated by the next call of
-   * updates().
+   * Stops updating and calling handlers, and resolves when the folder is unlocked. An interrupted
+   * trial is repeated by the next call of updates().
    */
   async close(): Promise<void> {
     this.#scope.close()
@@ -238,7 +245,8 @@ export class Updates {
     const shown = (await finding.catch(warn)) ?? []
     for (const [rootName, state] of states) {
       if (run.scope.isClosed) return
-      // Skip an install root if another series has taken over its application, because a machine has only one version of each.
+      // Skip an install root if another series has taken over its application, because a machine
+      // has only one version of each.
       const isLeft =
         !shown.includes(rootName) && shown.some((one) => states.get(one)?.name === state.name)
       if (isLeft && state.pending === undefined) continue
@@ -252,7 +260,8 @@ export class Updates {
       else run.dormant.set(name, { rootName, state })
     }
 
-    // Report dormant folders only if there is no updater. Otherwise they belong to another fetcher, and their status would go stale.
+    // Report dormant folders only if there is no updater. Otherwise they belong to another fetcher,
+    // and their status would go stale.
     if (run.updaters.size === 0) {
       for (const { rootName, state } of run.dormant.values()) run.status.of(rootName, state)
     }
@@ -260,14 +269,16 @@ export class Updates {
   }
 
   /**
-   * Picks the version to follow. A staged release with a connected publisher is picked even before this machine's turn, so that the machine
-   * can ask for a turn. A stopped release is the last resort, so that a new machine can report why it has no version.
+   * Picks the version to follow. A staged release with a connected publisher is picked even before
+   * this machine's turn, so that the machine can ask for a turn. A stopped release is the last
+   * resort, so that a new machine can report why it has no version.
    */
   #pick(key: string): OfferValue | undefined {
     const isLive = ({ source, release }: OfferValue): boolean =>
       source && release?.stage === 'staged'
     const offered = this.#hub.versions(key)
-    // Prefer offers with the right `update`, so that a device that may only share cannot hide an update of the same name.
+    // Prefer offers with the right `update`, so that a device that may only share cannot hide an
+    // update of the same name.
     const isUpdate = (one: OfferValue): boolean => this.#hub.signatures.allows(key, one, 'update')
     const all = offered.filter(isUpdate)
     if (all.length === 0) return newestOf(offered)
@@ -295,16 +306,21 @@ export class Updates {
     }
   }
 
-  /** Finds the updater that owns an offer's folder. An application keeps its folder, and so its data, even if its series changes. */
+  /**
+   * Finds the updater that owns an offer's folder. An application keeps its folder, and so its
+   * data, even if its series changes.
+   */
   async #updaterOf(run: Run, offer: Offer, isAccepted: boolean): Promise<Updater | undefined> {
-    // Match only by name: the right to update is granted per name, so an offer must never take over another offer's folder.
+    // Match only by name: the right to update is granted per name, so an offer must never take over
+    // another offer's folder.
     if (this.#hub.signatures.isEnforced) return updaterNamed(run, offer.name)
     const { version, manifest } = internalsOf(offer)
     const mayTakeOver =
       isAccepted && (isOn(this.#options.overwrite) || version.release !== undefined)
     if (!mayTakeOver || run.updaters.size === 0 || followerOf(run, offer))
       return followerOf(run, offer)
-    // Ignore a failure here, because the updater of the series reports why the manifest is unavailable.
+    // Ignore a failure here, because the updater of the series reports why the manifest is
+    // unavailable.
     const { files = [] } = (await manifest(run.scope.signal).catch(() => undefined)) ?? {}
     const rootNames = await this.#rootNamesBehind([
       ...new Set(files.map(({ name }) => name.split('/', 1)[0] ?? name)),
@@ -323,7 +339,10 @@ export class Updates {
     return rootNames
   }
 
-  /** Calls the program's `accept`. Resolves to false when the run ends, so that close() does not wait for the program. */
+  /**
+   * Calls the program's `accept`. Resolves to false when the run ends, so that close() does not
+   * wait for the program.
+   */
   async #accepts({ scope }: Run, offer: Pick<Offer, 'name' | 'from'>): Promise<boolean> {
     const { accept } = this.#options
     if (accept === undefined) return true
@@ -368,7 +387,8 @@ export class Updates {
     }
 
     const sameName = run.dormant.get(name)
-    // Reuse the install root of a locally installed version, which is dormant only because it has no publisher to accept.
+    // Reuse the install root of a locally installed version, which is dormant only because it has
+    // no publisher to accept.
     const dormant = isEnforced || sameName?.state.current?.isLocal ? sameName : undefined
     const { rootName, state } = dormant ?? {
       rootName: rootNameOf(seriesOf(key)),
@@ -426,7 +446,8 @@ export class Updates {
       if (onUpdate !== undefined) onUpdate(update)
       else if (update.state === 'failed') emitOfferWarning(this.#scope, `${update.error?.message}`)
     } catch (error) {
-      // Rethrow outside this call, so that the error is uncaught, as with other handlers, and the update goes on.
+      // Rethrow outside this call, so that the error is uncaught, as with other handlers, and the
+      // update goes on.
       this.#hub.lyre.clock.defer(() => {
         throw error
       })
@@ -443,7 +464,10 @@ function updaterNamed({ updaters }: Run, name: string): Updater | undefined {
   return [...updaters.values()].find(({ state }) => state.name === name)
 }
 
-/** The updater that follows an offer's series. For a deployed or locally installed application, a matching name is enough. */
+/**
+ * The updater that follows an offer's series. For a deployed or locally installed application, a
+ * matching name is enough.
+ */
 function followerOf({ updaters }: Run, offer: Offer): Updater | undefined {
   const { key, version } = internalsOf(offer)
   const hasSameName = ({ state }: Updater): boolean =>

@@ -1,4 +1,5 @@
-// The interface through which an installer gets the files of a version, and its implementation for offers of peers.
+// The interface through which an installer gets the files of a version, and its implementation for
+// offers of peers.
 
 import type { Manifest } from '../../../../protocol/files/files.ts'
 import { type Version, versionOf } from '../../../../protocol/updates/update-state.ts'
@@ -32,11 +33,20 @@ export interface VersionSource {
   readonly isLocal?: boolean
   /** The data paths of a local version, which has no release to name them. */
   readonly data?: readonly string[] | undefined
-  /** Tests a local version after the switch to it. @returns why it has failed. */
+  /**
+   * Tests a local version after the switch to it.
+   * @returns why it has failed.
+   */
   readonly trial?: (() => Promise<string | undefined>) | undefined
-  /** Gets the version's manifest. @param stored the encoded manifest, if the machine already has it. */
+  /**
+   * Gets the version's manifest.
+   * @param stored the encoded manifest, if the machine already has it.
+   */
   manifest(stored: Uint8Array | undefined): Promise<Manifest>
-  /** Fetches the missing files into `place`, and resolves when they would survive a power cut. @returns the encoded manifest. */
+  /**
+   * Fetches the missing files into `place`, and resolves when they would survive a power cut.
+   * @returns the encoded manifest.
+   */
   fill(place: Place, confirm: Confirm): Promise<Uint8Array>
 }
 
@@ -56,7 +66,8 @@ export function versionSourceOf(offer: Offer, scope: Scope, options: UpdateOptio
       return internals.manifest(signal)
     },
     async fill(place, confirm) {
-      // The fetch would wait for ever for disk space or for peers, so a timer checks whether the version is still wanted.
+      // The fetch would wait for ever for disk space or for peers, so a timer checks whether the
+      // version is still wanted.
       const ending = new AbortController()
       const forget = onAbort(signal, () => ending.abort(signal.reason))
       const timer = scope.timer(() => {

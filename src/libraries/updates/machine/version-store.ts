@@ -1,5 +1,5 @@
-// Manages an install root's lock, its stored state, and the symlinks that make one version visible. Each function can be called again after
-// a crash or an error.
+// Manages an install root's lock, its stored state, and the symlinks that make one version visible.
+// Each function can be called again after a crash or an error.
 
 import { utf8 } from '../../../../protocol/base/bytes.ts'
 import type { Platform } from '../../../../protocol/updates/native-packages.ts'
@@ -69,24 +69,33 @@ export class VersionStore {
     this.#to = to
   }
 
-  /** The encoded manifest of the current or the previous version, if it is available. It needs no lock. */
+  /**
+   * The encoded manifest of the current or the previous version, if it is available. It needs no
+   * lock.
+   */
   manifestOf(version: Version): Promise<Uint8Array | undefined> {
     return this.pristineCopies.manifestOf(version)
   }
 
-  /** The pieces of the current or previous version that this machine can serve. It needs no lock. */
+  /**
+   * The pieces of the current or previous version that this machine can serve. It needs no lock.
+   */
   serve(version: Version): Promise<Served | undefined> {
     return this.pristineCopies.serve(version)
   }
 
-  /** Creates and locks the install root. @throws UsageError if another program holds the lock. */
+  /**
+   * Creates and locks the install root.
+   * @throws UsageError if another program holds the lock.
+   */
   async lock(): Promise<void> {
     const disk = this.#disk
     // Drop a stale lock if the user has removed the folder.
     if ((await orAbsent(disk.lstat(this.root.path))) === undefined) this.unlock()
     if (this.#unlock !== undefined) return
     await makeOpenFolder(disk, this.root.path)
-    // Repair an owner-only mode, left by an earlier Lyre's strict umask or by a crash, because it hides all versions from other users.
+    // Repair an owner-only mode, left by an earlier Lyre's strict umask or by a crash, because it
+    // hides all versions from other users.
     if (((await disk.stat(this.root.path)).mode & 0o777) === OWNER) {
       await ifAllowed(disk.chmod(this.root.path, USUAL_MODES.folder))
     }
@@ -94,7 +103,8 @@ export class VersionStore {
     try {
       this.#unlock = this.#tools.storage?.folder(this.root.path).claim() ?? (() => {})
     } catch (error) {
-      // A full disk means that no other program has the lock. Go on, so that a version that filled the disk can be rolled back.
+      // A full disk means that no other program has the lock. Go on, so that a version that filled
+      // the disk can be rolled back.
       if (isDiskFull(error)) return
       if (!(error instanceof UsageError) || error.cause !== undefined) throw error
       const [process = 'a process'] = /process \d+/.exec(error.message) ?? []
@@ -106,12 +116,16 @@ export class VersionStore {
     try {
       this.#unlock?.()
     } catch {
-      // The disk has become read-only, so the lock stays. The next program sees that it has no owner.
+      // The disk has become read-only, so the lock stays. The next program sees that it has no
+      // owner.
     }
     this.#unlock = undefined
   }
 
-  /** Reads the stored state, without needing the lock. @returns undefined if the state and its copy are both absent or damaged. */
+  /**
+   * Reads the stored state, without needing the lock.
+   * @returns undefined if the state and its copy are both absent or damaged.
+   */
   async load(): Promise<UpdateState | undefined> {
     for (const path of [this.#at(STATE), this.#at(STATE_COPY)]) {
       const state = decodeState((await orAbsent(this.#disk.readFile(path, 'utf8'))) ?? '', path)
@@ -133,7 +147,10 @@ export class VersionStore {
     return isReleaseFolder ? { id, at: 0 } : undefined
   }
 
-  /** Stores the state, and preallocates space for the next write, because a broken version may fill the disk. */
+  /**
+   * Stores the state, and preallocates space for the next write, because a broken version may fill
+   * the disk.
+   */
   async save(state: UpdateState): Promise<void> {
     const disk = this.#disk
     const tempPath = this.#at('state.draft')
@@ -186,7 +203,10 @@ export class VersionStore {
     return found
   }
 
-  /** Makes `TO/name` a symlink into the visible version. @param vacate moves away the entry that has the name. */
+  /**
+   * Makes `TO/name` a symlink into the visible version.
+   * @param vacate moves away the entry that has the name.
+   */
   async replaceByLink(name: string, vacate: () => Promise<void>): Promise<void> {
     const link = this.#at('top.link')
     await this.#link(this.#targetOf(name), link)
@@ -232,7 +252,10 @@ export class VersionStore {
     return (names ?? []).filter((name) => !name.startsWith(OWN_PREFIX))
   }
 
-  /** Creates a spare symlink to the version, ready to be renamed over `current`. @returns its path. */
+  /**
+   * Creates a spare symlink to the version, ready to be renamed over `current`.
+   * @returns its path.
+   */
   async #prepare(version: Version): Promise<string> {
     const path = this.#at(`${nameOf(version)}.link`)
     const target = await orAbsent(this.#disk.readlink(path))
@@ -271,7 +294,10 @@ export class VersionStore {
   }
 }
 
-/** Creates a folder and its parents with modes that let all users enter them, regardless of the umask. */
+/**
+ * Creates a folder and its parents with modes that let all users enter them, regardless of the
+ * umask.
+ */
 async function makeOpenFolder(disk: Disk, path: string): Promise<void> {
   const parent = disk.path.dirname(path)
   if ((await orAbsent(disk.stat(path)))?.isDirectory()) return

@@ -14,7 +14,10 @@ export class Acceptor {
     this.#owner = owner
   }
 
-  /** Starts a session for an incoming stream. @param address the address to report in events. */
+  /**
+   * Starts a session for an incoming stream.
+   * @param address the address to report in events.
+   */
   accept(stream: Stream, address: string): StreamHandlers {
     const owner = this.#owner
     const session: Session = new Session(owner, {

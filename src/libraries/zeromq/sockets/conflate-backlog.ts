@@ -1,8 +1,11 @@
-// With `conflate`, a newer message may wait in the operating system while an older one is in the pipe. This reads that backlog first.
+// With `conflate`, a newer message may wait in the operating system while an older one is in the
+// pipe. This reads that backlog first.
 
 import type { SocketHost } from '../../../host/socket-host.ts'
 
-/** The longest wait for the backlog to be read. It applies when a peer sends as fast as we can read. */
+/**
+ * The longest wait for the backlog to be read. It applies when a peer sends as fast as we can read.
+ */
 const READING_MS_MAX = 100
 
 export class ConflateBacklog {
@@ -26,8 +29,9 @@ export class ConflateBacklog {
   }
 
   /**
-   * Whether the backlog has been read: a whole event loop turn brought no bytes. If not, starts waiting for such a turn, for at most as
-   * long as has passed since the program took its last message.
+   * Whether the backlog has been read: a whole event loop turn brought no bytes. If not, starts
+   * waiting for such a turn, for at most as long as has passed since the program took its last
+   * message.
    */
   isRead(): boolean {
     if (this.#state !== 'unread') return this.#state === 'read'
@@ -39,7 +43,10 @@ export class ConflateBacklog {
     return false
   }
 
-  /** Called when the program has taken a message, so that the backlog is read again before the next one. */
+  /**
+   * Called when the program has taken a message, so that the backlog is read again before the next
+   * one.
+   */
   handleTaken(): void {
     this.#state = 'unread'
     this.#takenAt = this.#clock.now()

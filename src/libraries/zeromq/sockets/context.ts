@@ -33,7 +33,10 @@ export function createContextState(host: SocketHost, node?: SocketNode): Context
   }
 }
 
-/** Lets `inproc` reach the host's other threads. Call it for only one context per thread, before that context has sockets. */
+/**
+ * Lets `inproc` reach the host's other threads. Call it for only one context per thread, before
+ * that context has sockets.
+ */
 export function shareWithThreads({ host, transports }: ContextState): void {
   transports.set('inproc', new InprocTransport(host.threads))
 }

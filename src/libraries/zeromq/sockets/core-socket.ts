@@ -27,7 +27,9 @@ const STUCK =
   'A socket sends in a loop that never returns to the event loop, so no new peer can connect, and its messages are dropped. Await each send(), or continue with setImmediate().'
 /** A loop that sends for this long without yielding is probably endless, and causes a warning. */
 const STUCK_MS = 2_000
-/** A peer that connected while the event loop was blocked finishes its handshake within this time. */
+/**
+ * A peer that connected while the event loop was blocked finishes its handshake within this time.
+ */
 const LATE_MS = 1_000
 const BUSY_WRITING =
   'Socket is busy writing; only one send operation may be in progress at any time'
@@ -38,7 +40,10 @@ const BUSY_READING =
 export class CoreSocket {
   readonly type: PatternType
   readonly context: ContextState
-  /** The options. Whoever sets one has to validate it. Each endpoint keeps the values from the time of its bind or connect. */
+  /**
+   * The options. Whoever sets one has to validate it. Each endpoint keeps the values from the time
+   * of its bind or connect.
+   */
   readonly settings: SocketSettings
   /** Monitors are called in the middle of socket operations, so they must only queue the events. */
   readonly monitors: Set<(event: Event) => void> = new Set()
@@ -50,9 +55,15 @@ export class CoreSocket {
   readonly #backlog: ConflateBacklog
   readonly #warnings = new Set<string>()
   #watcher: (() => void) | undefined
-  /** Sends the message that is held until the event loop has polled, so that the pattern only chooses peers that are still connected. */
+  /**
+   * Sends the message that is held until the event loop has polled, so that the pattern only
+   * chooses peers that are still connected.
+   */
   #sendHeld: (() => void) | undefined
-  /** The time of the last send, after a blocked event loop, that a peer still in its handshake may have missed. */
+  /**
+   * The time of the last send, after a blocked event loop, that a peer still in its handshake may
+   * have missed.
+   */
   #missedAt = Number.NEGATIVE_INFINITY
   #isWaking = false
   #state: 'open' | 'binding' | 'closing' | 'closed' = 'open'
@@ -112,7 +123,10 @@ export class CoreSocket {
     return this.#exclusively(() => this.#endpoints.bind(address, this.#owner(), false))
   }
 
-  /** Binds at once. If the host reports a failure asynchronously, that causes only the event `bind:error` and a warning. */
+  /**
+   * Binds at once. If the host reports a failure asynchronously, that causes only the event
+   * `bind:error` and a warning.
+   */
   bindSync(address: string): void {
     this.#checkIdle()
     this.#endpoints.bind(address, this.#owner(), true).catch((error: Error) => {
@@ -158,14 +172,20 @@ export class CoreSocket {
     return this.isClosed ? undefined : this.#pattern.receive()
   }
 
-  /** Whether receiving must wait until a held send has gone out. If so, pending calls and the watcher are retried afterwards. */
+  /**
+   * Whether receiving must wait until a held send has gone out. If so, pending calls and the
+   * watcher are retried afterwards.
+   */
   mustWait(): boolean {
     const { sendHold } = this.context
     if (sendHold.hasHeld) sendHold.afterHold(this.#handleRelease)
     return sendHold.hasHeld
   }
 
-  /** Whether waiting can help after trySend() has failed. As in `zeromq`, a ROUTER with no writable peer waits for one. */
+  /**
+   * Whether waiting can help after trySend() has failed. As in `zeromq`, a ROUTER with no writable
+   * peer waits for one.
+   */
   mayPass(result: SendResult): boolean {
     if (result === 'EHOSTUNREACH') return !this.#pattern.isWritable
     return result === 'EAGAIN' || result === 'EFSM'
@@ -189,10 +209,14 @@ export class CoreSocket {
     })
   }
 
-  /** @param convert builds the result from the frames. Passing it in saves the second promise that then() would create. */
+  /**
+   * @param convert builds the result from the frames. Passing it in saves the second promise that
+   *   then() would create.
+   */
   receive<Result>(convert: (frames: Frames) => Result): Promise<Result> {
     this.checkOpen()
-    // Flush a held send first: REQ and REP alternate strictly, so what they may receive depends on the last send.
+    // Flush a held send first: REQ and REP alternate strictly, so what they may receive depends on
+    // the last send.
     if (this.type === 'REQ' || this.type === 'REP') this.#release()
     if (this.#receiving.isBusy) this.#receiving.retry()
     if (this.#receiving.isBusy) throw new SocketError('EBUSY', BUSY_READING)
@@ -201,7 +225,10 @@ export class CoreSocket {
     return Promise.resolve(this.#paced(convert(frames)))
   }
 
-  /** Calls back in a microtask when trySend() or tryReceive() may succeed again, and after close(). It does not keep the process alive. */
+  /**
+   * Calls back in a microtask when trySend() or tryReceive() may succeed again, and after close().
+   * It does not keep the process alive.
+   */
   watch(watcher: (() => void) | undefined): void {
     this.#watcher = watcher
   }
@@ -294,7 +321,10 @@ export class CoreSocket {
     })
   }
 
-  /** Returns the next message, if any. @param isUrgent whether the call cannot wait for a held send or a newer conflated message. */
+  /**
+   * Returns the next message, if any.
+   * @param isUrgent whether the call cannot wait for a held send or a newer conflated message.
+   */
   #take(isUrgent: boolean): Frames | undefined {
     const pattern = this.#pattern
     if (!isUrgent && this.mustWait()) return undefined
@@ -310,7 +340,10 @@ export class CoreSocket {
     return this.#pace.step() ? this.#pace.nextTurn().then(() => result) : result
   }
 
-  /** Rejects with `error`, but yields when the turn's budget is spent, so that a retry loop cannot starve the event loop. */
+  /**
+   * Rejects with `error`, but yields when the turn's budget is spent, so that a retry loop cannot
+   * starve the event loop.
+   */
   #refuse(error: SocketError): Promise<never> {
     return Promise.resolve(this.#paced(undefined)).then(() => Promise.reject(error))
   }
@@ -351,7 +384,8 @@ export class CoreSocket {
 
   #handleLatePeer(lateMs: number): void {
     const { type, settings, context } = this
-    // Whether the peer drops messages for us until we are connected: a publisher does, and so does a ROUTER that addresses us by id.
+    // Whether the peer drops messages for us until we are connected: a publisher does, and so does
+    // a ROUTER that addresses us by id.
     const isAwaited = type.endsWith('SUB') || (type !== 'REQ' && settings.routingId.length > 0)
     if (context.host.clock.now() - this.#missedAt < LATE_MS) this.#warn(MISSED)
     else if (isAwaited && lateMs >= LONG_BLOCK_MS) this.#warn(UNKNOWN)

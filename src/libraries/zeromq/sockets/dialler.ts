@@ -11,7 +11,10 @@ import type { Endpoint, EndpointOwner } from './types.ts'
 /** Opens a stream. The handlers get the result, always after this function has returned. */
 export type Dial = (handlers: StreamHandlers) => Stream
 
-/** libzmq never redials after a refusal. We do, because the operator may fix the other side, but we wait at least this long. */
+/**
+ * libzmq never redials after a refusal. We do, because the operator may fix the other side, but we
+ * wait at least this long.
+ */
 export const REFUSED_RETRY_MS = 1_000
 
 export class Dialler implements Endpoint {
@@ -123,7 +126,10 @@ export class Dialler implements Endpoint {
     this.#owner.report({ type: 'connect:retry', address: this.address, interval })
   }
 
-  /** As in libzmq: exponential backoff if there is a maximum, and otherwise jitter, so that clients do not reconnect together. */
+  /**
+   * As in libzmq: exponential backoff if there is a maximum, and otherwise jitter, so that clients
+   * do not reconnect together.
+   */
   #nextIntervalMs(): number {
     const { reconnectInterval: firstMs, reconnectMaxInterval: lastMs } = this.#owner.settings
     if (lastMs > firstMs) return Math.min(lastMs, firstMs * 2 ** Math.min(31, this.#failureCount++))

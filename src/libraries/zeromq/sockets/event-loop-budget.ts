@@ -1,8 +1,12 @@
-// Decides when a loop over a socket has to yield to the event loop. Otherwise, a loop with `await` would starve all I/O and timers.
+// Decides when a loop over a socket has to yield to the event loop. Otherwise, a loop with `await`
+// would starve all I/O and timers.
 
 import type { SocketHost } from '../../../host/socket-host.ts'
 
-/** The most steps in one turn. A time limit alone is not enough, because the simulator's clock stands still within a turn. */
+/**
+ * The most steps in one turn. A time limit alone is not enough, because the simulator's clock
+ * stands still within a turn.
+ */
 const STEPS_MAX = 512
 /** The longest turn, including the program's own work between the steps. */
 const TURN_MS = 5
@@ -23,13 +27,19 @@ export class TurnBudget {
     this.#endAt = this.#clock.now() + TURN_MS
   }
 
-  /** Counts a step. @returns whether the budget is used up. */
+  /**
+   * Counts a step.
+   * @returns whether the budget is used up.
+   */
   spend(): boolean {
     return ++this.#stepCount >= STEPS_MAX || this.#clock.now() >= this.#endAt
   }
 }
 
-/** Makes one loop yield to the event loop. Each loop waits for its own next turn, so that a slow loop does not throttle the others. */
+/**
+ * Makes one loop yield to the event loop. Each loop waits for its own next turn, so that a slow
+ * loop does not throttle the others.
+ */
 export class LoopPace {
   readonly #clock: SocketHost['clock']
   readonly #budget: TurnBudget
@@ -44,7 +54,11 @@ export class LoopPace {
     this.#budget.renew()
   }
 
-  /** Counts a step. @returns whether the loop must yield. Stays true until the next turn, so that results keep their order. */
+  /**
+   * Counts a step.
+   * @returns whether the loop must yield. Stays true until the next turn, so that results keep
+   *   their order.
+   */
   step(): boolean {
     return this.#budget.spend() || this.#nextTurn !== undefined
   }

@@ -16,7 +16,10 @@ export interface ProtoError extends Error {
   code: `ERR_ZMTP_${string}` | `ERR_ZAP_${string}`
 }
 
-/** An event of `socket.events`. `inproc` reports only `end`. Lyre never reports `accept:error`, `close:error` or `unknown`. */
+/**
+ * An event of `socket.events`. `inproc` reports only `end`. Lyre never reports `accept:error`,
+ * `close:error` or `unknown`.
+ */
 export type Event =
   | { type: 'accept'; address: string }
   | { type: 'accept:error'; address: string; error: ErrnoError }

@@ -1,4 +1,5 @@
-// Turns failures of handshakes and of the system into the events and errors that programs for ZeroMQ know.
+// Turns failures of handshakes and of the system into the events and errors that programs for
+// ZeroMQ know.
 
 import type { WireError } from '../../../../protocol/base/errors.ts'
 import { ZapRefusal } from '../../../../protocol/security/zap.ts'

@@ -12,7 +12,10 @@ interface Direction {
   held: Frames | undefined
 }
 
-/** Forwards from construction until end() is called or either socket closes, and keeps the process alive meanwhile. */
+/**
+ * Forwards from construction until end() is called or either socket closes, and keeps the process
+ * alive meanwhile.
+ */
 export class Forwarder {
   readonly #front: CoreSocket
   readonly #directions: readonly Direction[]
@@ -79,7 +82,8 @@ export class Forwarder {
     const frames = direction.held ?? direction.from.tryReceive()
     if (frames === undefined) return false
     const result = direction.to.trySend(frames)
-    // A side that cannot send drops the message. A Subscriber has no use for the topics of an XPublisher, for example.
+    // A side that cannot send drops the message. A Subscriber has no use for the topics of an
+    // XPublisher, for example.
     const isGone = result === 'sent' || result === 'ENOTSUP'
     direction.held = isGone ? undefined : frames
     if (!isGone && !direction.to.mayPass(result)) this.end(new SocketError(result))

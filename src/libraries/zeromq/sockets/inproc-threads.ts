@@ -10,14 +10,21 @@ import type { Session } from './session.ts'
 import { deadlineOf, NEVER, weakTimer } from './timers.ts'
 import type { EndpointOwner } from './types.ts'
 
-/** The delay before redialling after a connection ends, so that a binder that refuses the dialler is not flooded. */
+/**
+ * The delay before redialling after a connection ends, so that a binder that refuses the dialler is
+ * not flooded.
+ */
 const RETRY_MS = 100
-/** How long an exiting worker waits for another socket to bind the name, after losing its connection. */
+/**
+ * How long an exiting worker waits for another socket to bind the name, after losing its
+ * connection.
+ */
 const SUCCESSOR_MS = 1_000
 
 /**
- * A copy of `owner` for connections between threads. Like `inproc` within a thread, they have no security, heartbeats, size limit or
- * events. The handshake has no timeout, because the other thread may be busy.
+ * A copy of `owner` for connections between threads. Like `inproc` within a thread, they have no
+ * security, heartbeats, size limit or events. The handshake has no timeout, because the other
+ * thread may be busy.
  */
 export function threadOwnerOf(owner: EndpointOwner): EndpointOwner {
   return {
@@ -36,7 +43,10 @@ export function threadOwnerOf(owner: EndpointOwner): EndpointOwner {
   }
 }
 
-/** Accepts connections from other threads. @returns a function that stops accepting, and closes those connections. */
+/**
+ * Accepts connections from other threads.
+ * @returns a function that stops accepting, and closes those connections.
+ */
 export function bindForThreads(
   threads: SocketThreads,
   name: string,
@@ -62,7 +72,9 @@ export interface ThreadDiallerHandlers {
   lose(): void
 }
 
-/** Searches other threads for a socket that has bound the name, while no socket in this thread has. */
+/**
+ * Searches other threads for a socket that has bound the name, while no socket in this thread has.
+ */
 export class ThreadDialler {
   readonly #threads: SocketThreads
   readonly #name: string
@@ -71,7 +83,10 @@ export class ThreadDialler {
   readonly #retry: Timer
   readonly #patience: Timer
   #endSearch: (() => void) | undefined
-  /** `first`: never connected to a binder yet. `alone`: no longer expects a binder in another thread. */
+  /**
+   * `first`: never connected to a binder yet. `alone`: no longer expects a binder in another
+   * thread.
+   */
   #state: 'first' | 'connected' | 'lost' | 'alone' = 'first'
   #isSeeking = false
 
@@ -91,8 +106,8 @@ export class ThreadDialler {
   }
 
   /**
-   * Whether exit should wait, because another thread may still read the session's messages. Only workers wait for a binder to appear: none
-   * can come after the main thread ends.
+   * Whether exit should wait, because another thread may still read the session's messages. Only
+   * workers wait for a binder to appear: none can come after the main thread ends.
    */
   get delaysExit(): boolean {
     if (this.#state === 'connected') return true

@@ -1,4 +1,5 @@
-// The transport `inproc`. Within one thread, it passes frames from pipe to pipe, without a handshake.
+// The transport `inproc`. Within one thread, it passes frames from pipe to pipe, without a
+// handshake.
 
 import { ZAP_NAME } from '../../../../protocol/security/zap.ts'
 import { SocketError } from '../../../../protocol/sockets/errors.ts'
@@ -31,7 +32,10 @@ export class InprocTransport implements Transport {
     this.#threads = threads
   }
 
-  /** Whether a socket has bound this name. Other threads are checked only for the name of the ZAP handler. */
+  /**
+   * Whether a socket has bound this name. Other threads are checked only for the name of the ZAP
+   * handler.
+   */
   isBound(name: string): boolean | Promise<boolean> {
     if (this.#binders.has(name)) return true
     if (name !== ZAP_NAME || this.#threads === undefined) return false
@@ -84,7 +88,8 @@ export class InprocTransport implements Transport {
     const threads = this.#threads
     const session: Session = new Session(threads ? threadOwnerOf(owner) : owner, {
       kind: 'lasting',
-      // Only a reader in another thread can delay exit: once the program is done, no socket in this thread reads the messages.
+      // Only a reader in another thread can delay exit: once the program is done, no socket in this
+      // thread reads the messages.
       get delaysExit(): boolean {
         return remote?.delaysExit ?? false
       },
@@ -127,7 +132,8 @@ function join(dialled: Session, binder: Binder, handleEnd: () => void): void {
     return
   }
 
-  // Start the accepting side first. The dialling side has the queued messages, and starting it may end a lingering session.
+  // Start the accepting side first. The dialling side has the queued messages, and starting it may
+  // end a lingering session.
   accepted.start()
   dialled.start()
 }
@@ -152,15 +158,18 @@ function connectionTo(other: Session, close: () => void): Connection {
 }
 
 /**
- * Prepares frames for the receiver. Large frames are shared with the sender, as in libzmq. Subscribers get copies, because each of them may
- * modify or transfer its frames.
+ * Prepares frames for the receiver. Large frames are shared with the sender, as in libzmq.
+ * Subscribers get copies, because each of them may modify or transfer its frames.
  */
 function passOn(frames: Frames, { owner }: Session): Frames {
   if (!owner.type.endsWith('SUB')) return keepFrames(frames)
   return frames.map((frame) => new Uint8Array(frame))
 }
 
-/** Moves the unsent messages of a closing side to the other side, so that they stay readable regardless of `linger`. */
+/**
+ * Moves the unsent messages of a closing side to the other side, so that they stay readable
+ * regardless of `linger`.
+ */
 function handOver({ pipe, isEnded }: Session, to: Session): void {
   if (!isEnded || pipe?.carrier === undefined || to.pipe?.carrier === undefined) return
   for (const frames of pipe.takeUnsent()) to.deliver(passOn(frames, to))

@@ -20,7 +20,10 @@ import { StreamConnection } from './stream-connection.ts'
 import { deferredTimer, NEVER } from './timers.ts'
 import type { EndpointOwner, Handshake } from './types.ts'
 
-/** Even an empty frame uses memory, so a message may have one frame per this many bytes of its size limit, clamped to MESSAGE_FRAMES. */
+/**
+ * Even an empty frame uses memory, so a message may have one frame per this many bytes of its size
+ * limit, clamped to MESSAGE_FRAMES.
+ */
 const FRAME_COST_BYTES = 16
 const MESSAGE_FRAMES = { min: 256, max: 1_000_000 }
 /** The most parts in one call of write(), because each is an argument. */
@@ -179,8 +182,8 @@ export class MessageConnection extends StreamConnection {
   protected stop(): void {
     this.#timer.set(NEVER)
     this.#cancelZap?.()
-    // Unwatch in the next turn. If a change of the device list closed this connection, the watcher is only notified then, and must still
-    // run.
+    // Unwatch in the next turn. If a change of the device list closed this connection, the watcher
+    // is only notified then, and must still run.
     if (this.#unwatch !== undefined) this.host.clock.defer(this.#unwatch)
     this.#zmtp?.close()
     if (this.outcome === 'worked' || this.#hasFailed || this.session.isEnded) return
@@ -207,7 +210,9 @@ export class MessageConnection extends StreamConnection {
     this.resume()
   }
 
-  /** Discards unread messages, because those of a revoked device must not reach the program later. */
+  /**
+   * Discards unread messages, because those of a revoked device must not reach the program later.
+   */
   #handleRefusal(): void {
     if (this.#pipe !== undefined) this.owner.pattern.discard(this.#pipe)
     if (!this.isClosed) this.abort()
@@ -241,7 +246,8 @@ export class MessageConnection extends StreamConnection {
     if (this.lateMs >= BLOCK_MS) this.owner.handleLatePeer(this.lateMs)
     zmtp.allowMessages(limitsOf(this.owner).messageBytesMax)
     if (heartbeatInterval > 0 && zmtp.heartbeats) this.#pingAt = now + heartbeatInterval
-    // The peer checks our heartbeats only after it has seen a PING, so the first one is sent at once.
+    // The peer checks our heartbeats only after it has seen a PING, so the first one is sent at
+    // once.
     if (this.owner.hasDefaultHeartbeats && zmtp.heartbeats) zmtp.ping(NO_BYTES)
     this.session.start()
   }
@@ -269,7 +275,10 @@ export class MessageConnection extends StreamConnection {
     })
   }
 
-  /** Only ever moves the timer earlier. It may then fire too soon, but reads do not have to reschedule it. */
+  /**
+   * Only ever moves the timer earlier. It may then fire too soon, but reads do not have to
+   * reschedule it.
+   */
   #setTimer(zmtp: ZmtpConnection): void {
     const at = Math.min(zmtp.pollTimeout(), this.#pingAt, this.#silentAt)
     if (at >= this.#timerAt) return
@@ -295,8 +304,8 @@ export class MessageConnection extends StreamConnection {
   }
 
   /**
-   * Whether silence may only mean that the peer's receive queue is full. Such a peer reads no PINGs, so unless it sends its own, it stays
-   * silent while its program is busy.
+   * Whether silence may only mean that the peer's receive queue is full. Such a peer reads no
+   * PINGs, so unless it sends its own, it stays silent while its program is busy.
    */
   #mayBeFull(zmtp: ZmtpConnection): boolean {
     return this.owner.hasDefaultHeartbeats === true && this.hasSent && !zmtp.hasPinged

@@ -1,4 +1,5 @@
-// The options that sockets honour, with the names and defaults of the package `zeromq`. Times are in milliseconds.
+// The options that sockets honour, with the names and defaults of the package `zeromq`. Times are
+// in milliseconds.
 
 import { NO_BYTES } from '../../../../protocol/base/bytes.ts'
 import type { PatternOptions } from '../../../../protocol/sockets/pattern.ts'
@@ -31,7 +32,10 @@ export interface SocketSettings extends Changeable<PatternOptions> {
   /** In seconds. */
   tcpKeepaliveIdle: number
   mechanism: 'NULL' | 'PLAIN' | 'CURVE'
-  /** Whether this socket is the server of the security mechanism. Independent of which side binds or connects. */
+  /**
+   * Whether this socket is the server of the security mechanism. Independent of which side binds or
+   * connects.
+   */
   isServer: boolean
   plainUsername: Uint8Array
   plainPassword: Uint8Array

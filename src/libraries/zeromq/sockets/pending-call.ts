@@ -7,7 +7,11 @@ import { deadlineOf, deferredTimer, NEVER } from './timers.ts'
 
 /** A call that could not finish at once. */
 export interface Call {
-  /** Retries the call. @param isLast whether the call's timeout has expired. @returns whether the call has settled. */
+  /**
+   * Retries the call.
+   * @param isLast whether the call's timeout has expired.
+   * @returns whether the call has settled.
+   */
   attempt(isLast: boolean): boolean
   /** The error code to reject the call with when it gives up waiting. */
   failure(): SocketErrorCode

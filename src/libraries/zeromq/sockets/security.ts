@@ -20,7 +20,8 @@ const NO_DOMAIN =
 const loadedCiphers = new WeakMap<SocketHost, Promise<Ciphers>>()
 
 /**
- * Warns of options that protect less than they seem to. Without a secret key, libzmq uses zeros, which everybody knows. We use a random key.
+ * Warns of options that protect less than they seem to. Without a secret key, libzmq uses zeros,
+ * which everybody knows. We use a random key.
  * @throws SocketError if a client knows no server.
  */
 export function checkKeys({ settings, context }: EndpointOwner): void {

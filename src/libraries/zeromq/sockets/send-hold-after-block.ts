@@ -1,19 +1,29 @@
-// Holds back sends after the event loop was blocked. A peer may have closed its connection meanwhile, and a message that is written before
-// that close has been read is lost. So after a long turn of the event loop, messages wait until it has polled for I/O.
+// Holds back sends after the event loop was blocked. A peer may have closed its connection
+// meanwhile, and a message that is written before that close has been read is lost. So after a long
+// turn of the event loop, messages wait until it has polled for I/O.
 
 import type { Timer } from '../../../host/host.ts'
 import type { SocketHost } from '../../../host/socket-host.ts'
 import { deadlineOf, NEVER, weakTimer } from './timers.ts'
 
-/** After a shorter turn, the risk is no greater than that of a peer closing while a message is in transit. */
+/**
+ * After a shorter turn, the risk is no greater than that of a peer closing while a message is in
+ * transit.
+ */
 const LONG_TURN_MS = 100
 /** A turn of at least this length is reported as the cause of lost messages. */
 export const BLOCK_MS = 200
 /** A turn of at least this length causes a warning even if only the peer can know of a loss. */
 export const LONG_BLOCK_MS = 1_000
-/** A timer samples the loop this often, because without traffic many short turns would look like a long one. */
+/**
+ * A timer samples the loop this often, because without traffic many short turns would look like a
+ * long one.
+ */
 const PROBE_MS = 500
-/** The most polls to wait for, so that a busy sender cannot prolong the wait. A stream's EOF comes one poll after its last bytes. */
+/**
+ * The most polls to wait for, so that a busy sender cannot prolong the wait. A stream's EOF comes
+ * one poll after its last bytes.
+ */
 const POLLS_MAX = 3
 /** The shortest time between two samples of the event loop's busy time. */
 const SAMPLE_MS = 5
@@ -27,14 +37,21 @@ export interface Pause {
 
 /** The event loop, as the sockets of one context see it. */
 export class SendHold {
-  /** Set after a long turn, until the event loop has read the input that arrived during that turn. */
+  /**
+   * Set after a long turn, until the event loop has read the input that arrived during that turn.
+   */
   pause: Pause | undefined
-  /** Whether sends are held back. This ends before `pause` does if the program keeps sending without yielding. */
+  /**
+   * Whether sends are held back. This ends before `pause` does if the program keeps sending without
+   * yielding.
+   */
   isHolding = false
   readonly #host: SocketHost
   readonly #probe: Timer
   readonly #waiting = new Set<() => void>()
-  /** When the event loop was last known to poll for I/O. `#busyMs` is its busy time at that moment. */
+  /**
+   * When the event loop was last known to poll for I/O. `#busyMs` is its busy time at that moment.
+   */
   #polledAt = 0
   #busyMs = 0
   #pollCount = 0
@@ -62,7 +79,8 @@ export class SendHold {
 
   /**
    * Call it before a message is sent.
-   * @param highWaterMark of the socket's queues, or 0. A held burst must not fill them, because a publisher would drop the rest.
+   * @param highWaterMark of the socket's queues, or 0. A held burst must not fill them, because a
+   *   publisher would drop the rest.
    */
   handleSend(highWaterMark: number): void {
     const now = this.#host.clock.now()
@@ -94,7 +112,10 @@ export class SendHold {
     return pause === undefined || this.#pollCount > 0 ? 0 : this.#host.clock.now() - pause.beganAt
   }
 
-  /** Whether a send is held back. The program receives nothing meanwhile, because its next job would delay that send. */
+  /**
+   * Whether a send is held back. The program receives nothing meanwhile, because its next job would
+   * delay that send.
+   */
   get hasHeld(): boolean {
     return this.#waiting.size > 0
   }
@@ -131,8 +152,9 @@ export class SendHold {
   }
 
   /**
-   * Ends the pause once a poll brings no input. The first call may precede any poll, so it always waits one more turn. If the program stays
-   * busy, the pause ends then, because each further poll would cost another long turn.
+   * Ends the pause once a poll brings no input. The first call may precede any poll, so it always
+   * waits one more turn. If the program stays busy, the pause ends then, because each further poll
+   * would cost another long turn.
    */
   readonly #endTurn = (): void => {
     const isLong = (this.#host.busyMs?.() ?? 0) - this.#busyMs >= LONG_TURN_MS

@@ -1,4 +1,5 @@
-// Tracks all sessions of a context. When the program is otherwise done, it keeps the process alive until their messages are sent.
+// Tracks all sessions of a context. When the program is otherwise done, it keeps the process alive
+// until their messages are sent.
 
 import type { Pipe } from '../../../../protocol/sockets/pipe.ts'
 import type { Timer } from '../../../host/host.ts'

@@ -1,4 +1,5 @@
-// A session links a pipe to its successive connections. It outlives its endpoint while messages linger.
+// A session links a pipe to its successive connections. It outlives its endpoint while messages
+// linger.
 
 import type { Carrier, Frames, Pipe } from '../../../../protocol/sockets/pipe.ts'
 import type { Subscription } from '../../../../protocol/zmtp/subscriptions.ts'
@@ -14,18 +15,27 @@ export interface Connection extends Carrier {
   readonly hasSent: boolean
   /** Writes what was gathered. */
   flush(): void
-  /** Half-closes the connection. It calls `lose()` of its session later, when the peer has read everything. It is idempotent. */
+  /**
+   * Half-closes the connection. It calls `lose()` of its session later, when the peer has read
+   * everything. It is idempotent.
+   */
   part(): void
   /** It calls `lose()` of its session before it returns. */
   close(): void
 }
 
 export interface SessionOptions {
-  /** `accepted`: the session ends with its connection. `lasting`: one pipe for all connections. `immediate`: one pipe per connection. */
+  /**
+   * `accepted`: the session ends with its connection. `lasting`: one pipe for all connections.
+   * `immediate`: one pipe per connection.
+   */
   readonly kind: 'accepted' | 'lasting' | 'immediate'
   /** Whether process exit waits for this session's unsent messages. */
   readonly delaysExit: boolean
-  /** The linger time at process exit has run out, so nothing of this session may keep the process alive. */
+  /**
+   * The linger time at process exit has run out, so nothing of this session may keep the process
+   * alive.
+   */
   handleExpiry?(): void
   /** Called once, and never by the constructor. */
   handleEnd(): void
@@ -91,7 +101,10 @@ export class Session {
     this.#connection = connection
   }
 
-  /** Called when the handshake has succeeded. Call start() next. @returns false if the pattern refuses the peer. */
+  /**
+   * Called when the handshake has succeeded. Call start() next.
+   * @returns false if the pattern refuses the peer.
+   */
   admit(identity: Uint8Array): boolean {
     const pipe = this.#pipe ?? this.#attach()
     if (pipe === undefined) return false
@@ -177,18 +190,26 @@ export class Session {
     else this.#deliver()
   }
 
-  /** Called when the program exits without waiting for this session. Warns if unsent messages are lost. */
+  /**
+   * Called when the program exits without waiting for this session. Warns if unsent messages are
+   * lost.
+   */
   abandon(): void {
     if (this.#hasUnsent && this.owner.lingerMs() !== 0) this.owner.warn(UNBOUND)
   }
 
-  /** Called when the program has nothing left to do. Unsent messages get up to `linger` to be sent. */
+  /**
+   * Called when the program has nothing left to do. Unsent messages get up to `linger` to be sent.
+   */
   exit(): void {
     this.#isExiting = true
     this.#deliver()
   }
 
-  /** Process exit no longer waits for this session. The program may continue after all, so an open socket keeps its peer. */
+  /**
+   * Process exit no longer waits for this session. The program may continue after all, so an open
+   * socket keeps its peer.
+   */
   stay(): void {
     this.#isExiting = false
     if (this.#state !== 'working') return

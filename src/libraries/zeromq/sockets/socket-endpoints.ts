@@ -7,7 +7,10 @@ import { socketErrorOf } from './failures.ts'
 import { checkKeys } from './security.ts'
 import type { Binding, Endpoint, EndpointOwner, Transport } from './types.ts'
 
-/** As in libzmq, these types ignore a second `connect()` to an address, which would duplicate messages or skew round-robin. */
+/**
+ * As in libzmq, these types ignore a second `connect()` to an address, which would duplicate
+ * messages or skew round-robin.
+ */
 const DIALS_ONCE: readonly PatternType[] = ['DEALER', 'SUB', 'PUB', 'REQ']
 
 interface Entry {
@@ -35,7 +38,10 @@ export class SocketEndpoints {
     return this.#last?.address
   }
 
-  /** @returns a promise that settles when the socket listens. With `isUrgent`, most failures are thrown at once. */
+  /**
+   * @returns a promise that settles when the socket listens. With `isUrgent`, most failures are
+   *   thrown at once.
+   */
   bind(address: string, owner: EndpointOwner, isUrgent: boolean): Promise<void> {
     const binding: Binding = this.#withTransport(address, (transport, path) => {
       checkKeys(owner)
@@ -62,7 +68,10 @@ export class SocketEndpoints {
     this.#entries.push({ given: address, endpoint: this.#last, isBound: false })
   }
 
-  /** Closes the bound or the connected endpoints with this address, as `isBound` says. As in libzmq, it falls back to the other kind. */
+  /**
+   * Closes the bound or the connected endpoints with this address, as `isBound` says. As in libzmq,
+   * it falls back to the other kind.
+   */
   remove(address: string, isBound: boolean): void {
     this.#withTransport(address, () => {
       const all = this.#entries.filter(

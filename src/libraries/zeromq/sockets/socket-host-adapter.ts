@@ -1,4 +1,5 @@
-// Adapts a node's host, such as a simulated one, to a SocketHost. It has no `ipc` paths, and never keeps a process alive by itself.
+// Adapts a node's host, such as a simulated one, to a SocketHost. It has no `ipc` paths, and never
+// keeps a process alive by itself.
 
 import { SocketError } from '../../../../protocol/sockets/errors.ts'
 import type { SocketNode } from '../../../base/socket-node.ts'
@@ -52,7 +53,10 @@ export function socketHostOf({ host, woke, warn }: SocketNode): SocketHost {
   }
 }
 
-/** Listens at an address. For `::`, it opens an IPv4 and an IPv6 server, and tolerates a host without IPv6. */
+/**
+ * Listens at an address. For `::`, it opens an IPv4 and an IPv6 server, and tolerates a host
+ * without IPv6.
+ */
 function listenAt(at: Address, listen: (at: Address) => Promise<StreamServer>): SocketServer {
   const servers: StreamServer[] = []
   let isClosed = false

@@ -1,4 +1,5 @@
-// One connection over a stream: when it writes, when it pauses, and how it ends. Subclasses add the format.
+// One connection over a stream: when it writes, when it pauses, and how it ends. Subclasses add the
+// format.
 
 import type { Frames } from '../../../../protocol/sockets/pipe.ts'
 import type { Subscription } from '../../../../protocol/zmtp/subscriptions.ts'
@@ -9,13 +10,22 @@ import type { Connection, Session } from './session.ts'
 import { deadlineOf, NEVER, weakTimer } from './timers.ts'
 import type { EndpointOwner } from './types.ts'
 
-/** The first this many messages of a turn are written immediately, because the program may block for a long time after any of them. */
+/**
+ * The first this many messages of a turn are written immediately, because the program may block for
+ * a long time after any of them.
+ */
 const PROMPT_MESSAGES_MAX = 16
 /** Gathered messages are written when they reach this size. */
 const GATHERED_BYTES_MAX = 65_536
-/** How long we read on after close(). Closing with unread bytes would reset the connection, and drop what the system has not sent. */
+/**
+ * How long we read on after close(). Closing with unread bytes would reset the connection, and drop
+ * what the system has not sent.
+ */
 const CLOSING_MS = 1_000
-/** How long part() waits for a silent peer. After that, the OS still delivers the remaining bytes, unless the peer sends again. */
+/**
+ * How long part() waits for a silent peer. After that, the OS still delivers the remaining bytes,
+ * unless the peer sends again.
+ */
 const SILENCE_MS = 10_000
 const UNCONFIRMED =
   'A socket has closed before a silent peer had read all its messages, and the last ones may be lost. If that peer is only slow, give it a heartbeatInterval.'
@@ -42,7 +52,10 @@ export abstract class StreamConnection implements Connection {
   protected isBlocked = false
   protected isPaused = false
   protected readonly sendHold: SendHold
-  /** The last pause (see SendHold) during which this connection had messages to write. They are lost if the peer had already closed. */
+  /**
+   * The last pause (see SendHold) during which this connection had messages to write. They are lost
+   * if the peer had already closed.
+   */
   #riskyPause: Pause | undefined
   readonly #handleEnd: (outcome: Outcome) => void
   #turnMessages = 0
@@ -95,9 +108,15 @@ export abstract class StreamConnection implements Connection {
   abstract subscribe(subscription: Subscription): void
   protected abstract receive(bytes: Uint8Array): void
   protected abstract encode(frames: Frames): void
-  /** Writes all pending output to the stream. @returns false if the stream had to buffer some of it. */
+  /**
+   * Writes all pending output to the stream.
+   * @returns false if the stream had to buffer some of it.
+   */
   protected abstract write(): boolean
-  /** Handles what has arrived. @param isLast whether the stream has ended, so that high-water marks no longer apply. */
+  /**
+   * Handles what has arrived.
+   * @param isLast whether the stream has ended, so that high-water marks no longer apply.
+   */
   protected abstract read(isLast: boolean): void
   /** Called when the stream has sent everything, so that the written buffers can be reused. */
   protected abstract drained(): void
@@ -157,7 +176,10 @@ export abstract class StreamConnection implements Connection {
     else this.owner.handleInput()
   }
 
-  /** The peer closed while the event loop was blocked. @returns the warning, if messages were lost because of that. */
+  /**
+   * The peer closed while the event loop was blocked.
+   * @returns the warning, if messages were lost because of that.
+   */
   protected lossIn(pause: Pause): string | undefined {
     const { session } = this
     const dropsQueue = !session.isLasting && (session.pipe?.unsentCount ?? 0) > 0
@@ -171,8 +193,8 @@ export abstract class StreamConnection implements Connection {
   }
 
   /**
-   * Writes the first PROMPT_MESSAGES_MAX messages of a turn at once, and batches the rest. After a turn that exceeded that count, all
-   * writes are batched until a turn stays within it.
+   * Writes the first PROMPT_MESSAGES_MAX messages of a turn at once, and batches the rest. After a
+   * turn that exceeded that count, all writes are batched until a turn stays within it.
    */
   protected writeSoon(): void {
     if (this.#turnMessages++ === 0 && !this.#isGathering) this.host.clock.defer(this.#endTurn)

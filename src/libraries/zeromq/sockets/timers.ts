@@ -11,7 +11,10 @@ export function weakTimer({ clock }: SocketHost, callback: () => void): Timer {
   return timer
 }
 
-/** A timer for a peer's deadline. It fires only after pending input was read, because this process may have been blocked. */
+/**
+ * A timer for a peer's deadline. It fires only after pending input was read, because this process
+ * may have been blocked.
+ */
 export function deferredTimer(host: SocketHost, callback: () => void): Timer {
   return weakTimer(host, () => host.clock.defer(callback))
 }

@@ -19,12 +19,18 @@ export interface ContextState {
   readonly transports: Map<string, Transport>
   readonly sessions: Sessions
   readonly sendHold: SendHold
-  /** Shared, because with one budget per socket, a loop over two sockets would pass only one message in two turns of a busy program. */
+  /**
+   * Shared, because with one budget per socket, a loop over two sockets would pass only one message
+   * in two turns of a busy program.
+   */
   readonly budget: TurnBudget
   socketCount: number
 }
 
-/** A transport such as `tcp`. Its methods take the part of the address after `://`, and throw a SocketError on failure. */
+/**
+ * A transport such as `tcp`. Its methods take the part of the address after `://`, and throw a
+ * SocketError on failure.
+ */
 export interface Transport {
   /** @param isUrgent whether the address or the failure is needed at once. */
   bind(path: string, owner: EndpointOwner, isUrgent: boolean): Binding
@@ -37,7 +43,9 @@ export interface Transport {
 export interface Endpoint {
   /** The whole address, without wildcards. */
   readonly address: string
-  /** Stops accepting or dialling peers, and closes all sessions. Their unsent messages may linger. */
+  /**
+   * Stops accepting or dialling peers, and closes all sessions. Their unsent messages may linger.
+   */
   close(): void
 }
 
@@ -55,29 +63,44 @@ export interface EndpointOwner {
   readonly settings: Readonly<SocketSettings>
   /** The id that a ROUTER or STREAM gave to this peer in `connect()`. */
   readonly peerId?: Uint8Array | undefined
-  /** Whether Lyre chose the heartbeats. They must then not close the connection to a busy peer that sends none. */
+  /**
+   * Whether Lyre chose the heartbeats. They must then not close the connection to a busy peer that
+   * sends none.
+   */
   readonly hasDefaultHeartbeats?: boolean
   /** The present value of the option `linger`. */
   lingerMs(): number
-  /** Creates the security mechanism for one connection. @param inner the base mechanism, which carries our ZMTP properties. */
+  /**
+   * Creates the security mechanism for one connection.
+   * @param inner the base mechanism, which carries our ZMTP properties.
+   */
   secure(inner: Mechanism): Handshake | Promise<Handshake>
   report(event: Event): void
   /** A connection has read some bytes. */
   handleInput(): void
   /** A peer has finished a handshake that a blocked event loop delayed by this time. */
   handleLatePeer(lateMs: number): void
-  /** Prints a warning, once for each message and socket. @param isUrgent see `SocketHost.warn()`. */
+  /**
+   * Prints a warning, once for each message and socket.
+   * @param isUrgent see `SocketHost.warn()`.
+   */
   warn(message: string, isUrgent?: boolean): void
 }
 
 export interface Handshake {
   readonly mechanism: Mechanism
-  /** Calls back when the seal of the mechanism may have lapsed. @returns a function that ends this. */
+  /**
+   * Calls back when the seal of the mechanism may have lapsed.
+   * @returns a function that ends this.
+   */
   readonly watch?: (listener: () => void) => () => void
   /** Set only if a ZAP handler has to approve the peer. */
   readonly zap?: {
     readonly mechanism: ZapMechanism
-    /** Asks the ZAP handler, and calls `answer` asynchronously. @returns a function that cancels the request. */
+    /**
+     * Asks the ZAP handler, and calls `answer` asynchronously.
+     * @returns a function that cancels the request.
+     */
     ask(
       credentials: readonly Uint8Array[],
       address: string,

@@ -12,7 +12,10 @@ import { createPattern } from '../../../../protocol/sockets/sockets.ts'
 import { SOCKET_SETTINGS } from './options.ts'
 import type { ContextState, Endpoint, Transport } from './types.ts'
 
-/** Sends one ZAP request, and calls back asynchronously, at most once. @returns a function that cancels the request. */
+/**
+ * Sends one ZAP request, and calls back asynchronously, at most once.
+ * @returns a function that cancels the request.
+ */
 export function askHandler(
   context: ContextState,
   request: ZapRequest,

@@ -1,4 +1,5 @@
-// The numbers that version 5 exports. Those of types and options are the numbers of the C API of libzmq.
+// The numbers that version 5 exports. Those of types and options are the numbers of the C API of
+// libzmq.
 
 // The types of sockets.
 export const ZMQ_PAIR = 0

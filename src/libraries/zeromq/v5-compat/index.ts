@@ -22,7 +22,10 @@ export {
   types,
 } from './socket.ts'
 
-/** The options of the one context that all sockets use. It is also the default context of `lyre/zeromq`. */
+/**
+ * The options of the one context that all sockets use. It is also the default context of
+ * `lyre/zeromq`.
+ */
 export class Context {
   private constructor() {
     throw new TypeError('All sockets use one context. Call the static methods of Context instead.')

@@ -1,4 +1,5 @@
-// Moves the messages of one socket: from its queue into the CoreSocket, and from there to its listeners.
+// Moves the messages of one socket: from its queue into the CoreSocket, and from there to its
+// listeners.
 
 import type { EventEmitter } from 'node:events'
 import { Queue } from '../../../../protocol/base/queue.ts'
@@ -18,7 +19,10 @@ interface Outgoing {
   readonly callbacks: Callback[]
 }
 
-/** The send queue and receive loop of one version 5 socket. Keeps the process alive from construction on. */
+/**
+ * The send queue and receive loop of one version 5 socket. Keeps the process alive from
+ * construction on.
+ */
 export class MessageFlow {
   readonly core: CoreSocket
   readonly #emitter: EventEmitter
@@ -44,7 +48,10 @@ export class MessageFlow {
     this.keepAlive(true)
   }
 
-  /** True as soon as close() is called, whereas the CoreSocket stays open until a pending bind has ended. */
+  /**
+   * True as soon as close() is called, whereas the CoreSocket stays open until a pending bind has
+   * ended.
+   */
   get isClosed(): boolean {
     return this.#isClosed
   }
@@ -94,7 +101,8 @@ export class MessageFlow {
 
   /** Reports the end of a bind or an unbind. */
   follow(work: Promise<void>, event: string, address: string, callback?: Callback): void {
-    // Call back outside the promise chain, so that an error thrown by the program is an uncaught exception, as with any callback.
+    // Call back outside the promise chain, so that an error thrown by the program is an uncaught
+    // exception, as with any callback.
     const later = (call: () => void): void => process.nextTick(call)
     work.then(
       () => {
@@ -107,7 +115,8 @@ export class MessageFlow {
 
   close(): void {
     if (this.#isClosed) return
-    // Lift the high-water mark, so that our queued messages move into the CoreSocket and can linger there, if it has a peer for them.
+    // Lift the high-water mark, so that our queued messages move into the CoreSocket and can linger
+    // there, if it has a peer for them.
     this.core.settings.sendHighWaterMark = 0
     this.#write()
     this.keepAlive(false)
@@ -135,7 +144,10 @@ export class MessageFlow {
     this.core.context.host.clock.defer(this.#takeTurn)
   }
 
-  /** Sends and emits messages for one event loop turn. If a listener throws, the turn ends, so that the error precedes the next message. */
+  /**
+   * Sends and emits messages for one event loop turn. If a listener throws, the turn ends, so that
+   * the error precedes the next message.
+   */
   readonly #takeTurn = (): void => {
     let hasMore = true
     this.#pace.beginTurn()
@@ -161,7 +173,10 @@ export class MessageFlow {
     }
   }
 
-  /** @param mayThrow whether the program's call of send() is running. @returns false if the message has to wait. */
+  /**
+   * @param mayThrow whether the program's call of send() is running.
+   * @returns false if the message has to wait.
+   */
   #offer(message: Outgoing, mayThrow = false): boolean {
     const result = message.frames.length > 0 ? this.core.trySend(message.frames) : 'sent'
     if (result === 'EAGAIN' || result === 'EFSM') return false
@@ -189,7 +204,10 @@ export class MessageFlow {
     }
   }
 
-  /** Emits `error` on the next tick, so that the exception thrown when there is no listener cannot interrupt the socket. */
+  /**
+   * Emits `error` on the next tick, so that the exception thrown when there is no listener cannot
+   * interrupt the socket.
+   */
   #fail(error: unknown): void {
     process.nextTick(() => this.#emitter.emit('error', error))
   }

@@ -1,4 +1,5 @@
-// The options of version 5, by number and by name. Most are options of version 6, with 0 and 1 in place of booleans.
+// The options of version 5, by number and by name. Most are options of version 6, with 0 and 1 in
+// place of booleans.
 
 import { SocketError } from '../../../../protocol/sockets/errors.ts'
 import { INT32_MAX, type Property, toBytes } from '../properties.ts'

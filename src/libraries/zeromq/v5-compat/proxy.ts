@@ -2,7 +2,10 @@
 
 import type { Socket } from './socket.ts'
 
-/** For each supported pair of socket types, how many envelope frames are stripped from messages sent to the `capture` socket. */
+/**
+ * For each supported pair of socket types, how many envelope frames are stripped from messages sent
+ * to the `capture` socket.
+ */
 const ENVELOPE_FRAMES = new Map([
   ['pull push', 0],
   ['push pull', 0],
@@ -12,7 +15,8 @@ const ENVELOPE_FRAMES = new Map([
 ])
 
 /**
- * Passes all messages between a `router` and a `dealer`, an `xpub` and an `xsub`, or a `pull` and a `push`, in this order.
+ * Passes all messages between a `router` and a `dealer`, an `xpub` and an `xsub`, or a `pull` and a
+ * `push`, in this order.
  * @param capture also sends each message that `backend` has received.
  */
 export function proxy(frontend: Socket, backend: Socket, capture?: Socket): void {

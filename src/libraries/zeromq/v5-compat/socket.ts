@@ -1,4 +1,5 @@
-// The Socket of version 5. It is a function and no class, because programs inherit from it with `Socket.call(this, type)`.
+// The Socket of version 5. It is a function and no class, because programs inherit from it with
+// `Socket.call(this, type)`.
 
 import { EventEmitter } from 'node:events'
 import { SocketError } from '../../../../protocol/sockets/errors.ts'
@@ -28,8 +29,9 @@ export type SocketType =
   | 'stream'
 
 /**
- * A socket emits `message` with one `Buffer` for each frame, and drops messages while it has no listener. It also emits `bind`, `unbind`,
- * and `error` for a failure without a callback or a listener of `message` that throws. It keeps the process alive until it is closed.
+ * A socket emits `message` with one `Buffer` for each frame, and drops messages while it has no
+ * listener. It also emits `bind`, `unbind`, and `error` for a failure without a callback or a
+ * listener of `message` that throws. It keeps the process alive until it is closed.
  */
 export interface Socket extends EventEmitter, NamedOptions {
   type: SocketType
@@ -42,8 +44,8 @@ export interface Socket extends EventEmitter, NamedOptions {
   connect(address: string): this
   disconnect(address: string): this
   /**
-   * Sends a message, or with `ZMQ_SNDMORE` its first frames. If the socket cannot take it yet, it waits in a queue without a limit.
-   * The callback is called when it has left that queue.
+   * Sends a message, or with `ZMQ_SNDMORE` its first frames. If the socket cannot take it yet, it
+   * waits in a queue without a limit. The callback is called when it has left that queue.
    */
   send(message: MessageLike | MessageLike[], flags?: number | null, callback?: Callback): this
   /** Returns the next message of a paused socket, or null if there is none. */
@@ -60,10 +62,16 @@ export interface Socket extends EventEmitter, NamedOptions {
   ref(): void
   /** Lets the process end while the socket is open. */
   unref(): void
-  /** Emits the {@link events} of connections, each with a number, an address, and perhaps an error. The arguments are ignored. */
+  /**
+   * Emits the {@link events} of connections, each with a number, an address, and perhaps an error.
+   * The arguments are ignored.
+   */
   monitor(intervalMs?: number, count?: number): this
   unmonitor(): this
-  /** Messages that the socket has taken can still leave within `linger`. The callbacks of those in the queue get `EAGAIN`. */
+  /**
+   * Messages that the socket has taken can still leave within `linger`. The callbacks of those in
+   * the queue get `EAGAIN`.
+   */
   close(): this
 }
 

@@ -74,13 +74,19 @@ export function ofBeacons(evidence: Evidence, beacon: BeaconDiagnostics): Findin
   return [...found, ...ofUnusableBeacons(evidence, beacon)]
 }
 
-/** The beacons that can explain why peers are missing. If the node has peers, beacons from its own machine are left out. */
+/**
+ * The beacons that can explain why peers are missing. If the node has peers, beacons from its own
+ * machine are left out.
+ */
 function relevantBeacons(evidence: Evidence, beacon: BeaconDiagnostics): BeaconDiagnostics {
   if (isOnLoopback(evidence) || reachOf(evidence) === 'nobody') return beacon
   return { ...beacon, ...beacon.remote }
 }
 
-/** Advice for each reason why the operating system did not send a beacon. Other codes have no advice of their own. */
+/**
+ * Advice for each reason why the operating system did not send a beacon. Other codes have no advice
+ * of their own.
+ */
 const SEND_ADVICE: Readonly<
   Partial<Record<FailureCode, { readonly why: string; readonly remedy: string }>>
 > = {
@@ -215,7 +221,10 @@ function ofNeighbours(beacon: BeaconDiagnostics, isAlone: boolean): Finding {
   }
 }
 
-/** Nodes on an interface that this node does not use, unless they are peers through another interface. */
+/**
+ * Nodes on an interface that this node does not use, unless they are peers through another
+ * interface.
+ */
 function ofElsewhere(evidence: Evidence, beacon: BeaconDiagnostics): Finding[] {
   const { interface: choice, peers } = evidence
   const { address, uuid, msAgo, interface: name } = beacon.last.elsewhere ?? { msAgo: 0 }
@@ -236,7 +245,10 @@ function ofElsewhere(evidence: Evidence, beacon: BeaconDiagnostics): Finding[] {
   ]
 }
 
-/** The severity of receiving beacons of a kind that leads to no peer. @param alone the severity if the node has no peers. */
+/**
+ * The severity of receiving beacons of a kind that leads to no peer.
+ * @param alone the severity if the node has no peers.
+ */
 function severityOf(
   evidence: Evidence,
   beacon: BeaconDiagnostics,
@@ -245,7 +257,8 @@ function severityOf(
   const last = relevantBeacons(evidence, beacon).last[kind]
   // Old beacons do not explain the current state.
   if (last === undefined || isOver(beacon, last.msAgo)) return 'note'
-  // With only local peers it is just a warning: a developer may run all nodes on one laptop, on somebody else's network.
+  // With only local peers it is just a warning: a developer may run all nodes on one laptop, on
+  // somebody else's network.
   return ({ nobody: alone, machine: 'warning', network: 'note' } as const)[reachOf(evidence)]
 }
 

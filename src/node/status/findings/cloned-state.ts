@@ -10,7 +10,8 @@ export function ofClones({ peers, identity }: Evidence): Finding[] {
   const namesById = new Map<string, string[]>()
   for (const peer of peers) {
     const id = peer.headers?.[ID_HEADER]
-    // Skip unconnected peers: after a restart, the peer's previous run is still listed with the same id.
+    // Skip unconnected peers: after a restart, the peer's previous run is still listed with the
+    // same id.
     if (id === undefined || peer.state !== 'entered' || peer.link !== 'up') continue
     const names = namesById.get(id) ?? []
     names.push(peerName(peer))
@@ -22,7 +23,10 @@ export function ofClones({ peers, identity }: Evidence): Finding[] {
   })
 }
 
-/** The finding `state-copied`. @param folder this node's state folder, if the peers share this node's identity. */
+/**
+ * The finding `state-copied`.
+ * @param folder this node's state folder, if the peers share this node's identity.
+ */
 export function ofCopiedState(peers: readonly string[], folder?: string): Finding {
   const file = `lyre-identity.json in ${folder ?? 'the state folder (state, --state)'}`
   return {

@@ -1,5 +1,6 @@
-// Derives codes for reasons that have only a text, so that findings can compare codes. Diagnostics that an older version saved as JSON have
-// no codes, and neither have unreachable peers, for which Harmony keeps only the text.
+// Derives codes for reasons that have only a text, so that findings can compare codes. Diagnostics
+// that an older version saved as JSON have no codes, and neither have unreachable peers, for which
+// Harmony keeps only the text.
 
 import type { PeerDiagnostics } from '../../../../protocol/peers/peer-record.ts'
 import { type FailureCode, failureCodeOf } from '../../discovery/failure-codes.ts'
@@ -35,7 +36,9 @@ function choiceWithCodes(choice: InterfaceChoice): InterfaceChoice {
   }
 }
 
-/** Findings only distinguish `cannot-listen` and `ipv6-off`, so all other reasons share one code. */
+/**
+ * Findings only distinguish `cannot-listen` and `ipv6-off`, so all other reasons share one code.
+ */
 function skipCodeOf(reason: string): SkipCode {
   if (reason.startsWith('cannot listen')) return 'cannot-listen'
   return reason === 'IPv6 is switched off' ? 'ipv6-off' : 'other-kind'
@@ -48,7 +51,10 @@ export function unreachableCodeOf({
   return unreachable?.includes('handshake') ? 'handshake-lost' : failureCodeOf(unreachable)
 }
 
-/** Whether a counter of diagnostics() is about connections that were closed because of malformed messages. */
+/**
+ * Whether a counter of diagnostics() is about connections that were closed because of malformed
+ * messages.
+ */
 export function isMalformed(counter: string): boolean {
   return counter === 'hello-refused' || counter.startsWith('refused: zre.md')
 }

@@ -2,7 +2,10 @@
 
 import type { Evidence } from './evidence.ts'
 
-/** How to let inbound traffic pass. @param ports one port, or a range such as `49152-49160`. */
+/**
+ * How to let inbound traffic pass.
+ * @param ports one port, or a range such as `49152-49160`.
+ */
 export function firewallRemedy(
   { platform = 'linux' }: Evidence,
   protocol: 'udp' | 'tcp',

@@ -1,4 +1,5 @@
-// Findings about nodes that cannot talk with this one because only one of them encrypts, or because they have different keys.
+// Findings about nodes that cannot talk with this one because only one of them encrypts, or because
+// they have different keys.
 
 import type { Finding, Severity } from '../../reporting/finding.ts'
 import type { OutsiderKind } from '../../security/membership.ts'
@@ -24,7 +25,10 @@ const ADVICE: Readonly<Record<OutsiderKind, Pick<Finding, 'code' | 'why' | 'reme
   },
 }
 
-/** The finding for a node that the network key keeps out. @param seen the observation that revealed that node. */
+/**
+ * The finding for a node that the network key keeps out.
+ * @param seen the observation that revealed that node.
+ */
 export function ofOutsider(
   kind: OutsiderKind,
   { seen, severity }: { readonly seen: string; readonly severity: Severity },
@@ -32,7 +36,10 @@ export function ofOutsider(
   return { severity, seen, ...ADVICE[kind] }
 }
 
-/** Connections that failed because of the network key. They are left out if beacons already show the same cause. */
+/**
+ * Connections that failed because of the network key. They are left out if beacons already show the
+ * same cause.
+ */
 export function ofRefusedKeys({ counters = {}, beacon }: Evidence): Finding[] {
   const refused = Object.entries(counters).filter(([reason]) =>
     reason.startsWith('refused: curve.md 4'),

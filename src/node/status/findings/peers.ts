@@ -39,7 +39,8 @@ export function ofPeers(evidence: Evidence): Finding[] {
   if (full.length > 0) found.push(ofFiles(full, there.length))
   else if (unreachable.length > 0) found.push(ofUnreachable(unreachable))
 
-  // Blame a firewall for one-way peers only if no malformed HELLO or lack of file descriptors explains them.
+  // Blame a firewall for one-way peers only if no malformed HELLO or lack of file descriptors
+  // explains them.
   if (oneWay.length > 0 && full.length === 0 && broken.length === 0) {
     const [, port = ''] = /:(\d+)$/.exec(endpoint ?? '') ?? []
     found.push({
@@ -69,7 +70,10 @@ export function ofPeers(evidence: Evidence): Finding[] {
   return found
 }
 
-/** Whether a peer is unreachable because it crashed, not because of a firewall: its port is closed, or belongs to another peer now. */
+/**
+ * Whether a peer is unreachable because it crashed, not because of a firewall: its port is closed,
+ * or belongs to another peer now.
+ */
 function hasEnded(peer: PeerDiagnostics, there: readonly PeerDiagnostics[]): boolean {
   const wasReached = peer.epoch > 0 && peer.name !== ''
   const isClosed =

@@ -1,4 +1,7 @@
-/** `lyre chat` as a process, on a terminal and between programs. conversation.test.ts tests what it says. */
+/**
+ * `lyre chat` as a process, on a terminal and between programs. conversation.test.ts tests what it
+ * says.
+ */
 
 import { spawnSync } from 'node:child_process'
 import t, { type Test } from 'tap'

@@ -1,4 +1,7 @@
-/** What people and programs type and read in `lyre chat`, with real nodes on loopback and a terminal in memory. */
+/**
+ * What people and programs type and read in `lyre chat`, with real nodes on loopback and a terminal
+ * in memory.
+ */
 
 import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'

@@ -7,7 +7,9 @@ import { goalStatusOf } from '../../../../cli/subcommands/files/share-exit-condi
 import { callCommand, lyre, network } from '../../../support/command.ts'
 import { NEEDS_LINKS } from '../../../support/platform.ts'
 
-/** `a:done b:failed`. `rejected` has failed its trial, and `left` has exited while it was fetching. */
+/**
+ * `a:done b:failed`. `rejected` has failed its trial, and `left` has exited while it was fetching.
+ */
 function fleetOf(text) {
   return text.split(' ').map((word) => {
     const [name, told] = word.split(':')

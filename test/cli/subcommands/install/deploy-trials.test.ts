@@ -10,7 +10,10 @@ const HEALTHY = { nodeAt: 1 }
 const NO_NODE = /^app.service has no node.*--without-node/
 const TRIAL = { isReturn: false, attempt: 1 }
 
-/** Tries a version in a new updater, with 10 s of probation. @returns `passed`, or why not. */
+/**
+ * Tries a version in a new updater, with 10 s of probation.
+ * @returns `passed`, or why not.
+ */
 async function deploy(pi, version: Behaviour, facts = {}): Promise<string> {
   const trials = new DeployTrials(pi.installed, pi.pause)
   const trial = { ...TRIAL, ...facts } as never

@@ -1,4 +1,7 @@
-/** `lyre install` as a user runs it. Its machines are folders, with stand-ins for ssh, sudo and systemd, and real programs. */
+/**
+ * `lyre install` as a user runs it. Its machines are folders, with stand-ins for ssh, sudo and
+ * systemd, and real programs.
+ */
 
 import { execFileSync, spawn, spawnSync } from 'node:child_process'
 import * as fs from 'node:fs'

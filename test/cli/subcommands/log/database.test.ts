@@ -13,7 +13,10 @@ import { gapLine, recordLine } from '../../../support/log-lines.ts'
 import { NEEDS_MODES } from '../../../support/platform.ts'
 
 const SAMPLES = fileURLToPath(new URL('../../../fixtures/samples/', import.meta.url))
-/** Root gives up its right to write everywhere. Another user might be unable to read the project or to run this Node.js. */
+/**
+ * Root gives up its right to write everywhere. Another user might be unable to read the project or
+ * to run this Node.js.
+ */
 const OBEYING_MODES =
   process.getuid?.() === 0 && process.platform === 'linux'
     ? ['setpriv', '--bounding-set=-dac_override', '--inh-caps=-dac_override']

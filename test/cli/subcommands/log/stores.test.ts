@@ -1,4 +1,7 @@
-/** The stores of a running collector survive what an operator does to their files, and report what they cannot save. */
+/**
+ * The stores of a running collector survive what an operator does to their files, and report what
+ * they cannot save.
+ */
 
 import fs, {
   copyFileSync,

@@ -1,4 +1,6 @@
-/** `lyre pipe` as a program uses it: JSON lines in both directions, between processes on loopback. */
+/**
+ * `lyre pipe` as a program uses it: JSON lines in both directions, between processes on loopback.
+ */
 
 import t, { type Test } from 'tap'
 import { text } from '../../../../src/index.ts'
@@ -243,7 +245,8 @@ t.test('a slow reader misses events and is told how many', async (t) => {
 
   const count = 16_000
   let diagnostics: Line
-  // Each wait has a time limit, so it covers only a little work, and no backlog remains for the stop.
+  // Each wait has a time limit, so it covers only a little work, and no backlog remains for the
+  // stop.
   for (let sent = 1; sent <= count; sent++) {
     bob.send({ shout: 'CHAT', content: `${sent}` })
     if (sent % 200 !== 0) continue

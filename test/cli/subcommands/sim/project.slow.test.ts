@@ -11,7 +11,10 @@ const ROOT = fileURLToPath(new URL('../../../../', import.meta.url))
 const ONE_RUN = ['--seed', '1', '--faults', 'none']
 const IDLE = 'setInterval(() => {}, 1_000)'
 
-/** Writes a project that has no build yet. @returns a function that gives the paths in it. */
+/**
+ * Writes a project that has no build yet.
+ * @returns a function that gives the paths in it.
+ */
 function write(t: Test, files: Record<string, string>): (path: string) => string {
   const settings = {
     name: 'site',

@@ -1,6 +1,7 @@
 /**
- * `lyre sim`: its output, its files and its exit codes. Correct nodes do not fail, so failures are provoked by a calm that is
- * too short for all to agree (`--calm 10ms`), and by a hash that contains random data.
+ * `lyre sim`: its output, its files and its exit codes. Correct nodes do not fail, so failures are
+ * provoked by a calm that is too short for all to agree (`--calm 10ms`), and by a hash that
+ * contains random data.
  */
 
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'

@@ -5,7 +5,10 @@ import { Simulation } from '../../../../sim/index.ts'
 
 const SEEDS = 60
 
-/** Runs a program and cuts the power afterwards, or at `atMs`. @returns all that `look` finds with any seed. */
+/**
+ * Runs a program and cuts the power afterwards, or at `atMs`.
+ * @returns all that `look` finds with any seed.
+ */
 async function outcomes(program, look, { atMs = (_random) => undefined, waitMs = 0 } = {}) {
   const found = new Set()
   for (let seed = 1; seed <= SEEDS; seed++) {

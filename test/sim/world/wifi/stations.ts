@@ -50,7 +50,10 @@ export class Stations {
     fill()
   }
 
-  /** Opens a UDP socket. @returns a function that sends to an address, by default to all. */
+  /**
+   * Opens a UDP socket.
+   * @returns a function that sends to an address, by default to all.
+   */
   async open(index: number, receive = (_: Uint8Array) => {}) {
     const options = { address: '0.0.0.0', port: 9, shared: true, broadcast: true }
     const socket = await (this.#hosts[index] as Host).datagrams.open(options, {

@@ -26,7 +26,9 @@ function boot(simulation, cutAt = 0) {
   return { ...host, storage: createStorage({ ...fs, call }), isOn }
 }
 
-/** Calls `run` with each number of a call and several seeds, until it says that the power stayed on. */
+/**
+ * Calls `run` with each number of a call and several seeds, until it says that the power stayed on.
+ */
 async function atEachCall(seedCount, run) {
   for (let cutAt = 1, wasCut = true; wasCut; cutAt++) {
     for (let seed = 1; seed <= seedCount; seed++) {

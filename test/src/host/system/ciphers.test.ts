@@ -1,4 +1,6 @@
-/** The system's ciphers give the same bytes as another implementation, and the sessions of libzmq. */
+/**
+ * The system's ciphers give the same bytes as another implementation, and the sessions of libzmq.
+ */
 
 import { spawnSync } from 'node:child_process'
 import t from 'tap'

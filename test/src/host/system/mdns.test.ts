@@ -177,7 +177,8 @@ t.test('malformed and unrelated packets are ignored', async (t) => {
 
 t.test('unknown records are skipped, and those beside them are read', async (t) => {
   const { heard, say, last } = await opened(t)
-  // An OPT record of 64 KiB that the package would read repeatedly, an NSEC record, and a class other than IN.
+  // An OPT record of 64 KiB that the package would read repeatedly, an NSEC record, and a class
+  // other than IN.
   const opt = `0000290001000000000004${'ffff0000'}`
   const nsec = '045f7a7265056c6f63616c00002f80010000007800050004000000'
   const chaos = '045f7a7265056c6f63616c00000100030000007800040a010001'

@@ -14,7 +14,9 @@ import { NEEDS_PROC } from '../../../support/platform.ts'
 
 const FILE = { content: Buffer.from('new'), mode: 0o644, seconds: undefined }
 
-/** @returns undefined, and skips the test, if the folder is on a file system without such writers. */
+/**
+ * @returns undefined, and skips the test, if the folder is on a file system without such writers.
+ */
 async function writerIn(t: Test, folder: string): Promise<BulkWriter | undefined> {
   const writer = await bulkWritersOf.get(systemDisk)?.(folder)
   t.teardown(() => writer?.close())

@@ -73,7 +73,11 @@ class Rules {
   }
 }
 
-/** Two owners change the list during partitions, power cuts and restored backups. The laptop may be stolen. @returns what is wrong. */
+/**
+ * Two owners change the list during partitions, power cuts and restored backups. The laptop may be
+ * stolen.
+ * @returns what is wrong.
+ */
 async function play(seed: number, field: Field): Promise<string[]> {
   const random = new Random(seed)
   const simulation = new Simulation({ seed, fidelity: seed % 4 === 0 ? 'wire' : 'message' })

@@ -1,6 +1,6 @@
 /**
- * Automerge documents that nodes of a simulated network share. A Repo has timers of its own, so that real time passes beside the
- * virtual one.
+ * Automerge documents that nodes of a simulated network share. A Repo has timers of its own, so
+ * that real time passes beside the virtual one.
  */
 
 import assert from 'node:assert/strict'
@@ -21,7 +21,8 @@ interface Author {
 }
 
 function createAuthors(t: Test, simulation: Simulation, ...names: readonly string[]): Author[] {
-  // A Repo sets a negative delay for a change that comes over 100 ms after the last one, and newer versions of Node.js warn of that.
+  // A Repo sets a negative delay for a change that comes over 100 ms after the last one, and newer
+  // versions of Node.js warn of that.
   const warnings = catchWarnings(t)
   t.teardown(() => {
     for (const text of warnings) assert.match(text, /is a negative number/)

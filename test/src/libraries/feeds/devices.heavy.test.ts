@@ -34,7 +34,10 @@ async function farmOf(t, names, { enforce = true } = {}) {
 const textsOf = ({ lyre }, code) =>
   lyre.problems().flatMap((it) => (it.code === code ? it.text : []))
 
-/** A faulty member that sends messages of its own making. It answers the first WANT for each log with three entries. */
+/**
+ * A faulty member that sends messages of its own making. It answers the first WANT for each log
+ * with three entries.
+ */
 async function faultyMember({ farm, network }) {
   const lyre = network.node('faulty')
   const channel = lyre.channel('lyre/feeds/farm')

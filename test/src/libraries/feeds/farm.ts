@@ -63,7 +63,10 @@ export class Farm {
     return { ...node, entries, values, gaps, reading, missed, has }
   }
 
-  /** Appends each value in an epoch of its own, as a cron job does. The node meets no peer meanwhile. */
+  /**
+   * Appends each value in an epoch of its own, as a cron job does. The node meets no peer
+   * meanwhile.
+   */
   async cron(machine, values, options = {}) {
     const lyre = this.simulation.createLyre({ name: machine, state: '/state' }, { machine })
     this.simulation.unplug(machine)

@@ -12,7 +12,10 @@ import { MemoryDisk } from './memory-disk.ts'
 
 const MIB = 1_048_576
 
-/** A node that shares /a and /b, and another one that has seen the offer. Their programs want no values. */
+/**
+ * A node that shares /a and /b, and another one that has seen the offer. Their programs want no
+ * values.
+ */
 async function start(t: Test) {
   const { simulation, nodes } = await startNodes(
     t,
@@ -62,7 +65,9 @@ t.test('a fetch that waits for the disk can be aborted, and ends with its node',
   t.equal(mine.files.size, 0)
 })
 
-/** Whether two disks have the same content. Comparing millions of bytes by t.same() takes seconds. */
+/**
+ * Whether two disks have the same content. Comparing millions of bytes by t.same() takes seconds.
+ */
 function isSame(one: MemoryDisk, other: MemoryDisk, name: string): boolean {
   const here = one.files.get(`/in/${name}`)
   const there = other.files.get(`/${name}`)

@@ -1,6 +1,6 @@
 /**
- * Files between simulated nodes that crash, pause, lose their connections and have full disks. In the end, every node has to have all
- * files and nothing else.
+ * Files between simulated nodes that crash, pause, lose their connections and have full disks. In
+ * the end, every node has to have all files and nothing else.
  */
 
 import assert from 'node:assert/strict'
@@ -77,7 +77,10 @@ class Run {
     await simulation.stop()
   }
 
-  /** A visitor lists the files, or goes on with their fetch where the last one on its machine stopped, and serves its pieces. */
+  /**
+   * A visitor lists the files, or goes on with their fetch where the last one on its machine
+   * stopped, and serves its pieces.
+   */
   async #visit(lyre: Lyre, random: Random): Promise<boolean> {
     const offer = await firstOffer(lyre, 'G')
     try {

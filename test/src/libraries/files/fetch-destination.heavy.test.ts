@@ -15,7 +15,10 @@ import { MemoryDisk } from './memory-disk.ts'
 const CUT_STEP = process.env.LYRE_RUNS ? 1 : 7
 const DATE = 1_600_000_000_123
 
-/** A tree has a line for each name: `644 TEXT` is a file, `755` a folder, and `-> TARGET` a link. Folders of 755 go without saying. */
+/**
+ * A tree has a line for each name: `644 TEXT` is a file, `755` a folder, and `-> TARGET` a link.
+ * Folders of 755 go without saying.
+ */
 function withFolders(tree) {
   return {
     ...Object.fromEntries(foldersOf(Object.keys(tree)).map((name) => [name, '755'])),

@@ -1,4 +1,7 @@
-/** What a publisher knows about the machines that fetch, the metrics of files, and publishers that are clones. */
+/**
+ * What a publisher knows about the machines that fetch, the metrics of files, and publishers that
+ * are clones.
+ */
 
 import t from 'tap'
 import { Simulation } from '../../../../sim/index.ts'

@@ -1,4 +1,7 @@
-/** A store on a simulated disk whose calls take no time. Tests replace its functions one by one to inject a fault. */
+/**
+ * A store on a simulated disk whose calls take no time. Tests replace its functions one by one to
+ * inject a fault.
+ */
 
 import { posix } from 'node:path'
 import { filesIn } from '../../../../sim/world/disk/inodes.ts'

@@ -12,7 +12,10 @@ import { startNodes } from '../../../support/simulation.ts'
 const sha256 = (bytes) => createHash('sha256').update(bytes).digest()
 const namesOf = (entries) => entries.map(({ name }) => name)
 
-/** Ada has these files. The test can replace the functions of her `disk`, and `calls` counts her looks at entries. */
+/**
+ * Ada has these files. The test can replace the functions of her `disk`, and `calls` counts her
+ * looks at entries.
+ */
 async function start(t, files) {
   const { simulation, nodes } = await startNodes(t, { name: 'ada' }, { name: 'bob' })
   const [ada, bob] = nodes

@@ -2,7 +2,10 @@
 
 import { voteFilesOf } from '../../../../protocol/leaders/vote-format.ts'
 
-/** One name is added or removed at a time, as the guide says. In the end, `spare` has replaced `nas`. */
+/**
+ * One name is added or removed at a time, as the guide says. In the end, `spare` has replaced
+ * `nas`.
+ */
 const LISTS = [
   ['pi-1', 'pi-2', 'nas'],
   ['pi-1', 'pi-2', 'nas', 'spare'],
@@ -13,7 +16,9 @@ const MACHINES = LISTS[1]
 const FOLDERS = ['state/leaders', 'state/fences']
 const FILES = voteFilesOf('pump').map((name) => `state/leaders/${name}`)
 
-/** Call it in the function of the scenario. Some operators change the list, and some change cards. */
+/**
+ * Call it in the function of the scenario. Some operators change the list, and some change cards.
+ */
 export function createOperator() {
   const changesList = Math.random() < 0.5
   const changesCards = Math.random() < 0.5
@@ -43,7 +48,10 @@ export function createOperator() {
     }
   }
 
-  /** Call it before the node starts. A machine that was down may come back with a new card, or with the votes of a backup. */
+  /**
+   * Call it before the node starts. A machine that was down may come back with a new card, or with
+   * the votes of a backup.
+   */
   async function prepareCard({ lyre, disk, name, restarts }) {
     if (!changesCards) return
     const backUp = async () => backups.set(name, await disk.readFile(FILES[0]))

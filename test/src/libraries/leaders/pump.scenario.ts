@@ -1,4 +1,5 @@
-// Three contenders and a machine that only votes, under the faults that a role survives, and in the hands of an operator.
+// Three contenders and a machine that only votes, under the faults that a role survives, and in the
+// hands of an operator.
 
 import assert from 'node:assert/strict'
 import { fence, vote, watchLeader, whileLeader } from 'lyre/leaders'
@@ -22,7 +23,10 @@ async function visit(lyre, { voters, terms, note }) {
   return true
 }
 
-/** A node learns who leads only from the leader itself. If it cannot reach that one, it knows none, and reports that. */
+/**
+ * A node learns who leads only from the leader itself. If it cannot reach that one, it knows none,
+ * and reports that.
+ */
 function isCutOffIn(leaderships, name, apart = []) {
   const [leader] = [...leaderships].find(([, { isLeader }]) => isLeader()) ?? []
   return name !== leader?.name && apart.includes(name) && apart.includes(leader?.name)
@@ -32,7 +36,10 @@ export default scenario(
   ({ program, always, eventually, sometimes, problems, field }: FieldTools) => {
     const { configure, prepareCard, currentVoters, done } = createOperator()
     const terms = []
-    /** The last term of each process that lives. Paused ones count too, because they may go on at any moment. */
+    /**
+     * The last term of each process that lives. Paused ones count too, because they may go on at
+     * any moment.
+     */
     const leaderships = new Map()
     let passed: number | undefined
     const note = (lyre, leadership) => {

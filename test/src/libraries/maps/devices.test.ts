@@ -137,7 +137,10 @@ t.test('a signature counts for one map only', async (t) => {
   t.same([door.all(), door.warnings], [{}, ['map-invalid']])
 })
 
-/** The desk has written `card/9` last, and has lost its right. Door 2 is off, and has the card as the owner had written it. */
+/**
+ * The desk has written `card/9` last, and has lost its right. Door 2 is off, and has the card as
+ * the owner had written it.
+ */
 async function afterDesk(t) {
   const { building } = await office(t)
   const [laptop, one, two, desk] = await building.openAll('laptop', 'door-1', 'door-2', 'desk')

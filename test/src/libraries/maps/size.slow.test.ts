@@ -1,4 +1,7 @@
-/** What maps cost in a crowd and at their limits. The names of the assertions have the figures of docs/guide/benchmarks.md. */
+/**
+ * What maps cost in a crowd and at their limits. The names of the assertions have the figures of
+ * docs/guide/benchmarks.md.
+ */
 
 import t from 'tap'
 import { openMap } from '../../../../src/libraries/maps/index.ts'

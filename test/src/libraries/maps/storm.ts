@@ -1,4 +1,7 @@
-/** Six holders write a few keys while random faults hit them. Each third seed has a key for each device, and revokes a writer. */
+/**
+ * Six holders write a few keys while random faults hit them. Each third seed has a key for each
+ * device, and revokes a writer.
+ */
 
 import assert from 'node:assert/strict'
 import { isDeepStrictEqual } from 'node:util'
@@ -29,7 +32,9 @@ export class Storm {
   #network
   #machines = MACHINES.map((name) => ({ name, lyre: undefined, map: undefined, stored: [] }))
   #writes = new Map()
-  /** The keys that the revoked writer has touched. Earlier entries may take the place of its own. */
+  /**
+   * The keys that the revoked writer has touched. Earlier entries may take the place of its own.
+   */
   #tainted = new Set()
   #errors = []
   #frames = []
@@ -176,7 +181,10 @@ export class Storm {
     return this.#pick(this.#machines.filter((other) => other !== machine))
   }
 
-  /** Sets or deletes a key. @returns the write, if there was one. */
+  /**
+   * Sets or deletes a key.
+   * @returns the write, if there was one.
+   */
   async #change({ lyre, map }, random) {
     const key = random.pick(KEYS)
     const before = (await map.review()).find((entry) => entry.key === key)
@@ -211,7 +219,8 @@ export class Storm {
   /** A visitor has no disk. It changes a key, and waits until one holder has stored that. */
   async #visit(lyre, random) {
     try {
-      // Without findMs, it would meet the noise, which never answers, and be ended before the map opens.
+      // Without findMs, it would meet the noise, which never answers, and be ended before the map
+      // opens.
       const map = await openMap(lyre, 'doors', { memory: true, findMs: 3_000 })
       const write = await this.#change({ lyre, map }, random)
       if (write === undefined) return false

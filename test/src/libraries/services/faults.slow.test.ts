@@ -1,6 +1,7 @@
 /**
- * Calls between nodes that crash, pause and lose their connections, and from visitors. Each run is judged: every call settles, none starts after its
- * cancellation was read, one that is not idempotent runs at most once, and an idempotent one at most once on each peer.
+ * Calls between nodes that crash, pause and lose their connections, and from visitors. Each run is
+ * judged: every call settles, none starts after its cancellation was read, one that is not
+ * idempotent runs at most once, and an idempotent one at most once on each peer.
  */
 
 import assert from 'node:assert/strict'
@@ -90,7 +91,10 @@ class Run {
     await simulation.stop()
   }
 
-  /** A visitor makes one call, or asks all servers. Some serve meanwhile, so calls of others end with them. */
+  /**
+   * A visitor makes one call, or asks all servers. Some serve meanwhile, so calls of others end
+   * with them.
+   */
   async #visit(lyre: Lyre, random: Random): Promise<boolean> {
     const method = random.pick(METHODS)
     const job = `visit ${lyre.uuid} ${method}`

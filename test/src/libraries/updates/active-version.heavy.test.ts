@@ -55,7 +55,8 @@ t.test('a package whose addons all are foreign is refused before the switch', as
 
 t.test('a deploy fails if the old version runs in place of the new one', async (t) => {
   const NEW = ['node\0/opt/app/main', '/']
-  // The processes from before the deploy, and those that the trial starts. OLD is the folder of the old version.
+  // The processes from before the deploy, and those that the trial starts. OLD is the folder of the
+  // old version.
   for (const [state, before, started, what] of [
     ['failed', [], [['node\0OLD/main', '/']], 'restarted from the old folder'],
     ['failed', [], [['node OLD/main', '/'], NEW], 'the same with a title, beside a new one'],

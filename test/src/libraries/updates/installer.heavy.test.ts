@@ -498,7 +498,10 @@ t.test('relative links out of a found folder lead to the same files afterwards',
   t.equal(await run(calls.readlink('/opt/app/lib/near')), '../lib/own')
 })
 
-/** An operator has linked `one` in place of `two`, and its program has saved. `starts` has what each later trial finds. */
+/**
+ * An operator has linked `one` in place of `two`, and its program has saved. `starts` has what each
+ * later trial finds.
+ */
 async function withLinkByHand(ending = '') {
   const machine = await withFirst({ db: 'seed' }, ['app/db', 'app/up/'])
   const { calls, run, home } = machine

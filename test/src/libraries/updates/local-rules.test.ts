@@ -5,7 +5,10 @@ import { LOCAL_RULES } from '../../../../src/libraries/updates/machine/local-fil
 import { createMachine } from '../../../support/installer.ts'
 
 const DATABASE = 'SQLite format 3\0'
-/** An entry for each row. The left version ships `changed`, the other one `shadowed`, and both `kept`. */
+/**
+ * An entry for each row. The left version ships `changed`, the other one `shadowed`, and both
+ * `kept`.
+ */
 const ENTRIES = {
   data: 'app/data',
   kept: 'app/kept',

@@ -8,7 +8,10 @@ import { createMachine } from '../../../support/installer.ts'
 
 const excluding = (...exclude: string[]) => ({ installation: { name: 'app', exclude } })
 
-/** Deploys from a new laptop. @returns the warnings that come before the rollout. */
+/**
+ * Deploys from a new laptop.
+ * @returns the warnings that come before the rollout.
+ */
 async function warningsOf(site, files): Promise<string[]> {
   const lyre = await site.laptop(files)
   const warnings: string[] = []

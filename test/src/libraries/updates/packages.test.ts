@@ -8,7 +8,10 @@ import { deploy, listVersion } from '../../../../src/libraries/files/index.ts'
 import { createSite } from '../../../support/deploy.ts'
 import { NEEDS_LINKS } from '../../../support/platform.ts'
 
-/** Writes a project. An object is a package that exports its folder and its dependencies, and `-> x` is a link. */
+/**
+ * Writes a project. An object is a package that exports its folder and its dependencies, and `-> x`
+ * is a link.
+ */
 function write(t, entries): string {
   const root = fs.realpathSync(t.testdir())
   const put = (name, text) => {
@@ -26,7 +29,10 @@ function write(t, entries): string {
   return root
 }
 
-/** Builds the version of `app` in a place without packages. @returns a function that follows a chain of imports there. */
+/**
+ * Builds the version of `app` in a place without packages.
+ * @returns a function that follows a chain of imports there.
+ */
 async function arrive(t, entries) {
   const root = write(t, Object.fromEntries(Object.entries(entries).map(inProject)))
   const to = join(root, 'machine')

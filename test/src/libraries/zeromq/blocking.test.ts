@@ -1,4 +1,7 @@
-/** A program that blocks its event loop loses nothing without a word. The peers close on the same thread, right before the block. */
+/**
+ * A program that blocks its event loop loses nothing without a word. The peers close on the same
+ * thread, right before the block.
+ */
 
 import { once } from 'node:events'
 import { connect } from 'node:net'

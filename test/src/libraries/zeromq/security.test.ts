@@ -18,7 +18,10 @@ function sidesOf(t: Test, mechanism: keyof typeof SIDES) {
   const open = socketsOf(t)
   const server = open(zmq.Pull, { ...SIDES[mechanism][0], zapDomain: 'lab' })
   const client = open(zmq.Push, SIDES[mechanism][1])
-  /** Answers one request. @returns its frames behind the id. */
+  /**
+   * Answers one request.
+   * @returns its frames behind the id.
+   */
   const answer = async (status: string): Promise<Buffer[]> => {
     const handler = open(zmq.Reply)
     handler.bindSync('inproc://zeromq.zap.01')

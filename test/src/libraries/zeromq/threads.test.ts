@@ -5,7 +5,10 @@ const PROGRAMS = new URL('../../../fixtures/socket-threads.mjs', import.meta.url
 /** A worker says so if its peer needs more than half a second, as on a busy machine. */
 const WAITING = /.*(Waiting for queued ZeroMQ messages|--trace-warnings).*\n/g
 
-/** Runs a program to its end. @returns its lines. */
+/**
+ * Runs a program to its end.
+ * @returns its lines.
+ */
 async function run(t: Test, args: string, warning = /^$/): Promise<unknown[]> {
   const child = startChild(t, PROGRAMS, args.split(' '))
   t.equal(await child.exited, 0)

@@ -10,7 +10,10 @@ const PORT = 5_670
 const SENDER = 0
 const LAPTOP: Address = { address: '10.1.0.9', port: 40_000 }
 
-/** Starts the beacons of a node at 10.1.0.1/16. @param others unused addresses of its machine. */
+/**
+ * Starts the beacons of a node at 10.1.0.1/16.
+ * @param others unused addresses of its machine.
+ */
 async function start(others: readonly string[] = []) {
   const world = new World()
   const [lo] = world.interfaces

@@ -13,7 +13,9 @@ const TTL_MS = 30_000
 const HUB = { address: '127.0.0.1', port: 5_671 }
 const AT_HUB = 'tcp://127.0.0.1:5671'
 
-/** The gossip of a node with its own timer: the nodes that it reports, and those that have entered. */
+/**
+ * The gossip of a node with its own timer: the nodes that it reports, and those that have entered.
+ */
 class Gossiper {
   readonly gossip: GossipDiscovery
   readonly told: string[] = []

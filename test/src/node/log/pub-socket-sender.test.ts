@@ -179,7 +179,8 @@ t.test('a sleep does not count as silence of a collector (zmtp.md 5.4)', async (
     raw.stream.write(PING_TTL_25)
     await world.settle()
     ;(raw.stream as WatchedStream).stall()
-    // After a long sleep, the node may wake up less than a second behind the deadline of a collector.
+    // After a long sleep, the node may wake up less than a second behind the deadline of a
+    // collector.
     world.now += wakes ? 3_000 : 3_600_000
     if (wakes) sender.handleWake(world.now)
     await world.advance(2_499)

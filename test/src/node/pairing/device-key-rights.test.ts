@@ -1,4 +1,7 @@
-/** A service that reads the network key through its group can still start after its machine has become a device. */
+/**
+ * A service that reads the network key through its group can still start after its machine has
+ * become a device.
+ */
 
 import { chmodSync, readdirSync, statSync } from 'node:fs'
 import t from 'tap'

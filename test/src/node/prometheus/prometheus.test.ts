@@ -1,4 +1,7 @@
-/** Metrics as Prometheus reads them: through prom-client, a parser of its text format, and promtool where that is installed. */
+/**
+ * Metrics as Prometheus reads them: through prom-client, a parser of its text format, and promtool
+ * where that is installed.
+ */
 
 import { spawnSync } from 'node:child_process'
 import { createRequire } from 'node:module'

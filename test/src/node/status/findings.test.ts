@@ -1,4 +1,7 @@
-/** Findings in the diagnostics of nodes with one broken set-up each, and the warnings of a node without peers. */
+/**
+ * Findings in the diagnostics of nodes with one broken set-up each, and the warnings of a node
+ * without peers.
+ */
 
 import t from 'tap'
 import type { PeerDiagnostics } from '../../../../protocol/index.ts'
@@ -32,7 +35,10 @@ function heard(address: string, msAgo = 200): HeardBeacon {
   return { address, port: 5_670, msAgo, uuid: null, reason: null }
 }
 
-/** Beacon diagnostics of a node on eth0 that receives its own beacons, and these numbers of others from 10.1.0.9. */
+/**
+ * Beacon diagnostics of a node on eth0 that receives its own beacons, and these numbers of others
+ * from 10.1.0.9.
+ */
 function beacons(
   counts: Partial<Record<BeaconKind, number>> = {},
   more: Partial<BeaconDiagnostics> = {},

@@ -134,7 +134,10 @@ function plain(change: LinkChange): string {
   return `${change.type}: ${change.reason}`
 }
 
-/** How a world delivers data: as it comes, or into memory of the receiver, in pieces of all sizes or as large as possible. */
+/**
+ * How a world delivers data: as it comes, or into memory of the receiver, in pieces of all sizes or
+ * as large as possible.
+ */
 const WAYS: readonly (readonly [string, World['pieceBytes']])[] = [
   ['as it comes', undefined],
   ['in pieces', (bytesMax) => Math.min(bytesMax, 1 + (bytesMax % 131) ** 2)],

@@ -37,7 +37,10 @@ export const DEATHS: Situations = {
     },
   },
 
-  /** Fourteen machines lose power together, while the only other peer of a desk computes for seconds again and again. */
+  /**
+   * Fourteen machines lose power together, while the only other peer of a desk computes for seconds
+   * again and again.
+   */
   'hall-loses-power': {
     seedCount: 6,
     async play(field) {

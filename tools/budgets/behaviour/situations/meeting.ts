@@ -14,7 +14,10 @@ async function arrive(field: Field, newcomer: Lyre, nodes: readonly Lyre[]) {
 }
 
 export const MEETING: Situations = {
-  /** A program starts beside six others and one that computes. Cables leave little to chance, so a few milliseconds show. */
+  /**
+   * A program starts beside six others and one that computes. Cables leave little to chance, so a
+   * few milliseconds show.
+   */
   newcomer: {
     seedCount: 20,
     world: { fidelity: 'wire' },
@@ -60,7 +63,10 @@ export const MEETING: Situations = {
     },
   },
 
-  /** Three laptops cannot be dialled. A fourth one has to meet the twelve healthy nodes, whatever its dials to the three do. */
+  /**
+   * Three laptops cannot be dialled. A fourth one has to meet the twelve healthy nodes, whatever
+   * its dials to the three do.
+   */
   'laptops-behind-nat': {
     seedCount: 30,
     async play(field) {
@@ -109,7 +115,10 @@ export const MEETING: Situations = {
     },
   },
 
-  /** The power returns, and 16 machines boot within a minute with clocks that are days behind. The time counts from the last boot. */
+  /**
+   * The power returns, and 16 machines boot within a minute with clocks that are days behind. The
+   * time counts from the last boot.
+   */
   'power-returns': {
     seedCount: 10,
     async play(field) {

@@ -5,7 +5,10 @@ import { savePower } from '../neighbours.ts'
 import { talk } from '../talk.ts'
 
 export const OUTAGES: Situations = {
-  /** A laptop sleeps for two minutes. The time counts from its waking until it hears all nodes again. */
+  /**
+   * A laptop sleeps for two minutes. The time counts from its waking until it hears all nodes
+   * again.
+   */
   'laptop-wakes': {
     seedCount: 60,
     async play(field) {
@@ -33,7 +36,10 @@ export const OUTAGES: Situations = {
     },
   },
 
-  /** A firewall resets the connections between two nodes, and the new ones once more. A shout follows each reset. */
+  /**
+   * A firewall resets the connections between two nodes, and the new ones once more. A shout
+   * follows each reset.
+   */
   'firewall-resets': {
     seedCount: 200,
     async play(field) {
@@ -85,7 +91,10 @@ export const OUTAGES: Situations = {
     },
   },
 
-  /** For three minutes, two machines cannot reach each other, while all others can. Both talk to those others. */
+  /**
+   * For three minutes, two machines cannot reach each other, while all others can. Both talk to
+   * those others.
+   */
   'two-cannot-meet': {
     seedCount: 10,
     async play(field) {

@@ -10,7 +10,10 @@ import { Logbook, talk } from '../talk.ts'
 const LOGGING = { log: { level: 'info' } } as const
 
 export const TRAFFIC: Situations = {
-  /** A hundred stations share the air for half a minute, and have nothing to say. Some of them sleep. */
+  /**
+   * A hundred stations share the air for half a minute, and have nothing to say. Some of them
+   * sleep.
+   */
   'hundred-idle': {
     seedCount: 1,
     world: { wifi: 'n' },
@@ -29,7 +32,9 @@ export const TRAFFIC: Situations = {
     },
   },
 
-  /** Four of twelve stations talk. Some sleep, one has a weak signal, and one computes for seconds. */
+  /**
+   * Four of twelve stations talk. Some sleep, one has a weak signal, and one computes for seconds.
+   */
   'mixed-chat': {
     seedCount: 12,
     world: { wifi: { broadcastLoss: 0.1 } },
@@ -46,7 +51,9 @@ export const TRAFFIC: Situations = {
     },
   },
 
-  /** A Pi whose WiFi saves power logs 500 records a second for 30 s, which its link carries easily. */
+  /**
+   * A Pi whose WiFi saves power logs 500 records a second for 30 s, which its link carries easily.
+   */
   'sleepy-pi-logs': {
     seedCount: 2,
     world: { wifi: 'n' },

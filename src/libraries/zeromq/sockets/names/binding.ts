@@ -1,4 +1,5 @@
-// A socket that has bound a name. It listens at the addresses of its node, and announces its port in a live value. Spec: names.md.
+// A socket that has bound a name. It listens at the addresses of its node, and announces its port
+// in a live value. Spec: names.md.
 
 import { SocketError } from '../../../../../protocol/sockets/errors.ts'
 import { freeKeyOf } from '../../../../../protocol/sockets/names.ts'
@@ -83,13 +84,17 @@ export class NamedBinding implements Binding {
     this.#node.woke()
   }
 
-  /** Listens at the present addresses of the node. It tries all of them, and then throws the first failure. */
+  /**
+   * Listens at the present addresses of the node. It tries all of them, and then throws the first
+   * failure.
+   */
   async #follow(): Promise<void> {
     if (this.#isClosed) return
     const addresses = this.#node.addresses()
     this.#leaveAllBut(addresses ?? [])
     if (addresses === undefined) return this.#acceptor.close()
-    // Called only for its warning. Listen even without the right, because a later rule may grant it.
+    // Called only for its warning. Listen even without the right, because a later rule may grant
+    // it.
     this.#node.refusal('bind', this.#name)
     this.#timer.set(deadlineOf(this.#owner.context.host, POLL_MS))
     const failures: unknown[] = []

@@ -18,7 +18,10 @@ export interface Target extends Announcement {
   readonly nodeName: string
 }
 
-/** The default connect timeout. Without it, each attempt to reach a machine that is off would take two minutes. */
+/**
+ * The default connect timeout. Without it, each attempt to reach a machine that is off would take
+ * two minutes.
+ */
 const CONNECT_MS = 5_000
 
 export class NamedPeer {
@@ -26,7 +29,10 @@ export class NamedPeer {
   readonly #dialler: Dialler
   readonly #unreachable: OverdueTimer
   readonly #handleEnd: () => void
-  /** The announcements that point to this socket, newest last. There can be several, for example from two runs of `lyre set`. */
+  /**
+   * The announcements that point to this socket, newest last. There can be several, for example
+   * from two runs of `lyre set`.
+   */
   readonly #targets = new Set<Target>()
   /** The newest announcement. If none is left, the last one that was withdrawn. */
   #target: Target
@@ -37,7 +43,9 @@ export class NamedPeer {
   #isClosed = false
   #handshakeFailure: Error | undefined
 
-  /** @param handleEnd is called when this peer has neither an announcement nor a connection left. */
+  /**
+   * @param handleEnd is called when this peer has neither an announcement nor a connection left.
+   */
   constructor(node: SocketNode, owner: EndpointOwner, target: Target, handleEnd: () => void) {
     const { name, port } = target
     const address = `lyre://${name}`
@@ -59,7 +67,8 @@ export class NamedPeer {
       settings: { ...owner.settings, connectTimeout: owner.settings.connectTimeout || CONNECT_MS },
       ...(node.isSealed && {
         secure: (inner) => {
-          // Called for its warning, because the other side refuses first, and its error does not name the missing rule.
+          // Called for its warning, because the other side refuses first, and its error does not
+          // name the missing rule.
           node.refusal('connect', name)
           const mechanism = node.secure(inner, name, `${this.#target.uuid} ${port}`)
           return { mechanism, watch: node.watchRights }
@@ -84,7 +93,10 @@ export class NamedPeer {
     node.woke()
   }
 
-  /** Whether an announcement points to this same socket. Avoids a second connection, which would duplicate a publisher's messages. */
+  /**
+   * Whether an announcement points to this same socket. Avoids a second connection, which would
+   * duplicate a publisher's messages.
+   */
   isAt({ uuid, port }: Target): boolean {
     if (port !== this.#target.port) return false
     if (uuid === this.#target.uuid) return true
@@ -97,7 +109,10 @@ export class NamedPeer {
     this.#update()
   }
 
-  /** Removes an announcement. An open connection outlasts the last one, because it may still deliver the peer's lingering messages. */
+  /**
+   * Removes an announcement. An open connection outlasts the last one, because it may still deliver
+   * the peer's lingering messages.
+   */
   remove(target: Target): void {
     this.#targets.delete(target)
     this.#update()

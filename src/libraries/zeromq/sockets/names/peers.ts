@@ -1,4 +1,5 @@
-// The sockets that have bound a name, as one `connect()` sees them. It dials each while its node announces it.
+// The sockets that have bound a name, as one `connect()` sees them. It dials each while its node
+// announces it.
 // Spec: names.md.
 
 import { SocketError } from '../../../../../protocol/sockets/errors.ts'
@@ -20,7 +21,10 @@ export class NamedPeers implements Endpoint {
   readonly #announced = new Map<string, { readonly target: Target; readonly peer: NamedPeer }>()
   /** All peers, including those that are no longer announced but still connected. */
   readonly #all = new Set<NamedPeer>()
-  /** All live values for this name, keyed like `#announced`. Kept so that they can be rechecked when the list of devices changes. */
+  /**
+   * All live values for this name, keyed like `#announced`. Kept so that they can be rechecked when
+   * the list of devices changes.
+   */
   readonly #values = new Map<string, FollowedValue>()
   readonly #unbound: OverdueTimer
   readonly #unwatch: () => void

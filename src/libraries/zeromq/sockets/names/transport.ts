@@ -8,7 +8,9 @@ import type { EndpointOwner, Transport } from '../types.ts'
 import { NamedBinding } from './binding.ts'
 import { NamedPeers } from './peers.ts'
 
-/** @param node if undefined, each bind and connect throws an error that says how to supply a node. */
+/**
+ * @param node if undefined, each bind and connect throws an error that says how to supply a node.
+ */
 export function nameTransport(node: SocketNode | undefined): Transport {
   const use = (owner: EndpointOwner): [SocketNode, EndpointOwner] => {
     if (node !== undefined) return [node, ownerOn(node, owner)]
@@ -21,7 +23,10 @@ export function nameTransport(node: SocketNode | undefined): Transport {
   }
 }
 
-/** A copy of `owner` whose default heartbeats follow the node's timeouts. @throws SocketError if the socket cannot use the network key. */
+/**
+ * A copy of `owner` whose default heartbeats follow the node's timeouts.
+ * @throws SocketError if the socket cannot use the network key.
+ */
 function ownerOn(node: SocketNode, owner: EndpointOwner): EndpointOwner {
   const { settings, type } = owner
   const { evasiveTimeoutMs, expiredTimeoutMs } = node.timeouts

@@ -8,7 +8,10 @@ import { batchOf, entryOf, Machine, nameOf } from './machine.ts'
 
 const OPTIONS = { bytesMax: 65_536 }
 
-/** Appends, keeps and saves at once, over many boots and kills, on a disk that fails at times. @returns what went wrong. */
+/**
+ * Appends, keeps and saves at once, over many boots and kills, on a disk that fails at times.
+ * @returns what went wrong.
+ */
 async function play(seed) {
   const pi = new Machine(seed)
   const random = new Random(seed)

@@ -1,4 +1,6 @@
-/** The store of a feed on a disk that loses power, is damaged, full or read-only, or fails to sync. */
+/**
+ * The store of a feed on a disk that loses power, is damaged, full or read-only, or fails to sync.
+ */
 
 import t from 'tap'
 import { utf8 } from '../../../../../protocol/base/bytes.ts'

@@ -20,7 +20,10 @@ export class Machine {
   read = []
   /** The calls of the disk that change it, as the names of the methods of files. */
   calls = []
-  /** Is called with the name and the arguments before each of these calls and each read, and may throw. */
+  /**
+   * Is called with the name and the arguments before each of these calls and each read, and may
+   * throw.
+   */
   intercept = (..._) => {}
   /** Is awaited when a file is deleted, before the store hears of that. */
   afterRemoval = (): unknown => undefined
@@ -81,7 +84,10 @@ export class Machine {
     return await this.open(options)
   }
 
-  /** Appends each text with a write of its own. @returns the ids. */
+  /**
+   * Appends each text with a write of its own.
+   * @returns the ids.
+   */
   async append(...texts) {
     const ids = []
     for (const text of texts) ids.push(await this.wait(this.store.append(entryOf(text))))

@@ -25,7 +25,10 @@ export class Region {
     return this.simulation.runUntil(condition, { timeoutMs })
   }
 
-  /** A started node that reads values. `heard` has its shouts of CHAT as `sender text`, and `seen` who entered and exited. */
+  /**
+   * A started node that reads values. `heard` has its shouts of CHAT as `sender text`, and `seen`
+   * who entered and exited.
+   */
   async node(subnet: string, name: string, options = {}) {
     const lyre = this.simulation.createLyre({ name, want: '*', ...options }, { subnet })
     const heard = []
@@ -39,7 +42,10 @@ export class Region {
     return Object.assign(lyre, { heard, seen })
   }
 
-  /** A bridge on a node of its own, once it is connected or stands by. Its site exports all values, CHAT and the lamp. */
+  /**
+   * A bridge on a node of its own, once it is connected or stands by. Its site exports all values,
+   * CHAT and the lamp.
+   */
   async bridge(site: string, { subnet = site, node = {}, wallOffsetMs = 0, ...options } = {}) {
     const lyre = this.simulation.createLyre({ want: [], ...node }, { subnet })
     if (wallOffsetMs !== 0) this.simulation.setWallClock(lyre, wallOffsetMs)

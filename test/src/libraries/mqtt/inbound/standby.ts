@@ -1,8 +1,14 @@
-/** Sites that all link each other, with two bridges each. Their nodes shout while bridges lose power. */
+/**
+ * Sites that all link each other, with two bridges each. Their nodes shout while bridges lose
+ * power.
+ */
 
 import { proxiesAt, Region } from './region.ts'
 
-/** @returns the duplicates, the longest gap of a sender at a receiver, the shouts that were lost outside a failover, and the proxies at the end. */
+/**
+ * @returns the duplicates, the longest gap of a sender at a receiver, the shouts that were lost
+ *   outside a failover, and the proxies at the end.
+ */
 export async function shoutThroughFailovers(t, { sites, count, pauseMs, crashing, seed = 1 }) {
   const region = new Region(t, { seed })
   const { simulation } = region
