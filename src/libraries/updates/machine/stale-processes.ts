@@ -72,8 +72,8 @@ export async function findStaleProgram(
     return around === undefined ? undefined : { releaseFolder: around, isCertain: false }
   }
 
-  let stale: Program | undefined = undefined
-  let hasSuccessor: boolean = false
+  let stale: Program | undefined
+  let hasSuccessor = false
   for (const program of programs) {
     const origin = await originOf(program)
     if (origin === undefined) continue
