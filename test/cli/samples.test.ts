@@ -76,6 +76,14 @@ t.test('a repro file with a start and a time zone is played', async (t) => {
   t.match(JSON.parse(text), { check: 'before six', recorded: { check: 'before six' } })
 })
 
+t.test('the repro file of a project is played', async (t) => {
+  // It names ../fixtures/scenarios/crash/lyre.jsonc.
+  const { code, text } = await run(t, 'sim', 'replay', join(SAMPLES, 'repro-project'), '--json')
+  const check = 'pump does not throw'
+  t.equal(code, 1)
+  t.match(JSON.parse(text), { check, recorded: { check } })
+})
+
 t.test('the backup of a map is imported', async (t) => {
   const beaconPort = await freePort()
   const holder = createLyre({ interface: '127.0.0.1', beaconPort, state: t.testdir({}) })

@@ -70,6 +70,22 @@ t.test('a new card that has not met its writer yet skips the delivered command',
   t.same([valve.values, valve.codes()], [['close'], ['feed-already-delivered']])
 })
 
+t.test('a logger appends behind the saved entries of a revoked device', async (t) => {
+  const farm = new Farm()
+  copy('saved-feed-revoked', farm.disk('logger'), '/saved')
+  const door = await farm.open('door')
+  await door.append('three')
+  const logger = await farm.open('logger')
+  await farm.until(saveFeed(logger.lyre, logger.feed, { to: '/saved', idleMs: 5_000 }))
+
+  const lines = farm.disk('logger').readFile('/saved/00000001.ndjson', 'utf8').trimEnd().split('\n')
+  t.has(
+    lines.map((line) => JSON.parse(line)),
+    [{ value: 'one', isRevoked: true }, { value: 'two', isRevoked: true }, { value: 'three' }],
+  )
+  t.same(logger.warnings, [])
+})
+
 t.test('the records of a run without a collector arrive after the next start', async (t) => {
   const simulation = new Simulation({ seed: 1 })
   copy('unsent-log', simulation.disk('job'), '/state')
