@@ -48,18 +48,22 @@ export class Narrator implements HistoryObserver {
    * have equal sides.
    */
   readonly #partitions = new WeakMap<object, string>()
+  readonly #unstarted: NodeCondition
   #partitionCount = 0
   #isLossy = false
 
   /**
    * @param name returns the name under which people know a node. Default: such as `n7`.
    * @param id returns the place of a node and its successors on the map. Default: its machine.
+   * @param unstarted the condition of a node until it starts.
    */
   constructor(
     report: (moment: Moment) => void,
     name?: (node: SimulatedNode) => string,
     id: (node: SimulatedNode) => string = ({ machine }) => machine,
+    unstarted: NodeCondition = 'gone',
   ) {
+    this.#unstarted = unstarted
     this.#idOf = (node) => node && id(node)
     this.#report = report
     this.#nameOf = (node) => node && (name ?? nameOf)(node)
@@ -187,9 +191,8 @@ export class Narrator implements HistoryObserver {
           headers: lyre?.headers ?? {},
         }
 
-        // A node counts as gone until it starts. A hostile program has no node to start, so it is
-        // present at once.
-        const condition = lyre === undefined ? 'here' : 'gone'
+        // A hostile program has no node to start, so it is present at once.
+        const condition = lyre === undefined ? 'here' : this.#unstarted
         return {
           kind: 'change',
           text: `is created on ${machine}`,

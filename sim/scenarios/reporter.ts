@@ -37,6 +37,8 @@ export class Reporter {
       (moment) => outside(() => this.#watch.moment?.(moment)),
       copyNameOf,
       copyNameOf,
+      // The page shows programs, which also run without a started node.
+      'here',
     )
     simulation.observe(this.#narrator)
   }
