@@ -11,6 +11,8 @@ export interface BegunAction {
   readonly method: unknown
   /** Identifies the called function, so that a tight loop is recognized without a stack. */
   readonly id: string
+  /** The object that is called, such as `Gpio(17)`, if the program has constructed it. */
+  readonly instance?: string | undefined
   /** The first argument, which often selects a pin or a register. */
   readonly first?: unknown
   /** How many frames at the top of the stack belong to the mock. Default: none. */
@@ -25,6 +27,7 @@ export type ActionListener = (action: ProgramAction, isRoutine: boolean) => void
 interface Entry extends Omit<ProgramAction, 'text'> {
   /** The same for all copies that run this line. */
   readonly line: string
+  readonly instance: string | undefined
   readonly describe: () => string
 }
 
@@ -35,6 +38,8 @@ const SITES_MAX = 3
 const SHOWN_MAX = 8
 /** Two copies show a conflict, such as two leaders that both open a valve. */
 const COPIES_SHOWN_MAX = 2
+/** A loop over many pins has to leave room for other lines. */
+const OF_LINE_SHOWN_MAX = 4
 /** Limits equal calls in one instant, because a stack costs far more than a call of a mock. */
 const BURST_MAX = 50
 const ROUTINE_GAP_MS = 2_000
@@ -43,7 +48,7 @@ const ROUTINE_GAP_MS = 2_000
 export class ActionLog {
   readonly #now: () => number
   readonly #listener: ActionListener | undefined
-  /** The last action of each copy and line, oldest first. */
+  /** The last action of each copy, line and instance, oldest first. */
   readonly #entries = new Map<string, Entry>()
   /** The source locations of each known stack, because formatting a stack is slow. */
   readonly #sites = new Map<string, readonly string[]>()
@@ -62,12 +67,14 @@ export class ActionLog {
   get latest(): ProgramAction[] {
     const entries = [...this.#entries.values()]
     const copies = new Map<string, number>()
+    const lines = new Map<string, number>()
     const turns = new Map<string, number>()
     const groupOf = ({ kind, count }: Entry): string => `${kind} ${Math.floor(Math.log10(count))}`
 
     const shown = entries
       .toReversed()
-      .filter(({ line }) => increment(copies, line) <= COPIES_SHOWN_MAX)
+      .filter(({ line, instance }) => increment(copies, `${line} ${instance}`) <= COPIES_SHOWN_MAX)
+      .filter(({ line }) => increment(lines, line) <= OF_LINE_SHOWN_MAX)
       .map((entry) => ({ entry, turn: increment(turns, groupOf(entry)) }))
       .sort((one, other) => one.turn - other.turn)
       .slice(0, SHOWN_MAX)
@@ -96,12 +103,13 @@ export class ActionLog {
     const describe = action.prepare(frames)
     if (describe === undefined) return
 
-    const { kind, id } = action
+    const { kind, id, instance } = action
     const sites = this.#sitesOf(frames, action)
     const line = `${id} ${sites.join()}`
-    const key = `${name} ${line}`
+    const key = `${name} ${line} ${instance}`
     const last = this.#entries.get(key)
-    const entry = { at, name, kind, sites, line, describe, count: (last?.count ?? 0) + 1 }
+    const count = (last?.count ?? 0) + 1
+    const entry = { at, name, kind, sites, line, instance, describe, count }
     this.#entries.delete(key)
     this.#entries.set(key, entry)
 

@@ -8,11 +8,19 @@ import { hideSecrets } from '../../../src/base/secret-redaction.ts'
 export type Variables = Readonly<Record<string, string | undefined>>
 
 const HIDDEN = '[hidden]'
-const SECRET_NAME = /key$|token|secret|pass(?!ed)|pwd|auth|credential|cookie|signature/i
+const SECRET_NAME = /key$|token|secret|(?<!by|com)pass(?!ed)|pwd|auth|credential|cookie|signature/i
 /** A shorter value of a variable is a switch such as `true`, and would match ordinary text. */
 const SECRET_LENGTH_MIN = 6
 /** Matches a long word with digits, as in the path of a webhook. */
 const TOKEN = /(?=[a-z]*\d)[a-z\d]{20,}|[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}/gi
+/** Matches a part of a path that is long enough for a token. */
+const LONG_SEGMENT = /(?<=[/:])[\w-]{16,}/g
+/** Matches a change between letters and digits, or to a capital that begins no word. */
+const BREAK = /\d(?=[A-Za-z])|[A-Za-z](?=\d)|[a-z](?=[A-Z](?![a-z]{2}))/g
+/** Hexadecimal and base64url text has about twice this share of breaks, and names have few. */
+const BREAK_SHARE_MIN = 0.18
+/** Keys have 16 bytes or more. */
+const BYTES_MAX = 15
 const MEMBERS_MAX = 5
 const STRING_LENGTH_MAX = 60
 const DEPTH_MAX = 2
@@ -32,7 +40,17 @@ export function withoutSecrets(text: string, variables: Variables = {}): string 
       SECRET_NAME.test(name) ? `${name}${sign}${HIDDEN}` : pair,
     )
     .replace(/[\w+=-]{16,}/g, (word) => (hideSecrets(word) === word ? word : HIDDEN))
+    .replace(LONG_SEGMENT, (segment) => (isToken(segment) ? HIDDEN : segment))
     .replace(TOKEN, HIDDEN)
+}
+
+function isToken(segment: string): boolean {
+  return (segment.match(BREAK)?.length ?? 0) >= BREAK_SHARE_MIN * segment.length
+}
+
+/** A plain `key` usually names an entry of a store, so only the look of its value can hide it. */
+function isSecretProperty(name: string, value: unknown): boolean {
+  return name !== 'key' && typeof value !== 'boolean' && SECRET_NAME.test(name)
 }
 
 /**
@@ -47,7 +65,8 @@ export function snapshotArguments(args: ArrayLike<unknown>, variables: Variables
     if (typeof value === 'string') return () => describeString(value, variables)
     if (typeof value === 'function') return () => '[function]'
     if (typeof value !== 'object' || value === null) return () => inspect(value)
-    if (ArrayBuffer.isView(value)) return () => `[${value.byteLength} bytes]`
+    if (ArrayBuffer.isView(value)) return snapshotBytes(value)
+    if (types.isDate(value)) return snapshotDate(value)
     if (depth === DEPTH_MAX || !isData(value)) return () => '[object]'
 
     const isArray = Array.isArray(value)
@@ -56,7 +75,8 @@ export function snapshotArguments(args: ArrayLike<unknown>, variables: Variables
     const members = keys.slice(0, MEMBERS_MAX).map((key) => {
       const member = Object.getOwnPropertyDescriptor(value, key)
       const describe = member?.get ? () => '[getter]' : snapshot(member?.value, depth + 1)
-      return isArray ? describe : () => `${key}: ${SECRET_NAME.test(key) ? HIDDEN : describe()}`
+      if (isArray) return describe
+      return () => `${key}: ${isSecretProperty(key, member?.value) ? HIDDEN : describe()}`
     })
     return () => (isArray ? `[${list(members, 0)}]` : `{ ${list(members, keys.length)} }`)
   }
@@ -69,7 +89,32 @@ export function snapshotArguments(args: ArrayLike<unknown>, variables: Variables
 
 /** Like snapshotArguments(), for the value that is assigned to a property. */
 export function snapshotProperty(key: string, value: unknown, variables: Variables): () => string {
-  return SECRET_NAME.test(key) ? () => HIDDEN : snapshotArguments([value], variables)
+  return isSecretProperty(key, value) ? () => HIDDEN : snapshotArguments([value], variables)
+}
+
+/** Names an object by the arguments of its constructor, such as `Gpio(17)`. */
+export function describeInstance(
+  type: string,
+  args: ArrayLike<unknown>,
+  variables: Variables,
+): string {
+  return args.length === 0 ? type : `${type}(${snapshotArguments(args, variables)()})`
+}
+
+/** Turns a name such as `Gpio.write` into `Gpio(17).write`, if the instance is known. */
+export function memberOf(instance: string | undefined, name: string): string {
+  return instance === undefined ? name : `${instance}.${name.slice(name.indexOf('.') + 1)}`
+}
+
+function snapshotBytes({ buffer, byteOffset, byteLength }: ArrayBufferView): () => string {
+  if (byteLength === 0 || byteLength > BYTES_MAX) return () => `[${byteLength} bytes]`
+  const bytes = [...new Uint8Array(buffer, byteOffset, byteLength)]
+  return () => `<${bytes.map((byte) => byte.toString(16).padStart(2, '0')).join(' ')}>`
+}
+
+function snapshotDate(date: Date): () => string {
+  const ms = Date.prototype.getTime.call(date)
+  return () => (Number.isNaN(ms) ? 'Invalid Date' : new Date(ms).toISOString())
 }
 
 function isData(value: object): boolean {

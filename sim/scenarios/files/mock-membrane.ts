@@ -117,13 +117,14 @@ export class Membrane {
         machine.checkAlive()
         const own = typeof self === 'function' ? self : selfOf(self)
         const act = (): unknown => Reflect.apply(target as AnyFunction, own, out(args))
-        return this.#inward(recorder.call(traps.apply, object, args, act))
+        return this.#inward(recorder.call(traps.apply, { mock: object, self: own, args }, act))
       },
       construct: (target, args, newTarget) => {
         machine.checkAlive()
         recorder.constructing(traps.construct, object, args)
         const made = selfOf(newTarget) as AnyFunction
         const instance: object = Reflect.construct(target as AnyFunction, out(args), made)
+        recorder.constructed(instance, object, args)
         if (made === target) return this.#wrap(instance) as object
         this.#derived.add(instance)
         recorder.watchInherited(instance, target as AnyFunction)

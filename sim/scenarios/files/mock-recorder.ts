@@ -1,10 +1,23 @@
 // Reports the calls that one process makes to the mocks of its scenario, under the names by which
 // the program has reached them.
 
-import { snapshotArguments, snapshotProperty } from '../actions/descriptions.ts'
+import {
+  describeInstance,
+  memberOf,
+  snapshotArguments,
+  snapshotProperty,
+} from '../actions/descriptions.ts'
 import type { ExecutionContext } from '../execution-context.ts'
 
 type AnyFunction = (...args: unknown[]) => unknown
+
+interface MockCall {
+  readonly mock: object
+  /** The value of `this`. */
+  readonly self: unknown
+  /** As the program has passed them. */
+  readonly args: readonly unknown[]
+}
 
 /** These only pass a call on to the mock, which reports it. */
 const FORWARDERS = [Function.prototype.call, Function.prototype.apply, Function.prototype.bind]
@@ -15,6 +28,8 @@ export class MockRecorder {
   /** The property through which the program last read each object or function. */
   readonly #places = new WeakMap<object, { readonly owner: object; readonly key: string }>()
   readonly #modules = new WeakMap<object, string>()
+  /** The names of the objects that the program has constructed. */
+  readonly #instances = new WeakMap<object, string>()
   readonly #unreported = new WeakSet<object>(FORWARDERS)
   readonly #links = new WeakSet<object>()
 
@@ -41,10 +56,9 @@ export class MockRecorder {
   /**
    * Calls a mock.
    * @param trap the running trap.
-   * @param args as the program has passed them.
    */
-  call(trap: unknown, mock: object, args: readonly unknown[], act: () => unknown): unknown {
-    if (!this.#unreported.has(mock)) this.#report(trap, this.#nameOf(mock), args)
+  call(trap: unknown, { mock, self, args }: MockCall, act: () => unknown): unknown {
+    if (!this.#unreported.has(mock)) this.#report(trap, this.#nameOf(mock), args, self)
     const result = act()
     if (mock === Function.prototype.bind) this.#unreported.add(result as object)
     return result
@@ -54,17 +68,24 @@ export class MockRecorder {
     this.#report(trap, `new ${this.#nameOf(mock)}`, args)
   }
 
+  constructed(instance: object, mock: object, args: readonly unknown[]): void {
+    const { variables } = this.#executionContext
+    this.#instances.set(instance, describeInstance(this.#nameOf(mock), args, variables))
+  }
+
   setting(trap: unknown, owner: object, key: string | symbol, value: unknown): void {
     const executionContext = this.#executionContext
     const id = `${this.#prefixOf(owner)}${String(key)}`
+    const instance = this.#instances.get(owner)
     const prepare = (): (() => string) => {
       const describe = snapshotProperty(String(key), value, executionContext.variables)
-      return () => `${id} = ${describe()}`
+      return () => `${memberOf(instance, id)} = ${describe()}`
     }
     executionContext.handlers.act(executionContext, {
       kind: 'call',
       method: trap,
       id,
+      instance,
       first: value,
       prepare,
     })
@@ -82,7 +103,7 @@ export class MockRecorder {
     for (const [key, member] of Object.entries(Object.getOwnPropertyDescriptors(prototype))) {
       if (key === 'constructor' || typeof member.value !== 'function') continue
       const apply = (_: unknown, self: unknown, args: unknown[]): unknown => {
-        this.#report(apply, `${this.#prefixOf(link)}${key}`, args)
+        this.#report(apply, `${this.#prefixOf(link)}${key}`, args, self)
         return Reflect.apply(prototype[key], self, args)
       }
       Object.defineProperty(link, key, { ...member, value: new Proxy(member.value, { apply }) })
@@ -103,17 +124,19 @@ export class MockRecorder {
     return !name || name === 'Object' || name === 'Function' ? '' : `${String(name)}.`
   }
 
-  #report(method: unknown, id: string, args: readonly unknown[]): void {
+  #report(method: unknown, id: string, args: readonly unknown[], self?: unknown): void {
+    const instance = this.#instances.get(self as object)
     const executionContext = this.#executionContext
     const prepare = (): (() => string) => {
       const describe = snapshotArguments(args, executionContext.variables)
-      return () => `${id}(${describe()})`
+      return () => `${memberOf(instance, id)}(${describe()})`
     }
     if (!executionContext.isOver)
       executionContext.handlers.act(executionContext, {
         kind: 'call',
         method,
         id,
+        instance,
         first: args[0],
         prepare,
       })

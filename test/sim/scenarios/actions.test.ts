@@ -48,12 +48,12 @@ t.test("a report has the calls of a scenario's mocks, with their lines", async (
   const { lines, moments } = await failFile(t, USES_MOCKS, { modules: { board } })
   t.same(lines, [
     '2 new Gpio(4)',
-    '3 Gpio.write(1)',
+    '3 Gpio(4).write(1)',
     '4 door.lock({ ms: 5 })',
     "5 open('north')",
     '6 board()',
     '7 new Gpio(5)',
-    '7 Gpio.write(0)',
+    '7 Gpio(5).write(0)',
   ])
   t.match(moments.at(-1), { node: 'ada', text: 'prints 1 north true' })
 })
@@ -68,8 +68,8 @@ t.test("a report has the calls of a project's mocks, but not their own calls", a
       mocks: { board: 'board.mjs' },
     }),
     'dist/main.mjs': USES_MOCKS,
-    'dist/pin.cjs': `exports.Gpio = class Gpio {
-      #level; constructor(pin) {}; write(level) { this.#level = level }
+    'dist/pin.cjs': `exports.Gpio = class Gpio extends Object {
+      #level; constructor(pin) { super() }; write(level) { this.#level = level }
       get level() { return this.#level } }`,
     'dist/board.mjs': `export { Gpio } from './pin.cjs'
       export let opened
@@ -81,12 +81,12 @@ t.test("a report has the calls of a project's mocks, but not their own calls", a
   const { lines, moments } = await fail(({ project }) => project({ file }))
   t.same(lines, [
     '2 new Gpio(4)',
-    '3 Gpio.write(1)',
+    '3 Gpio(4).write(1)',
     '4 lock({ ms: 5 })',
     "5 open('north')",
     '6 ring()',
     '7 new Gpio(5)',
-    '7 Valve.write(0)',
+    '7 Gpio(5).write(0)',
   ])
   t.match(moments.at(-1), { node: 'pi/one', text: 'prints 1 north () => x true' })
 })
@@ -120,6 +120,10 @@ t.test('a check that calls a mock through a program adds no action', async (t) =
 t.test('secrets in URLs are hidden', async (t) => {
   for (const [url, shown = url] of [
     ['https://a.example/v1/temperatureReadings/17'],
+    ['https://a.example/ds18b20-sensor-01/report-2027-03-28T01/livingRoomTemperature'],
+    ['https://a.example/9f86d081884c7d65', 'https://a.example/[hidden]'],
+    ['https://a.example/9f86d081884c-7d659a2feaa0_c55ad015/x', 'https://a.example/[hidden]/x'],
+    ['https://a.example/n4bqg-YhMfw_2aL0', 'https://a.example/[hidden]'],
     ['mqtt://ada:geheim@a.example', 'mqtt://[hidden]@a.example'],
     ['https://a.example/hook/0a1b2c3d4e5f60718293a4b5', 'https://a.example/hook/[hidden]'],
     ['https://a.example/bot1:AAHdqTcv-CH1vGWJxf_SeofSAs0K/x', 'https://a.example/bot1:[hidden]/x'],
@@ -137,7 +141,34 @@ t.test('arguments are shown as they were, without secrets, and no getter runs', 
       throw new Error('read')
     },
   }
-  const describe = snapshotArguments([options, new Uint8Array(3)], {})
+  const describe = snapshotArguments([options, new Uint8Array(16)], {})
   options.level = 2
-  t.equal(describe(), '{ level: 1, password: [hidden], next: [getter] }, [3 bytes]')
+  t.equal(describe(), '{ level: 1, password: [hidden], next: [getter] }, [16 bytes]')
+})
+
+t.test('short byte arrays, dates, switches and the keys of a store are shown', async (t) => {
+  const bytes = Buffer.from([1, 255])
+  const options = { bypass: 'open', key: 'target', auth: false, apiKey: 'abc' }
+  const describe = snapshotArguments([bytes, new Date(0), options], {})
+  bytes.fill(0)
+  t.equal(
+    describe(),
+    "<01 ff>, 1970-01-01T00:00:00.000Z, { bypass: 'open', key: 'target', auth: false, apiKey: [hidden] }",
+  )
+})
+
+t.test('one line that writes to two pins is two actions', async (t) => {
+  const main = `import { Gpio } from 'board'; setInterval(() => {}, 1_000)
+    for (const pin of [new Gpio(17), new Gpio(18)]) pin.write(1)`
+  class Gpio {
+    write() {}
+  }
+  const { lines, moments } = await failFile(t, main, { modules: { board: { Gpio } } })
+  t.same(lines.slice(2), ['2 Gpio(17).write(1)', '2 Gpio(18).write(1)'])
+  t.match(moments.slice(-2), [{ kind: 'change' }, { kind: 'change' }])
+})
+
+t.test('the timeline shows a running program without a node as present', async (t) => {
+  const { moments } = await failFile(t, 'setInterval(() => {}, 1_000)', {})
+  t.equal(moments.findLast(({ facts }) => facts).facts.condition, 'here')
 })

@@ -3,7 +3,7 @@
 
 import type { SourceMap, SourceMapping } from 'node:module'
 import { join } from 'node:path'
-import { snapshotArguments } from '../../actions/descriptions.ts'
+import { describeInstance, memberOf, snapshotArguments } from '../../actions/descriptions.ts'
 import { currentExecutionContext } from '../../execution-context.ts'
 import type { Built } from './build.ts'
 import { LOADER } from './module-names.ts'
@@ -12,8 +12,13 @@ import type { BundleRequest } from './plugin.ts'
 /**
  * Called by each function of a mock.
  * @param line its line in esbuild's output.
+ * @param readThis throws in a constructor that has not called super() yet.
  */
-export type NoteCall = (line: number, args: ArrayLike<unknown> | undefined) => void
+export type NoteCall = (
+  line: number,
+  args: ArrayLike<unknown> | undefined,
+  readThis: () => unknown,
+) => void
 
 /** Matches the head of a function or a method. esbuild ends the line after its brace. */
 const FUNCTION = /\bfunction\b[^(]*\(.*\) \{$|(^\s*|[{,] )((static|async|set) )*\*?[\w$]+\(.*\) \{$/
@@ -65,7 +70,7 @@ export function instrumentMocks(
     const text = lines[line] as string
     // A directive has to stay the first statement.
     if (EXPORT.test(text) || lines[line + 1]?.trim() === '"use strict";') continue
-    const note = (args: string): string => `${LOADER}.noteCall(${line}, ${args})`
+    const note = (args: string): string => `${LOADER}.noteCall(${line}, ${args}, () => this)`
     const isCode = (column: number): boolean => {
       const entry: Partial<SourceMapping> = map.findEntry(line, column)
       return entry.generatedLine === line && entry.generatedColumn === column
@@ -94,10 +99,16 @@ function argumentsOf(parameters: string | undefined): string {
 /** Creates the function that the instrumented lines call. */
 export function createNoteCall(mockLines: readonly number[]): NoteCall {
   const ofMocks = new Set(mockLines)
+  const instances = new WeakMap<object, string>()
+  /** The last constructor that the program has called. Its object may not exist at its start. */
+  let constructed: { readonly name: string; readonly readThis: () => unknown } | undefined
 
-  return function noteCall(line, args) {
+  return function noteCall(line, args, readThis) {
     const executionContext = currentExecutionContext()
     if (executionContext?.isOver !== false) return
+
+    if (constructed !== undefined) instances.set(objectOf(constructed.readThis), constructed.name)
+    const instance = instances.get(objectOf(readThis))
 
     const prepare = ([own, ...callers]: readonly NodeJS.CallSite[]): (() => string) | undefined => {
       const caller = callers.find((frame) => frame.getFileName() === own?.getFileName())
@@ -106,11 +117,25 @@ export function createNoteCall(mockLines: readonly number[]): NoteCall {
       const distance = Number(caller.getLineNumber()) - Number(own.getLineNumber())
       if (ofMocks.has(line + distance)) return undefined
 
-      const describe = args ? snapshotArguments(args, executionContext.variables) : () => '...'
-      return () => `${nameOf(own)}(${describe()})`
+      const { variables } = executionContext
+      if (own.isConstructor()) {
+        const type = nameOf(own).slice('new '.length)
+        constructed = { name: describeInstance(type, args ?? [], variables), readThis }
+      }
+      const describe = args ? snapshotArguments(args, variables) : () => '...'
+      return () => `${memberOf(instance, nameOf(own))}(${describe()})`
     }
     const call = { method: noteCall, id: String(line), first: args?.[0], skipped: 1, prepare }
-    executionContext.handlers.act(executionContext, { kind: 'call', ...call })
+    executionContext.handlers.act(executionContext, { kind: 'call', instance, ...call })
+  }
+}
+
+/** The value of `this`, or a new object if there is none yet. */
+function objectOf(readThis: () => unknown): object {
+  try {
+    return Object(readThis())
+  } catch {
+    return {}
   }
 }
 
