@@ -4,6 +4,7 @@
 
 import { AsyncLocalStorage, AsyncResource } from 'node:async_hooks'
 import type { NodeClock } from '../../src/base/node-clock.ts'
+import type { FailedRound } from '../../src/base/round-observer.ts'
 import type { WorkWatcher } from '../../src/base/work-observer.ts'
 import { UsageError } from '../../src/errors.ts'
 import type { Random } from '../world/random.ts'
@@ -26,6 +27,9 @@ export interface ExecutionHandlers {
   readonly zone: TimeZone | undefined
   readonly jobs: JobTracker
   threw(executionContext: ExecutionContext, error: unknown): void
+  /** A scheduler has caught the error of a job. */
+  jobThrew?(executionContext: ExecutionContext, error: Error): void
+  roundFailed?(executionContext: ExecutionContext, round: FailedRound): void
   /** Ends the run because of a mistake in the scenario that does not depend on the faults. */
   refuse(error: UsageError): void
   print(executionContext: ExecutionContext, text: string): void

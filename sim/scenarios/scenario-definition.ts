@@ -3,6 +3,7 @@
 import { checkInteger } from '../../src/base/argument-checks.ts'
 import { refuseUnknownOptions } from '../../src/base/unknown-options.ts'
 import { UsageError } from '../../src/errors.ts'
+import { CaughtErrors } from './caught-errors.ts'
 import { type Broken, Checks } from './checks.ts'
 import { type AnyCopy, type CopyRequest, createCopy } from './create-copy.ts'
 import type { ExecutionContext } from './execution-context.ts'
@@ -31,6 +32,7 @@ export class ScenarioDefinition {
    */
   readonly #watched = new Set<string>()
   readonly #shared: SharedByCopies
+  readonly #caughtErrors: CaughtErrors
   readonly #trial: CapacityTrial | undefined
   #isComplete = false
 
@@ -42,7 +44,8 @@ export class ScenarioDefinition {
     trial?: CapacityTrial,
   ) {
     this.#trial = trial
-    this.#shared = shared
+    this.#caughtErrors = new CaughtErrors(shared)
+    this.#shared = { ...shared, handlers: this.#caughtErrors.handlers }
 
     let result: unknown
     try {
@@ -150,7 +153,8 @@ export class ScenarioDefinition {
       .filter(({ code }) => code === 'round-failed')
       .map(({ name, code, text }) => {
         const { program } = (this.copies.get(name) as AnyCopy).settings
-        return `${program} still had the problem ${code} after the recovery period: ${text}`
+        const origin = this.#caughtErrors.originOfRound(text)
+        return `${program} still had the problem ${code} after the recovery period: ${origin}${text}`
       })
     return [...new Set(warnings)]
   }

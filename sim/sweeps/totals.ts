@@ -5,6 +5,7 @@ import type { UnreachedTimer } from '../scenarios/plan-and-result-types.ts'
 import { type Ending, endingOf, failureOf, isOfScenario, type Outcome } from './outcome.ts'
 import type { AnyProgress } from './thread-messages.ts'
 import { TimerTotals } from './unreached-timers.ts'
+import { WarningTotals } from './warning-totals.ts'
 
 /** A range of seeds. */
 export interface Seeds {
@@ -21,9 +22,6 @@ export const SCENARIO_SEEDS = 100
  */
 const BAD_ENDINGS = ['nondeterministic', 'failed', 'died'] as const
 
-/** Limit on distinct warnings, because a program may put different text into each one. */
-const WARNINGS_MAX = 20
-
 /** The results of a sweep so far. */
 export class Totals {
   readonly seeds: Seeds
@@ -38,7 +36,7 @@ export class Totals {
   readonly checks = new Map<string, number[]>()
   /** For each `sometimes` check, the number of runs in which it was true. */
   readonly sometimes = new Map<string, number>()
-  readonly warnings = new Set<string>()
+  readonly warnings = new WarningTotals()
   hint: string | undefined
   ran = 0
   passed = 0
@@ -89,9 +87,7 @@ export class Totals {
       for (const [name, wasTrue] of Object.entries(verdict.sometimes)) {
         this.sometimes.set(name, (this.sometimes.get(name) ?? 0) + Number(wasTrue))
       }
-      for (const warning of verdict.warnings) {
-        if (this.warnings.size < WARNINGS_MAX) this.warnings.add(warning)
-      }
+      for (const warning of verdict.warnings) this.warnings.add(seed, warning)
     } else this.events += verdict.events
 
     const failure = failureOf(verdict)

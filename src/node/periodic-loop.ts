@@ -4,6 +4,7 @@ import { onAbort, pause } from '../base/abort-signals.ts'
 import { checkSignal, checkType } from '../base/argument-checks.ts'
 import type { NodeClock } from '../base/node-clock.ts'
 import { ResettableTimer } from '../base/resettable-timer.ts'
+import { noteFailedRound } from '../base/round-observer.ts'
 import { hideSecrets } from '../base/secret-redaction.ts'
 import { watchedTimers } from '../base/timer-observer.ts'
 import { UsageError } from '../errors.ts'
@@ -120,7 +121,11 @@ async function run(
     } catch (error) {
       warnings.clear('round-stuck')
       const options = { subject, topic: '', error, afterMs: FAILING_MS }
-      if (!signal.aborted) warnings.raise('round-failed', textOf(error, subject), options)
+      if (!signal.aborted) {
+        const text = textOf(error, subject)
+        warnings.raise('round-failed', text, options)
+        noteFailedRound({ error, text, hasSucceeded })
+      }
     }
 
     stuck.clear()

@@ -45,3 +45,16 @@ t.test('many failing seeds take one line', async (t) => {
   const [line] = checkLines(totalsOf(500, seeds, () => FAILED))
   t.equal(line, '  "kept" failed with 500 seeds: 1 2 3 4 5 6 7 8 9 10 11 12 and 488 more')
 })
+
+t.test('a few lines that threw are named, each once and with its lowest seed', async (t) => {
+  const totals = totalsOf(7, [7, 6, 5, 4, 3, 2, 1], (seed) => ({
+    warnings: [`error, thrown at a.js:${seed % 6}:1: no ${seed}`],
+  }))
+  t.same(
+    [...totals.warnings],
+    [
+      ...[1, 2, 3, 4].map((seed) => `error, thrown at a.js:${seed}:1: no ${seed} (seed ${seed})`),
+      'these are 4 of 6 lines that threw',
+    ],
+  )
+})

@@ -17,6 +17,7 @@ import { createNoteCall, findMockLines, instrumentMocks, type NoteCall } from '.
 import { LOADER, quote } from './module-names.ts'
 import type { BundleRequest } from './plugin.ts'
 import { resolveIn } from './require-resolve.ts'
+import { instrumentSchedulers, noteCatch } from './scheduler-catches.ts'
 import { buildOrReuse, keyOf } from './shared-builds.ts'
 import { nameWithSources } from './stack-source-maps.ts'
 import {
@@ -80,7 +81,7 @@ export interface Bundle extends Pick<BundleRequest, 'app'> {
 type Compiled = (
   lateScope: object,
 ) => (
-  loader: Loader & { readonly noteCall: NoteCall },
+  loader: Loader & { readonly noteCall: NoteCall; readonly noteCatch: typeof noteCatch },
   require: unknown,
   global: unknown,
   createModule: (path: string) => object,
@@ -152,7 +153,7 @@ async function bundle(esbuild: typeof Esbuild, request: BundleRequest): Promise<
   const guarded = guardCatchBlocks(text, map, `${LOADER}.checkAlive();`)
   const { code, late } = restoreDeclarations(guarded, map, folder)
   const mockLines = findMockLines(built, request, folder)
-  const watched = instrumentMocks(code, map, mockLines)
+  const watched = instrumentSchedulers(instrumentMocks(code, map, mockLines), built)
   const body = askForModuleObjects(awaitImportsTogether(watched, files, main), '__lyreModule')
     .replace(FINDS_GLOBAL, (found) => '__lyreGlobal'.padEnd(found.length))
     .replace(HIDES_IMPORT, (found) => `${LOADER}.refuseImport`.padEnd(found.length))
@@ -190,7 +191,7 @@ async function bundle(esbuild: typeof Esbuild, request: BundleRequest): Promise<
 
       const expose: Loader['expose'] = (read) => loader.expose(withEarlyReads(read))
       const [accessors, run] = compiled(createLateScope(late))(
-        { ...loader, expose, noteCall: createNoteCall(mockLines) },
+        { ...loader, expose, noteCall: createNoteCall(mockLines), noteCatch },
         require,
         global,
         create,
