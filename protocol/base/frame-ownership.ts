@@ -47,7 +47,7 @@ export function giveUpFrame(frame: Uint8Array): boolean {
   if (ownership?.frame !== frame || ownership.isGivenUp) return false
 
   ownership.isGivenUp = true
-  if (ownership.sendCount === 0) freeBuffer(frame)
+  if (ownership.sendCount === 0) free(frame)
   return true
 }
 
@@ -59,12 +59,12 @@ export function holdFrames(frames: readonly Uint8Array[], recipientCount: number
   }
 }
 
-/** A recipient has confirmed these bytes, so no queue needs them for it any more. */
+/** A peer has confirmed these bytes, or a disk has finished with them. */
 export function confirmFrame(bytes: Uint8Array): void {
   const ownership = owned.get(bytes.buffer)
   if (ownership === undefined) return
   ownership.sendCount--
-  if (ownership.sendCount === 0 && ownership.isGivenUp) freeBuffer(ownership.frame)
+  if (ownership.sendCount === 0 && ownership.isGivenUp) free(ownership.frame)
 }
 
 /** Leaves the buffer of these bytes to the garbage collector, because it has another user now. */
@@ -77,6 +77,12 @@ export function shareAllFrames(): void {
   if (!hasOwnedFrames) return
   owned = new WeakMap()
   hasOwnedFrames = false
+}
+
+function free(frame: Uint8Array): void {
+  // An entry would survive minor collections, and make the table grow until the next full one.
+  owned.delete(frame.buffer)
+  freeBuffer(frame)
 }
 
 function ownershipOf(bytes: Uint8Array): Ownership | undefined {

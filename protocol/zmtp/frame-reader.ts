@@ -426,7 +426,10 @@ export class FrameReader {
     if (count > 0) {
       gathered.body.set(this.#memory.subarray(this.#from, this.#from + count), gathered.have)
       gathered.have = have
-      this.#from += count
+      // No frame is a view of the copied bytes, so the next read can overwrite them. Large frames
+      // then share one small window, instead of leaving one each to the garbage collector.
+      if (have < size && size >= this.#largeBytes && this.#canRewind) this.#to = this.#from
+      else this.#from += count
     }
     if (have < size) return this.#rest()
     this.dropFrame()
@@ -435,6 +438,11 @@ export class FrameReader {
     this.start = 0
     this.end = size
     return true
+  }
+
+  /** A larger window has to be used up, because large frames would be copied out of it. */
+  get #canRewind(): boolean {
+    return this.#isWindow && !this.#isLent && this.#memory.length === WINDOW_BYTES_MIN
   }
 
   /**

@@ -271,3 +271,29 @@ t.test('a link keeps its window if a large frame ends with a short read', async 
   reader.filled(9)
   t.same([reader.next(LIMIT), reader.next(LIMIT), reader.room()?.length], [true, false, 4_096])
 })
+
+t.test('large frames share one window, and the short frames in it stay whole', async (t) => {
+  const sent = Array.from({ length: 20 }, (_, index) =>
+    Buffer.alloc(index % 2 === 0 ? 6 : 140_000, index),
+  )
+  const writer = new FrameWriter()
+  writer.message(sent)
+  const parts: Uint8Array[] = []
+  while (writer.size > 0) parts.push(writer.poll() as Uint8Array)
+  const stream = Buffer.concat(parts)
+
+  const reader = new FrameReader()
+  const frames: Uint8Array[] = []
+  reader.trust()
+  reader.add(stream.subarray(0, 1_000))
+  for (let at = 1_000; at < stream.length; ) {
+    const count = stream.copy(reader.room() as Uint8Array, 0, at)
+    at += count
+    reader.filled(count)
+    while (reader.next(140_000)) frames.push(reader.body())
+  }
+
+  t.ok(sent.every((frame, index) => frame.equals(frames[index] as Uint8Array)))
+  const windows = frames.filter(({ length }) => length === 6).map(({ buffer }) => buffer)
+  t.equal(new Set(windows).size, 1)
+})
