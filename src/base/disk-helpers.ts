@@ -1,5 +1,6 @@
 // Helpers for code that uses a disk.
 
+import { isFreed } from '../../protocol/base/free-buffer.ts'
 import { UsageError } from '../errors.ts'
 import type { DiskData, DiskFile } from '../host/host.ts'
 
@@ -19,8 +20,13 @@ export function isMissing(error: unknown): boolean {
  */
 export function bytesOf(data: DiskData): Uint8Array {
   if (typeof data === 'string') return new TextEncoder().encode(data)
-  if (ArrayBuffer.isView(data)) return new Uint8Array(data.buffer, data.byteOffset, data.byteLength)
-  throw new UsageError(`data has to be a string or a Uint8Array, not ${typeof data}`)
+  if (!ArrayBuffer.isView(data)) {
+    throw new UsageError(`data has to be a string or a Uint8Array, not ${typeof data}`)
+  }
+  if (isFreed(data)) {
+    throw new UsageError('this data was freed or transferred: use it before you call freeContent()')
+  }
+  return new Uint8Array(data.buffer, data.byteOffset, data.byteLength)
 }
 
 /** Closes a file after `act`. */

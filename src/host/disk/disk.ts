@@ -1,5 +1,6 @@
 // The disk that programs use, made from the calls of a file system.
 
+import { confirmFrame, holdFrames } from '../../../protocol/base/frame-ownership.ts'
 import { isOn } from '../../base/boolean-settings.ts'
 import { bulkWritersOf } from '../../base/bulk-writer.ts'
 import { bytesOf, closeAfter, codeOf, forEachAtOnce, isMissing } from '../../base/disk-helpers.ts'
@@ -31,22 +32,6 @@ export function createDisk(fs: FileSystem): Disk {
     return new OpenFile(fs, path, await descriptorOf(fs, path, flags, options))
   }
 
-  const writer =
-    (call: 'writeFile()' | 'appendFile()', flags: DiskFlags): Disk['writeFile'] =>
-    async (path, data, given) => {
-      const bytes = bytesOf(data)
-      isText(given)
-      warnOfIgnored(call, given)
-      const options = typeof given === 'string' ? {} : (given ?? {})
-      const file = await descriptorOf(fs, path, options.flag ?? flags, options)
-      try {
-        await writeWhole(fs, file, bytes, null)
-        if (isOn(options.flush)) await new OpenFile(fs, path, file).sync()
-      } finally {
-        await request('close', file)
-      }
-    }
-
   const readFile = (path: string, encoding: DiskEncoding) => {
     // Warn of ignored options such as the flag `a+`, with which node:fs would create a missing
     // file.
@@ -66,8 +51,8 @@ export function createDisk(fs: FileSystem): Disk {
   const disk: Disk = {
     path: fs.path,
     readFile: readFile as Disk['readFile'],
-    writeFile: noted('writeFile', writer('writeFile()', 'w')),
-    appendFile: noted('appendFile', writer('appendFile()', 'a')),
+    writeFile: noted('writeFile', writer(fs, 'writeFile()', 'w')),
+    appendFile: noted('appendFile', writer(fs, 'appendFile()', 'a')),
     truncate: (path, bytes) => closeAfter(open(path, 'r+'), (file) => file.truncate(bytes)),
     open,
     sync: noted('sync', sync),
@@ -115,6 +100,29 @@ export function createDisk(fs: FileSystem): Disk {
   randomNameOf.set(disk, () => fs.draw())
   if (fs.startBulkWriter !== undefined) bulkWritersOf.set(disk, fs.startBulkWriter)
   return disk
+}
+
+function writer(
+  fs: FileSystem,
+  call: 'writeFile()' | 'appendFile()',
+  flags: DiskFlags,
+): Disk['writeFile'] {
+  return async (path, data, given) => {
+    const bytes = bytesOf(data)
+    isText(given)
+    warnOfIgnored(call, given)
+    const options = typeof given === 'string' ? {} : (given ?? {})
+
+    holdFrames([bytes], 1)
+    const file = await descriptorOf(fs, path, options.flag ?? flags, options)
+    try {
+      await writeWhole(fs, file, bytes, null)
+      confirmFrame(bytes)
+      if (isOn(options.flush)) await new OpenFile(fs, path, file).sync()
+    } finally {
+      await fs.request('close', file)
+    }
+  }
 }
 
 function noted<Args extends [path: string, ...unknown[]]>(

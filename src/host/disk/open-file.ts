@@ -1,5 +1,6 @@
 // An open file of a disk.
 
+import { confirmFrame, holdFrames } from '../../../protocol/base/frame-ownership.ts'
 import { isOn } from '../../base/boolean-settings.ts'
 import { bytesOf, codeOf } from '../../base/disk-helpers.ts'
 import { SerialQueue } from '../../base/serial-queue.ts'
@@ -38,7 +39,11 @@ export class OpenFile implements DiskFile {
     if (!ArrayBuffer.isView(buffer)) throw new UsageError('read() needs a Uint8Array to fill')
     const part = partOf(bytesOf(buffer), offset, length)
     const at = checkPosition(position)
-    return { bytesRead: await this.#enqueue((file) => this.#fill(file, part, at)), buffer }
+
+    holdFrames([part], 1)
+    const bytesRead = await this.#enqueue((file) => this.#fill(file, part, at))
+    confirmFrame(part)
+    return { bytesRead, buffer }
   }
 
   write(
@@ -61,8 +66,12 @@ export class OpenFile implements DiskFile {
     if (isString) isText(length as DiskEncoding | undefined)
     const bytes = isString ? bytesOf(data) : partOf(bytesOf(data), offset ?? 0, length)
     const at = checkPosition((isString ? offset : position) ?? null)
+    const bytesWritten = bytes.length
+
+    holdFrames([bytes], 1)
     await this.#enqueue((file) => writeWhole(this.#fs, file, bytes, at))
-    return { bytesWritten: bytes.length }
+    confirmFrame(bytes)
+    return { bytesWritten }
   }
 
   readFile(): Promise<Uint8Array>

@@ -110,6 +110,31 @@ t.test('the arguments of calls that wait for a server stay whole', async (t) => 
   t.match(reply, { value: true })
 })
 
+t.test('a frame is freed only when the disk has finished with it', async (t) => {
+  const { viewer, receive } = await studio(t)
+  const { disk } = viewer.lyre
+  const path = `${t.testdir()}/picture`
+  const freeDuring = async <Result>(act: (frame: Uint8Array) => Promise<Result>) => {
+    const frame = await receive()
+    const work = act(frame)
+    freeContent(frame)
+    const result = await work
+    t.equal(isFreed(frame), CAN_FREE)
+    if (CAN_FREE) await t.rejects(act(frame), /was freed/)
+    return result
+  }
+
+  await freeDuring((frame) => disk.writeFile(path, frame))
+  t.ok(isPicture(await disk.readFile(path)))
+
+  const file = await disk.open(path, 'w+')
+  await freeDuring((frame) => file.write(frame))
+  const { bytesRead } = await freeDuring((frame) => file.read(frame, 0, undefined, 0))
+  await file.close()
+  t.equal(bytesRead, PICTURE.length)
+  t.ok(isPicture(await disk.readFile(path)))
+})
+
 t.test('a message with a second receiver is not freed', async (t) => {
   const { viewer, receive } = await studio(t)
   viewer.lyre.once('whisper', () => {})
