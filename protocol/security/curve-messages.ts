@@ -35,6 +35,9 @@ const COUNTER_BYTES = 8
  */
 const MESSAGE_BYTES_MIN = MESSAGE.length + COUNTER_BYTES + 16 + 1
 
+/** Holds a small frame while it is sealed, because allocations take most of its time. */
+const plaintext = new Uint8Array(4_096)
+
 /** Puts our frames into boxes, and takes those of the other side out. */
 export class CurveMessages implements Seal {
   readonly #ciphers: Ciphers
@@ -64,8 +67,9 @@ export class CurveMessages implements Seal {
     const sealed = new Writer()
     reader.add(frames)
     while (reader.next(Number.POSITIVE_INFINITY)) {
-      const message = this.#sealFrame(reader.flags, reader.body())
-      writeHeader(sealed, 0, message.length).bytes(message)
+      const body = reader.body()
+      writeHeader(sealed, 0, MESSAGE_BYTES_MIN + body.length)
+      this.#sealFrame(sealed, reader.flags, body)
     }
     // Copy the unread rest, because the connection reuses the memory of `frames`.
     const rest = reader.unread.slice()
@@ -94,7 +98,7 @@ export class CurveMessages implements Seal {
    * @returns the body of another command.
    */
   sealCommand(body: Uint8Array): Uint8Array {
-    return this.#sealFrame(COMMAND, body)
+    return this.#sealFrame(new Writer(), COMMAND, body).finish()
   }
 
   /**
@@ -108,13 +112,14 @@ export class CurveMessages implements Seal {
     throw new WireError('curve.md 4.6', 'the peer sent a message before the end of the handshake')
   }
 
-  #sealFrame(flags: number, body: Uint8Array): Uint8Array {
-    const boxed = new Uint8Array(1 + body.length)
+  #sealFrame(into: Writer, flags: number, body: Uint8Array): Writer {
+    const size = 1 + body.length
+    const boxed = size <= plaintext.length ? plaintext.subarray(0, size) : new Uint8Array(size)
     boxed[0] = (flags & MORE && BOXED_MORE) | (flags & COMMAND && BOXED_COMMAND)
     boxed.set(body, 1)
     this.#sent++
     const box = this.#ciphers.box.seal(boxed, nonceOf(this.#ourPrefix, this.#sent), this.#key)
-    return new Writer().bytes(MESSAGE).u64(this.#sent).bytes(box).finish()
+    return into.bytes(MESSAGE).u64(this.#sent).bytes(box)
   }
 
   #openFrame(data: Uint8Array): { readonly flags: number; readonly content: Uint8Array } {
