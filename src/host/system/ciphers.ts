@@ -76,9 +76,14 @@ export function createKeyPair(): KeyPair {
   return keyPairOf(nodeCrypto().randomFillSync(new Uint8Array(32)))
 }
 
+/** Avoids JWK, which also has the public key: Node.js 26 throws if the two do not match. */
+function importSecretKey(secretKey: Uint8Array): KeyObject {
+  const key = Buffer.concat([PKCS8, secretKey])
+  return nodeCrypto().createPrivateKey({ key, format: 'der', type: 'pkcs8' })
+}
+
 function keyPairOf(given: Uint8Array): KeyPair {
-  const key = Buffer.concat([PKCS8, given])
-  const privateKey = nodeCrypto().createPrivateKey({ key, format: 'der', type: 'pkcs8' })
+  const privateKey = importSecretKey(given)
   const { x = '' } = nodeCrypto().createPublicKey(privateKey).export({ format: 'jwk' })
   const secretKey = given.slice()
   privateKeys.set(secretKey, privateKey)
@@ -86,13 +91,8 @@ function keyPairOf(given: Uint8Array): KeyPair {
 }
 
 /** X25519. Undefined if the result is zero, as for weak public keys. */
-function multiply({ publicKey, secretKey }: KeyPair, theirs: Uint8Array): Uint8Array | undefined {
-  const privateKey =
-    privateKeys.get(secretKey) ??
-    nodeCrypto().createPrivateKey({
-      key: { ...jwkOf(publicKey), d: toBase64Url(secretKey) },
-      format: 'jwk',
-    })
+function multiply({ secretKey }: KeyPair, theirs: Uint8Array): Uint8Array | undefined {
+  const privateKey = privateKeys.get(secretKey) ?? importSecretKey(secretKey)
   const other = nodeCrypto().createPublicKey({ key: jwkOf(theirs), format: 'jwk' })
   try {
     return new Uint8Array(nodeCrypto().diffieHellman({ privateKey, publicKey: other }))

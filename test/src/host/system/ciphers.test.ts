@@ -29,6 +29,12 @@ t.test('keys are those of crypto_box_beforenm', async (t) => {
   }
 })
 
+t.test('only the secret half of our key pair decides the shared key', async (t) => {
+  const { agree } = await loadCiphers()
+  const mismatched = { secretKey: ALICE.secretKey, publicKey: BOB.publicKey }
+  t.same(agree(mismatched, BOB.publicKey), agree(BOB, ALICE.publicKey))
+})
+
 t.test('boxes, records and hashes are the same', async (t) => {
   const ciphers = await loadCiphers()
   for (const [name, nonce] of [
