@@ -741,8 +741,8 @@ function isIpv4({ chosen }: Place): boolean {
  * allocation.
  */
 function keyOf(bytes: Uint8Array, address: string): number {
-  const byte = (index: number) => bytes[index] ?? 0
-  const key = ((byte(4) & 0x3f) << 24) | (byte(5) << 16) | (byte(6) << 8) | byte(7)
+  let key = 0
+  for (let index = 4; index < 8; index++) key = ((key << 8) | (bytes[index] ?? 0)) & 0x3fffffff
   let hash = 0
   for (let index = 0; index < address.length; index++) {
     hash = (31 * hash + address.charCodeAt(index)) & 0x3fffffff

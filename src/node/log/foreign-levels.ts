@@ -15,9 +15,8 @@ const WORDS: readonly (readonly [LogLevel, string])[] = [
   ['info', 'notice informational information info inf log'],
   ['debug', 'http verbose config debug dbug dbg fine finer finest trace trc silly'],
 ]
-const NAMES: ReadonlyMap<string, LogLevel> = new Map(
-  WORDS.flatMap(([level, words]) => words.split(' ').map((word) => [word, level] as const)),
-)
+/** Built at its first use, because most programs pass no lines of other loggers. */
+let levelsByName: ReadonlyMap<string, LogLevel> | undefined
 
 /** The numbers of syslog, from 0 on. */
 const SYSLOG = ['emerg', 'alert', 'crit', 'err', 'warning', 'notice', 'info', 'debug']
@@ -71,7 +70,14 @@ export function levelKeyOf(line: Readonly<Record<string, unknown>>): string | un
 export function levelOf(level: unknown): LogLevel | undefined {
   if (typeof level !== 'string' && typeof level !== 'number') return undefined
   const word = String(level).trim().toLowerCase()
-  if (!/^\d+(\.\d+)?$/.test(word)) return NAMES.get(word)
+  if (!/^\d+(\.\d+)?$/.test(word)) return levelOfName(word)
   const number = Number(word)
-  return NAMES.get(SYSLOG[number] ?? '') ?? NUMBERS.find(([from]) => number >= from)?.[1]
+  return levelOfName(SYSLOG[number] ?? '') ?? NUMBERS.find(([from]) => number >= from)?.[1]
+}
+
+function levelOfName(name: string): LogLevel | undefined {
+  levelsByName ??= new Map(
+    WORDS.flatMap(([level, words]) => words.split(' ').map((word) => [word, level] as const)),
+  )
+  return levelsByName.get(name)
 }
