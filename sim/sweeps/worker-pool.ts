@@ -121,7 +121,9 @@ export class WorkerPool {
     const isLocal = this.#isNextLocal
     this.#isNextLocal = false
     // Build first, because a later build would need a new thread.
-    const unbuilt = isLocal ? (project ?? projectFileNear(this.#scenario as string)) : undefined
+    const isProjectAlone = project !== undefined && project === this.#scenario
+    const unbuilt =
+      isLocal || isProjectAlone ? (project ?? projectFileNear(this.#scenario as string)) : undefined
     if (unbuilt !== undefined) await this.build(unbuilt)
 
     const built = this.#options.build && [...this.#built]
