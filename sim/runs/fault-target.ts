@@ -39,11 +39,6 @@ export interface FaultTarget {
   moved?(machine: string): Repair
   /** Injects a fault into fetch() requests. Missing if programs make none. */
   disturbRequests?(fault: FaultOf<'fetch'>): Repair
-  /**
-   * Fires the timers of a program that have this delay.
-   * @returns whether it had any.
-   */
-  fireEarly?(name: string, delayMs: number): boolean
 }
 
 /** The context that a kind of fault gets to inject its faults. */

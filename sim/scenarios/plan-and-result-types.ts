@@ -133,11 +133,15 @@ export interface UnreachedTimer {
    */
   readonly kind: 'waiting' | 'polling'
   readonly delayMs: number
+  /** How to reach it, in words for people. */
+  readonly advice: string
 }
 
 /** A timer of a program in one run. */
 export interface TimerResult extends UnreachedTimer {
   readonly hasRun: boolean
+  /** Whether the run had the results of the probe, which give better advice. */
+  readonly isProbed: boolean
 }
 
 /** The result of one run. */

@@ -31,11 +31,12 @@ import {
   outside,
 } from './execution-context.ts'
 import { spare } from './fault-exemptions.ts'
-import { aimFaults, drawAim, hasClockFaults, isSeedOfJobs } from './jobs/aim.ts'
+import { aimFaults, drawAim, isSeedOfJobs } from './jobs/aim.ts'
+import type { ProbedRun } from './jobs/calendar-walk.ts'
 import type { Job } from './jobs/job.ts'
 import type { JobTimes } from './jobs/job-times.ts'
 import { JobTracker } from './jobs/job-tracker.ts'
-import { PROBE_START, probeJobs } from './jobs/probe.ts'
+import { PROBE_START, probeJobs, type StartRun } from './jobs/probe.ts'
 import { timerResults } from './jobs/reached.ts'
 import { Machines } from './machines.ts'
 import { Outages } from './outages.ts'
@@ -46,6 +47,7 @@ import type {
   ScenarioPlan,
   ScenarioVerdict,
   ScenarioWatch,
+  TimerResult,
 } from './plan-and-result-types.ts'
 import type { CopySettings, SharedByCopies } from './program-instance.ts'
 import { describeRealIo, watchRealIo } from './real-io-detector.ts'
@@ -107,7 +109,7 @@ const probes = new WeakMap<Scenario, Map<number, readonly JobTimes[]>>()
 export async function probeScenario(
   scenario: Scenario,
   options: PlanOptions,
-  progress?: ScenarioWatch['progress'],
+  progress?: (progress: { virtualMs: number; ofMs: number; isProbing: true }) => void,
 ): Promise<readonly JobTimes[]> {
   const { time } = scenario.options
   if (!isRandomTime(time) || !isSeedOfJobs(options.seed) || options.capacity) return []
@@ -117,10 +119,15 @@ export async function probeScenario(
   probes.set(scenario, known)
 
   const probe = (): Promise<JobTimes[]> => {
-    const start = planTime({ zone: Object(time).zone, start: PROBE_START }, 0, 0)
-    const plan = { seed: 0, stormMs: ms, calmMs: 0, schedule: [], time: start }
-    const watch = { progress: () => progress?.({ virtualMs: 0, ofMs: stormMs + calmMs }) }
-    return new ScenarioRun(scenario, plan, watch).probe()
+    const first = planTime({ zone: Object(time).zone, start: PROBE_START }, 0, 0)
+    const ofMs = stormMs + calmMs
+    const watch = { progress: () => progress?.({ virtualMs: 0, ofMs, isProbing: true }) }
+    const startRun: StartRun = (startAt, runMs, work) => {
+      const runTime = { ...first, start: new Date(startAt).toISOString() }
+      const plan = { seed: 0, stormMs: Math.ceil(runMs), calmMs: 0, schedule: [], time: runTime }
+      return new ScenarioRun(scenario, plan, watch).probe(work)
+    }
+    return probeJobs(startRun, Date.parse(first.start), ms)
   }
   const probed = known.get(ms) ?? (await outside(probe))
   known.set(ms, probed)
@@ -182,9 +189,7 @@ export function planScenario(
 
   const drawn = addDiskTriggeredCrashes(timed, machines.names, random.fork('ambushes'))
 
-  const mayFireEarly = ({ copies }: JobTimes): boolean =>
-    hasClockFaults(faults) && !copies.some((name) => machines.spared.get(name)?.includes('clock'))
-  const aim = drawAim(probed, { seed, time: plan.time, busyMs: stormMs || calmMs, mayFireEarly })
+  const aim = drawAim(probed, { seed, time: plan.time, busyMs: stormMs || calmMs })
   const schedule = aim
     ? aimFaults(drawn, aim)
     : spareMoment(drawn, scenario.options.time, seed, stormMs)
@@ -225,6 +230,7 @@ export function runScenario(
 class ScenarioRun {
   readonly machines: Machines
   readonly #plan: ScenarioPlan
+  readonly #hasRandomTime: boolean
   readonly #simulation: Simulation
   readonly #reporter: Reporter
   /** The execution context of the scenario's own function and of its checks. */
@@ -269,6 +275,7 @@ class ScenarioRun {
     const simulation = new Simulation({ seed: plan.seed, wifi: plan.wifi, startMs })
     const handlers = this.#handlers(zone, scenario.options.time !== undefined)
     this.#plan = plan
+    this.#hasRandomTime = isRandomTime(scenario.options.time)
     this.#simulation = simulation
     this.#reporter = new Reporter(simulation, watch)
     simulation.observe(this.#crashLosses)
@@ -325,40 +332,39 @@ class ScenarioRun {
     })
   }
 
-  /** Lets the programs set their timers, and finds out when these do their work. */
-  probe(): Promise<JobTimes[]> {
+  /** Lets the programs set their timers, and then hands the run to the probe. */
+  probe(work: (run: ProbedRun) => Promise<void>): Promise<void> {
     const simulation = this.#simulation
-    let failure: string | undefined
-    this.#divert = ({ check }) => {
-      failure ??= check
-    }
-    const takeFailure = (): string | undefined => {
+    const count = (): void => void this.#effectCount++
+    simulation.observe({ action: count, disk: count })
+
+    let failures = new Set<string>()
+    let earlier = new Set<string>()
+    this.#divert = ({ check }) => void failures.add(check)
+    const hasNewFailure = (): boolean => {
       this.#runChecks()
-      const taken = failure
-      failure = undefined
-      return taken
+      const isNew = [...failures].some((check) => !earlier.has(check))
+      earlier = failures
+      failures = new Set()
+      return isNew
     }
 
     return this.#withPrograms(async () => {
       await this.#pass(this.#calmAt)
-      return await probeJobs({
+      await work({
         simulation,
         tracker: this.#jobs,
         copyOf: (job) => this.#copyOf(job),
-        namesOf: (program) =>
-          this.copies
-            .filter(({ settings }) => settings.program === program)
-            .map(({ name }) => name),
         pass: (ms, isDone) => this.#pass(simulation.now + ms, isDone),
-        takeFailure,
+        hasNewFailure,
         effectCount: () => this.#effectCount,
         progress: () => this.#reporter.progress(0),
       })
     })
   }
 
-  #copyOf({ executionContext }: Job): Omit<CopySettings, 'main'> | undefined {
-    return this.#definition.copies.get(executionContext.name)?.settings
+  #copyOf({ context }: Job): Omit<CopySettings, 'main'> | undefined {
+    return this.#definition.copies.get(context.name)?.settings
   }
 
   /** Starts the programs, and ends them after `work`. */
@@ -605,9 +611,22 @@ class ScenarioRun {
   #faultTarget(): FaultTarget {
     return {
       ...this.machines.faultTarget(this.#shared),
-      fireEarly: (name, delayMs) => this.#jobs.fireEarly(name, delayMs),
       disturbRequests: (fault) => this.#simulatedFetch.disturb(fault),
     }
+  }
+
+  #timerResults(probed: readonly JobTimes[]): TimerResult[] {
+    const { seed, time, stormMs, calmMs } = this.#plan
+    const busyMs = stormMs || calmMs
+    return timerResults(this.#jobs.jobs, {
+      seed,
+      virtualMs: this.#simulation.now,
+      busyMs,
+      probed,
+      aimed: time && drawAim(probed, { seed, time, busyMs })?.job,
+      hasRandomTime: this.#hasRandomTime,
+      programOf: (job) => this.#copyOf(job)?.program,
+    })
   }
 
   #verdict(isStopped: boolean, probed: readonly JobTimes[]): ScenarioVerdict {
@@ -616,8 +635,6 @@ class ScenarioRun {
     const failure = this.#failure
     const realRandomness = [...this.#realRandomness.values()]
     const isPassed = failure === undefined && !isStopped && this.#plan.capacity === undefined
-    const programOf = (job: Job) => this.#copyOf(job)?.program
-    const end = { virtualMs: simulation.now, probed, programOf }
     return {
       verdict: failure !== undefined ? 'failed' : isStopped ? 'stopped' : 'passed',
       seed: this.#plan.seed,
@@ -633,7 +650,7 @@ class ScenarioRun {
       ...(this.#hint !== undefined && { hint: this.#hint }),
       ...(this.#definition.hasFiles && { hasFiles: true }),
       ...(realRandomness.length > 0 && { realRandomness }),
-      ...(isPassed && { timers: timerResults(this.#jobs.jobs, end) }),
+      ...(isPassed && { timers: this.#timerResults(probed) }),
       played: this.#played,
       plan: this.#plan,
     }

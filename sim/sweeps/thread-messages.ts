@@ -80,7 +80,11 @@ export interface Task {
 export type AnyVerdict = Verdict | ScenarioVerdict
 
 /** The progress of a run. A scenario reports only its time. */
-export type AnyProgress = Partial<Progress> & Pick<Progress, 'virtualMs' | 'ofMs'>
+export type AnyProgress = Partial<Progress> &
+  Pick<Progress, 'virtualMs' | 'ofMs'> & {
+    /** Whether the run waits for the probe of scheduled jobs. */
+    readonly isProbing?: boolean
+  }
 
 /** A message from the thread. */
 export type ThreadMessage =

@@ -14,10 +14,8 @@ export class TimerTotals {
     for (const result of results) {
       const key = [result.kind, result.program, ...result.sites].join('\n')
       const known = this.#timers.get(key) ?? result
-      // The shortest wait says how much longer runs have to be. A poll may end with a short step.
-      const pick = result.kind === 'waiting' ? Math.min : Math.max
-      const delayMs = pick(known.delayMs, result.delayMs)
-      this.#timers.set(key, { ...result, delayMs, hasRun: known.hasRun || result.hasRun })
+      const best = compareResults(known, result) <= 0 ? known : result
+      this.#timers.set(key, { ...best, hasRun: known.hasRun || result.hasRun })
     }
   }
 
@@ -25,19 +23,32 @@ export class TimerTotals {
   get unreached(): UnreachedTimer[] {
     const timers = [...this.#timers]
       .sort(([one], [other]) => (one < other ? -1 : 1))
-      .flatMap(([, { hasRun, ...timer }]) => (hasRun ? [] : [timer]))
+      .flatMap(([, { hasRun, isProbed: _, ...timer }]) => (hasRun ? [] : [timer]))
     return ['waiting', 'polling'].flatMap((kind) => timers.filter((timer) => timer.kind === kind))
   }
 }
 
-/** A line for each timer, and one with advice. */
+/** Puts the result first that describes a timer best. */
+function compareResults(one: TimerResult, other: TimerResult): number {
+  // The shortest wait says how much longer runs have to be. A poll may end with a short step.
+  const sign = one.kind === 'waiting' ? 1 : -1
+  return (
+    Number(other.isProbed) - Number(one.isProbed) ||
+    sign * (one.delayMs - other.delayMs) ||
+    other.advice.localeCompare(one.advice, 'en', { numeric: true })
+  )
+}
+
+/** A line for each timer. Neighbours with the same advice share its line. */
 export function unreachedLines(timers: readonly UnreachedTimer[]): string[] {
-  if (timers.length === 0) return []
+  const shown = timers.slice(0, SHOWN_MAX)
   const restCount = timers.length - SHOWN_MAX
   return [
-    ...timers.slice(0, SHOWN_MAX).map(describeTimer),
+    ...shown.flatMap((timer, index) => [
+      describeTimer(timer),
+      ...(timer.advice === shown[index + 1]?.advice ? [] : [`  ${timer.advice}`]),
+    ]),
     ...(restCount > 0 ? [`  and ${restCount} more, which --json lists`] : []),
-    "  A time of day needs time: 'random' and 100 seeds, or time.start. A delay needs more --minutes",
   ]
 }
 

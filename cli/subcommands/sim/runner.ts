@@ -27,7 +27,7 @@ import { SimProgress } from './progress.ts'
 import { buildForSimulation } from './project.ts'
 import { instant, speedOf } from './result-format.ts'
 import type { SimSettings } from './settings.ts'
-import { barOf, describeTotals, totalsJson } from './summary.ts'
+import { barOf, describeTotals, PROBING, totalsJson } from './summary.ts'
 import type { SeedReport, Subject } from './test-subject.ts'
 
 /**
@@ -274,11 +274,11 @@ export class SimRunner {
     }
   }
 
-  #showRun({ virtualMs, ofMs, events, nodes, pairs = 0 }: AnyProgress): void {
+  #showRun({ virtualMs, ofMs, events, nodes, pairs = 0, isProbing }: AnyProgress): void {
     const { until = ofMs } = this.#settings
     this.#progress.show(this.#wallMs, virtualMs / Math.min(ofMs, until), [
       instant(virtualMs, { withMs: false }),
-      speedOf(virtualMs / this.#wallMs),
+      isProbing ? PROBING : speedOf(virtualMs / this.#wallMs),
       ...(events === undefined
         ? []
         : [`${figure(events)} events`, `${nodes} nodes, ${figure(pairs)} peers`]),

@@ -17,6 +17,9 @@ interface End {
 /** How many interrupted runs the summary names. */
 const SHOWN_MAX = 20
 
+/** Shown while a seed waits for the probe. */
+export const PROBING = 'looking for the times of scheduled jobs'
+
 /** The completed fraction and the labels for the progress bar. */
 export function barOf(
   totals: Totals,
@@ -35,6 +38,7 @@ export function barOf(
     ...(oldest === undefined
       ? []
       : [`seed ${oldest} at ${instant(virtualMs[0] ?? 0, { withMs: false })}`]),
+    ...([...running.values()].some((one) => one?.isProbing) ? [PROBING] : []),
     ...(ran > passed ? [`${ran - passed} failed`] : []),
     speedOf(sum / wallMs),
     `${formatSeconds(wallMs / 1_000)}${budget}`,

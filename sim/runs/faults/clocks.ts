@@ -1,7 +1,7 @@
 // The faults of clocks.
 
 import { describeLength, describeStep } from './descriptions.ts'
-import { type Kind, type NamedKind, recurring, type ScheduledKind } from './fault-kind.ts'
+import { type Kind, type NamedKind, recurring } from './fault-kind.ts'
 import { onMachines } from './processes.ts'
 import { DAY_MS, GAP, HOUR_MS } from './value-ranges.ts'
 
@@ -36,15 +36,5 @@ export const clock: Kind<'clock'> = {
     }),
   describe: ({ byMs, ms }, { who }) =>
     `the clock of ${who} jumped ${describeStep(byMs)}, and was corrected ${describeLength(ms)} later`,
-  sparedBy: () => ['clock'],
-}
-
-/** No run lasts for hours, so this is the only way to reach work that repeats so rarely. */
-export const interval: ScheduledKind<'interval'> = {
-  fields: { everyMs: (value) => (Number.isFinite(value) ? undefined : 'a number') },
-  cause: ({ machines, everyMs }, { target }) =>
-    machines.map((name) => (target.fireEarly?.(name, everyMs) ? () => {} : undefined)),
-  describe: ({ everyMs }, { who }) =>
-    `the timer of ${who} that repeats every ${describeLength(everyMs)} fired early`,
   sparedBy: () => ['clock'],
 }

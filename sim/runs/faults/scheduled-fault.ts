@@ -87,13 +87,6 @@ export type ScheduledFault = {
       readonly byMs: number
     }
   | {
-      /**
-       * In a scenario: the repeating timers with this delay fire now, as if their time had passed.
-       */
-      readonly kind: 'interval'
-      readonly everyMs: number
-    }
-  | {
       /** The disks refuse writes. */
       readonly kind: 'full' | 'readonly'
     }

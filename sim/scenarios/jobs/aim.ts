@@ -1,17 +1,21 @@
 // Shares seeds among the jobs that the probe has found, and plans a run that reaches one of them.
 
-import { splitList } from '../../../src/node/flag-options.ts'
-import type { Schedule, ScheduledFault } from '../../runs/faults/scheduled-fault.ts'
-import { HOUR_MS, MINUTE_MS } from '../../runs/faults/value-ranges.ts'
+import type { Schedule } from '../../runs/faults/scheduled-fault.ts'
+import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../runs/faults/value-ranges.ts'
 import { isDiskTriggered } from '../disk-triggered-crashes.ts'
 import { leadOf, MARGIN_MS, type RunTime, readTime, spareSpan } from '../time/start.ts'
-import type { JobTimes } from './job-times.ts'
+import type { JobTimes, Task } from './job-times.ts'
 
 /** Of each 192 seeds, these belong to jobs. That is one for each half and quarter hour. */
 const SEEDS = { first: 33, count: 72, period: 192 }
 
 /** The runs of a task take turns in how much the faults spare it. */
 const MODES = ['quiet', 'spared', 'interrupted', 'spared', 'unspared'] as const
+
+/** The runs of a task are this far apart, which soon gives each weekday, day and month. */
+const STRIDE_DAYS = 41
+/** They stay within three years, as other random starts do. */
+const DAY_COUNT = 157 * 7
 
 /** How a run reaches a job. */
 export interface Aim {
@@ -32,8 +36,6 @@ interface Unaimed {
   readonly time: RunTime
   /** The work has to be due within this time. */
   readonly busyMs: number
-  /** Whether the faults of the run may let a timer fire early. */
-  mayFireEarly(job: JobTimes): boolean
 }
 
 /** Whether a seed is aimed at a job, if there is one. Other seeds need no probe. */
@@ -41,28 +43,23 @@ export function isSeedOfJobs(seed: number): boolean {
   return seed >= SEEDS.first && (seed - SEEDS.first) % SEEDS.period < SEEDS.count
 }
 
-/** Whether a list of faults lets clocks go wrong, in any seed. */
-export function hasClockFaults(faults: string): boolean {
-  const last = splitList(faults).findLast((word) => /^(everyday$|clock\b)/.test(word))
-  return last !== undefined && last !== 'clock=0'
-}
-
 /**
  * Chooses the job of a seed.
  * @returns undefined if the seed keeps its usual run.
  */
 export function drawAim(jobs: readonly JobTimes[], run: Unaimed): Aim | undefined {
-  const { seed, time, busyMs, mayFireEarly } = run
-  const targets = jobs.flatMap((job) => {
-    if (!isLongInterval(job)) return job.tasks.map((moments) => ({ job, moments }))
-    if (!mayFireEarly(job)) return []
-    return (job.tasks.length > 0 ? job.tasks : [[]]).map((moments) => ({ job, moments }))
-  })
-  const unknown = jobs.find(({ isPolling, tasks }) => isPolling && tasks.length === 0)
-  const aimAt = (job: JobTimes, moment: number | undefined, mode: Aim['mode']): Aim => {
-    const at = Math.ceil(job.setAfterMs) + leadOf(seed, Math.max(busyMs - job.setAfterMs, 0))
-    const start = moment === undefined ? time.start : new Date(moment - at).toISOString()
-    return { job, time: { ...time, start }, at, mode }
+  const { seed, time, busyMs } = run
+  const inReach = jobs.filter(
+    (job) => !isLongInterval(job) || job.setAfterMs + job.delayMs < busyMs,
+  )
+  const targets = inReach.flatMap((job) => job.tasks.map((task) => ({ job, task })))
+  const unknown = inReach.find(({ isUncertain }) => isUncertain)
+  const aimAt = (job: JobTimes, moment: number, mode: Aim['mode']): Aim => {
+    const leadMs = isLongInterval(job)
+      ? job.delayMs
+      : leadOf(seed, Math.max(busyMs - job.setAfterMs, 0))
+    const at = Math.ceil(job.setAfterMs + leadMs)
+    return { job, time: { ...time, start: new Date(moment - at).toISOString() }, at, mode }
   }
 
   const offset = seed - SEEDS.first
@@ -75,35 +72,50 @@ export function drawAim(jobs: readonly JobTimes[], run: Unaimed): Aim | undefine
 
   const target = targets[turn % targets.length]
   if (target === undefined) return undefined
-  const { job, moments } = target
+  const { job, task } = target
   const round = Math.floor(turn / targets.length)
-  return aimAt(job, moments[round % moments.length], MODES[round % MODES.length] as Aim['mode'])
+  return aimAt(job, momentOf(task, round, time), MODES[round % MODES.length] as Aim['mode'])
 }
 
 /** Adapts the faults of a run to its aim. */
 export function aimFaults(drawn: Schedule, { job, at, mode }: Aim): Schedule {
-  const isEarly = isLongInterval(job)
-  const { everyMs = 0, setAfterMs } = job
+  const { delayMs, setAfterMs } = job
   // A timer that polls notices the moment only at its next tick.
-  const waitMs = isEarly || everyMs === 0 ? 0 : everyMs - ((at - setAfterMs) % everyMs)
+  const isPolling = job.isInterval && !isLongInterval(job)
+  const waitMs = isPolling ? delayMs - ((at - setAfterMs) % delayMs) : 0
   const noticedAt = Math.ceil(at + waitMs)
+  const fromAt = isLongInterval(job) ? 0 : at - setAfterMs
 
   let faults: Schedule = drawn
   if (mode === 'quiet') faults = drawn.filter((fault) => fault.at >= noticedAt + MARGIN_MS)
-  else if (mode !== 'unspared') faults = spareSpan(drawn, at - setAfterMs, noticedAt)
+  else if (mode !== 'unspared') faults = spareSpan(drawn, fromAt, noticedAt)
   if (mode === 'interrupted') {
     faults = faults.map((fault) =>
       isDiskTriggered(fault) ? { ...fault, at: Math.max(0, at - 1) } : fault,
     )
   }
 
-  const early: ScheduledFault = { kind: 'interval', at, ms: 0, machines: job.copies, everyMs }
-  return [...faults, ...(isEarly ? [early] : [])].sort((one, other) => one.at - other.at)
+  return [...faults].sort((one, other) => one.at - other.at)
 }
 
 /** Such a timer counts from the start of its program, so no start time brings it closer. */
-function isLongInterval({ everyMs = 0 }: JobTimes): boolean {
-  return everyMs > MINUTE_MS
+export function isLongInterval({ isInterval, delayMs }: JobTimes): boolean {
+  return isInterval && delayMs > MINUTE_MS
+}
+
+/** The first run of a task has its first moment. Later runs vary the date as far as it allows. */
+function momentOf({ moments, cycleMs }: Task, round: number, time: RunTime): number {
+  if (cycleMs === undefined || round === 0) {
+    return moments[(round * STRIDE_DAYS) % moments.length] as number
+  }
+
+  const { startMs, zone } = readTime(time)
+  const locals = moments.map((moment) => zone?.toLocal(moment) ?? moment)
+  const laterMs = ((round * STRIDE_DAYS) % DAY_COUNT) * DAY_MS + (startMs % DAY_MS)
+  const withinMs = laterMs % cycleMs
+  const seen = locals.findLast((local) => local <= (locals[0] as number) + withinMs) as number
+  const localMs = seen + laterMs - withinMs
+  return zone?.fromLocal(localMs) ?? localMs
 }
 
 /** Goes through all half hours and then all quarter hours, on the day of the run. */

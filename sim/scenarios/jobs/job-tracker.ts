@@ -1,7 +1,8 @@
 // Follows the timers of all programs of a run, and groups them into jobs. It does not change the
 // run.
 
-import { type ClockReading, Job, type JobExecutionContext } from './job.ts'
+import type { ClockReading } from './clock-readings.ts'
+import { Job, type JobContext } from './job.ts'
 
 /** Shorter timers begin no job, because they are many, and each job costs a stack trace. */
 const DELAY_MS_MIN = 200
@@ -40,26 +41,26 @@ export class JobTracker {
   readonly jobs = new Set<Job>()
   /** How many timers programs have set. */
   timerCount = 0
-  readonly #processes = new WeakMap<JobExecutionContext, ProcessJobs>()
+  readonly #processes = new WeakMap<JobContext, ProcessJobs>()
   #running: { readonly job: Job; readonly at: number } | undefined
 
   /** Sets a timer. */
-  set(executionContext: JobExecutionContext, request: TimerRequest): { job?: Job; cancel(): void } {
+  set(context: JobContext, request: TimerRequest): { job?: Job; cancel(): void } {
     this.timerCount++
     const { delayMs } = request
     const source = sourceOf(request.callback)
-    const job = request.job ?? this.#findJob(executionContext, source, delayMs)
+    const job = request.job ?? this.#findJob(context, source, delayMs)
     if (job === undefined) return { cancel: request.start(request.fire) }
 
-    const { fired, cancelled } = this.#jobsOf(executionContext)
+    const { fired, cancelled } = this.#jobsOf(context)
     let isOver = false
     const fire = (): void => {
       if (isOver) return
       isOver = true
       job.pending = undefined
       job.firedCount++
-      job.firedAt = executionContext.clock.wall()
-      this.#running = { job, at: executionContext.clock.now() }
+      job.readings.beginTick()
+      this.#running = { job, at: context.clock.now() }
       const others = fired.get(source)?.filter((other) => other !== job) ?? []
       if (request.job === undefined) fired.set(source, [...others.slice(-FIRED_MAX), job])
       request.fire()
@@ -74,50 +75,30 @@ export class JobTracker {
       if (job.firedCount === 0) this.jobs.delete(job)
     }
 
-    const now = executionContext.clock.now()
+    const now = context.clock.now()
     const last = cancelled.get(source)
     job.isDeadline = last?.delayMs === delayMs && (last.isDeadline || last.renewedAt < now)
     job.renewedAt = now
     job.delayMs = delayMs
-    job.pending = { delayMs, dueAt: executionContext.clock.wall() + delayMs, hold, fire }
+    job.pending = { delayMs, dueAt: context.clock.wall() + delayMs, hold, fire }
     this.jobs.add(job)
     return { job, cancel }
   }
 
   /** Credits a reading of the clock to the job that has just fired. */
-  noteReading(executionContext: JobExecutionContext, reading: ClockReading): void {
+  noteReading(context: JobContext, reading: ClockReading, date?: Date): void {
     const running = this.#running
-    if (
-      running?.job.executionContext !== executionContext ||
-      running.at !== executionContext.clock.now()
-    )
-      return
-    running.job.readings.add(reading)
-  }
+    if (running?.job.context !== context || running.at !== context.clock.now()) return
 
-  /**
-   * Lets the timers of a copy with this delay fire now.
-   * @returns whether it had any.
-   */
-  fireEarly(name: string, delayMs: number): boolean {
-    let hasFired = false
-    for (const { executionContext, pending, isDeadline } of this.jobs) {
-      if (executionContext.name !== name || executionContext.isOver || isDeadline) continue
-      if (pending?.delayMs !== delayMs) continue
-      pending.hold()
-      executionContext.clock.defer(pending.fire)
-      hasFired = true
-    }
-    return hasFired
+    // The fields of another date than the present say only that the job computes with dates.
+    const isPresent = date === undefined || Math.abs(date.valueOf() - context.clock.wall()) < 1
+    if (isPresent) running.job.readings.add(reading, date)
+    else running.job.readings.add('format')
   }
 
   /** A timeout continues the latest job with the same callback, and a sleep that with its lines. */
-  #findJob(
-    executionContext: JobExecutionContext,
-    source: string,
-    delayMs: number,
-  ): Job | undefined {
-    const { fired, cancelled } = this.#jobsOf(executionContext)
+  #findJob(context: JobContext, source: string, delayMs: number): Job | undefined {
+    const { fired, cancelled } = this.#jobsOf(context)
     const idle = fired.get(source)?.filter(({ pending }) => pending === undefined) ?? []
     if (source !== SLEEP && idle.length > 0) return idle.at(-1)
     if (delayMs < DELAY_MS_MIN) return undefined
@@ -126,15 +107,15 @@ export class JobTracker {
     const last = cancelled.get(source)
     if (last?.delayMs === delayMs && last.pending === undefined) return last
 
-    const job = new Job(executionContext)
+    const job = new Job(context)
     const isContinued = ({ sites }: Job): boolean =>
       job.sites.every((site, index) => site === sites[index])
     return idle.findLast(isContinued) ?? job
   }
 
-  #jobsOf(executionContext: JobExecutionContext): ProcessJobs {
-    const jobs = this.#processes.get(executionContext) ?? { fired: new Map(), cancelled: new Map() }
-    this.#processes.set(executionContext, jobs)
+  #jobsOf(context: JobContext): ProcessJobs {
+    const jobs = this.#processes.get(context) ?? { fired: new Map(), cancelled: new Map() }
+    this.#processes.set(context, jobs)
     return jobs
   }
 }

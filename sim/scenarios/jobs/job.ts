@@ -5,17 +5,17 @@
 import { type CallSite, captureSite } from '../../../src/base/call-site.ts'
 import type { NodeClock } from '../../../src/base/node-clock.ts'
 import { deepenStacks, isInPackage, ownSites } from '../stack-traces.ts'
+import type { TimeZone } from '../time/zone.ts'
+import { ClockReadings } from './clock-readings.ts'
 
 /** Enough lines to tell the callers of a helper such as `daily(6, 30, work)` apart. */
 const SITES_MAX = 3
 
-/** What code has asked of the wall clock. `format`: a text, which may contain any field. */
-export type ClockReading = 'instant' | 'hour' | 'minute' | 'weekday' | 'date' | 'format'
-
 /** What jobs need of the execution context of their process. */
-export interface JobExecutionContext {
+export interface JobContext {
   readonly name: string
-  readonly clock: Pick<NodeClock, 'now' | 'wall' | 'defer'>
+  readonly clock: Pick<NodeClock, 'now' | 'wall'>
+  readonly handlers: { readonly zone: TimeZone | undefined }
   readonly beganAt: number
   readonly isOver: boolean
   enter(callback: () => void): void
@@ -34,21 +34,19 @@ export interface JobTimer {
 
 /** A chain of timers. */
 export class Job {
-  readonly executionContext: JobExecutionContext
+  readonly context: JobContext
   /** How long its process had run when it set the first timer. */
   readonly setAfterMs: number
   /** When that was, on the wall clock. */
   readonly setAt: number
   /** What its callbacks have read. */
-  readonly readings = new Set<ClockReading>()
+  readonly readings = new ClockReadings()
   pending: JobTimer | undefined
   /** The delay of its latest timer. */
   delayMs = 0
   /** When its latest timer was set, on the monotonic clock. */
   renewedAt = 0
   firedCount = 0
-  /** When it fired last, on the wall clock. */
-  firedAt = Number.NEGATIVE_INFINITY
   /** Whether it replaces a cancelled timeout, as a watchdog does. It is not meant to fire. */
   isDeadline = false
   /** Whether only the probe fires its timers. */
@@ -57,13 +55,13 @@ export class Job {
   #isOfPackage: boolean | undefined
   #sites: readonly string[] | undefined
 
-  constructor(executionContext: JobExecutionContext) {
+  constructor(context: JobContext) {
     const restore = deepenStacks()
     this.#stack = captureSite()
     restore()
-    this.executionContext = executionContext
-    this.setAt = executionContext.clock.wall()
-    this.setAfterMs = executionContext.clock.now() - executionContext.beganAt
+    this.context = context
+    this.setAt = context.clock.wall()
+    this.setAfterMs = context.clock.now() - context.beganAt
   }
 
   /** The user's lines that set the first timer, the innermost first. */
@@ -79,11 +77,6 @@ export class Job {
   get isOfPackage(): boolean {
     this.#isOfPackage ??= isInPackage(this.#stack)
     return this.#isOfPackage
-  }
-
-  /** Whether it may wait for a moment that runs at each full hour do not cross. */
-  get readsCalendar(): boolean {
-    return [...this.readings].some((reading) => reading !== 'instant' && reading !== 'hour')
   }
 }
 

@@ -22,15 +22,15 @@ export function trackNodeTimers(): void {
 }
 
 function trackLoop(schedule: ScheduleTimer, delayMs: number): ScheduleTimer {
-  const executionContext = currentExecutionContext()
-  if (executionContext === undefined) return schedule
+  const context = currentExecutionContext()
+  if (context === undefined) return schedule
 
-  const job = new Job(executionContext)
+  const job = new Job(context)
   // The first round needs no timer.
   job.firedCount++
   return (ms, fire) => {
     const start = (tracked: () => void) => schedule(ms, tracked)
-    return executionContext.handlers.jobs.set(executionContext, {
+    return context.handlers.jobs.set(context, {
       job,
       repeats: true,
       delayMs,
@@ -42,9 +42,9 @@ function trackLoop(schedule: ScheduleTimer, delayMs: number): ScheduleTimer {
 
 function trackClock(schedule: ScheduleTimer): ScheduleTimer {
   return function tracking(delayMs, callback) {
-    const executionContext =
+    const context =
       delayMs >= DELAY_MS_MIN && Number.isFinite(delayMs) ? currentExecutionContext() : undefined
-    if (executionContext === undefined) return schedule(delayMs, callback)
+    if (context === undefined) return schedule(delayMs, callback)
 
     const source = String(callback)
     const isOfUser = owners.get(source) ?? beginsAtUser(captureSite(tracking))
@@ -52,7 +52,7 @@ function trackClock(schedule: ScheduleTimer): ScheduleTimer {
     if (!isOfUser) return schedule(delayMs, callback)
 
     const start = (tracked: () => void) => schedule(delayMs, tracked)
-    return executionContext.handlers.jobs.set(executionContext, {
+    return context.handlers.jobs.set(context, {
       delayMs,
       callback,
       start,

@@ -2,17 +2,27 @@
 
 import { MINUTE_MS } from '../../runs/faults/value-ranges.ts'
 import type { TimerResult } from '../plan-and-result-types.ts'
+import { isLongInterval, isSeedOfJobs } from './aim.ts'
+import { hasMinutes } from './clock-readings.ts'
 import { type Job, jobKey } from './job.ts'
 import type { JobTimes } from './job-times.ts'
 
 /** A shorter timer that is still pending was merely set late in the run. */
 const DELAY_MS_MIN = 30_000
 
+const START_ADVICE = 'Set time.start to just before the work is due'
+
 /** What a run knows at its end. */
 interface RunEnd {
+  readonly seed: number
   readonly virtualMs: number
+  /** Work has to be due within this time for a seed to be aimed at it. */
+  readonly busyMs: number
   /** Empty if the seed needed no probe. */
   readonly probed: readonly JobTimes[]
+  /** The job that the seed is aimed at. */
+  readonly aimed: JobTimes | undefined
+  readonly hasRandomTime: boolean
   /** Undefined for the scenario's own timers. */
   programOf(job: Job): string | undefined
 }
@@ -24,32 +34,57 @@ export function timerResults(jobs: Iterable<Job>, end: RunEnd): TimerResult[] {
     const program = end.programOf(job)
     const hasFired = job.firedCount > 0
     if (program === undefined || !(hasFired || isWaiting(job, end))) continue
-    const { sites, delayMs } = job
+    const { sites } = job
     if (sites.length === 0) continue
 
     const key = jobKey(program, sites)
-    const add = (kind: TimerResult['kind'], hasRun: boolean): void => {
+    const probed = end.probed.filter((times) => times.key === key)
+    const times = probed.find(({ isUncertain }) => isUncertain) ?? probed[0]
+    const advice = adviceFor(job, times, end)
+    const add = (kind: TimerResult['kind'], delayMs: number, hasRun: boolean): void => {
       if (results.get(kind + key)?.hasRun) return
-      results.set(kind + key, { program, sites, kind, delayMs, hasRun })
+      const isProbed = end.hasRandomTime && isSeedOfJobs(end.seed)
+      results.set(kind + key, { program, sites, kind, delayMs, advice, hasRun, isProbed })
     }
-    add('waiting', hasFired)
+    add('waiting', job.delayMs, hasFired)
     if (!hasFired) continue
 
     // A timer that polls fires in each run, which says nothing about its work.
-    const probed = end.probed.filter((times) => times.key === key)
-    const isCrossed = (moment: number): boolean => job.setAt <= moment && moment <= job.firedAt
-    const isReached = ({ isPolling, tasks }: JobTimes): boolean =>
-      !isPolling || tasks.flat().some(isCrossed)
-    const isCertain = !probed.some(({ isUncertain }) => isUncertain)
-    if (probed.length > 0) add('polling', isCertain && probed.some(isReached))
-    else if (job.readsCalendar && job.pending !== undefined && delayMs <= MINUTE_MS) {
-      add('polling', false)
-    }
+    if (times !== undefined) {
+      const isReached = times.tasks.length === 0 || end.aimed?.key === key
+      add('polling', times.delayMs, isReached && !times.isUncertain)
+    } else if (seemsToPoll(job)) add('polling', job.delayMs, false)
   }
   return [...results.values()]
 }
 
-function isWaiting({ pending, executionContext, isDeadline }: Job, { virtualMs }: RunEnd): boolean {
-  if (pending === undefined || executionContext.isOver || isDeadline) return false
+/** Without a probe, a formatted time in the user's own loop is taken for a timestamp. */
+function seemsToPoll({ pending, delayMs, readings, isOfPackage }: Job): boolean {
+  if (pending === undefined || delayMs > MINUTE_MS) return false
+  // A package that waits in steps has round delays. After any other delay, it has run its job.
+  if (isOfPackage && delayMs % 1_000 === 0 && hasMinutes(readings.all)) return true
+  return readings.all.some((reading) => ['minute', 'weekday', 'date', 'month'].includes(reading))
+}
+
+/** The next step for the user, if no run reaches the work of a job. */
+function adviceFor(job: Job, times: JobTimes | undefined, end: RunEnd): string {
+  const dueMs = job.setAfterMs + job.delayMs
+  // Each crash would start the timer again.
+  const longer = `--minutes ${Math.floor(dueMs / MINUTE_MS) + 1} --faults none`
+  if (times !== undefined) {
+    if (times.isInterval && job.firedCount === 0) return `Run with ${longer}`
+    if (isLongInterval(times) && dueMs > end.busyMs) return `Run with ${longer}`
+    return times.isUncertain ? START_ADVICE : 'Run more seeds, beginning with seed 1'
+  }
+
+  let forTime = "Give scenario() the option time: 'random', and run 100 seeds"
+  if (end.hasRandomTime) forTime = isSeedOfJobs(end.seed) ? START_ADVICE : 'Run with --seeds 1..100'
+  return job.firedCount > 0
+    ? forTime
+    : `${forTime}. If the delay is fixed, run with ${longer} instead`
+}
+
+function isWaiting({ pending, context, isDeadline }: Job, { virtualMs }: RunEnd): boolean {
+  if (pending === undefined || context.isOver || isDeadline) return false
   return pending.delayMs >= Math.min(DELAY_MS_MIN, virtualMs / 2)
 }

@@ -2,7 +2,7 @@
 // because all threads of Node.js share it.
 
 import { currentExecutionContext } from '../execution-context.ts'
-import type { ClockReading } from '../jobs/job.ts'
+import type { ClockReading } from '../jobs/clock-readings.ts'
 import { REAL_ZONE, type TimeZone } from './zone.ts'
 
 type Method = (this: Date, ...args: unknown[]) => unknown
@@ -14,8 +14,11 @@ const CALENDAR = /^get(UTC)?(FullYear|Month|Date|Day|Hours|Minutes)$|^toLocale/
 const READINGS = new Map<string, ClockReading>([
   ['getHours', 'hour'],
   ['getMinutes', 'minute'],
+  ['getSeconds', 'second'],
   ['getDay', 'weekday'],
   ['getDate', 'date'],
+  ['getMonth', 'month'],
+  ['getFullYear', 'year'],
   ['toTimeString', 'format'],
   ['toLocaleString', 'format'],
   ['toLocaleDateString', 'format'],
@@ -35,9 +38,9 @@ export function noteDate(): void {
 }
 
 /** Tells the run what the job which runs now has read. */
-export function noteReading(reading: ClockReading): void {
+export function noteReading(reading: ClockReading, date?: Date): void {
   const executionContext = currentExecutionContext()
-  executionContext?.handlers.jobs.noteReading(executionContext, reading)
+  executionContext?.handlers.jobs.noteReading(executionContext, reading, date)
 }
 
 /**
@@ -100,7 +103,7 @@ function replaceMethod(
   const reading = READINGS.get(key.replace('UTC', ''))
   function either(this: Date, ...args: unknown[]): unknown {
     if (isCalendar) noteDate()
-    if (reading !== undefined) noteReading(reading)
+    if (reading !== undefined) noteReading(reading, this)
     const zone = virtualZone()
     return zone === undefined ? real.apply(this, args) : virtual(zone, this, args)
   }

@@ -24,6 +24,14 @@ t.test('a correct scenario resolves to its counts', async (t) => {
   })
 })
 
+t.test('a timer that no run has reached is printed and returned', async (t) => {
+  const written = t.capture(process.stderr, 'write', () => true).args
+  const file = scenarioFile(t, { main: 'setInterval(() => {}, 3_600_000)' })
+  const { unreached } = await check(file, { seeds: 1, jobs: 1 })
+  t.match(unreached, [{ program: 'node', sites: [/scenario.mjs:4:/], kind: 'waiting' }])
+  t.match(written().join(''), /never ran: .*\n.*--minutes 61 --faults none/)
+})
+
 t.test('a misspelt option at the top of a scenario is shown once for all threads', async (t) => {
   const written = t.capture(process.stderr, 'write', () => true).args
   const sim = new URL('../../../dist/sim/index.mjs', import.meta.url)

@@ -62,6 +62,16 @@ t.test('the shop of the reference has its bug, and passes with the fix', async (
   t.match(await play(), { code: 0 })
 })
 
+t.test('--json lists the unreached timers of a run and of a sweep', async (t) => {
+  const file = scenarioFile(t, { main: 'setInterval(() => {}, 3_600_000)' })
+  for (const flag of ['--seed', '--seeds']) {
+    const { lines } = await sim(file, flag, '1', '--json')
+    const [{ sites, advice, ...rest }] = JSON.parse(lines.at(-1)).unreached
+    t.same(rest, { program: 'node', kind: 'waiting', delayMs: 3_600_000 })
+    t.match([sites[0], advice], [/scenario.mjs:4:/, /--minutes 61/])
+  }
+})
+
 t.test('a repro file repeats its digest, also after the project has moved', async (t) => {
   const file = scenarioFile(t, { main: "console.log('hello', restarts)", checks: RESTARTS })
   const folder = join(dirname(file), 'repros')

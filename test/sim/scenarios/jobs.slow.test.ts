@@ -1,24 +1,28 @@
 /** Runs reach the scheduled work of programs, and a pass names what they have not reached. */
 
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { pathToFileURL } from 'node:url'
 import { runInThisContext } from 'node:vm'
 import t from 'tap'
 import { planScenario, probeScenario, runScenario } from '../../../sim/scenarios/run.ts'
 import { scenario } from '../../../sim/scenarios/scenario.ts'
 import { checkLines } from '../../../sim/sweeps/result-formatting.ts'
 import { Totals } from '../../../sim/sweeps/totals.ts'
+import { newFolder } from '../../support/folders.ts'
 
 const HOUR_MS = 3_600_000
 const DAY_MS = 24 * HOUR_MS
 
 /** A scenario that fails as soon as its program calls `work`. */
-function scenarioOf(main, options = {}, programOptions = {}) {
+function scenarioOf(main, options = {}) {
   const define = ({ program, always }) => {
     let hasWorked = false
     const work = () => {
       hasWorked = true
     }
-    program('ada', (context) => void main(work, context), programOptions)
+    program('ada', (context) => void main(work, context))
     always('no work', () => !hasWorked)
   }
   return scenario(define, { time: { zone: 'Europe/Berlin' }, calmMs: 5_000, ...options })
@@ -61,6 +65,14 @@ function isNow(day, hour, minute) {
   return now.getDay() === day && now.getHours() === hour && now.getMinutes() === minute
 }
 
+/** A scheduler in a package, which calls `work` at each multiple of `ms`. */
+const repeat = runInThisContext(
+  `(function repeat(ms, work) {
+    setTimeout(() => { repeat(ms, work); work() }, ms - (Date.now() % ms))
+  })`,
+  { filename: '/app/node_modules/repeat/index.js' },
+)
+
 const JOBS = {
   'at 03:17': (work) => daily(3, 17, work),
   'that is daily, and fails only on Fridays': (work) =>
@@ -80,13 +92,18 @@ const JOBS = {
     lyre.every(60_000, () => isNow(4, 22, 53) && work()),
   'on the clock of the node': (work, { lyre }) =>
     lyre.clock.schedule(nextAt(3, 17) - Date.now(), work),
-  'every six hours': (work) => setInterval(work, 6 * HOUR_MS),
-  'that sleeps six hours in a loop': async (work) => {
-    for (;;) {
-      await sleep(6 * HOUR_MS)
-      work()
-    }
+  'that is daily, and fails only on 25 March': (work) =>
+    daily(3, 17, () => new Date().toISOString().includes('-03-25') && work()),
+  'that polls for the 25th': (work) =>
+    setInterval(() => new Date().getDate() === 25 && isNow(4, 6, 20) && work(), 60_000),
+  'beside a poll that reads the clock very often': (work) => {
+    setInterval(() => Array.from({ length: 300 }, Date.now), 60_000)
+    daily(3, 17, () => new Date().getDate() === 25 && work())
   },
+  'that shares its timer with a frequent job': (work) =>
+    repeat(300_000, () => console.log(isNow(4, 5, 40) && work())),
+  'that a package calls each minute to look at the clock': (work) =>
+    repeat(60_000, () => console.log(isNow(1, 6, 31) && work())),
 }
 
 for (const [name, main] of Object.entries(JOBS)) {
@@ -117,7 +134,7 @@ t.test('a pass names each caller of a helper until a run has reached its job', a
   })
   t.equal((await totalsOf(played, 1)).unreached.length, 2)
   const [line] = checkLines(await totalsOf(played, 33))
-  t.match(line, /never ran: a timer of .* that ada sets at .*jobs.test.ts:\d+:\d+, from /)
+  t.match(line, /never ran: a timer of .* that ada sets at .*jobs.slow.test.ts:\d+:\d+, from /)
   t.same((await totalsOf(played, 33, 34)).unreached, [])
 })
 
@@ -147,19 +164,90 @@ t.test('a package that waits in capped steps is named by the line of the user', 
   const played = scenarioOf((work) =>
     wait(new Date(nextAt(4, 41, (date) => date.getDate() === 20)), work),
   )
-  t.match((await totalsOf(played, 1)).unreached, [{ kind: 'polling', sites: [/jobs.test.ts/] }])
+  t.match((await totalsOf(played, 1)).unreached, [
+    { kind: 'polling', sites: [/jobs.slow.test.ts/] },
+  ])
   t.equal((await play(played, 33)).verdict, 'failed')
 })
 
-t.test('without clock faults, a long interval is named and does not fire early', async (t) => {
-  for (const options of [
-    [{ faults: 'none' }],
-    [{ faults: 'everyday,clock=0' }],
-    [{}, { spare: ['clock'] }],
+t.test(
+  'a long interval never fires early, and is named with the flags that reach it',
+  async (t) => {
+    const interval = (work) => setInterval(work, 420_000)
+    const loop = async (work) => {
+      for (;;) work(await sleep(420_000))
+    }
+    for (const main of [interval, loop]) {
+      const { unreached } = await totalsOf(scenarioOf(main), 32, 33)
+      t.match(unreached, [{ kind: 'waiting', advice: /^Run with --minutes 8 --faults none$/ }])
+      const longer = scenarioOf(main, { stormMs: 480_000, faults: 'none' })
+      t.equal((await play(longer, 1)).verdict, 'failed')
+    }
+  },
+)
+
+t.test('a daily job runs on varied days of the week, the month and the year', async (t) => {
+  const isDue = () => new Date().getHours() === 12 && new Date().getMinutes() === 17
+  for (const main of [
+    () => daily(12, 17, () => {}),
+    () => setTimeout(() => {}, nextAt(12, 17) - Date.now()),
+    () => setInterval(() => isDue() && console.log('due'), 60_000),
   ]) {
-    const totals = await totalsOf(scenarioOf(JOBS['every six hours'], ...options), 33)
-    t.match(totals.unreached, [{ kind: 'waiting', delayMs: 6 * HOUR_MS }])
+    const played = scenarioOf(main)
+    const probed = await probeScenario(played, { seed: 33 })
+    const startOf = (_, index) => planScenario(played, { seed: 33 + index }, probed).time.start
+    const starts = Array.from({ length: 68 }, startOf)
+    const valuesOf = (fields) => {
+      const { format } = new Intl.DateTimeFormat('de', { ...fields, timeZone: 'Europe/Berlin' })
+      return [...new Set(starts.map((start) => format(new Date(start))))]
+    }
+    t.same(valuesOf({ timeStyle: 'short' }), ['12:16'])
+    t.equal(valuesOf({ weekday: 'long' }).length, 7)
+    t.equal(valuesOf({ month: 'long' }).length, 12)
+    t.equal(valuesOf({ day: 'numeric' }).length, 31)
   }
+})
+
+t.test('a nightly exit hides no job, on the same timer or on another', async (t) => {
+  const file = join(newFolder(t), 'main.mjs')
+  const source = `const is = (text) => new Date().toUTCString().match(text)
+    setInterval(() => is(/ 03:00/) ? process.exit(0) : is(/Wed.* 05:41/) && console.log(), 60_000)
+    setInterval(() => is(/Thu.* 06:42/) && console.log(), 60_000)`
+  writeFileSync(file, source)
+  const define = ({ program, always }) => {
+    program('ada', pathToFileURL(file), { node: false })
+    always('true', () => true)
+  }
+  const probed = await probeScenario(scenario(define, { time: 'random' }), { seed: 33 })
+  const firsts = probed.flatMap(({ tasks }) => tasks.map(({ moments }) => new Date(moments[0])))
+  t.match(firsts.map((date) => date.toUTCString()).join(), /Wed[^,]*,[^,]* 05:41.*Thu.* 06:42/)
+})
+
+t.test('the probe limits the rounds of a poll, shows progress, and names the poll', async (t) => {
+  let count = 0
+  const poll = () => {
+    count++
+    return [new Date().getMonth(), new Date().getMinutes()]
+  }
+  const played = scenarioOf(() => setInterval(poll, 60_000), { faults: 'none' })
+  const shown = new Set()
+  await probeScenario(played, { seed: 33 }, ({ isProbing }) => shown.add(isProbing))
+  t.ok(count <= 24_001)
+  t.same([...shown], [true])
+  t.match((await totalsOf(played, 32, 33)).unreached, [{ delayMs: 60_000, advice: /time.start/ }])
+})
+
+t.test('loops that print timestamps are not named', async (t) => {
+  const stamp = (now = new Date()) => [now.getHours(), now.getMinutes(), now.getSeconds()]
+  const played = scenarioOf(
+    () => {
+      setInterval(() => console.log(new Date().toLocaleTimeString()), 10_000)
+      setInterval(() => console.log(stamp().join(':')), 10_000)
+      repeat(60_000, () => console.log(new Date().toISOString()))
+    },
+    { faults: 'none' },
+  )
+  for (const seed of [1, 33]) t.same((await totalsOf(played, seed)).unreached, [])
 })
 
 t.test('a single long timeout is named and does not fire early', async (t) => {
