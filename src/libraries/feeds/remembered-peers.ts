@@ -281,7 +281,7 @@ export class PeerStates {
       }
       this.#reports.handleSuccess('save how far its readers are')
     } catch (error) {
-      this.#isChanged = true
+      this.#saveLater(true)
       this.#reports.handleFailure('save how far its readers are', error)
     }
   }

@@ -97,6 +97,21 @@ t.test('a full disk rejects an append, and a keeper tries again', async (t) => {
   t.same(logger.values, [1, 3])
 })
 
+t.test('a quiet feed saves its readers as soon as the disk has room again', async (t) => {
+  const farm = new Farm()
+  const sensor = await farm.open('sensor')
+  const isUnwritten = () => sensor.lyre.problems().some(({ code }) => code === 'feed-unwritten')
+  await sensor.append(1)
+  farm.disk('sensor').isFull = true
+  await farm.reader()
+  await farm.run(60_000)
+  t.ok(isUnwritten())
+
+  farm.disk('sensor').isFull = false
+  await farm.run(5_000)
+  t.notOk(isUnwritten())
+})
+
 t.test('a handler that throws ends read(), and its entry comes again', async (t) => {
   const farm = new Farm()
   const sensor = await farm.open('sensor')
