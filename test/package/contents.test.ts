@@ -69,16 +69,16 @@ t.test('the declarations have the comments that editors show', async (t) => {
   t.match(declarations.join(''), /Creates and starts the node of a program[^/]*\/\n.*startLyre\(/)
 })
 
-t.test('a bundle has the pairing and the collector only if its program uses them', async (t) => {
+t.test('a bundle has the pairing and the metrics only if its program uses them', async (t) => {
   const partsOf = async (names) => {
     const contents = `export { ${names} } from 'lyre'`
     const options = { bundle: true, platform: 'node', format: 'esm', write: false } as const
     const [{ text }] = (await build({ ...options, stdin: { contents, resolveDir: project } }))
       .outputFiles
-    return ['function pairAt(', 'new Collector('].map((part) => text.includes(part))
+    return ['function pairAt(', 'new PrometheusCollector('].map((part) => text.includes(part))
   }
   t.same(await partsOf('startLyre, text'), [false, false])
-  t.same(await partsOf('pairWith, createCollector'), [true, true])
+  t.same(await partsOf('pairWith, registerMetrics'), [true, true])
 })
 
 t.test('the inlined packages are listed with their versions and licences', async (t) => {
