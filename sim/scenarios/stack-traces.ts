@@ -39,13 +39,20 @@ function isOfUser(frame: string): boolean {
 }
 
 /**
- * The frames of an error that are outside of Node.js and Lyre, or all frames if there are none.
- * Undefined without a stack.
+ * The frames of an error and of its causes that are outside of Node.js and Lyre, or all frames of
+ * the error if there are none. Undefined without a stack.
  */
 export function userStack(error: unknown): string | undefined {
-  const frames = framesOf((error as { readonly stack?: unknown } | null | undefined)?.stack)
-  const own = frames.filter(isOfUser)
-  return (own.length > 0 ? own : frames).map((frame) => frame.trim()).join('\n') || undefined
+  const frames = framesOf(Object(error).stack)
+  const lines = frames.filter(isOfUser)
+
+  for (const cause of causesOf(error).filter(isError)) {
+    const added = framesOf(cause.stack).filter((frame) => isOfUser(frame) && !lines.includes(frame))
+    const [headline] = describeOne(cause).split('\n')
+    if (added.length > 0) lines.push(`caused by ${headline}`, ...added)
+  }
+
+  return (lines.length > 0 ? lines : frames).map((line) => line.trim()).join('\n') || undefined
 }
 
 /** The file and line of the user's code that runs now, or that created an error. */
@@ -102,14 +109,28 @@ export function deepenStacks(): () => void {
 /** The name and message of an error and of its causes, or whatever else was thrown. */
 export function describeError(error: unknown): string {
   let text = describeOne(error)
-  let last = error
-  for (let count = 0; count < CAUSES_MAX && isError(last) && last.cause !== undefined; count++) {
-    last = last.cause
+  for (const cause of causesOf(error)) {
     // Many errors quote the message of their cause.
-    const isQuoted = isError(last) && last.message !== '' && text.includes(last.message)
-    if (!isQuoted) text += `, caused by ${describeOne(last)}`
+    const isQuoted = isError(cause) && cause.message !== '' && text.includes(cause.message)
+    if (!isQuoted) text += `, caused by ${describeOne(cause)}`
   }
   return text
+}
+
+/**
+ * What an error wraps as its `cause` or as the `errors` of an AggregateError, the nearest first.
+ */
+function causesOf(error: unknown): unknown[] {
+  const found = new Set([error])
+  for (const outer of found) {
+    if (!isError(outer)) continue
+    const { cause, errors } = outer as Partial<AggregateError>
+    const isAggregate = outer instanceof AggregateError && Array.isArray(errors)
+    for (const inner of [cause, ...(isAggregate ? errors : [])]) {
+      if (inner !== undefined && found.size <= CAUSES_MAX) found.add(inner)
+    }
+  }
+  return [...found].slice(1)
 }
 
 function isError(value: unknown): value is Error {

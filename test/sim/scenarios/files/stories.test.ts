@@ -51,3 +51,15 @@ t.test('if runs differ, the advice names built-in prototypes', async (t) => {
     t.match(story.join('\n'), /^NOT DETERMINISTIC.*built-in classes and prototypes/s, cause)
   }
 })
+
+t.test('a failure has the lines of causes, also those of an AggregateError', async (t) => {
+  const main = `const cause = new RangeError('no bus')
+    const first = new Error('no probe', { cause })
+    const second = new Error('no spare')
+    await Promise.any([Promise.reject(first), Promise.reject(second)])`
+  const { failure } = await playFile(writeProject(t, main))
+  t.match(failure.text, /AggregateError: .*no probe.*no spare.*no bus$/)
+  t.match(failure.stack, /caused by Error: no probe\nat .*main\.mjs:2:/)
+  t.match(failure.stack, /caused by Error: no spare\nat .*main\.mjs:3:/)
+  t.match(failure.stack, /caused by RangeError: no bus\nat .*main\.mjs:1:/)
+})
