@@ -14,6 +14,7 @@ import type { ScenarioDeviceList } from './device-list.ts'
 import { ExecutionContext, type ExecutionHandlers, outside } from './execution-context.ts'
 import type { Outages } from './outages.ts'
 import type { ProgramContext, ProgramCopy } from './program-types.ts'
+import type { ServerWarnings } from './server-warnings.ts'
 import type { Servers } from './simulated-fetch.ts'
 import { describeError } from './stack-traces.ts'
 import { viewOf } from './state-proxy.ts'
@@ -37,6 +38,7 @@ export interface SharedByCopies {
   readonly deviceList: ScenarioDeviceList
   readonly handlers: ExecutionHandlers
   readonly outages: Outages
+  readonly serverWarnings: ServerWarnings
   /** Adds a warning to the result of the run, once. */
   warn(text: string): void
   calm(): boolean

@@ -54,6 +54,7 @@ import { describeRealIo, watchRealIo } from './real-io-detector.ts'
 import { Reporter } from './reporter.ts'
 import type { Scenario, ScenarioOptions } from './scenario.ts'
 import { ScenarioDefinition } from './scenario-definition.ts'
+import { ServerWarnings } from './server-warnings.ts'
 import { SimulatedFetch } from './simulated-fetch.ts'
 import { describeError, userSite, userStack } from './stack-traces.ts'
 import { isRandomTime, planTime, readTime, spareMoment } from './time/start.ts'
@@ -265,6 +266,8 @@ class ScenarioRun {
   #printed: ScenarioOutput | undefined
   /** How long the WiFi channel has been saturated in a capacity trial. */
   #fullMs = 0
+  readonly #programOf = (name: string): string =>
+    this.#definition?.copies.get(name)?.settings.program ?? name
 
   constructor(scenario: Scenario, plan: ScenarioPlan, watch: ScenarioWatch) {
     checkDurations(plan)
@@ -283,7 +286,11 @@ class ScenarioRun {
     const random = simulation.random.fork('scenario')
     const clock = trueClock(simulation, startMs)
     this.#executionContext = new ExecutionContext({ name: 'scenario', clock, random }, handlers)
+
+    const warn = (text: string): void => void this.#warnings.set(text, text)
+    const serverWarnings = new ServerWarnings({ warn, programOf: this.#programOf })
     this.#simulatedFetch = new SimulatedFetch({
+      serverWarnings,
       executionContext: this.#executionContext,
       pendingCallsOf: (name) => this.#crashLosses.pendingCallsOf(name),
     })
@@ -293,8 +300,17 @@ class ScenarioRun {
     const blocked = () => outside(() => this.#crashTriggers?.fireNow())
     const deviceList = new ScenarioDeviceList(simulation)
     const outages = new Outages()
-    const warn = (text: string): void => void this.#warnings.set(text, text)
-    this.#shared = { simulation, deviceList, handlers, outages, warn, calm, isUndisturbed, blocked }
+    this.#shared = {
+      simulation,
+      deviceList,
+      handlers,
+      outages,
+      serverWarnings,
+      warn,
+      calm,
+      isUndisturbed,
+      blocked,
+    }
 
     this.#definition = new ScenarioDefinition(
       scenario,
@@ -551,7 +567,7 @@ class ScenarioRun {
 
   /** @param hasTime whether the scenario has the option `time`. */
   #handlers(zone: TimeZone | undefined, hasTime: boolean): ExecutionHandlers {
-    const programOf = (name: string) => this.#definition?.copies.get(name)?.settings.program ?? name
+    const programOf = this.#programOf
     return {
       zone,
       jobs: this.#jobs,

@@ -11,6 +11,7 @@ import { type ExecutionContext, outside } from './execution-context.ts'
 import type { PendingCalls, TrackedCall } from './pending-calls.ts'
 import type { HitRequest } from './plan-and-result-types.ts'
 import type { FetchHandler, ProgramOptions } from './program-types.ts'
+import type { ServerWarnings } from './server-warnings.ts'
 import { ownSites, userSite } from './stack-traces.ts'
 
 export type FetchArguments = Parameters<typeof fetch>
@@ -22,6 +23,7 @@ export type Servers = readonly (readonly [address: string, handler: FetchHandler
 interface RunContext {
   /** The execution context of the scenario, in which the servers run. */
   readonly executionContext: ExecutionContext
+  readonly serverWarnings: ServerWarnings
   pendingCallsOf(name: string): PendingCalls
 }
 
@@ -124,11 +126,12 @@ export class SimulatedFetch {
       return Promise.reject(error)
     }
 
-    const handler = servers.find(([address]) => isBelow(request.url, address))?.[1]
+    const [prefix, handler] = servers.find(([address]) => isBelow(request.url, address)) ?? []
     if (handler === undefined) {
       const [what, advice] = lacksServer(args)
       return this.#refuse(`${name} cannot be simulated: it ${what} at ${userSite()}. ${advice}`)
     }
+    if (prefix === '') this.#context.serverWarnings.noteRequest(executionContext, request.url)
 
     const fault = this.#faults.findLast(({ machines }) => machines.includes(name))
     const answer = new Promise<Response>((resolve, reject) => {

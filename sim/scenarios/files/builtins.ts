@@ -74,7 +74,7 @@ export function createBuiltin(name: string, machine: Machine, parts: BuiltinPart
   const members = {
     ...(!isHarmless && refusingMembers(machine, name, real, (key) => refused.test(key))),
     ...membersOf(name, machine, parts),
-    ...(name === 'node:http' && idleServersOf(real as typeof import('node:http'))),
+    ...(name === 'node:http' && idleServersOf(machine, real as typeof import('node:http'))),
   }
   const isCalled = isHarmless && typeof real === 'function'
   return isCalled ? copyOfFunction(name, real as AnyFunction) : withMembers(real, members)

@@ -4,15 +4,25 @@
 import type { RequestListener, Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { isLocalhost } from './dns.ts'
+import type { Machine } from './process-interface.ts'
 
 /** A listener, with or without options before it. */
 type ServerArguments = [listener?: RequestListener]
+
+/** The unchecked options of listen(). */
+interface ListenOptions {
+  readonly path?: string
+  readonly port?: unknown
+  readonly host?: unknown
+}
 
 /** The port of a server that asks for an ephemeral one. */
 const ANY_PORT = 49_152
 
 /** The members that replace those of the real module. */
-export function idleServersOf(real: typeof import('node:http')): object {
+export function idleServersOf(machine: Machine, real: typeof import('node:http')): object {
+  const { executionContext: owner, serverWarnings } = machine
+
   class IdleServer extends real.Server {
     #address: AddressInfo | string | null = null
 
@@ -24,7 +34,11 @@ export function idleServersOf(real: typeof import('node:http')): object {
     }
 
     override listen(...args: unknown[]): this {
-      this.#address = addressOf(args)
+      const options = optionsOf(args)
+      this.#address = options.path ?? addressOf(options)
+      if (typeof this.#address !== 'string') {
+        serverWarnings.noteListen(this, { ...this.#address, owner, givenPort: options.port })
+      }
       return this.#announce('listening', args.at(-1))
     }
 
@@ -34,6 +48,7 @@ export function idleServersOf(real: typeof import('node:http')): object {
 
     override close(callback?: unknown): this {
       this.#address = null
+      serverWarnings.noteClose(this)
       return this.#announce('close', callback)
     }
 
@@ -50,11 +65,15 @@ export function idleServersOf(real: typeof import('node:http')): object {
 }
 
 /** @param args those of listen(). */
-function addressOf([first, second]: readonly unknown[]): AddressInfo | string {
-  if (typeof first === 'string' && Number.isNaN(Number(first))) return first
-  const given = typeof first === 'object' ? Object(first) : { port: first, host: second }
+function optionsOf([first, second]: readonly unknown[]): ListenOptions {
+  if (typeof first === 'string' && Number.isNaN(Number(first))) return { path: first }
+  if (typeof first === 'function') return {}
+  return typeof first === 'object' ? Object(first) : { port: first, host: second }
+}
+
+function addressOf(given: ListenOptions): AddressInfo {
   const host: string = typeof given.host === 'string' ? given.host : '::'
   const address = isLocalhost(host) ? '127.0.0.1' : host
   const family = address.includes(':') ? 'IPv6' : 'IPv4'
-  return given.path ?? { address, family, port: Number(given.port) || ANY_PORT }
+  return { address, family, port: Number(given.port) || ANY_PORT }
 }

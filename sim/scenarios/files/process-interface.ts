@@ -5,12 +5,14 @@ import type { Lyre } from '../../../src/node/lyre.ts'
 import type { LyreOptions } from '../../../src/node/options.ts'
 import type { NetworkKey } from '../../../src/node/security/network-key.ts'
 import type { ExecutionContext } from '../execution-context.ts'
+import type { ServerWarnings } from '../server-warnings.ts'
 import { calledPackage } from '../stack-traces.ts'
 
 /** One process of a program file, as its modules see it. */
 export interface Machine {
   readonly executionContext: ExecutionContext
   readonly host: Host
+  readonly serverWarnings: ServerWarnings
   /**
    * Fails the run because the process does something that cannot be simulated.
    * @param what such as `uses fetch()`.

@@ -12,6 +12,7 @@ import type { KeptIdentity } from '../../runs/fault-target.ts'
 import type { SimulatedNodeRecord } from '../../world/simulated-node.ts'
 import { ExecutionContext, type ExecutionHandlers, outside } from '../execution-context.ts'
 import type { SharedByCopies } from '../program-instance.ts'
+import type { ServerWarnings } from '../server-warnings.ts'
 import { userSite } from '../stack-traces.ts'
 import { viewOf } from '../state-proxy.ts'
 import type { Bundle } from './bundle/bundle.ts'
@@ -68,6 +69,7 @@ export interface ProcessSettings {
 export class ProgramProcess implements Machine {
   readonly executionContext: ExecutionContext
   readonly host: Host
+  readonly serverWarnings: ServerWarnings
   readonly anchor: Lyre
   readonly nodes: Lyre[] = []
   readonly context: FileContext
@@ -100,6 +102,7 @@ export class ProgramProcess implements Machine {
     this.#record = simulation.node(anchor) as SimulatedNodeRecord
     this.anchor = anchor
     this.host = anchor.host
+    this.serverWarnings = shared.serverWarnings
     this.executionContext = new ExecutionContext(
       { name, clock: anchor.clock, random, lyre: anchor },
       this.#handlers(),

@@ -76,3 +76,37 @@ t.test('a server can look up localhost, and listen there', async (t) => {
     console.log(http.createServer().listen(80, 'localhost').address().address)`
   t.same(await printedBy(t, main), ['null 127.0.0.1 4', '1', '::1', '4', '127.0.0.1'])
 })
+
+t.test('a port that is invalid or in use is a warning', async (t) => {
+  const main = `import http from 'http'
+    for (const port of [80, 80, NaN]) http.createServer().listen(port)`
+  t.match((await playFile(writeProject(t, main))).warnings, [
+    /^ada listens at port 80 \(.*main\.mjs:2:\d+\), which ada already uses/,
+    /^ada listens at port NaN .* which is invalid/,
+  ])
+})
+
+t.test('a port is free after a close or an exit, and at another address', async (t) => {
+  const main = `import http from 'http'
+    http.createServer().listen(80).close()
+    for (const host of ['127.0.0.1', '127.0.0.2']) http.createServer().listen('80', host)
+    for (const any of [0, 0, undefined, () => {}]) http.createServer().listen(any)
+    setTimeout(() => process.exit(75), 1_500)`
+  t.same((await playFile(writeProject(t, main), { restartOn: [75] })).warnings, [])
+})
+
+t.test("a request to a program's server is a warning, unless fetch names it", async (t) => {
+  const main = `import http from 'http'; http.createServer().listen(3000)
+    for (const host of ['localhost:3000', 'localhost:8086', 'cloud.example:3000'].slice(0, process.argv[2]))
+      await fetch('http://' + host)`
+  const file = writeProject(t, main)
+  const answer = () => new Response()
+  const { warnings } = await playFile(file, { fetch: answer })
+  t.match(
+    warnings.join('\n'),
+    /^ada uses .*localhost:3000, but the server of ada gets no request.*$/,
+  )
+
+  const named = { args: ['1'], fetch: { 'http://localhost:3000': answer } }
+  t.same((await playFile(file, named)).warnings, [])
+})
