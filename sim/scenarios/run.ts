@@ -287,7 +287,10 @@ class ScenarioRun {
     const clock = trueClock(simulation, startMs)
     this.#executionContext = new ExecutionContext({ name: 'scenario', clock, random }, handlers)
 
-    const warn = (text: string): void => void this.#warnings.set(text, text)
+    const warn = (text: string): void => {
+      // Code still unwinds after a failure such as process.exit(1), unlike in a real process.
+      if (this.#failure === undefined) this.#warnings.set(text, text)
+    }
     const serverWarnings = new ServerWarnings({ warn, programOf: this.#programOf })
     this.#simulatedFetch = new SimulatedFetch({
       serverWarnings,

@@ -59,3 +59,12 @@ t.test('a printed bug is a warning, also in JSON, but other printed errors are n
     ['TypeError: one', 'RangeError: two'],
   )
 })
+
+t.test('a job that ends the process is a failure, and no warning too', async (t) => {
+  const main = `import { schedule } from 'tiny-cron'; schedule(500, () => process.exit(9))`
+  const files = { 'main.mjs': main, 'node_modules/tiny-cron/index.js': SILENT_SCHEDULER }
+  const schedule = [{ kind: 'pause', at: 2_000, ms: 50, machines: ['ada'] }]
+  const { failure, warnings } = await playFile(writeProject(t, files), { schedule })
+  t.match(failure.text, 'exit code 9')
+  t.same(warnings, [])
+})
