@@ -10,6 +10,7 @@ import { cycleMsOf, hasMinutes } from './clock-readings.ts'
 import type { Job, JobTimer } from './job.ts'
 import { isPlainLoop, type JobHistory, type Tick } from './job-times.ts'
 import type { JobTracker } from './job-tracker.ts'
+import { measureProcessorTime } from './processor-time.ts'
 
 /** Timers fire a little late, so that a delay which is computed from the clock is never round. */
 const LATE_MS = 7
@@ -17,11 +18,19 @@ const LATE_MS = 7
 const BUDGET = 48_000
 /** The cost of a tick. A busy job that asks for the day pays less, so that it gets a week. */
 const COSTS = { idlePackage: 1, idle: 2, busyByDay: 4, busy: 16 }
+/** The cost of each step of the simulation while the walk waits for a round. */
+const STEP_COST = 0.5
+/** No count shows how much a callback computes, so processor time has a limit too. */
+const PROCESSOR_MS = { atFirst: 3_000, forBudget: 27_000 }
+/** A job always gets these ticks, and keeps only them if it exceeds that limit. */
+const FIRST_TICKS = 4
 /** After this many ticks, a plain loop is left alone. */
 const SAMPLE_TICKS = 40
 /** Time moves on after this many ticks, because the run would take them for an endless loop. */
 const INSTANT_TICKS = 1_000
-/** The virtual time that all rounds of one job may take. */
+/** How long after its timer a round may read the clock. */
+export const ROUND_MS_MAX = 5_000
+/** How long a round may take to set the next timer. */
 const WAIT_MS_MAX = 30_000
 /** A package with such short delays compares the clock with a pattern, and knows no next date. */
 const MATCHING_MS_MAX = 1_000
@@ -45,12 +54,21 @@ export interface ProbedRun {
   progress(): void
 }
 
+/** What programs have done. */
+interface Counts {
+  effects: number
+  timers: number
+  promises: number
+}
+
 /** The walk of one job in one run. */
 export class CalendarWalk {
   readonly #run: ProbedRun
   readonly #job: Job
   readonly #history: JobHistory
   #promiseCount = 0
+  /** How often the latest round has read the clock after a wait. */
+  #lateCount = Number.POSITIVE_INFINITY
   /** The values of the dates that the latest tick has read. */
   #dates: number[] = []
 
@@ -81,27 +99,25 @@ export class CalendarWalk {
 
   async #follow(): Promise<boolean> {
     const job = this.#job
-    const { simulation } = this.#run
-    const lateAt = simulation.now + WAIT_MS_MAX
     let awaitedAt: number | undefined
 
     while (job.pending !== undefined && !job.context.isOver) {
+      const usedMs = measureProcessorTime()
       const earlierDates = this.#dates
       this.#dates = []
       const tick = await this.#fire(job.pending, awaitedAt ?? this.#nextTickAt(job.pending))
+      if (tick === undefined) return true
 
       // A package that reads the same future date in two ticks waits for it in capped steps.
       const mayWait = job.isOfPackage && !tick.isBusy && job.delayMs > MATCHING_MS_MAX
       const isAwaited = (at: number) => at > tick.at + MINUTE_MS && earlierDates.includes(at)
       awaitedAt = mayWait ? this.#dates.findLast(isAwaited) : undefined
 
-      if (job.pending === undefined && !job.context.isOver && simulation.now < lateAt) {
-        await this.#run.pass(lateAt - simulation.now, () => job.pending !== undefined)
-      }
+      if (job.pending === undefined) await this.#wait(WAIT_MS_MAX, () => job.pending !== undefined)
       this.#record(tick)
       this.#run.progress()
       if (this.#history.ticks.length % INSTANT_TICKS === 1) await this.#run.pass(1, () => false)
-      if (this.#isEnough(tick)) return true
+      if (this.#givesUp(usedMs()) || this.#isEnough(tick)) return true
     }
     return false
   }
@@ -118,20 +134,28 @@ export class CalendarWalk {
     return now - (now % stepMs) + stepMs
   }
 
-  async #fire({ fire, delayMs }: JobTimer, at: number): Promise<Tick> {
+  /** @returns undefined for a watchdog: unlike a scheduler, it does not set its timer again. */
+  async #fire({ fire, delayMs }: JobTimer, at: number): Promise<Tick | undefined> {
     const run = this.#run
     const job = this.#job
     this.#setClock(at + LATE_MS)
-    const effectsBefore = run.effectCount()
-    const timersBefore = run.tracker.timerCount
-    this.#promiseCount = 0
+    const { isDeadline, cancelledCount } = job
+    const counts: Counts = { effects: 0, timers: 0, promises: 0 }
+    const before = this.#counts()
 
     job.context.enter(fire)
-    if (this.#promiseCount > 0 || job.pending === undefined) await turn()
+    if (this.#promiseCount > before.promises || job.pending === undefined) await turn()
+    if (isDeadline && job.pending === undefined && this.#history.ticks.length === 0)
+      return undefined
+    this.#addSince(before, counts)
 
-    const effects = run.effectCount() - effectsBefore
-    const timers = run.tracker.timerCount - timersBefore
-    const promises = this.#promiseCount
+    // A package that moves its timer serves several tasks with it, and one may be weekly.
+    if (job.isOfPackage && job.cancelledCount > cancelledCount)
+      this.#history.readings.add('weekday')
+    const mayGoOn = counts.effects + counts.promises > 0 || counts.timers > 1
+    if (mayGoOn && this.#lateCount > 0) await this.#finishRound(counts)
+
+    const { effects, timers, promises } = counts
     // A package calls its job through a promise, or at the end of a delay that it has computed.
     const isBusy = effects > 0 || (job.isOfPackage && (promises > 0 || delayMs % 1_000 !== 0))
     const isFailing = job.context.isOver || ((isBusy || !job.isOfPackage) && run.hasNewFailure())
@@ -140,14 +164,68 @@ export class CalendarWalk {
       delayMs,
       isBusy,
       isFailing,
+      readings: [...new Set(job.readings.all)],
       trace: `${effects} ${timers} ${promises} ${isFailing}`,
     }
+  }
+
+  /** Waits for the steps in which a round reads the clock, and counts what happens in them. */
+  async #finishRound(counts: Counts): Promise<void> {
+    const { readings } = this.#job
+    let lateCount = 0
+    let readCount = readings.count
+    let before = this.#counts()
+    await this.#wait(ROUND_MS_MAX, () => {
+      if (readings.count > readCount) {
+        lateCount++
+        this.#addSince(before, counts)
+      }
+      readCount = readings.count
+      before = this.#counts()
+      return lateCount >= this.#lateCount
+    })
+    this.#lateCount = lateCount
+  }
+
+  async #wait(ms: number, isDone: () => boolean): Promise<void> {
+    const stepsBefore = this.#run.simulation.statistics.steps
+    await this.#run.pass(ms, () => isDone() || this.#job.context.isOver)
+    this.#history.cost += (this.#run.simulation.statistics.steps - stepsBefore) * STEP_COST
+  }
+
+  #counts(): Counts {
+    const run = this.#run
+    return {
+      effects: run.effectCount(),
+      timers: run.tracker.timerCount,
+      promises: this.#promiseCount,
+    }
+  }
+
+  #addSince(before: Counts, sum: Counts): void {
+    const now = this.#counts()
+    sum.effects += now.effects - before.effects
+    sum.timers += now.timers - before.timers
+    sum.promises += now.promises - before.promises
+  }
+
+  /** Charges processor time. What remains of a costly job is the same wherever it was stopped. */
+  #givesUp(usedMs: number): boolean {
+    const history = this.#history
+    history.usedMs += usedMs
+    const limitMs = PROCESSOR_MS.atFirst + (PROCESSOR_MS.forBudget * history.cost) / BUDGET
+    if (history.usedMs <= limitMs || history.ticks.length < FIRST_TICKS) return false
+
+    history.isCostly = true
+    history.ticks.length = FIRST_TICKS
+    history.readings = new Set(history.ticks.flatMap(({ readings }) => readings))
+    return true
   }
 
   #record(tick: Tick): void {
     const history = this.#history
     history.ticks.push(tick)
-    for (const reading of this.#job.readings.all) history.readings.add(reading)
+    for (const reading of tick.readings) history.readings.add(reading)
 
     const busy = cycleMsOf([...history.readings]) > DAY_MS ? COSTS.busyByDay : COSTS.busy
     const idle = this.#job.isOfPackage ? COSTS.idlePackage : COSTS.idle
@@ -161,7 +239,7 @@ export class CalendarWalk {
     if (ticks.length === SAMPLE_TICKS && isPlainLoop(this.#history)) return true
 
     // A sixth of the budget takes a daily job through the year.
-    const wantedMs = (readings.has('format') ? 32 : 8) * DAY_MS
+    const wantedMs = (readings.has('format') && !readings.has('weekday') ? 32 : 8) * DAY_MS
     return cost >= BUDGET / 6 && passedMs >= Math.max(wantedMs, cycleMsOf([...readings]))
   }
 

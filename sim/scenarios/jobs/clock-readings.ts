@@ -25,10 +25,12 @@ const CYCLE_DAYS: Partial<Record<ClockReading, number>> = {
 
 /** The readings of one job. */
 export class ClockReadings {
+  count = 0
   readonly #earlier = new Set<ClockReading>()
   readonly #byDate = new Map<Date | undefined, Set<ClockReading>>()
 
   add(reading: ClockReading, date?: Date): void {
+    this.count++
     this.#byDate.set(date, (this.#byDate.get(date) ?? new Set<ClockReading>()).add(reading))
   }
 

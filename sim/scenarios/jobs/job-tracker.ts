@@ -3,6 +3,7 @@
 
 import type { ClockReading } from './clock-readings.ts'
 import { Job, type JobContext } from './job.ts'
+import { Rounds } from './rounds.ts'
 
 /** Shorter timers begin no job, because they are many, and each job costs a stack trace. */
 const DELAY_MS_MIN = 200
@@ -15,8 +16,8 @@ const FIRED_MAX = 50
 interface ProcessJobs {
   /** The jobs whose timeout has fired, the latest last. */
   readonly fired: Map<string, Job[]>
-  /** The job of the timeout that was cancelled last. */
-  readonly cancelled: Map<string, Job>
+  /** The jobs whose timeouts were cancelled last, all at the same time. */
+  readonly cancelled: Map<string, { readonly at: number; readonly jobs: readonly Job[] }>
 }
 
 /** A timer that a program sets. */
@@ -39,10 +40,10 @@ export interface TimerRequest {
 /** The jobs of a run. */
 export class JobTracker {
   readonly jobs = new Set<Job>()
+  readonly rounds = new Rounds()
   /** How many timers programs have set. */
   timerCount = 0
   readonly #processes = new WeakMap<JobContext, ProcessJobs>()
-  #running: { readonly job: Job; readonly at: number } | undefined
 
   /** Sets a timer. */
   set(context: JobContext, request: TimerRequest): { job?: Job; cancel(): void } {
@@ -60,7 +61,8 @@ export class JobTracker {
       job.pending = undefined
       job.firedCount++
       job.readings.beginTick()
-      this.#running = { job, at: context.clock.now() }
+      job.hasExpired = true
+      this.rounds.begin(job)
       const others = fired.get(source)?.filter((other) => other !== job) ?? []
       if (request.job === undefined) fired.set(source, [...others.slice(-FIRED_MAX), job])
       request.fire()
@@ -71,13 +73,16 @@ export class JobTracker {
       if (isOver) return
       isOver = true
       job.pending = undefined
-      if (!request.repeats) cancelled.set(source, job)
+      job.cancelledCount++
+      if (!request.repeats) this.#noteCancelled(job, source)
       if (job.firedCount === 0) this.jobs.delete(job)
     }
 
     const now = context.clock.now()
-    const last = cancelled.get(source)
-    job.isDeadline = last?.delayMs === delayMs && (last.isDeadline || last.renewedAt < now)
+    const last = cancelled.get(source)?.jobs.at(-1)
+    const isPostponed = last?.delayMs === delayMs && (last.isDeadline || last.renewedAt < now)
+    job.isDeadline = isPostponed && !job.hasExpired
+    job.hasExpired = false
     job.renewedAt = now
     job.delayMs = delayMs
     job.pending = { delayMs, dueAt: context.clock.wall() + delayMs, hold, fire }
@@ -85,15 +90,24 @@ export class JobTracker {
     return { job, cancel }
   }
 
-  /** Credits a reading of the clock to the job that has just fired. */
+  /** Credits a reading of the clock to the jobs whose rounds have led to it. */
   noteReading(context: JobContext, reading: ClockReading, date?: Date): void {
-    const running = this.#running
-    if (running?.job.context !== context || running.at !== context.clock.now()) return
+    for (const { job } of this.rounds.current) {
+      if (job.context !== context) continue
 
-    // The fields of another date than the present say only that the job computes with dates.
-    const isPresent = date === undefined || Math.abs(date.valueOf() - context.clock.wall()) < 1
-    if (isPresent) running.job.readings.add(reading, date)
-    else running.job.readings.add('format')
+      // The fields of another date than the present say only that the job computes with dates.
+      const isPresent = date === undefined || Math.abs(date.valueOf() - context.clock.wall()) < 1
+      if (isPresent) job.readings.add(reading, date)
+      else job.readings.add('format')
+    }
+  }
+
+  #noteCancelled(job: Job, source: string): void {
+    const { cancelled } = this.#jobsOf(job.context)
+    const at = job.context.clock.now()
+    const last = cancelled.get(source)
+    const others = last?.at === at ? last.jobs.slice(-FIRED_MAX) : []
+    cancelled.set(source, { at, jobs: [...others, job] })
   }
 
   /** A timeout continues the latest job with the same callback, and a sleep that with its lines. */
@@ -105,9 +119,12 @@ export class JobTracker {
 
     // A watchdog is set again for each message, so it must not cost a stack trace.
     const last = cancelled.get(source)
-    if (last?.delayMs === delayMs && last.pending === undefined) return last
+    const stopped = last?.jobs.filter(({ pending }) => pending === undefined) ?? []
+    const postponed = stopped.find((other) => other.delayMs === delayMs)
+    if (postponed !== undefined) return postponed
 
     const job = new Job(context)
+    if (last?.at === context.clock.now()) job.inheritSites(stopped)
     const isContinued = ({ sites }: Job): boolean =>
       job.sites.every((site, index) => site === sites[index])
     return idle.findLast(isContinued) ?? job

@@ -47,7 +47,10 @@ export class Job {
   /** When its latest timer was set, on the monotonic clock. */
   renewedAt = 0
   firedCount = 0
-  /** Whether it replaces a cancelled timeout, as a watchdog does. It is not meant to fire. */
+  cancelledCount = 0
+  /** Whether its latest timer has fired. */
+  hasExpired = false
+  /** Whether it replaces a cancelled timeout of the same delay, as a watchdog does. */
   isDeadline = false
   /** Whether only the probe fires its timers. */
   isHeld = false
@@ -71,6 +74,17 @@ export class Job {
       stack: String(this.#stack.stack).replaceAll(/^\s+at async .*$/gm, ''),
     }).slice(0, SITES_MAX)
     return this.#sites
+  }
+
+  /** A job that is scheduled again keeps its lines, whoever calls the code that does so. */
+  inheritSites(stopped: readonly Job[]): void {
+    for (let depth = SITES_MAX; depth > 0; depth--) {
+      const innerOf = ({ sites }: Job): string => sites.slice(0, depth).join()
+      const replaced = stopped.find((other) => innerOf(other) === innerOf(this))
+      if (replaced === undefined) continue
+      this.#sites = replaced.sites
+      return
+    }
   }
 
   /** Whether a package sets the timers. */

@@ -1,7 +1,9 @@
 // Finds out when jobs do their work. After a short run without faults, it takes one job after the
 // other through the calendar. The probe judges nothing: it only chooses the starts of real runs.
 
-import { CalendarWalk, type ProbedRun } from './calendar-walk.ts'
+import { createHook } from 'node:async_hooks'
+import { currentExecutionContext } from '../execution-context.ts'
+import { CalendarWalk, type ProbedRun, ROUND_MS_MAX } from './calendar-walk.ts'
 import { type Job, jobKey } from './job.ts'
 import { type JobHistory, type JobTimes, timesOf } from './job-times.ts'
 
@@ -26,13 +28,37 @@ export type StartRun = (
 
 /** Probes the jobs that wait for a timer `ms` after the start. */
 export async function probeJobs(start: StartRun, startAt: number, ms: number): Promise<JobTimes[]> {
+  // Only the probe follows rounds through their waits, because this slows each promise.
+  const hook = createHook({
+    // A context has no handlers while it is being constructed.
+    init: (_id, _type, _triggerId, resource) =>
+      currentExecutionContext()?.handlers?.jobs.rounds.passOn(resource),
+  }).enable()
+  try {
+    return await walkJobs(start, startAt, ms)
+  } finally {
+    hook.disable()
+  }
+}
+
+async function walkJobs(start: StartRun, startAt: number, ms: number): Promise<JobTimes[]> {
   const histories = new Map<string, JobHistory>()
   const ended = new Map<string, JobHistory>()
   await start(startAt, ms, async (run) => {
-    for (const [id, { key, job }] of holdJobs(run)) {
-      const history: JobHistory = { key, job, ticks: [], readings: new Set(), cost: 0 }
+    await finishRounds(run)
+
+    // A watchdog may end its process, so it comes last.
+    const jobs = [...holdJobs(run)].sort(
+      ([, one], [, other]) => Number(one.job.isDeadline) - Number(other.job.isDeadline),
+    )
+    let isRepeatable = true
+    for (const [id, { key, job }] of jobs) {
+      const history = newHistory(key, job)
       histories.set(id, history)
-      if (!(await new CalendarWalk(run, job, history).walk())) ended.set(id, history)
+      const isDone = isRepeatable && (await new CalendarWalk(run, job, history).walk())
+      if (!isDone) ended.set(id, history)
+      // The state that such a job leaves behind depends on the speed of the machine.
+      if (history.isCostly) isRepeatable = false
     }
   })
 
@@ -47,6 +73,7 @@ export async function probeJobs(start: StartRun, startAt: number, ms: number): P
       const { setAfterMs, delayMs } = history.job
       const firstTickMs = delayMs < LONG_MS_MIN ? delayMs : 0
       await start(restartAt, setAfterMs + firstTickMs + SETTLE_MS, async (run) => {
+        await finishRounds(run)
         const jobs = holdJobs(run)
         // A timer that serves several tasks has the lines of the task that is due first.
         const found = jobs.get(id) ?? [...jobs].find(([other]) => !histories.has(other))?.[1]
@@ -55,6 +82,18 @@ export async function probeJobs(start: StartRun, startAt: number, ms: number): P
     }
   }
   return [...histories.values()].map(timesOf)
+}
+
+function newHistory(key: string, job: Job): JobHistory {
+  return { key, job, ticks: [], readings: new Set(), cost: 0, usedMs: 0, isCostly: false }
+}
+
+/** A loop has no timer while its round runs, so this waits for loops that have just fired. */
+async function finishRounds(run: ProbedRun): Promise<void> {
+  const isInRound = ({ hasExpired, firedCount, context, renewedAt, delayMs }: Job): boolean =>
+    hasExpired && firedCount > 1 && context.clock.now() < renewedAt + 2 * delayMs
+  const loops = [...run.tracker.jobs].filter(isInRound)
+  if (loops.length > 0) await run.pass(ROUND_MS_MAX, () => !loops.some(isInRound))
 }
 
 /**
@@ -84,6 +123,6 @@ function holdJobs(run: ProbedRun): Map<string, { key: string; job: Job }> {
 
 /** A short timer that has fired and ignored the clock does the same in each run. */
 function mayBeScheduled(job: Job): boolean {
-  if (job.pending === undefined || job.context.isOver || job.isDeadline) return false
+  if (job.pending === undefined || job.context.isOver) return false
   return job.sites.length > 0 && (job.delayMs >= LONG_MS_MIN || job.readings.all.length > 0)
 }

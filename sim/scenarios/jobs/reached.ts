@@ -11,6 +11,7 @@ import type { JobTimes } from './job-times.ts'
 const DELAY_MS_MIN = 30_000
 
 const START_ADVICE = 'Set time.start to just before the work is due'
+const COSTLY_ADVICE = `Its rounds take too much processor time to try all times. ${START_ADVICE}`
 
 /** What a run knows at its end. */
 interface RunEnd {
@@ -40,6 +41,9 @@ export function timerResults(jobs: Iterable<Job>, end: RunEnd): TimerResult[] {
     const key = jobKey(program, sites)
     const probed = end.probed.filter((times) => times.key === key)
     const times = probed.find(({ isUncertain }) => isUncertain) ?? probed[0]
+    // Only the probe can tell a watchdog from a job that was scheduled again.
+    if (job.isDeadline && !hasFired && !times?.tasks.length) continue
+
     const advice = adviceFor(job, times, end)
     const add = (kind: TimerResult['kind'], delayMs: number, hasRun: boolean): void => {
       if (results.get(kind + key)?.hasRun) return
@@ -72,9 +76,12 @@ function adviceFor(job: Job, times: JobTimes | undefined, end: RunEnd): string {
   // Each crash would start the timer again.
   const longer = `--minutes ${Math.floor(dueMs / MINUTE_MS) + 1} --faults none`
   if (times !== undefined) {
+    const startAdvice = times.isCostly ? COSTLY_ADVICE : START_ADVICE
+    // A package that waits in capped steps for a distant date only looks like an interval.
+    if (times.isUncertain && job.isOfPackage) return startAdvice
     if (times.isInterval && job.firedCount === 0) return `Run with ${longer}`
     if (isLongInterval(times) && dueMs > end.busyMs) return `Run with ${longer}`
-    return times.isUncertain ? START_ADVICE : 'Run more seeds, beginning with seed 1'
+    return times.isUncertain ? startAdvice : 'Run more seeds, beginning with seed 1'
   }
 
   let forTime = "Give scenario() the option time: 'random', and run 100 seeds"
@@ -84,7 +91,7 @@ function adviceFor(job: Job, times: JobTimes | undefined, end: RunEnd): string {
     : `${forTime}. If the delay is fixed, run with ${longer} instead`
 }
 
-function isWaiting({ pending, context, isDeadline }: Job, { virtualMs }: RunEnd): boolean {
-  if (pending === undefined || context.isOver || isDeadline) return false
+function isWaiting({ pending, context }: Job, { virtualMs }: RunEnd): boolean {
+  if (pending === undefined || context.isOver) return false
   return pending.delayMs >= Math.min(DELAY_MS_MIN, virtualMs / 2)
 }

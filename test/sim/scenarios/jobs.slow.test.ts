@@ -73,7 +73,60 @@ const repeat = runInThisContext(
   { filename: '/app/node_modules/repeat/index.js' },
 )
 
+/** A package that serves a job of each minute and one at `at` with a single timer. */
+const share = runInThisContext(
+  `(function share(at, work) {
+    const wait = (ms) => setTimeout(() => { share(at, work); console.log(isDue() && work()) }, ms)
+    const isDue = () => Math.abs(Date.now() - at) < 1_000
+    clearTimeout(wait(Math.abs(at - Date.now())))
+    wait(60_000 - (Date.now() % 60_000))
+  })`,
+  { filename: '/app/node_modules/share/index.js' },
+)
+
+/** Waits in steps of at most `capMs`, and returns a function that stops this. */
+function stoppable(at: number, capMs: number, work: () => void): () => void {
+  let timer: NodeJS.Timeout
+  const step = (): void => {
+    if (Date.now() >= at) work()
+    else timer = setTimeout(step, Math.min(capMs, at - Date.now()))
+  }
+  step()
+  return () => clearTimeout(timer)
+}
+
 const JOBS = {
+  'whose round runs when the probe begins': (work, { lyre }) =>
+    lyre.every(10_000, () => sleep(150).then(() => isNow(1, 5, 40) && work())),
+  'that waits before it looks at the clock': (work) =>
+    setInterval(() => void sleep(100).then(() => isNow(1, 5, 40) && work()), 20_000),
+  'in a loop that waits twice': async (work) => {
+    for (;;) {
+      await sleep(25_000)
+      await sleep(750)
+      if (isNow(1, 5, 40)) work()
+    }
+  },
+  'that is stopped and scheduled again': (work) => {
+    const at = nextAt(4, 41, (date) => date.getDay() === 4)
+    const stop = stoppable(at, DAY_MS, work)
+    setTimeout(() => {
+      stop()
+      stoppable(at, DAY_MS, work)
+    }, 1_000)
+  },
+  'beside one that is stopped': (work) => {
+    stoppable(nextAt(4, 41), 30_000, work)
+    setTimeout(
+      stoppable(nextAt(5, 0), 30_000, () => {}),
+      1_000,
+    )
+  },
+  'that is weekly, and shares its timer with a job of each minute': (work) =>
+    share(
+      nextAt(4, 41, (date) => date.getDay() === 5),
+      work,
+    ),
   'at 03:17': (work) => daily(3, 17, work),
   'that is daily, and fails only on Fridays': (work) =>
     daily(3, 17, () => new Date().getDay() === 5 && work()),
@@ -235,6 +288,44 @@ t.test('the probe limits the rounds of a poll, shows progress, and names the pol
   t.ok(count <= 24_001)
   t.same([...shown], [true])
   t.match((await totalsOf(played, 32, 33)).unreached, [{ delayMs: 60_000, advice: /time.start/ }])
+})
+
+t.test(
+  'the probe gives up a costly job in the same way on each machine, and says so',
+  async (t) => {
+    let usedUs = 0
+    t.intercept(process, 'threadCpuUsage', { value: () => ({ user: usedUs, system: 0 }) })
+    const costing = (ms: number) =>
+      scenarioOf(
+        () => {
+          setInterval(() => {
+            usedUs += ms * 1_000
+            if (isNow(0, 10, 0)) console.log('due')
+          }, 60_000)
+          daily(3, 17, () => {})
+        },
+        { faults: 'none' },
+      )
+
+    const played = costing(20)
+    const probed = await probeScenario(played, { seed: 33 })
+    t.ok(usedUs < 4e6)
+    t.same(await probeScenario(costing(500), { seed: 33 }), probed)
+    t.match((await totalsOf(played, 33)).unreached, [{ advice: /processor time/ }])
+  },
+)
+
+t.test('a job that has run is not named because another caller schedules it again', async (t) => {
+  const played = scenarioOf(() => {
+    let timer: NodeJS.Timeout | undefined
+    const apply = (): void => {
+      clearTimeout(timer)
+      timer = setTimeout(() => {}, nextAt(4, 41) - Date.now())
+    }
+    apply()
+    daily(3, 17, apply)
+  })
+  t.same((await totalsOf(played, 33, 36)).unreached, [])
 })
 
 t.test('loops that print timestamps are not named', async (t) => {
