@@ -76,12 +76,14 @@ function adviceFor(job: Job, times: JobTimes | undefined, end: RunEnd): string {
   // Each crash would start the timer again.
   const longer = `--minutes ${Math.floor(dueMs / MINUTE_MS) + 1} --faults none`
   if (times !== undefined) {
-    const startAdvice = times.isCostly ? COSTLY_ADVICE : START_ADVICE
-    // A package that waits in capped steps for a distant date only looks like an interval.
-    if (times.isUncertain && job.isOfPackage) return startAdvice
-    if (times.isInterval && job.firedCount === 0) return `Run with ${longer}`
-    if (isLongInterval(times) && dueMs > end.busyMs) return `Run with ${longer}`
-    return times.isUncertain ? startAdvice : 'Run more seeds, beginning with seed 1'
+    // A package that waits in capped steps for a distant date looks like an interval.
+    const forInterval = job.isOfPackage
+      ? `${START_ADVICE}. If the delay is fixed, run with ${longer} instead`
+      : `Run with ${longer}`
+    if (times.isInterval && job.firedCount === 0) return forInterval
+    if (isLongInterval(times) && dueMs > end.busyMs) return forInterval
+    if (times.isCostly) return COSTLY_ADVICE
+    return times.isUncertain ? START_ADVICE : 'Run more seeds, beginning with seed 1'
   }
 
   let forTime = "Give scenario() the option time: 'random', and run 100 seeds"
