@@ -2,6 +2,7 @@
 // program.
 
 import { OWNED_BYTES_MIN, ownFrame } from '../../protocol/base/frame-ownership.ts'
+import { CAN_FREE } from '../../protocol/base/free-buffer.ts'
 import { channelOfGroup } from '../../protocol/channels/channels.ts'
 import type { Frames } from '../../protocol/zre/zre.ts'
 import type { Waiters } from '../base/waiters.ts'
@@ -106,16 +107,13 @@ export class Dispatcher {
       this.#node.waiters.settle()
       return
     }
-    if (event.type === 'whisper' || event.type === 'shout') {
-      // The sizes are checked here, to save small messages a call.
-      const { type, content } = event
-      for (let index = 0; index < content.length; index++) {
-        if ((content[index] as Uint8Array).length < OWNED_BYTES_MIN) continue
-        this.handOver(content, this.#receiverCount(type))
-        break
-      }
-    }
+    if (CAN_FREE) this.#handOverIfLarge(event)
     this.emit(event)
+  }
+
+  #handOverIfLarge(event: LyreEvent): void {
+    if (event.type !== 'whisper' && event.type !== 'shout') return
+    if (event.content.some(isLarge)) this.handOver(event.content, this.#receiverCount(event.type))
   }
 
   /** Lets the receiver of a message free it, unless anything else gets the same frames. */
@@ -171,4 +169,8 @@ export class Dispatcher {
     this.#node.waiters.settle()
     if (ending !== undefined) for (const stream of ending) stream.end()
   }
+}
+
+function isLarge(frame: Uint8Array): boolean {
+  return frame.length >= OWNED_BYTES_MIN
 }
