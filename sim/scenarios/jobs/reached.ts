@@ -93,7 +93,10 @@ function adviceFor(job: Job, times: JobTimes | undefined, end: RunEnd): string {
     : `${forTime}. If the delay is fixed, run with ${longer} instead`
 }
 
-function isWaiting({ pending, context }: Job, { virtualMs }: RunEnd): boolean {
-  if (pending === undefined || context.isOver) return false
-  return pending.delayMs >= Math.min(DELAY_MS_MIN, virtualMs / 2)
+function isWaiting({ pending, context, setAfterMs }: Job, { virtualMs, aimed }: RunEnd): boolean {
+  if (pending === undefined) return false
+  if (!context.isOver) return pending.delayMs >= Math.min(DELAY_MS_MIN, virtualMs / 2)
+
+  // Few runs reach a job, so a crash may end the timers that it sets in all of them.
+  return aimed !== undefined && setAfterMs > aimed.setAfterMs && pending.delayMs > virtualMs
 }

@@ -365,6 +365,21 @@ t.test('cancelled timeouts, watchdogs and time limits are neither fired nor name
   t.same([totals.ending, totals.unreached], ['passed', []])
 })
 
+t.test('a long timeout that a job has set is named, even if a crash has ended it', async (t) => {
+  const played = scenarioOf(
+    (work) => setTimeout(() => setTimeout(work, HOUR_MS), nextAt(6, 28) - Date.now()),
+    { faults: 'none' },
+  )
+  const probed = await probeScenario(played, { seed: 33 })
+  const plan = planScenario(played, { seed: 33 }, probed)
+  const crash = { kind: 'crash', by: 'kill', at: plan.stormMs - 1_000, ms: 500, machines: ['ada'] }
+  const { timers } = await runScenario(played, { ...plan, schedule: [crash] }, {}, { probed })
+  t.match(
+    timers.filter(({ hasRun }) => !hasRun),
+    [{ kind: 'waiting', delayMs: HOUR_MS }],
+  )
+})
+
 t.test('with a fixed start, faults spare the next full minute in odd seeds', async (t) => {
   const played = scenarioOf(JOBS['at 03:17'], {
     time: { start: '2027-01-05T03:16:30' },
