@@ -28,7 +28,7 @@ export interface PeerStatus {
   readonly uptimeMs: number | null
   /** The version of the files that its updates have installed. Null if it takes no updates. */
   readonly version: string | null
-  /** The version of Lyre that it runs, such as `0.5.0`. Null unless it is `known`. */
+  /** The version of Lyre that it runs, such as `0.6.0`. Null unless it is `known`. */
   readonly lyreVersion: string | null
   /** How many peers it had when it answered, not counting new or evasive peers. */
   readonly peerCount: number
