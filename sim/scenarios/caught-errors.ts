@@ -40,7 +40,10 @@ export class CaughtErrors {
         this.#findBug(executionContext, text)
         handlers.print(executionContext, text)
       },
-      roundFailed: (executionContext, round) => this.#roundFailed(executionContext, round),
+      roundFailed: (executionContext, round) => {
+        this.#roundFailed(executionContext, round)
+        handlers.roundFailed?.(executionContext, round)
+      },
       jobThrew: (executionContext, error) => this.#jobThrew(executionContext, error),
     }
   }

@@ -129,9 +129,10 @@ export interface UnreachedTimer {
   readonly sites: readonly string[]
   /**
    * `waiting`: it was due after the end of each run. `polling`: it fires and looks at the clock,
-   * but no run is known to have crossed the time that it waits for.
+   * but no run is known to have crossed the time that it waits for. `counting`: it reaches the
+   * first of `sites` only after more rounds than a run has, about `delayMs` after the start.
    */
-  readonly kind: 'waiting' | 'polling'
+  readonly kind: 'waiting' | 'polling' | 'counting'
   readonly delayMs: number
   /** How to reach it, in words for people. */
   readonly advice: string

@@ -36,7 +36,8 @@ import type { ProbedRun } from './jobs/calendar-walk.ts'
 import type { Job } from './jobs/job.ts'
 import type { JobTimes } from './jobs/job-times.ts'
 import { JobTracker } from './jobs/job-tracker.ts'
-import { PROBE_START, probeJobs, type StartRun } from './jobs/probe.ts'
+import { isSeedOfLateWork, LateWorkSearch } from './jobs/late-work.ts'
+import { followingRounds, PROBE_START, probeJobs, type StartRun } from './jobs/probe.ts'
 import { timerResults } from './jobs/reached.ts'
 import { Machines } from './machines.ts'
 import { Outages } from './outages.ts'
@@ -100,6 +101,14 @@ type PlanOptions = Omit<ScenarioOptions, 'time'> & {
   readonly capacity?: CapacityTrial
 }
 
+type ProbeProgress = (progress: { virtualMs: number; ofMs: number; isProbing: true }) => void
+
+/**
+ * Called when a program sends, writes, prints, calls a replaced module or throws.
+ * @param stack that of the error, if it throws.
+ */
+type EffectListener = (stack?: string) => void
+
 /** The results of probes, by their scenarios and their lengths. */
 const probes = new WeakMap<Scenario, Map<number, readonly JobTimes[]>>()
 
@@ -110,7 +119,7 @@ const probes = new WeakMap<Scenario, Map<number, readonly JobTimes[]>>()
 export async function probeScenario(
   scenario: Scenario,
   options: PlanOptions,
-  progress?: (progress: { virtualMs: number; ofMs: number; isProbing: true }) => void,
+  progress?: ProbeProgress,
 ): Promise<readonly JobTimes[]> {
   const { time } = scenario.options
   if (!isRandomTime(time) || !isSeedOfJobs(options.seed) || options.capacity) return []
@@ -120,19 +129,48 @@ export async function probeScenario(
   probes.set(scenario, known)
 
   const probe = (): Promise<JobTimes[]> => {
-    const first = planTime({ zone: Object(time).zone, start: PROBE_START }, 0, 0)
-    const ofMs = stormMs + calmMs
-    const watch = { progress: () => progress?.({ virtualMs: 0, ofMs, isProbing: true }) }
-    const startRun: StartRun = (startAt, runMs, work) => {
-      const runTime = { ...first, start: new Date(startAt).toISOString() }
-      const plan = { seed: 0, stormMs: Math.ceil(runMs), calmMs: 0, schedule: [], time: runTime }
-      return new ScenarioRun(scenario, plan, watch).probe(work)
-    }
-    return probeJobs(startRun, Date.parse(first.start), ms)
+    const { startAt, start } = prepareProbe(scenario, stormMs + calmMs, progress)
+    return followingRounds(() => probeJobs(start, startAt, ms))
   }
   const probed = known.get(ms) ?? (await outside(probe))
   known.set(ms, probed)
   return probed
+}
+
+/** Finds the work that loops do only after the end of a run, if the seed is one that does so. */
+export async function findLateWork(
+  scenario: Scenario,
+  options: PlanOptions,
+  progress?: ProbeProgress,
+): Promise<readonly TimerResult[]> {
+  if (!isSeedOfLateWork(options.seed)) return []
+  const { stormMs, calmMs } = durationsOf(scenario, options)
+  const ms = stormMs + calmMs
+
+  const search = new LateWorkSearch()
+  await outside(() => {
+    const noteEffect: EffectListener = (stack) => search.noteEffect(stack)
+    const { startAt, start } = prepareProbe(scenario, ms, progress, noteEffect)
+    return followingRounds(() => start(startAt, ms, (run) => search.hurryLoops(run)))
+  })
+  return search.results
+}
+
+/** The time at which probes begin, and a function that starts their runs, which have no faults. */
+function prepareProbe(
+  scenario: Scenario,
+  ofMs: number,
+  progress?: ProbeProgress,
+  onEffect?: EffectListener,
+): { startAt: number; start: StartRun } {
+  const first = planTime({ zone: Object(scenario.options.time).zone, start: PROBE_START }, 0, 0)
+  const watch = { progress: () => progress?.({ virtualMs: 0, ofMs, isProbing: true }) }
+  const start: StartRun = (startAt, runMs, work) => {
+    const time = { ...first, start: new Date(startAt).toISOString() }
+    const plan = { seed: 0, stormMs: Math.ceil(runMs), calmMs: 0, schedule: [], time }
+    return new ScenarioRun(scenario, plan, watch).probe(work, onEffect)
+  }
+  return { startAt: Date.parse(first.start), start }
 }
 
 /**
@@ -249,7 +287,8 @@ class ScenarioRun {
   readonly #crashLosses = new CrashLosses()
   readonly #jobs = new JobTracker()
   /** How often programs have printed, sent a request or called a mock. */
-  #effectCount = 0
+  /** Only a probe has one. */
+  #onEffect: EffectListener | undefined
   /** Takes the failures of a probe, which go unreported and do not end it. */
   #divert: ((broken: Broken) => void) | undefined
   /** Real work for which virtual time waits. */
@@ -352,14 +391,23 @@ class ScenarioRun {
   }
 
   /** Lets the programs set their timers, and then hands the run to the probe. */
-  probe(work: (run: ProbedRun) => Promise<void>): Promise<void> {
+  probe(work: (run: ProbedRun) => Promise<void>, onEffect?: EffectListener): Promise<void> {
     const simulation = this.#simulation
-    const count = (): void => void this.#effectCount++
+    let effectCount = 0
+    this.#onEffect = (stack) => {
+      effectCount++
+      onEffect?.(stack)
+    }
+    const count = (): void => this.#onEffect?.()
     simulation.observe({ action: count, disk: count })
 
     let failures = new Set<string>()
     let earlier = new Set<string>()
-    this.#divert = ({ check }) => void failures.add(check)
+    this.#divert = ({ check, kind, stack }) => {
+      failures.add(check)
+      // userStack() has removed the indentation that marks the frames.
+      if (kind === 'error') onEffect?.(stack?.replaceAll(/^/gm, ' '))
+    }
     const hasNewFailure = (): boolean => {
       this.#runChecks()
       const isNew = [...failures].some((check) => !earlier.has(check))
@@ -376,7 +424,7 @@ class ScenarioRun {
         copyOf: (job) => this.#copyOf(job),
         pass: (ms, isDone) => this.#pass(simulation.now + ms, isDone),
         hasNewFailure,
-        effectCount: () => this.#effectCount,
+        effectCount: () => effectCount,
         progress: () => this.#reporter.progress(0),
       })
     })
@@ -585,6 +633,7 @@ class ScenarioRun {
           ...(stack !== undefined && { stack }),
         })
       },
+      roundFailed: (_, { error }) => this.#onEffect?.(String(Object(error).stack)),
       refuse: (error) => {
         if (!this.#isOver) this.#refusal = error
       },
@@ -593,7 +642,7 @@ class ScenarioRun {
         // print.
         if (isOptionWarning(text)) this.#warnings.set(text, text.trimEnd())
         if (/\n\s+at /.test(text)) this.#printed = { at: this.#simulation.now, name, text }
-        this.#effectCount++
+        this.#onEffect?.()
         this.#reporter.print(name, text)
       },
       note: ({ name }, describe) => this.#reporter.record(() => `${name} ${describe()}`),
@@ -620,7 +669,7 @@ class ScenarioRun {
       },
       begin: ({ name }, ...work) => this.#crashLosses.pendingCallsOf(name).add(...work),
       act: ({ name }, action) => {
-        this.#effectCount++
+        this.#onEffect?.()
         this.#reporter.actions.add(name, action)
       },
       hold: (work, done) => this.#held.push({ work, done }),

@@ -5,6 +5,7 @@ import type { TimerResult, UnreachedTimer } from '../scenarios/plan-and-result-t
 
 /** How many timers the text names. JSON has all of them. */
 const SHOWN_MAX = 5
+const KINDS = ['waiting', 'counting', 'polling'] as const
 
 /** The timers of many runs. The result does not depend on the order of the runs. */
 export class TimerTotals {
@@ -24,7 +25,7 @@ export class TimerTotals {
     const timers = [...this.#timers]
       .sort(([one], [other]) => (one < other ? -1 : 1))
       .flatMap(([, { hasRun, isProbed: _, ...timer }]) => (hasRun ? [] : [timer]))
-    return ['waiting', 'polling'].flatMap((kind) => timers.filter((timer) => timer.kind === kind))
+    return KINDS.flatMap((kind) => timers.filter((timer) => timer.kind === kind))
   }
 }
 
@@ -55,7 +56,12 @@ export function unreachedLines(timers: readonly UnreachedTimer[]): string[] {
 function describeTimer({ program, sites, kind, delayMs }: UnreachedTimer): string {
   const place = sites.join(', from ')
   const length = describeLength(delayMs)
-  return kind === 'waiting'
-    ? `never ran: a timer of ${length} that ${program} sets at ${place}`
-    : `may not have run: work for which ${program} checks the clock every ${length} at ${place}`
+  switch (kind) {
+    case 'waiting':
+      return `never ran: a timer of ${length} that ${program} sets at ${place}`
+    case 'counting':
+      return `may not have run: work that ${program} does after about ${length} at ${place}`
+    case 'polling':
+      return `may not have run: work for which ${program} checks the clock every ${length} at ${place}`
+  }
 }

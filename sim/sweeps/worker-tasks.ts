@@ -8,7 +8,7 @@ import { type Plan, run } from '../runs/run.ts'
 import { shareBuilds } from '../scenarios/files/bundle/shared-builds.ts'
 import type { ScenarioPlan } from '../scenarios/plan-and-result-types.ts'
 import { BuildNeeded, setProjectLookup } from '../scenarios/project/lookup.ts'
-import { planScenario, probeScenario, runScenario } from '../scenarios/run.ts'
+import { findLateWork, planScenario, probeScenario, runScenario } from '../scenarios/run.ts'
 import { isScenario, type Scenario } from '../scenarios/scenario.ts'
 import { installVirtualGlobals } from '../scenarios/virtual-globals.ts'
 import { explainImport, importDefault } from './scenario-loader.ts'
@@ -141,7 +141,7 @@ async function playScenario(
   const printed = output.to('printed')
   const probed =
     'plan' in job ? [] : await probeScenario(scenario, job.settings, output.watch().progress)
-  return await runScenario(
+  const verdict = await runScenario(
     scenario,
     'plan' in job ? (job.plan as ScenarioPlan) : planScenario(scenario, job.settings, probed),
     {
@@ -154,6 +154,10 @@ async function playScenario(
     },
     { untilMs, probed },
   )
+  if ('plan' in job || verdict.timers === undefined) return verdict
+
+  const late = await findLateWork(scenario, job.settings, output.watch().progress)
+  return { ...verdict, timers: [...verdict.timers, ...late] }
 }
 
 /**

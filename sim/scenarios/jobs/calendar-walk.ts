@@ -31,7 +31,7 @@ const INSTANT_TICKS = 1_000
 /** How long after its timer a round may read the clock. */
 export const ROUND_MS_MAX = 5_000
 /** How long a round may take to set the next timer. */
-const WAIT_MS_MAX = 30_000
+export const WAIT_MS_MAX = 30_000
 /** A package with such short delays compares the clock with a pattern, and knows no next date. */
 const MATCHING_MS_MAX = 1_000
 

@@ -26,22 +26,22 @@ export type StartRun = (
   work: (run: ProbedRun) => Promise<void>,
 ) => Promise<void>
 
-/** Probes the jobs that wait for a timer `ms` after the start. */
-export async function probeJobs(start: StartRun, startAt: number, ms: number): Promise<JobTimes[]> {
-  // Only the probe follows rounds through their waits, because this slows each promise.
+/** Lets rounds continue through their waits. Only probes do that, because it slows each promise. */
+export async function followingRounds<Result>(probe: () => Promise<Result>): Promise<Result> {
   const hook = createHook({
     // A context has no handlers while it is being constructed.
     init: (_id, _type, _triggerId, resource) =>
       currentExecutionContext()?.handlers?.jobs.rounds.passOn(resource),
   }).enable()
   try {
-    return await walkJobs(start, startAt, ms)
+    return await probe()
   } finally {
     hook.disable()
   }
 }
 
-async function walkJobs(start: StartRun, startAt: number, ms: number): Promise<JobTimes[]> {
+/** Probes the jobs that wait for a timer `ms` after the start. */
+export async function probeJobs(start: StartRun, startAt: number, ms: number): Promise<JobTimes[]> {
   const histories = new Map<string, JobHistory>()
   const ended = new Map<string, JobHistory>()
   await start(startAt, ms, async (run) => {
@@ -89,7 +89,7 @@ function newHistory(key: string, job: Job): JobHistory {
 }
 
 /** A loop has no timer while its round runs, so this waits for loops that have just fired. */
-async function finishRounds(run: ProbedRun): Promise<void> {
+export async function finishRounds(run: ProbedRun): Promise<void> {
   const isInRound = ({ hasExpired, firedCount, context, renewedAt, delayMs }: Job): boolean =>
     hasExpired && firedCount > 1 && context.clock.now() < renewedAt + 2 * delayMs
   const loops = [...run.tracker.jobs].filter(isInRound)

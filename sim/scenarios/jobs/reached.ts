@@ -73,8 +73,7 @@ function seemsToPoll({ pending, delayMs, readings, isOfPackage }: Job): boolean 
 /** The next step for the user, if no run reaches the work of a job. */
 function adviceFor(job: Job, times: JobTimes | undefined, end: RunEnd): string {
   const dueMs = job.setAfterMs + job.delayMs
-  // Each crash would start the timer again.
-  const longer = `--minutes ${Math.floor(dueMs / MINUTE_MS) + 1} --faults none`
+  const longer = flagsToReach(dueMs)
   if (times !== undefined) {
     // A package that waits in capped steps for a distant date looks like an interval.
     const forInterval = job.isOfPackage
@@ -91,6 +90,11 @@ function adviceFor(job: Job, times: JobTimes | undefined, end: RunEnd): string {
   return job.firedCount > 0
     ? forTime
     : `${forTime}. If the delay is fixed, run with ${longer} instead`
+}
+
+/** The flags for a run that reaches a time after the start. Each crash would begin it again. */
+export function flagsToReach(dueMs: number): string {
+  return `--minutes ${Math.floor(dueMs / MINUTE_MS) + 1} --faults none`
 }
 
 function isWaiting({ pending, context, setAfterMs }: Job, { virtualMs, aimed }: RunEnd): boolean {

@@ -1,0 +1,135 @@
+// Finds work that a loop does only after many rounds, such as behind a counter or for a full batch.
+// After a whole run without faults, it fires each loop many times while the wall clock stands
+// still. A line that acts only then is named. Nothing is judged, because hurried timers can break
+// a correct program.
+
+import { promiseHooks } from 'node:v8'
+import { captureSite } from '../../../src/base/call-site.ts'
+import { turn } from '../../world/event-loop-turn.ts'
+import { currentExecutionContext } from '../execution-context.ts'
+import type { TimerResult } from '../plan-and-result-types.ts'
+import { deepenStacks, ownSites } from '../stack-traces.ts'
+import { type ProbedRun, WAIT_MS_MAX } from './calendar-walk.ts'
+import { type Job, type JobTimer, jobKey } from './job.ts'
+import { finishRounds } from './probe.ts'
+import { measureProcessorTime } from './processor-time.ts'
+import { flagsToReach } from './reached.ts'
+
+/** The search is the same for all seeds, so one seed of each hundred makes it. */
+const SEEDS = { first: 50, period: 100 }
+/** Enough lines to get from a helper to its caller. */
+const SITES_MAX = 2
+/** An hour for a loop of each second. */
+const ROUNDS_MAX = 3_600
+/** The processor time for each loop. */
+const PROCESSOR_MS_MAX = 2_000
+/** How long the asynchronous round of an interval gets, because nothing shows its end. */
+const OPEN_ROUND_MS = 1_000
+
+/** Whether a sweep searches for late work after this seed has passed. */
+export function isSeedOfLateWork(seed: number): boolean {
+  return seed % SEEDS.period === SEEDS.first
+}
+
+/** The search in one run. */
+export class LateWorkSearch {
+  readonly results: TimerResult[] = []
+  /** The user's lines that have acted. */
+  readonly #knownLines = new Set<string>()
+  /** Takes the lines that act for the first time, while a loop is hurried. */
+  #onNewSites: ((sites: readonly string[]) => void) | undefined
+
+  /**
+   * Call it for each effect of a program, from the start of the run.
+   * @param stack that of an error. The default is the current one.
+   */
+  noteEffect(stack: string = currentStack()): void {
+    const sites = ownSites({ stack }).filter((site) => !this.#knownLines.has(lineOf(site)))
+    for (const site of sites) this.#knownLines.add(lineOf(site))
+    if (sites.length > 0) this.#onNewSites?.(sites.slice(0, SITES_MAX))
+  }
+
+  /** Hurries each loop of the user, in one copy of its program. */
+  async hurryLoops(run: ProbedRun): Promise<void> {
+    const searched = new Set<string>()
+    for (const job of [...run.tracker.jobs]) {
+      const copy = run.copyOf(job)
+      if (copy === undefined || !isOwnLoop(job)) continue
+      const key = jobKey(copy.program, job.sites)
+      if (searched.has(key)) continue
+
+      if (job.pending === undefined) await finishRounds(run)
+      if (job.pending === undefined) continue
+      searched.add(key)
+      await this.#hurry(run, job, copy)
+    }
+  }
+
+  async #hurry(
+    run: ProbedRun,
+    job: Job,
+    copy: { program: string; machine: string },
+  ): Promise<void> {
+    const { context, firedCount } = job
+    const passedMs = job.renewedAt - context.beganAt
+    // A loop that sleeps between its rounds takes longer than its timer.
+    const periodMs = Math.max(job.delayMs, (passedMs - job.setAfterMs) / firedCount)
+    const hurriedCount = (): number => job.firedCount - firedCount
+
+    this.#onNewSites = (sites) => {
+      if (!run.tracker.rounds.current.some((round) => round.job === job)) return
+      const dueMs = Math.round(passedMs + hurriedCount() * periodMs)
+      this.results.push(resultOf(copy.program, [...sites, ...job.sites], dueMs))
+    }
+    job.isHeld = true
+    job.pending?.hold()
+
+    const stillAt = context.clock.wall()
+    const usedMs = measureProcessorTime()
+    while (job.pending !== undefined && !context.isOver) {
+      if (hurriedCount() >= ROUNDS_MAX || usedMs() > PROCESSOR_MS_MAX) break
+      run.simulation.setWallClock(copy.machine, stillAt - context.clock.wall())
+      await playRound(run, job, job.pending)
+      run.progress()
+    }
+    this.#onNewSites = undefined
+  }
+}
+
+/** Schedulers in packages go by the clock, so firing them does nothing. */
+function isOwnLoop(job: Job): boolean {
+  if (job.firedCount === 0 || job.isDeadline || job.context.isOver) return false
+  return job.sites.length > 0 && !job.isOfPackage
+}
+
+/** Fires a timer, and waits for the end of its round. */
+async function playRound(run: ProbedRun, job: Job, { fire, delayMs }: JobTimer): Promise<void> {
+  let isAsynchronous = false
+  const stopWatching = promiseHooks.onInit(() => {
+    isAsynchronous ||= currentExecutionContext() !== undefined
+  })
+  job.context.enter(fire)
+  stopWatching()
+
+  const isOpen = isAsynchronous && job.pending !== undefined
+  await turn()
+  await run.pass(isOpen ? Math.min(delayMs, OPEN_ROUND_MS) : 1, () => false)
+  if (job.pending === undefined) await run.pass(WAIT_MS_MAX, () => job.pending !== undefined)
+}
+
+function resultOf(program: string, sites: readonly string[], dueMs: number): TimerResult {
+  const advice = `Run with ${flagsToReach(dueMs)}`
+  return { program, sites, kind: 'counting', delayMs: dueMs, advice, hasRun: false, isProbed: true }
+}
+
+function currentStack(): string {
+  const restore = deepenStacks()
+  const site = captureSite()
+  restore()
+  return String(site.stack)
+}
+
+/** Drops the column, which differs between a call and the `await` before it. */
+function lineOf(site: string): string {
+  return site.replace(/:\d+$/, '')
+}
