@@ -19,8 +19,10 @@ const NEEDED = ['application', 'service', 'updates', 'key']
  *   project.
  */
 export async function checkCuts(t: Test, laptop: Laptop, disks: readonly string[]): Promise<void> {
-  // The disk gets the project read-only, and it is built already.
-  write(laptop.project, { 'built.jsonc': laptop.read('lyre.jsonc').replace('"build": "tsc",', '') })
+  // The disk gets the project read-only, and it is built already. A project file with another name
+  // would have its own group.
+  const built = laptop.read('lyre.jsonc').replace('"build": "tsc",', '"group": "FLEET",')
+  write(laptop.project, { 'built.jsonc': built })
   const examine = async (index: number): Promise<Parts[]> => {
     const text = await succeed(laptop.home, EXAMINE, [disks.at(index) as string, laptop.home])
     return text.trim().split('\n\n').map(partsOf)
