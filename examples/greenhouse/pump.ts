@@ -1,6 +1,6 @@
 // Each call of water() runs the pump for three seconds. So it stops by itself if its controller
 // dies.
-import { startLyre, typedValues } from 'lyre'
+import { loadFile, saveFile, startLyre, typedValues } from 'lyre'
 import { fence } from 'lyre/leaders'
 import { serve } from 'lyre/services'
 import { connectHardware } from './hardware.ts'
@@ -9,10 +9,6 @@ import { pumpService, valueKeys } from './shared.ts'
 const lyre = await startLyre()
 const { switchPump } = connectHardware(lyre)
 const live = typedValues(lyre, valueKeys)
-let isEnabled = true
-let flow = 100
-live.set('enabled', isEnabled)
-live.set('flow', flow)
 
 let cancelTimer = () => {}
 function turnOff() {
@@ -22,6 +18,14 @@ function turnOff() {
 }
 turnOff() // a crash may have left it on
 lyre.on('stop', turnOff)
+
+const { LYRE_STATE } = process.env
+const file = `${LYRE_STATE}/controls.json`
+const saved = await loadFile(lyre.disk, file, 'utf8')
+let { isEnabled = true, flow = 100 } = JSON.parse(saved ?? '{}')
+const save = () => saveFile(lyre.disk, file, JSON.stringify({ isEnabled, flow }))
+live.set('enabled', isEnabled)
+live.set('flow', flow)
 
 serve(lyre, pumpService, {
   async water(term) {
@@ -37,9 +41,11 @@ serve(lyre, pumpService, {
     isEnabled = isOn
     if (!isOn) turnOff()
     live.set('enabled', isOn)
+    return save()
   },
   setFlow(percent) {
     flow = percent
     live.set('flow', percent)
+    return save()
   },
 })

@@ -4,12 +4,12 @@ import { dirname, join } from 'node:path'
 import t from 'tap'
 import { openMap } from '../../src/libraries/maps/index.ts'
 import { run, startCommand } from '../support/command.ts'
-import { compileGreenhouse, copyExample } from '../support/example-projects.ts'
+import { compileExample, copyExample } from '../support/example-projects.ts'
 import { newFolder } from '../support/folders.ts'
 import { NEEDS_SIGNALS } from '../support/platform.ts'
 import { fault, play } from '../support/scenarios.ts'
 
-const file = compileGreenhouse()
+const file = compileExample('greenhouse')
 
 /** The options of project() for soil that never changes. */
 function withSoil(percent: number, switchPump: (isOn: boolean) => void) {

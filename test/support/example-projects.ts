@@ -36,14 +36,15 @@ export function copyExample(name: 'greenhouse' | 'starter', folder: string): str
  * Builds a copy without tsc, which takes seconds.
  * @returns its project file.
  */
-export function compileGreenhouse(): string {
-  const folder = mkdtempSync(join(tmpdir(), 'lyre-greenhouse-'))
+export function compileExample(example: 'greenhouse' | 'starter'): string {
+  const folder = mkdtempSync(join(tmpdir(), `lyre-${example}-`))
   process.once('exit', () => rmSync(folder, { recursive: true }))
-  const file = copyExample('greenhouse', folder)
+  const file = copyExample(example, folder)
 
+  const sources = example === 'starter' ? join(folder, 'src') : folder
   mkdirSync(join(folder, 'dist'))
-  for (const name of readdirSync(folder).filter((name) => name.endsWith('.ts'))) {
-    const source = readFileSync(join(folder, name), 'utf8').replaceAll(".ts'", ".js'")
+  for (const name of readdirSync(sources).filter((name) => name.endsWith('.ts'))) {
+    const source = readFileSync(join(sources, name), 'utf8').replaceAll(".ts'", ".js'")
     const { code } = transformSync(source, { loader: 'ts' })
     writeFileSync(join(folder, 'dist', name.replace(/ts$/, 'js')), code)
   }

@@ -1,5 +1,5 @@
 // Heats while it is enabled and a sensor is below the setting `target`.
-import { startLyre, typedValues } from 'lyre'
+import { loadFile, saveFile, startLyre, typedValues } from 'lyre'
 import { openMap } from 'lyre/maps'
 import { serve } from 'lyre/services'
 import { heaterService, settingKeys, valueKeys } from './shared.ts'
@@ -7,7 +7,8 @@ import { heaterService, settingKeys, valueKeys } from './shared.ts'
 const lyre = await startLyre({ want: ['temperature'] })
 const live = typedValues(lyre, valueKeys)
 const settings = await openMap(lyre, 'settings', { keys: settingKeys, defaults: true })
-let isEnabled = true
+const switchFile = `${await lyre.stateFolder('switch')}/position` // survives restarts and deploys
+let isEnabled = (await loadFile(lyre.disk, switchFile, 'utf8')) !== 'off'
 let isHeating = false
 
 function switchRelay(isOn: boolean) {
@@ -27,8 +28,9 @@ function regulate() {
 switchRelay(false) // a crash may have left it on
 void lyre.every(1_000, regulate)
 serve(lyre, heaterService, {
-  enable(isOn) {
+  async enable(isOn) {
     isEnabled = isOn
     regulate()
+    await saveFile(lyre.disk, switchFile, isOn ? 'on' : 'off')
   },
 })
