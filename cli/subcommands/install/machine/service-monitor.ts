@@ -1,5 +1,6 @@
 // Restarts the services for `lyre install` and `lyre restart`, and shows the journal if one fails.
 
+import { adviceForCrash } from '../health/crash-advice.ts'
 import type { KeptNodes } from '../health/kept-nodes.ts'
 import { ProgramError, StartTrial, type StartTrialOptions } from '../health/start-trial.ts'
 import type { Machine } from './machine.ts'
@@ -62,7 +63,8 @@ export class Services {
       await step
     } catch (error) {
       if (!(error instanceof ProgramError)) throw error
-      throw new Error(`${error.message}. ${await this.journal([error.run.unit])}`)
+      const journal = await this.journal([error.run.unit])
+      throw new Error(`${error.message}. ${adviceForCrash(journal)}${journal}`)
     }
   }
 }

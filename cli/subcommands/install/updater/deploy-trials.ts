@@ -4,6 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { parseEnv } from 'node:util'
 import type { Trial } from '../../../../src/libraries/files/index.ts'
 import { lastLinesOf } from '../../files/output-tail.ts'
+import { adviceForCrash } from '../health/crash-advice.ts'
 import { type KeptNodes, readKeptNodes } from '../health/kept-nodes.ts'
 import { ProgramError, StartTrial } from '../health/start-trial.ts'
 import { APPS } from '../machine/machine.ts'
@@ -95,7 +96,9 @@ export class DeployTrials {
       if (!(error instanceof ProgramError)) throw error
       await this.#installed.machine.attempt('journalctl', '--sync')
       const lines = lastLinesOf(this.#hideVariables(await error.run.output()))
-      throw lines === '' ? error : new Error(`${error.message}. It printed: ${lines}`)
+      throw lines === ''
+        ? error
+        : new Error(`${error.message}. ${adviceForCrash(lines)}It printed: ${lines}`)
     }
   }
 
