@@ -2,6 +2,7 @@
 
 import { UsageError } from '../../src/errors.ts'
 import type { SparedFault } from '../runs/faults/scheduled-fault.ts'
+import type { Sandbox } from '../world/disk/sandbox.ts'
 import { SPARED_FAULTS } from './fault-exemptions.ts'
 import type { InstalledApp } from './files/installed-app.ts'
 import { checkRestartOn, replacedOf } from './files/options.ts'
@@ -19,11 +20,13 @@ export interface CopyRequest extends Pick<CopySettings, 'program' | 'name' | 'ma
   readonly options: ProgramFileOptions
   /** Only the programs of a project have it. */
   readonly app?: InstalledApp
+  /** Only the programs of a project have it. */
+  readonly sandbox?: Sandbox
 }
 
 /** @throws UsageError if an option is wrong. */
 export function createCopy(request: CopyRequest, shared: SharedByCopies): AnyCopy {
-  const { program, name, machine, index, main, options, app } = request
+  const { program, name, machine, index, main, options, app, sandbox } = request
   const isFile = typeof main === 'string'
   const replaced = replacedOf(options)
   checkRestartOn(options)
@@ -39,7 +42,7 @@ export function createCopy(request: CopyRequest, shared: SharedByCopies): AnyCop
 
   const settings = { program, name, machine, index, node, spared, servers }
   return isFile
-    ? new FileCopy({ ...settings, file: main, replaced, options, app }, shared)
+    ? new FileCopy({ ...settings, file: main, replaced, options, app, sandbox }, shared)
     : new ProgramInstance({ ...settings, main }, shared)
 }
 

@@ -5,6 +5,7 @@ import { isNear } from '../../protocol/base/addresses.ts'
 import { NetworkError, UsageError } from '../../src/errors.ts'
 import type { NetworkInterface, Stream } from '../../src/host/host.ts'
 import type { VirtualClock } from './clock.ts'
+import type { Sandbox } from './disk/sandbox.ts'
 import type { DatagramRecord, HistoryRecorder, SimulatedNode } from './history.ts'
 import { LOOPBACK, Path, type PathSettings } from './links.ts'
 import {
@@ -210,6 +211,8 @@ export class Process {
   awaited: 'all' | 'end' | 'nothing' = 'nothing'
   /** The program that runs beside the node. Only scenarios set it, before the node starts. */
   application: Application | undefined
+  /** Only the programs of a project have one. */
+  sandbox: Sandbox | undefined
   #timersMax = TIMERS_MAX
   /** Callbacks queued while it is paused, in order. */
   #missed: (() => void)[] = []

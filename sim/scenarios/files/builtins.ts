@@ -66,7 +66,7 @@ export interface BuiltinParts {
 export function createBuiltin(name: string, machine: Machine, parts: BuiltinParts): unknown {
   if (name === 'node:process') return parts.process
   if (name === 'node:console') return parts.console
-  if (name === 'node:path' || name === 'node:path/posix') return createPath()
+  if (name === 'node:path' || name === 'node:path/posix') return createPath(machine)
   // Loading a module may use real timers and files.
   const real: object = outside(() => createRequire(process.execPath)(name))
   const isHarmless = HARMLESS.has(name.replace(/^node:|\/.*/g, ''))
@@ -120,7 +120,9 @@ function membersOf(name: string, machine: Machine, parts: BuiltinParts): object 
       return {
         fileURLToPath: pathOfUrl,
         pathToFileURL: (path: string) =>
-          new URL(urlOf(posix.resolve('/', path) + (/[^/]\/$/.test(path) ? '/' : ''))),
+          new URL(
+            urlOf(posix.resolve(machine.workingFolder, path) + (/[^/]\/$/.test(path) ? '/' : '')),
+          ),
       }
 
     case 'node:util':
@@ -145,11 +147,11 @@ function membersOf(name: string, machine: Machine, parts: BuiltinParts): object 
   }
 }
 
-function createPath(): object {
+function createPath({ workingFolder }: Machine): object {
   const path = withMembers(posix, {
-    resolve: (...parts: string[]) => posix.resolve('/', ...parts),
+    resolve: (...parts: string[]) => posix.resolve(workingFolder, ...parts),
     relative: (from: string, to: string) =>
-      posix.relative(posix.resolve('/', from), posix.resolve('/', to)),
+      posix.relative(posix.resolve(workingFolder, from), posix.resolve(workingFolder, to)),
   })
   return Object.assign(path, { posix: path })
 }

@@ -4,6 +4,7 @@ import type { Host } from '../../../src/host/host.ts'
 import type { Lyre } from '../../../src/node/lyre.ts'
 import type { LyreOptions } from '../../../src/node/options.ts'
 import type { NetworkKey } from '../../../src/node/security/network-key.ts'
+import type { Sandbox } from '../../world/disk/sandbox.ts'
 import type { ExecutionContext } from '../execution-context.ts'
 import type { ServerWarnings } from '../server-warnings.ts'
 import { calledPackage } from '../stack-traces.ts'
@@ -12,6 +13,8 @@ import { calledPackage } from '../stack-traces.ts'
 export interface Machine {
   readonly executionContext: ExecutionContext
   readonly host: Host
+  readonly workingFolder: string
+  readonly sandbox: Sandbox | undefined
   readonly serverWarnings: ServerWarnings
   /**
    * Fails the run because the process does something that cannot be simulated.

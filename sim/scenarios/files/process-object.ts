@@ -74,9 +74,9 @@ export function createProcess(machine: Machine, launch: Launch, more: object): N
     stdout: outputOf(machine, 1),
     stderr: outputOf(machine, 2),
     stdin: inputOf(machine),
-    cwd: () => '/',
+    cwd: () => machine.workingFolder,
     chdir(folder: string) {
-      if (posix.resolve('/', folder) === '/') return
+      if (posix.resolve(machine.workingFolder, folder) === machine.workingFolder) return
       machine.refuse('uses process.chdir()', 'Use paths from the folder of the project')
     },
     umask: () => 0o022,

@@ -4,6 +4,7 @@ import { UsageError } from '../../../src/errors.ts'
 import type { Lyre } from '../../../src/node/lyre.ts'
 import type { KeptIdentity, Repair } from '../../runs/fault-target.ts'
 import type { CrashKind } from '../../runs/faults/fault-options.ts'
+import type { Sandbox } from '../../world/disk/sandbox.ts'
 import type { SimulatedDisk } from '../../world/disk/simulated-disk.ts'
 import type { Broken } from '../checks.ts'
 import type { CopySettings, SharedByCopies } from '../program-instance.ts'
@@ -19,6 +20,7 @@ import type { ProgramFileCopy, ProgramFileOptions, RunningFile } from './types.t
 /** The settings that a scenario gives to one copy of a program file. */
 export interface FileCopySettings extends Omit<CopySettings, 'main'>, BundleRequest {
   readonly options: ProgramFileOptions
+  readonly sandbox: Sandbox | undefined
 }
 
 /** The pause before a program that has ended by itself starts again. */
@@ -119,7 +121,7 @@ export class FileCopy implements ProgramFileCopy<unknown> {
   start(kept?: KeptIdentity): void {
     if (this.#code === undefined) throw new Error('FileCopy.load() has to come before start()')
     const { simulation } = this.#shared
-    const { name, machine, index, node, options } = this.settings
+    const { name, machine, index, node, options, sandbox } = this.settings
     const last = this.#last
 
     const current = new ProgramProcess(
@@ -129,6 +131,7 @@ export class FileCopy implements ProgramFileCopy<unknown> {
         index,
         node,
         options,
+        sandbox,
         ...this.#code,
         restarts: ++this.restarts,
         output: this.output,
@@ -145,7 +148,7 @@ export class FileCopy implements ProgramFileCopy<unknown> {
     const { projectFiles } = this.#code
     if (last === undefined) {
       current.evaluateOptions(() =>
-        projectFiles.install(current.files.raw, filesOf(options, current.context)),
+        projectFiles.install(current.files.raw, filesOf(options, current.context), sandbox),
       )
     }
 

@@ -9,6 +9,8 @@ import type { NetworkKey } from '../../../src/node/security/network-key.ts'
 import { copyNodeOptions } from '../../../src/node/settings.ts'
 import { NodeCreator } from '../../node-creator.ts'
 import type { KeptIdentity } from '../../runs/fault-target.ts'
+import { volumeOf } from '../../world/disk/file-system.ts'
+import type { Sandbox } from '../../world/disk/sandbox.ts'
 import type { SimulatedNodeRecord } from '../../world/simulated-node.ts'
 import { ExecutionContext, type ExecutionHandlers, outside } from '../execution-context.ts'
 import type { SharedByCopies } from '../program-instance.ts'
@@ -47,6 +49,7 @@ export interface ProcessSettings {
   readonly node: LyreOptions
   readonly options: ProgramFileOptions
   readonly bundle: Bundle
+  readonly sandbox: Sandbox | undefined
   readonly projectFiles: ProjectFiles
   readonly progress: StartCheck
   /** The list to which the process appends its lines of standard output. */
@@ -69,6 +72,8 @@ export interface ProcessSettings {
 export class ProgramProcess implements Machine {
   readonly executionContext: ExecutionContext
   readonly host: Host
+  readonly workingFolder: string
+  readonly sandbox: Sandbox | undefined
   readonly serverWarnings: ServerWarnings
   readonly anchor: Lyre
   readonly nodes: Lyre[] = []
@@ -113,6 +118,11 @@ export class ProgramProcess implements Machine {
     this.context = { name, index, restarts, calm, signal: this.#aborter.signal }
     const { process } = this.#record
     process.application = this.executionContext
+
+    this.workingFolder = settings.bundle.project.root
+    this.sandbox = settings.sandbox
+    process.sandbox = settings.sandbox
+    volumeOf(process.machine, process.network).workingFolder = this.workingFolder
     this.files = new ProcessFiles(this, process, settings.projectFiles, shared.blocked)
   }
 

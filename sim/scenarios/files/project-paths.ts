@@ -1,5 +1,5 @@
-// The paths that a program sees. The folder of its project is `/`, so a run does not depend on
-// where the project is.
+// The paths that a program sees. The folder of its project has a fixed path, so a run does not
+// depend on where the project is.
 
 import { existsSync, readFileSync } from 'node:fs'
 import { dirname, isAbsolute, join, posix, relative, sep } from 'node:path'
@@ -13,13 +13,15 @@ const ROOT_MARKER_FILES = ['.git', 'pnpm-workspace.yaml', 'lerna.json', 'rush.js
 /** The folder with the nearest package.json above a file, or else the folder of the file. */
 export class Project {
   readonly folder: string
+  /** The path at which the program sees that folder. It is also the working folder. */
+  readonly root: string
   /** The real paths outside of the folder that have got a simulated path. */
   readonly outsideFiles = new Set<string>()
   /** The folders outside of the project from whose `node_modules` the project loads packages. */
   readonly #owners = new Set<string>()
   /**
-   * The project's ancestor folders, nearest first. Their files also appear under the simulated `/`,
-   * because `..` stops there.
+   * The project's ancestor folders, nearest first. Their files also appear under `root`, because
+   * `..` stops at `/`.
    */
   readonly #above: readonly string[]
   /**
@@ -29,12 +31,13 @@ export class Project {
   #reach: number
   /**
    * For code outside of the project: maps the first segment of a simulated path to the real folder
-   * that `/` stands for.
+   * that `root` stands for.
    */
   readonly #neighbours = new Map<string, string>()
 
-  /** @param folder overrides the folder that the program sees as `/`. */
-  constructor(file: string, folder: string = packageFolderOf(file)) {
+  /** @param folder overrides the folder that the program sees as `root`. */
+  constructor(file: string, folder: string = packageFolderOf(file), root = '/') {
+    this.root = root
     this.folder = folder
     this.#above = foldersAbove(this.folder)
     this.#reach = Math.max(0, [this.folder, ...this.#above].findIndex(isRoot))
@@ -42,6 +45,10 @@ export class Project {
 
   /** The path that the program sees for one of its files. */
   simulatedPathOf(real: string): string {
+    return posix.join(this.root, this.#pathFromRoot(real))
+  }
+
+  #pathFromRoot(real: string): string {
     const inside = relative(this.folder, real).replaceAll(sep, '/')
     if (!inside.startsWith('../') && !isAbsolute(inside)) return `/${inside}`
     this.outsideFiles.add(real)
@@ -53,7 +60,9 @@ export class Project {
   }
 
   /** The real file or folder that an absolute path of the program stands for, if there is one. */
-  realPathOf(path: string): string | undefined {
+  realPathOf(simulated: string): string | undefined {
+    if (!isWithin(this.root, simulated)) return undefined
+    const path = posix.join('/', simulated.slice(this.root.length))
     const neighbour = this.#neighbours.get(topOf(path))
     const others = isOfPackage(path)
       ? this.#owners
@@ -64,8 +73,8 @@ export class Project {
   /** Like realPathOf(), but for an unresolved path, which may leave the project with `..`. */
   find(given: string): string | undefined {
     const real = join(this.folder, given)
-    const leaves = posix.normalize(given).startsWith('../')
-    return leaves && existsSync(real) ? real : this.realPathOf(posix.resolve('/', given))
+    const leaves = this.root === '/' && posix.normalize(given).startsWith('../')
+    return leaves && existsSync(real) ? real : this.realPathOf(posix.resolve(this.root, given))
   }
 
   /**
@@ -109,6 +118,11 @@ function isRoot(folder: string): boolean {
   } catch {
     return false
   }
+}
+
+/** Whether an absolute path of the program is this folder, or lies in it. */
+export function isWithin(folder: string, path: string): boolean {
+  return folder === '/' || path === folder || path.startsWith(`${folder}/`)
 }
 
 /** Whether a path of the program belongs to a package. */

@@ -15,6 +15,7 @@ import { addHealthChecks } from './health-checks.ts'
 import { loadProject } from './lookup.ts'
 import { installedAppOf, mainFileOf, optionsOf } from './programs.ts'
 import type { ProjectOptions, ProjectProgramOptions, SimulatedProject } from './types.ts'
+import { sandboxOf } from './unit-sandbox.ts'
 
 const PROGRAM_OPTIONS = { ...FILE_OPTIONS, node: true, spare: true, fetch: true }
 
@@ -75,14 +76,16 @@ function addMachines(
     for (const program of programs) {
       const earlier = copies.get(program.name) ?? []
       const given = copyOptions(added.get(program.name) ?? {}, PROGRAM_OPTIONS)
+      const placement = { project, machine, program }
       const copy = addCopy({
         program: program.name,
         name: nodeNameOf(machine, program),
         machine: machine.name,
         index: earlier.length,
         main: mainFileOf(app, program),
-        options: { ...optionsOf({ project, machine, program }, given, warn), ...device },
+        options: { ...optionsOf(placement, given, warn), ...device },
         app,
+        sandbox: sandboxOf(placement, warn),
       })
       copies.set(program.name, [...earlier, copy])
     }

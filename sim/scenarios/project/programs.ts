@@ -11,7 +11,7 @@ import {
 } from '../../../project/model.ts'
 import { UsageError } from '../../../src/errors.ts'
 import { TEXT_OPTIONS } from '../../../src/node/flag-options.ts'
-import type { InstalledApp } from '../files/installed-app.ts'
+import { APPS, type InstalledApp } from '../files/installed-app.ts'
 import { envOf, filesOf } from '../files/options.ts'
 import type { ProgramFileOptions } from '../files/types.ts'
 import type { FetchHandler } from '../program-types.ts'
@@ -32,9 +32,11 @@ const SITE_VARIABLES: ReadonlySet<string> = new Set(
 )
 
 /** @throws UsageError if a file is missing. */
-export function installedAppOf({ app, exclude, mocks }: Project): InstalledApp {
+export function installedAppOf({ name, app, data, exclude, mocks }: Project): InstalledApp {
   return {
     folder: builtPath(app),
+    root: posix.join(APPS, name),
+    data: data.map((path) => dataPathOf(app, path)),
     exclude,
     mocks: mocks.map(({ kind, original, replacement }) => [
       kind === 'file' && existsSync(original) ? realpathSync(original) : original,
@@ -58,29 +60,28 @@ export function optionsOf(
   added: ProjectProgramOptions,
   warn: (text: string) => void,
 ): ProgramFileOptions {
-  const { project, program } = placement
-  const state = `/var/lib/${project.name}/${program.name}`
-  const folders = [`${state}/`, ...dataFoldersOf(project)]
+  const { program } = placement
+  const state = stateFolderOf(placement)
 
   return {
     ...added,
     node: added.node ?? false,
     args: added.args ?? program.command.slice(1),
     env: (copy) => ({ ...variablesOf(placement, state), ...envOf(added, copy) }),
-    files: (copy) =>
-      Object.fromEntries([...folders.map((path) => [path, '']), ...filesOf(added, copy)]),
+    files: (copy) => Object.fromEntries([[`${state}/`, ''], ...filesOf(added, copy)]),
     fetch: added.fetch ?? acceptingServer(program, warn),
   }
 }
 
-/** The folders that a machine creates for the paths of `data`. */
-function dataFoldersOf({ app, data }: Project): string[] {
-  return data.flatMap((path) => {
-    const isFile =
-      statSync(join(app, path), { throwIfNoEntry: false })?.isFile() ?? !isDataFolder(path)
-    const folder = isFile ? posix.dirname(path) : path
-    return folder === '.' ? [] : posix.join(folder, '/')
-  })
+export function stateFolderOf({ project, program }: Placement): string {
+  return `/var/lib/${project.name}/${program.name}`
+}
+
+/** A path of `data`, which ends with `/` if a machine creates it as a folder. */
+function dataPathOf(app: string, path: string): string {
+  const isFile =
+    statSync(join(app, path), { throwIfNoEntry: false })?.isFile() ?? !isDataFolder(path)
+  return posix.join(path, isFile ? '' : '/')
 }
 
 function variablesOf({ machine, program }: Placement, state: string): Record<string, string> {

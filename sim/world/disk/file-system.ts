@@ -6,6 +6,7 @@ import type { FileCalls, FileSystem } from '../../../src/host/disk/file-system.t
 import type { Process, SimulatedMachine, SimulatedNetwork } from '../network.ts'
 import type { Place } from './inodes.ts'
 import { DiskError, PATHS } from './paths.ts'
+import type { Sandbox } from './sandbox.ts'
 import { SimulatedCalls } from './system-calls.ts'
 import { Volume } from './volume.ts'
 
@@ -32,11 +33,15 @@ export interface SimulatedFileSystem extends FileSystem {
 }
 
 /** Creates the file system of a process. */
-export function createFileSystem(process: Process): SimulatedFileSystem {
+export function createFileSystem(
+  process: Process,
+  sandbox: () => Sandbox | undefined = () => process.sandbox,
+): SimulatedFileSystem {
   const { machine, network } = process
   const volume = volumeOf(machine, network)
   const { random } = volume
-  const calls = new SimulatedCalls(volume)
+  const calls = new SimulatedCalls(volume, sandbox)
+  const resolve = (...parts: string[]): string => PATHS.resolve(volume.workingFolder, ...parts)
   const draw = () => bytesToUuid(random.bytes(16)).slice(0, 12)
 
   const call = (name: keyof FileCalls, ...args: unknown[]): never => {
@@ -46,7 +51,12 @@ export function createFileSystem(process: Process): SimulatedFileSystem {
       if (process.state === 'crashed') throw new DiskError('EIO')
       return Reflect.apply(calls[name], calls, args) as never
     } catch (error) {
-      throw error instanceof DiskError ? explain(error, name, args) : error
+      if (!(error instanceof DiskError)) throw error
+      const advice =
+        error.code === 'ENOENT'
+          ? sandbox()?.adviceForMissing(resolve(String(args[0])))
+          : error.advice
+      throw explain(error, name, args, advice)
     }
   }
 
@@ -103,8 +113,8 @@ export function createFileSystem(process: Process): SimulatedFileSystem {
       volume.watchers.add(watcher)
       return () => void volume.watchers.delete(watcher)
     },
-    path: PATHS,
-    home: () => '/home',
+    path: { ...PATHS, resolve },
+    home: () => sandbox()?.home ?? '/home',
     date: () => Math.floor(volume.date),
     draw,
     describeProcess() {
@@ -117,9 +127,15 @@ export function createFileSystem(process: Process): SimulatedFileSystem {
 }
 
 /** Adds the system call and its paths to an error, as Node.js does. */
-function explain(error: DiskError, syscall: string, args: readonly unknown[]): Error {
+function explain(
+  error: DiskError,
+  syscall: string,
+  args: readonly unknown[],
+  advice?: string,
+): Error {
   const paths = pathsIn(args)
   error.message += `, ${syscall} ${paths.map((path) => `'${path}'`).join(' -> ')}`.trimEnd()
+  if (advice !== undefined) error.message += `. ${advice}`
   return Object.assign(error, { syscall }, paths.length > 0 && { path: paths[0] })
 }
 

@@ -1,5 +1,4 @@
-// Paths on a simulated disk, which are those of Linux. The working folder of each process is the
-// root.
+// Paths on a simulated disk, which are those of Linux.
 
 import type { DiskPaths } from '../../../src/host/host.ts'
 import { type Entry, FolderEntry, LinkEntry, type Place } from './inodes.ts'
@@ -29,10 +28,17 @@ const REASONS = {
 /** An error as Node.js reports it. */
 export class DiskError extends Error {
   readonly code: keyof typeof REASONS
+  readonly #advice: string | undefined
 
-  constructor(code: keyof typeof REASONS) {
+  constructor(code: keyof typeof REASONS, advice?: string) {
     super(`${code}: ${REASONS[code]}`)
     this.code = code
+    this.#advice = advice
+  }
+
+  /** What the user can do about it. */
+  get advice(): string | undefined {
+    return this.#advice
   }
 }
 

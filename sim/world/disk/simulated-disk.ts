@@ -6,7 +6,7 @@ import { checkPath, isText, warnOfIgnored } from '../../../src/host/disk/argumen
 import { textOf } from '../../../src/host/disk/blocking-calls.ts'
 import type { DiskData, DiskEncoding } from '../../../src/host/host.ts'
 import { FileEntry, FolderEntry, filesIn } from './inodes.ts'
-import { DiskError, find, PATHS } from './paths.ts'
+import { DiskError, PATHS } from './paths.ts'
 import type { DiskCondition, Volume } from './volume.ts'
 
 /** The contents of a disk at one moment. Pass it to restore() of any disk, as often as you like. */
@@ -96,7 +96,7 @@ export class SimulatedDisk {
     const file = new FileEntry(volume.inode(0o644))
     file.fill(bytesOf(data))
     this.#makeFolder(PATHS.dirname(checkPath(path)))
-    const found = find(volume.root, path, true)
+    const found = volume.find(path, true)
     if (found.entry instanceof FolderEntry) throw new DiskError('EISDIR')
     volume.put(found, file)
   }
@@ -149,7 +149,7 @@ export class SimulatedDisk {
 
   #file(path: string): FileEntry | undefined {
     try {
-      const { entry } = find(this.#volume.root, checkPath(path), true)
+      const { entry } = this.#volume.find(checkPath(path), true)
       return entry instanceof FileEntry ? entry : undefined
     } catch (error) {
       if (isMissing(error)) return undefined
@@ -161,7 +161,7 @@ export class SimulatedDisk {
     const volume = this.#volume
     const parent = PATHS.dirname(path)
     if (parent !== path) this.#makeFolder(parent)
-    const found = find(volume.root, path, true)
+    const found = volume.find(path, true)
     if (found.entry === undefined) volume.put(found, new FolderEntry(volume.inode(0o755)))
   }
 }

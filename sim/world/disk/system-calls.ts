@@ -3,8 +3,9 @@
 
 import { type FileCalls, meaningOf, type Opening } from '../../../src/host/disk/file-system.ts'
 import type { DiskStats } from '../../../src/host/host.ts'
-import { type Entry, FileEntry, FolderEntry, LinkEntry } from './inodes.ts'
-import { DiskError, type Found, find, PATHS, trim } from './paths.ts'
+import { type Entry, FileEntry, FolderEntry, LinkEntry, type Place } from './inodes.ts'
+import { DiskError, type Found, PATHS, trim } from './paths.ts'
+import type { Sandbox } from './sandbox.ts'
 import type { Volume } from './volume.ts'
 
 const UMASK = 0o022
@@ -19,28 +20,34 @@ interface Descriptor extends ReturnType<typeof meaningOf> {
 /** The system calls of a process, and its table of file descriptors. */
 export class SimulatedCalls implements FileCalls {
   readonly #volume: Volume
+  readonly #sandbox: () => Sandbox | undefined
   readonly #open = new Map<number, Descriptor>()
   #descriptorCount = 0
 
-  constructor(volume: Volume) {
+  constructor(volume: Volume, sandbox: () => Sandbox | undefined = () => undefined) {
+    this.#sandbox = sandbox
     this.#volume = volume
   }
 
   open(path: string, { flags, mode = 0o666, followLink = true }: Opening): number {
     const volume = this.#volume
     const meaning = meaningOf(flags)
-    const found = find(volume.root, path, followLink && !meaning.isExclusive)
+    const found = volume.find(path, followLink && !meaning.isExclusive)
     let { entry } = found
     if (entry === undefined) {
       if (!meaning.creates) throw new DiskError('ENOENT')
       if (path.endsWith('/')) throw new DiskError('EISDIR')
+      this.#checkChange(found, 'name')
       entry = new FileEntry(volume.inode(mode & ~UMASK))
       volume.name([found, entry])
     } else {
       if (meaning.isExclusive) throw new DiskError('EEXIST')
       if (entry instanceof LinkEntry) throw new DiskError('ELOOP')
       if (meaning.writes && entry instanceof FolderEntry) throw new DiskError('EISDIR')
-      if (meaning.writes) volume.checkWritable()
+      if (meaning.writes) {
+        this.#checkChange(found, 'entry')
+        volume.checkWritable()
+      }
       const needed = (meaning.reads ? 0o400 : 0) | (meaning.writes ? 0o200 : 0)
       if ((entry.mode & needed) !== needed) throw new DiskError('EACCES')
       if (meaning.empties) volume.truncate(entry as FileEntry, 0)
@@ -129,18 +136,20 @@ export class SimulatedCalls implements FileCalls {
     if (PATHS.basename(path) === '.') throw new DiskError('EINVAL')
     if (found.name === '') throw new DiskError('EBUSY')
     if (found.entry.entries.size > 0) throw new DiskError('ENOTEMPTY')
+    this.#checkChange(found, 'name')
     this.#volume.name([found, undefined])
   }
 
   unlink(path: string): void {
     const found = this.#existing(path, false)
     if (found.entry instanceof FolderEntry) throw new DiskError('EISDIR')
+    this.#checkChange(found, 'name')
     this.#volume.name([found, undefined])
   }
 
   rename(from: string, to: string): void {
     const source = this.#existing(from, false)
-    const target = find(this.#volume.root, to, false)
+    const target = this.#volume.find(to, false)
     if (to.endsWith('/') && !(source.entry instanceof FolderEntry)) throw new DiskError('ENOTDIR')
     const { entry } = source
     const { entry: replaced } = target
@@ -151,6 +160,8 @@ export class SimulatedCalls implements FileCalls {
       if (!(entry instanceof FolderEntry)) throw new DiskError('EISDIR')
       if (replaced.entries.size > 0) throw new DiskError('ENOTEMPTY')
     } else if (replaced && entry instanceof FolderEntry) throw new DiskError('ENOTDIR')
+    this.#checkChange(source, 'name')
+    this.#checkChange(target, 'name')
     this.#volume.name([source, undefined], [target, entry])
   }
 
@@ -174,20 +185,19 @@ export class SimulatedCalls implements FileCalls {
   }
 
   realpath(path: string): string {
-    const { steps } = this.#existing(path, true)
-    return `/${steps.map(({ name }) => name).join('/')}`
+    return pathAlong(this.#existing(path, true).steps)
   }
 
   chmod(path: string, mode: number): void {
-    this.#volume.describe(this.#existing(path, true).entry, { mode })
+    this.#volume.describe(this.#changeable(path, true), { mode })
   }
 
   utimes(path: string, _atimeSeconds: number, mtimeSeconds: number): void {
-    this.#date(this.#existing(path, true).entry, mtimeSeconds)
+    this.#date(this.#changeable(path, true), mtimeSeconds)
   }
 
   lutimes(path: string, _atimeSeconds: number, mtimeSeconds: number): void {
-    this.#date(this.#existing(path, false).entry, mtimeSeconds)
+    this.#date(this.#changeable(path, false), mtimeSeconds)
   }
 
   /** The path with which a file was opened. Undefined if this is no descriptor. */
@@ -207,16 +217,33 @@ export class SimulatedCalls implements FileCalls {
   }
 
   #create(path: string, entry: Entry): void {
-    const found = find(this.#volume.root, trim(path), false)
+    const found = this.#volume.find(trim(path), false)
     if (found.entry !== undefined) throw new DiskError('EEXIST')
     if (path.endsWith('/') && !(entry instanceof FolderEntry)) throw new DiskError('ENOENT')
+    this.#checkChange(found, 'name')
     this.#volume.checkWritable()
     if (!(entry instanceof FileEntry) && this.#volume.freeBytes === 0) throw new DiskError('ENOSPC')
     this.#volume.name([found, entry])
   }
 
+  /** @throws DiskError if the sandbox forbids changing the entry, or its name in its folder. */
+  #checkChange({ steps }: Found, part: 'entry' | 'name'): void {
+    const sandbox = this.#sandbox()
+    if (sandbox === undefined) return
+
+    const folder = pathAlong(steps.slice(0, -1))
+    const code = sandbox.refusalOf(part === 'name' ? folder : pathAlong(steps))
+    if (code !== undefined) throw new DiskError(code, sandbox.reportRefusal(folder))
+  }
+
+  #changeable(path: string, follows: boolean): Entry {
+    const found = this.#existing(path, follows)
+    this.#checkChange(found, 'entry')
+    return found.entry
+  }
+
   #existing(path: string, follows: boolean): Found & { readonly entry: Entry } {
-    const { entry, ...found } = find(this.#volume.root, path, follows)
+    const { entry, ...found } = this.#volume.find(path, follows)
     if (entry === undefined) throw new DiskError('ENOENT')
     return { ...found, entry }
   }
@@ -226,6 +253,10 @@ export class SimulatedCalls implements FileCalls {
     if (open === undefined) throw new DiskError('EBADF')
     return open
   }
+}
+
+function pathAlong(steps: readonly Place[]): string {
+  return `/${steps.map(({ name }) => name).join('/')}`
 }
 
 function statsOf(entry: Entry): DiskStats {

@@ -6,7 +6,7 @@ import type { MachineClock } from '../machine-settings-and-clock.ts'
 import type { Random } from '../random.ts'
 import { copyOf, type Entry, FileEntry, FolderEntry, filesIn, type Place } from './inodes.ts'
 import { Journal, type Naming } from './journal.ts'
-import { DiskError } from './paths.ts'
+import { DiskError, type Found, find } from './paths.ts'
 import { type FileLoss, watchLosses } from './power-cut-report.ts'
 
 /**
@@ -38,6 +38,8 @@ export class Volume {
   readonly watchers = new Set<(place: Place) => void>()
   readonly random: Random
   root: FolderEntry
+  /** Where relative paths begin, for all processes of the machine. */
+  workingFolder = '/'
   readonly #clock: VirtualClock
   readonly #machineClock: MachineClock
   readonly #unsynced = new Set<FileEntry>()
@@ -60,6 +62,15 @@ export class Volume {
   get date(): number {
     const { nowUs } = this.#clock
     return this.#machineClock.wallMs(nowUs - (nowUs % 1_000)) + (nowUs % 1_000) / 1_000
+  }
+
+  /**
+   * Follows an absolute or relative path.
+   * @param follows whether a link at the last name is followed.
+   */
+  find(path: string, follows: boolean): Found {
+    const isRelative = path !== '' && !path.startsWith('/')
+    return find(this.root, isRelative ? `${this.workingFolder}/${path}` : path, follows)
   }
 
   /** The inode fields of a new entry. */

@@ -10,6 +10,7 @@ const IDLE = 'setInterval(() => {}, 1_000);'
 const START = `import { startLyre } from 'lyre'; import fs from 'node:fs'
   const lyre = await startLyre();`
 const ONE = { run: 'one.mjs' }
+const AS_ROOT = { machines: { pi: { programs: ['one'], root: true } } }
 const PAIR = { programs: { one: ONE, two: ONE }, machines: { pi: { programs: ['one', 'two'] } } }
 
 /**
@@ -80,8 +81,8 @@ t.test('a missing right fails the run, even if the program catches the error', a
 })
 
 t.test('a program that hangs before its node starts again has not recovered', async (t) => {
-  const lock = `${IDLE} if (fs.existsSync('lock')) await new Promise(() => {})
-    fs.writeFileSync('lock', '');`
+  const lock = `${IDLE} if (fs.existsSync('/tmp/lock')) await new Promise(() => {})
+    fs.writeFileSync('/tmp/lock', '');`
   const { failure } = await play(write(t, lock + START), [crash('pi/one', 'kill', 1_000, 100)])
   t.match(failure, { check: 'one runs again without a problem' })
 })
@@ -118,8 +119,64 @@ t.test('the working folder has the files that travel, until they are deleted', a
     console.log(fs.readFileSync('texts/a', 'utf8'), ...fs.readdirSync('texts'))
     console.log(fs.existsSync('.env'), fs.existsSync('lyre.jsonc'))`
   const files = { 'dist/texts/a': 'A', 'dist/texts/b': '', 'dist/texts/c': '', 'dist/.env': '' }
-  const { lines } = await play(write(t, code, {}, files))
+  const { lines } = await play(write(t, code, AS_ROOT, files))
   t.same(lines, ['0 pi/one: A! a c', '0 pi/one: false false'])
+})
+
+t.test('a program can write only where its unit on the machine can', async (t) => {
+  const outcomes = {
+    "fs.appendFileSync('log.csv', '1')": 'EACCES',
+    "fs.promises.writeFile('text', '1')": 'EACCES',
+    "fs.unlinkSync('text')": 'EACCES',
+    "fs.chmodSync('text', 0o666)": 'EACCES',
+    "fs.accessSync('.', fs.constants.W_OK)": 'EACCES',
+    "lyre.disk.mkdir('logs')": 'EACCES',
+    "fs.mkdirSync('/home/pi/logs', { recursive: true })": 'EROFS',
+    "fs.writeFileSync('/var/lib/site/a', '1')": 'EROFS',
+    "fs.writeFileSync('/run/a', '1')": 'EROFS',
+    "fs.writeFileSync(process.env.HOME + '/a', '1')": 'ok',
+    "fs.mkdtempSync('/var/tmp/a')": 'ok',
+    "fs.mkdirSync('orders', { recursive: true })": 'ok',
+    "fs.writeFileSync(path.resolve('orders/a'), '1')": 'ok',
+    "fs.readFileSync('orders/first')": 'ok',
+    "saveFile(lyre.disk, 'db/count.json', '7')": 'ok',
+    "fs.renameSync('orders/a', 'db/count.json')": 'EACCES',
+    "fs.writeFileSync('/sys/led', '1')": 'ok',
+    "fs.writeFileSync('/mnt/usb/a', '1')": 'ok',
+  }
+  const attempts = Object.keys(outcomes).map(
+    (call) => `try { await ${call}; console.log('ok') } catch (e) { console.log(e.code ?? e) }`,
+  )
+  const code = `${START} import path from 'node:path'; import { saveFile } from 'lyre'
+    ${attempts.join('\n')}`
+  const settings = { data: ['orders', 'db/count.json'], exclude: ['!orders', '!orders/first'] }
+  const file = write(t, code, settings, { 'dist/text': '', 'dist/orders/first': '' })
+  const files = { '/sys/led': '0', '/mnt/usb/': '' }
+
+  const { site, warnings } = await play(file, [], { programs: { one: { files } } })
+  const [{ output, disk }] = site.program('one').copies
+  t.same(output, Object.values(outcomes))
+  t.equal(disk.readFile('db/count.json', 'utf8'), '7')
+  t.match(warnings, [/one may not write in \/opt\/lyre\/site\b.*"data"/])
+})
+
+t.test('a crash at a forbidden write says where a program can write', async (t) => {
+  const code = `${START} fs.writeFileSync('/run/lock', ''); fs.writeFileSync('/home/log', '')`
+  const { failure } = await play(write(t, code, AS_ROOT))
+  t.match(failure?.text, /EROFS.*'\/home\/log'.*state folder.*"data"/)
+})
+
+t.test('the folder above the application has no files of the project', async (t) => {
+  const files = { 'a.json': '1', 'dist/a.json': '1', 'b.mjs': 'export const b = 1' }
+  for (const code of [
+    "fs.readFileSync(new URL('../a.json', import.meta.url))",
+    "await fs.promises.readFile('../a.json')",
+    "import a from '../a.json' with { type: 'json' }; console.log(a)",
+    "import { b } from '../b.mjs'; console.log(b)",
+  ]) {
+    const { failure } = await play(write(t, START + code, {}, files))
+    t.match(failure?.text, /(ENOENT|Cannot find).*"include"/, code)
+  }
 })
 
 t.test('mocks replace packages and files, and a scenario overrides them', async (t) => {

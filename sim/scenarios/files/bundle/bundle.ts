@@ -137,7 +137,7 @@ function findEsbuild(file: string): typeof Esbuild {
 }
 
 async function bundle(esbuild: typeof Esbuild, request: BundleRequest): Promise<Bundle> {
-  const project = new Project(request.file, request.app?.folder)
+  const project = new Project(request.file, request.app?.folder, request.app?.root)
   const { folder } = project
   const refuse = (error: unknown): never => {
     throw explain(error, request.file, folder)

@@ -2,11 +2,11 @@
 
 import { realpathSync, statSync } from 'node:fs'
 import { isBuiltin } from 'node:module'
-import { basename, dirname, join } from 'node:path'
+import { basename, dirname, join, sep } from 'node:path'
 import type { OnResolveArgs, OnResolveResult, Plugin, PluginBuild } from 'esbuild'
-import type { InstalledApp } from '../installed-app.ts'
+import { type InstalledApp, OUTSIDE_ADVICE } from '../installed-app.ts'
 import type { Project } from '../project-paths.ts'
-import { errorOfAttribute, errorOfImport, importKey } from './import-rules.ts'
+import { errorOfAttribute, errorOfImport, importKey, type LoadError } from './import-rules.ts'
 import { absentJsonOf, diskPathOf, importOfJson } from './json.ts'
 import { isPath, isTypeScript, nameOf, quote } from './module-names.ts'
 import { withSimulatedPaths } from './simulated-paths.ts'
@@ -63,6 +63,7 @@ interface Context {
   readonly keys: ReadonlyMap<string, string>
   /** Like `keys`, but maps to the files that the project file names as mocks. */
   readonly mocks: ReadonlyMap<string, string>
+  readonly app: InstalledApp | undefined
 }
 
 /** @param imported is filled with what the program imports. */
@@ -75,7 +76,7 @@ export function programPlugin(
   const keys = new Map<string, string>()
   const virtual = new VirtualModules(file, special, imported.replacements)
   const mocks = new Map(app?.mocks.map(([original, mock]) => [nameOf(original), mock]))
-  const context = { file, project, imported, virtual, keys, mocks }
+  const context = { file, project, imported, virtual, keys, mocks, app }
 
   return {
     name: 'lyre',
@@ -140,6 +141,7 @@ async function resolve(
     return virtual.fromLoader('module', name)
   }
 
+  if (leavesApp(args, context)) return virtual.failing(path, notFound(args, `. ${OUTSIDE_ADVICE}`))
   const found = await findFile(build, args)
   if (found === undefined) return resolveAbsent(args, context)
   const error = isPlainImport(args, context) ? errorOfImport(args, found) : undefined
@@ -166,6 +168,22 @@ async function resolve(
   return found.endsWith('.node') ? virtual.fromLoader('addon', basename(found)) : undefined
 }
 
+/** Whether code that travels to the machines imports a relative path that they do not have. */
+function leavesApp(
+  { path, importer, resolveDir }: OnResolveArgs,
+  { app, mocks }: Context,
+): boolean {
+  if (app === undefined || !path.startsWith('.')) return false
+  const isInApp = (real: string): boolean => join(real, sep).startsWith(join(app.folder, sep))
+  const isMock = [...mocks.values()].includes(importer)
+  return isInApp(importer) && !isMock && !isInApp(join(resolveDir, path))
+}
+
+function notFound({ path, kind }: OnResolveArgs, suffix = ''): LoadError {
+  const code = kind === 'require-call' ? 'MODULE_NOT_FOUND' : 'ERR_MODULE_NOT_FOUND'
+  return { code, message: `Cannot find module '${path}'${suffix}` }
+}
+
 /** The real path of an imported file, if there is one. */
 async function findFile(build: PluginBuild, args: OnResolveArgs): Promise<string | undefined> {
   const { path, kind, importer, resolveDir } = args
@@ -187,10 +205,7 @@ function resolveAbsent(args: OnResolveArgs, context: Context): OnResolveResult {
   const { path, kind } = args
   const { project, virtual } = context
   const json = absentJsonOf(project, args)
-  if (json === undefined) {
-    const code = kind === 'require-call' ? 'MODULE_NOT_FOUND' : 'ERR_MODULE_NOT_FOUND'
-    return virtual.failing(path, { code, message: `Cannot find module '${path}'` })
-  }
+  if (json === undefined) return virtual.failing(path, notFound(args))
   if (kind === 'require-call') return { path: json, external: true }
   const error = isPlainImport(args, context) ? errorOfAttribute(args, json) : undefined
   return error ? virtual.failing(path, error) : virtual.add('json', json, importOfJson(json))

@@ -23,7 +23,8 @@ export function findModule(
   folder: string,
 ): string | undefined {
   const project = projects.get(executionContext) as Project
-  const realOf = (path: string) => project.realPathOf(path) ?? join(project.folder, path)
+  const realOf = (path: string) =>
+    project.realPathOf(path) ?? join(project.folder, posix.relative(project.root, path))
   return outside(() => {
     const { resolve } = createRequire(join(realOf(folder), 'index.js'))
     try {

@@ -26,9 +26,9 @@ export function nameFunctions(machine: Machine) {
       call(name, pathOf(path), secondsOf(atime), secondsOf(mtime))
 
   return {
-    access,
+    access: (path: unknown, wanted?: number) => access(machine, path, wanted),
     opendir,
-    mkdir,
+    mkdir: (path: unknown, how?: unknown) => mkdir(machine, path, how),
     rm,
     *readdir(path: unknown, options?: unknown): Steps<unknown[]> {
       const found = yield* readdir(path, options)
@@ -80,10 +80,14 @@ export function statsOf(stats: DiskStats, options: unknown): fs.Stats {
   })
 }
 
-/** The program owns all files, so only the owner's permission bits count. */
-function* access(path: unknown, wanted = 0): Steps<void> {
+/** The program owns all files, so only the owner's permission bits and its sandbox count. */
+function* access({ sandbox }: Machine, path: unknown, wanted = 0): Steps<void> {
   const { mode } = yield* call('stat', pathOf(path))
   if (((mode >> 6) & wanted) !== wanted) throw new DiskError('EACCES')
+  if (sandbox === undefined || (wanted & fs.constants.W_OK) === 0) return
+
+  const code = sandbox.refusalOf(yield* call('realpath', pathOf(path)))
+  if (code !== undefined) throw new DiskError(code)
 }
 
 function* readdir(given: unknown, options?: unknown): Steps<(string | fs.Dirent)[]> {
@@ -136,18 +140,18 @@ function direntOf(name: string, stats: DiskStats, parent: string): fs.Dirent {
 }
 
 /** @returns with `recursive`, the first folder that it has created. */
-function* mkdir(given: unknown, how?: unknown): Steps<string | undefined> {
+function* mkdir(machine: Machine, given: unknown, how?: unknown): Steps<string | undefined> {
   const options = typeof how === 'object' ? optionsOf(how) : { mode: how, recursive: false }
   const path = pathOf(given)
   try {
     yield* call('mkdir', path, modeOf(options.mode, 0o777))
-    return options.recursive ? posix.resolve('/', path) : undefined
+    return options.recursive ? posix.resolve(machine.workingFolder, path) : undefined
   } catch (error) {
     if (!options.recursive) throw error
     const parent = posix.dirname(path)
     if (codeOf(error) === 'ENOENT' && parent !== path && path !== '') {
-      const first = yield* mkdir(parent, options)
-      const own = yield* mkdir(path, options)
+      const first = yield* mkdir(machine, parent, options)
+      const own = yield* mkdir(machine, path, options)
       return first ?? own
     }
     if ((yield* unless(MISSING, call('stat', path)))?.isDirectory()) return undefined

@@ -14,7 +14,7 @@ export class ProcessFiles {
    * history.
    */
   readonly system: FileSystem
-  /** The same file system without checks and recording, for the simulator itself. */
+  /** The same file system without checks, sandbox and recording, for the simulator itself. */
   readonly raw: FileSystem
   #pendingCount = 0
 
@@ -23,7 +23,8 @@ export class ProcessFiles {
    *   triggered, if any.
    */
   constructor(machine: Machine, process: Process, project: ProjectFiles, blocked: () => void) {
-    const raw = createFileSystem(process)
+    const own = createFileSystem(process)
+    const raw = createFileSystem(process, () => undefined)
     const check = (name: keyof FileCalls, args: readonly unknown[]) => {
       machine.checkAlive()
       project.check(machine, raw, name, args)
@@ -31,12 +32,12 @@ export class ProcessFiles {
 
     this.raw = raw
     this.system = {
-      ...raw,
+      ...own,
       call: (name, ...args) => {
         check(name, args)
-        raw.record(name, args)
+        own.record(name, args)
         try {
-          return raw.call(name, ...args)
+          return own.call(name, ...args)
         } finally {
           blocked()
           machine.checkAlive()
@@ -46,7 +47,7 @@ export class ProcessFiles {
         if (!machine.executionContext.isOver) check(name, args)
         this.#pendingCount++
         try {
-          return (await raw.request(name, ...args)) as never
+          return (await own.request(name, ...args)) as never
         } finally {
           this.#pendingCount--
         }

@@ -5,13 +5,14 @@
 
 import { readdirSync, readFileSync, statSync } from 'node:fs'
 import { posix, relative, sep } from 'node:path'
-import { exists, makeFolder } from '../../../../src/host/disk/blocking-calls.ts'
+import { exists, makeFolder, syncFolder } from '../../../../src/host/disk/blocking-calls.ts'
 import type { FileCalls, FileSystem, Opening } from '../../../../src/host/disk/file-system.ts'
+import type { Sandbox } from '../../../world/disk/sandbox.ts'
 import type { SimulatedDisk } from '../../../world/disk/simulated-disk.ts'
 import type { Bundle } from '../bundle/bundle.ts'
-import { type InstalledApp, shippedPathOf } from '../installed-app.ts'
+import { DATA, type InstalledApp, shippedPathOf } from '../installed-app.ts'
 import { type Machine, REPLACE } from '../process-interface.ts'
-import { isOfPackage } from '../project-paths.ts'
+import { isOfPackage, isWithin } from '../project-paths.ts'
 
 const DEVICES = /^\/(dev|sys|proc)(\/|$)/
 /** The calls, besides open(), that read from a path or test whether it exists. */
@@ -53,15 +54,24 @@ export class ProjectFiles {
    * Fills a new disk: with the folders that each machine has, those of the program's code, and the
    * option `files`.
    */
-  install(fs: FileSystem, files: readonly (readonly [string, string | Uint8Array | null])[]): void {
+  install(
+    fs: FileSystem,
+    files: readonly (readonly [string, string | Uint8Array | null])[],
+    sandbox: Sandbox | undefined,
+  ): void {
+    const { app, project } = this.#bundle
+    if (app !== undefined && !exists(fs, app.root)) layOut(fs, app)
+
     const folders = new Set(['/home', '/tmp', ...[...this.#bundle.sources].map(posix.dirname)])
     for (const folder of [...folders].sort()) makeFolder(fs, folder)
     for (const [given, content] of files) {
-      const path = posix.resolve('/', given)
+      const path = fs.path.resolve(given)
       this.#settled.add(path)
       if (content === null) continue
       if (given.endsWith('/')) makeFolder(fs, path)
       else this.#disk().writeFile(path, content)
+      // Such a folder stands for one that the machine's owner has opened with ReadWritePaths.
+      if (given.endsWith('/') && !isWithin(project.root, path)) sandbox?.allow(path)
     }
   }
 
@@ -72,13 +82,13 @@ export class ProjectFiles {
   check(machine: Machine, fs: FileSystem, call: keyof FileCalls, args: readonly unknown[]): void {
     const given = args[CREATING_CALLS.get(call) ?? 0]
     if (typeof given !== 'string') return
-    const path = posix.resolve('/', given)
+    const path = fs.path.resolve(given)
     const { app } = this.#bundle
     const isOfApp = app !== undefined && !isOfPackage(path)
     if (isOfApp) {
       for (const one of args.filter((arg) => typeof arg === 'string')) {
-        this.#ship(app, fs, posix.resolve('/', one), call === 'readdir')
-        if (REMOVING_CALLS.has(call)) this.#settled.add(posix.resolve('/', one))
+        this.#ship(app, fs, fs.path.resolve(one), call === 'readdir')
+        if (REMOVING_CALLS.has(call)) this.#settled.add(fs.path.resolve(one))
       }
     }
     if (call === 'readdir' && isOfPackage(path)) this.#copyFolder(machine, fs, path)
@@ -87,7 +97,8 @@ export class ProjectFiles {
       const advice = `${REPLACE}, or give the file a content with the option \`files\``
       machine.refuse(`uses ${path}`, advice)
     }
-    if (isOfApp && path !== '/package.json' && !this.#bundle.sources.has(path)) return
+    if (isOfApp && path !== fs.path.resolve('package.json') && !this.#bundle.sources.has(path))
+      return
     const isRead = call === 'open' ? (args[1] as Opening).flags[0] === 'r' : LOOKUP_CALLS.has(call)
     if (isRead) this.#checkRead(machine, fs, given, call)
     else if (CREATING_CALLS.has(call)) this.#checkNew(machine, fs, given, call)
@@ -124,7 +135,7 @@ export class ProjectFiles {
 
   #checkRead(machine: Machine, fs: FileSystem, given: string, call: keyof FileCalls): void {
     const { project, sources } = this.#bundle
-    const path = posix.resolve('/', given)
+    const path = fs.path.resolve(given)
     const real = project.find(given)
     if (real === undefined) return
     if (statSync(real).isDirectory()) {
@@ -132,7 +143,7 @@ export class ProjectFiles {
       // Refuse only listing an undeclared folder, because programs often test whether a folder
       // exists and then create it.
       else if (call === 'readdir') this.#refuseUnnamed(machine, path, real)
-    } else if (sources.has(path) || isOfPackage(path) || path === '/package.json') {
+    } else if (sources.has(path) || isOfPackage(path) || path === fs.path.resolve('package.json')) {
       this.#disk().writeFile(path, readFileSync(real))
       this.#settled.add(path)
     } else this.#refuseUnnamed(machine, path, real)
@@ -140,7 +151,7 @@ export class ProjectFiles {
 
   #checkNew(machine: Machine, fs: FileSystem, given: string, call: keyof FileCalls): void {
     const { project } = this.#bundle
-    const path = posix.resolve('/', given)
+    const path = fs.path.resolve(given)
     const folder = posix.dirname(path)
     if (project.find(given) !== undefined) this.#settled.add(path)
     // Allow mkdir() without a parent folder, because a recursive mkdir() tries the innermost folder
@@ -155,7 +166,24 @@ export class ProjectFiles {
     const place = relative(this.#bundle.project.folder, real).replaceAll(sep, '/')
     return machine.refuse(
       `uses ${place}${ending} of the project, which is not on its disk,`,
-      `Give program() the option files: { '${path.slice(1)}${ending}': ${content} }, or null in place of the content if a new machine does not have it`,
+      `Give program() the option files: { '${posix.relative(this.#bundle.project.root, path)}${ending}': ${content} }, or null in place of the content if a new machine does not have it`,
     )
+  }
+}
+
+/** Creates the folders of an installed machine, and the links for the paths of `data`. */
+function layOut(fs: FileSystem, { root, data }: InstalledApp): void {
+  for (const folder of [root, '/run', '/var/run', '/var/tmp']) makeFolder(fs, folder)
+
+  for (const path of new Set(data)) {
+    const link = posix.resolve(root, path)
+    const target = posix.resolve(DATA, path)
+    makeFolder(fs, path.endsWith('/') ? target : posix.dirname(target))
+    const isNested = data.some((other) => isWithin(posix.resolve(root, other), posix.dirname(link)))
+    if (isNested || exists(fs, link)) continue
+
+    makeFolder(fs, posix.dirname(link))
+    fs.call('symlink', target, link)
+    syncFolder(fs, posix.dirname(link))
   }
 }
