@@ -5,12 +5,19 @@ import { asksForPackages } from '../../../../protocol/files/machine-status.ts'
 import type { FileStore } from '../../files/file-store.ts'
 import { filesOf } from '../../files/hub.ts'
 import type { SourceReader } from '../../files/source-reader.ts'
+import { SourceTree } from '../../files/source-tree.ts'
 import { emitOfferWarning } from '../../files/warnings.ts'
 import { knownValues, type Scope } from '../../kit.ts'
 import { DeployHistory } from './deploy-history.ts'
 import { checkName, checkPrograms } from './installation-check.ts'
 import { installationsOf, trustedAmong } from './installations.ts'
-import { describeExclusion, exclusionsOf, unknownExclusionWarnings } from './machine-paths.ts'
+import {
+  describeExclusion,
+  type Exclusion,
+  exclusionsOf,
+  isCovered,
+  unknownExclusionWarnings,
+} from './machine-paths.ts'
 import { checkNativePackages } from './native-check.ts'
 import type { DeployOptions } from './options.ts'
 import { type FolderSnapshot, takeSnapshot } from './snapshot.ts'
@@ -41,9 +48,10 @@ export async function snapshotForFleet(
   for (const { peer, ...facts } of installations) order.onInstallation?.(facts, peer)
 
   const exclusions = exclusionsOf(installations)
+  const stated = await statedPatterns(store, { ...order, signal }, exclusions)
   const machinePaths = [
-    ...(order.facts?.exclude ?? []),
-    ...exclusions.flatMap(({ patterns }) => patterns),
+    ...stated,
+    ...exclusions.flatMap((one) => (isCovered(one, stated) ? [] : one.patterns)),
   ]
   const exclude = [...(order.exclude ?? []), ...machinePaths]
 
@@ -67,7 +75,7 @@ export async function snapshotForFleet(
 
   const { machines } = new DeployHistory(filesOf(lyre), group, name)
   const unexpected = exclusions.filter(({ patterns }) =>
-    patterns.some((pattern) => !order.facts?.exclude?.includes(pattern)),
+    patterns.some((pattern) => !stated.includes(pattern)),
   )
   const warnings = [
     ...unexpected.map(describeExclusion),
@@ -77,4 +85,18 @@ export async function snapshotForFleet(
   ]
   for (const warning of warnings) emitOfferWarning(scope, warning)
   return snapshot
+}
+
+/** The deploy's own fact `exclude`, spelled as an installation saves it: `app/key` is `/key`. */
+async function statedPatterns(
+  store: FileStore,
+  { folder, facts, signal }: Order,
+  exclusions: readonly Exclusion[],
+): Promise<readonly string[]> {
+  const typed = facts?.exclude ?? []
+  // The conversion costs a scan, and most projects need none.
+  if (typed.length === 0 || exclusions.every((one) => isCovered(one, typed))) return typed
+  const tree = new SourceTree(store, [folder], typed)
+  await tree.list(signal)
+  return tree.portablePatterns()
 }

@@ -27,6 +27,14 @@ export function exclusionsOf(installations: readonly Installation[]): Exclusion[
   return [...exclusions.values()]
 }
 
+/** Whether `stated` has all of these patterns, and makes no further exception with `!`. */
+export function isCovered({ patterns }: Exclusion, stated: readonly string[]): boolean {
+  return (
+    patterns.every((pattern) => stated.includes(pattern)) &&
+    stated.every((pattern) => !pattern.startsWith('!') || patterns.includes(pattern))
+  )
+}
+
 /** Says what stays out of the deploy, and how to undo that. */
 export function describeExclusion({ patterns, peers }: Exclusion): string {
   return `leaving out ${patterns.join(', ')}, which lyre install has excluded on ${namesOf(peers)}. To undo that, run lyre install with other patterns ("exclude" in a project file, otherwise --exclude, or --exclude= for none)`

@@ -34,6 +34,21 @@ t.test('a deploy leaves out what a machine excludes, and says so', async (t) => 
   t.same([site.read('a', '.env'), site.read('b', '.env')], ['first', undefined])
 })
 
+t.test('a deploy states the patterns of the project as an installation does', async (t) => {
+  const site = await createSite([])
+  const installed = ['*.csv', '!a.csv', '/key']
+  for (const name of ['a', 'b']) await site.on(name, excluding(...installed))
+  const statedFor = async (...exclude: string[]): Promise<string[]> => {
+    await site.deploy({ main: exclude.join(), key: '' }, { facts: { exclude } })
+    return JSON.parse(site.read('a', '.lyre-facts.json')).exclude
+  }
+  for (const key of ['/key', './key', 'app/key'])
+    t.same(await statedFor('*.csv', '!a.csv', key), installed)
+  t.same(await statedFor(...installed, 'new'), [...installed, 'new'])
+  t.same(await statedFor('new'), ['new', ...installed], 'the machines exclude more')
+  t.same(await statedFor(...installed, '!b.csv'), [...installed, '!b.csv', ...installed])
+})
+
 t.test('a deploy warns of .git, and of a .env that it ships or lacks', async (t) => {
   const site = await createSite(['a'])
   const files = { main: 'one', '.git/config': '', '.env': '', '.env.example': '' }
