@@ -2,6 +2,7 @@
 // its folders.
 // Spec: releases.md.
 
+import { type Ancestry, readAncestry } from './ancestry.ts'
 import { type OfferId, type OfferValue, readOffer, type SeriesId } from './files.ts'
 import { isData, isDeployId, readReason, readStage, type Stage } from './releases.ts'
 import { type Proof, readProof } from './signatures.ts'
@@ -75,6 +76,8 @@ export interface MachineValue {
   readonly hasCheck: boolean
   readonly hasTrial: boolean
   readonly current?: KeptVersion | undefined
+  /** The ancestry of `current`, if that was installed on the machine and so has no offer. */
+  readonly replaces?: Ancestry | undefined
   readonly previous?: KeptVersion | undefined
   /** The last release that a deploy has offered to the machine. */
   readonly offered?: KeptVersion | undefined
@@ -129,6 +132,7 @@ export function readMachine(value: unknown): MachineValue | undefined {
     hasCheck,
     hasTrial,
     current,
+    replaces,
     previous,
     offered,
     data,
@@ -153,6 +157,7 @@ export function readMachine(value: unknown): MachineValue | undefined {
     data: isData(data) ? data : undefined,
     answer: readAnswer(answer),
     stop: readStop(stop),
+    ...(replaces !== undefined && { replaces: readAncestry(replaces) }),
     ...(floor !== undefined && { floor: readProof(floor) }),
     ...(Array.isArray(obeys) && { obeys: obeys.filter((one) => typeof one === 'string') }),
     ...(Array.isArray(keptFiles) && {

@@ -98,5 +98,5 @@ function reviewMachines(
 
 /** Explains the end of a rollout that has passed on all machines that are here. */
 export function describeAbsent(project: Project, names: readonly string[]): string {
-  return `the version has reached all machines except ${names.join(', ')}. A machine that is off gets it from the others later. For a new one, run: ${commandFor(project, 'install', ...names)}`
+  return `the version has reached all machines except ${names.join(', ')}. A machine that is off gets it from the others later if they know of its version: when it is back, lyre status says whether to deploy again. For a new one, run: ${commandFor(project, 'install', ...names)}`
 }

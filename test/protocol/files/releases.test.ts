@@ -168,3 +168,9 @@ t.test(
     t.same([asks(packagesKey(5, 'b'), true), asks(machineKey(5, 'a/b'), true)], [false, false])
   },
 )
+
+t.test('a machine announces the ancestry of an installed version (releases.md 4.4)', async (t) => {
+  const read = (replaces) => readMachine({ series: 'a'.repeat(32), name: 'app', replaces }).replaces
+  t.same(read({ abcdef01: 5 }), { abcdef01: 5 })
+  t.equal(read({ abc: 5 }), undefined)
+})

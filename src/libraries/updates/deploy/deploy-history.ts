@@ -1,6 +1,11 @@
 // Collects what a group's machines report about an application before a deploy: its series, its
 // versions and its data paths.
 
+import {
+  joinAncestries,
+  supersede,
+  type VersionMetadata,
+} from '../../../../protocol/files/ancestry.ts'
 import { groupOfOffer, type OfferValue } from '../../../../protocol/files/files.ts'
 import type { KeptVersion, MachineValue } from '../../../../protocol/files/machine-status.ts'
 import type { ReleaseMetadata } from '../../../../protocol/files/version-catalog.ts'
@@ -89,8 +94,32 @@ export class DeployHistory {
     )
   }
 
+  /**
+   * Makes a version replace all known ones, and those that installed versions have replaced,
+   * because a machine that is off may still run them (releases.md 4.4).
+   */
+  supersede<Own extends VersionMetadata>(own: Own): Own {
+    const { signatures } = this.#hub
+    const known = supersede(own, this.#knownVersions)
+    const installed = this.machines.flatMap(({ value: { current, replaces } }) =>
+      replaces ? { proof: current?.proof, replaces } : [],
+    )
+
+    // A new card has no floor, so only this proof makes up for a clock that is behind.
+    let { at } = known
+    for (const { proof } of signatures.isEnforced ? installed : []) {
+      if (signatures.isProof(this.name, proof) && signatures.mayExceed(this.name, proof))
+        at = Math.max(at, proof.at + 1)
+    }
+
+    const earlier = installed.map(({ replaces }) =>
+      Object.fromEntries(Object.entries(replaces).filter(([, namedAt]) => namedAt < at)),
+    )
+    return { ...known, at, replaces: joinAncestries([known.replaces ?? {}, ...earlier]) }
+  }
+
   /** All versions that are or were offered, run, or have failed. */
-  get knownVersions(): ReleaseMetadata[] {
+  get #knownVersions(): ReleaseMetadata[] {
     const kept = this.#trusted.flatMap(({ value }) =>
       [value.current ?? [], value.offered ?? [], value.stop ?? []].flat(),
     )

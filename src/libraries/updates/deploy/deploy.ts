@@ -2,7 +2,6 @@
 // Spec: releases.md.
 
 import { bytesToUuid } from '../../../../protocol/base/bytes.ts'
-import { supersede } from '../../../../protocol/files/ancestry.ts'
 import { offerKey, TITLE_LENGTH_MAX } from '../../../../protocol/files/files.ts'
 import { FLEET_SUBSCRIPTION } from '../../../../protocol/files/fleet.ts'
 import { PROBATION_MS, ROLLBACK_PREFIX } from '../../../../protocol/files/releases.ts'
@@ -99,7 +98,7 @@ export async function runDeploy(
     const content = {
       key: history.keys[0] ?? offerKey(usualSeries(lyre, store.hash, name), group),
       group,
-      value: supersede(value, history.knownVersions),
+      value: history.supersede(value),
       read: snapshot?.read,
       manifest: snapshot?.manifest ?? new Uint8Array(),
       release: store.release,

@@ -351,7 +351,7 @@ export class Deployment {
       missing.length > 0 && `missing: ${missing.join(', ')}`,
       stage === 'open' &&
         machines.length > lacking.length &&
-        'machines that come later get it from the others',
+        'machines that come later get it from the others, unless lyre status then shows a conflict',
     ]
     const count = `${machines.length - lacking.length} of ${machines.length + missing.length}`
     const start = `version ${shortId(id)} of ${name} has reached ${count} machines`

@@ -144,6 +144,7 @@ export class MachineAnnouncer {
       answer,
       stop,
       current: keptOf(state.current),
+      replaces: state.current?.isLocal && state.current.replaces,
       previous: keptOf(state.previous),
       offered: keptOf(state.offered),
       data: state.data,
