@@ -7,6 +7,7 @@ import {
   type DeployOptions,
   deploy,
   deployBack,
+  type Rollout,
   RolloutError,
 } from '../../../src/libraries/files/index.ts'
 import { filesOnLoopback, guessPrograms, keylessWarnings } from '../../shared/app-programs.ts'
@@ -14,6 +15,7 @@ import {
   integer,
   listed,
   type NodeSettings,
+  ownCommand,
   parseText,
   parseTimeoutMs,
   USER_NAME,
@@ -33,10 +35,13 @@ import { PUBLISHER_HEADERS } from '../../shared/visitor-headers.ts'
 import { sanitize } from '../../terminal/control-characters.ts'
 import { describeMissingKey } from '../devices/joining.ts'
 import { YES_HELP } from '../devices/project-rules.ts'
+import { commandFor } from '../install/fleet/comparison.ts'
 import { mainWarnings, refuseOtherPackage } from '../install/installed-project.ts'
+import { typedWord } from '../install/machine/systemd-units.ts'
 import { DEFAULT_GROUP } from '../install/settings.ts'
 import { describeAbsent, prepareDeploy } from './project-deploy.ts'
 import { showReading } from './read-progress.ts'
+import { describeFailure, describeSplit } from './rollout-failure.ts'
 import { RolloutReport } from './rollout-report.ts'
 
 const BATCH_MAX = 64
@@ -235,13 +240,33 @@ function rollOut(source: Source, settings: DeploySettings, io: ProcessIo): Promi
       if (error instanceof RolloutError) report.end(error.rollout, false)
       else if (signal.aborted) report.interrupt()
       if (!(error instanceof RolloutError || error instanceof TimeoutError)) throw error
-      printError(sanitize(error.message), report.hasMachines ? [] : hintsOfSearch(lyre))
+      const { why, lines } = explain(error, source, settings)
+      printError(sanitize(why), report.hasMachines ? lines : hintsOfSearch(lyre))
       return 1
     } finally {
       cancel()
       reading.clear()
     }
   })
+}
+
+/** The message of a failure, and the lines below it. In JSON, the message stays whole. */
+function explain(
+  error: Error,
+  source: Source,
+  { back, json }: DeploySettings,
+): { why: string; lines: string[] } {
+  if (!(error instanceof RolloutError)) return { why: error.message, lines: [] }
+  const { message, rollout } = error
+  const advice = describeSplit(rollout, back ? undefined : backCommand(source, rollout))
+  if (json) return { why: message, lines: advice }
+  const { why, lines } = describeFailure(rollout, message)
+  return { why, lines: [...lines, ...advice] }
+}
+
+function backCommand({ project, group }: Source, { name }: Rollout): string {
+  if (project !== undefined) return commandFor(project, 'deploy', '--back')
+  return `${ownCommand()} deploy --back --group ${typedWord(group)} --as ${typedWord(name)}`
 }
 
 /** The options that say what the version contains, and which machines it fits. */

@@ -18,6 +18,9 @@ const NOISE = /^[\s^{}]*$|^\s+at |^Node\.js v\d/
 const STACK = /(?:^[ \t]*at .*\r?\n?)+/gm
 /** Matches the file and line of a frame. Those of Node.js have no absolute path. */
 const LOCATION = /(?<=at |async |\(|file:\/\/)(?:\/|[A-Z]:\\).*?:\d+(?=:\d+)/g
+/** Matches an extract in the reason of a failed update, up to what the updater has appended. */
+const EXTRACT =
+  /(?:\. It|, and) printed: (.*?)(?=; then the previous version failed|; going back$|$)/gs
 
 /** The innermost file and line of the program itself, in the last stack that has one. */
 export function ownLocationIn(output: string): string | undefined {
@@ -43,4 +46,12 @@ export function lastLinesOf(output: string): string {
 
   while (lines.join(SEPARATOR).length > LENGTH_MAX) lines.shift()
   return lines.join(SEPARATOR)
+}
+
+/** Separates the reason of a failed update from the results of lastLinesOf() in it. */
+export function splitReason(reason: string): { summary: string; outputs: string[][] } {
+  return {
+    summary: reason.replaceAll(EXTRACT, ''),
+    outputs: [...reason.matchAll(EXTRACT)].map(([, lines = '']) => lines.split(SEPARATOR)),
+  }
 }

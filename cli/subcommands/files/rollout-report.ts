@@ -12,6 +12,8 @@ import { sanitize } from '../../terminal/control-characters.ts'
 import { formatSize, ProgressBar } from '../../terminal/transfer-progress.ts'
 import { isOnMachine, machineOf } from '../programs/targets.ts'
 import { listOf, shortOf, tableOfMachines } from './formatting.ts'
+import { splitReason } from './output-tail.ts'
+import { describeFailure } from './rollout-failure.ts'
 import { VolatileMachines } from './volatile-machines.ts'
 
 const LOOP_CODES = ['round-failed', 'round-stuck']
@@ -120,6 +122,7 @@ export class RolloutReport {
   interrupt(): void {
     if (this.#last === undefined) return
     this.end(this.#last, false)
+    for (const line of describeFailure(this.#last).lines) this.#visit.print(line)
     if (this.#last.stage === 'staged')
       this.#visit.warn(
         'no further machine gets this version: deploy again, or roll back with --back',
@@ -215,7 +218,9 @@ export class RolloutReport {
         `${name} has left${state === 'trying' || state === 'fetching' ? ' in its turn: waiting for it' : ''}`,
       )
     else if (reason !== undefined)
-      print(`${name}${state === 'failed' ? ' failed' : ''}: ${sanitize(reason)}`)
+      print(
+        `${name}${state === 'failed' ? ' failed' : ''}: ${sanitize(splitReason(reason).summary)}`,
+      )
     else if (state === 'trying') {
       print(`${name} is trying the version`)
       if (this.#hasProgramDown(peer)) this.#downBefore.add(peer.uuid)

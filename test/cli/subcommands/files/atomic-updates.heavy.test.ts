@@ -142,7 +142,7 @@ t.test(
     t.match(text, /2 files, 4 bytes\ndata that all versions share: app\/db\/\n.*\npi +- +failed/s)
     t.match(
       errors,
-      /"odl" matches nothing.*has failed on pi: .*command of --check ended with 1.*1090 \| no check/s,
+      /"odl" matches nothing.*has failed on pi: .*command of --check ended with 1.*1090\n +no check/s,
     )
     t.equal(code, 1)
   },

@@ -1,7 +1,7 @@
 /** What a failure repeats of the output of its command. */
 
 import t from 'tap'
-import { lastLinesOf } from '../../../../cli/subcommands/files/output-tail.ts'
+import { lastLinesOf, splitReason } from '../../../../cli/subcommands/files/output-tail.ts'
 
 t.test('colours, empty lines and the frames of a stack take no room', async (t) => {
   const frames = '    at load (node:internal/modules/loader:1:2)\n'.repeat(20)
@@ -30,4 +30,12 @@ t.test('long lines are cut, and the last ones stay', async (t) => {
 
 t.test('secrets stay on the machine', async (t) => {
   t.notMatch(lastLinesOf('curl -H "Authorization: Bearer abc123"'), 'abc123')
+})
+
+t.test('the output in a reason is told from the words around it', async (t) => {
+  const then = '; then the previous version failed, too: '
+  t.same(splitReason(`one. It printed: a; b | c${then}two, and printed: d; going back`), {
+    summary: `one${then}two; going back`,
+    outputs: [['a; b', 'c'], ['d']],
+  })
 })

@@ -14,7 +14,7 @@ const POSIX = { skip: IS_WINDOWS && 'a simulated disk cannot have the paths of W
 const FAN = { programs: ['fan'] }
 
 /** The machines `a` and `b` are installed with the program `fan`. */
-async function begin(t) {
+async function begin(t, options = (_name: string) => ({})) {
   const root = newFolder(t)
   const file = `${root}/lyre.jsonc`
   const programs = { fan: { run: 'fan.js' }, pump: { run: 'fan.js' } }
@@ -34,6 +34,7 @@ async function begin(t) {
     const facts = settingsFactsOf(settingsOf(project, machine))
     await site.on(machine.name, {
       installation: { name: 'app', exclude: project.exclude, ...facts },
+      ...options(machine.name),
     })
   }
 
@@ -66,6 +67,27 @@ t.test('a deploy needs no flag, and --back neither builds nor compares', POSIX, 
   t.match(await command('status'), { code: 0, text: /All machines have the settings/ })
 
   describe({ build: 'exit 1', machines: { a: FAN, b: { programs: ['pump'] } } })
+  t.has(await command('deploy --back'), { code: 0 })
+  t.same(site.texts(), ['one', 'one'])
+})
+
+t.test('a failed deploy prints the crash once, and names the way back', POSIX, async (t) => {
+  const { site, command } = await begin(t, (name) => ({
+    trial() {
+      if (site.read(name) === `not ${name}`)
+        throw new Error('fan has ended. It printed: Error: no fan | at /fan.js:1')
+    },
+  }))
+  await command('deploy')
+  t.notMatch((await command('deploy', 'not a')).errors, /different versions|--back/)
+
+  const { code, text, errors } = await command('deploy', 'not b')
+  t.equal(code, 1)
+  t.equal(`${text}${errors}`.match(/no fan/g).length, 1)
+  t.match(errors, '\n  b printed:\n    Error: no fan\n    at /fan.js:1\n')
+  t.match(errors, /different versions: the new one stays on a\.\n.* deploy --back --project/)
+  t.match((await command('deploy --json', 'not b')).text, /"event":"error".*no fan \| at/)
+
   t.has(await command('deploy --back'), { code: 0 })
   t.same(site.texts(), ['one', 'one'])
 })
