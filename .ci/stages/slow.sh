@@ -5,4 +5,4 @@ on_newest plain 300 npm run pretest:slow
 mapfile -t chosen < <(slow_tests slow)
 # Some of these compute for minutes. With the usual six jobs, two slow cores would not finish them
 # within their time limit.
-tests may-skip 1200 "${tap[@]}" --jobs=3 "${chosen[@]}"
+tests may-skip 1200 "${tap[@]}" --jobs=3 --timeout=900 "${chosen[@]}"
