@@ -45,6 +45,8 @@ export class AddressBook {
    * has moved since.
    */
   #reached: string | undefined = undefined
+  /** The endpoint in the peer's HELLO. It stands in for #reached until a dial succeeds. */
+  #announced: string | undefined = undefined
   /** How many dials did not find the peer since the last success. */
   #absentCount = 0
   /** When the first of the dials counted in #absentCount failed. */
@@ -140,6 +142,12 @@ export class AddressBook {
     this.#others = [endpoint, ...others].slice(0, OTHER_ENDPOINTS_MAX)
   }
 
+  /** Records the endpoint in the peer's own HELLO, as the next one to try. */
+  handleHello(endpoint: string): void {
+    this.#announced = endpoint
+    this.handleReport(endpoint)
+  }
+
   /** The peer has shown that it is at the endpoint that we dial. */
   handleHere(now: number): void {
     this.#hereAt = now
@@ -193,9 +201,9 @@ export class AddressBook {
    * @returns whether the peer counts as absent.
    */
   handleOutcome(outcome: Outcome, now: number, { isPresent = false } = {}): boolean {
-    // Failures count as absence only at the endpoint where we last reached a present peer, because
-    // anybody can report a false one.
-    const isUnverified = isPresent && (this.#reached ?? this.#endpoint) !== this.#endpoint
+    // Failures count as absence only at the endpoint where a present peer is known to have been,
+    // because anybody can report a false one.
+    const isUnverified = isPresent && (this.#reached ?? this.#announced) !== this.#endpoint
     const isMissed =
       outcome === 'forgotten' || (outcome === 'absent' && this.#dialFailure !== 'refused')
     const isAbsent = isMissed && !isUnverified

@@ -321,8 +321,8 @@ function adoptHelloEndpoint(
   const isNew = endpoint !== peer.endpoint
   let waitMs = GREETED_WAIT_MS
 
+  peer.addressBook.handleHello(endpoint)
   if (isNew) {
-    peer.addressBook.handleReport(endpoint)
     const isElsewhere = !leadsTo(state, address, peer)
     const isDoubtful = isElsewhere || (!peer.named && peer.mailbox.waiting.messages > 0)
     if (peer.link.state !== 'down' && isDoubtful) {

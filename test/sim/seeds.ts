@@ -287,4 +287,13 @@ export const SEEDS: readonly KeptSeed[] = [
     ms: 120_000,
     found: 'checker: it allowed the first batch of a session only a minute on a slow connection',
   },
+  {
+    seed: 359_744_112_068,
+    workload: 'sealed',
+    faults: 'swarm',
+    fidelity: 'wire',
+    nodes: 6,
+    ms: 120_000,
+    found: 'harmony: a false endpoint ended the session with a peer that no dial had reached',
+  },
 ]

@@ -236,6 +236,42 @@ t.test(
   },
 )
 
+/** Peer 1 has entered over its connection -1, because our dial had no answer. */
+function metWithoutDial(): Machine {
+  const machine = new Machine()
+  const contact = { continues: false, told: 0, read: 0, token: 'token' }
+  machine.up(-1, uuidOf(1), { address: '10.0.0.1', contact })
+  machine.say(-1, helloOf(1))
+  machine.at(1_000)
+  return machine
+}
+
+t.test('a peer that no dial has reached exits soon after a crash (harmony.md 5.7)', async (t) => {
+  const machine = metWithoutDial()
+  t.same(refuse(machine, machine.lost(-1), 5_000), ['4000 exit p1 link'])
+})
+
+t.test('a false report ends no peer that no dial has reached (harmony.md 5.7)', async (t) => {
+  const closedEarly = { type: 'lost', reason: 'closed', isEarly: true } as const
+  const noRoute = { type: 'lost', reason: 'no route' } as const
+
+  for (const falseEndpoint of [endpointOf(9), 'tcp://10.0.0.1:50000']) {
+    for (const failure of [REFUSED, closedEarly]) {
+      const machine = metWithoutDial()
+      machine.discover(1, falseEndpoint)
+      const lines = machine.lost(-1)
+      for (let next = 0; machine.now < 20_000; lines.push(...machine.at(machine.now + 100))) {
+        for (; next < lines.length; next++) {
+          const [type, connection, endpoint] = lines[next].split(' ')
+          const loss = endpoint === falseEndpoint ? failure : noRoute
+          if (type === 'dial') lines.push(...machine.link(Number(connection), loss))
+        }
+      }
+      t.same(exitsOf(lines), ['evasive p1'], `${failure.reason} at ${falseEndpoint}`)
+    }
+  }
+})
+
 t.test('a firewall that refuses our dials ends no contact (harmony.md 5.12)', async (t) => {
   const machine = new Machine()
   const contact = { continues: false, told: 0, read: 0, token: 'token' }
