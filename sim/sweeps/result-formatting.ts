@@ -1,6 +1,6 @@
 // Formats the results of a sweep as text. A story is the report of one seed.
 
-import { describeInstant } from '../runs/faults/descriptions.ts'
+import { formatAsSeconds } from '../../src/base/durations.ts'
 import { describeFault } from '../runs/faults/schedule.ts'
 import type { Schedule } from '../runs/faults/scheduled-fault.ts'
 import type {
@@ -29,7 +29,7 @@ import type { AnyVerdict } from './thread-messages.ts'
 import type { Totals } from './totals.ts'
 import { unreachedLines } from './unreached-timers.ts'
 
-export { describeInstant }
+export { formatAsSeconds }
 
 /** The status word with which a report begins. */
 export const WORDS: Readonly<Record<Ending, string>> = {
@@ -224,7 +224,7 @@ function failureLines(verdict: ScenarioVerdict): string[] {
   const frames = stack.split('\n').flatMap((line) => (line.trim() === '' ? [] : line.trim()))
   return [
     ...faultLines(verdict),
-    `at ${describeInstant(at)} ${text.slice(0, TEXT_LENGTH_MAX)}`,
+    `at ${formatAsSeconds(at)} ${text.slice(0, TEXT_LENGTH_MAX)}`,
     ...indent(frames),
     ...actionLines(verdict.failure?.actions ?? []),
     ...(printed === undefined ? [] : printedLines(printed)),
@@ -240,7 +240,7 @@ function actionLines(actions: readonly ProgramAction[]): string[] {
     const verb = kind === 'request' ? 'sent' : 'called'
     const earlier = count > 1 ? `, after ${counted(count - 1, `earlier ${kind}`)} there` : ''
     return [
-      `at ${describeInstant(at)} ${name} ${verb} ${text}`,
+      `at ${formatAsSeconds(at)} ${name} ${verb} ${text}`,
       ...sites.map((site, index) => (index === 0 ? `  at ${site}${earlier}` : `  at ${site}`)),
     ]
   })
@@ -251,7 +251,7 @@ function requestLines({ at, name, text, how, sites, isAwaited }: HitRequest): st
   const [site, ...callers] = sites
   const fate = `${isAwaited ? '' : 'was not awaited, and '}${FATES[how]}`
   return [
-    `at ${describeInstant(at)} ${name} sent ${text}:`,
+    `at ${formatAsSeconds(at)} ${name} sent ${text}:`,
     `  fetch()${site === undefined ? '' : ` at ${site}`} ${fate}`,
     ...callers.map((caller) => `    called at ${caller}`),
   ]
@@ -261,7 +261,7 @@ function printedLines({ at, name, text }: ScenarioOutput): string[] {
   const [first = ''] = text.trimStart().split('\n')
   const sites = ownSites({ stack: text }).slice(0, 1)
   return [
-    `at ${describeInstant(at)} ${name} printed ${first.slice(0, TEXT_LENGTH_MAX)}`,
+    `at ${formatAsSeconds(at)} ${name} printed ${first.slice(0, TEXT_LENGTH_MAX)}`,
     ...sites.map((site) => `  at ${site}`),
   ]
 }
@@ -273,7 +273,7 @@ function deathLines({ at, name, by, files, unfinished }: ProgramCrash): string[]
   )
   const lost = files.map(({ path, text }) => `${path} ${text}`)
   return [
-    `when ${name} ${by === 'power' ? 'lost power' : 'was killed'} at ${describeInstant(at)}:`,
+    `when ${name} ${by === 'power' ? 'lost power' : 'was killed'} at ${formatAsSeconds(at)}:`,
     ...indent(firstLines([...new Set(work)], LOSSES_SHOWN_MAX, 'more call')),
     ...indent(firstLines(lost, LOSSES_SHOWN_MAX, 'more file')),
   ]

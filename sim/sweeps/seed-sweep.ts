@@ -1,7 +1,7 @@
 // Plays a run for each seed, several at the same time, and decides which failures are examined. The
 // results do not depend on how many runs are played at once.
 
-import { describeInstant } from '../runs/faults/descriptions.ts'
+import { formatAsSeconds } from '../../src/base/durations.ts'
 import type { Failure } from '../runs/schedule-shrinker.ts'
 import { endingOf, failureOf, type Outcome } from './outcome.ts'
 import { SeedRunner } from './seed-runner.ts'
@@ -112,7 +112,7 @@ class Sweep {
     const { ran, running, seeds } = this.#totals
     if (ran > 0 || this.#pool.isEnded) return
     const { virtualMs = 0, ofMs = 0 } = running.get(seeds.first) ?? {}
-    const reached = `${describeInstant(virtualMs)} of ${describeInstant(ofMs)}`
+    const reached = `${formatAsSeconds(virtualMs)} of ${formatAsSeconds(ofMs)}`
     const reason = `the budget was over at ${reached}, before any run had ended. Raise it, or make the runs shorter`
     this.#totals.add(seeds.first, { type: 'died', reason })
     await this.#options.ended(seeds.first, { type: 'died', reason })

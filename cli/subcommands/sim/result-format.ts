@@ -10,10 +10,10 @@ import {
   scheduleOf,
 } from '../../../sim/sweeps/outcome.ts'
 import {
-  describeInstant,
   describeShrinking,
   faultLines,
   figure,
+  formatAsSeconds,
   indent,
 } from '../../../sim/sweeps/result-formatting.ts'
 import type { AnyVerdict } from '../../../sim/sweeps/thread-messages.ts'
@@ -192,7 +192,7 @@ function shrunkLines(shrunk: ShrunkRun<Verdict> | undefined): string[] {
   if (shrunk === undefined || finding === undefined) return []
   const { at, invariant, machines = [] } = finding
   const where = machines.length > 0 ? ` on ${machines.join(' and ')}` : ''
-  const end = `at ${describeInstant(at)} ${invariant} broke${who(finding)}${where}`
+  const end = `at ${formatAsSeconds(at)} ${invariant} broke${who(finding)}${where}`
   return [
     `  shrunk  ${describeShrinking(shrunk)}; replay the file with --shrunk`,
     ...indent(indent([...faultLines(shrunk.verdict), end])),

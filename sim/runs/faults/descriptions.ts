@@ -27,11 +27,6 @@ export function phrasesOf({ machines, ms }: ScheduledFault): Phrases {
   return { who: list(machines), was, first, rest: list(rest), lasts }
 }
 
-/** A virtual time for people, such as `12.4 s`. */
-export function describeInstant(at: number): string {
-  return `${(at / 1_000).toFixed(1)} s`
-}
-
 /** A step of a clock, such as `2.5 hours back`. */
 export function describeStep(byMs: number): string {
   return `${describeLength(Math.abs(byMs))} ${byMs < 0 ? 'back' : 'ahead'}`

@@ -1,8 +1,8 @@
 // The faults of disks.
 
+import { formatAsSeconds } from '../../../src/base/durations.ts'
 import type { DiskSnapshot, SimulatedDisk } from '../../world/disk/simulated-disk.ts'
 import type { FaultContext, Repair } from '../fault-target.ts'
-import { describeInstant } from './descriptions.ts'
 import type { Kind, NamedKind } from './fault-kind.ts'
 import { addLayer, drawOne, drawPair, lasting, NO_REPAIR, PAIR, recurring } from './fault-kind.ts'
 import { onMachines } from './processes.ts'
@@ -45,7 +45,7 @@ export const restore: Kind<'restore'> = {
       return whileOff(machine, context, (disk) => disk.restore(backup))
     }),
   describe: ({ backupAt }, { who, was }) =>
-    `${who} ${was} restored from a backup made at ${describeInstant(backupAt)}`,
+    `${who} ${was} restored from a backup made at ${formatAsSeconds(backupAt)}`,
   ofDisks: ({ machines }) => machines.map((machine) => [machine, 'is restored from a backup']),
   sparedBy: () => ['disk', 'crash', 'power'],
 }

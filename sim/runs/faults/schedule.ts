@@ -2,8 +2,9 @@
 // is a schedule too. schedule-generator.ts draws a schedule, fault-player.ts plays it, and
 // schedule-shrinker.ts makes it smaller.
 
+import { formatAsSeconds } from '../../../src/base/durations.ts'
 import { UsageError } from '../../../src/errors.ts'
-import { describeInstant, phrasesOf } from './descriptions.ts'
+import { phrasesOf } from './descriptions.ts'
 import { kindOf, SCHEDULED_KINDS } from './kind-registry.ts'
 import type { Schedule, ScheduledFault } from './scheduled-fault.ts'
 import { CHECKS, type Check } from './value-ranges.ts'
@@ -16,7 +17,7 @@ export function machinesMinOf(fault: ScheduledFault): number {
 /** A fault in words, such as `at 12.4 s the power of store failed for 3.1 s`. */
 export function describeFault(fault: ScheduledFault): string {
   const after = fault.kind === 'crash' && fault.after ? `, just after ${fault.after},` : ''
-  return `at ${describeInstant(fault.at)}${after} ${kindOf(fault).describe(fault, phrasesOf(fault))}`
+  return `at ${formatAsSeconds(fault.at)}${after} ${kindOf(fault).describe(fault, phrasesOf(fault))}`
 }
 
 /** The time at which the last fault is repaired. 0 if there is none. */

@@ -1,5 +1,6 @@
 // Findings about the beacons that a node sends and hears.
 
+import { formatAsSeconds } from '../../../base/durations.ts'
 import type {
   BeaconDiagnostics,
   BeaconKind,
@@ -15,7 +16,7 @@ import { hasNoNeighbours } from './interfaces.ts'
 import { ofOutsider } from './key-mismatches.ts'
 import { isCutOff, isOnLoopback, reachOf } from './peer-locality.ts'
 import { couldScan } from './scan.ts'
-import { fine, isThere, listOf, nameOf, secondsOf } from './text-helpers.ts'
+import { fine, isThere, listOf, nameOf } from './text-helpers.ts'
 
 /** A sender counts as gone after this many missed beacons, but not before MISSED_MIN_MS. */
 const MISSED_COUNT = 5
@@ -133,7 +134,7 @@ function ofFailure(beacon: BeaconDiagnostics, failure: SendFailure): Finding {
     code: 'send-failed',
     // An old failure, such as an unplugged cable, is over.
     severity: isOver(beacon, msAgo) ? 'note' : 'problem',
-    seen: `${count} beacons from ${name} (${address}) to ${to}, port ${beacon.port}, could not be sent, the last ${secondsOf(msAgo)} ago: ${error}`,
+    seen: `${count} beacons from ${name} (${address}) to ${to}, port ${beacon.port}, could not be sent, the last ${formatAsSeconds(msAgo)} ago: ${error}`,
     why,
     remedy,
   }
@@ -210,7 +211,7 @@ function ofOnlyOwnBeacons(
 function ofNeighbours(beacon: BeaconDiagnostics, isAlone: boolean): Finding {
   const { heard, last } = beacon
   const { address = '', msAgo = 0 } = last.alive ?? {}
-  const seen = `this node received ${heard.alive} beacons of other nodes, the last from ${address}, ${secondsOf(msAgo)} ago`
+  const seen = `this node received ${heard.alive} beacons of other nodes, the last from ${address}, ${formatAsSeconds(msAgo)} ago`
   if (!isAlone || !isOver(beacon, msAgo)) return fine('beacons-heard', seen)
   return {
     code: 'fell-silent',
@@ -238,7 +239,7 @@ function ofElsewhere(evidence: Evidence, beacon: BeaconDiagnostics): Finding[] {
     {
       code: 'neighbours-elsewhere',
       severity: severityOf(evidence, beacon, { kind: 'elsewhere', alone: 'warning' }),
-      seen: `${beacon.heard.elsewhere} beacons of other nodes arrived on ${name}, the last from ${address}, ${secondsOf(msAgo)} ago; ${name} is not used: ${reason}`,
+      seen: `${beacon.heard.elsewhere} beacons of other nodes arrived on ${name}, the last from ${address}, ${formatAsSeconds(msAgo)} ago; ${name} is not used: ${reason}`,
       why: 'this node does not connect to nodes on an interface that it does not use',
       remedy: `use ${name} too: ${flags.join(' ')}, or interface: ['${all.join("', '")}']`,
     },
@@ -272,7 +273,7 @@ function ofUnusableBeacons(evidence: Evidence, beacon: BeaconDiagnostics): Findi
     severityOf(evidence, beacon, { kind, alone })
   const of = (kind: 'secure' | 'open' | 'foreign' | 'otherVersion' | 'impostor' | 'noise') => {
     const { address = '', msAgo = 0 } = last[kind] ?? {}
-    return `the last from ${address}, ${secondsOf(msAgo)} ago`
+    return `the last from ${address}, ${formatAsSeconds(msAgo)} ago`
   }
 
   if (heard.impostor > 0) {

@@ -1,6 +1,7 @@
 // Findings about the interfaces that a node uses, and those that it does not use.
 
 import { isLinkLocal } from '../../../../protocol/base/addresses.ts'
+import { formatAsSeconds } from '../../../base/durations.ts'
 import {
   type InterfaceChoice,
   kindOf,
@@ -11,7 +12,7 @@ import type { ChosenInterface } from '../../lifecycle/node-addresses.ts'
 import type { Finding } from '../../reporting/finding.ts'
 import type { Evidence } from './evidence.ts'
 import { isCutOff } from './peer-locality.ts'
-import { fine, listOf, nameOf, secondsOf } from './text-helpers.ts'
+import { fine, listOf, nameOf } from './text-helpers.ts'
 
 const WORSE = {
   virtual: {
@@ -103,7 +104,7 @@ function ofUnlisted(
   return {
     code: 'interfaces-unlisted',
     severity: isHarmless ? 'note' : 'warning',
-    seen: `the system did not list its network interfaces ${count} times, the last ${secondsOf(msAgo)} ago: ${error}`,
+    seen: `the system did not list its network interfaces ${count} times, the last ${formatAsSeconds(msAgo)} ago: ${error}`,
     why: 'the node keeps its addresses, but does not notice new ones',
     remedy:
       code === 'files-exhausted'

@@ -42,8 +42,3 @@ export function listOf(names: readonly string[]): string {
 export function countOf(list: readonly unknown[], one: string, several: string): string {
   return `${list.length} ${list.length === 1 ? one : several}`
 }
-
-/** Milliseconds as seconds with one decimal. */
-export function secondsOf(ms: number): string {
-  return `${(ms / 1_000).toFixed(1)} s`
-}
