@@ -65,7 +65,11 @@ export function helloEndpoint(endpoint: string): string {
  * @returns undefined if the text is not an endpoint.
  */
 export function parseEndpoint(endpoint: string): { host: string; port: number } | undefined {
-  const [, bracketed, plain, digits] = ENDPOINT.exec(endpoint) ?? []
+  const match = ENDPOINT.exec(endpoint)
+  if (match === null) return undefined
+
+  // Each new peer needs several calls, and array destructuring would run an iterator in each.
+  const { 1: bracketed, 2: plain, 3: digits } = match
   const text = bracketed ?? plain
   const port = Number(digits)
   if (text === undefined || !(port >= 1 && port <= 65_535)) return undefined

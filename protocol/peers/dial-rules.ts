@@ -54,12 +54,12 @@ export function addPeer(
   node: { readonly uuid: Uuid; readonly endpoint: string; readonly source: Source },
 ): PeerRecord | undefined {
   const { peers, dials, now } = state
-  const reporter = parseEndpoint(node.endpoint)?.host ?? ''
-  if (peers.size >= state.options.limits.peersMax && !evictStranger(state, node.source, reporter)) {
+  const { uuid, endpoint, source } = node
+  if (peers.size >= state.options.limits.peersMax && !evictStranger(state, source, endpoint)) {
     state.count('peers-limit')
     return undefined
   }
-  const { uuid, endpoint, source } = node
+
   const peer = new PeerRecord(node, state.mailboxLimiter.create(), now)
   peers.set(uuid, peer)
   if (source === 'seed') state.seedCount++
@@ -354,7 +354,8 @@ function waitForEndpoint(state: PeerMachineState, peer: PeerRecord, owner: PeerR
  * Evicts a peer that never entered to free a slot, because anybody can invent nodes
  * (harmony.md 7.1).
  */
-function evictStranger(state: PeerMachineState, source: Source, reporter: string): boolean {
+function evictStranger(state: PeerMachineState, source: Source, endpoint: string): boolean {
+  const reporter = parseEndpoint(endpoint)?.host ?? ''
   const isUnreliable = state.dials.isUnreliable(source)
   const evicted = state.evictionCandidates.chooseEviction({ source, reporter, isUnreliable })
   if (evicted === undefined) return false
