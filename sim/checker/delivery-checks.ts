@@ -293,9 +293,9 @@ export class MessageChecks {
 
   /**
    * The stalled pairs of sender and receiver: a whisper has waited since `since`, the session is
-   * still up, and nothing has arrived.
+   * still up, and nothing has arrived. Each pair comes with the time at which it stalled.
    */
-  *stalledPairs(since: number): Iterable<readonly [CheckedNode, CheckedNode]> {
+  *stalledPairs(since: number): Iterable<readonly [CheckedNode, CheckedNode, number]> {
     for (const [from, conversations] of this.#conversations) {
       for (const [to, { messages, next, arrivedAt }] of conversations) {
         const receiver = this.#nodes.withUuid(to)
@@ -303,8 +303,9 @@ export class MessageChecks {
         if (!receiver?.isAwake || arrivedAt > since) continue
         const waits = ({ at, group, sender, session }: SentMessage) =>
           at >= enteredAt && at <= since && group === '' && session === sender.sessions.get(to)
-        const { sender, session } = messages.slice(next).find(waits) ?? {}
-        if (sender?.isAwake && session !== undefined) yield [sender, receiver]
+        const oldest = messages.slice(next).find(waits)
+        if (oldest?.session === undefined || !oldest.sender.isAwake) continue
+        yield [oldest.sender, receiver, Math.max(oldest.at, arrivedAt)]
       }
     }
   }

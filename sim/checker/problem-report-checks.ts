@@ -61,8 +61,12 @@ export class ProblemChecks {
   checkStorm(messages: MessageChecks): void {
     if (this.#conditions.isSlow || this.#nodes.isHostile) return
     const since = this.#clock.now - STUCK_MS
-    for (const [sender, receiver] of messages.stalledPairs(since)) {
-      if (this.#recentFaults.wasPaused([sender.simulated, receiver.simulated], since)) continue
+    for (const [sender, receiver, stalledAt] of messages.stalledPairs(since)) {
+      const pair = [sender.simulated, receiver.simulated] as const
+      if (this.#recentFaults.wasPaused(pair, since)) continue
+      // Nodes detect a stall by new connections (harmony.md 5.18), so an outage delays the report.
+      if (this.#recentFaults.reachableMs(pair, stalledAt) < STUCK_MS) continue
+
       for (const [node, peer] of [
         [sender, receiver],
         [receiver, sender],

@@ -37,6 +37,8 @@ const SHORT_MS = 10_000
 const KEPT_MS = 150_000
 /** The key that stands for the whole network, in place of a machine name. */
 const EVERYWHERE = ''
+/** No new connection succeeds during these. */
+const OUTAGES: readonly DisturbanceKind[] = ['partition', 'unplugged', 'stall']
 
 interface PartitionDisturbance extends Disturbance {
   readonly names: readonly (readonly string[])[]
@@ -143,27 +145,48 @@ export class RecentFaults {
    * @param except kinds of disturbance to ignore if they lasted less than SHORT_MS.
    */
   has(
-    [node, other]: readonly [SimulatedNode, SimulatedNode],
+    pair: readonly [SimulatedNode, SimulatedNode],
     since: number,
     ...except: readonly DisturbanceKind[]
   ): boolean {
-    const one = node.machine
-    const two = other.machine
     const counts = (disturbance: Disturbance) => {
       const isShort = disturbance.until - disturbance.from < SHORT_MS
       return effectEndOf(disturbance) >= since && !(isShort && except.includes(disturbance.kind))
     }
-    return (
-      [one, two, pairOf(one, two), EVERYWHERE].some((place) =>
-        this.#byPlace.get(place)?.some(counts),
-      ) || this.#partitions.some((partition) => isSplit(partition, one, two) && counts(partition))
-    )
+    return this.#listsOf(pair).some((list) => list.some(counts))
+  }
+
+  /** How long two nodes could connect since `since`: the time without an outage between them. */
+  reachableMs(pair: readonly [SimulatedNode, SimulatedNode], since: number): number {
+    const outages = this.#listsOf(pair)
+      .flat()
+      .filter(({ kind }) => OUTAGES.includes(kind))
+      .sort((one, other) => one.from - other.from)
+
+    let sumMs = 0
+    let reachableAt = since
+    for (const { from, until } of outages) {
+      sumMs += Math.max(0, from - reachableAt)
+      reachableAt = Math.max(reachableAt, until)
+    }
+    return sumMs + Math.max(0, this.#clock.now - reachableAt)
   }
 
   /** Whether one of some nodes was paused since `since`. */
   wasPaused(nodes: readonly SimulatedNode[], since: number): boolean {
     const counts = ({ kind, until }: Disturbance) => kind === 'pause' && until >= since
     return nodes.some(({ machine }) => this.#byPlace.get(machine)?.some(counts))
+  }
+
+  /** The lists of disturbances of two nodes, and of the network between them. */
+  #listsOf([node, other]: readonly [SimulatedNode, SimulatedNode]): Disturbance[][] {
+    const one = node.machine
+    const two = other.machine
+    const places = [one, two, pairOf(one, two), EVERYWHERE]
+    return [
+      ...places.map((place) => this.#byPlace.get(place) ?? []),
+      this.#partitions.filter((partition) => isSplit(partition, one, two)),
+    ]
   }
 
   #add(kind: DisturbanceKind, place: string, until = this.#clock.now): void {

@@ -296,4 +296,13 @@ export const SEEDS: readonly KeptSeed[] = [
     ms: 120_000,
     found: 'harmony: a false endpoint ended the session with a peer that no dial had reached',
   },
+  {
+    seed: 359_748_826_953,
+    workload: 'sleepers',
+    faults: 'swarm',
+    fidelity: 'wire',
+    nodes: 6,
+    ms: 120_000,
+    found: 'checker: it expected nodes to detect a stalled session while they could not connect',
+  },
 ]
