@@ -4,6 +4,7 @@
 import type { Uuid } from '../base/bytes.ts'
 import { Queue } from '../base/queue.ts'
 import type { Frames } from '../zre/zre.ts'
+import { copyOrShare, withCopiedBytes } from './answer-copies.ts'
 import {
   bytesOf,
   type CalleeMessage,
@@ -11,10 +12,13 @@ import {
   type CallHead,
   CREDIT_BYTES,
   CREDIT_VALUES,
+  type EncodedValue,
   encodeCallMessage,
+  encodeCallValue,
   forbiddenOf,
   OPEN_CALLS_MAX,
   SMALL_CALL_BYTES,
+  STOPPING,
 } from './calls.ts'
 import { DeadlineGate, type TimedCall } from './deadlines.ts'
 import { MethodLocks } from './method-locks.ts'
@@ -59,6 +63,8 @@ export class IncomingCall implements TimedCall {
   hasLeftTurn = false
   /** The answer that holdAnswer() has encoded. */
   heldAnswer: Frames | undefined
+  /** The result that holdResult() has copied. */
+  heldResult: EncodedValue | undefined
   /** Whether it has ended, or was forgotten. */
   isRemoved = false
   /** Of an exact stream: the sizes of the values that the caller has not taken, oldest first. */
@@ -130,6 +136,9 @@ export class Callee {
   #memoryBytes = 0
   #running = 0
   #dueAt = Number.POSITIVE_INFINITY
+  /** The call whose result was held last, until it ends. */
+  #lastHeld: IncomingCall | undefined
+  #isStopping = false
 
   /**
    * @param memoryBytesMax for all calls that have not ended. One caller gets at most half of it.
@@ -155,6 +164,11 @@ export class Callee {
   /** How many calls have arrived and not ended. */
   get running(): number {
     return this.#running
+  }
+
+  /** True from beginStop() to handleStop(). */
+  get isStopping(): boolean {
+    return this.#isStopping
   }
 
   /** Whether calls wait for next(). */
@@ -201,6 +215,11 @@ export class Callee {
       this.#handleCall(new IncomingCall(uuid, message, memoryBytes), now)
       return
     }
+    if (message.type === 'clock') {
+      this.#handlers.send(uuid, probeOf(0, now))
+      return
+    }
+
     const call = this.#callers.get(uuid)?.calls.get(message.id)
     if (call === undefined || call.isAborted) return
     if (message.type === 'cancel') this.#abort(call)
@@ -246,10 +265,45 @@ export class Callee {
   }
 
   /**
+   * The node begins to stop: refuses all calls that have not started, and cancels streams.
+   * @param peers all that may have sent a call.
+   * @returns the calls that may still answer.
+   */
+  beginStop(peers: readonly Uuid[]): IncomingCall[] {
+    this.#isStopping = true
+    const finishing: IncomingCall[] = []
+
+    for (const uuid of peers) {
+      const calls = [...(this.#callers.get(uuid)?.calls.values() ?? [])]
+      const value = calls.filter(hasStarted).map(({ id }) => id)
+      if (calls.length === 0 && this.#services.size === 0) continue
+      this.#handlers.send(uuid, encodeCallMessage({ type: 'stopping', id: 0, value }))
+
+      for (const call of calls) {
+        if (call.isAborted) continue
+        if (hasStarted(call) && !call.isStream) finishing.push(call)
+        else this.#dropAtStop(call)
+      }
+    }
+    return finishing
+  }
+
+  #dropAtStop(call: IncomingCall): void {
+    if (!hasStarted(call)) {
+      // Earlier Lyres ignore `stopping`.
+      const { id } = call
+      this.#send(call, encodeCallMessage({ type: 'refusal', id, running: 0, ...STOPPING }))
+    }
+    this.#leaveCaller(call)
+    this.#abort(call)
+  }
+
+  /**
    * The node has stopped, and all callers have exited. After the next start, a call that is sent
    * again runs again.
    */
   handleStop(): void {
+    this.#isStopping = false
     for (const { calls } of this.#callers.values()) {
       for (const call of calls.values()) {
         if (call.isAborted) continue
@@ -285,6 +339,7 @@ export class Callee {
     call.isStream = true
     if (call.isExact) call.untaken = []
     this.#send(call, encodeCallMessage({ type: 'stream', id: call.id }))
+    if (this.#isStopping && !call.isAborted) this.#dropAtStop(call)
   }
 
   /**
@@ -293,7 +348,7 @@ export class Callee {
    */
   sendValue(call: IncomingCall, value: unknown): void {
     const content = encodeCallMessage({ type: 'value', id: call.id, value, isExact: call.isExact })
-    this.#send(call, content)
+    this.#send(call, withCopiedBytes(content))
     call.credit--
     if (call.untaken === undefined) return
     const bytes = bytesOf(content)
@@ -313,9 +368,26 @@ export class Callee {
    * @throws TypeError if the result cannot be encoded; the call keeps the lock then.
    */
   holdAnswer(call: IncomingCall, outcome: Outcome): void {
-    call.heldAnswer = encodeCallMessage(messageOf(outcome, call, this.#running - 1))
+    call.heldAnswer = this.#answerOf(call, outcome)
     call.hasLeftTurn = true
     this.#queue(this.#methodLocks.passOverCaller(call))
+  }
+
+  /**
+   * Like holdAnswer(), for a call without a method lock. It is idempotent.
+   * @throws TypeError if the result cannot be encoded.
+   */
+  holdResult(call: IncomingCall, outcome: Outcome): void {
+    if (outcome.type !== 'result' || call.heldResult || call.heldAnswer) return
+    const result = encodeCallValue(outcome.value, call.isExact)
+    call.heldResult = copyOrShare(result, this.#lastHeld?.heldResult)
+    this.#lastHeld = call
+  }
+
+  #answerOf(call: IncomingCall, outcome: Outcome): Frames {
+    const message = messageOf(outcome, call, this.#running - 1)
+    const held = outcome.type === 'result' ? call.heldResult : undefined
+    return held ? encodeCallMessage(message, held) : withCopiedBytes(encodeCallMessage(message))
   }
 
   /**
@@ -326,7 +398,7 @@ export class Callee {
   finish(call: IncomingCall, outcome: Outcome, now: number): void {
     const { uuid, id } = call
     if (call.isRemoved) return
-    const answer = call.heldAnswer ?? encodeCallMessage(messageOf(outcome, call, this.#running - 1))
+    const answer = call.heldAnswer ?? this.#answerOf(call, outcome)
     call.heldAnswer = undefined
     const isKnown = this.#callers.get(uuid)?.calls.get(id) === call
     this.#send(call, answer)
@@ -340,15 +412,16 @@ export class Callee {
 
   /** When handleTimeout() is due. */
   pollTimeout(): number {
-    const dueAt = Math.min(this.#dueAt, this.#methodLocks.pollTimeout())
+    const dueAt = Math.min(this.#dueAt, this.#gate.dueAt, this.#methodLocks.pollTimeout())
     return this.#orphans.size === 0 ? dueAt : Math.min(dueAt, this.#orphansDueAt)
   }
 
   /**
    * Forgets calls that ended long ago, and calls without a caller whose handlers do not return.
-   * Reports blocked methods.
+   * Reports blocked methods. Call next() afterwards.
    */
   handleTimeout(now: number): void {
+    this.#gate.handleTimeout(now)
     if (now >= this.#orphansDueAt) this.#forgetOrphans(now)
     for (const { holder, blockedMs, isUnread } of this.#methodLocks.handleTimeout(now)) {
       if (!isUnread && !holder.isAborted && blockedMs >= REMEMBERED_MS) this.#abort(holder)
@@ -420,7 +493,9 @@ export class Callee {
     this.#memoryBytes += call.memoryBytes
     this.#running++
 
-    if (caller.calls.size > CALLS_MAX) this.#refuse(call, 'busy', 'has too many calls of this node')
+    if (this.#isStopping) this.#refuse(call, STOPPING.code, STOPPING.text)
+    else if (caller.calls.size > CALLS_MAX)
+      this.#refuse(call, 'busy', 'has too many calls of this node')
     else if (this.#running > CALLS_TOTAL_MAX) this.#refuse(call, 'busy', 'has too many calls')
     else this.#gate.handleCall(call, now)
   }
@@ -448,7 +523,7 @@ export class Callee {
   }
 
   #probe(call: IncomingCall, now: number): void {
-    this.#send(call, encodeCallMessage({ type: 'probe', id: call.id, sentAt: Math.floor(now) }))
+    this.#send(call, probeOf(call.id, now))
   }
 
   #refuse(call: IncomingCall, code: string, text: string): void {
@@ -476,6 +551,7 @@ export class Callee {
     this.#memoryBytes -= call.memoryBytes
     this.#running--
     call.isRemoved = true
+    if (call === this.#lastHeld) this.#lastHeld = undefined
     if (call.hasTurn) this.#queue(this.#methodLocks.pass(call))
     else if (call.hasLeftTurn) this.#queue(this.#methodLocks.resumeCaller(call))
   }
@@ -483,6 +559,14 @@ export class Callee {
   #queue(next: IncomingCall | undefined): void {
     if (next !== undefined) this.#arrived.push(next)
   }
+}
+
+function hasStarted({ isRunning, isHeld }: IncomingCall): boolean {
+  return isRunning && !isHeld
+}
+
+function probeOf(id: number, now: number): Frames {
+  return encodeCallMessage({ type: 'probe', id, sentAt: Math.floor(now) })
 }
 
 /**

@@ -3,6 +3,7 @@
 
 import type { Uuid } from '../base/bytes.ts'
 import { LinkedQueue } from '../base/linked-queue.ts'
+import { RecentMap } from '../base/recent-map.ts'
 import type { Frames } from '../zre/zre.ts'
 import {
   type CalleeMessage,
@@ -14,7 +15,9 @@ import {
   encodeCallValue,
   forbiddenOf,
   measureCallMessage,
+  SERVICES_MAX,
   SMALL_CALL_BYTES,
+  STOPPING,
 } from './calls.ts'
 import { CalleeClock } from './deadlines.ts'
 import { REMEMBERED_MS } from './remembered-calls.ts'
@@ -164,6 +167,8 @@ export class Caller {
   /** Queues of calls that wait for a server, one for each requested service and peer. */
   readonly #waiting = new Map<string, LinkedQueue<OutgoingCall>>()
   readonly #clocks = new Map<Uuid, CalleeClock>()
+  /** The shortest timeout with which the application may call each service. */
+  readonly #expected = new RecentMap<string, number>(SERVICES_MAX)
   #nextId: number
   #dueAt = Number.POSITIVE_INFINITY
 
@@ -180,6 +185,13 @@ export class Caller {
   /** How many calls have not ended. */
   get openCount(): number {
     return this.#calls.size
+  }
+
+  /** The application may call a service at any time, so the clocks of its servers stay current. */
+  expect(service: string, timeoutMs: number, now: number): void {
+    if (timeoutMs >= (this.#expected.get(service) ?? Number.POSITIVE_INFINITY)) return
+    this.#expected.set(service, timeoutMs)
+    this.#refreshClocks(now)
   }
 
   /**
@@ -249,7 +261,9 @@ export class Caller {
     const server = this.servers.get(uuid)
     if (server !== undefined) server.isQuiet = false
     const call = this.#calls.get(message.id)
-    if (call?.places.includes(uuid)) this.#handleAnswer(call, message, { uuid, now })
+    if (message.type === 'stopping') this.#handleStopping(uuid, new Set(message.value), now)
+    else if (call?.places.includes(uuid)) this.#handleAnswer(call, message, { uuid, now })
+    else if (message.type === 'probe') this.handleClock(uuid, message.sentAt, now)
     if ('running' in message && server !== undefined) this.servers.report(server, message.running)
     if (this.#waiting.size > 0) this.handleRoom(now)
   }
@@ -273,6 +287,7 @@ export class Caller {
     this.handleRoom(now)
     this.#leaveQuietPeers(now)
     this.#recheck(now)
+    this.#refreshClocks(now)
   }
 
   /** A peer is evasive: it has been quiet for a while. */
@@ -285,13 +300,8 @@ export class Caller {
 
   /** A peer has exited. */
   handleExit(uuid: Uuid, now: number): void {
-    const services = this.servers.get(uuid)?.services
-    this.servers.remove(uuid)
-    this.#clocks.delete(uuid)
-    this.#recheck(now)
+    this.#removeServer(uuid, now)
     for (const call of [...this.#calls.values()]) {
-      const { service, findMs } = call.request
-      if (call.places.length === 0 && services?.has(service)) call.findUntil = now + findMs
       if (!call.places.includes(uuid)) continue
       call.places = call.places.filter((place) => place !== uuid)
       call.exitCount++
@@ -299,6 +309,34 @@ export class Caller {
       const isRepeatable = call.request.isIdempotent && !call.isStream
       if (isRepeatable && call.exitCount < EXITS_MAX) this.#moveOn(call, now)
       else this.#fail(call, { type: 'exit', uuid })
+    }
+  }
+
+  /** A callee stops: only its started calls stay there, except for streams (calls.md 8.2). */
+  #handleStopping(uuid: Uuid, startedIds: ReadonlySet<number>, now: number): void {
+    this.#removeServer(uuid, now)
+    for (const call of [...this.#calls.values()]) {
+      if (!call.places.includes(uuid)) continue
+      const { id, request } = call
+      const refusal = { type: 'refusal', id, running: 0, ...STOPPING } as const
+      const canMove = request.uuid === undefined || request.isIdempotent
+
+      if (call.isStream) this.#fail(call, { type: 'exit', uuid })
+      else if (startedIds.has(id)) continue
+      else if (canMove) this.#handleAnswer(call, refusal, { uuid, now })
+      else this.#fail(call, { ...refusal, uuid })
+    }
+  }
+
+  /** The calls that wait for this server get their whole `findMs` to find another one. */
+  #removeServer(uuid: Uuid, now: number): void {
+    const services = this.servers.get(uuid)?.services
+    this.servers.remove(uuid)
+    this.#clocks.delete(uuid)
+    this.#recheck(now)
+    for (const call of this.#calls.values()) {
+      const { service, findMs } = call.request
+      if (call.places.length === 0 && services?.has(service)) call.findUntil = now + findMs
     }
   }
 
@@ -325,6 +363,7 @@ export class Caller {
 
   /** This node has stopped. */
   handleStop(): void {
+    this.#dueAt = Number.POSITIVE_INFINITY
     for (const call of [...this.#calls.values()]) this.#fail(call, { type: 'stop' })
   }
 
@@ -364,6 +403,22 @@ export class Caller {
       else this.#timeOut(call, uuid)
     }
     this.handleRoom(now)
+    this.#refreshClocks(now)
+  }
+
+  /** Asks the servers whose time is due, and plans the next question (calls.md 7.6). */
+  #refreshClocks(now: number): void {
+    for (const [service, timeoutMs] of this.#expected) {
+      for (const { uuid } of this.servers.of(service)) {
+        const clock = this.#clocks.get(uuid)
+        if (clock === undefined) continue
+        if (clock.refreshAt(timeoutMs) <= now) {
+          clock.handleAsked(now)
+          this.#handlers.send(uuid, encodeCallMessage({ type: 'clock', id: 0 }))
+        }
+        this.#dueAt = Math.min(this.#dueAt, clock.refreshAt(timeoutMs))
+      }
+    }
   }
 
   #timeOut(call: OutgoingCall, uuid: Uuid | undefined): void {

@@ -78,6 +78,8 @@ export type CallerMessage =
       readonly isIdempotent: boolean
     })
   | { readonly type: 'cancel'; readonly id: number }
+  /** Asks for the callee's time. The answer is a probe with the id 0. */
+  | { readonly type: 'clock'; readonly id: 0 }
   | (Deadline & { readonly type: 'deadline'; readonly id: 0 })
   | { readonly type: 'confirm'; readonly id: number; readonly startBy: number }
   | { readonly type: 'more'; readonly id: number; readonly count: number }
@@ -101,6 +103,8 @@ export type CalleeMessage =
   | { readonly type: 'stream'; readonly id: number }
   | (Encoded & { readonly type: 'value'; readonly id: number; readonly value: unknown })
   | { readonly type: 'end'; readonly id: number; readonly running: number }
+  /** It starts no more calls. `value` has the ids of this caller's calls that have started. */
+  | { readonly type: 'stopping'; readonly id: 0; readonly value: readonly number[] }
   /** What it serves. `value` has the names of its services. */
   | {
       readonly type: 'services'
@@ -148,6 +152,8 @@ const CODES = {
   deadline: 13,
   confirm: 14,
   probe: 15,
+  clock: 16,
+  stopping: 17,
 } as const satisfies Readonly<Record<CallMessage['type'], number>>
 /** A call that may be sent again. */
 const IDEMPOTENT_CALL = 11
@@ -169,6 +175,9 @@ export function forbiddenOf(
 ): CalleeMessage & { readonly type: 'error' | 'refusal' } {
   return { type: 'error', id, running, code: 'forbidden', text }
 }
+
+/** The refusal of a callee that stops (calls.md 8). */
+export const STOPPING = { code: 'unserved', text: 'is stopping, so the call has not run' } as const
 
 /** An encoded value: the part of a message after its head. */
 export interface EncodedValue {
@@ -273,7 +282,7 @@ function skipToValue(reader: Reader, type: CallMessage['type']): boolean {
     reader.skip(reader.u8())
   } else if (type === 'catalog') reader.skip(8)
   else if (type === 'result' || type === 'services') reader.skip(4)
-  else return type === 'value'
+  else return type === 'value' || type === 'stopping'
   return true
 }
 
@@ -324,6 +333,8 @@ function read(reader: Reader, content: Frames): CallMessage | undefined {
     case 'cancel':
     case 'stream':
       return { type, id }
+    case 'clock':
+      return { type, id: 0 }
     case 'deadline':
       return { type, id: 0, startBy: reader.u64(), timeoutMs: reader.u64() }
     case 'confirm':
@@ -340,6 +351,11 @@ function read(reader: Reader, content: Frames): CallMessage | undefined {
     case 'end':
       return { type, id, running: reader.u32() }
 
+    case 'stopping': {
+      const { value } = readValue(reader, content)
+      const isIdList = Array.isArray(value) && value.every(Number.isSafeInteger)
+      return isIdList ? { type, id: 0, value } : undefined
+    }
     case 'services': {
       const running = reader.u32()
       const { value } = readValue(reader, content)

@@ -3,6 +3,7 @@
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
+import type { Callee } from '../../../protocol/services/callee.ts'
 import type { Catalog } from '../../../protocol/services/caller.ts'
 import {
   type CalleeMessage,
@@ -34,7 +35,7 @@ export class Announcements {
   readonly #lyre: Lyre
   readonly #loadTimer: ResettableTimer
   readonly #channel: Channel
-  readonly #roomBytes: number
+  readonly #callee: Callee
   readonly #rights: CallRights
   readonly #services = new Map<string, CatalogEntry>()
   readonly #announced = new Map<Uuid, readonly string[]>()
@@ -49,10 +50,9 @@ export class Announcements {
    */
   #lowest = 0
 
-  /** @param roomBytes the memory budget of each caller at this node. */
-  constructor(scope: Scope, channel: Channel, roomBytes: number, rights: CallRights) {
+  constructor(scope: Scope, channel: Channel, callee: Callee, rights: CallRights) {
     this.#rights = rights
-    this.#roomBytes = roomBytes
+    this.#callee = callee
     this.#loadTimer = scope.timer(() => this.#announceLoad())
     this.#channel = channel
     this.#lyre = scope.lyre
@@ -183,7 +183,7 @@ export class Announcements {
   }
 
   #encode(): Frames {
-    const value = [...this.#services.keys()]
+    const value = this.#callee.isStopping ? [] : [...this.#services.keys()]
     return encodeCallMessage({ type: 'services', id: 0, running: this.#announcedLoad, value })
   }
 
@@ -191,6 +191,7 @@ export class Announcements {
     const value = [...this.#services.values()]
     // The time 0 would say that this node takes no deadlines.
     const sentAt = Math.max(1, Math.floor(this.#lyre.clock.now()))
-    return encodeCallMessage({ type: 'catalog', id: 0, sentAt, roomBytes: this.#roomBytes, value })
+    const { roomBytes } = this.#callee
+    return encodeCallMessage({ type: 'catalog', id: 0, sentAt, roomBytes, value })
   }
 }

@@ -31,6 +31,7 @@ import {
 import { Announcements, type Server } from './announcements.ts'
 import { CallMeter, NAMELESS } from './call-metrics.ts'
 import { CallRights } from './call-rights.ts'
+import { FinishingCalls } from './finishing-calls.ts'
 import { Runner } from './handler-runner.ts'
 import { JsonGuard } from './json-guard.ts'
 import { ServiceDiscoveryWait } from './service-discovery-wait.ts'
@@ -74,6 +75,7 @@ export class Hub {
   /** The peers whose send queues are congested. Calls to them are held back. */
   readonly #slowPeers: SlowPeers
   readonly #timer: ResettableTimer
+  readonly #finishing = new FinishingCalls()
   readonly #watchers = new Set<() => void>()
   /** The peer whose exit is being handled. */
   #exiting: Peer | undefined
@@ -92,7 +94,10 @@ export class Hub {
     this.#channel = scope.channel(CALLS_CHANNEL)
 
     this.discoveryWait = new ServiceDiscoveryWait(scope, this.#channel, {
-      servicesOf: (uuid) => this.#caller.servers.get(uuid) && this.#announcements.servicesOf(uuid),
+      servicesOf: (uuid) => {
+        const services = this.#announcements.servicesOf(uuid)
+        return services.length > 0 || this.#caller.servers.get(uuid) ? services : undefined
+      },
       serversOf: (service) => this.serversOf(service),
       spread: () => this.#sendWaiting(),
     })
@@ -115,7 +120,10 @@ export class Hub {
     this.#callee = new Callee(
       {
         send: (uuid, content) => this.#sendChecked(uuid, content),
-        abort: (call) => this.runner.abort(call),
+        abort: (call) => {
+          this.runner.abort(call)
+          this.#finishing.handleChange()
+        },
         resume: (call) => this.runner.resume(call),
         blocked: (call, isUnread) => this.runner.reportBlocked(call, isUnread),
       },
@@ -123,12 +131,7 @@ export class Hub {
     )
 
     this.runner = new Runner(scope, this.#callee, this.meter, () => this.#handleCalleeChange())
-    this.#announcements = new Announcements(
-      scope,
-      this.#channel,
-      this.#callee.roomBytes,
-      this.rights,
-    )
+    this.#announcements = new Announcements(scope, this.#channel, this.#callee, this.rights)
     scope.addMetrics(() => this.#samples())
 
     this.#channel.on('message', ({ peer, content }) => this.#receive(peer, content))
@@ -137,6 +140,14 @@ export class Hub {
     scope.on(lyre, 'evasive', ({ peer }) => {
       this.#caller.handleEvasive(peer.uuid, clock.now())
       this.#arm()
+    })
+
+    scope.joinStop({
+      finishWork: () => this.#finishing.handleStopCall(this.runner.currentCall()),
+      finishRequests: () => {
+        const peers = this.#channel.peers().map(({ uuid }) => uuid)
+        return this.#finishing.wait(this.#callee.beginStop(peers))
+      },
     })
     scope.on(lyre, 'stop', () => {
       this.#caller.handleStop()
@@ -159,6 +170,12 @@ export class Hub {
   withdraw(service: string): void {
     this.#callee.withdraw(service)
     this.#announcements.delete(service)
+  }
+
+  /** The application may call a service from now on. */
+  expect(service: string, timeoutMs: number): void {
+    this.#caller.expect(service, timeoutMs, this.lyre.clock.now())
+    this.#arm()
   }
 
   /** @throws TypeError if an argument cannot be encoded, UsageError if they are too large. */
@@ -284,6 +301,7 @@ export class Hub {
       case 'more':
       case 'deadline':
       case 'confirm':
+      case 'clock':
         this.#callee.handleMessage(uuid, message, 0, this.lyre.clock.now())
         if (this.#callee.isReady) this.#startSoon()
         break
@@ -369,6 +387,7 @@ export class Hub {
   }
 
   #handleCalleeChange(): void {
+    this.#finishing.handleChange()
     this.#announcements.handleLoad(this.#callee.running)
     // A waiting call may now be ready, because it has acquired the lock of a `oneAtATime` method.
     if (this.#callee.isReady) this.#startSoon()
@@ -436,8 +455,7 @@ export class Hub {
     const now = this.lyre.clock.now()
     this.#caller.handleTimeout(now)
     this.#callee.handleTimeout(now)
-    this.#announcements.handleLoad(this.#callee.running)
-    this.#arm()
+    this.#handleCalleeChange()
   }
 
   #arm(): void {

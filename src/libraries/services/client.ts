@@ -23,7 +23,7 @@ import { type Answer, AnswerFiller } from './answer.ts'
 import { Call } from './call.ts'
 import { callerHubOf, type Hub } from './call-hub.ts'
 import { CallToAll, type Reply } from './call-to-all.ts'
-import { type CallTarget, createRemote } from './remote-proxy.ts'
+import { type CallTarget, createRemote, TIMEOUT_MS } from './remote-proxy.ts'
 import type { AnyService } from './service.ts'
 
 const ALL_OPTIONS = { timeoutMs: true, findMs: true, signal: true }
@@ -97,9 +97,14 @@ export function use<Methods extends object>(
   if (peer !== undefined && !isUuid(uuid) && (name ?? '') === '') {
     throw new UsageError(`peer has to be a peer, its uuid or its name, not ${String(peer)}`)
   }
-  return createRemote(service, { timeoutMs, findMs, signal, uuid, name }, (target, args, site) =>
-    startCall(hub, target, args, site),
-  ) as Remote<Methods>
+
+  const remote = createRemote(
+    service,
+    { timeoutMs, findMs, signal, uuid, name },
+    (target, args, site) => startCall(hub, target, args, site),
+  )
+  hub.expect(service.name, timeoutMs ?? TIMEOUT_MS)
+  return remote as Remote<Methods>
 }
 
 /** Like use(), but a method only has to start within `timeoutMs`, and may then run for any time. */
@@ -137,11 +142,14 @@ export function all<Methods extends object>(
   const hub = callerHubOf(lyre)
   warnOfUnknownOptions(lyre, 'all()', options, ALL_OPTIONS)
   const isPatient = options.findMs === undefined
-  return createRemote(
+
+  const remote = createRemote(
     service,
     options,
     (target, args, site) => new CallToAll(hub, { target, args, site, isPatient }).replies,
-  ) as RemoteOfAll<Methods>
+  )
+  hub.expect(service.name, options.timeoutMs ?? TIMEOUT_MS)
+  return remote as RemoteOfAll<Methods>
 }
 
 /**

@@ -9,6 +9,7 @@ import { HandlerFailures } from './handler-failures.ts'
 import { HandlerStream } from './handler-stream.ts'
 import {
   type CallContext,
+  type ContextStore,
   handlerOf,
   invoke,
   isStream,
@@ -25,11 +26,14 @@ import { ValidationOrder } from './validation-order.ts'
  */
 class HandlerContext implements CallContext {
   readonly peer: Peer
+  /** Undefined once the call has ended, because a timer of the handler keeps its context. */
+  #call: IncomingCall | undefined
   #controller: AbortController | undefined
   #isAborted = false
 
-  constructor(peer: Peer) {
+  constructor(peer: Peer, call: IncomingCall) {
     this.peer = peer
+    this.#call = call
   }
 
   get signal(): AbortSignal {
@@ -40,7 +44,16 @@ class HandlerContext implements CallContext {
     return this.#controller.signal
   }
 
+  static callOf(context: CallContext | undefined): IncomingCall | undefined {
+    return context instanceof HandlerContext ? context.#call : undefined
+  }
+
+  static end(context: HandlerContext): void {
+    context.#call = undefined
+  }
+
   static abort(context: HandlerContext): void {
+    context.#call = undefined
     context.#isAborted = true
     context.#controller?.abort()
   }
@@ -70,6 +83,9 @@ export class Runner {
    * handler never returns.
    */
   readonly #runs = new WeakMap<IncomingCall, Run>()
+  /** The call whose handler is on the stack. Handlers of service() have no stored context. */
+  #invoked: IncomingCall | undefined
+  #contexts: ContextStore | undefined
 
   /** @param changed called when the callee may have a call to start, or a new timeout. */
   constructor(scope: Scope, callee: Callee, meter: CallMeter, changed: () => void) {
@@ -78,6 +94,11 @@ export class Runner {
     this.#meter = meter
     this.#changed = changed
     this.#failures = new HandlerFailures(scope)
+  }
+
+  /** The call of the handler whose code runs now, if that is known. */
+  currentCall(): IncomingCall | undefined {
+    return this.#invoked ?? HandlerContext.callOf(this.#contexts?.getStore())
   }
 
   abort(call: IncomingCall): void {
@@ -122,7 +143,13 @@ export class Runner {
     }
 
     const beganAt = this.#lyre.clock.now()
-    const run: Run = { call, served, context: new HandlerContext(peer), beganAt, wake: undefined }
+    const run: Run = {
+      call,
+      served,
+      context: new HandlerContext(peer, call),
+      beganAt,
+      wake: undefined,
+    }
     const schema = optionsOf(served.service, call.method).arguments
     try {
       if (handlerOf(served.handlers, call.method) === undefined) {
@@ -148,6 +175,8 @@ export class Runner {
   #invoke(run: Run, args: unknown): void {
     const { call, served, context } = run
     call.isHeld = false
+    this.#invoked = call
+    this.#contexts = served.contexts
     try {
       const result = call.isAborted ? undefined : invoke(served, call.method, { args, context })
       if (!isPromise(result)) this.#answer(run, result)
@@ -159,6 +188,7 @@ export class Runner {
     } catch (error) {
       this.#fail(run, error)
     }
+    this.#invoked = undefined
   }
 
   #answer(run: Run, value: unknown): void {
@@ -262,11 +292,12 @@ export class Runner {
   #finish(run: Run, given: Outcome): void {
     const { call, beganAt } = run
     if (!call.isAborted && this.#isCongested(call)) {
-      const held = call.hasTurn ? this.#holdAnswer(run, given) : given
+      const held = call.hasTurn ? this.#holdAnswer(run, given) : this.#holdResult(run, given)
       void this.#drain(run).then(() => this.#finish(run, held))
       return
     }
     this.#runs.delete(call)
+    HandlerContext.end(run.context)
     this.#failures.handleProgress(call)
     const now = this.#lyre.clock.now()
     const outcome: Outcome = call.isAborted ? { type: 'end' } : given
@@ -288,6 +319,13 @@ export class Runner {
     if (failure !== undefined) this.#callee.holdAnswer(run.call, failure)
     this.#changed()
     return failure ?? outcome
+  }
+
+  /** @returns the outcome that the caller will get, without the result that the callee keeps. */
+  #holdResult(run: Run, outcome: Outcome): Outcome {
+    if (outcome.type !== 'result') return outcome
+    const failure = this.#send(run, () => this.#callee.holdResult(run.call, outcome))
+    return failure ?? { type: 'result', value: undefined }
   }
 
   /**

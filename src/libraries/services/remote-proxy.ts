@@ -7,6 +7,9 @@ import { type CallSite, captureSite, checkSignal, noteWork, UsageError } from '.
 import type { MethodOptions } from './method-types.ts'
 import { type AnyService, checkService, optionsOf } from './service.ts'
 
+/** The default of `timeoutMs`. */
+export const TIMEOUT_MS = 30_000
+
 /** What to call. All calls of a method share it. */
 export interface CallTarget extends CallRequest {
   readonly options: MethodOptions
@@ -65,7 +68,7 @@ const METHOD_OF = Symbol.for('lyre.methodOf')
 /** @throws UsageError if an option is wrong. */
 export function createRemote(service: AnyService, options: SharedOptions, start: Start): object {
   checkService(service)
-  const { timeoutMs = 30_000, findMs = 5_000, signal, uuid, name } = options
+  const { timeoutMs = TIMEOUT_MS, findMs = 5_000, signal, uuid, name } = options
   for (const [option, ms] of Object.entries({ timeoutMs, findMs })) {
     if (typeof ms === 'number' && ms >= 0) continue
     throw new UsageError(`${option} has to be a number from 0, not ${String(ms)}`)

@@ -238,7 +238,9 @@ export class Shutdown {
    */
   #flush(limits: WaitLimits): Promise<void> | undefined {
     const rounds = [...this.#participants].flatMap((participant) => participant.endLoop?.() ?? [])
-    const hasHooks = [...this.#participants].some(({ flush }) => flush !== undefined)
+    const hasHooks = [...this.#participants].some(
+      ({ flush, finishRequests }) => flush ?? finishRequests,
+    )
     return hasHooks || rounds.length > 0 ? this.#awaitFlush(limits, rounds) : undefined
   }
 
@@ -265,13 +267,18 @@ export class Shutdown {
       leftMs = Math.max(0, timeoutMs - (this.#node.now() - beganAt))
     }
 
+    const requests = [...this.#participants].flatMap((one) => one.finishRequests?.() ?? [])
+    const haveRequestsEnded = this.#follow(requests)
     const calls = [...this.#participants]
       .filter(({ flush }) => flush !== undefined)
       .map((participant) => this.#call(participant, patience.signal))
     const haveHooksEnded = this.#follow(calls)
+    const isFlushed = (): boolean => haveHooksEnded() && haveRoundsEnded()
+
     try {
-      await wait(leftMs, () => haveHooksEnded() && haveRoundsEnded())
+      await wait(leftMs, () => isFlushed() && haveRequestsEnded())
     } catch (reason) {
+      if (isFlushed()) return
       // No warning if the caller allowed no time or aborted, because it expects losses then.
       if (timeoutMs > 0 && !signal?.aborted) this.#node.warn(haveHooksEnded() ? LATE_ROUND : LATE)
       patience.abort(reason)

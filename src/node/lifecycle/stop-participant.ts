@@ -21,6 +21,11 @@ export interface StopParticipant {
    * Ends a loop. Called before `flush`, because the loop's running round may still use libraries.
    */
   endLoop?(): Promise<void> | undefined
+  /**
+   * Refuses new requests of peers. Running ones finish beside the hooks of `flush`. There is no
+   * warning if they take longer, because a handler may rightly wait until its signal is aborted.
+   */
+  finishRequests?(): Promise<void> | undefined
   /** Sends or saves what is queued. This is the hook of `lyre.beforeStop()`. */
   readonly flush?: StopHook
   /** The node is about to say goodbye. Connections to peers still work. */

@@ -42,7 +42,7 @@ function connect({ limitsOnlyStart = false, hasClock = true } = {}) {
 t.test('prompt calls share a deadline, and start at once (calls.md 7.1)', async (t) => {
   const { up, call, deliver } = connect()
   call('lock', 0)
-  call('lock', 900)
+  call('lock', 15)
   t.match(up, [{ type: 'deadline' }, { type: 'call' }, { type: 'call' }])
   t.equal(deliver(910).length, 2)
   call('lock', 5_000)
@@ -59,6 +59,62 @@ t.test('a late call that arrives before its cancel never starts (calls.md 7.2)',
   t.same(up, [])
   caller.handleTimeout(2_002)
   t.match(deliver(2_003), { length: 1, 0: { method: 'open' } })
+})
+
+t.test('a late call does not make the next one late (calls.md 7.7)', async (t) => {
+  const { callee, call, deliver } = connect()
+  call('lock', 0)
+  call('open', 1_000)
+  t.same(deliver(2_100), [])
+  t.ok(callee.pollTimeout() < AHEAD_MS + 2_600)
+  callee.handleTimeout(AHEAD_MS + 2_600)
+  t.match(deliver(2_600), { length: 1, 0: { method: 'open' } })
+})
+
+t.test('a callee tells its time when it is asked (calls.md 7.6)', async (t) => {
+  const { caller, call, deliver, answer } = connect()
+  for (const timeoutMs of [2_000, 30_000]) caller.expect('door', timeoutMs, 0)
+  t.equal(caller.pollTimeout(), 40_000)
+  const day = 86_400_000
+  caller.handleTimeout(day)
+  deliver(day)
+  answer(day)
+  call('lock', day)
+  t.equal(deliver(day + 1).length, 1)
+})
+
+t.test(
+  'a callee that stops also refuses in the words of earlier Lyres (calls.md 8.1)',
+  async (t) => {
+    const { callee, down, call, deliver, answer } = connect()
+    const calls = [call('move', 0), call('move', 0)]
+    t.same(deliver(1), callee.beginStop([ADA]))
+    calls.push(call('lock', 1))
+    t.same(deliver(2), [])
+    t.match(down, [
+      { type: 'stopping', value: [1] },
+      { type: 'refusal', id: 2 },
+      { type: 'refusal', id: 3 },
+    ])
+    answer(3)
+    t.same(
+      calls.map(({ places }) => places),
+      [[BOB], [], []],
+    )
+  },
+)
+
+t.test('equal results that wait share one copy (calls.md 3.14)', async (t) => {
+  const { callee, down, call, deliver } = connect()
+  call('photo', 0)
+  call('photo', 0)
+  const calls = deliver(1)
+  const outcome = { type: 'result', value: Uint8Array.of(7) } as const
+  for (const held of calls) callee.holdResult(held, outcome)
+  t.equal(calls[0].heldResult, calls[1].heldResult)
+  outcome.value.fill(0)
+  callee.finish(calls[0], outcome, 2)
+  t.same(down[0].value, Uint8Array.of(7))
 })
 
 t.test('calls after an idle day start in order once confirmed (calls.md 7.3)', async (t) => {

@@ -1,0 +1,153 @@
+/** Calls on slow links, and while their server stops. */
+
+import t from 'tap'
+import { Simulation } from '../../../../sim/index.ts'
+import {
+  all,
+  callContext,
+  defineService,
+  serve,
+  service,
+  use,
+} from '../../../../src/libraries/services/index.ts'
+
+const till = defineService('till', { print: { oneAtATime: true } })
+const pause = (lyre, ms) => new Promise((resolve) => lyre.clock.schedule(ms, resolve))
+const outcome = (answer) => answer.catch(({ code }) => code)
+const never = () => new Promise(() => {})
+
+/** A kiosk, and two nodes of which the first serves. */
+async function meet(t, handlersOf, { latencyMs = 20, definition = till } = {}) {
+  const simulation = new Simulation({ seed: 1, links: { latencyMs } })
+  t.teardown(() => simulation.stop())
+  const nodes = ['kiosk', 'first', 'second'].map((name) => simulation.createLyre({ name }))
+  const [kiosk, first, second] = nodes
+  serve(first, definition, handlersOf(first))
+  const remote = use(kiosk, definition, { timeoutMs: 2_000 })
+  await Promise.all(nodes.map((node) => node.start()))
+  await simulation.run(15_000)
+
+  const finish = (...promises) => simulation.runUntil(Promise.all(promises))
+  return { simulation, kiosk, first, second, remote, finish }
+}
+
+t.test('overlapping calls succeed if a round trip takes most of their time', async (t) => {
+  const handlers = () => ({ book: () => 'receipt' })
+  const { simulation, remote, finish } = await meet(t, handlers, { latencyMs: 700 })
+  const answers = []
+  while (answers.length < 20) {
+    answers.push(outcome(remote.book()))
+    await simulation.run(200)
+  }
+  t.same(await finish(...answers), Array(20).fill('receipt'))
+})
+
+t.test('a first call after a long rest needs one round trip (calls.md 7.6)', async (t) => {
+  const handlers = () => ({ book: () => 'receipt' })
+  const { simulation, remote, finish } = await meet(t, handlers, { latencyMs: 900 })
+  await simulation.run(400_000)
+  t.same(await finish(outcome(remote.book())), ['receipt'])
+})
+
+t.test('at a stop, running calls answer and the others move on (calls.md 8.1, 8.2)', async (t) => {
+  const runs = []
+  const handlersOf = (lyre) => ({
+    async print(text) {
+      runs.push(`${text} at ${lyre.name}`)
+      await pause(lyre, 300)
+      return text
+    },
+  })
+  const { simulation, first, second, remote, finish } = await meet(t, handlersOf)
+  const answers = [outcome(remote.print('running')), outcome(remote.print('queued'))]
+  await simulation.run(200)
+
+  serve(second, till, handlersOf(second))
+  answers.push(outcome(remote.print('travelling')))
+  await finish(first.stop())
+  t.same(await finish(...answers), ['running', 'queued', 'travelling'])
+  t.same(runs, ['running at first', 'queued at second', 'travelling at second'])
+})
+
+t.test('a call that crosses the goodbye runs once, after the restart (calls.md 8.2)', async (t) => {
+  let count = 0
+  const { first, remote, finish } = await meet(t, () => ({ book: () => ++count }))
+  const [answer] = await finish(outcome(remote.book()), first.stop(), first.start())
+  t.same([answer, count], [1, 1])
+})
+
+t.test('all() does not wait for a server that has refused it at its stop', async (t) => {
+  const { simulation, kiosk, first, finish } = await meet(t, () => ({ book() {} }))
+  const beganAt = simulation.now
+  const replies = all(kiosk, till).book()[Symbol.asyncIterator]()
+  const [reply] = await finish(replies.next(), first.stop())
+  t.match(reply.value.error, { code: 'unserved', message: /first is stopping/ })
+  t.ok(simulation.now - beganAt < 1_000)
+})
+
+t.test(
+  'a stop aborts streams at once, and other calls after lingerMs (calls.md 8.3)',
+  async (t) => {
+    const events = []
+    const hang = (name) => {
+      callContext().signal.addEventListener('abort', () => events.push(`${name} aborted`))
+      return never()
+    }
+    const { simulation, first, remote, finish } = await meet(t, () => ({
+      book: () => hang('call'),
+      async *watch() {
+        yield hang('stream')
+      },
+    }))
+    first.on('stop', () => events.push('stop')).on('warning', ({ code }) => events.push(code))
+    const answer = outcome(remote.book())
+    const value = outcome(remote.watch()[Symbol.asyncIterator]().next())
+    await simulation.run(200)
+
+    void first.stop()
+    t.same(await finish(value), ['exit'])
+    t.same(events, ['stream aborted'])
+    await simulation.run(1_000)
+    t.same(events, ['stream aborted', 'call aborted', 'stop'])
+    t.same(await finish(answer), ['exit'])
+  },
+)
+
+t.test('a handler that awaits stop() does not delay it', async (t) => {
+  for (const definition of [till, service('till')]) {
+    const handlersOf = (lyre) => ({
+      async quit() {
+        if (definition === till) await pause(lyre, 10)
+        await lyre.stop({ lingerMs: 60_000 })
+      },
+    })
+    const { simulation, first, remote } = await meet(t, handlersOf, { definition })
+    void outcome(remote.quit())
+    await simulation.run(800)
+    t.equal(first.state, 'stopped')
+  }
+})
+
+t.test('a service may reuse the buffer that it has returned or yielded', async (t) => {
+  const block = Buffer.alloc(200_000)
+  const numbers = [...Array(20).keys()]
+  const handlersOf = () => ({
+    read: (number) => ({ block: block.fill(number) }),
+    async *record() {
+      for (const number of numbers) yield block.fill(number)
+    },
+  })
+  const { remote, finish } = await meet(t, handlersOf, { latencyMs: 1 })
+  const results = await finish(...numbers.map((number) => remote.read(number)))
+  t.same(
+    results.map(({ block }) => block[0]),
+    numbers,
+  )
+
+  const yielded = []
+  const record = async () => {
+    for await (const bytes of remote.record()) yielded.push(bytes[0])
+  }
+  await finish(record())
+  t.same(yielded, numbers)
+})
