@@ -1,11 +1,13 @@
 // Creates nodes on this machine. Separate from index.ts, so that a bundler can omit the other
 // exports if a program needs only a node.
 
+import { captureSite } from './base/call-site.ts'
 import { systemHost } from './host/system/index.ts'
 import { startAsProgram } from './host/system/signal-handling.ts'
-import { userKeyFile, userVariables } from './host/system/user-key-path.ts'
+import { hasUserKey, userKeyFile, userVariables } from './host/system/user-key-path.ts'
 import { withDevNetwork } from './node/dev-network.ts'
 import { withVariables } from './node/environment-options.ts'
+import { hasKey, warnOfIgnoredKey } from './node/ignored-key.ts'
 import { Lyre } from './node/lyre.ts'
 import type { LyreOptions } from './node/options.ts'
 import { listen } from './node/reporting/library-listeners.ts'
@@ -17,7 +19,11 @@ import type { NetworkKey } from './node/security/network-key.ts'
  * @throws UsageError if an option is wrong.
  */
 export function createLyre(options: LyreOptions = {}): Lyre {
-  return new Lyre(withDevNetwork(options, userVariables), systemHost)
+  const lyre = new Lyre(withDevNetwork(options, userVariables), systemHost)
+  if (options.networkKey === undefined && hasKey(userVariables, hasUserKey)) {
+    warnOfIgnoredKey(lyre, captureSite(createLyre))
+  }
+  return lyre
 }
 
 /**

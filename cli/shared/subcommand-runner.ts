@@ -122,7 +122,8 @@ export const REAL_NETWORK: Network = {
 
 /**
  * Runs a subcommand with a short-lived visitor node, and always stops the node afterwards.
- * @param settings `options`: more options for the node. `isObserver`: see asVisitor().
+ * @param settings `options`: more options for the node, which by default wants no values.
+ *   `isObserver`: see asVisitor().
  * @returns the exit code, like perform().
  */
 export async function visit(
@@ -131,7 +132,7 @@ export async function visit(
   act: (visit: Visit) => Promise<number>,
 ): Promise<number> {
   const { network = REAL_NETWORK, errors } = io
-  const options = { ...nodeOptions(settings), ...settings.options }
+  const options = { want: [], ...nodeOptions(settings), ...settings.options }
   const lyre = network.createLyre(asVisitor(options, settings.isObserver))
 
   try {

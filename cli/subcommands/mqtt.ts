@@ -142,7 +142,7 @@ function parseTimeout(text: string): number {
 function mqtt(settings: MqttSettings, io: ProcessIo, url: string): Promise<number> {
   const broker = brokerOf(settings, url)
   // The bridge joins its groups and subscribes to its values by itself.
-  return visit({ ...settings, group: [], options: { want: [] } }, io, (visit) => {
+  return visit({ ...settings, group: [] }, io, (visit) => {
     const options = { ...broker, signal: visit.signal }
     if (settings.forget !== undefined) return forget(visit, settings.forget, options)
     return bridge(visit, { ...options, ...crossingOf(settings) })

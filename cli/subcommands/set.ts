@@ -62,7 +62,7 @@ function setValue(
 ): Promise<number> {
   const { name = defaultName(), keep: keepMs, group: [group] = [] } = settings
   // Join no group, because a node can publish a value to a group without being a member.
-  return visit({ ...settings, name, group: [], options: { want: [] } }, io, async (visit) => {
+  return visit({ ...settings, name, group: [] }, io, async (visit) => {
     const { lyre, signal, print, printJson, warn } = visit
 
     const warned = new Set<string>()

@@ -68,6 +68,7 @@ function watch(settings: WatchSettings, io: ProcessIo): Promise<number> {
   const isAll = settings.group === undefined
   let trace: ((trace: Trace) => void) | undefined
   const options = {
+    want: '*',
     lonelyAfterMs: ALONE_MS,
     ...(settings.trace && { trace: (record: Trace) => trace?.(record) }),
   }
@@ -82,8 +83,6 @@ function watch(settings: WatchSettings, io: ProcessIo): Promise<number> {
         printJson({ event: 'trace', time: Date.now(), ...record })
       }
 
-      // The first call of values() makes the events include live values.
-      lyre.values()
       const events = lyre.events({ signal })
       await lyre.start({ signal })
 

@@ -6,7 +6,7 @@ import { openMap } from 'lyre/maps'
 import { use } from 'lyre/services'
 import { limitKeys, pumpService, valueKeys, voters } from './shared.ts'
 
-const lyre = await startLyre()
+const lyre = await startLyre({ want: ['moisture'] })
 const live = typedValues(lyre, valueKeys)
 const pump = use(lyre, pumpService, { timeoutMs: 2_000 })
 const limits = await openMap(lyre, 'limits', { keys: limitKeys, defaults: true })

@@ -12,6 +12,7 @@ export interface Hardware {
 export function connectHardware(lyre: Lyre): Hardware {
   // The soil gets wetter while the pump's value `watering` is 1. It dries in half a minute.
   const live = typedValues(lyre, valueKeys)
+  live.want(['watering', 'flow'])
   const dryingMs = 40_000 + 20_000 * lyre.random()
   let percent = 50
   let readAt = lyre.clock.now()

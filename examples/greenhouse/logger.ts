@@ -4,7 +4,7 @@ import { openFeed, saveFeed } from 'lyre/feeds'
 import { publish, type Share } from 'lyre/files'
 import type { Reading } from './shared.ts'
 
-const lyre = await startLyre()
+const lyre = await startLyre({ want: [] })
 const feed = await openFeed<Reading>(lyre, 'readings')
 let share: Share | undefined
 

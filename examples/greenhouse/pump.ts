@@ -6,7 +6,7 @@ import { serve } from 'lyre/services'
 import { connectHardware } from './hardware.ts'
 import { pumpService, valueKeys } from './shared.ts'
 
-const lyre = await startLyre()
+const lyre = await startLyre({ want: [] })
 const { switchPump } = connectHardware(lyre)
 const live = typedValues(lyre, valueKeys)
 

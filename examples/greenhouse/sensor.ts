@@ -4,7 +4,7 @@ import { type Feed, openFeed } from 'lyre/feeds'
 import { connectHardware } from './hardware.ts'
 import { type Reading, valueKeys } from './shared.ts'
 
-const lyre = await startLyre()
+const lyre = await startLyre({ want: [] })
 const { readMoisture } = connectHardware(lyre)
 const live = typedValues(lyre, valueKeys)
 void lyre.every(1_000, async () => live.set('moisture', await readMoisture()))

@@ -3,5 +3,5 @@ import { startLyre } from 'lyre'
 import { vote } from 'lyre/leaders'
 import { voters } from './shared.ts'
 
-const lyre = await startLyre()
+const lyre = await startLyre({ want: [] })
 await vote(lyre, 'gardener', { voters })

@@ -161,6 +161,21 @@ export class Harmony {
   }
 
   /**
+   * @returns a function that says whether the last message to the peer `uuid`, or else to the
+   *   members of `group`, still waits in a mailbox.
+   */
+  watchQueues(uuid: Uuid | undefined, group: string | undefined): () => boolean {
+    const peers = uuid === undefined ? [...this.#members(group)] : [this.#state.peers.get(uuid)]
+    const watches = peers.flatMap((peer) => peer?.mailbox.watchQueue() ?? [])
+    return () => watches.some((isQueued) => isQueued())
+  }
+
+  /** Like messages(), but the object stays current. */
+  get liveMessages(): Readonly<MessageCounts> {
+    return this.#state.mailboxLimiter.liveCounts
+  }
+
+  /**
    * Whether stop() has to wait: an answer to askForeign() is outstanding, or messages are queued
    * for a disconnected Lyre node.
    */

@@ -50,6 +50,11 @@ export class MailboxLimiter {
     return new Mailbox(this.#counts, this.#limits)
   }
 
+  /** Like counts(), but without a copy, so it stays current. */
+  get liveCounts(): Readonly<MessageCounts> {
+    return this.#counts
+  }
+
   /** All messages so far, by outcome. */
   counts(): MessageCounts {
     return { ...this.#counts }

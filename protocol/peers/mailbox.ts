@@ -245,6 +245,12 @@ export class Mailbox {
     return () => this.#known.contents >= Math.min(goal, this.contentCount)
   }
 
+  /** @returns a function that says whether the last message of the application still waits. */
+  watchQueue(): () => boolean {
+    const goal = this.contentCount
+    return () => this.#contents > 0 && this.#writtenContents < goal
+  }
+
   /** Whether the peer has confirmed everything that was written. */
   get settled(): boolean {
     return this.#hello === undefined && this.#writtenMessages === this.#known.messages

@@ -4,6 +4,7 @@
 import { checkType } from '../../src/base/argument-checks.ts'
 import { isOptionWarning, refuseUnknownOptions } from '../../src/base/unknown-options.ts'
 import { UsageError } from '../../src/errors.ts'
+import { isMistake } from '../../src/node/mistakes/mistakes.ts'
 import { FaultPlayer } from '../runs/fault-player.ts'
 import type { FaultTarget } from '../runs/fault-target.ts'
 import { readFaults, SCENARIO_FAULTS } from '../runs/faults/fault-list-parser.ts'
@@ -330,6 +331,8 @@ class ScenarioRun {
       // Code still unwinds after a failure such as process.exit(1), unlike in a real process.
       if (this.#failure === undefined) this.#warnings.set(text, text)
     }
+    // A sweep hides what programs print.
+    simulation.react((_, event) => event.type === 'warning' && isMistake(event) && warn(event.text))
     const serverWarnings = new ServerWarnings({ warn, programOf: this.#programOf })
     this.#simulatedFetch = new SimulatedFetch({
       serverWarnings,

@@ -2,41 +2,13 @@
 
 import { isAbsolute } from 'node:path'
 import { inspect, types } from 'node:util'
+import { framesOf, isOfUser, placeOf, userPlaceOf } from '../../src/base/stack-frames.ts'
 
 /** Enough frames to get from the depths of a node to the program that called it. */
 const FRAMES_MAX = 40
 const CAUSES_MAX = 5
 /** Matches the names of built-in errors, which a subclass inherits unless it sets its own name. */
 const BUILT_IN_NAME = /^(Aggregate|Eval|Range|Reference|Syntax|Type|URI)?Error$/
-
-/**
- * The folders of Lyre's own code, derived from this file's path. It runs from `sim/` in the sources
- * or the build, or from a chunk.
- */
-const OWN = ((): readonly string[] => {
-  const path = placeOf(framesOf(new Error().stack)[0] ?? '').replaceAll('\\', '/')
-  const [, build] = /^(.*\/dist\/)(?:[^/]+\/){0,2}[^/]+$/.exec(path) ?? []
-  const [, root = build?.slice(0, -'dist/'.length)] =
-    /^(.*\/)sim\/scenarios\/[^/]+$/.exec(path) ?? []
-  return root === undefined ? [] : ['protocol', 'src', 'sim', 'dist'].map((one) => `${root}${one}/`)
-})()
-
-function framesOf(stack: unknown): string[] {
-  if (typeof stack !== 'string') return []
-  return stack.split('\n').filter((line) => /^\s+at /.test(line))
-}
-
-/** The file, line and column of a frame. */
-function placeOf(frame: string): string {
-  const [, place = ''] = /\((.*)\)$/.exec(frame) ?? /at (?:async )?(.*)$/.exec(frame) ?? []
-  return place.replace(/^file:\/\/(\/(?=[A-Za-z]:))?/, '')
-}
-
-function isOfUser(frame: string): boolean {
-  const place = placeOf(frame).replaceAll('\\', '/')
-  if (!/:\d+:\d+$/.test(place) || place.startsWith('node:')) return false
-  return !OWN.some((folder) => place.startsWith(folder))
-}
 
 /**
  * The frames of an error and of its causes that are outside of Node.js and Lyre, or all frames of
@@ -58,10 +30,9 @@ export function userStack(error: unknown): string | undefined {
 /** The file and line of the user's code that runs now, or that created an error. */
 export function userSite(error?: unknown): string | undefined {
   const restore = deepenStacks()
-  const frames = framesOf(((error ?? new Error()) as Error).stack).filter(isOfUser)
+  const { stack } = (error ?? new Error()) as Error
   restore()
-  const frame = frames.find((one) => !one.includes('node_modules')) ?? frames[0]
-  return frame && placeOf(frame)
+  return userPlaceOf(stack)
 }
 
 /** The locations in a stack that are in the user's own files, the innermost first. */

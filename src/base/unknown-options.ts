@@ -77,6 +77,8 @@ export function warnOfUnknownEvent(
   names: object,
 ): void {
   if (typeof type !== 'string' || Object.hasOwn(names, type)) return
+  // once() and on() of node:events listen for errors on each emitter.
+  if (type === 'error' && /\b(once|on) \(node:events:/.test(String(new Error().stack))) return
   const advice = suggestName(type, Object.keys(names), 'event')
   report(node, `${owner} never emits the event ${type}; ${advice}`)
 }

@@ -3,8 +3,8 @@
 
 import type { PeerValue } from '../../protocol/values/peer-values.ts'
 import { internalsOf } from '../base/internals.ts'
-import { listsOf } from '../node/list-queries.ts'
 import type { Lyre } from '../node/lyre.ts'
+import type { WithValues } from '../node/values/hidden-subscriptions.ts'
 
 export { onAbort, pause } from '../base/abort-signals.ts'
 export {
@@ -57,6 +57,8 @@ export { describerOf } from '../node/descriptions/describer.ts'
 export { type DescriptionWatch, watchDescriptions } from '../node/descriptions/description-watch.ts'
 export { type Actor, quoted, Rights, type Signed } from '../node/devices/rights.ts'
 export { type FindOptions, type Found, type List, listsOf } from '../node/list-queries.ts'
+export { sampleOf } from '../node/mistakes/changed-buffers.ts'
+export { mistakesOf } from '../node/mistakes/mistakes.ts'
 export { text, type ValueEvent } from '../node/reporting/events.ts'
 export { listen } from '../node/reporting/library-listeners.ts'
 export type { WarningEvent } from '../node/reporting/warning-event.ts'
@@ -100,8 +102,8 @@ export function perNode<State>(create: (lyre: Lyre) => State): (lyre: Lyre) => S
 
 /**
  * Like `lyre.values()`, but without the warning `list-incomplete`, because the library follows
- * later changes itself.
+ * later changes itself. It does not count as a read of the program either.
  */
 export function knownValues(lyre: Lyre, key?: string): PeerValue[] {
-  return listsOf(lyre).peek(() => lyre.values(key))
+  return (internalsOf(lyre) as WithValues).openValues().list(key)
 }

@@ -7,6 +7,7 @@ import { groupOfChannel, LOG_CHANNEL } from '../../protocol/channels/channels.ts
 import { Harmony } from '../../protocol/peers/harmony.ts'
 import { channelOfAcknowledgement, STATUS_CHANNEL } from '../../protocol/status/status.ts'
 import { EVERY_KEY } from '../../protocol/values/subscriptions.ts'
+import { captureSite } from '../base/call-site.ts'
 import { setInternals } from '../base/internals.ts'
 import { framesOf } from '../base/message-content.ts'
 import type { SocketNode, WithSocketNode } from '../base/socket-node.ts'
@@ -31,6 +32,10 @@ import type { WithLists } from './list-queries.ts'
 import { Lists } from './list-queries.ts'
 import type { WithLogExchange } from './log/log-channel.ts'
 import { LogExchange } from './log/log-channel.ts'
+import { ChangedBuffers } from './mistakes/changed-buffers.ts'
+import { EarlyShouts } from './mistakes/early-shouts.ts'
+import { Mistakes, type WithMistakes } from './mistakes/mistakes.ts'
+import { UnreadValues } from './mistakes/unread-values.ts'
 import type { PublicNode } from './public-node.ts'
 import type { WithListeners } from './reporting/library-listeners.ts'
 import { LibraryListeners } from './reporting/library-listeners.ts'
@@ -50,7 +55,7 @@ import { VolatileFolders } from './status/volatile-folders.ts'
 import { awaitStart, awaitSync } from './sync-waits.ts'
 import type { WithValues } from './values/hidden-subscriptions.ts'
 import { OWN_CHANGE } from './values/own-value-listeners.ts'
-import { Values } from './values/values.ts'
+import { LIBRARY_PREFIX, Values } from './values/values.ts'
 
 /**
  * The internals of one node. Libraries and features reach them with internalsOf(), each through its
@@ -64,6 +69,7 @@ export class NodeAssembly
     WithListeners,
     WithLists,
     WithLogExchange,
+    WithMistakes,
     WithPeerGroups,
     WithProblems,
     WithRights,
@@ -95,6 +101,9 @@ export class NodeAssembly
   readonly statusReporter: StatusReporter
   readonly heardEvents: HeardEvents
   readonly logExchange: LogExchange
+  readonly mistakes: Mistakes
+  readonly changedBuffers: ChangedBuffers
+  readonly earlyShouts: EarlyShouts
   readonly metricSources = new Set<MetricSource>()
 
   // Features that depend on options.
@@ -106,6 +115,8 @@ export class NodeAssembly
    */
   readonly volatile: VolatileFolders | undefined
   readonly device: DeviceNode | undefined
+  /** Undefined with the option `want`, and once the program has read a value. */
+  #unreadValues: UnreadValues | undefined
 
   // Features that are created at their first use.
   siblings: Siblings | undefined
@@ -144,6 +155,18 @@ export class NodeAssembly
       surface: (error) => host.surface(error),
     })
 
+    this.mistakes = new Mistakes(lyre, (error) => host.surface(error))
+    this.changedBuffers = new ChangedBuffers(this.mistakes)
+    this.earlyShouts = new EarlyShouts({
+      mistakes: this.mistakes,
+      now: () => host.clock.now(),
+      isSearching: () => lyre.isSearching(),
+      hasMember: (group) => this.harmony.peerCount(group) > 0,
+    })
+    if (settings.want === undefined) {
+      this.#unreadValues = new UnreadValues(this.mistakes, captureSite(lyre.constructor))
+    }
+
     const drawUuid = (): Uuid => bytesToUuid(v4({ random: host.random(16) }, new Uint8Array(16)))
     const drawn = drawUuid()
     const { state: path, keepUuid, remember } = settings
@@ -179,6 +202,7 @@ export class NodeAssembly
       volatile: this.volatile,
     })
     this.shutdown = this.driver.shutdown
+    this.shutdown.join(this.earlyShouts)
     this.commands = new Commands(this)
     this.metricSources.add(this.driver.status.samples)
     this.statusReporter = this.#createStatusReporter()
@@ -193,8 +217,9 @@ export class NodeAssembly
       uuid: this.uuid,
       handOver: (content, receiverCount) => this.events.handOver(content, receiverCount),
       frames: (content) => framesOf(content, limits),
-      whisper: (uuid, frames, signal) => this.commands.whisper(uuid, frames, signal),
-      shout: (group, frames) => this.commands.shout(group, frames),
+      whisper: (uuid, frames, signal, method) =>
+        this.commands.whisper(uuid, frames, signal, method),
+      shout: (group, frames, method) => this.commands.shout(group, frames, method),
       join: (group) => this.commands.join(group),
       leave: (group) => this.commands.leave(group),
       peer: (uuid) => this.harmony.peer(uuid),
@@ -226,6 +251,7 @@ export class NodeAssembly
       drained: (options) => this.#lyre.drained(options),
       emit: (event) => {
         this.hooks?.handleEvent(event)
+        if (this.#unreadValues !== undefined) this.#countUnread(event.key)
         this.events.emit(event)
       },
       emitOwn: (change) => this.listeners.emit(OWN_CHANGE, change),
@@ -235,6 +261,16 @@ export class NodeAssembly
       addMetrics: (source) => this.#lyre.addMetrics(source),
     })
     return this.values
+  }
+
+  /** Values with this key or pattern are read or asked for. Those of libraries do not count. */
+  handleRead(key = EVERY_KEY): void {
+    if (!key.startsWith(LIBRARY_PREFIX)) this.#unreadValues = undefined
+  }
+
+  #countUnread(key: string): void {
+    if (this.events.followsValues) this.handleRead()
+    else if (!key.startsWith(LIBRARY_PREFIX)) this.#unreadValues?.add(this.host.clock.now())
   }
 
   openLists(): Lists {
@@ -297,7 +333,11 @@ export class NodeAssembly
       clock: this.#lyre.clock,
       emit: (event) => events.dispatch(event),
       started: () => events.emitToHandlers({ type: 'start' }),
-      checked: () => this.heardEvents.poll(),
+      checked: () => {
+        this.heardEvents.poll()
+        this.earlyShouts.poll()
+      },
+      changedBuffers: this.changedBuffers,
       problemsChanged: (changes) => {
         this.statusReporter.handleChange()
         for (const change of changes) events.emitToHandlers(change)

@@ -1,10 +1,13 @@
 import { type Uuid, utf8 } from '../../protocol/base/bytes.ts'
 import { hasOwnedFrames, holdFrames, shareFrame } from '../../protocol/base/frame-ownership.ts'
 import type { Harmony } from '../../protocol/peers/harmony.ts'
+import type { MessageCounts } from '../../protocol/peers/mailbox.ts'
+import { COPY_BYTES_MAX } from '../../protocol/zmtp/frame-writer.ts'
 import { type Frames, fits, HELLO_BYTES_MAX, TEXT_BYTES_MAX } from '../../protocol/zre/zre.ts'
 import { UsageError } from '../errors.ts'
 import type { Withdrawal } from './channels/channel.ts'
 import type { Driver } from './driver.ts'
+import type { ChangedBuffers } from './mistakes/changed-buffers.ts'
 import type { Settings } from './settings.ts'
 import type { SimulationHooks } from './simulation-hooks.ts'
 
@@ -14,6 +17,7 @@ interface CommandsNode {
   readonly driver: Driver
   readonly settings: Settings
   readonly hooks: SimulationHooks | undefined
+  readonly changedBuffers: ChangedBuffers
 }
 
 /**
@@ -25,14 +29,18 @@ export class Commands {
   readonly #driver: Driver
   readonly #settings: Settings
   readonly #hooks: SimulationHooks | undefined
+  readonly #changedBuffers: ChangedBuffers
+  readonly #messages: Readonly<MessageCounts>
   /** How many bytes our group names take up in a HELLO. */
   #groupBytes = 0
 
-  constructor({ harmony, driver, settings, hooks }: CommandsNode) {
+  constructor({ harmony, driver, settings, hooks, changedBuffers }: CommandsNode) {
     this.#harmony = harmony
     this.#driver = driver
     this.#settings = settings
     this.#hooks = hooks
+    this.#changedBuffers = changedBuffers
+    this.#messages = harmony.liveMessages
   }
 
   join(group: string): boolean {
@@ -62,20 +70,36 @@ export class Commands {
     return true
   }
 
-  whisper(uuid: Uuid, content: Frames, signal?: Withdrawal): number {
-    const count = this.#harmony.whisper(uuid, content, this.#driver.commandTime(), signal)
+  /** @param method the function that a program has called, if the content is its own. */
+  whisper(uuid: Uuid, content: Frames, signal?: Withdrawal, method?: unknown): number {
+    const now = this.#driver.commandTime()
+    const count = this.#harmony.whisper(uuid, content, now, signal)
+    if (method !== undefined && count > 0 && this.#needsWatch(content, now)) {
+      this.#changedBuffers.watch(content, this.#harmony.watchQueues(uuid, undefined), method, now)
+    }
     if (hasOwnedFrames) this.#hold(content, count)
     this.#hooks?.handleAction({ type: 'whisper', uuid, content, count })
     if (!this.#harmony.idle) this.#driver.run()
     return count
   }
 
-  shout(group: string, content: Frames): number {
-    const count = this.#harmony.shout(group, content, this.#driver.commandTime())
+  /** @param method as for whisper(). */
+  shout(group: string, content: Frames, method?: unknown): number {
+    const now = this.#driver.commandTime()
+    const count = this.#harmony.shout(group, content, now)
+    if (method !== undefined && count > 0 && this.#needsWatch(content, now)) {
+      this.#changedBuffers.watch(content, this.#harmony.watchQueues(undefined, group), method, now)
+    }
     if (hasOwnedFrames) this.#hold(content, count)
     this.#hooks?.handleAction({ type: 'shout', group, content, count })
     if (!this.#harmony.idle) this.#driver.run()
     return count
+  }
+
+  /** A small frame is copied at once, unless it has to wait in a mailbox. */
+  #needsWatch(content: Frames, now: number): boolean {
+    const isSmall = content.length === 1 && (content[0] as Uint8Array).length <= COPY_BYTES_MAX
+    return (!isSmall || this.#messages.waiting > 0) && now >= this.#changedBuffers.pausedUntil
   }
 
   /** Protects sent content from freeContent(). A simulation or a capture may keep it for ever. */

@@ -17,7 +17,7 @@ export function withDevNetwork(given: LyreOptions, variables: Environment): Lyre
     beacon: true,
     beaconPort,
     // A node without a key would be locked out on its machine, and that should show here too.
-    networkKey: options.networkKey === undefined ? undefined : networkKey,
+    networkKey: options.networkKey && networkKey,
     deviceKey: undefined,
     mailboxPort: undefined,
     advertise: undefined,

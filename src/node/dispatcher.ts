@@ -11,6 +11,7 @@ import type { Channels } from './channels/channels.ts'
 import type { Describer } from './descriptions/describer.ts'
 import type { Rights } from './devices/rights.ts'
 import type { Driver } from './driver.ts'
+import type { EarlyShouts } from './mistakes/early-shouts.ts'
 import type { PublicNode } from './public-node.ts'
 import { EventStream, type HandlerEvent, type LyreEvent } from './reporting/events.ts'
 import type { LibraryListeners } from './reporting/library-listeners.ts'
@@ -33,6 +34,7 @@ interface DispatchingNode {
   readonly listeners: LibraryListeners
   readonly rights: Rights
   readonly heardEvents: HeardEvents
+  readonly earlyShouts: EarlyShouts
   readonly statusReporter: StatusReporter
   readonly siblings: Siblings | undefined
   readonly channels: Channels | undefined
@@ -57,8 +59,9 @@ export class Dispatcher {
     this.#node = node
   }
 
-  get hasStreams(): boolean {
-    return this.#streams.size > 0
+  /** Whether the program gets the events of values. */
+  get followsValues(): boolean {
+    return this.#streams.size > 0 || this.#lyre.listenerCount('value') > 0
   }
 
   /** See `Lyre.events()`. */
@@ -101,6 +104,7 @@ export class Dispatcher {
       this.#node.statusReporter.handleEvent(given)
       this.#node.describer?.handleEvent(given)
       this.#node.watches?.handleEvent(given)
+      if (given.type === 'stop') this.#node.earlyShouts.handleStop()
     }
     if (event === undefined || this.#isHidden(event)) {
       this.#node.hooks?.handleWake()

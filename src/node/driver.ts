@@ -20,6 +20,7 @@ import type { ConnectionChange, PeerChange } from './lifecycle/node-part.ts'
 import { type Linger, Shutdown, type Work } from './lifecycle/shutdown.ts'
 import type { EventLogger } from './log/event-logger.ts'
 import type { LogExchange } from './log/log-channel.ts'
+import type { ChangedBuffers } from './mistakes/changed-buffers.ts'
 import { NodeParts } from './node-parts.ts'
 import { NodeTimer } from './node-timer.ts'
 import type { LyreEvent } from './reporting/events.ts'
@@ -55,6 +56,7 @@ export interface DriverHandlers {
   readonly problemsChanged: StatusHandlers['changed']
   /** The node has checked its timeouts. It does so at least once a second while it has peers. */
   readonly checked: () => void
+  readonly changedBuffers: ChangedBuffers
 }
 
 /** Bytes that may wait in the operating system for one peer: enough to keep a fast network busy. */
@@ -71,6 +73,7 @@ export class Driver {
   readonly #emit: (event: LyreEvent) => void
   readonly #started: () => void
   readonly #checked: () => void
+  readonly #changedBuffers: ChangedBuffers
   readonly #parts: NodeParts
   #session: Session | undefined
   #phase: Diagnostics['state'] = 'stopped'
@@ -105,6 +108,7 @@ export class Driver {
     this.#emit = emit
     this.#started = started
     this.#checked = checked
+    this.#changedBuffers = handlers.changedBuffers
     this.#lastNow = Number.NEGATIVE_INFINITY
 
     this.#parts = new NodeParts(node, {
@@ -487,6 +491,7 @@ export class Driver {
       contactWith: (uuid) => harmony.contactWith(uuid),
       written: (connection) => {
         this.#commandCount = 0
+        this.#changedBuffers.handleWritten()
         harmony.handleWritten(connection, this.now())
         this.#waiters.settle()
         this.#arm()

@@ -279,9 +279,9 @@ export class Lyre extends EventEmitter<LyreEvents> {
    * Sends what is queued, says goodbye, leaves the network and emits `stop`. The node no longer
    * keeps the process alive. You can start it again; it is then in the same groups. Its siblings
    * stop with it. It also ends a start() that waits for an interface.
-   * @param options `lingerMs`: how long to wait for peers that read slowly and for the hooks of
-   *   beforeStop(), in milliseconds. Default: 1,000, after up to 30,000 for a running handler of a
-   *   feed. An aborted `signal` ends this wait at once.
+   * @param options `lingerMs`: how long to wait for peers that read slowly, for running calls and
+   *   for the hooks of beforeStop(), in milliseconds. Default: 1,000, after up to 30,000 for a
+   *   running handler of a feed. An aborted `signal` ends this wait at once.
    * @throws UsageError if an option is wrong. The node then runs on.
    */
   async stop(
@@ -417,7 +417,8 @@ export class Lyre extends EventEmitter<LyreEvents> {
     // #uuidOf() is inlined here, to save a call for each message.
     const uuid = target?.length === UUID_DIGITS ? target : this.#uuidOf(peer)
     const frames = framesOf(content, this.#node.settings.limits)
-    const count = this.#commands.whisper(uuid, this.#node.channels?.wrap(uuid, frames) ?? frames)
+    const wrapped = this.#node.channels?.wrap(uuid, frames) ?? frames
+    const count = this.#commands.whisper(uuid, wrapped, undefined, this.whisper)
     // Checking the digits takes as long as all the rest, so it is only done for an unknown uuid.
     return count > 0 || isUuid(uuid) ? count : this.whisper(peerNamed(this.peers(), uuid), content)
   }
@@ -453,8 +454,13 @@ export class Lyre extends EventEmitter<LyreEvents> {
       checkGroup(group)
       return 0
     }
-    const count = this.#commands.shout(group, frames)
-    if (count === 0) checkGroup(group)
+
+    const count = this.#commands.shout(group, frames, this.shout)
+    const { earlyShouts } = this.#node
+    if (count === 0) {
+      checkGroup(group)
+      earlyShouts.handleUnheard(group, this.shout)
+    } else earlyShouts.handleHeard(group)
     return count
   }
 
@@ -506,12 +512,13 @@ export class Lyre extends EventEmitter<LyreEvents> {
   #listOfValues<Value>(key: string | undefined): List<PeerValue<Value>> {
     checkType('the key or pattern', key, 'string')
     if (key !== undefined) warnOfMqttPattern(this, key)
+    this.#node.handleRead(key)
     return {
       snapshotName: 'values()',
       findName: 'findValues()',
       channel: VALUES_CHANNEL,
       read: () => this.#node.openValues().list(key) as PeerValue<Value>[],
-      isFollowed: () => this.listenerCount('value') > 0 || this.#events.hasStreams,
+      isFollowed: () => this.#events.followsValues,
     }
   }
 
@@ -527,6 +534,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
    */
   want(keys: string | readonly string[]): () => void {
     const subscriptions = checkSubscriptions(keys, this)
+    for (const key of subscriptions) this.#node.handleRead(key)
     return this.#node.openValues().want(subscriptions)
   }
 
@@ -725,9 +733,12 @@ export class Lyre extends EventEmitter<LyreEvents> {
     const { group, signal, timeoutMs } = options
     const name = checkType('name', options.name, 'string')
     if (group !== undefined) checkGroup(group)
-    return this.#node
+
+    const synced = await this.#node
       .openLists()
       .sync({ group: group ?? '', name, listens: 'once', signal, timeoutMs })
+    if (name === undefined) this.#node.earlyShouts.handleSearched(group ?? '')
+    return synced
   }
 
   /**

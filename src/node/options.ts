@@ -54,9 +54,10 @@ export interface LyreOptions {
   /**
    * The key of a sealed network: `savedNetworkKey()` for that of `lyre secure`, the path or the
    * text of a key file, or what pairWith() returned. The node then encrypts everything, and talks
-   * only with nodes that have the same key. Default: an open network, which anybody can read.
+   * only with nodes that have the same key. `false` chooses an open network, even if this computer
+   * has a saved key. Default: an open network, which anybody can read.
    */
-  readonly networkKey?: string | NetworkKey | undefined
+  readonly networkKey?: string | NetworkKey | false | undefined
   /**
    * The path of this machine's own key, in a network with a key for each device. Default: the file
    * of `networkKey` with `.device` at its end, if that exists.

@@ -31,6 +31,7 @@ export interface PublicNode extends EventEmitter<LyreEvents>, Queues {
     Record<'evasiveTimeoutMs' | 'silentTimeoutMs' | 'expiredTimeoutMs', number>
   >
   random(): number
+  isSearching(): boolean
   channel(name: string): Channel
   beforeStop(hook: StopHook): () => void
   addMetrics(source: MetricSource): () => void

@@ -294,6 +294,7 @@ function resolveState(options: LyreOptions): Pick<Settings, 'state' | 'keepUuid'
 }
 
 function resolveNetworkKey(given: LyreOptions['networkKey']): Settings['networkKey'] {
+  if (given === false) return undefined
   if (given === undefined || given instanceof NetworkKey) return given
   // Never show what was given: it may be a secret.
   if (typeof given === 'string' && given !== '') return given

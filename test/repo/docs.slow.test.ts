@@ -114,7 +114,8 @@ async function run(t: Test, { text }: Program): Promise<string[]> {
   const options = { target: ts.ScriptTarget.ES2023, module: ts.ModuleKind.ESNext }
   const { outputText } = ts.transpileModule(own, { compilerOptions: options })
   const args = [`${t.testdir({ 'program.mjs': outputText })}/program.mjs`]
-  const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: ROOT })
+  const { stdout, stderr } = await promisify(execFile)(process.execPath, args, { cwd: ROOT })
+  t.notMatch(stderr, /\(at .*program\.mjs/, 'it runs into no trap')
   return stdout.trimEnd().split('\n')
 }
 

@@ -61,9 +61,7 @@ async function forget(
   word: string,
 ): Promise<number> {
   try {
-    return await visit({ ...settings, options: { want: [] } }, io, (visit) =>
-      forgetAt(visit, settings, name, word),
-    )
+    return await visit(settings, io, (visit) => forgetAt(visit, settings, name, word))
   } catch (error) {
     if (!isFolderInUse(error)) throw error
     // A running node holds the state folder, so retry without the folder and reach that node as a

@@ -120,8 +120,7 @@ export function visitFeeds(
     throw new UsageError('a feed needs a folder: add --state FOLDER, or --memory to keep nothing')
   }
   if (max !== undefined && max < BYTES_MIN) throw new UsageError('--max has to be at least 64k')
-  const options = { ...settings.options, want: [] }
-  return visit({ ...settings, name, options }, io, (visit) => {
+  return visit({ ...settings, name }, io, (visit) => {
     visit.lyre.on(
       'warning',
       ({ code, text }) =>

@@ -56,7 +56,7 @@ function showStatus(
   io: ProcessIo,
   name: string | undefined,
 ): Promise<number> {
-  return visit({ ...settings, options: { want: [] } }, io, async (visit) => {
+  return visit(settings, io, async (visit) => {
     const { lyre, signal, print, printJson } = visit
     await lyre.start({ signal })
     const answer = await visit.gather((options) => findFeeds(lyre, options), wait)

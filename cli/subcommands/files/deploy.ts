@@ -183,7 +183,7 @@ function rollOut(source: Source, settings: DeploySettings, io: ProcessIo): Promi
   const { folder, group, project } = source
   const { name = defaultName(), back } = settings
   const warnings = folder === undefined || back ? [] : projectWarnings(folder, settings, project)
-  const options = { want: [], headers: PUBLISHER_HEADERS }
+  const options = { headers: PUBLISHER_HEADERS }
 
   return visit({ ...settings, name, options }, io, async (visit) => {
     const { lyre, network, signal, print, warn, printError } = visit

@@ -162,7 +162,7 @@ function fetch(
     throw new UsageError('--packages is for updates: add --atomic, or --then COMMAND')
   }
 
-  return visit({ ...settings, name, options: { want: [] } }, io, async (visit) => {
+  return visit({ ...settings, name }, io, async (visit) => {
     const { lyre, network, signal, print, warn, pause } = visit
     printWarnings(visit)
 

@@ -89,7 +89,7 @@ function share(
   if (group === undefined) throw new UsageError('name the group that gets the files: --group GROUP')
 
   const paths = patterns.flatMap(expandWildcards)
-  const options = { want: [], headers: PUBLISHER_HEADERS }
+  const options = { headers: PUBLISHER_HEADERS }
   return visit({ ...settings, name, options }, io, async (visit) => {
     const { lyre, signal, printError } = visit
 

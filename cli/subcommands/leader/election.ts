@@ -80,7 +80,7 @@ function describeLeader({ uuid }: Lyre, role: string, leader: Leader | undefined
 export function castVotes(settings: RoleSettings, io: ProcessIo, role: string): Promise<number> {
   const voters = votersOf(settings)
   if (voters === 'none') throw new UsageError('a role with --voters none needs no voter')
-  return visit({ ...settings, options: { want: [] } }, io, async (visit) => {
+  return visit(settings, io, async (visit) => {
     const { lyre, print } = visit
     const done = new AbortController()
     const signal = AbortSignal.any([visit.signal, done.signal])

@@ -19,7 +19,7 @@ const HEADS = ['ROLE', 'LEADER', 'TERM', 'CONTENDERS', 'VOTERS', 'MISSING']
 
 /** Looks for roles, and prints them. */
 export function listLeaders(settings: ListSettings, io: ProcessIo): Promise<number> {
-  return visit({ ...settings, options: { want: [] } }, io, async (visit) => {
+  return visit(settings, io, async (visit) => {
     const { lyre, signal, print, printJson, warn } = visit
     await lyre.start({ signal })
 

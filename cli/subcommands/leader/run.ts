@@ -51,7 +51,7 @@ function contend(
   const { lease: leaseMs, json } = settings
   const [program = ''] = command
 
-  return visit({ ...settings, options: { want: [] } }, io, async (visit) => {
+  return visit(settings, io, async (visit) => {
     const { lyre, printJson, warn } = visit
     // Standard output belongs to the command, or to the lines of JSON.
     const report = (line: string) => json || warn(line)

@@ -46,7 +46,7 @@ export function visitMaps(
   io: ProcessIo,
   act: (visit: Visit) => Promise<number>,
 ): Promise<number> {
-  return visit({ ...settings, options: { want: [] } }, io, async (context) => {
+  return visit(settings, io, async (context) => {
     const { lyre, signal, warn, printError } = context
     lyre.on('warning', ({ code, text }) => code.startsWith('map-') && warn(sanitize(text)))
     try {

@@ -47,7 +47,7 @@ export function visitPrograms(
 ): Promise<number> {
   const project = settings.group === undefined ? projectOf(settings, io) : undefined
   const targets = project ? targetsIn(project, settings.targets) : settings.targets
-  const options = { want: [], headers: { [CLIENT_HEADER]: 'yes' } }
+  const options = { headers: { [CLIENT_HEADER]: 'yes' } }
   return visit({ ...settings, group: [], options, isObserver: true }, io, async (context) => {
     const client = new UpdaterClient(context)
     await context.lyre.start({ signal: context.signal })

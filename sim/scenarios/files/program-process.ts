@@ -285,7 +285,7 @@ export class ProgramProcess implements Machine {
   networkKey(): NetworkKey | string {
     const { deviceList } = this.#shared
     const { machine, node } = this.#settings
-    return deviceList.keyOf(machine, node).networkKey ?? node.networkKey ?? deviceList.networkKey
+    return deviceList.keyOf(machine, node).networkKey || node.networkKey || deviceList.networkKey
   }
 
   #createModules(): Modules {

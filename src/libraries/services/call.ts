@@ -10,7 +10,15 @@ import {
   CREDIT_BYTES,
   CREDIT_VALUES,
 } from '../../../protocol/services/calls.ts'
-import { type CallSite, isPromise, listen, onAbort, UsageError } from '../kit.ts'
+import {
+  type CallSite,
+  isPromise,
+  listen,
+  mistakesOf,
+  onAbort,
+  sampleOf,
+  UsageError,
+} from '../kit.ts'
 import type { AnswerSink } from './answer.ts'
 import type { Hub } from './call-hub.ts'
 import type { CallOutcome } from './call-metrics.ts'
@@ -27,6 +35,8 @@ export class Call implements CallReceiver {
   readonly #site: CallSite
   readonly #beganAt: number
   #call: OutgoingCall | undefined
+  /** The checksum of the binary arguments, until the first answer. */
+  #sample: number | undefined
   /** The peer that answers. */
   #peer: Peer | undefined
   #isOver = false
@@ -80,6 +90,7 @@ export class Call implements CallReceiver {
 
   handleAnswer(message: CalleeMessage, uuid: Uuid): void {
     this.#peer ??= this.#hub.peer(uuid)
+    if (this.#sample !== undefined) this.#checkArguments()
     switch (message.type) {
       case 'result':
         this.#accept(message.value, (value) => this.#end('ok') && this.#sink.resolve(value))
@@ -114,11 +125,23 @@ export class Call implements CallReceiver {
   #send(args: readonly unknown[], isHeld: boolean): void {
     try {
       const call = this.#hub.call(this.#target, { args, receiver: this, isHeld })
+      if (call.content.length > 1) this.#sample = sampleOf(call.content)
       if (this.#isOver) this.#hub.cancel(call)
       else this.#call = call
     } catch (cause) {
       this.#fail(new UsageError(whyNotSent('arguments', this.#target, cause), { cause }))
     }
+  }
+
+  /** A call may wait for a server or be sent again, so its buffers are in use until its answer. */
+  #checkArguments(): void {
+    const isChanged = this.#call !== undefined && sampleOf(this.#call.content) !== this.#sample
+    this.#sample = undefined
+    if (!isChanged) return
+
+    const { service, method } = this.#target
+    const text = `a buffer was changed before the call of ${service}.${method} had ended, so its server may have got the wrong bytes: await the call first, or pass a copy, such as Buffer.from(bytes)`
+    mistakesOf(this.#hub.lyre).warnSoon('buffer-changed', text, this.#site)
   }
 
   /**

@@ -25,8 +25,8 @@ export interface ChannelsNode {
    * @throws UsageError
    */
   frames(content: Content): Frames
-  whisper(uuid: Uuid, frames: Frames, signal?: Withdrawal): number
-  shout(group: string, frames: Frames): number
+  whisper(uuid: Uuid, frames: Frames, signal?: Withdrawal, method?: unknown): number
+  shout(group: string, frames: Frames, method?: unknown): number
   join(group: string): void
   leave(group: string): void
   peer(uuid: Uuid): Peer | undefined
@@ -94,18 +94,20 @@ export class Channels {
 
     const group = groupOfChannel(name)
     const prefix = encodeMark({ type: 'message', name })
+    // Only the buffers of a program are watched for changes.
+    const methods = name.startsWith('lyre/') ? undefined : Channel.prototype
     const channel = new Channel(name, {
       send: (uuid, content, signal) => {
         const frames = this.#node.frames(content)
         if (signal?.aborted || !this.#book.isMember(name, uuid)) return 0
         const session = this.#sessionWith(uuid)
         const withdrawal = signal === undefined ? session : new EitherWithdrawal(signal, session)
-        return this.#node.whisper(uuid, [prefix, ...frames], withdrawal)
+        return this.#node.whisper(uuid, [prefix, ...frames], withdrawal, methods?.send)
       },
       shout: (content) => {
         const frames = this.#node.frames(content)
         const count = this.#book.members(name).length
-        return count === 0 ? 0 : Math.min(count, this.#node.shout(group, frames))
+        return count === 0 ? 0 : Math.min(count, this.#node.shout(group, frames, methods?.shout))
       },
       peers: () => this.#book.members(name).flatMap((uuid) => this.#node.peer(uuid) ?? []),
       close: () => {

@@ -58,12 +58,13 @@ export function keyOfDevice(key: NetworkKey, device: OwnDevice): NetworkKey {
 export function membershipOf(
   host: Host,
   keys: {
-    readonly networkKey?: string | NetworkKey | undefined
+    readonly networkKey?: string | NetworkKey | false | undefined
     readonly deviceKey?: string | undefined
   },
   state?: EndedKeyStore,
 ): Membership<DeviceGate> {
-  const { networkKey, deviceKey } = keys
+  const { deviceKey } = keys
+  const networkKey = keys.networkKey === false ? undefined : keys.networkKey
   if (networkKey === undefined && deviceKey !== undefined) {
     throw new UsageError('deviceKey needs the option networkKey (--key)')
   }

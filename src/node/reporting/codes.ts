@@ -417,6 +417,26 @@ interface Codes {
    * @see docs/reference/api.md#misspelt-options
    */
   'option-unknown': Code<'event'>
+  /**
+   * The program has changed a buffer that Lyre had yet to send.
+   * @see docs/reference/api.md#traps
+   */
+  'buffer-changed': Code<'event'>
+  /**
+   * A node without the option `want` receives many values, and reads none.
+   * @see docs/reference/api.md#traps
+   */
+  'values-unread': Code<'event'>
+  /**
+   * A node of `createLyre()` runs unencrypted, although its computer has a key.
+   * @see docs/reference/api.md#traps
+   */
+  'key-ignored': Code<'event'>
+  /**
+   * A shout right after the start has reached nobody.
+   * @see docs/reference/api.md#traps
+   */
+  'shout-early': Code<'event'>
 
   // Interfaces and discovery.
 

@@ -115,7 +115,7 @@ const HEADER_BYTES_MAX = 512
 /** The channel of live values. */
 export const VALUES_CHANNEL = 'lyre/values'
 /** The beginning of the keys of Lyre's libraries. */
-const LIBRARY_PREFIX = 'lyre/'
+export const LIBRARY_PREFIX = 'lyre/'
 /** How long stop() waits for new peers to open the channel: half of the default `lingerMs`. */
 const OPENING_MS = 500
 /** Seven days. */

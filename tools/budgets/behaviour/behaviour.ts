@@ -5,13 +5,21 @@ import { createRequire } from 'node:module'
 import type * as Sim from 'lyre/sim'
 import { type Part, Refusal } from '../part.ts'
 import { Field, type Situations } from './field.ts'
+import { CALLS } from './situations/calls.ts'
 import { DEATHS } from './situations/deaths.ts'
 import { MEETING } from './situations/meeting.ts'
 import { OUTAGES } from './situations/outages.ts'
 import { QUESTIONS } from './situations/questions.ts'
 import { TRAFFIC } from './situations/traffic.ts'
 
-const SITUATIONS: Situations = { ...MEETING, ...DEATHS, ...OUTAGES, ...TRAFFIC, ...QUESTIONS }
+const SITUATIONS: Situations = {
+  ...MEETING,
+  ...DEATHS,
+  ...OUTAGES,
+  ...TRAFFIC,
+  ...QUESTIONS,
+  ...CALLS,
+}
 
 export const behaviour: Part = {
   attemptCount: 1,

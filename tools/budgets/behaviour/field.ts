@@ -25,6 +25,7 @@ interface Known {
 
 /** A wait that does not end counts as this long. */
 const WAIT_MS_MAX = 600_000
+const TRAPS = ['buffer-changed', 'values-unread', 'key-ignored', 'shout-early']
 
 export class Field {
   readonly simulation: Simulation
@@ -58,7 +59,9 @@ export class Field {
   async start(options?: LyreOptions, place?: NodePlace): Promise<Lyre> {
     const node = this.simulation.createLyre(options, place)
     // Without a listener, a node prints its warnings.
-    node.on('warning', () => {})
+    node.on('warning', ({ code, text }) => {
+      if (TRAPS.includes(code)) throw new Error(`a correct program was warned: ${text}`)
+    })
     node.join('all')
     await node.start()
     return node

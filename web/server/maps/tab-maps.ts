@@ -177,7 +177,7 @@ export class TabMaps {
 
   #createNode(): Lyre {
     const headers = { [BROWSER_HEADER]: this.#parent.uuid, [VISITOR_HEADER]: 'yes' }
-    const node = this.#parent.createSibling({ name: 'page', headers, via: 'tab' })
+    const node = this.#parent.createSibling({ name: 'page', headers, want: [], via: 'tab' })
     // Close all maps when this node stops, as it does with its parent, so that a new node is
     // created if the parent restarts.
     return node.on('stop', () => this.#node === node && void this.close())

@@ -40,7 +40,7 @@ export class FeedTails {
   /** Uses a second node, because the server's program may read the same feed. */
   async #read(name: string): Promise<FeedTail> {
     const headers = { [BROWSER_HEADER]: this.#parent.uuid, [VISITOR_HEADER]: 'yes' }
-    const node = this.#parent.createSibling({ name: TAIL_READER, headers, via: 'tab' })
+    const node = this.#parent.createSibling({ name: TAIL_READER, headers, want: [], via: 'tab' })
     const warnings = new Map<string, string>()
     node.on('warning', ({ code, text }) => code.startsWith('feed-') && warnings.set(code, text))
     const ending = new AbortController()

@@ -1,0 +1,63 @@
+// Warns a program of a trap that it has run into: once, with its line, and also without a listener.
+
+import type { CallSite } from '../../base/call-site.ts'
+import { internalsOf } from '../../base/internals.ts'
+import { framesOf, isOfLyre, userPlaceOf } from '../../base/stack-frames.ts'
+import type { WarningNode } from '../reporting/warnings.ts'
+
+const MISTAKE_CODES = ['buffer-changed', 'values-unread', 'key-ignored', 'shout-early'] as const
+
+type MistakeCode = (typeof MISTAKE_CODES)[number]
+
+/** The node internals that mistakesOf() needs. */
+export interface WithMistakes {
+  readonly mistakes: Mistakes
+}
+
+export function mistakesOf(node: object): Mistakes {
+  return (internalsOf(node) as WithMistakes).mistakes
+}
+
+/** Whether a warning is one of these. */
+export function isMistake({ code }: { readonly code: string }): boolean {
+  return MISTAKE_CODES.some((known) => known === code)
+}
+
+/** Whether Lyre itself has made a call. Advice about code is of no use to the user of a command. */
+export function isOwnCall({ stack }: CallSite): boolean {
+  return isOfLyre(framesOf(stack)[0] ?? '')
+}
+
+/** The mistakes of one node's program. */
+export class Mistakes {
+  readonly #node: WarningNode
+  readonly #surface: (error: unknown) => void
+  readonly #warned: MistakeCode[] = []
+
+  /** @param surface reports an error that a handler threw. */
+  constructor(node: WarningNode, surface: (error: unknown) => void) {
+    this.#node = node
+    this.#surface = surface
+  }
+
+  /** Warns at once, so the program's handlers run. */
+  warn(code: MistakeCode, advice: string, site: CallSite): void {
+    if (this.#warned.includes(code)) return
+    this.#warned.push(code)
+
+    const place = userPlaceOf(site.stack)
+    const text = place === undefined ? advice : `${advice} (at ${place})`
+    try {
+      const isHeard = this.#node.emit('warning', { type: 'warning', code, text, causes: [] })
+      // biome-ignore lint/style/noRestrictedGlobals: a program may listen to no warning.
+      if (!isHeard) console.warn(`lyre: ${text}`)
+    } catch (error) {
+      this.#surface(error)
+    }
+  }
+
+  /** Warns in a later turn, for code that a handler must not interrupt. */
+  warnSoon(code: MistakeCode, advice: string, site: CallSite): void {
+    if (!this.#warned.includes(code)) this.#node.clock.defer(() => this.warn(code, advice, site))
+  }
+}
