@@ -24,10 +24,12 @@ const MISSED_MAX = 256
 const SEEDS_MAX = 1_024
 const GROUPS_MAX = 256
 
-/** A search for the members of one group that has ended. */
+/** A search for the members of one group, whose wait has ended. */
 interface GroupSearch {
   /** Identifies the run of discovery during which it was made. */
   readonly endAt: number
+  /** When it begins to count. That is in the future if its wait has ended before discovery. */
+  readonly countsAt: number
   /** Whether a peer on another machine has expired since. */
   hasLostMachine: boolean
 }
@@ -47,9 +49,10 @@ export class DiscoveryProgress {
   readonly unreached = new UnreachedNodes()
 
   /** A Sync has searched for the members of a group (members.md 6). */
-  handleSearched(group: string): void {
+  handleSearched(group: string, at: number): void {
+    const countsAt = Math.min(at, this.lastFor(group)?.countsAt ?? at)
     this.#searches ??= new RecentMap(GROUPS_MAX)
-    this.#searches.set(group, { endAt: this.endAt, hasLostMachine: false })
+    this.#searches.set(group, { endAt: this.endAt, countsAt, hasLostMachine: false })
   }
 
   /** The last search for the members of a group, unless discovery has begun again since. */

@@ -90,6 +90,8 @@ export class Sync {
   readonly #known: KnownAnswers | undefined
   /** Whether this wait relies on an earlier search, and so does not listen. */
   readonly #isRepeat: boolean
+  /** Whether it continues a search, and its time ends before that search (members.md 6.6). */
+  readonly #isTooShort: boolean
   readonly #begunAt: number
   #steppedAt: number
   #progressAt: number
@@ -107,10 +109,13 @@ export class Sync {
     this.#steppedAt = now
     this.#progressAt = now
 
-    const isLater =
-      options.listens === 'once' && state.discoveryProgress.lastFor(options.group) !== undefined
+    const { group, listens, timeoutMs = Number.POSITIVE_INFINITY } = options
+    const last = listens === 'once' ? state.discoveryProgress.lastFor(group) : undefined
+    const isLater = last !== undefined && state.now >= last.countsAt
+    const hasAnswers = last !== undefined && options.known !== undefined
+    this.#isTooShort = hasAnswers && state.now + timeoutMs < last.countsAt
     this.#known = isLater ? options.known : undefined
-    const listenMs = this.#known === undefined ? listenMsOf(state, options) : 0
+    const listenMs = hasAnswers ? 0 : listenMsOf(state, options)
     this.#listensUntil = now + listenMs
     this.#isRepeat = isLater && listenMs === 0
 
@@ -162,13 +167,13 @@ export class Sync {
       for (const { uuid } of awaited) discoveryProgress.unreached.note(uuid, { isGivenUp: true })
     const longestMs = Math.min(timeoutMs, 2 * Math.max(options.expiredTimeoutMs, 30_000))
     const isOver = isStuck || now >= this.#begunAt + longestMs
-    const isFinal = isOver || (hasSearched && awaited.length === 0 && !this.#awaitsWitness())
+    const mayEnd = hasSearched || (this.#isTooShort && this.#listCollector.haveAnswered)
+    const isFinal = isOver || (mayEnd && awaited.length === 0 && !this.#awaitsWitness())
     this.#steppedAt = now
 
     // A wait that has run out of time counts too, or short waits would search for ever.
-    const couldHearAll = isVouched || (!isDeaf && this.#state.now >= discoveryProgress.endAt)
-    if (isFinal && couldHearAll && listens === 'once' && !this.#isRepeat)
-      discoveryProgress.handleSearched(group)
+    if (isFinal && (isVouched || !isDeaf) && listens === 'once' && !this.#isRepeat)
+      discoveryProgress.handleSearched(group, isVouched ? this.#state.now : discoveryProgress.endAt)
     if (isFinal) this.#noteUnreached()
     return {
       isComplete: hasSearched && missing.length === 0 && (needsNoSearch || contacts === 'answered'),

@@ -150,7 +150,7 @@ export class CallToAll {
   }
 
   #reportMissing({ isComplete, missing }: Synced): void {
-    const { discoveryWait, lyre } = this.#hub
+    const { discoveryWait } = this.#hub
     const request = this.#target
     for (const peer of missing) {
       if (this.#called.has(peer.uuid) || discoveryWait.hasHeard(peer.uuid, request.service))
@@ -162,9 +162,7 @@ export class CallToAll {
       )
       this.replies.push({ peer, error: withOrigin(error, { request, peer, site: this.#site }) })
     }
-    if (isComplete || missing.length > 0) return
-    const text = `all() may have missed servers of ${request.service}, because the search for nodes has not ended: raise timeoutMs, or check the gossip hubs`
-    lyre.emit('warning', { type: 'warning', code: 'list-incomplete', text, causes: [] })
+    if (!isComplete && missing.length === 0) discoveryWait.warnOfUnfinishedSearch(request.service)
   }
 
   #endIfDone(): void {

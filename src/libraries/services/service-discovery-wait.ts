@@ -43,6 +43,8 @@ export class ServiceDiscoveryWait {
   readonly #formerServices = new RecentMap<Uuid, readonly string[]>(REMEMBERED_MAX)
   /** Until when the last complete result holds, by service. */
   readonly #currentUntil = new RecentMap<string, number>(REMEMBERED_MAX)
+  /** The services that have had a warning since the last complete result. */
+  readonly #warned = new RecentMap<string, true>(REMEMBERED_MAX)
   /** Counts peer changes, to detect one that happens during a wait. */
   #changeCount = 0
   /** Whether a wait has found servers since the start. Until then, they may still be booting. */
@@ -79,6 +81,7 @@ export class ServiceDiscoveryWait {
     scope.on(lyre, 'stop', () => {
       change()
       this.#formerServices.clear()
+      this.#warned.clear()
       this.#hasFoundServers = false
       this.#spreadsUntil = undefined
     })
@@ -113,6 +116,14 @@ export class ServiceDiscoveryWait {
       this.#wait(call.service, leftMs).finally(() => this.#waits.delete(key))
     this.#waits.set(key, wait)
     return wait
+  }
+
+  /** Warns that a call has ended before the search, once for each service and search. */
+  warnOfUnfinishedSearch(service: string): void {
+    if (this.#warned.has(service)) return
+    this.#warned.set(service, true)
+    const text = `all() may have missed servers of ${service}, because the search for nodes has not ended: raise timeoutMs, or check the gossip hubs`
+    this.#lyre.emit('warning', { type: 'warning', code: 'list-incomplete', text, causes: [] })
   }
 
   /**
@@ -152,6 +163,7 @@ export class ServiceDiscoveryWait {
     const missing = new Set(synced.missing.map(({ uuid }) => uuid))
     for (const { uuid } of this.#channel.peers()) if (!missing.has(uuid)) this.#heard.add(uuid)
     this.#hasFoundServers ||= this.#handlers.serversOf(service).length > 0
+    if (synced.isComplete) this.#warned.clear()
     const isCurrent = changeCount === this.#changeCount && synced.isComplete
     if (isCurrent) this.#currentUntil.set(service, this.#lyre.clock.now() + REUSE_MS)
     return synced

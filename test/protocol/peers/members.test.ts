@@ -617,6 +617,34 @@ t.test('a later wait listens only if more members may turn up (members.md 6.1)',
   t.ok(listensAfter(move), 'discovery has begun again')
 })
 
+t.test('a search that has run out of time ends with discovery (members.md 6.5)', async (t) => {
+  const known = { has: () => true, witnesses: [uuidOf(1)] }
+  const askAfter = (ms, options, { contacts = 'answered', hasSearched = true } = {}) => {
+    const node = new Node(1)
+    node.harmony.handleSearch({ ways: [BEACON], ms: 2_000 }, node.now)
+    node.contacts = contacts
+    node.search()
+    node.contacts = 'answered'
+    node.pass(ms)
+    node.begin({ listens: 'once', ...options })
+    node.list(1, [], { isSettled: false, hasSearched })
+    node.answer(1)
+    return node
+  }
+
+  for (const options of [{}, { known }]) {
+    t.same(askAfter(2_000, options).state, DONE)
+    t.notOk(askAfter(2_000, options, { contacts: 'pending' }).state.isFinal, 'it could not hear')
+    const early = askAfter(1_500, options)
+    t.notOk(early.pass(400).isFinal)
+    t.same(early.pass(100), DONE, 'an early wait listens for the rest of the time')
+  }
+
+  const short = { known, timeoutMs: 300 }
+  t.same(askAfter(300, short).state, { ...DONE, isComplete: false }, 'members.md 6.6')
+  t.notOk(askAfter(300, short, { hasSearched: false }).state.isFinal, 'the witness is new too')
+})
+
 t.test('a later wait is content with the list of a member (members.md 6.2)', async (t) => {
   const node = new Node(3, { hello: { 3: { groups: ['G'] } } })
   node.search('G')

@@ -202,6 +202,28 @@ t.test('all() warns if its time ends before the search', async (t) => {
   t.ok(simulation.now - begunAt < 200, 'a node that has listened once does not listen again')
 })
 
+t.test('only the first short all() waits and warns after a machine has vanished', async (t) => {
+  const { simulation, doors } = await startDoors(t, 2)
+  simulation.crash(doors[0], { by: 'power' })
+  await simulation.run(40_000)
+  for (const pauseMs of [0, 5_000]) {
+    const { lyre, warnings } = await startLaptop(simulation)
+    const ask = () => simulation.runUntil(repliesOf(lyre, { timeoutMs: 500 }))
+    await ask()
+    await simulation.run(pauseMs)
+    const begunAt = simulation.now
+    t.same(await ask(), ['door-2 locked'])
+    t.ok(simulation.now - begunAt < 200)
+    t.equal(warnings.length, 1)
+
+    await simulation.runUntil(lyre.stop())
+    await simulation.runUntil(lyre.start())
+    await ask()
+    t.equal(warnings.length, 2, 'a new search warns again')
+    await simulation.runUntil(lyre.stop())
+  }
+})
+
 t.test('programs on the machine of the asker do not hide a node', async (t) => {
   const { simulation, doors } = await startDoors(t, 3, { links: { latencyMs: 10 } })
   const [ada, bob, lyre] = ['ada', 'bob', 'laptop'].map((name) =>
