@@ -21,6 +21,7 @@ import {
   listInterfaces,
   prefixOf,
   type SkippedInterface,
+  withAdviceToWait,
 } from './discovery/interfaces.ts'
 import type { Place, Whereabouts } from './lifecycle/node-addresses.ts'
 import type { WarningEvent } from './reporting/warning-event.ts'
@@ -158,7 +159,8 @@ export class AddressWatcher {
           const warnOf = (code: WarningEvent['code'], plan: string) =>
             warn?.({ type: 'warning', code, text: `${error.message}; ${plan}`, causes: [] })
           if (!this.#options.awaitInterface) {
-            if (!isOffline(this.#interfaces, this.#options.interfaces)) throw error
+            if (!isOffline(this.#interfaces, this.#options.interfaces))
+              throw withAdviceToWait(error)
             this.#situation = OFFLINE
             // Retry at each check, because a listed address may become usable while the list stays
             // the same.

@@ -18,7 +18,12 @@ import {
 import { UsageError } from '../../errors.ts'
 import type { Address, Host, Timer } from '../../host/host.ts'
 import { membershipOf } from '../devices/device-gate.ts'
-import { chooseInterfaces, isOffline, listInterfaces } from '../discovery/interfaces.ts'
+import {
+  chooseInterfaces,
+  isOffline,
+  listInterfaces,
+  withAdviceToWait,
+} from '../discovery/interfaces.ts'
 import { type LogLine, lineOf } from '../log/lines.ts'
 import { LogExchange } from '../log/log-channel.ts'
 import { LogReceiver, type LogReceiverDiagnostics } from '../log/receiver.ts'
@@ -273,10 +278,10 @@ export class Collector extends EventEmitter<CollectorEvents> {
       const isLocal = best !== undefined && chosen.every(({ loopback }) => loopback)
       return { address: isLocal ? best.address : ANY, port: 0 }
     } catch (error) {
+      if (!(error instanceof UsageError)) throw error
+      if (!awaitInterface && !isOffline(listed, interfaces)) throw withAdviceToWait(error)
       // The interface is not up yet, so its address is unknown: listen on all addresses, unless
       // only loopback is wanted.
-      const isAwaited = awaitInterface || isOffline(listed, interfaces)
-      if (!isAwaited || !(error instanceof UsageError)) throw error
       const isLocal = interfaces.length > 0 && interfaces.every((name) => name === LOOPBACK)
       return { address: isLocal ? LOOPBACK : ANY, port: 0 }
     }

@@ -206,6 +206,17 @@ export function isOffline(
 }
 
 /**
+ * Adds the remedy to the error for a missing interface. Node.js lists only interfaces that are up
+ * and have an address, so a late one looks like a wrong name.
+ */
+export function withAdviceToWait(error: Error): Error {
+  const text = `${error.message}. If the interface is not up yet or has no address yet, awaitInterface: true (--await-interface) lets a node wait for it`
+  return error instanceof NetworkError
+    ? new NetworkError(text, { cause: error.cause })
+    : new UsageError(text)
+}
+
+/**
  * Whether an address is only a fallback until the network is up: a link-local one, loopback, or a
  * container bridge.
  */

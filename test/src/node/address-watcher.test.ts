@@ -277,6 +277,15 @@ t.test('a node finds a container on a network created later', async (t) => {
   await Promise.all([alice.stop(), bob.stop(), world.advance(2_000)])
 })
 
+t.test('the error for an interface that is not up names awaitInterface', async (t) => {
+  for (const wanted of ['wlan0', 'wl*', '10.0.1.1', '10.0.1.0/24']) {
+    await t.rejects(new Lyre({ interface: wanted }, new World().host()).start(), {
+      name: 'UsageError',
+      message: /this machine has lo .* not up yet.* awaitInterface: true \(--await-interface\)/,
+    })
+  }
+})
+
 /** A node with `awaitInterface` for wlan0, on a machine without wlan0. */
 function waiting() {
   const world = new World()

@@ -163,6 +163,11 @@ t.test('collected lines are plain data without empty fields', async (t) => {
   })
 })
 
+t.test('a collector whose interface is not up names awaitInterface', async (t) => {
+  const { collector } = collectorOf(t, await freePort(), { node: { interface: 'nix0' } })
+  await t.rejects(collector.start(), { name: 'UsageError', message: /awaitInterface/ })
+})
+
 t.test('a collector that waits for its interface can be stopped', async (t) => {
   const node = { interface: 'nix0', awaitInterface: true }
   const { collector } = collectorOf(t, await freePort(), { node })
