@@ -1,5 +1,6 @@
 // Reads typed lines: the commands, the names of people, and the candidates for Tab.
 
+import { similarNames } from '../../../src/base/nearest-name.ts'
 import type { Peer } from '../../../src/index.ts'
 import { compareTexts } from '../../shared/sort-order.ts'
 import type { Completion } from '../../terminal/line-editor.ts'
@@ -86,6 +87,19 @@ export function isIndentedCommand(line: string, among: readonly CommandName[] = 
   return (
     /^\s+\//.test(line) && parseCommand(line.trimStart()).names.some((name) => among.includes(name))
   )
+}
+
+/** Whether a line begins with /query or a near miss of it, also with stray spaces. */
+export function resemblesQuery(line: string): boolean {
+  const [, word] = /^\s*\/\s*([^\s/]+)(\s|$)/.exec(line) ?? []
+  return word !== undefined && similarNames(word, ['query']).length > 0
+}
+
+/** Whether a refused command may have been meant as /query, such as `/qry bob` or `/dm bob`. */
+export function mayMeanQuery(line: string, addressees: readonly Addressee[]): boolean {
+  const { keyword, rest } = parseCommand(line.trimStart())
+  const { peers, text } = findAddressees(rest, addressees)
+  return resemblesQuery(line) || /^q[^/]*$/.test(keyword) || (peers.length > 0 && text === '')
 }
 
 /**

@@ -40,8 +40,10 @@ import {
   HELP,
   isBlockOfText,
   isIndentedCommand,
+  mayMeanQuery,
   PRIVATE_COMMANDS,
   parseCommand,
+  resemblesQuery,
 } from './commands.ts'
 import { ChatDeliveryTracker } from './delivery-tracker.ts'
 import { EarlierLines } from './earlier.ts'
@@ -379,10 +381,13 @@ export class Conversation {
     try {
       // Do not send an indented command to the room: it could be a /msg with a secret. A script may
       // pass on any other text.
-      if (isIndentedCommand(line, this.#options.interactive ? undefined : PRIVATE_COMMANDS)) {
-        throw new UsageError(
-          'nothing is sent: remove the space before the command, or begin with //',
-        )
+      const isIndented = this.#options.interactive
+        ? isIndentedCommand(line)
+        : isIndentedCommand(line, PRIVATE_COMMANDS) || (/^\s/.test(line) && resemblesQuery(line))
+      if (isIndented) {
+        const reason = 'nothing is sent: remove the space before the command, or begin with //'
+        this.#refuseCommand(line, reason)
+        return
       }
       if (line.trim() === '' || this.#received.answer(line)) return
       // A second /get confirms or replaces the question of the first.
@@ -417,14 +422,30 @@ export class Conversation {
     const { keyword, names, rest } = parseCommand(line)
     const [name, ...others] = names
     if (name === undefined) {
-      this.#refuse(
+      this.#refuseCommand(
+        line,
         `there is no command /${sanitize(keyword)}; /help lists them, and // sends a slash`,
       )
     } else if (others.length > 0) {
-      this.#refuse(`/${sanitize(keyword)} can be ${names.map((each) => `/${each}`).join(' or ')}`)
+      this.#refuseCommand(
+        line,
+        `/${sanitize(keyword)} can be ${names.map((each) => `/${each}`).join(' or ')}`,
+      )
     } else {
       this.#execute(name, rest)
     }
+  }
+
+  /**
+   * A script does not read the refusal, and its next lines may be meant for one person. So a failed
+   * /query takes it to an empty private room, as a wrong name does.
+   */
+  #refuseCommand(line: string, reason: string): void {
+    this.#refuse(reason)
+    if (this.#options.interactive || !mayMeanQuery(line, addresseesOf(this.#context))) return
+    const room = this.#whispers.openEmpty(parseCommand(line.trimStart()).rest)
+    this.#rooms.add(room)
+    this.#go(room)
   }
 
   #execute(name: CommandName, rest: string): void {
@@ -577,7 +598,11 @@ export class Conversation {
     const { current } = this.#rooms
     if (rest === '') {
       if (isPrivateRoom(current)) this.#leave('')
-      else this.#refuse(`type a name, too: /query NAME. ${describePeopleHere(this.#context)}`)
+      else
+        this.#refuseCommand(
+          '/query',
+          `type a name, too: /query NAME. ${describePeopleHere(this.#context)}`,
+        )
       return
     }
     const { room, text } = this.#whispers.open(rest)

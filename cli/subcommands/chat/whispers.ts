@@ -18,7 +18,7 @@ export interface WhispersOptions {
 
 /** The person in a private room. */
 interface Partner {
-  /** Undefined if the typed name matched no peer, or several. */
+  /** Undefined if /query has failed, as for a name that matches no peer, or several. */
   readonly uuid: string | undefined
   /** The display name. */
   readonly name: string
@@ -90,6 +90,16 @@ export class Whispers {
       privateRoom(++this.#openedCount)
     this.#partners.set(room, { uuid: uuid ?? this.#partners.get(room)?.uuid, name })
     return { room, text: found?.text ?? line.slice(word.length).trim() }
+  }
+
+  /** Finds or opens a room whose lines reach nobody, named after the first word of `line`. */
+  openEmpty(line: string): string {
+    const name = sanitize(line.split(/\s/)[0] || 'nobody')
+    const room =
+      this.#findRoom((partner) => partner.name === name && partner.uuid === undefined) ??
+      privateRoom(++this.#openedCount)
+    this.#partners.set(room, { uuid: undefined, name })
+    return room
   }
 
   /**

@@ -255,6 +255,32 @@ t.test('an indented whisper of a script stays out of the room, unlike other text
   t.equal(text((await bob.next('shout')).content), '  /help is a command')
 })
 
+t.test('the lines after a failed /query of a script reach nobody until /part', async (t) => {
+  const { type, bob, end, exited } = await startPair(t, { interactive: false })
+  const heard: string[] = []
+  bob.lyre.on('shout', ({ content }) => heard.push(text(content)))
+  bob.lyre.on('whisper', ({ content }) => heard.push(text(content)))
+  const failures = [
+    ...['/query carol', '/query', ' /query bob', '/q bob', '/ query bob', '/querybob'],
+    ...['/qeury bob', '/wuery carol hi', '/qry carol', ' /qeury bob', '/dm bob'],
+  ]
+  for (const failure of failures) {
+    for (const line of [failure, `secret of ${failure}`, '/me hides', '/part']) await type(line)
+  }
+  for (const line of ['/query bob', '/qeury carol', 'secret', '/join CHAT', 'hi']) await type(line)
+  await bob.next('shout')
+  t.same(heard, ['hi'])
+  end()
+  t.equal(await exited, 1)
+})
+
+t.test('other failed commands leave a script in its room', async (t) => {
+  const { type, bob } = await startPair(t, { interactive: false })
+  for (const line of ['/var is full', '/queue/7 is full', '/wisper bob hi', ' /quota is full'])
+    await type(line)
+  t.equal(text((await bob.next('shout')).content), ' /quota is full')
+})
+
 t.test('a program learns that no peer received its message', async (t) => {
   const { type, shows, end, exited } = await startPair(t, { interactive: false })
   await type('hello')
