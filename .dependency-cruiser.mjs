@@ -46,7 +46,7 @@ const TEXT_OPTIONS = 'src/node/flag-options.ts'
 const FIELDS = 'protocol/descriptions/fields.ts'
 
 /** Small helpers that know nothing of nodes, so the command hides no gap in the API with them. */
-const HELPERS = 'protocol/base/short-lists.ts protocol/base/plain-data.ts'
+const HELPERS = 'protocol/base/short-lists.ts protocol/base/plain-data.ts src/base/nearest-name.ts'
 
 /** Of Lyre, these folders import only their own files and what is listed. */
 const IMPORTS_ONLY = {
