@@ -20,8 +20,8 @@ import type { NetworkKey } from './node/security/network-key.ts'
  */
 export function createLyre(options: LyreOptions = {}): Lyre {
   const lyre = new Lyre(withDevNetwork(options, userVariables), systemHost)
-  if (options.networkKey === undefined && hasKey(userVariables, hasUserKey)) {
-    warnOfIgnoredKey(lyre, captureSite(createLyre))
+  if (options.networkKey === undefined) {
+    warnOfIgnoredKey(lyre, captureSite(createLyre), () => hasKey(userVariables, hasUserKey))
   }
   return lyre
 }

@@ -57,6 +57,13 @@ import { handleAnswer, startProbe } from './probe-rules.ts'
 import { pingSuspects } from './quiet-peer-pings.ts'
 import type { Jam } from './stalled-sessions.ts'
 
+/** Where a message is on its way out. */
+export interface QueueWatch {
+  readonly connections: readonly ConnectionId[]
+  /** Whether it still waits in a mailbox. */
+  isQueued(): boolean
+}
+
 /** A Sync in progress, which waits until this node has met all nodes. Always call close(). */
 export interface RunningSync {
   /**
@@ -160,14 +167,12 @@ export class Harmony {
     return () => watches.every(({ peer, isDelivered }) => !peer.present || isDelivered())
   }
 
-  /**
-   * @returns a function that says whether the last message to the peer `uuid`, or else to the
-   *   members of `group`, still waits in a mailbox.
-   */
-  watchQueues(uuid: Uuid | undefined, group: string | undefined): () => boolean {
+  /** Follows the last message to the peer `uuid`, or else to the members of `group`. */
+  watchQueues(uuid: Uuid | undefined, group: string | undefined): QueueWatch {
     const peers = uuid === undefined ? [...this.#members(group)] : [this.#state.peers.get(uuid)]
     const watches = peers.flatMap((peer) => peer?.mailbox.watchQueue() ?? [])
-    return () => watches.some((isQueued) => isQueued())
+    const connections = peers.flatMap((peer) => peer?.outbound ?? [])
+    return { connections, isQueued: () => watches.some((isQueued) => isQueued()) }
   }
 
   /** Like messages(), but the object stays current. */

@@ -1,9 +1,11 @@
 // Copies what a handler returns or yields, because its author cannot know when that is sent.
 // Spec: calls.md 3.14.
 
-import { isEqual } from '../base/bytes.ts'
+import { sampleOf } from '../base/frame-samples.ts'
 import type { Frames } from '../zre/zre.ts'
-import type { EncodedValue } from './calls.ts'
+import { bytesOf, type EncodedValue } from './calls.ts'
+
+const CHANGED = 'its buffer has changed while too many answers waited: return a copy'
 
 /** Copies the binary parts of a message. Its first frame is Lyre's own. */
 export function withCopiedBytes(content: Frames): Frames {
@@ -11,16 +13,43 @@ export function withCopiedBytes(content: Frames): Frames {
 }
 
 /**
- * Copies a result that has to wait. It shares an equal earlier one, because a thousand calls of a
- * slow caller may all return the same picture.
+ * The results that wait for slow callers. Their copies are limited, because a thousand calls may
+ * all return the same picture. Further results are only checked for changes.
  */
-export function copyOrShare(value: EncodedValue, earlier: EncodedValue | undefined): EncodedValue {
-  const { text, frames } = value
-  const isSame =
-    earlier?.text === text &&
-    earlier.frames.length === frames.length &&
-    earlier.frames.every((frame, at) => isEqual(frame, frames[at] as Uint8Array))
-  return isSame ? earlier : { text, frames: frames.map(copy) }
+export class HeldResults<Call> {
+  /** A copy of each result, or else a sample of its bytes. */
+  readonly #results = new Map<Call, EncodedValue | number>()
+  #freeBytes: number
+
+  constructor(bytesMax: number) {
+    this.#freeBytes = bytesMax
+  }
+
+  /** @returns whether the result is copied. */
+  hold(call: Call, { text, frames }: EncodedValue): boolean {
+    const hasRoom = this.#freeBytes > 0
+    this.#results.set(call, hasRoom ? { text, frames: frames.map(copy) } : sampleOf(frames))
+    if (hasRoom) this.#freeBytes -= text.length + bytesOf(frames)
+    return hasRoom
+  }
+
+  /**
+   * @param encode encodes the result as it is now.
+   * @throws TypeError if its bytes have changed.
+   */
+  get(call: Call, encode: () => EncodedValue): EncodedValue {
+    const held = this.#results.get(call)
+    if (typeof held === 'object') return held
+    const { text, frames } = encode()
+    if (sampleOf(frames) !== held) throw new TypeError(CHANGED)
+    return { text, frames: frames.map(copy) }
+  }
+
+  delete(call: Call): void {
+    const held = this.#results.get(call)
+    if (typeof held === 'object') this.#freeBytes += held.text.length + bytesOf(held.frames)
+    this.#results.delete(call)
+  }
 }
 
 /** The slice() of a Buffer would be a view. */

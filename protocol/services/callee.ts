@@ -4,7 +4,7 @@
 import type { Uuid } from '../base/bytes.ts'
 import { Queue } from '../base/queue.ts'
 import type { Frames } from '../zre/zre.ts'
-import { copyOrShare, withCopiedBytes } from './answer-copies.ts'
+import { HeldResults, withCopiedBytes } from './answer-copies.ts'
 import {
   bytesOf,
   type CalleeMessage,
@@ -12,7 +12,6 @@ import {
   type CallHead,
   CREDIT_BYTES,
   CREDIT_VALUES,
-  type EncodedValue,
   encodeCallMessage,
   encodeCallValue,
   forbiddenOf,
@@ -63,8 +62,8 @@ export class IncomingCall implements TimedCall {
   hasLeftTurn = false
   /** The answer that holdAnswer() has encoded. */
   heldAnswer: Frames | undefined
-  /** The result that holdResult() has copied. */
-  heldResult: EncodedValue | undefined
+  /** Whether holdResult() has its result. */
+  hasHeldResult = false
   /** Whether it has ended, or was forgotten. */
   isRemoved = false
   /** Of an exact stream: the sizes of the values that the caller has not taken, oldest first. */
@@ -136,8 +135,7 @@ export class Callee {
   #memoryBytes = 0
   #running = 0
   #dueAt = Number.POSITIVE_INFINITY
-  /** The call whose result was held last, until it ends. */
-  #lastHeld: IncomingCall | undefined
+  readonly #heldResults: HeldResults<IncomingCall>
   #isStopping = false
 
   /**
@@ -146,6 +144,7 @@ export class Callee {
   constructor(handlers: CalleeHandlers, memoryBytesMax = Number.POSITIVE_INFINITY) {
     this.#handlers = handlers
     this.#memoryBytesMax = memoryBytesMax
+    this.#heldResults = new HeldResults(memoryBytesMax / 8)
   }
 
   /** About how much memory the calls take that have not ended. */
@@ -375,19 +374,23 @@ export class Callee {
 
   /**
    * Like holdAnswer(), for a call without a method lock. It is idempotent.
+   * @returns the outcome to pass to finish().
    * @throws TypeError if the result cannot be encoded.
    */
-  holdResult(call: IncomingCall, outcome: Outcome): void {
-    if (outcome.type !== 'result' || call.heldResult || call.heldAnswer) return
-    const result = encodeCallValue(outcome.value, call.isExact)
-    call.heldResult = copyOrShare(result, this.#lastHeld?.heldResult)
-    this.#lastHeld = call
+  holdResult(call: IncomingCall, outcome: Outcome): Outcome {
+    const isHeld = call.hasHeldResult || call.heldAnswer !== undefined
+    if (outcome.type !== 'result' || isHeld || call.isRemoved) return outcome
+    const isCopied = this.#heldResults.hold(call, encodeCallValue(outcome.value, call.isExact))
+    call.hasHeldResult = true
+    return isCopied ? { type: 'result', value: undefined } : outcome
   }
 
   #answerOf(call: IncomingCall, outcome: Outcome): Frames {
     const message = messageOf(outcome, call, this.#running - 1)
-    const held = outcome.type === 'result' ? call.heldResult : undefined
-    return held ? encodeCallMessage(message, held) : withCopiedBytes(encodeCallMessage(message))
+    if (outcome.type !== 'result' || !call.hasHeldResult)
+      return withCopiedBytes(encodeCallMessage(message))
+    const held = this.#heldResults.get(call, () => encodeCallValue(outcome.value, call.isExact))
+    return encodeCallMessage(message, held)
   }
 
   /**
@@ -398,6 +401,9 @@ export class Callee {
   finish(call: IncomingCall, outcome: Outcome, now: number): void {
     const { uuid, id } = call
     if (call.isRemoved) return
+    // The stop may have caused the failure. Without an answer, the caller tries again.
+    if (this.#isStopping && call.isIdempotent && outcome.type === 'error') call.isAborted = true
+
     const answer = call.heldAnswer ?? this.#answerOf(call, outcome)
     call.heldAnswer = undefined
     const isKnown = this.#callers.get(uuid)?.calls.get(id) === call
@@ -551,7 +557,7 @@ export class Callee {
     this.#memoryBytes -= call.memoryBytes
     this.#running--
     call.isRemoved = true
-    if (call === this.#lastHeld) this.#lastHeld = undefined
+    if (call.hasHeldResult) this.#heldResults.delete(call)
     if (call.hasTurn) this.#queue(this.#methodLocks.pass(call))
     else if (call.hasLeftTurn) this.#queue(this.#methodLocks.resumeCaller(call))
   }

@@ -134,6 +134,8 @@ export class OutgoingCall {
   isStream = false
   /** How many peers exited while they had it. */
   exitCount = 0
+  /** These peers. They may have run it. */
+  formerPlaces = NONE
   /** The method must not start after this time. */
   readonly startBy: number
   timeoutAt: number
@@ -305,11 +307,13 @@ export class Caller {
       if (!call.places.includes(uuid)) continue
       call.places = call.places.filter((place) => place !== uuid)
       call.exitCount++
+      call.formerPlaces = [...call.formerPlaces, uuid]
       if (call.places.length > 0) continue
       const isRepeatable = call.request.isIdempotent && !call.isStream
       if (isRepeatable && call.exitCount < EXITS_MAX) this.#moveOn(call, now)
       else this.#fail(call, { type: 'exit', uuid })
     }
+    this.#restoreOrder()
   }
 
   /** A callee stops: only its started calls stay there, except for streams (calls.md 8.2). */
@@ -326,6 +330,14 @@ export class Caller {
       else if (canMove) this.#handleAnswer(call, refusal, { uuid, now })
       else this.#fail(call, { ...refusal, uuid })
     }
+    this.#restoreOrder()
+  }
+
+  /** Puts the calls that have come back from a server ahead of later ones that were never sent. */
+  #restoreOrder(): void {
+    const waiting = [...this.#calls.values()].filter(({ lineKey }) => lineKey !== undefined)
+    for (const call of waiting) this.#leaveQueue(call)
+    for (const call of waiting) this.#wait(call)
   }
 
   /** The calls that wait for this server get their whole `findMs` to find another one. */
@@ -594,7 +606,7 @@ export class Caller {
 
   #isExcluded(call: OutgoingCall, uuid: Uuid, now: number): boolean {
     if (call.places.includes(uuid) || !this.#fits(call, uuid)) return true
-    if (now - call.firstSentAt > REPEATABLE_MS) return true
+    if (now - call.firstSentAt > REPEATABLE_MS && call.formerPlaces.includes(uuid)) return true
     if (call.beyondJson !== undefined && !this.#isExactAt(call, uuid)) return true
     const server = this.servers.get(uuid) as ServerRecord
     const isForAny = call.request.uuid === undefined && call.request.name === undefined
@@ -624,10 +636,10 @@ export class Caller {
   }
 
   #wait(call: OutgoingCall): void {
-    // A call that was sent before gets its own queue, because it may fit no server and must not
-    // block others.
-    const isNew = call.firstSentAt === Number.POSITIVE_INFINITY
-    const key = isNew ? keyOf(call.request) : `${call.id}`
+    // A call that may have run, or that a present server has refused, gets its own queue. It may
+    // fit no server, and must not block others.
+    const isFree = call.exitCount === 0 && !call.refusals.some((uuid) => this.servers.get(uuid))
+    const key = isFree ? keyOf(call.request) : `${call.id}`
     const queue = this.#waiting.get(key) ?? new LinkedQueue()
     this.#waiting.set(key, queue)
     queue.push(call)

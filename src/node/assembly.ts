@@ -115,6 +115,8 @@ export class NodeAssembly
    */
   readonly volatile: VolatileFolders | undefined
   readonly device: DeviceNode | undefined
+  /** Runs after each start. A listener of a library would slow down each message. */
+  checkStart: (() => void) | undefined
   /** Undefined with the option `want`, and once the program has read a value. */
   #unreadValues: UnreadValues | undefined
 
@@ -332,7 +334,10 @@ export class NodeAssembly
       logExchange,
       clock: this.#lyre.clock,
       emit: (event) => events.dispatch(event),
-      started: () => events.emitToHandlers({ type: 'start' }),
+      started: () => {
+        this.checkStart?.()
+        events.emitToHandlers({ type: 'start' })
+      },
       checked: () => {
         this.heardEvents.poll()
         this.earlyShouts.poll()

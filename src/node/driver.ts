@@ -491,7 +491,7 @@ export class Driver {
       contactWith: (uuid) => harmony.contactWith(uuid),
       written: (connection) => {
         this.#commandCount = 0
-        this.#changedBuffers.handleWritten()
+        this.#changedBuffers.handleWritten(connection, this.#session?.mesh)
         harmony.handleWritten(connection, this.now())
         this.#waiters.settle()
         this.#arm()

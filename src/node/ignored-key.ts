@@ -9,7 +9,6 @@ import type { NodeAssembly } from './assembly.ts'
 import { type Environment, readSwitch, readVariable } from './flag-options.ts'
 import type { Lyre } from './lyre.ts'
 import { isOwnCall } from './mistakes/mistakes.ts'
-import { listen } from './reporting/library-listeners.ts'
 
 const IGNORED =
   'this node runs unencrypted and lets anybody in, because createLyre() ignores the key of this computer: pass networkKey: savedNetworkKey(), or networkKey: false for an open network'
@@ -21,12 +20,13 @@ export function hasKey(variables: Environment, hasUserKey: () => boolean): boole
 }
 
 /** Warns at the start of an open node, unless only its own computer can reach it. */
-export function warnOfIgnoredKey(lyre: Lyre, site: CallSite): void {
-  if (isOwnCall(site)) return
-  const { driver, mistakes } = internalsOf(lyre) as NodeAssembly
-  listen(lyre, 'start', () => {
-    const hosts = driver.homes?.map(({ endpoint }) => hostOf(endpoint)) ?? []
+export function warnOfIgnoredKey(lyre: Lyre, site: CallSite, isKeyThere: () => boolean): void {
+  const node = internalsOf(lyre) as NodeAssembly
+  node.checkStart = () => {
+    const hosts = node.driver.homes?.map(({ endpoint }) => hostOf(endpoint)) ?? []
     // A node without an interface joins the first network that comes up.
-    if (hosts.length === 0 || !hosts.every(isLoopback)) mistakes.warn('key-ignored', IGNORED, site)
-  })
+    const isLocal = hosts.length > 0 && hosts.every(isLoopback)
+    if (!isLocal && isKeyThere() && !isOwnCall(site))
+      node.mistakes.warn('key-ignored', IGNORED, site)
+  }
 }

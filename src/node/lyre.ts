@@ -339,6 +339,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
       stop: (linger) => sibling.stop(linger),
     }
 
+    sibling.#driver.shutdown.awaitsRequests = options.via === undefined
     sibling.#family = { siblings: this.#node.siblings, node }
     return sibling
   }

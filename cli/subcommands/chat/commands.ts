@@ -99,7 +99,8 @@ export function resemblesQuery(line: string): boolean {
 export function mayMeanQuery(line: string, addressees: readonly Addressee[]): boolean {
   const { keyword, rest } = parseCommand(line.trimStart())
   const { peers, text } = findAddressees(rest, addressees)
-  return resemblesQuery(line) || /^q[^/]*$/.test(keyword) || (peers.length > 0 && text === '')
+  const isOneName = (peers.length > 0 && text === '') || /^\p{L}\S*$/u.test(rest.trim())
+  return resemblesQuery(line) || (isOneName && !keyword.includes('/'))
 }
 
 /**

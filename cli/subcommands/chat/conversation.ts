@@ -389,6 +389,11 @@ export class Conversation {
         this.#refuseCommand(line, reason)
         return
       }
+      // A script's `/query $NAME` with an empty variable must not close its private room.
+      if (!this.#options.interactive && /^\/query +$/.test(line)) {
+        this.#refuseCommand(line, 'the name after /query is empty')
+        return
+      }
       if (line.trim() === '' || this.#received.answer(line)) return
       // A second /get confirms or replaces the question of the first.
       if (!line.startsWith('/') || parseCommand(line).names.join() !== 'get')

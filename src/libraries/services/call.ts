@@ -2,6 +2,7 @@
 // into errors.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
+import { sampleOf } from '../../../protocol/base/frame-samples.ts'
 import { Queue } from '../../../protocol/base/queue.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import type { CallFailure, CallReceiver, OutgoingCall } from '../../../protocol/services/caller.ts'
@@ -10,15 +11,7 @@ import {
   CREDIT_BYTES,
   CREDIT_VALUES,
 } from '../../../protocol/services/calls.ts'
-import {
-  type CallSite,
-  isPromise,
-  listen,
-  mistakesOf,
-  onAbort,
-  sampleOf,
-  UsageError,
-} from '../kit.ts'
+import { type CallSite, isPromise, listen, mistakesOf, onAbort, UsageError } from '../kit.ts'
 import type { AnswerSink } from './answer.ts'
 import type { Hub } from './call-hub.ts'
 import type { CallOutcome } from './call-metrics.ts'

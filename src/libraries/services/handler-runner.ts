@@ -321,11 +321,13 @@ export class Runner {
     return failure ?? outcome
   }
 
-  /** @returns the outcome that the caller will get, without the result that the callee keeps. */
+  /** @returns the outcome that the caller will get. */
   #holdResult(run: Run, outcome: Outcome): Outcome {
-    if (outcome.type !== 'result') return outcome
-    const failure = this.#send(run, () => this.#callee.holdResult(run.call, outcome))
-    return failure ?? { type: 'result', value: undefined }
+    let held = outcome
+    const failure = this.#send(run, () => {
+      held = this.#callee.holdResult(run.call, outcome)
+    })
+    return failure ?? held
   }
 
   /**

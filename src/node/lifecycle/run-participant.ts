@@ -35,6 +35,7 @@ export function joinStopOfRun(
     }),
     listen(node, 'stop', () => isDue() && end()),
     joinStop(node, {
+      servesRequests: true,
       endLoop: () => (isDue() ? endLoop?.() : undefined),
       ...(flush && { flush: (context) => isDue() && flush(context) }),
     }),

@@ -62,6 +62,9 @@ const WORK_MS = 30_000
  */
 const ROUNDS_SHARE = 1 / 3
 
+/** The same for running requests of peers, as a fraction of the time that the rounds have left. */
+const REQUESTS_SHARE = 2 / 3
+
 /**
  * The fraction of `lingerMs` for hooks to send and for peers to read. The rest is reserved for the
  * goodbye.
@@ -84,6 +87,8 @@ export function joinStop(node: object, participant: StopParticipant): () => void
 
 /** The stops of one node. */
 export class Shutdown {
+  /** False for a node that stands for something else, and stops when that can no longer answer. */
+  awaitsRequests = true
   readonly #node: StoppingNode
   readonly #participants: Set<StopParticipant>
 
@@ -268,10 +273,13 @@ export class Shutdown {
     }
 
     const requests = [...this.#participants].flatMap((one) => one.finishRequests?.() ?? [])
-    const haveRequestsEnded = this.#follow(requests)
+    const haveRequestsEnded = this.#follow(this.awaitsRequests ? requests : [])
+    const answered = haveRequestsEnded()
+      ? undefined
+      : wait(leftMs * REQUESTS_SHARE, haveRequestsEnded).catch(() => {})
     const calls = [...this.#participants]
       .filter(({ flush }) => flush !== undefined)
-      .map((participant) => this.#call(participant, patience.signal))
+      .map((participant) => this.#call(participant, patience.signal, answered))
     const haveHooksEnded = this.#follow(calls)
     const isFlushed = (): boolean => haveHooksEnded() && haveRoundsEnded()
 
@@ -297,8 +305,13 @@ export class Shutdown {
     return () => count === 0
   }
 
-  async #call(participant: StopParticipant, signal: AbortSignal): Promise<void> {
-    const { flush } = participant
+  async #call(
+    participant: StopParticipant,
+    signal: AbortSignal,
+    answered: Promise<unknown> | undefined,
+  ): Promise<void> {
+    const { flush, servesRequests } = participant
+    if (servesRequests && answered !== undefined) await answered
     try {
       // An earlier hook may have removed it.
       if (this.#participants.has(participant)) await flush?.({ signal })

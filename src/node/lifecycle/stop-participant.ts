@@ -28,6 +28,8 @@ export interface StopParticipant {
   finishRequests?(): Promise<void> | undefined
   /** Sends or saves what is queued. This is the hook of `lyre.beforeStop()`. */
   readonly flush?: StopHook
+  /** Whether `flush` closes what a running request may use, and so lets requests finish first. */
+  readonly servesRequests?: boolean
   /** The node is about to say goodbye. Connections to peers still work. */
   leave?(): void | Promise<void>
   /** The connections to peers are closed. The last participant stops first. */

@@ -1,6 +1,9 @@
 // Notices a buffer that a program changes while Lyre has yet to write it. It makes spot checks,
 // because noting the program's line takes longer than sending a message.
 
+import { sampleOf } from '../../../protocol/base/frame-samples.ts'
+import type { QueueWatch } from '../../../protocol/peers/harmony.ts'
+import type { ConnectionId } from '../../../protocol/peers/link-state.ts'
 import { COPY_BYTES_MAX } from '../../../protocol/zmtp/frame-writer.ts'
 import type { Frames } from '../../../protocol/zre/zre.ts'
 import { type CallSite, captureSite } from '../../base/call-site.ts'
@@ -9,8 +12,6 @@ import type { Mistakes } from './mistakes.ts'
 /** The most messages that are watched at once, and that are picked in one period. */
 const WATCHES_MAX = 32
 const PERIOD_MS = 250
-/** So many bytes are read at each end of a frame, where counters are, and also across it. */
-const SAMPLE_BYTES = 16
 
 const CHANGED =
   'a buffer was changed before Lyre had sent it, so peers may get the wrong bytes: send a copy, such as Buffer.from(bytes), or use a new buffer for each message'
@@ -19,22 +20,12 @@ interface Watch {
   readonly frames: Frames
   readonly sample: number
   readonly site: CallSite
-  readonly isQueued: () => boolean
+  readonly queues: QueueWatch
 }
 
-/** A checksum of a few bytes of each frame. */
-export function sampleOf(frames: Frames): number {
-  let sum = 0
-  for (const frame of frames) {
-    const { length } = frame
-    // An odd step meets each byte of a pixel or a number.
-    const step = (length / SAMPLE_BYTES) | 1
-    for (let index = 0; index < SAMPLE_BYTES && index < length; index++) {
-      const ends = ((frame[index] as number) << 8) | ((frame[length - 1 - index] as number) << 16)
-      sum = (Math.imul(sum, 31) + ends + (frame[(index * step) % length] as number)) | 0
-    }
-  }
-  return sum
+/** The connections of a node. */
+interface Streams {
+  backlogBytes(connection: ConnectionId): number
 }
 
 /** The watched messages of one node. */
@@ -43,6 +34,10 @@ export class ChangedBuffers {
   pausedUntil = 0
   readonly #mistakes: Mistakes
   #watches: Watch[] = []
+  /** The message that was written last, if its socket has not taken all of it yet. */
+  #unsent:
+    | { readonly watch: Watch; readonly connection: ConnectionId; readonly streams: Streams }
+    | undefined
   #pickCount = 0
 
   constructor(mistakes: Mistakes) {
@@ -51,25 +46,38 @@ export class ChangedBuffers {
 
   /**
    * Watches the frames of a new message that Lyre has not copied.
-   * @param isQueued whether the message still waits in a mailbox.
    * @param method the function that the program has called.
    */
-  watch(content: Frames, isQueued: () => boolean, method: unknown, now: number): void {
+  watch(content: Frames, queues: QueueWatch, method: unknown, now: number): void {
+    const unsent = this.#unsent
+    if (unsent?.streams.backlogBytes(unsent.connection)) this.#compare(unsent.watch)
+
     if (++this.#pickCount % WATCHES_MAX === 0) this.pausedUntil = now + PERIOD_MS
-    const frames = isQueued() ? content : content.filter(({ length }) => length > COPY_BYTES_MAX)
+    const frames = queues.isQueued()
+      ? content
+      : content.filter(({ length }) => length > COPY_BYTES_MAX)
     if (frames.length === 0 || this.#watches.length >= WATCHES_MAX) return
-    this.#watches.push({ frames, sample: sampleOf(frames), site: captureSite(method), isQueued })
+    this.#watches.push({ frames, sample: sampleOf(frames), site: captureSite(method), queues })
   }
 
   /** The node has written, and no code of the program has run since. */
-  handleWritten(): void {
-    if (this.#watches.length > 0) this.#check()
+  handleWritten(connection: ConnectionId, streams: Streams | undefined): void {
+    if (this.#unsent?.connection === connection) this.#unsent = undefined
+    if (this.#watches.length > 0) this.#check(connection, streams)
   }
 
-  #check(): void {
-    const written = this.#watches.filter(({ isQueued }) => !isQueued())
+  #check(connection: ConnectionId, streams: Streams | undefined): void {
+    const written = this.#watches.filter(({ queues }) => !queues.isQueued())
     this.#watches = this.#watches.filter((watch) => !written.includes(watch))
-    const changed = written.find(({ frames, sample }) => sampleOf(frames) !== sample)
-    if (changed !== undefined) this.#mistakes.warnSoon('buffer-changed', CHANGED, changed.site)
+    for (const watch of written) this.#compare(watch)
+
+    const watch = written.findLast(({ queues }) => queues.connections.includes(connection))
+    const isLarge = watch?.frames.every(({ length }) => length > COPY_BYTES_MAX)
+    if (watch && isLarge && streams?.backlogBytes(connection))
+      this.#unsent = { watch, connection, streams }
+  }
+
+  #compare({ frames, sample, site }: Watch): void {
+    if (sampleOf(frames) !== sample) this.#mistakes.warnSoon('buffer-changed', CHANGED, site)
   }
 }

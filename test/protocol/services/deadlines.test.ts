@@ -10,7 +10,7 @@ const BOB = 'B'.repeat(32)
 const AHEAD_MS = 500_000
 const no = () => false
 
-function connect({ limitsOnlyStart = false, hasClock = true } = {}) {
+function connect({ limitsOnlyStart = false, hasClock = true, memoryBytesMax = undefined } = {}) {
   const up = []
   const down = []
   const into = (list) => (_, content) => list.push(decodeCallMessage(content)) > 0
@@ -18,7 +18,7 @@ function connect({ limitsOnlyStart = false, hasClock = true } = {}) {
     { uuid: ADA, firstId: 1 },
     { send: into(up), check: no, isCongested: no, isQuiet: no, isNamed: no },
   )
-  const callee = new Callee({ send: into(down), abort: no, resume: no })
+  const callee = new Callee({ send: into(down), abort: no, resume: no }, memoryBytesMax)
   callee.serve('door', new Set(['move']))
   if (hasClock) caller.handleClock(BOB, AHEAD_MS, 0)
   caller.handleServices(BOB, { services: ['door'], running: 0 }, 0)
@@ -84,7 +84,7 @@ t.test('a callee tells its time when it is asked (calls.md 7.6)', async (t) => {
 })
 
 t.test(
-  'a callee that stops also refuses in the words of earlier Lyres (calls.md 8.1)',
+  'a callee that stops also refuses in the words of earlier Lyres (calls.md 8.1, calls.md 8.2)',
   async (t) => {
     const { callee, down, call, deliver, answer } = connect()
     const calls = [call('move', 0), call('move', 0)]
@@ -104,17 +104,27 @@ t.test(
   },
 )
 
-t.test('equal results that wait share one copy (calls.md 3.14)', async (t) => {
-  const { callee, down, call, deliver } = connect()
+t.test('a callee that stops ends its streams on both sides (calls.md 8.3)', async (t) => {
+  const { callee, call, deliver, answer } = connect()
+  const outgoing = call('watch', 0)
+  const [stream] = deliver(1)
+  callee.openStream(stream)
+  t.same(callee.beginStop([ADA]), [])
+  answer(2)
+  t.ok(stream.isAborted && outgoing.aborted)
+})
+
+t.test('a waiting result is copied, or else fails if it changes (calls.md 3.14)', async (t) => {
+  const { callee, down, call, deliver } = connect({ memoryBytesMax: 4 })
   call('photo', 0)
   call('photo', 0)
-  const calls = deliver(1)
+  const [copied, kept] = deliver(1)
   const outcome = { type: 'result', value: Uint8Array.of(7) } as const
-  for (const held of calls) callee.holdResult(held, outcome)
-  t.equal(calls[0].heldResult, calls[1].heldResult)
+  const held = [copied, kept].map((one) => callee.holdResult(one, outcome))
   outcome.value.fill(0)
-  callee.finish(calls[0], outcome, 2)
+  callee.finish(copied, held[0], 2)
   t.same(down[0].value, Uint8Array.of(7))
+  t.throws(() => callee.finish(kept, held[1], 2), /return a copy/)
 })
 
 t.test('calls after an idle day start in order once confirmed (calls.md 7.3)', async (t) => {

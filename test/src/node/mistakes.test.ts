@@ -49,6 +49,17 @@ for (const [name, send] of Object.entries(SENDERS)) {
   })
 }
 
+t.test('a buffer that changes while the socket still has it causes the warning', async (t) => {
+  const { simulation, lyre, codes } = await begin(t)
+  await simulation.run(3_000)
+  const block = Buffer.alloc(1_000_000)
+  lyre.whisper('bell', block.fill(1))
+  await simulation.run(0.1)
+  lyre.whisper('bell', block.fill(2))
+  await simulation.run(100)
+  t.same(codes, ['buffer-changed'])
+})
+
 t.test('a small buffer causes the warning only if it changes in a queue', async (t) => {
   const { simulation, lyre, codes } = await begin(t, { limits: { queueBytesMax: 1_000_000 } })
   await simulation.run(3_000)
@@ -110,7 +121,7 @@ t.test('an ignored key is printed without a listener, but not on loopback', asyn
     [{}, 1],
   ]) {
     const lyre = simulation.createLyre(options)
-    warnOfIgnoredKey(lyre, captureSite())
+    warnOfIgnoredKey(lyre, captureSite(), () => true)
     await lyre.start()
     t.equal(
       printed().filter(([line]) => /savedNetworkKey.*mistakes\.test/.test(line)).length,

@@ -262,12 +262,21 @@ t.test('the lines after a failed /query of a script reach nobody until /part', a
   bob.lyre.on('whisper', ({ content }) => heard.push(text(content)))
   const failures = [
     ...['/query carol', '/query', ' /query bob', '/q bob', '/ query bob', '/querybob'],
-    ...['/qeury bob', '/wuery carol hi', '/qry carol', ' /qeury bob', '/dm bob'],
+    ...['/qeury bob', '/wuery carol hi', '/qry carol', ' /qeury bob', '/dm bob', '/dm carol'],
   ]
   for (const failure of failures) {
     for (const line of [failure, `secret of ${failure}`, '/me hides', '/part']) await type(line)
   }
-  for (const line of ['/query bob', '/qeury carol', 'secret', '/join CHAT', 'hi']) await type(line)
+  for (const line of [
+    '/query bob',
+    '/query ',
+    'secret',
+    '/qeury carol',
+    'secret',
+    '/join CHAT',
+    'hi',
+  ])
+    await type(line)
   await bob.next('shout')
   t.same(heard, ['hi'])
   end()

@@ -2,6 +2,7 @@
 
 import t from 'tap'
 import { Simulation } from '../../../../sim/index.ts'
+import { openMap } from '../../../../src/libraries/maps/index.ts'
 import {
   all,
   callContext,
@@ -11,7 +12,7 @@ import {
   use,
 } from '../../../../src/libraries/services/index.ts'
 
-const till = defineService('till', { print: { oneAtATime: true } })
+const till = defineService('till', { print: { oneAtATime: true }, count: { idempotent: true } })
 const pause = (lyre, ms) => new Promise((resolve) => lyre.clock.schedule(ms, resolve))
 const outcome = (answer) => answer.catch(({ code }) => code)
 const never = () => new Promise(() => {})
@@ -20,7 +21,9 @@ const never = () => new Promise(() => {})
 async function meet(t, handlersOf, { latencyMs = 20, definition = till } = {}) {
   const simulation = new Simulation({ seed: 1, links: { latencyMs } })
   t.teardown(() => simulation.stop())
-  const nodes = ['kiosk', 'first', 'second'].map((name) => simulation.createLyre({ name }))
+  const nodes = ['kiosk', 'first', 'second'].map((name) =>
+    simulation.createLyre({ name, state: '/state' }),
+  )
   const [kiosk, first, second] = nodes
   serve(first, definition, handlersOf(first))
   const remote = use(kiosk, definition, { timeoutMs: 2_000 })
@@ -150,4 +153,41 @@ t.test('a service may reuse the buffer that it has returned or yielded', async (
   }
   await finish(record())
   t.same(yielded, numbers)
+})
+
+t.test('a handler that finishes during a stop can still use its map', async (t) => {
+  let map
+  const handlersOf = (lyre) => ({
+    book: () =>
+      pause(lyre, 500)
+        .then(() => map.set('sold', 1))
+        .then(() => 'receipt'),
+  })
+  const { simulation, first, remote, finish } = await meet(t, handlersOf)
+  map = await simulation.runUntil(openMap(first, 'sales'))
+  const answer = outcome(remote.book())
+  await simulation.run(100)
+  t.same(await finish(answer, first.stop()), ['receipt', undefined])
+})
+
+t.test('an idempotent call of any age that fails during a stop runs elsewhere', async (t) => {
+  const handlersOf = (lyre) => ({
+    count: () => new Promise((_, reject) => lyre.beforeStop(() => reject(new Error('closed')))),
+  })
+  const { simulation, kiosk, first, second, finish } = await meet(t, handlersOf)
+  const answer = outcome(use(kiosk, till, { timeoutMs: 80_000 }).count())
+  await simulation.run(55_000)
+  serve(second, till, { count: () => 7 })
+  t.same(await finish(answer, first.stop()), [7, undefined])
+})
+
+t.test('calls keep their order over a restart, also if some were not sent yet', async (t) => {
+  const printed = []
+  const { kiosk, first, finish } = await meet(t, () => ({
+    print: (number) => printed.push(number),
+  }))
+  const numbers = [...Array(1_010).keys()]
+  const remote = use(kiosk, till, { peer: 'first' })
+  await finish(...numbers.map((number) => remote.print(number)), first.stop(), first.start())
+  t.equal(printed.join(), numbers.join())
 })
