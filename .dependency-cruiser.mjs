@@ -5,10 +5,12 @@
  * other, and those that a plus joins do. A new folder needs its place here.
  */
 const ORDER = {
-  '': 'protocol < src < project < json, sim < web < cli < test < tools',
+  '': 'protocol < src < sim < web < cli < test < tools',
   'protocol/':
     'base < zre < zmtp, channels, descriptions, feeds, files, leaders, log, services, status < devices, updates < mqtt, security, peers, sockets < discovery, values < maps < former-names.ts < index.ts',
-  'src/': 'errors.ts + base + host < node < libraries < create.ts < index.ts',
+  'src/':
+    'errors.ts + base + host < node < libraries < create.ts < index.ts < json-lines, project < fleet',
+  'src/fleet/': 'common < plan < systemd < installer < laptop, updater',
   'src/host/': 'host.ts + socket-host.ts < saving < disk < system',
   'src/node/':
     'reporting < lifecycle < mistakes, security < transport < discovery < channels < descriptions, log, values < status < *.ts + devices < collector, pairing, prometheus',
@@ -16,6 +18,8 @@ const ORDER = {
     'world < devices.ts + simulation-loop.ts + node-creator.ts + options.ts + simulation.ts < checker < runs < scenarios < sweeps < former-names.ts < index.ts',
   'web/': 'shared < client, server < page',
   'cli/': 'terminal < shared < subcommands < program.ts < main.ts',
+  'cli/subcommands/':
+    'chat, device-list, doctor, feed, files, init, leader, log, method-signatures.ts, pipe, trace, web.ts < demo, dev, map, sim < devices < install, status < programs < deploy, (?!method-signatures|web)*.ts',
 }
 
 const LIBRARY_ENTRIES = 'src/libraries/*/index.ts'
@@ -31,7 +35,7 @@ const FILES_ENTRY = 'src/libraries/files/index.ts'
  */
 const WITH_KIT = 'src/libraries/(?!devices/|zeromq/)'
 /** These give a node the real machine, or need Node.js. */
-const REAL = `src/index.ts src/create.ts src/host/system/ json/ ${ZEROMQ} ${LIBRARY_ENTRIES}`
+const REAL = `src/index.ts src/create.ts src/host/system/ src/json-lines/ src/fleet/ ${ZEROMQ} ${LIBRARY_ENTRIES}`
 
 /**
  * Gives the entries to programs that are files, with a simulated machine in place of the real one
@@ -46,7 +50,11 @@ const TEXT_OPTIONS = 'src/node/flag-options.ts'
 const FIELDS = 'protocol/descriptions/fields.ts'
 
 /** Small helpers that know nothing of nodes, so the command hides no gap in the API with them. */
-const HELPERS = 'protocol/base/short-lists.ts protocol/base/plain-data.ts src/base/nearest-name.ts'
+const HELPERS =
+  'protocol/base/short-lists.ts protocol/base/plain-data.ts src/base/sizes.ts src/base/sort-order.ts src/base/wording.ts src/base/nearest-name.ts'
+
+/** The project file and the lines of JSON, which are no part of the API. */
+const SHARED = 'src/project/ src/json-lines/'
 
 /** Of Lyre, these folders import only their own files and what is listed. */
 const IMPORTS_ONLY = {
@@ -56,16 +64,18 @@ const IMPORTS_ONLY = {
   [ZEROMQ]: `protocol/ src/host/socket-host.ts src/base/socket-node.ts ${SOCKETS} src/host/system/`,
   [UPDATES]: 'protocol/ src/libraries/kit.ts src/libraries/files/',
   [FILES_ENTRY]: `protocol/ src/host/system/ src/libraries/kit.ts src/libraries/files/ ${UPDATES}`,
-  'project/':
+  'src/project/':
     'protocol/ src/errors.ts src/base/ src/node/flag-options.ts src/node/devices/list-editor.ts src/node/security/key-text.ts',
-  'json/': `protocol/base/ src/base/nearest-name.ts src/index.ts ${LIBRARY_ENTRIES}`,
+  // The fleet code may use the inside of updates, so that its needs do not become exports.
+  'src/fleet/': `protocol/base/ protocol/updates/ src/index.ts ${LIBRARY_ENTRIES} ${UPDATES} src/libraries/files/file-store.ts src/host/system/ ${TEXT_OPTIONS} ${HELPERS} ${SHARED}`,
+  'src/json-lines/': `protocol/base/ src/base/nearest-name.ts src/index.ts ${LIBRARY_ENTRIES}`,
   'sim/world/disk/': 'protocol/ src/host/host.ts src/errors.ts src/base/ src/host/disk/ sim/world/',
   'sim/world/wifi/': 'src/errors.ts src/base/copy-options.ts sim/world/',
   [PROGRAM_ENTRIES]: `protocol/index.ts src/index.ts ${LIBRARY_ENTRIES} ${ZEROMQ} src/host/system/signal-handling.ts src/host/host.ts src/base/ src/node/*.ts src/node/reporting/ src/node/security/ sim/scenarios/files/`,
   // What the command cannot do through the entries is a gap in the API.
-  'cli/': `src/index.ts ${LIBRARY_ENTRIES} ${TEXT_OPTIONS} ${FIELDS} ${HELPERS} project/ json/ sim/index.ts sim/sweeps/ web/server/index.ts`,
-  'cli/shared/': `src/index.ts ${TEXT_OPTIONS} project/ json/ cli/terminal/`,
-  'cli/terminal/': `src/index.ts ${HELPERS} json/`,
+  'cli/': `src/index.ts ${LIBRARY_ENTRIES} ${TEXT_OPTIONS} ${FIELDS} ${HELPERS} ${SHARED} src/fleet/ sim/index.ts sim/sweeps/ web/server/index.ts`,
+  'cli/shared/': `src/index.ts ${TEXT_OPTIONS} ${HELPERS} ${SHARED} src/fleet/common/ cli/terminal/`,
+  'cli/terminal/': `src/index.ts ${HELPERS} src/json-lines/`,
   'test/protocol/': 'protocol/ test/',
 }
 
@@ -80,7 +90,7 @@ const IMPORTED_ONLY_BY = {
   'protocol/index.ts': 'sim/ web/',
   'src/host/disk/': 'src/host/system/ sim/',
   [SOCKETS]: `${ZEROMQ} sim/`,
-  'src/host/system/': `src/index.ts src/create.ts ${ZEROMQ} ${LIBRARY_ENTRIES} web/server/ ${PROGRAM_ENTRIES}`,
+  'src/host/system/': `src/index.ts src/create.ts ${ZEROMQ} ${LIBRARY_ENTRIES} web/server/ src/fleet/common/versions.ts ${PROGRAM_ENTRIES}`,
 }
 
 /**
@@ -93,8 +103,8 @@ const PACKAGES = {
     'eventemitter3',
   'src/node/*.ts': 'eventemitter3 uuid',
   [WITH_KIT]: 'eventemitter3 ignore mqtt yjs y-protocols @automerge/automerge-repo',
-  [`json/ ${ZEROMQ}`]: 'node:*',
-  'project/': 'node:* ignore jsonc-parser',
+  [`src/json-lines/ src/fleet/ ${ZEROMQ}`]: 'node:*',
+  'src/project/': 'node:* ignore jsonc-parser',
   'sim/world/digest.ts sim/world/event-loop-turn.ts': 'node:*',
   'sim/scenarios/ sim/sweeps/': 'node:* esbuild',
   'web/server/': 'node:* mrmime uqr',
@@ -105,7 +115,7 @@ const PACKAGES = {
   'examples/': 'node:* yjs zod',
 }
 
-const SOURCE = 'protocol/ src/ project/ json/ sim/ web/ cli/'
+const SOURCE = 'protocol/ src/ sim/ web/ cli/'
 const OURS = `${SOURCE} test/ tools/ examples/ dist/`
 
 /** Turns paths between spaces into patterns. A `*` stands for one name. */

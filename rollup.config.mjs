@@ -80,7 +80,7 @@ const OUTPUT = {
 
 /**
  * Unless chunks.mjs has named it, a chunk is named after its last module, which imports the others:
- * `json/event-lines.ts` gives `json-event-lines`.
+ * `cli/shared/flags.ts` gives `cli-shared-flags`.
  */
 function chunkName({ name, moduleIds }) {
   if (name.startsWith('src/')) return name

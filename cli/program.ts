@@ -116,7 +116,7 @@ const SUBCOMMANDS_BY_HEADING: Readonly<Record<string, Readonly<Record<string, Su
       },
       deploy: {
         what: 'update an application on many machines, one machine first',
-        load: () => import('./subcommands/files/deploy.ts'),
+        load: () => import('./subcommands/deploy/deploy.ts'),
       },
       fetch: {
         what: 'get the files that are offered to a group',

@@ -3,7 +3,7 @@
 import { createHash } from 'node:crypto'
 import { realpathSync } from 'node:fs'
 import { basename, join } from 'node:path'
-import type { Project } from '../../project/model.ts'
+import type { Project } from '../../src/project/model.ts'
 
 /** The device that owns the list. The dashboard and commands with --dev use its key. */
 export const DEV_OWNER = 'lyre-dev'

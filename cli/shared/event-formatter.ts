@@ -1,6 +1,8 @@
 // Describes events for people. Control characters from peers are removed, so that no name or
 // message can move the cursor, change colours or imitate a line of somebody else.
 
+import { compareTexts } from '../../src/base/sort-order.ts'
+import { MESSAGE_LENGTH_MAX, pluralize, sanitize } from '../../src/base/wording.ts'
 import {
   causesOf,
   type Evidence,
@@ -15,12 +17,11 @@ import {
   type WarningEvent,
 } from '../../src/index.ts'
 import { type ColourDepth, Colours } from '../terminal/colours.ts'
-import { MESSAGE_LENGTH_MAX, sanitize, styled } from '../terminal/control-characters.ts'
+import { styled } from '../terminal/control-characters.ts'
 import { formatAge } from '../terminal/durations.ts'
 import type { Prompt } from '../terminal/terminal.ts'
 import { personOf } from './absent-peers.ts'
 import type { RoomSummary } from './chat-rooms.ts'
-import { compareTexts } from './sort-order.ts'
 
 /** Longer names and messages are cut. */
 const NAME_LENGTH_MAX = 40
@@ -31,8 +32,6 @@ const CUT = '… (the rest is too long to show)'
  */
 const PROMPT_ROOMS_MAX = 3
 const PROMPT_NAME_LENGTH_MAX = 20
-/** How many names one line lists. */
-const NAMES_MAX = 20
 /** How many results of #appearanceOf() are cached. */
 const APPEARANCES_MAX = 4_096
 
@@ -322,17 +321,6 @@ export function withoutLineEnd(text: string): string {
 /** Whether a value key or a group name is used internally by one of Lyre's libraries. */
 export function isInternal(name: string): boolean {
   return name.startsWith('lyre/')
-}
-
-/** The first names, and how many more there are. */
-export function listNames(names: readonly string[]): string {
-  const shown = names.slice(0, NAMES_MAX)
-  if (names.length > shown.length) shown.push(`${names.length - shown.length} more`)
-  return shown.join(', ')
-}
-
-export function pluralize(count: number, noun: string): string {
-  return `${count} ${noun}${count === 1 ? '' : 's'}`
 }
 
 /** The headers of a peer as `key=value`, without those that Lyre itself sets. */

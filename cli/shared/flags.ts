@@ -1,9 +1,7 @@
 // The flags that subcommands share, the options of a node that they set, and the name by which this
 // command is called.
 
-import { basename, relative } from 'node:path'
 import { type Command, InvalidArgumentError } from 'commander'
-import { parseTimeoutMs } from '../../project/setting-parsers.ts'
 import type { LyreOptions } from '../../src/index.ts'
 import {
   formatDuration,
@@ -13,6 +11,7 @@ import {
   type TextSettings,
   withOption,
 } from '../../src/node/flag-options.ts'
+import { parseTimeoutMs } from '../../src/project/setting-parsers.ts'
 import { withDev } from './dev-flag.ts'
 import { type KeySettings, withKey } from './key-flags.ts'
 import type { HttpAddress, MetricsSettings } from './metrics-server.ts'
@@ -193,16 +192,6 @@ export function integer(min: number, max = Number.MAX_SAFE_INTEGER): (text: stri
     if (number >= min && number <= max) return number
     throw new InvalidArgumentError(`It has to be an integer from ${min} to ${max}.`)
   }
-}
-
-/**
- * The command that the user can type to run `lyre` again. `npx lyre` works only where the package
- * is installed, not in a checkout.
- */
-export function ownCommand(): string {
-  const [, main = ''] = process.argv
-  if (/[\\/]node_modules[\\/]/.test(main)) return 'npx lyre'
-  return basename(main) === 'lyre' ? 'lyre' : `node ${relative(process.cwd(), main)}`
 }
 
 /** The address of an HTTP server. The host is loopback unless the text names one. */

@@ -1,8 +1,8 @@
 // The flag --json-bytes-max of the subcommands that read or pass on the JSON of other programs.
 
 import type { Command } from 'commander'
-import { JSON_BYTES_MAX } from '../../json/json-reader.ts'
 import type { LyreOptions } from '../../src/index.ts'
+import { JSON_BYTES_MAX } from '../../src/json-lines/json-reader.ts'
 import { integer } from './flags.ts'
 
 /**

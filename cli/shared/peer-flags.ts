@@ -1,17 +1,17 @@
 // The flag --peer, and resolving its value to peers.
 
 import type { Command } from 'commander'
-import { peersOf } from '../../json/commands.ts'
+import { comparePeers, sorted } from '../../src/base/sort-order.ts'
+import { listNames, sanitize } from '../../src/base/wording.ts'
+import { describeMissing } from '../../src/fleet/common/incomplete-results.ts'
+import { isTab } from '../../src/fleet/common/visitor-headers.ts'
 import { type Lyre, type Peer, TimeoutError, UsageError } from '../../src/index.ts'
-import { sanitize } from '../terminal/control-characters.ts'
+import { peersOf } from '../../src/json-lines/commands.ts'
 import { stableIdOf } from './absent-peers.ts'
-import { hintsOf, listNames } from './event-formatter.ts'
+import { hintsOf } from './event-formatter.ts'
 import { parseText } from './flags.ts'
-import { describeMissing } from './incomplete-results.ts'
-import { comparePeers, sorted } from './sort-order.ts'
 import { createFlag, repeated } from './subcommand.ts'
 import type { Visit } from './subcommand-runner.ts'
-import { isTab } from './visitor-headers.ts'
 
 /** The --peer flag of a subcommand that prints a list. */
 export interface PeerFilterSettings {

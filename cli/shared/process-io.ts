@@ -3,8 +3,8 @@
 // runs on virtual time.
 
 import type { Readable, Writable } from 'node:stream'
-import type { Project } from '../../project/model.ts'
 import type { Collector, CollectorOptions, Lyre, LyreOptions } from '../../src/index.ts'
+import type { Project } from '../../src/project/model.ts'
 
 /** The inputs and outputs of a subcommand. */
 export interface ProcessIo {

@@ -3,7 +3,7 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { delimiter, dirname, join } from 'node:path'
-import type { Project } from '../../project/model.ts'
+import type { Project } from '../../src/project/model.ts'
 import type { ProcessIo } from './process-io.ts'
 import { startGuard } from './processes/orphan-guard.ts'
 import { HAS_GROUPS, signalGroup } from './processes/process-group.ts'
@@ -18,7 +18,7 @@ type BuildIo = Pick<ProcessIo, 'errors' | 'variables' | 'signal' | 'file'>
  */
 export async function buildProject(project: Project, io: BuildIo): Promise<void> {
   // It imports the parser, which a command without a project does not need.
-  const { checkApp, copyIncluded } = await import('../../project/app-folder.ts')
+  const { checkApp, copyIncluded } = await import('../../src/project/app-folder.ts')
   if (project.build !== undefined) await runBuild(project.build, project.root, io)
   copyIncluded(project)
   checkApp(project)
@@ -29,7 +29,9 @@ export async function buildProject(project: Project, io: BuildIo): Promise<void>
  * @returns warnings about what else the machines do not get.
  */
 export async function buildForMachines(project: Project, io: BuildIo): Promise<string[]> {
-  const { checkCommandsTravel, leftBehindWarnings } = await import('../../project/left-behind.ts')
+  const { checkCommandsTravel, leftBehindWarnings } = await import(
+    '../../src/project/left-behind.ts'
+  )
   await buildProject(project, io)
   checkCommandsTravel(project)
   return leftBehindWarnings(project)

@@ -1,9 +1,9 @@
 // Gives a command its project file. The parser is loaded only if there is a file.
 
 import type { Command } from 'commander'
-import { findProjectFile, PROJECT_FILE } from '../../project/find.ts'
-import type { Project } from '../../project/model.ts'
 import { DEFAULT_NAME_VARIABLE, readVariable, TEXT_OPTIONS } from '../../src/node/flag-options.ts'
+import { findProjectFile, PROJECT_FILE } from '../../src/project/find.ts'
+import type { Project } from '../../src/project/model.ts'
 import type { ProcessIo } from './process-io.ts'
 import { SharedFlag, type Subcommand } from './subcommand.ts'
 
@@ -36,7 +36,7 @@ export async function ioWithProject(subcommand: Subcommand): Promise<ProcessIo> 
   const { io } = subcommand
   const file = hasFlag(subcommand, '--project') ? projectFileOf(subcommand.opts(), io) : undefined
   if (file === undefined) return io
-  const { readProject } = await import('../../project/read.ts')
+  const { readProject } = await import('../../src/project/read.ts')
   if (!usesProjectNetwork(subcommand)) return { ...io, readProject }
 
   const { network, keyFile } = readProject(file)

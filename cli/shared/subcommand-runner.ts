@@ -2,7 +2,8 @@
 // run with a short-lived node, as in `lyre peers`, `send`, `watch`, `trace`, `doctor` and `bench`.
 
 import type { Writable } from 'node:stream'
-import type { JsonLine } from '../../json/event-lines.ts'
+import { describeMissing } from '../../src/fleet/common/incomplete-results.ts'
+import { asVisitor } from '../../src/fleet/common/visitor-headers.ts'
 import {
   createCollector,
   createLyre,
@@ -14,15 +15,14 @@ import {
   TimeoutError,
   UsageError,
 } from '../../src/index.ts'
+import type { JsonLine } from '../../src/json-lines/event-lines.ts'
 import { JsonOutput } from '../terminal/json-output.ts'
 import type { Output } from '../terminal/output.ts'
 import { wrapLine } from '../terminal/text-width.ts'
 import { hintsOf, warningLines } from './event-formatter.ts'
 import { type NodeSettings, nodeOptions } from './flags.ts'
-import { describeMissing } from './incomplete-results.ts'
 import { serveMetrics } from './metrics-server.ts'
 import type { Network, ProcessIo } from './process-io.ts'
-import { asVisitor } from './visitor-headers.ts'
 
 /** The output and timing helpers of a running subcommand. */
 export interface VisitHooks {

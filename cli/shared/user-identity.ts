@@ -3,7 +3,7 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { hostname, tmpdir, userInfo } from 'node:os'
 import { join } from 'node:path'
-import { sanitize } from '../terminal/control-characters.ts'
+import { sanitize } from '../../src/base/wording.ts'
 import type { NodeSettings } from './flags.ts'
 
 /**

@@ -1,6 +1,8 @@
 // `lyre bench`: measures round-trip latency and one-way throughput to another node that runs
 // `lyre bench --serve`. Both send whispers of two frames: a one-letter command and a payload.
 
+import { comparePeers } from '../../src/base/sort-order.ts'
+import { sanitize } from '../../src/base/wording.ts'
 import { type Lyre, type Peer, TimeoutError, text, UsageError } from '../../src/index.ts'
 import { splitList } from '../../src/node/flag-options.ts'
 import {
@@ -17,10 +19,8 @@ import {
 } from '../shared/flags.ts'
 import { hintsOfSearch, peersMatching, withPeer } from '../shared/peer-flags.ts'
 import type { ProcessIo } from '../shared/process-io.ts'
-import { comparePeers } from '../shared/sort-order.ts'
 import { ARGUMENTS, type Subcommand, withChoice } from '../shared/subcommand.ts'
 import { type Visit, visit } from '../shared/subcommand-runner.ts'
-import { sanitize } from '../terminal/control-characters.ts'
 import { tableOf } from '../terminal/table.ts'
 
 /** The flags of `lyre bench`. */

@@ -3,14 +3,16 @@
 import { isUtf8 } from 'node:buffer'
 import { createReadStream } from 'node:fs'
 import { addAbortSignal } from 'node:stream'
-import { parseData } from '../../json/argument-parser.ts'
-import { parseArguments, parseTarget } from '../../json/calls.ts'
-import { valueToJson } from '../../json/data.ts'
-import type { JsonLine } from '../../json/event-lines.ts'
-import { GrowingBytes } from '../../json/growing-bytes.ts'
-import { JSON_BYTES_MAX, LINE_BYTES_MAX, parseJson } from '../../json/json-reader.ts'
-import { encodeJson, piecesOf } from '../../json/json-writer.ts'
+import { listNames, sanitize } from '../../src/base/wording.ts'
+import { describeMissing, missingNames } from '../../src/fleet/common/incomplete-results.ts'
 import { type Peer, TimeoutError, UsageError } from '../../src/index.ts'
+import { parseData } from '../../src/json-lines/argument-parser.ts'
+import { parseArguments, parseTarget } from '../../src/json-lines/calls.ts'
+import { valueToJson } from '../../src/json-lines/data.ts'
+import type { JsonLine } from '../../src/json-lines/event-lines.ts'
+import { GrowingBytes } from '../../src/json-lines/growing-bytes.ts'
+import { JSON_BYTES_MAX, LINE_BYTES_MAX, parseJson } from '../../src/json-lines/json-reader.ts'
+import { encodeJson, piecesOf } from '../../src/json-lines/json-writer.ts'
 import {
   all,
   CallError,
@@ -22,7 +24,7 @@ import {
   use,
   watchServers,
 } from '../../src/libraries/services/index.ts'
-import { hintsOf, listNames, showValue } from '../shared/event-formatter.ts'
+import { hintsOf, showValue } from '../shared/event-formatter.ts'
 import {
   formatDuration,
   type NodeSettings,
@@ -33,14 +35,12 @@ import {
   withName,
   withNetwork,
 } from '../shared/flags.ts'
-import { describeMissing, missingNames } from '../shared/incomplete-results.ts'
 import { type JsonLimitSettings, limitsOf, withJsonLimit } from '../shared/json-limit.ts'
 import { findPeer, withPeer } from '../shared/peer-flags.ts'
 import type { ProcessIo } from '../shared/process-io.ts'
 import { type Subcommand, withChoice } from '../shared/subcommand.ts'
 import { unlessAborted, type Visit, visit } from '../shared/subcommand-runner.ts'
 import { hintsOfType } from '../shared/type-hints.ts'
-import { sanitize } from '../terminal/control-characters.ts'
 import { withoutBom } from '../terminal/line-reader.ts'
 import { decodeStream } from '../terminal/text-decoding.ts'
 

@@ -4,6 +4,7 @@
 import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import { Option } from 'commander'
+import { pluralize, sanitize } from '../../src/base/wording.ts'
 import { UsageError } from '../../src/index.ts'
 import {
   bridgeMqtt,
@@ -12,7 +13,7 @@ import {
   type MqttBridgeState,
   type MqttBrokerOptions,
 } from '../../src/libraries/mqtt/index.ts'
-import { pluralize, warningLines } from '../shared/event-formatter.ts'
+import { warningLines } from '../shared/event-formatter.ts'
 import {
   integer,
   listed,
@@ -28,7 +29,6 @@ import {
 import type { ProcessIo } from '../shared/process-io.ts'
 import type { Subcommand } from '../shared/subcommand.ts'
 import { OWN_WARNINGS, type Visit, visit } from '../shared/subcommand-runner.ts'
-import { sanitize } from '../terminal/control-characters.ts'
 
 /** The flags of `lyre mqtt`. */
 interface MqttSettings extends NodeSettings {

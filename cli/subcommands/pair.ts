@@ -4,6 +4,9 @@
 import { existsSync } from 'node:fs'
 import type { WriteStream } from 'node:tty'
 import { InvalidArgumentError } from 'commander'
+import { sorted } from '../../src/base/sort-order.ts'
+import { sanitize } from '../../src/base/wording.ts'
+import { ownCommand } from '../../src/fleet/common/typed-commands.ts'
 import {
   type Admitted,
   hideSecrets,
@@ -28,7 +31,6 @@ import {
 } from '../../src/node/flag-options.ts'
 import {
   formatDuration,
-  ownCommand,
   parseDuration,
   parsePath,
   parseText,
@@ -39,16 +41,15 @@ import { keyFileOf, sealingAdvice } from '../shared/key-advice.ts'
 import { KEY_FLAG, withKeyFile } from '../shared/key-flags.ts'
 import { withPeer } from '../shared/peer-flags.ts'
 import type { ProcessIo } from '../shared/process-io.ts'
-import { sorted } from '../shared/sort-order.ts'
 import { NodeFlag, repeated, type Subcommand } from '../shared/subcommand.ts'
 import { perform, type VisitHooks } from '../shared/subcommand-runner.ts'
 import { defaultName } from '../shared/user-identity.ts'
-import { control, sanitize } from '../terminal/control-characters.ts'
+import { control } from '../terminal/control-characters.ts'
 import { formatCountdown } from '../terminal/durations.ts'
 import { Prompts } from '../terminal/prompts.ts'
-import { type ListSettings, withDescription, withDeviceKey } from './devices/flags.ts'
+import { type ListSettings, withDescription, withDeviceKey } from './device-list/flags.ts'
+import { visitDevices } from './device-list/list-change.ts'
 import { acceptInvited, describeAdmitted, serveInvitation } from './devices/invitation.ts'
-import { visitDevices } from './devices/list-change.ts'
 import { finishReplacement } from './devices/replacement.ts'
 
 /** The flags of `lyre pair`. */

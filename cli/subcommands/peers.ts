@@ -1,5 +1,8 @@
 // `lyre peers`: lists the peers in a table, and leaves.
 
+import { comparePeers, sorted } from '../../src/base/sort-order.ts'
+import { sanitize } from '../../src/base/wording.ts'
+import { completenessOf, describeMissing } from '../../src/fleet/common/incomplete-results.ts'
 import type { Peer } from '../../src/index.ts'
 import { headersOf } from '../shared/event-formatter.ts'
 import {
@@ -13,7 +16,6 @@ import {
   withName,
   withNetwork,
 } from '../shared/flags.ts'
-import { completenessOf, describeMissing } from '../shared/incomplete-results.ts'
 import {
   hintsOfSearch,
   isChosen,
@@ -21,10 +23,8 @@ import {
   withPeerFilter,
 } from '../shared/peer-flags.ts'
 import type { ProcessIo } from '../shared/process-io.ts'
-import { comparePeers, sorted } from '../shared/sort-order.ts'
 import type { Subcommand } from '../shared/subcommand.ts'
 import { visit } from '../shared/subcommand-runner.ts'
-import { sanitize } from '../terminal/control-characters.ts'
 import { tableOf } from '../terminal/table.ts'
 
 /** The flags of `lyre peers`. */

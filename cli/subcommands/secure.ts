@@ -1,5 +1,6 @@
 // `lyre secure`: generates the key of a sealed (encrypted) network, and rotates it.
 
+import { ownCommand } from '../../src/fleet/common/typed-commands.ts'
 import {
   createNetworkKey,
   hideSecrets,
@@ -8,7 +9,7 @@ import {
   saveNetworkKey,
   UsageError,
 } from '../../src/index.ts'
-import { ownCommand, withJson } from '../shared/flags.ts'
+import { withJson } from '../shared/flags.ts'
 import { keyFileOf, sealingAdvice } from '../shared/key-advice.ts'
 import { KEY_FLAG, withKeyFile } from '../shared/key-flags.ts'
 import type { ProcessIo } from '../shared/process-io.ts'

@@ -1,10 +1,17 @@
 // `lyre send`: sends one whisper or one shout, and leaves. Its exit code says whether the message
 // arrived.
 
-import type { JsonLine } from '../../json/event-lines.ts'
+import { comparePeers, sorted } from '../../src/base/sort-order.ts'
+import { listNames, sanitize } from '../../src/base/wording.ts'
+import {
+  completenessOf,
+  describeMissing,
+  FIREWALL_ADVICE,
+} from '../../src/fleet/common/incomplete-results.ts'
+import { isVisitor } from '../../src/fleet/common/visitor-headers.ts'
 import { type Lyre, type Peer, type Synced, TimeoutError, UsageError } from '../../src/index.ts'
+import type { JsonLine } from '../../src/json-lines/event-lines.ts'
 import { waitForDelivery } from '../shared/delivery-wait.ts'
-import { listNames } from '../shared/event-formatter.ts'
 import {
   integer,
   type NodeSettings,
@@ -17,15 +24,11 @@ import {
   withNetwork,
   withWait,
 } from '../shared/flags.ts'
-import { completenessOf, describeMissing, FIREWALL_ADVICE } from '../shared/incomplete-results.ts'
 import { findPeer, hintsOfSearch, withPeer } from '../shared/peer-flags.ts'
 import type { ProcessIo } from '../shared/process-io.ts'
-import { comparePeers, sorted } from '../shared/sort-order.ts'
 import { type Subcommand, withChoice } from '../shared/subcommand.ts'
 import { type Visit, visit } from '../shared/subcommand-runner.ts'
 import { defaultName } from '../shared/user-identity.ts'
-import { isVisitor } from '../shared/visitor-headers.ts'
-import { sanitize } from '../terminal/control-characters.ts'
 
 /** The flags of `lyre send`. */
 interface SendSettings extends NodeSettings, WaitSettings {

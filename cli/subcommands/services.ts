@@ -1,6 +1,9 @@
 // `lyre services`: lists which peers serve what, and leaves.
 
-import { serverToJson } from '../../json/calls.ts'
+import { comparePeers, sorted } from '../../src/base/sort-order.ts'
+import { sanitize } from '../../src/base/wording.ts'
+import { completenessOf } from '../../src/fleet/common/incomplete-results.ts'
+import { serverToJson } from '../../src/json-lines/calls.ts'
 import {
   type Description,
   findServers,
@@ -15,7 +18,6 @@ import {
   withName,
   withNetwork,
 } from '../shared/flags.ts'
-import { completenessOf } from '../shared/incomplete-results.ts'
 import {
   isChosen,
   type PeerFilterSettings,
@@ -23,10 +25,8 @@ import {
   withPeerFilter,
 } from '../shared/peer-flags.ts'
 import type { ProcessIo } from '../shared/process-io.ts'
-import { comparePeers, sorted } from '../shared/sort-order.ts'
 import type { Subcommand } from '../shared/subcommand.ts'
 import { visit } from '../shared/subcommand-runner.ts'
-import { sanitize } from '../terminal/control-characters.ts'
 import { tableOf } from '../terminal/table.ts'
 import { signatureOf } from './method-signatures.ts'
 

@@ -1,8 +1,9 @@
 // `lyre set`: publishes a live value to all peers. The value lives as long as its node, so the
 // command runs until a signal arrives.
 
-import { parseData } from '../../json/argument-parser.ts'
+import { sanitize } from '../../src/base/wording.ts'
 import { UsageError } from '../../src/index.ts'
+import { parseData } from '../../src/json-lines/argument-parser.ts'
 import { showValue } from '../shared/event-formatter.ts'
 import {
   type NodeSettings,
@@ -18,7 +19,6 @@ import type { ProcessIo } from '../shared/process-io.ts'
 import type { Subcommand } from '../shared/subcommand.ts'
 import { type Visit, visit } from '../shared/subcommand-runner.ts'
 import { defaultName } from '../shared/user-identity.ts'
-import { sanitize } from '../terminal/control-characters.ts'
 import { readLines } from '../terminal/line-reader.ts'
 
 /** The flags of `lyre set`. */

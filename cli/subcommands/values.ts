@@ -1,7 +1,10 @@
 // `lyre values`: lists the live values of all peers, or shows each change.
 
-import { eventToJson, peerValueToJson } from '../../json/event-lines.ts'
+import { comparePeers, compareTexts } from '../../src/base/sort-order.ts'
+import { sanitize } from '../../src/base/wording.ts'
+import { completenessOf } from '../../src/fleet/common/incomplete-results.ts'
 import type { PeerValue } from '../../src/index.ts'
+import { eventToJson, peerValueToJson } from '../../src/json-lines/event-lines.ts'
 import { isInternal, showValue } from '../shared/event-formatter.ts'
 import {
   type MinimumWaitSettings,
@@ -13,7 +16,6 @@ import {
   withName,
   withNetwork,
 } from '../shared/flags.ts'
-import { completenessOf } from '../shared/incomplete-results.ts'
 import {
   isChosen,
   type PeerFilterSettings,
@@ -21,10 +23,8 @@ import {
   withPeerFilter,
 } from '../shared/peer-flags.ts'
 import type { ProcessIo } from '../shared/process-io.ts'
-import { comparePeers, compareTexts } from '../shared/sort-order.ts'
 import type { Subcommand } from '../shared/subcommand.ts'
 import { type Visit, visit } from '../shared/subcommand-runner.ts'
-import { sanitize } from '../terminal/control-characters.ts'
 import { formatSecondsOrMinutes } from '../terminal/durations.ts'
 import { tableOf } from '../terminal/table.ts'
 

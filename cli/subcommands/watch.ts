@@ -1,8 +1,10 @@
 // `lyre watch`: shows each event of the network in a line. Only members of a group get its
 // messages, so it joins every group that a peer is in, or only those of --group.
 
-import { eventToJson } from '../../json/event-lines.ts'
+import { sorted } from '../../src/base/sort-order.ts'
+import { sanitize } from '../../src/base/wording.ts'
 import { type Lyre, type LyreEvent, type OverrunEvent, type Trace, text } from '../../src/index.ts'
+import { eventToJson } from '../../src/json-lines/event-lines.ts'
 import {
   EventFormatter,
   headersOf,
@@ -22,11 +24,9 @@ import {
 } from '../shared/flags.ts'
 import { isChosen, type PeerFilterSettings, withPeerFilter } from '../shared/peer-flags.ts'
 import type { ProcessIo } from '../shared/process-io.ts'
-import { sorted } from '../shared/sort-order.ts'
 import type { Subcommand } from '../shared/subcommand.ts'
 import { OWN_WARNINGS, tryJoin, visit } from '../shared/subcommand-runner.ts'
 import { ColumnFormatter } from '../terminal/column-formatter.ts'
-import { sanitize } from '../terminal/control-characters.ts'
 import { fill } from '../terminal/table.ts'
 
 /** The flags of `lyre watch`. */

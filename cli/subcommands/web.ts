@@ -1,5 +1,6 @@
 // `lyre web`: serves a page that shows the network, and lets browsers take part.
 
+import { isPassiveVisitor } from '../../src/fleet/common/visitor-headers.ts'
 import { disk, type Lyre, type Peer, saveFile } from '../../src/index.ts'
 import { serveWeb, type WebServer } from '../../web/server/index.ts'
 import { warningLines } from '../shared/event-formatter.ts'
@@ -19,7 +20,6 @@ import type { ProcessIo } from '../shared/process-io.ts'
 import type { Subcommand } from '../shared/subcommand.ts'
 import { OWN_WARNINGS, tryJoin, visit } from '../shared/subcommand-runner.ts'
 import { defaultName } from '../shared/user-identity.ts'
-import { isPassiveVisitor } from '../shared/visitor-headers.ts'
 import { styled } from '../terminal/control-characters.ts'
 import { isColoured } from '../terminal/terminal.ts'
 

@@ -1,8 +1,9 @@
 // Lines with a time, a name and a text in columns. Each name has a colour, and the column of names
 // grows with them.
 
+import { sanitize } from '../../src/base/wording.ts'
 import { Colours } from './colours.ts'
-import { sanitize, styled } from './control-characters.ts'
+import { styled } from './control-characters.ts'
 import { fill } from './table.ts'
 import { colourDepth } from './terminal.ts'
 import { textWidth } from './text-width.ts'

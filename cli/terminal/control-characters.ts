@@ -18,9 +18,6 @@ const UNSAFE = new RegExp(`[${CONTROLS}${LAYOUT}]`, 'g')
 const IN_TEXT = new RegExp(`${OWN_PREFIX}([^])|[${CONTROLS}${LAYOUT}]`, 'g')
 const IN_DATA = new RegExp(`${OWN_PREFIX}([^])|[${CONTROLS}]`, 'g')
 
-/** Text from a peer is truncated to this length. */
-export const MESSAGE_LENGTH_MAX = 10_000
-
 /** Matches the escape sequences that styled() adds. */
 export const STYLE = new RegExp(`((?:${OWN_PREFIX})?\\x1b\\[[\\d;]*m)`, 'g')
 
@@ -43,18 +40,6 @@ export function styled(text: string, on: number | string, off: number): string {
  */
 export function visible(text: string): string {
   return text.replaceAll('\n', '⏎').replaceAll('\t', '⇥').replaceAll(UNSAFE, '\ufffd')
-}
-
-/**
- * Removes control characters and those that change the direction of writing, and cuts a text that
- * is too long.
- */
-export function sanitize(text: string, lengthMax = MESSAGE_LENGTH_MAX): string {
-  const printable = text
-    .slice(0, lengthMax + 1)
-    .replaceAll('\t', ' ')
-    .replaceAll(/[\p{Cc}\u2028\u2029]|(?![\u200c\u200d])\p{Cf}/gu, '')
-  return printable.length > lengthMax ? `${printable.slice(0, lengthMax)}…` : printable
 }
 
 /**

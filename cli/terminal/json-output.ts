@@ -2,9 +2,9 @@
 // backpressure.
 
 import { setImmediate } from 'node:timers/promises'
-import { encodeLine, type JsonLine } from '../../json/event-lines.ts'
-import type { LongJson } from '../../json/json-writer.ts'
-import type { MemoryLimit } from '../../json/memory-limit.ts'
+import { encodeLine, type JsonLine } from '../../src/json-lines/event-lines.ts'
+import type { LongJson } from '../../src/json-lines/json-writer.ts'
+import type { MemoryLimit } from '../../src/json-lines/memory-limit.ts'
 import { Output } from './output.ts'
 
 /** The approximate memory overhead of a queued line. */

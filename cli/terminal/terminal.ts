@@ -3,9 +3,9 @@
 
 import { emitKeypressEvents } from 'node:readline'
 import type { ReadStream, WriteStream } from 'node:tty'
-import type { LongJson } from '../../json/json-writer.ts'
 import { withMore } from '../../protocol/base/short-lists.ts'
 import { UsageError } from '../../src/index.ts'
+import type { LongJson } from '../../src/json-lines/json-writer.ts'
 import type { ColourDepth } from './colours.ts'
 import { control, visible } from './control-characters.ts'
 import { JsonOutput } from './json-output.ts'

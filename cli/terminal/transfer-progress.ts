@@ -1,5 +1,6 @@
 // The progress of a transfer: a bar with the amount, the speed and the time left.
 
+import { formatSize } from '../../src/base/sizes.ts'
 import { formatTimeLeft } from './durations.ts'
 import { ProgressLine } from './progress-line.ts'
 
@@ -7,7 +8,6 @@ import { ProgressLine } from './progress-line.ts'
 const WINDOW_MS = 5_000
 /** Minimum time between redraws. Thousands of small files would otherwise each cause one. */
 const DRAW_MS = 100
-const UNITS = ['KiB', 'MiB', 'GiB', 'TiB']
 
 interface Amount {
   readonly bytes: number
@@ -54,18 +54,4 @@ export class ProgressBar {
     if (first === undefined || first.at === at) return 0
     return Math.max(0, bytes - first.bytes) / (at - first.at)
   }
-}
-
-/** A size for people: `12 MiB`. */
-export function formatSize(bytes: number): string {
-  let size = bytes
-  let unit = 'bytes'
-  for (const next of UNITS) {
-    if (size < 1_000) break
-    size /= 1_024
-    unit = next
-  }
-  if (bytes === 1) return '1 byte'
-  const digits = unit === 'bytes' || size >= 10 ? 0 : 1
-  return `${size.toFixed(digits)} ${unit}`
 }

@@ -1,6 +1,6 @@
 // Reads a stack, and tells the frames of a program from those of Lyre and Node.js.
 
-const OWN_NAMES = ['protocol', 'src', 'json', 'sim', 'web', 'cli', 'dist']
+const OWN_NAMES = ['protocol', 'src', 'sim', 'web', 'cli', 'dist']
 let ownFolders: readonly string[] | undefined
 
 export function framesOf(stack: unknown): string[] {

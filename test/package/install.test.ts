@@ -108,8 +108,6 @@ t.test('npm install builds again only if a source has changed', async (t) => {
     'package.json': JSON.stringify({ scripts: { build }, devDependencies: {} }),
     'protocol/zre/zre.ts': '',
     'src/index.ts': '',
-    'project/model.ts': '',
-    'json/data.ts': '',
     'sim/index.ts': '',
     'web/tsconfig.json': '',
     'cli/main.ts': '',

@@ -28,7 +28,7 @@ t.test('a plain object that is asked for any string is found', async (t) => {
 })
 
 t.test('no word is looked up in a plain object', async (t) => {
-  const complaints = ['protocol', 'src', 'project', 'json', 'sim', 'web', 'cli']
+  const complaints = ['protocol', 'src', 'sim', 'web', 'cli']
     .flatMap((top) =>
       readdirSync(join(ROOT, top), { recursive: true }).map((name) => join(top, name)),
     )

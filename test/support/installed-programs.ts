@@ -2,8 +2,8 @@
 
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
-import { Machine, runCommand } from '../../cli/subcommands/install/machine/machine.ts'
-import { type Changes, merge } from '../../cli/subcommands/install/settings.ts'
+import { Machine, runCommand } from '../../src/fleet/systemd/machine.ts'
+import { type Changes, merge } from '../../src/project/installed-settings.ts'
 import { newFolder } from './folders.ts'
 
 /** What a program does, in seconds after its start. */

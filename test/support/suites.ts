@@ -12,7 +12,6 @@ const FOLDERS = [
   'cli',
   'end-to-end',
   'examples',
-  'json',
   'protocol',
   'sim',
   'src/libraries',

@@ -6,7 +6,7 @@ import { basename, dirname, join, normalize } from 'node:path/posix'
 
 export type File = { readonly path: string; readonly text: string }
 
-const SOURCE = /^(protocol|src|project|json|sim|web|cli)\//
+const SOURCE = /^(protocol|src|sim|web|cli)\//
 /**
  * Code that gets time and random numbers from the Host. biome.json denies the same files their
  * globals.
@@ -179,7 +179,7 @@ export function checkRules(files: readonly File[]): string[] {
       .map(
         (rule) => `${rule} is cited by no test in test/protocol/: a rule without a test is a draft`,
       ),
-    ...cited(/^(protocol|src|project|json|sim|test\/protocol)\//)
+    ...cited(/^(protocol|src|sim|test\/protocol)\//)
       .filter(({ rule }) => !rules.has(rule))
       .map(({ path, rule }) => `${path} cites ${rule}, which the page does not have`),
   ]

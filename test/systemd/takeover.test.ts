@@ -3,7 +3,7 @@
 import { cpSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
-import { ownFiles } from '../../cli/subcommands/install/lyre-package-files.ts'
+import { ownFiles } from '../../src/fleet/installer/lyre-package-files.ts'
 import { buildRelease } from '../interop/release.ts'
 import { write } from '../package/project.ts'
 import {

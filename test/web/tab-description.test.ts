@@ -2,7 +2,7 @@
 
 import t from 'tap'
 import { z } from 'zod'
-import { checkCommand } from '../../json/command-schemas.ts'
+import { checkCommand } from '../../src/json-lines/command-schemas.ts'
 import { inferService, watchDescriptions } from '../../src/libraries/services/index.ts'
 import { TabCalls } from '../../web/client/tab-calls.ts'
 import { TAB_COMMANDS } from '../../web/server/tabs/tab-commands.ts'

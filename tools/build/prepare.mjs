@@ -10,7 +10,7 @@ import { createRequire } from 'node:module'
 import { join } from 'node:path'
 
 const SOURCES = ['package.json', 'rollup.config.mjs', 'tsconfig.json', 'tsconfig.build.json']
-const FOLDERS = ['protocol', 'src', 'project', 'json', 'sim', 'web', 'cli', 'tools/build']
+const FOLDERS = ['protocol', 'src', 'sim', 'web', 'cli', 'tools/build']
 /** The build writes it last. */
 const BUILT = 'dist/src/services/documents/automerge.mjs'
 

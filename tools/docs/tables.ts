@@ -9,7 +9,7 @@ import { PassThrough } from 'node:stream'
 import type { Command, Option } from 'commander'
 import { createProgram } from '../../cli/program.ts'
 import type { Call, Subcommand } from '../../cli/shared/subcommand.ts'
-import { jsonSchema } from '../../project/format.ts'
+import { jsonSchema } from '../../src/project/format.ts'
 
 const NOTICE = 'This page is generated from the code by `npm run tables`.'
 const NETWORK = 'Network:'

@@ -4,10 +4,10 @@
  */
 
 import { PipeSession } from '../../cli/subcommands/pipe/session.ts'
-import { formatLine, type JsonLine } from '../../json/event-lines.ts'
-import { MemoryLimit } from '../../json/memory-limit.ts'
 import { Simulation } from '../../sim/index.ts'
 import type { Lyre } from '../../src/index.ts'
+import { formatLine, type JsonLine } from '../../src/json-lines/event-lines.ts'
+import { MemoryLimit } from '../../src/json-lines/memory-limit.ts'
 import { defineService, serve, use } from '../../src/libraries/services/index.ts'
 import { parsePost } from '../../web/server/http/post-reader.ts'
 import { HttpError } from '../../web/server/http-error.ts'

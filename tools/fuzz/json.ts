@@ -4,11 +4,11 @@
  */
 
 import { isDeepStrictEqual } from 'node:util'
-import { parseData } from '../../json/argument-parser.ts'
-import { formatLine } from '../../json/event-lines.ts'
-import { parseJson, salvageFields } from '../../json/json-reader.ts'
 import { measureJson } from '../../protocol/base/json-size.ts'
 import { UsageError } from '../../src/errors.ts'
+import { parseData } from '../../src/json-lines/argument-parser.ts'
+import { formatLine } from '../../src/json-lines/event-lines.ts'
+import { parseJson, salvageFields } from '../../src/json-lines/json-reader.ts'
 import { damage, drawData } from './json-texts.ts'
 import { expect, type Target } from './trial.ts'
 

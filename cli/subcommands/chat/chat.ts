@@ -1,9 +1,9 @@
 // `lyre chat`: starts and stops the node and the terminal. conversation.ts handles the messages and
 // commands.
 
+import { describeMissing } from '../../../src/fleet/common/incomplete-results.ts'
 import { createLyre, type Lyre } from '../../../src/index.ts'
 import { type NodeSettings, nodeOptions } from '../../shared/flags.ts'
-import { describeMissing } from '../../shared/incomplete-results.ts'
 import { serveMetrics } from '../../shared/metrics-server.ts'
 import { pauseOrThrow, search } from '../../shared/subcommand-runner.ts'
 import { defaultName, withIdentity } from '../../shared/user-identity.ts'

@@ -1,12 +1,12 @@
 // Formats the output of the chat commands that list rooms, people and the own node.
 
+import { comparePeers, sorted } from '../../../src/base/sort-order.ts'
+import { listNames, sanitize } from '../../../src/base/wording.ts'
+import { isVisitor } from '../../../src/fleet/common/visitor-headers.ts'
 import type { Lyre, Peer } from '../../../src/index.ts'
 import type { AbsentPeers } from '../../shared/absent-peers.ts'
 import type { Rooms } from '../../shared/chat-rooms.ts'
-import { type EventFormatter, formatTime, listNames } from '../../shared/event-formatter.ts'
-import { comparePeers, sorted } from '../../shared/sort-order.ts'
-import { isVisitor } from '../../shared/visitor-headers.ts'
-import { sanitize } from '../../terminal/control-characters.ts'
+import { type EventFormatter, formatTime } from '../../shared/event-formatter.ts'
 import type { Outcome } from './delivery-tracker.ts'
 import { isPrivateRoom } from './private-rooms.ts'
 import type { ChatStatus } from './status.ts'

@@ -1,8 +1,8 @@
 // Reads typed lines: the commands, the names of people, and the candidates for Tab.
 
 import { similarNames } from '../../../src/base/nearest-name.ts'
+import { compareTexts } from '../../../src/base/sort-order.ts'
 import type { Peer } from '../../../src/index.ts'
-import { compareTexts } from '../../shared/sort-order.ts'
 import type { Completion } from '../../terminal/line-editor.ts'
 
 /** All commands: their arguments, and what they do. */

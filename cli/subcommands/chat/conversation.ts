@@ -2,7 +2,10 @@
 // only the current room, with times, and announces only people in our rooms. Non-interactive output
 // includes everything. chat.ts starts and stops the node.
 
-import { encodeLine, eventToJson, type JsonLine } from '../../../json/event-lines.ts'
+import { sorted } from '../../../src/base/sort-order.ts'
+import { pluralize, sanitize } from '../../../src/base/wording.ts'
+import { FIREWALL_ADVICE } from '../../../src/fleet/common/incomplete-results.ts'
+import { isVisitor } from '../../../src/fleet/common/visitor-headers.ts'
 import {
   type Lyre,
   type LyreEvent,
@@ -10,13 +13,10 @@ import {
   type Peer,
   UsageError,
 } from '../../../src/index.ts'
+import { encodeLine, eventToJson, type JsonLine } from '../../../src/json-lines/event-lines.ts'
 import { AbsentPeers } from '../../shared/absent-peers.ts'
 import { ROOM_LINES_MAX, type RoomSummary, Rooms } from '../../shared/chat-rooms.ts'
-import { EventFormatter, formatTime, pluralize } from '../../shared/event-formatter.ts'
-import { FIREWALL_ADVICE } from '../../shared/incomplete-results.ts'
-import { sorted } from '../../shared/sort-order.ts'
-import { isVisitor } from '../../shared/visitor-headers.ts'
-import { sanitize } from '../../terminal/control-characters.ts'
+import { EventFormatter, formatTime } from '../../shared/event-formatter.ts'
 import type { Completion } from '../../terminal/line-editor.ts'
 import { colourDepth, type Terminal } from '../../terminal/terminal.ts'
 import {

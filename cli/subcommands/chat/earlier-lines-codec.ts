@@ -1,6 +1,6 @@
 // The messages by which chats pass on the recent lines of a room. Spec: earlier.md.
 
-import { fieldsOf, isCount } from './json-fields.ts'
+import { fieldsOf, isCount } from '../../../src/fleet/common/json-fields.ts'
 import { MEMORY_BYTES_MAX } from './recent-lines.ts'
 
 /** Enough for all stored lines of a room, plus the name of the room. */

@@ -1,9 +1,9 @@
 // Resolves a typed name to a peer, or prints why that failed.
 
+import { sorted } from '../../../src/base/sort-order.ts'
+import { sanitize } from '../../../src/base/wording.ts'
 import type { Peer } from '../../../src/index.ts'
 import { formatTime } from '../../shared/event-formatter.ts'
-import { sorted } from '../../shared/sort-order.ts'
-import { sanitize } from '../../terminal/control-characters.ts'
 import { type ChatContext, describePeopleHere, peopleIn } from './command-output.ts'
 import { type Addressee, findAddressees } from './commands.ts'
 

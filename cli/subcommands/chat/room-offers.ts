@@ -1,6 +1,10 @@
 // Tracks the files offered in one chat room, or privately to this user, and announces those whose
 // /send message the user has missed.
 
+import { formatSize } from '../../../src/base/sizes.ts'
+import { sortedOffers } from '../../../src/base/sort-order.ts'
+import { sanitize } from '../../../src/base/wording.ts'
+import { describeMissing } from '../../../src/fleet/common/incomplete-results.ts'
 import type { Lyre, Peer } from '../../../src/index.ts'
 import {
   findOffers,
@@ -10,10 +14,6 @@ import {
   privateOffers,
 } from '../../../src/libraries/files/index.ts'
 import { BoundedCache } from '../../shared/bounded-cache.ts'
-import { describeMissing } from '../../shared/incomplete-results.ts'
-import { sortedOffers } from '../../shared/sort-order.ts'
-import { sanitize } from '../../terminal/control-characters.ts'
-import { formatSize } from '../../terminal/transfer-progress.ts'
 
 /** How many offers of a room are kept. */
 export const OFFERS_MAX = 256

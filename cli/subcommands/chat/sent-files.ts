@@ -1,11 +1,11 @@
 // /send: the files that a chat offers to a room, or to one person.
 
 import { basename } from 'node:path'
+import { formatSize } from '../../../src/base/sizes.ts'
+import { sanitize } from '../../../src/base/wording.ts'
 import type { Lyre, Peer } from '../../../src/index.ts'
 import { publish, type Share } from '../../../src/libraries/files/index.ts'
 import { expandWildcards } from '../../shared/wildcards.ts'
-import { sanitize } from '../../terminal/control-characters.ts'
-import { formatSize } from '../../terminal/transfer-progress.ts'
 import { describeOmissions } from '../files/formatting.ts'
 import { offerLine } from './room-offers.ts'
 import { pathOf, splitPaths, unquote } from './typed-paths.ts'

@@ -3,9 +3,9 @@
 import { existsSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { resolve } from 'node:path'
+import { sanitize } from '../../../src/base/wording.ts'
 import { UsageError } from '../../../src/index.ts'
 import { hasMatch } from '../../shared/wildcards.ts'
-import { sanitize } from '../../terminal/control-characters.ts'
 
 /** How a terminal writes an apostrophe between single quotes. */
 const APOSTROPHE = "'\\''"

@@ -1,11 +1,10 @@
 // Finds the members of a room to which this chat cannot connect. Only other peers know of them, so
 // no event reports them.
 
+import { sorted } from '../../../src/base/sort-order.ts'
+import { listNames, sanitize } from '../../../src/base/wording.ts'
+import { FIREWALL_ADVICE } from '../../../src/fleet/common/incomplete-results.ts'
 import type { Lyre, Peer } from '../../../src/index.ts'
-import { listNames } from '../../shared/event-formatter.ts'
-import { FIREWALL_ADVICE } from '../../shared/incomplete-results.ts'
-import { sorted } from '../../shared/sort-order.ts'
-import { sanitize } from '../../terminal/control-characters.ts'
 
 /** A search pings each member, so the lines within this time share one. */
 const SEARCH_INTERVAL_MS = 10_000

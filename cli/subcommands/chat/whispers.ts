@@ -1,8 +1,8 @@
 // Lines for one person: /whisper, /reply, and the private rooms of /query. On the wire they are all
 // plain whispers.
 
+import { sanitize } from '../../../src/base/wording.ts'
 import type { Peer } from '../../../src/index.ts'
-import { sanitize } from '../../terminal/control-characters.ts'
 import { type ChatContext, describeAway } from './command-output.ts'
 import type { ChatDeliveryTracker } from './delivery-tracker.ts'
 import { findPerson } from './name-lookup.ts'

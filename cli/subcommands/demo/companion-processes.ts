@@ -1,8 +1,8 @@
 // Starts the processes of the companions with this same command, and ends them.
 
 import { type ChildProcess, spawn } from 'node:child_process'
+import { sanitize } from '../../../src/base/wording.ts'
 import { text } from '../../../src/index.ts'
-import { sanitize } from '../../terminal/control-characters.ts'
 import { COMPANIONS } from './companion.ts'
 
 /** Time for a companion to leave by itself. */

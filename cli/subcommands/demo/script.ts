@@ -2,8 +2,8 @@
 // and checks that every expected line arrives.
 
 import { setTimeout as pause } from 'node:timers/promises'
-import { eventToJson, formatLine, type JsonLine } from '../../../json/event-lines.ts'
 import { type Lyre, type LyreEvent, type OverrunEvent, text } from '../../../src/index.ts'
+import { eventToJson, formatLine, type JsonLine } from '../../../src/json-lines/event-lines.ts'
 import { EventFormatter, hintsOf } from '../../shared/event-formatter.ts'
 import { Output } from '../../terminal/output.ts'
 import { colourDepth } from '../../terminal/terminal.ts'

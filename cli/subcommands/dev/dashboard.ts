@@ -3,11 +3,11 @@
 import { randomBytes } from 'node:crypto'
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import type { Project } from '../../../project/model.ts'
+import { asVisitor } from '../../../src/fleet/common/visitor-headers.ts'
 import { createLyre, type Lyre, NetworkError } from '../../../src/index.ts'
+import type { Project } from '../../../src/project/model.ts'
 import { serveWeb, type WebServer } from '../../../web/server/index.ts'
 import { DEV_OWNER, dashboardPortOf, devFolderOf, devNetworkOf } from '../../shared/dev-folder.ts'
-import { asVisitor } from '../../shared/visitor-headers.ts'
 import { joinOrEvict } from '../web.ts'
 import { pageOf } from './page-files.ts'
 

@@ -2,10 +2,11 @@
 
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import type { Project } from '../../../project/model.ts'
+import { ownCommand } from '../../../src/fleet/common/typed-commands.ts'
 import { createLyre, UsageError } from '../../../src/index.ts'
+import type { Project } from '../../../src/project/model.ts'
 import { devFolderOf, machinesFolderOf } from '../../shared/dev-folder.ts'
-import { integer, listed, ownCommand } from '../../shared/flags.ts'
+import { integer, listed } from '../../shared/flags.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import { type ProjectSettings, projectOf } from '../../shared/project.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'

@@ -1,18 +1,18 @@
 // Gives each machine a key for development, and makes the list of devices what the file says.
 
 import { cpSync, existsSync } from 'node:fs'
-import type { Project } from '../../../project/model.ts'
+import { asVisitor } from '../../../src/fleet/common/visitor-headers.ts'
+import { createLyre, openPairing, pairWith, TimeoutError } from '../../../src/index.ts'
+import { type Devices, devices, initDevices } from '../../../src/libraries/devices/index.ts'
+import type { Project } from '../../../src/project/model.ts'
 import {
   deviceOf,
   formatRule,
   type RoleRule,
   rulesOf,
   withdrawnRightsOf,
-} from '../../../project/rights.ts'
-import { createLyre, openPairing, pairWith, TimeoutError } from '../../../src/index.ts'
-import { type Devices, devices, initDevices } from '../../../src/libraries/devices/index.ts'
+} from '../../../src/project/rights.ts'
 import { DEV_OWNER, devNetworkOf } from '../../shared/dev-folder.ts'
-import { asVisitor } from '../../shared/visitor-headers.ts'
 
 const NO_WAIT = { timeoutMs: 0 }
 

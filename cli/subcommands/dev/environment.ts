@@ -1,9 +1,9 @@
 // The variables of a program in development. None of them leads to a real network, key or secret.
 
 import { join } from 'node:path'
-import { readEnvFile } from '../../../project/env-file.ts'
-import type { Project, ProjectMachine, ProjectProgram } from '../../../project/model.ts'
 import { DEV_NETWORK_VARIABLE, type Environment } from '../../../src/node/flag-options.ts'
+import { readEnvFile } from '../../../src/project/env-file.ts'
+import type { Project, ProjectMachine, ProjectProgram } from '../../../src/project/model.ts'
 import { devNetworkOf, machinesFolderOf } from '../../shared/dev-folder.ts'
 
 export const DEV_ENV_FILE = '.env.development'

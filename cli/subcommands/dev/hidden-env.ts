@@ -2,9 +2,9 @@
 
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
-import { readEnvFile } from '../../../project/env-file.ts'
-import type { Project } from '../../../project/model.ts'
 import type { Environment } from '../../../src/node/flag-options.ts'
+import { readEnvFile } from '../../../src/project/env-file.ts'
+import type { Project } from '../../../src/project/model.ts'
 import { devFolderOf } from '../../shared/dev-folder.ts'
 
 /** Python runs this at its start. It then reads `.env` as empty, and needs no empty variables. */

@@ -2,9 +2,9 @@
 
 import { mkdirSync } from 'node:fs'
 import { resolve } from 'node:path'
-import { nodeNameOf, type Project, type ProjectProgram } from '../../../project/model.ts'
 import { UsageError } from '../../../src/index.ts'
 import type { Environment } from '../../../src/node/flag-options.ts'
+import { nodeNameOf, type Project, type ProjectProgram } from '../../../src/project/model.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import { DEV_ENV_FILE, deviceVariables, programVariables, stateFolderOf } from './environment.ts'
 import { withEnvFileHidden } from './hidden-env.ts'

@@ -2,7 +2,7 @@
 
 import { createHash } from 'node:crypto'
 import { stripVTControlCharacters } from 'node:util'
-import { nodeNameOf, type Project } from '../../../project/model.ts'
+import { nodeNameOf, type Project } from '../../../src/project/model.ts'
 import type { Colours } from '../../terminal/colours.ts'
 
 const OWN_NAME = 'lyre dev'

@@ -3,7 +3,7 @@
 import { statSync } from 'node:fs'
 import { basename, dirname, resolve, sep } from 'node:path'
 import { parseArgs } from 'node:util'
-import type { Project } from '../../../project/model.ts'
+import type { Project } from '../../../src/project/model.ts'
 import { type Sources, scanSources } from './source-files.ts'
 
 const VITE_CONFIG = /^vite\.config\.[cm]?[jt]s$/

@@ -3,7 +3,7 @@
 import { existsSync, realpathSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import type { Project } from '../../../project/model.ts'
+import type { Project } from '../../../src/project/model.ts'
 import { devFolderOf } from '../../shared/dev-folder.ts'
 
 /** A mock that imports its original gets the real one, so that it can replace only a part. */

@@ -3,7 +3,7 @@
 import { createHash } from 'node:crypto'
 import { readdirSync, readFileSync, statSync } from 'node:fs'
 import { basename, join, resolve, sep } from 'node:path'
-import type { Project } from '../../../project/model.ts'
+import type { Project } from '../../../src/project/model.ts'
 import { DEV_ENV_FILE } from './environment.ts'
 
 const CODE = /\.([cm]?[jt]sx?|vue|svelte|py|sh|rb|lua|go|rs|c|cc|cpp|h|java|proto)$/

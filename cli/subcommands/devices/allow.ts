@@ -5,13 +5,13 @@ import type { DeviceListing, Right } from '../../../src/libraries/devices/index.
 import { splitList } from '../../../src/node/flag-options.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
+import { type ListSettings, withList } from '../device-list/flags.ts'
+import { report, visitDevices } from '../device-list/list-change.ts'
 import {
   type DecisionSettings,
   reviewAfterChange,
   withDecision,
 } from '../map/unauthorized-entries.ts'
-import { type ListSettings, withList } from './flags.ts'
-import { report, visitDevices } from './list-change.ts'
 
 /** The flags of `lyre allow`. */
 interface AllowSettings extends ListSettings, DecisionSettings {

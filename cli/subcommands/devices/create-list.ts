@@ -1,13 +1,13 @@
 // Creates a list of devices, and shows its recovery key.
 
-import type { Project } from '../../../project/model.ts'
-import { withdrawnRightsOf } from '../../../project/rights.ts'
 import { hideSecrets } from '../../../src/index.ts'
 import { initDevices } from '../../../src/libraries/devices/index.ts'
+import type { Project } from '../../../src/project/model.ts'
+import { withdrawnRightsOf } from '../../../src/project/rights.ts'
 import { keyFileOf } from '../../shared/key-advice.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import type { VisitHooks } from '../../shared/subcommand-runner.ts'
-import { machineName } from './flags.ts'
+import { machineName } from '../device-list/flags.ts'
 
 export interface NewListSettings {
   readonly key?: string

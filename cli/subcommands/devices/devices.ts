@@ -1,6 +1,7 @@
 // `lyre devices`: shows the device list. Its subcommands create the list, change a device, and
 // replace owners.
 
+import { ownCommand } from '../../../src/fleet/common/typed-commands.ts'
 import { UsageError } from '../../../src/index.ts'
 import {
   createInvitation,
@@ -8,7 +9,7 @@ import {
   type ListedDevice,
   type Spread,
 } from '../../../src/libraries/devices/index.ts'
-import { integer, ownCommand, parsePath, parseText, withJson } from '../../shared/flags.ts'
+import { integer, parsePath, parseText, withJson } from '../../shared/flags.ts'
 import { keyFileOf } from '../../shared/key-advice.ts'
 import { KEY_FLAG, withKeyFile } from '../../shared/key-flags.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
@@ -17,20 +18,20 @@ import type { Subcommand } from '../../shared/subcommand.ts'
 import { perform } from '../../shared/subcommand-runner.ts'
 import { tableOf } from '../../terminal/table.ts'
 import {
+  type DescriptionSettings,
+  type ListSettings,
+  withDescription,
+  withDeviceKey,
+  withList,
+} from '../device-list/flags.ts'
+import { report, visitDevices } from '../device-list/list-change.ts'
+import {
   type DecisionSettings,
   reviewAfterChange,
   withDecision,
 } from '../map/unauthorized-entries.ts'
 import { createList, type NewListSettings } from './create-list.ts'
 import { declareEnforce } from './enforce.ts'
-import {
-  type DescriptionSettings,
-  type ListSettings,
-  withDescription,
-  withDeviceKey,
-  withList,
-} from './flags.ts'
-import { report, visitDevices } from './list-change.ts'
 import { declareRecover } from './recover.ts'
 
 /** The flags of the subcommands that only write files. */

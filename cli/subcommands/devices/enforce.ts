@@ -4,14 +4,14 @@ import type { PeerStatus } from '../../../src/index.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
 import type { Prompts } from '../../terminal/prompts.ts'
+import { type ListSettings, withList } from '../device-list/flags.ts'
+import { type ListVisit, report, visitDevices } from '../device-list/list-change.ts'
 import {
   type DecisionSettings,
   reviewMaps,
   withDecision,
   withPrompts,
 } from '../map/unauthorized-entries.ts'
-import { type ListSettings, withList } from './flags.ts'
-import { type ListVisit, report, visitDevices } from './list-change.ts'
 
 interface EnforceSettings extends ListSettings, DecisionSettings {
   readonly force?: true

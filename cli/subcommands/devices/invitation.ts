@@ -8,7 +8,7 @@ import {
   admitInvited,
 } from '../../../src/libraries/devices/index.ts'
 import type { VisitHooks } from '../../shared/subcommand-runner.ts'
-import { machineName } from './flags.ts'
+import { machineName } from '../device-list/flags.ts'
 
 /** Such as `pi-1 (door, light)`. */
 export function describeAdmitted({ name, roles }: Admitted): string {

@@ -1,20 +1,21 @@
 // `lyre devices recover`: makes this machine an owner with the recovery key, and removes owners
 // that are lost.
 
+import { ownCommand } from '../../../src/fleet/common/typed-commands.ts'
+import { asVisitor } from '../../../src/fleet/common/visitor-headers.ts'
 import { TimeoutError, UsageError } from '../../../src/index.ts'
 import { openRecovery, type Recovery } from '../../../src/libraries/devices/index.ts'
 import { splitList } from '../../../src/node/flag-options.ts'
-import { nodeOptions, ownCommand, parseText } from '../../shared/flags.ts'
+import { nodeOptions, parseText } from '../../shared/flags.ts'
 import { keyFileOf } from '../../shared/key-advice.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import { commaSeparated, type Subcommand } from '../../shared/subcommand.ts'
 import { perform, type VisitHooks } from '../../shared/subcommand-runner.ts'
-import { asVisitor } from '../../shared/visitor-headers.ts'
 import { Prompts } from '../../terminal/prompts.ts'
+import { type ListSettings, machineName, withList } from '../device-list/flags.ts'
+import { report, visitDevices } from '../device-list/list-change.ts'
 import { type DecisionSettings, reviewMaps, withDecision } from '../map/unauthorized-entries.ts'
 import { CHOICES, describeReturns, droppedOf, ID_DIGITS, idsOf } from './dropped-changes.ts'
-import { type ListSettings, machineName, withList } from './flags.ts'
-import { report, visitDevices } from './list-change.ts'
 
 interface RecoverSettings extends ListSettings, DecisionSettings {
   readonly without?: readonly string[]

@@ -1,9 +1,9 @@
 // Finishes the replacement of a device after its pairing.
 
 import type { ProcessIo } from '../../shared/process-io.ts'
+import type { ListSettings } from '../device-list/flags.ts'
+import { report, visitDevices } from '../device-list/list-change.ts'
 import { reviewMaps } from '../map/unauthorized-entries.ts'
-import type { ListSettings } from './flags.ts'
-import { report, visitDevices } from './list-change.ts'
 
 /**
  * Propagates the revocation of the replaced key, and re-signs the map entries that the key had

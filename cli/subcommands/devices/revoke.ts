@@ -2,13 +2,13 @@
 
 import type { ProcessIo } from '../../shared/process-io.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
+import { type ListSettings, withList } from '../device-list/flags.ts'
+import { report, visitDevices } from '../device-list/list-change.ts'
 import {
   type DecisionSettings,
   reviewAfterChange,
   withDecision,
 } from '../map/unauthorized-entries.ts'
-import { type ListSettings, withList } from './flags.ts'
-import { report, visitDevices } from './list-change.ts'
 
 /** Declares the flags and the action of `lyre revoke`. */
 export function declare(subcommand: Subcommand): void {

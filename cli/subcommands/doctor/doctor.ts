@@ -1,6 +1,8 @@
 // `lyre doctor`: runs a node for some seconds, examines the machine meanwhile, and reports problems
 // with their remedies.
 
+import { sanitize } from '../../../src/base/wording.ts'
+import { asVisitor } from '../../../src/fleet/common/visitor-headers.ts'
 import {
   hideSecrets,
   type Lyre,
@@ -23,8 +25,7 @@ import { sealingCall } from '../../shared/key-advice.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
 import { type Visit, visit } from '../../shared/subcommand-runner.ts'
-import { asVisitor } from '../../shared/visitor-headers.ts'
-import { sanitize, styled } from '../../terminal/control-characters.ts'
+import { styled } from '../../terminal/control-characters.ts'
 import { fill } from '../../terminal/table.ts'
 import { colourDepth } from '../../terminal/terminal.ts'
 import { type Diagnosis, type Examined, examine, type StartFailure } from './diagnosis.ts'

@@ -1,16 +1,16 @@
 // `lyre feed append`: adds a value, or each line of standard input, and then gives other nodes time
 // to fetch the entries.
 
-import { parseData } from '../../../json/argument-parser.ts'
 import { andMore } from '../../../protocol/base/short-lists.ts'
+import { sanitize } from '../../../src/base/wording.ts'
 import { TimeoutError, UsageError } from '../../../src/index.ts'
+import { parseData } from '../../../src/json-lines/argument-parser.ts'
 import { DeliveryError, type Feed, openFeed } from '../../../src/libraries/feeds/index.ts'
 import { formatDuration, parseDuration, SCAN_WAIT_MS } from '../../shared/flags.ts'
 import { findName, hintsOfSearch, withPeer } from '../../shared/peer-flags.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
 import { find, type Visit } from '../../shared/subcommand-runner.ts'
-import { sanitize } from '../../terminal/control-characters.ts'
 import { type BadLine, isBlank, readLines } from '../../terminal/line-reader.ts'
 import { onQueue, startWhenFree, visitWhenFree } from './append-queue.ts'
 import {

@@ -1,5 +1,7 @@
 // `lyre feed forget`: removes a reader that will not return from the status of all present nodes.
 
+import { sanitize } from '../../../src/base/wording.ts'
+import { completenessOf } from '../../../src/fleet/common/incomplete-results.ts'
 import {
   type FeedStatus,
   findFeeds,
@@ -14,11 +16,9 @@ import {
   withName,
   withNetwork,
 } from '../../shared/flags.ts'
-import { completenessOf } from '../../shared/incomplete-results.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
 import { type Visit, visit } from '../../shared/subcommand-runner.ts'
-import { sanitize } from '../../terminal/control-characters.ts'
 import { isFolderInUse, isForbidden } from './settings.ts'
 
 /** The flags of `lyre feed forget`. */

@@ -1,11 +1,11 @@
 // `lyre feed keep`: stores copies of the entries of all writers, until a signal arrives.
 
 import { once } from 'node:events'
+import { formatSize } from '../../../src/base/sizes.ts'
+import { sanitize } from '../../../src/base/wording.ts'
 import { openFeed } from '../../../src/libraries/feeds/index.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
-import { sanitize } from '../../terminal/control-characters.ts'
-import { formatSize } from '../../terminal/transfer-progress.ts'
 import { type FeedSettings, feedOptions, visitFeeds, withStore } from './settings.ts'
 
 /** Declares the flags and the action of `lyre feed keep`. */

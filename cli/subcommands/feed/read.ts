@@ -1,9 +1,11 @@
 // `lyre feed read`: prints entries. An entry counts as read only after its line has been written.
 
 import type { Writable } from 'node:stream'
-import { valueToJson } from '../../../json/data.ts'
-import { formatLine } from '../../../json/event-lines.ts'
+import { sanitize } from '../../../src/base/wording.ts'
+import { isRefused } from '../../../src/fleet/common/refusal.ts'
 import { UsageError } from '../../../src/index.ts'
+import { valueToJson } from '../../../src/json-lines/data.ts'
+import { formatLine } from '../../../src/json-lines/event-lines.ts'
 import {
   type FeedEntry,
   type FeedGap,
@@ -13,12 +15,10 @@ import {
 import { integer } from '../../shared/flags.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
-import { sanitize } from '../../terminal/control-characters.ts'
 import { claimPosition } from './position-owner.ts'
 import {
   type FeedSettings,
   feedOptions,
-  isRefused,
   KEEPER_FLAG,
   parseWait,
   visitFeeds,

@@ -2,6 +2,8 @@
 // describe.
 
 import type { Command } from 'commander'
+import { sanitize } from '../../../src/base/wording.ts'
+import { isRefused } from '../../../src/fleet/common/refusal.ts'
 import { type Lyre, type LyreOptions, UsageError } from '../../../src/index.ts'
 import type { FeedOptions } from '../../../src/libraries/feeds/index.ts'
 import {
@@ -18,7 +20,6 @@ import type { ProcessIo } from '../../shared/process-io.ts'
 import { SharedFlag } from '../../shared/subcommand.ts'
 import { type Visit, visit } from '../../shared/subcommand-runner.ts'
 import { defaultName } from '../../shared/user-identity.ts'
-import { sanitize } from '../../terminal/control-characters.ts'
 import { parseSize } from '../log/settings.ts'
 
 /** The flags of the subcommands that open a feed. */
@@ -139,11 +140,6 @@ export function isForbidden(lyre: Lyre): boolean {
     isRefused(lyre) ||
     lyre.problems().some(({ code, subject }) => code === 'forbidden' && subject === own)
   )
-}
-
-/** Whether devices refuse this machine, for example because it is revoked. */
-export function isRefused(lyre: Lyre): boolean {
-  return lyre.problems().some(({ code, subject }) => code === 'device-refused' && subject === '')
 }
 
 /** Whether an error means that another process is using the state folder. */

@@ -1,6 +1,10 @@
 // `lyre feed status`: lists the feeds that peers have open, with their sizes and the backlog of
 // each reader.
 
+import { formatSize } from '../../../src/base/sizes.ts'
+import { comparePeers, compareTexts, sorted } from '../../../src/base/sort-order.ts'
+import { sanitize } from '../../../src/base/wording.ts'
+import { completenessOf } from '../../../src/fleet/common/incomplete-results.ts'
 import { findFeeds, type PeerFeedStatus } from '../../../src/libraries/feeds/index.ts'
 import {
   type MinimumWaitSettings,
@@ -10,7 +14,6 @@ import {
   withName,
   withNetwork,
 } from '../../shared/flags.ts'
-import { completenessOf } from '../../shared/incomplete-results.ts'
 import {
   isChosen,
   isNameChosen,
@@ -19,12 +22,9 @@ import {
   withPeerFilter,
 } from '../../shared/peer-flags.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
-import { comparePeers, compareTexts, sorted } from '../../shared/sort-order.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
 import { visit } from '../../shared/subcommand-runner.ts'
-import { sanitize } from '../../terminal/control-characters.ts'
 import { tableOf } from '../../terminal/table.ts'
-import { formatSize } from '../../terminal/transfer-progress.ts'
 
 /** The flags of `lyre feed status`. */
 type StatusSettings = NodeSettings & PeerFilterSettings & MinimumWaitSettings

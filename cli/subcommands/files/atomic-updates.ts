@@ -1,5 +1,9 @@
 // `lyre fetch --atomic` and `--then`: runs atomic updates, and prints their progress.
 
+import { sanitize } from '../../../src/base/wording.ts'
+import { programGidOf } from '../../../src/fleet/systemd/program-user.ts'
+import type { DeployTrials } from '../../../src/fleet/updater/deploy-trials.ts'
+import { type InstalledApp, installationFactsOf } from '../../../src/fleet/updater/installed-app.ts'
 import {
   type Offer,
   OfferEndedError,
@@ -11,10 +15,6 @@ import {
 import { childVariablesOf } from '../../shared/child-environment.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import type { Visit } from '../../shared/subcommand-runner.ts'
-import { sanitize } from '../../terminal/control-characters.ts'
-import { programGidOf } from '../install/machine/program-user.ts'
-import type { DeployTrials } from '../install/updater/deploy-trials.ts'
-import { type InstalledApp, installationFactsOf } from '../install/updater/installed-app.ts'
 import type { Fetches, FetchSettings } from './fetch-progress.ts'
 import { runTrial } from './trial-command.ts'
 

@@ -1,16 +1,16 @@
 // Runs the fetches of one `lyre fetch`, and prints their progress.
 
+import { formatSize } from '../../../src/base/sizes.ts'
+import { pluralize, sanitize } from '../../../src/base/wording.ts'
 import {
   type FetchProgress,
   IncompleteFetchError,
   type Offer,
   OfferEndedError,
 } from '../../../src/libraries/files/index.ts'
-import { pluralize } from '../../shared/event-formatter.ts'
 import type { NodeSettings, WaitSettings } from '../../shared/flags.ts'
 import type { Visit } from '../../shared/subcommand-runner.ts'
-import { sanitize } from '../../terminal/control-characters.ts'
-import { formatSize, ProgressBar } from '../../terminal/transfer-progress.ts'
+import { ProgressBar } from '../../terminal/transfer-progress.ts'
 
 /** The flags of `lyre fetch`. */
 export interface FetchSettings extends NodeSettings, WaitSettings {

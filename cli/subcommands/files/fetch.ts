@@ -1,10 +1,23 @@
 // `lyre fetch`: gets the files that peers offer to a group.
 
 import { InvalidArgumentError } from 'commander'
+import { formatSize } from '../../../src/base/sizes.ts'
+import { sortedOffers } from '../../../src/base/sort-order.ts'
+import { pluralize, sanitize } from '../../../src/base/wording.ts'
+import { describeMissing } from '../../../src/fleet/common/incomplete-results.ts'
+import { undoInterruptedTrial } from '../../../src/fleet/installer/undo-record.ts'
+import { DeployTrials } from '../../../src/fleet/updater/deploy-trials.ts'
+import {
+  type InstalledApp,
+  installationIn,
+  openInstalledApp,
+} from '../../../src/fleet/updater/installed-app.ts'
+import { localProgramsOf } from '../../../src/fleet/updater/local-programs.ts'
+import { monitorPrograms } from '../../../src/fleet/updater/program-monitor.ts'
+import { servePrograms } from '../../../src/fleet/updater/program-server.ts'
 import { type Peer, UsageError } from '../../../src/index.ts'
 import { findOffers, type Offer, offers } from '../../../src/libraries/files/index.ts'
 import { childVariablesOf } from '../../shared/child-environment.ts'
-import { pluralize } from '../../shared/event-formatter.ts'
 import {
   parsePath,
   parseText,
@@ -15,25 +28,11 @@ import {
   withNetwork,
   withWait,
 } from '../../shared/flags.ts'
-import { describeMissing } from '../../shared/incomplete-results.ts'
 import { findName, hintsOfSearch, withPeer } from '../../shared/peer-flags.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
-import { sortedOffers } from '../../shared/sort-order.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
 import { type Visit, visit } from '../../shared/subcommand-runner.ts'
 import { defaultName } from '../../shared/user-identity.ts'
-import { sanitize } from '../../terminal/control-characters.ts'
-import { formatSize } from '../../terminal/transfer-progress.ts'
-import { undoInterruptedTrial } from '../install/machine/undo-record.ts'
-import { DeployTrials } from '../install/updater/deploy-trials.ts'
-import {
-  type InstalledApp,
-  installationIn,
-  openInstalledApp,
-} from '../install/updater/installed-app.ts'
-import { localProgramsOf } from '../install/updater/local-programs.ts'
-import { monitorPrograms } from '../install/updater/program-monitor.ts'
-import { servePrograms } from '../install/updater/program-server.ts'
 import { parseSize } from '../log/settings.ts'
 import { AtomicUpdates } from './atomic-updates.ts'
 import { Fetches, type FetchSettings } from './fetch-progress.ts'

@@ -1,12 +1,12 @@
 // Prints the output of `lyre share`: its versions, and the machines that fetch them.
 
-import type { JsonLine } from '../../../json/event-lines.ts'
 import { withMore } from '../../../protocol/base/short-lists.ts'
+import { formatSize } from '../../../src/base/sizes.ts'
+import { pluralize, sanitize } from '../../../src/base/wording.ts'
+import type { JsonLine } from '../../../src/json-lines/event-lines.ts'
 import type { FleetFailure, FleetMember, Share } from '../../../src/libraries/files/index.ts'
-import { pluralize } from '../../shared/event-formatter.ts'
 import type { Visit } from '../../shared/subcommand-runner.ts'
-import { sanitize } from '../../terminal/control-characters.ts'
-import { formatSize, ProgressBar } from '../../terminal/transfer-progress.ts'
+import { ProgressBar } from '../../terminal/transfer-progress.ts'
 import { describeOmissions, shortOf, tableOfMachines } from './formatting.ts'
 import type { GoalStatus } from './share-exit-condition.ts'
 

@@ -1,9 +1,9 @@
 // Formats versions, machines and omitted entries for the terminal.
 
 import { andMore } from '../../../protocol/base/short-lists.ts'
+import { compareTexts, sorted } from '../../../src/base/sort-order.ts'
+import { sanitize } from '../../../src/base/wording.ts'
 import type { FailedEntry } from '../../../src/libraries/files/index.ts'
-import { compareTexts, sorted } from '../../shared/sort-order.ts'
-import { sanitize } from '../../terminal/control-characters.ts'
 import { tableOf } from '../../terminal/table.ts'
 
 const NAMES_MAX = 5

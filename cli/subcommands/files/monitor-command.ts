@@ -2,9 +2,9 @@
 // cannot report that, so the updater does.
 
 import { exec } from 'node:child_process'
+import { lastLinesOf } from '../../../src/fleet/common/output-tail.ts'
 import type { Lyre } from '../../../src/index.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
-import { lastLinesOf } from './output-tail.ts'
 
 const INTERVAL_MS = 20_000
 /** Three runs in a row have to fail, because an update and its rollback restart the program too. */

@@ -1,9 +1,10 @@
 // Shows the progress of `lyre share` and `lyre deploy` in reading their files, which takes a while
 // for large files.
 
+import { formatSize } from '../../../src/base/sizes.ts'
 import type { ReadProgress } from '../../../src/libraries/files/index.ts'
 import type { Visit } from '../../shared/subcommand-runner.ts'
-import { formatSize, ProgressBar } from '../../terminal/transfer-progress.ts'
+import { ProgressBar } from '../../terminal/transfer-progress.ts'
 
 const LARGE_BYTES = 104_857_600
 

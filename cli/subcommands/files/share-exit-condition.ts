@@ -1,8 +1,8 @@
 // Decides when `lyre share` ends, and with which code.
 
+import { sorted } from '../../../src/base/sort-order.ts'
 import type { FleetMember } from '../../../src/libraries/files/index.ts'
 import { matchesPeer } from '../../shared/peer-flags.ts'
-import { sorted } from '../../shared/sort-order.ts'
 
 /** The flags that say when to end. */
 export interface Goal {

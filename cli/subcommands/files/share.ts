@@ -1,8 +1,10 @@
 // `lyre share`: offers files to a group, and shows who has them.
 
+import { comparePeers } from '../../../src/base/sort-order.ts'
+import { pluralize, sanitize } from '../../../src/base/wording.ts'
+import { PUBLISHER_HEADERS } from '../../../src/fleet/common/visitor-headers.ts'
 import { UsageError } from '../../../src/index.ts'
 import { type FleetMember, publish, type Share } from '../../../src/libraries/files/index.ts'
-import { pluralize } from '../../shared/event-formatter.ts'
 import {
   formatDuration,
   integer,
@@ -17,13 +19,10 @@ import {
 } from '../../shared/flags.ts'
 import { hintsOfSearch } from '../../shared/peer-flags.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
-import { comparePeers } from '../../shared/sort-order.ts'
 import { commaSeparated, type Subcommand } from '../../shared/subcommand.ts'
 import { type Visit, visit } from '../../shared/subcommand-runner.ts'
 import { defaultName } from '../../shared/user-identity.ts'
-import { PUBLISHER_HEADERS } from '../../shared/visitor-headers.ts'
 import { expandWildcards } from '../../shared/wildcards.ts'
-import { sanitize } from '../../terminal/control-characters.ts'
 import { FleetReport } from './fleet-report.ts'
 import { listOf } from './formatting.ts'
 import { showReading } from './read-progress.ts'

@@ -5,9 +5,9 @@ import { once } from 'node:events'
 import type { Readable, Writable } from 'node:stream'
 import { finished } from 'node:stream/promises'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { lastLinesOf } from '../../../src/fleet/common/output-tail.ts'
 import type { Trial } from '../../../src/libraries/files/index.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
-import { lastLinesOf } from './output-tail.ts'
 
 /** A shell exits with 128 + N if signal N has killed its program. */
 const SIGNALLED = 128

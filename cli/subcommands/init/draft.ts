@@ -1,7 +1,7 @@
 // Writes the text of a project file for programs that exist already.
 
 import { posix } from 'node:path'
-import type { Survey } from '../../../project/survey.ts'
+import type { Survey } from '../../../src/project/survey.ts'
 
 const NAME_LENGTH_MAX = 40
 

@@ -4,7 +4,7 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import { readPackageJson } from '../../shared/package-json.ts'
+import { readPackageJson } from '../../../src/project/package-json.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 
 const LOCK_FILES = [

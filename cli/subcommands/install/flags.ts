@@ -2,10 +2,19 @@
 
 import type { Command } from 'commander'
 import {
+  type Program,
+  parseCommand,
+  parsePrograms,
+  parseVariable,
+  type Variable,
+} from '../../../src/project/installed-settings.ts'
+import {
+  DEFAULT_GROUP,
   parseCapability,
+  parseLine,
   parseMemoryMax,
   parseRestartBlocked,
-} from '../../../project/setting-parsers.ts'
+} from '../../../src/project/setting-parsers.ts'
 import {
   listed,
   type NodeSettings,
@@ -16,18 +25,9 @@ import {
   withNetwork,
 } from '../../shared/flags.ts'
 import { commaSeparated, repeated, type Subcommand, withChoice } from '../../shared/subcommand.ts'
-import { type DescriptionSettings, withDescription } from '../devices/flags.ts'
+import { type DescriptionSettings, withDescription } from '../device-list/flags.ts'
 import { YES_HELP } from '../devices/project-rules.ts'
 import { type DecisionSettings, withDecision } from '../map/unauthorized-entries.ts'
-import {
-  DEFAULT_GROUP,
-  type Program,
-  parseCommand,
-  parseLine,
-  parsePrograms,
-  parseVariable,
-  type Variable,
-} from './settings.ts'
 
 /** The flags of `lyre install`. */
 export interface InstallFlags

@@ -2,21 +2,19 @@
 
 import { statSync } from 'node:fs'
 import { basename, resolve } from 'node:path'
+import { sanitize } from '../../../src/base/wording.ts'
+import { ownCommand, typedWord } from '../../../src/fleet/common/typed-commands.ts'
+import { createInstaller } from '../../../src/fleet/installer/installer.ts'
+import { packageOf } from '../../../src/fleet/installer/lyre-package-files.ts'
 import { UsageError } from '../../../src/index.ts'
-import { ownCommand } from '../../shared/flags.ts'
+import { PLAIN_NAME, PLAIN_NAME_RULE } from '../../../src/project/setting-parsers.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import { projectOf } from '../../shared/project.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
 import { perform } from '../../shared/subcommand-runner.ts'
-import { sanitize } from '../../terminal/control-characters.ts'
-import { readMembership } from './admission.ts'
-import { packLyre } from './bootstrap.ts'
-import { portableDataPath } from './data-paths.ts'
 import { type InstallFlags, withInstallFlags } from './flags.ts'
-import { installProject } from './fleet/project-install.ts'
-import { packageOf } from './lyre-package-files.ts'
-import { createInstaller } from './machine/installer.ts'
-import { typedWord } from './machine/systemd-units.ts'
+import { packLyre } from './laptop/bootstrap.ts'
+import { portableDataPath } from './laptop/data-paths.ts'
 import {
   compare,
   install,
@@ -24,9 +22,10 @@ import {
   type Result,
   type Rollout,
   remove,
-} from './machine-setup.ts'
-import { PLAIN_NAME, PLAIN_NAME_RULE } from './settings.ts'
-import { connect, type Target } from './ssh.ts'
+} from './laptop/machine-setup.ts'
+import { installProject } from './laptop/project-install.ts'
+import { connect, type Target } from './laptop/ssh.ts'
+import { readMembership } from './plan/admission.ts'
 import { Passwords } from './sudo-passwords.ts'
 
 const HERE = 'this machine'

@@ -2,24 +2,11 @@
 // calls of the installer, as JSON lines.
 
 import { createInterface } from 'node:readline'
+import { createInstaller } from '../../../src/fleet/installer/installer.ts'
+import type { Request, Reply } from '../../../src/fleet/installer/remote-calls.ts'
+import { PREFIX } from '../../../src/fleet/installer/remote-calls.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
-import { createInstaller, type Installer } from './machine/installer.ts'
-
-/** Starts each reply line, because the user's shell may print other lines. */
-export const PREFIX = 'lyre-install '
-
-/** A call of a method. */
-export interface Request {
-  readonly method: keyof Installer
-  readonly args: readonly unknown[]
-}
-
-/** The answer to a call, or to a step of the bootstrap. */
-export interface Reply {
-  readonly result?: unknown
-  readonly error?: string
-}
 
 /** Declares the argument and the action of `lyre installer`. */
 export function declare(subcommand: Subcommand): void {

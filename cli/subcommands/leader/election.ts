@@ -1,13 +1,13 @@
 // Shared by `lyre leader run` and `vote`: runs a node that takes part in an election, and reports
 // leaders and warnings.
 
+import { sanitize } from '../../../src/base/wording.ts'
 import { type Lyre, UsageError } from '../../../src/index.ts'
 import { type Leader, vote, watchLeader } from '../../../src/libraries/leaders/index.ts'
 import { warningLines } from '../../shared/event-formatter.ts'
 import type { NodeSettings } from '../../shared/flags.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import { type Visit, visit } from '../../shared/subcommand-runner.ts'
-import { sanitize } from '../../terminal/control-characters.ts'
 
 /** The flags of `lyre leader run` and `vote`. */
 export interface RoleSettings extends NodeSettings {

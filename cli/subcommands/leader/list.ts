@@ -1,13 +1,13 @@
 // `lyre leader list`: lists the roles in the network, and leaves.
 
+import { compareTexts, sorted } from '../../../src/base/sort-order.ts'
+import { sanitize } from '../../../src/base/wording.ts'
+import { completenessOf } from '../../../src/fleet/common/incomplete-results.ts'
 import { findRoles, type RoleStatus } from '../../../src/libraries/leaders/index.ts'
 import type { MinimumWaitSettings, NodeSettings } from '../../shared/flags.ts'
-import { completenessOf } from '../../shared/incomplete-results.ts'
 import { isNameChosen, type PeerFilterSettings, reportEmpty } from '../../shared/peer-flags.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
-import { compareTexts, sorted } from '../../shared/sort-order.ts'
 import { visit } from '../../shared/subcommand-runner.ts'
-import { sanitize } from '../../terminal/control-characters.ts'
 import { tableOf } from '../../terminal/table.ts'
 
 /** The flags of `lyre leader list`. */

@@ -1,11 +1,11 @@
 // `lyre leader run`: contends for a role, and lets the watchdog run a command during each term.
 
+import { sanitize } from '../../../src/base/wording.ts'
 import { type Leadership, whileLeader } from '../../../src/libraries/leaders/index.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import { createMarker } from '../../shared/processes/process-tree.ts'
 import { checkProgram } from '../../shared/processes/program-check.ts'
 import { visit } from '../../shared/subcommand-runner.ts'
-import { sanitize } from '../../terminal/control-characters.ts'
 import { type RoleSettings, takePart, votersOf } from './election.ts'
 import { environmentOf } from './environment.ts'
 import { Relay } from './output-relay.ts'

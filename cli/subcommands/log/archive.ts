@@ -16,9 +16,9 @@ import {
   writeSync,
 } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { parseSavedObject } from '../../../json/saved-json.ts'
 import { isRecord } from '../../../protocol/base/plain-data.ts'
 import { type LogLine, UsageError } from '../../../src/index.ts'
+import { parseSavedObject } from '../../../src/json-lines/saved-json.ts'
 import { syncName } from './fsync.ts'
 import { type StoreCounts, type StoreHandlers, WriteFailures } from './write-failures.ts'
 

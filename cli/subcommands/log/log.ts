@@ -1,8 +1,10 @@
 // `lyre log`: collects the logs of all nodes that send theirs, and shows and saves them. Records
 // are saved before they are shown.
 
-import { heapBytesOf } from '../../../json/saved-json.ts'
+import { compareTexts, sorted } from '../../../src/base/sort-order.ts'
+import { sanitize } from '../../../src/base/wording.ts'
 import type { Collector, LoggingNodeDiagnostics, LogLine } from '../../../src/index.ts'
+import { heapBytesOf } from '../../../src/json-lines/saved-json.ts'
 import { warningLines } from '../../shared/event-formatter.ts'
 import {
   formatDuration,
@@ -14,7 +16,6 @@ import {
   withNetwork,
 } from '../../shared/flags.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
-import { compareTexts, sorted } from '../../shared/sort-order.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
 import {
   OWN_WARNINGS,
@@ -23,7 +24,6 @@ import {
   showOwnWarnings,
   type VisitHooks,
 } from '../../shared/subcommand-runner.ts'
-import { sanitize } from '../../terminal/control-characters.ts'
 import { tableOf } from '../../terminal/table.ts'
 import { ROTATION } from './archive.ts'
 import { DuplicateDetector } from './duplicate-records.ts'

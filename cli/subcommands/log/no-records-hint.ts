@@ -1,10 +1,9 @@
 // Explains why a collector gets no records, from what it knows about its peers.
 
+import { sorted } from '../../../src/base/sort-order.ts'
+import { listNames, sanitize } from '../../../src/base/wording.ts'
 import type { Collector } from '../../../src/index.ts'
-import { listNames } from '../../shared/event-formatter.ts'
 import type { Network } from '../../shared/process-io.ts'
-import { sorted } from '../../shared/sort-order.ts'
-import { sanitize } from '../../terminal/control-characters.ts'
 
 /** After this time without a peer or without a record, `lyre log` prints possible reasons. */
 export const ALONE_MS = 5_000

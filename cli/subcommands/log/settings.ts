@@ -1,7 +1,6 @@
 // The flags that the subcommands of `lyre log` share, and the records that they choose.
 
 import { type Command, InvalidArgumentError } from 'commander'
-import { uncoloured } from '../../../json/strip-ansi.ts'
 import {
   LOG_EVENTS,
   LOG_LEVELS,
@@ -9,6 +8,7 @@ import {
   type LogLine,
   UsageError,
 } from '../../../src/index.ts'
+import { uncoloured } from '../../../src/json-lines/strip-ansi.ts'
 import { parseDuration, parseText } from '../../shared/flags.ts'
 import { matchesPeer, withPeerFilter } from '../../shared/peer-flags.ts'
 import { repeated, SharedFlag } from '../../shared/subcommand.ts'

@@ -1,7 +1,7 @@
 // Takes the stack traces out of a record, so that they can be shown whole, in lines below it.
 
+import { sanitize } from '../../../src/base/wording.ts'
 import type { LogFields, LogLineRecord } from '../../../src/index.ts'
-import { sanitize } from '../../terminal/control-characters.ts'
 
 /** Matches a stack frame of JavaScript, Java or Python. */
 const FRAME = /\n[ \t]+(at |File ")/

@@ -2,14 +2,13 @@
 // it was saved in another network.
 
 import { isDeepStrictEqual } from 'node:util'
+import { listNames, pluralize, sanitize } from '../../../src/base/wording.ts'
 import { UsageError } from '../../../src/index.ts'
 import { type HeldMap, readHeldMap } from '../../../src/libraries/maps/index.ts'
-import { listNames, pluralize } from '../../shared/event-formatter.ts'
 import { type NodeSettings, parseText, withJson, withNetwork } from '../../shared/flags.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
 import { type Visit, visit } from '../../shared/subcommand-runner.ts'
-import { sanitize } from '../../terminal/control-characters.ts'
 import { reachMap, withoutState } from './shared.ts'
 import {
   confirm,

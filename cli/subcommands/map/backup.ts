@@ -1,9 +1,9 @@
 // Reads the output of `lyre map get --json`. People and scripts also write such files, so a field
 // that would be ignored is an error: a misspelt expiry would make a key permanent.
 
-import { valueOfEntry } from '../../../json/maps.ts'
+import { sanitize } from '../../../src/base/wording.ts'
 import { UsageError } from '../../../src/index.ts'
-import { sanitize } from '../../terminal/control-characters.ts'
+import { valueOfEntry } from '../../../src/json-lines/maps.ts'
 import type { Write } from './write-helpers.ts'
 
 const REPLY_FIELDS = ['reply', 'map', 'entries', 'stranded', 'holders', 'isComplete', 'missing']

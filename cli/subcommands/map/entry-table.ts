@@ -1,8 +1,8 @@
 // The entries of a map as a person reads them.
 
+import { sanitize } from '../../../src/base/wording.ts'
 import type { MapEntry } from '../../../src/libraries/maps/index.ts'
 import { formatTime, showValue } from '../../shared/event-formatter.ts'
-import { sanitize } from '../../terminal/control-characters.ts'
 import { formatAge } from '../../terminal/durations.ts'
 import { tableOf } from '../../terminal/table.ts'
 

@@ -1,16 +1,16 @@
 // `lyre map get`: prints the entries of a map, or each change.
 
-import { defaultsInUse } from '../../../json/map-defaults.ts'
-import { conflictToJson, entryToJson, followMap, strandedOf } from '../../../json/maps.ts'
+import { listNames, pluralize, sanitize } from '../../../src/base/wording.ts'
+import { completenessOf } from '../../../src/fleet/common/incomplete-results.ts'
+import { defaultsInUse } from '../../../src/json-lines/map-defaults.ts'
+import { conflictToJson, entryToJson, followMap, strandedOf } from '../../../src/json-lines/maps.ts'
 import type { MapEntry, SharedMap } from '../../../src/libraries/maps/index.ts'
 import { watchDescriptions } from '../../../src/libraries/services/index.ts'
-import { listNames, pluralize, showValue } from '../../shared/event-formatter.ts'
+import { showValue } from '../../shared/event-formatter.ts'
 import { parseText } from '../../shared/flags.ts'
-import { completenessOf } from '../../shared/incomplete-results.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import { createFlag, type Subcommand } from '../../shared/subcommand.ts'
 import type { Visit } from '../../shared/subcommand-runner.ts'
-import { sanitize } from '../../terminal/control-characters.ts'
 import { tableOfEntries } from './entry-table.ts'
 import {
   PREFIX,

@@ -2,13 +2,12 @@
 
 import { createReadStream } from 'node:fs'
 import { isDeepStrictEqual } from 'node:util'
-import { parseJson } from '../../../json/json-reader.ts'
+import { listNames, pluralize, sanitize } from '../../../src/base/wording.ts'
 import { UsageError } from '../../../src/index.ts'
-import { listNames, pluralize } from '../../shared/event-formatter.ts'
+import { parseJson } from '../../../src/json-lines/json-reader.ts'
 import { parseText } from '../../shared/flags.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
-import { sanitize } from '../../terminal/control-characters.ts'
 import { type Backup, backupOf } from './backup.ts'
 import { reachMap } from './shared.ts'
 import {

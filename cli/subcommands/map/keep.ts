@@ -1,9 +1,9 @@
 // `lyre map keep`: holds maps on this machine's disk, until a signal arrives.
 
 import { once } from 'node:events'
+import { listNames, pluralize, sanitize } from '../../../src/base/wording.ts'
 import { UsageError } from '../../../src/index.ts'
 import { openMap } from '../../../src/libraries/maps/index.ts'
-import { listNames, pluralize } from '../../shared/event-formatter.ts'
 import {
   type NodeSettings,
   parseText,
@@ -16,7 +16,6 @@ import {
 import type { ProcessIo } from '../../shared/process-io.ts'
 import { repeated, type Subcommand } from '../../shared/subcommand.ts'
 import { defaultName } from '../../shared/user-identity.ts'
-import { sanitize } from '../../terminal/control-characters.ts'
 import { visitMaps } from './shared.ts'
 
 /** Declares the flags and the action of `lyre map keep`. */

@@ -1,7 +1,8 @@
 // `lyre map list`: lists the maps that peers have open.
 
+import { listNames, sanitize } from '../../../src/base/wording.ts'
+import { completenessOf } from '../../../src/fleet/common/incomplete-results.ts'
 import { findMaps } from '../../../src/libraries/maps/index.ts'
-import { listNames } from '../../shared/event-formatter.ts'
 import {
   type MinimumWaitSettings,
   type NodeSettings,
@@ -10,11 +11,9 @@ import {
   withName,
   withNetwork,
 } from '../../shared/flags.ts'
-import { completenessOf } from '../../shared/incomplete-results.ts'
 import { reportEmpty } from '../../shared/peer-flags.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
-import { sanitize } from '../../terminal/control-characters.ts'
 import { tableOf } from '../../terminal/table.ts'
 import { PREFIX, visitMaps, withoutState } from './shared.ts'
 

@@ -1,15 +1,14 @@
 // `lyre map review`: keeps or deletes the entries whose writers have lost the right to write them,
 // as `lyre revoke` does.
 
+import { listNames, sanitize } from '../../../src/base/wording.ts'
 import { listMaps } from '../../../src/libraries/maps/index.ts'
-import { listNames } from '../../shared/event-formatter.ts'
 import { parseText } from '../../shared/flags.ts'
 import { reportEmpty } from '../../shared/peer-flags.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
-import { sanitize } from '../../terminal/control-characters.ts'
-import { type ListSettings, withList } from '../devices/flags.ts'
-import { visitDevices } from '../devices/list-change.ts'
+import { type ListSettings, withList } from '../device-list/flags.ts'
+import { visitDevices } from '../device-list/list-change.ts'
 import { withoutState } from './shared.ts'
 import {
   type DecisionSettings,

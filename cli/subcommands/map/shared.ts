@@ -2,10 +2,11 @@
 // nodes that store a map.
 
 import type { Command } from 'commander'
-import { type ViewedMap, viewMap } from '../../../json/maps.ts'
+import { listNames, sanitize } from '../../../src/base/wording.ts'
+import { describeMissing } from '../../../src/fleet/common/incomplete-results.ts'
 import { type Synced, TimeoutError } from '../../../src/index.ts'
+import { type ViewedMap, viewMap } from '../../../src/json-lines/maps.ts'
 import { listMaps, MapError } from '../../../src/libraries/maps/index.ts'
-import { listNames } from '../../shared/event-formatter.ts'
 import {
   type NodeSettings,
   type WaitSettings,
@@ -14,11 +15,9 @@ import {
   withNetwork,
   withWait,
 } from '../../shared/flags.ts'
-import { describeMissing } from '../../shared/incomplete-results.ts'
 import { hintsOfSearch } from '../../shared/peer-flags.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import { type Visit, visit } from '../../shared/subcommand-runner.ts'
-import { sanitize } from '../../terminal/control-characters.ts'
 
 /** The flags of withSearch(). */
 export type SearchSettings = NodeSettings & WaitSettings

@@ -3,8 +3,10 @@
 // so a new or restored holder would have different contents.
 
 import type { Command } from 'commander'
-import { entryToJson, isInherited, viewMap } from '../../../json/maps.ts'
+import { listNames, pluralize, sanitize } from '../../../src/base/wording.ts'
+import { ownCommand } from '../../../src/fleet/common/typed-commands.ts'
 import { type Lyre, TimeoutError, UsageError } from '../../../src/index.ts'
+import { entryToJson, isInherited, viewMap } from '../../../src/json-lines/maps.ts'
 import { devices } from '../../../src/libraries/devices/index.ts'
 import {
   listMaps,
@@ -13,12 +15,9 @@ import {
   type SharedMap,
 } from '../../../src/libraries/maps/index.ts'
 import { splitList } from '../../../src/node/flag-options.ts'
-import { listNames, pluralize } from '../../shared/event-formatter.ts'
-import { ownCommand } from '../../shared/flags.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import { commaSeparated } from '../../shared/subcommand.ts'
 import type { Visit } from '../../shared/subcommand-runner.ts'
-import { sanitize } from '../../terminal/control-characters.ts'
 import { Prompts } from '../../terminal/prompts.ts'
 import { tableOfEntries } from './entry-table.ts'
 import { writeAll } from './write-helpers.ts'

@@ -2,22 +2,21 @@
 // reports which of them saved the change.
 
 import type { Command } from 'commander'
-import type { JsonLine } from '../../../json/event-lines.ts'
-import { checkWrites } from '../../../json/map-checks.ts'
+import { listNames, sanitize } from '../../../src/base/wording.ts'
 import { UsageError } from '../../../src/index.ts'
+import type { JsonLine } from '../../../src/json-lines/event-lines.ts'
+import { checkWrites } from '../../../src/json-lines/map-checks.ts'
 import {
   type MapEntry,
   MapTimeoutError,
   type SharedMap,
 } from '../../../src/libraries/maps/index.ts'
-import { listNames } from '../../shared/event-formatter.ts'
 import { formatDuration, parseText, parseTimeoutMs, USER_NAME } from '../../shared/flags.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import { commaSeparated, createFlag } from '../../shared/subcommand.ts'
 import { unlessAborted, type Visit } from '../../shared/subcommand-runner.ts'
 import { hintsOfType } from '../../shared/type-hints.ts'
 import { defaultName } from '../../shared/user-identity.ts'
-import { sanitize } from '../../terminal/control-characters.ts'
 import { readLines } from '../../terminal/line-reader.ts'
 import { PREFIX, type SearchSettings, visitMaps, withoutState, withSearch } from './shared.ts'
 

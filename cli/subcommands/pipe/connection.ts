@@ -2,10 +2,10 @@
 // while many replies are unread or the network is busy. Events that do not fit become an `overrun`.
 
 import type { Readable, Writable } from 'node:stream'
-import { eventToJson, identityOf, type JsonLine } from '../../../json/event-lines.ts'
-import { LINE_BYTES_MAX } from '../../../json/json-reader.ts'
-import { MemoryLimit, STALL_MS } from '../../../json/memory-limit.ts'
 import { type Lyre, UsageError } from '../../../src/index.ts'
+import { eventToJson, identityOf, type JsonLine } from '../../../src/json-lines/event-lines.ts'
+import { LINE_BYTES_MAX } from '../../../src/json-lines/json-reader.ts'
+import { MemoryLimit, STALL_MS } from '../../../src/json-lines/memory-limit.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import { unlessAborted } from '../../shared/subcommand-runner.ts'
 import { JsonOutput } from '../../terminal/json-output.ts'

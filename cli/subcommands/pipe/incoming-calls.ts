@@ -1,6 +1,7 @@
 // The services that the program behind `lyre pipe` serves. It gets each call as an event, and
 // answers it with a command. The format is documented in docs/reference/pipe.md.
 
+import { type Lyre, UsageError } from '../../../src/index.ts'
 import {
   ANY,
   BOOLEAN,
@@ -13,11 +14,10 @@ import {
   objectOf,
   type Shape,
   TEXT,
-} from '../../../json/command-schemas.ts'
-import { bytesOfData, dataFromJson, valueToJson } from '../../../json/data.ts'
-import { identityOf, type JsonLine } from '../../../json/event-lines.ts'
-import { MemoryLimit, STALL_MS } from '../../../json/memory-limit.ts'
-import { type Lyre, UsageError } from '../../../src/index.ts'
+} from '../../../src/json-lines/command-schemas.ts'
+import { bytesOfData, dataFromJson, valueToJson } from '../../../src/json-lines/data.ts'
+import { identityOf, type JsonLine } from '../../../src/json-lines/event-lines.ts'
+import { MemoryLimit, STALL_MS } from '../../../src/json-lines/memory-limit.ts'
 import {
   type CallContext,
   CallError,

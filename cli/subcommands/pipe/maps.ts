@@ -1,8 +1,9 @@
 // The maps that a program behind `lyre pipe` uses. Each opens at its first command.
 // The format is documented in docs/reference/pipe.md.
 
-import { type Command, NAME, TEXT } from '../../../json/command-schemas.ts'
-import type { JsonLine } from '../../../json/event-lines.ts'
+import { type Lyre, UsageError } from '../../../src/index.ts'
+import { type Command, NAME, TEXT } from '../../../src/json-lines/command-schemas.ts'
+import type { JsonLine } from '../../../src/json-lines/event-lines.ts'
 import {
   changeMap,
   conflictToJson,
@@ -12,9 +13,8 @@ import {
   followMap,
   MAP_CHANGES,
   strandedOf,
-} from '../../../json/maps.ts'
-import { MemoryLimit } from '../../../json/memory-limit.ts'
-import { type Lyre, UsageError } from '../../../src/index.ts'
+} from '../../../src/json-lines/maps.ts'
+import { MemoryLimit } from '../../../src/json-lines/memory-limit.ts'
 import {
   MapError,
   openMap,

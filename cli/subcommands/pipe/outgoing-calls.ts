@@ -1,7 +1,8 @@
 // The calls that the program behind `lyre pipe` makes. Each ends with one reply that has
 // `done: true`. The format is documented in docs/reference/pipe.md.
 
-import { type CallTarget, parseArguments, parseTarget } from '../../../json/calls.ts'
+import { type Lyre, TimeoutError, UsageError } from '../../../src/index.ts'
+import { type CallTarget, parseArguments, parseTarget } from '../../../src/json-lines/calls.ts'
 import {
   BOOLEAN,
   DURATION,
@@ -11,11 +12,10 @@ import {
   NAME,
   type Shape,
   TEXT,
-} from '../../../json/command-schemas.ts'
-import { bytesOfData, valueToJson } from '../../../json/data.ts'
-import type { JsonLine } from '../../../json/event-lines.ts'
-import { MemoryLimit } from '../../../json/memory-limit.ts'
-import { type Lyre, TimeoutError, UsageError } from '../../../src/index.ts'
+} from '../../../src/json-lines/command-schemas.ts'
+import { bytesOfData, valueToJson } from '../../../src/json-lines/data.ts'
+import type { JsonLine } from '../../../src/json-lines/event-lines.ts'
+import { MemoryLimit } from '../../../src/json-lines/memory-limit.ts'
 import { CallError, defineService, methodOf, use } from '../../../src/libraries/services/index.ts'
 
 /** Memory limit for open calls, including their arguments. */

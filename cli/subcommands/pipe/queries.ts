@@ -1,7 +1,9 @@
 // The `lyre pipe` commands that query other nodes: peers, values and services. The format is
 // documented in docs/reference/pipe.md.
 
-import { serverToJson } from '../../../json/calls.ts'
+import { completenessOf } from '../../../src/fleet/common/incomplete-results.ts'
+import type { FindOptions, Lyre } from '../../../src/index.ts'
+import { serverToJson } from '../../../src/json-lines/calls.ts'
 import {
   BOOLEAN,
   type Command,
@@ -9,12 +11,10 @@ import {
   NAME,
   type Shape,
   TRUE,
-} from '../../../json/command-schemas.ts'
-import { type CommandReply, NODE_COMMANDS, runCommand } from '../../../json/commands.ts'
-import { type JsonLine, peerValueToJson } from '../../../json/event-lines.ts'
-import type { FindOptions, Lyre } from '../../../src/index.ts'
+} from '../../../src/json-lines/command-schemas.ts'
+import { type CommandReply, NODE_COMMANDS, runCommand } from '../../../src/json-lines/commands.ts'
+import { type JsonLine, peerValueToJson } from '../../../src/json-lines/event-lines.ts'
 import { findServers, servers } from '../../../src/libraries/services/index.ts'
-import { completenessOf } from '../../shared/incomplete-results.ts'
 
 /**
  * warnOfSnapshots() ignores queries older than this, because a program that kept running has seen

@@ -1,7 +1,7 @@
 // The present peers that got whispers or shouts of the program. The pipe waits for them at its end.
 
-import type { JsonLine } from '../../../json/event-lines.ts'
 import type { Lyre } from '../../../src/index.ts'
+import type { JsonLine } from '../../../src/json-lines/event-lines.ts'
 import { waitForDelivery } from '../../shared/delivery-wait.ts'
 
 export class Recipients {

@@ -2,11 +2,11 @@
 
 import type { Writable } from 'node:stream'
 import { setImmediate, setTimeout as sleep } from 'node:timers/promises'
+import { recordFirstCommand } from '../../../src/fleet/systemd/first-command.ts'
 import type { Lyre } from '../../../src/index.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import { SIGNALLED } from '../../shared/processes/process-tree.ts'
 import { unlessAborted } from '../../shared/subcommand-runner.ts'
-import { recordFirstCommand } from '../install/health/first-command.ts'
 import { type Lines, PipeConnection } from './connection.ts'
 import { ProgramLog } from './program-log.ts'
 import { type ProgramProcess, startProgram } from './program-process.ts'

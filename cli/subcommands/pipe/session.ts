@@ -1,12 +1,12 @@
 // Executes the lines that a program gives to `lyre pipe`.
 // The format is documented in docs/reference/pipe.md.
 
-import { serverToJson } from '../../../json/calls.ts'
-import { type Command, checkCommand } from '../../../json/command-schemas.ts'
-import { type CommandReply, NODE_COMMANDS, runCommand } from '../../../json/commands.ts'
-import { hasOtherKey, parseJson, salvageFields } from '../../../json/json-reader.ts'
-import { MemoryLimit } from '../../../json/memory-limit.ts'
 import { type Lyre, TimeoutError, UsageError } from '../../../src/index.ts'
+import { serverToJson } from '../../../src/json-lines/calls.ts'
+import { type Command, checkCommand } from '../../../src/json-lines/command-schemas.ts'
+import { type CommandReply, NODE_COMMANDS, runCommand } from '../../../src/json-lines/commands.ts'
+import { hasOtherKey, parseJson, salvageFields } from '../../../src/json-lines/json-reader.ts'
+import { MemoryLimit } from '../../../src/json-lines/memory-limit.ts'
 import { servers, watchServers } from '../../../src/libraries/services/index.ts'
 import { SCHEMA, setWithSchema } from './given-schemas.ts'
 import { IncomingCalls, SERVER_COMMANDS } from './incoming-calls.ts'

@@ -1,7 +1,7 @@
 // `lyre output --follow`: follows each selected program, also on machines that come later or again.
 
+import { sanitize } from '../../../src/base/wording.ts'
 import type { Peer } from '../../../src/index.ts'
-import { sanitize } from '../../terminal/control-characters.ts'
 import { printLines } from './output-lines.ts'
 import { listPrograms } from './program-search.ts'
 import type { ProgramVisit } from './program-visit.ts'

@@ -1,9 +1,10 @@
 // Prints the lines of programs, as text or as JSON.
 
+import { sanitize } from '../../../src/base/wording.ts'
+import type { Line } from '../../../src/fleet/common/program-messages.ts'
 import { formatTime } from '../../shared/event-formatter.ts'
 import { unlessAborted } from '../../shared/subcommand-runner.ts'
-import { STYLE, sanitize } from '../../terminal/control-characters.ts'
-import type { Line } from './messages.ts'
+import { STYLE } from '../../terminal/control-characters.ts'
 import type { ProgramVisit } from './program-visit.ts'
 import { jsonOf, type RemoteProgram, shortLabelOf } from './targets.ts'
 

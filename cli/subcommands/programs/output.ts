@@ -1,11 +1,11 @@
 // `lyre output`: shows what installed programs print.
 
+import { sanitize } from '../../../src/base/wording.ts'
+import { LINE_COUNT_MAX } from '../../../src/fleet/common/program-messages.ts'
 import { integer } from '../../shared/flags.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
-import { sanitize } from '../../terminal/control-characters.ts'
 import { Follower } from './follower.ts'
-import { LINE_COUNT_MAX } from './messages.ts'
 import { printLines } from './output-lines.ts'
 import { findPrograms } from './program-search.ts'
 import {

@@ -1,12 +1,12 @@
 // Finds the programs that the user has asked for, and names each machine that cannot answer.
 
+import { compareTexts, sorted } from '../../../src/base/sort-order.ts'
+import { listNames, sanitize } from '../../../src/base/wording.ts'
+import { describeMissing } from '../../../src/fleet/common/incomplete-results.ts'
 import type { Peer, Synced } from '../../../src/index.ts'
-import { isInternal, listNames } from '../../shared/event-formatter.ts'
-import { describeMissing } from '../../shared/incomplete-results.ts'
+import { isInternal } from '../../shared/event-formatter.ts'
 import { hintsOfSearch } from '../../shared/peer-flags.ts'
-import { compareTexts, sorted } from '../../shared/sort-order.ts'
 import { tryJoin } from '../../shared/subcommand-runner.ts'
-import { sanitize } from '../../terminal/control-characters.ts'
 import { surveyOf } from '../status/node-summary.ts'
 import type { ProgramVisit } from './program-visit.ts'
 import {

@@ -1,6 +1,7 @@
 // The flags, the node and the error messages that `lyre output` and `lyre restart` share.
 
 import type { Command } from 'commander'
+import { sanitize } from '../../../src/base/wording.ts'
 import {
   type NodeSettings,
   parseText,
@@ -13,7 +14,6 @@ import {
 import type { ProcessIo } from '../../shared/process-io.ts'
 import { projectOf } from '../../shared/project.ts'
 import { type Visit, visit } from '../../shared/subcommand-runner.ts'
-import { sanitize } from '../../terminal/control-characters.ts'
 import { type Selection, targetsIn } from './targets.ts'
 import { CLIENT_HEADER, UpdaterClient } from './updater-client.ts'
 

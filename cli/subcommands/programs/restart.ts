@@ -1,8 +1,8 @@
 // `lyre restart`: restarts one installed program.
 
+import { sanitize } from '../../../src/base/wording.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
-import { sanitize } from '../../terminal/control-characters.ts'
 import { findPrograms } from './program-search.ts'
 import {
   type ProgramSettings,

@@ -1,7 +1,7 @@
 // The names of installed programs, and which of them a MACHINE[/PROGRAM] argument means.
 
-import type { Project } from '../../../project/model.ts'
 import type { Peer } from '../../../src/index.ts'
+import type { Project } from '../../../src/project/model.ts'
 
 /** A program on some machine. */
 export interface RemoteProgram {

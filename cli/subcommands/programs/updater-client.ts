@@ -1,9 +1,5 @@
 // Sends the requests of `lyre output` and `lyre restart` to updaters. Spec: programs.md.
 
-import { type Channel, type Peer, UsageError } from '../../../src/index.ts'
-import type { Visit } from '../../shared/subcommand-runner.ts'
-import { isVisitor } from '../../shared/visitor-headers.ts'
-import { formatAge } from '../../terminal/durations.ts'
 import {
   type Batch,
   CHANNEL,
@@ -12,7 +8,11 @@ import {
   type Range,
   type Reply,
   type Request,
-} from './messages.ts'
+} from '../../../src/fleet/common/program-messages.ts'
+import { isVisitor } from '../../../src/fleet/common/visitor-headers.ts'
+import { type Channel, type Peer, UsageError } from '../../../src/index.ts'
+import type { Visit } from '../../shared/subcommand-runner.ts'
+import { formatAge } from '../../terminal/durations.ts'
 import type { RemoteProgram } from './targets.ts'
 
 /** Tells these commands from updaters, which are in the same channel. */

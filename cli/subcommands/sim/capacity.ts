@@ -1,6 +1,5 @@
 // `lyre sim FILE --wifi n --capacity NAME`: how many copies of a program one access point carries.
 
-import { formatLine, type JsonLine } from '../../../json/event-lines.ts'
 import { type Airtime, UsageError } from '../../../sim/index.ts'
 import {
   assumptionsOf,
@@ -13,8 +12,9 @@ import { indent, WORDS } from '../../../sim/sweeps/result-formatting.ts'
 import { SeedRunner } from '../../../sim/sweeps/seed-runner.ts'
 import type { AnyProgress, ScenarioVerdict } from '../../../sim/sweeps/thread-messages.ts'
 import { WorkerPool } from '../../../sim/sweeps/worker-pool.ts'
+import { sanitize } from '../../../src/base/wording.ts'
+import { formatLine, type JsonLine } from '../../../src/json-lines/event-lines.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
-import { sanitize } from '../../terminal/control-characters.ts'
 import { Output } from '../../terminal/output.ts'
 import { SimProgress } from './progress.ts'
 import { buildForSimulation, chosenProject } from './project.ts'

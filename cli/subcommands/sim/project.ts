@@ -2,9 +2,9 @@
 
 import { existsSync, readFileSync } from 'node:fs'
 import { join, relative } from 'node:path'
-import type { Project } from '../../../project/model.ts'
-import { readProject } from '../../../project/read.ts'
 import { UsageError } from '../../../sim/index.ts'
+import type { Project } from '../../../src/project/model.ts'
+import { readProject } from '../../../src/project/read.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import { projectOf } from '../../shared/project.ts'
 import { buildProject } from '../../shared/project-build.ts'

@@ -1,6 +1,5 @@
 // Describes the result of a workload's run, in words and as JSON.
 
-import type { JsonLine } from '../../../json/event-lines.ts'
 import { type Airtime, describePlan, type Finding, type Verdict } from '../../../sim/index.ts'
 import {
   type Outcome as AnyOutcome,
@@ -18,7 +17,8 @@ import {
 } from '../../../sim/sweeps/result-formatting.ts'
 import type { AnyVerdict } from '../../../sim/sweeps/thread-messages.ts'
 import { wifiLine } from '../../../sim/sweeps/wifi-flag.ts'
-import { sanitize } from '../../terminal/control-characters.ts'
+import { sanitize } from '../../../src/base/wording.ts'
+import type { JsonLine } from '../../../src/json-lines/event-lines.ts'
 import { formatSeconds } from '../../terminal/durations.ts'
 import type { PlannedRun } from './settings.ts'
 import { NO_PROOF } from './test-subject.ts'

@@ -1,6 +1,5 @@
 // `lyre sim FILE`: a scenario of the user.
 
-import type { JsonLine } from '../../../json/event-lines.ts'
 import manifest from '../../../package.json' with { type: 'json' }
 import { endingOf, type Outcome } from '../../../sim/sweeps/outcome.ts'
 import type { SavedRun } from '../../../sim/sweeps/repro-file.ts'
@@ -12,7 +11,8 @@ import {
 } from '../../../sim/sweeps/scenario-report.ts'
 import type { Job, ScenarioSettings, ScenarioVerdict } from '../../../sim/sweeps/thread-messages.ts'
 import type { Totals } from '../../../sim/sweeps/totals.ts'
-import { ownCommand } from '../../shared/flags.ts'
+import { ownCommand } from '../../../src/fleet/common/typed-commands.ts'
+import type { JsonLine } from '../../../src/json-lines/event-lines.ts'
 import { airLines, instant, shrunkJson } from './result-format.ts'
 import { NO_PROOF, type SeedReport, type Subject } from './test-subject.ts'
 

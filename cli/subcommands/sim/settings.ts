@@ -2,7 +2,6 @@
 
 import { closeSync, openSync, readSync } from 'node:fs'
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { parseForeignJson } from '../../../json/saved-json.ts'
 import {
   FAULT_KINDS,
   type Plan,
@@ -19,14 +18,10 @@ import { commandLine } from '../../../sim/sweeps/scenario-report.ts'
 import type { ScenarioSettings } from '../../../sim/sweeps/thread-messages.ts'
 import type { Seeds } from '../../../sim/sweeps/totals.ts'
 import { readWifi, wifiLine } from '../../../sim/sweeps/wifi-flag.ts'
+import { ownCommand } from '../../../src/fleet/common/typed-commands.ts'
 import { LOG_LEVELS, type LogLevel } from '../../../src/index.ts'
-import {
-  integer,
-  ownCommand,
-  parseDuration,
-  parseHttpAddress,
-  withJson,
-} from '../../shared/flags.ts'
+import { parseForeignJson } from '../../../src/json-lines/saved-json.ts'
+import { integer, parseDuration, parseHttpAddress, withJson } from '../../shared/flags.ts'
 import type { HttpAddress } from '../../shared/metrics-server.ts'
 import type { ProjectSettings } from '../../shared/project.ts'
 import { decodeText } from '../../terminal/text-decoding.ts'

@@ -1,8 +1,8 @@
 // The results of many seeds, in words and as JSON.
 
-import type { JsonLine } from '../../../json/event-lines.ts'
 import { checkLines, describeCounts, figure } from '../../../sim/sweeps/result-formatting.ts'
 import type { Totals } from '../../../sim/sweeps/totals.ts'
+import type { JsonLine } from '../../../src/json-lines/event-lines.ts'
 import { formatSeconds } from '../../terminal/durations.ts'
 import { instant, speedOf } from './result-format.ts'
 import type { Subject } from './test-subject.ts'

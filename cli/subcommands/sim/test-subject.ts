@@ -1,9 +1,9 @@
 // The interface for what `lyre sim` tests: one of Lyre's own workloads, or a user's scenario.
 
-import type { JsonLine } from '../../../json/event-lines.ts'
 import type { Outcome } from '../../../sim/sweeps/outcome.ts'
 import type { Job } from '../../../sim/sweeps/thread-messages.ts'
 import type { Totals } from '../../../sim/sweeps/totals.ts'
+import type { JsonLine } from '../../../src/json-lines/event-lines.ts'
 
 /** The result of a seed, for a person and for a program. */
 export interface SeedReport {

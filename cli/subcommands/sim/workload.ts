@@ -2,12 +2,12 @@
 
 import { join } from 'node:path'
 import type { Writable } from 'node:stream'
-import type { JsonLine } from '../../../json/event-lines.ts'
 import manifest from '../../../package.json' with { type: 'json' }
 import { reproOf, type Verdict } from '../../../sim/index.ts'
 import { endingOf, type Outcome } from '../../../sim/sweeps/outcome.ts'
 import { writeRepro } from '../../../sim/sweeps/repro-file.ts'
 import type { Job } from '../../../sim/sweeps/thread-messages.ts'
+import type { JsonLine } from '../../../src/json-lines/event-lines.ts'
 import { describeOutcome, describeShortly, instant, jsonOf } from './result-format.ts'
 import type { PlannedRun } from './settings.ts'
 import type { SeedReport, Subject } from './test-subject.ts'

@@ -2,12 +2,12 @@
 // whether the result is complete.
 
 import { listFirst } from '../../../protocol/base/short-lists.ts'
+import { compareTexts, sorted } from '../../../src/base/sort-order.ts'
+import { pluralize } from '../../../src/base/wording.ts'
+import { isNameless, isTab, isVisitor } from '../../../src/fleet/common/visitor-headers.ts'
 import type { Device, Lyre, Peer, PeerStatus, Problem } from '../../../src/index.ts'
 import { type SharedCause, sharedCausesOf } from '../../../src/index.ts'
-import { pluralize } from '../../shared/event-formatter.ts'
 import { matchesPeer } from '../../shared/peer-flags.ts'
-import { compareTexts, sorted } from '../../shared/sort-order.ts'
-import { isNameless, isTab, isVisitor } from '../../shared/visitor-headers.ts'
 import { type DeviceRow, deviceOfName, deviceRowsOf, listingOf } from './device-presence.ts'
 import type { NodeSearch } from './node-search.ts'
 

@@ -1,17 +1,17 @@
 // Adds to the status what only the project file shows: missing machines, and other settings.
 
 import { basename } from 'node:path'
-import type { Project } from '../../../project/model.ts'
-import type { Installation } from '../../../src/libraries/files/index.ts'
+import { commandFor } from '../../../src/fleet/common/typed-commands.ts'
 import {
   adviseInstall,
-  commandFor,
   compareMachines,
   describeDifferences,
   describeUnlisted,
   type MachineComparison,
   namesWith,
-} from '../install/fleet/comparison.ts'
+} from '../../../src/fleet/plan/comparison.ts'
+import type { Installation } from '../../../src/libraries/files/index.ts'
+import type { Project } from '../../../src/project/model.ts'
 import type { Survey } from './node-summary.ts'
 
 export interface ProjectSurvey extends Survey {

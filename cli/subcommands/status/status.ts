@@ -1,7 +1,9 @@
 // `lyre status`: what is wrong in the whole installation, in one table and in the exit code.
 
-import type { Project } from '../../../project/model.ts'
 import { withMore } from '../../../protocol/base/short-lists.ts'
+import { listNames, sanitize } from '../../../src/base/wording.ts'
+import { FIREWALL_ADVICE } from '../../../src/fleet/common/incomplete-results.ts'
+import { findMachines } from '../../../src/fleet/laptop/installed-machines.ts'
 import {
   describeNoticers,
   findingsOf,
@@ -11,7 +13,7 @@ import {
   type StatusWatch,
   UsageError,
 } from '../../../src/index.ts'
-import { listNames } from '../../shared/event-formatter.ts'
+import type { Project } from '../../../src/project/model.ts'
 import {
   type NodeSettings,
   parseText,
@@ -21,19 +23,16 @@ import {
   withNetwork,
   withWait,
 } from '../../shared/flags.ts'
-import { FIREWALL_ADVICE } from '../../shared/incomplete-results.ts'
 import { hintsOfSearch } from '../../shared/peer-flags.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import { projectOf } from '../../shared/project.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
 import { commaSeparated } from '../../shared/subcommand.ts'
 import { type Visit, visit } from '../../shared/subcommand-runner.ts'
-import { sanitize } from '../../terminal/control-characters.ts'
 import { formatCompactAge } from '../../terminal/durations.ts'
 import { tableOf } from '../../terminal/table.ts'
 import { describeMissingKey } from '../devices/joining.ts'
 import { describeRights } from '../devices/project-rules.ts'
-import { findMachines } from '../install/fleet/comparison.ts'
 import { type DeviceRow, listingOf } from './device-presence.ts'
 import { findDuplicateServers, withDuplicateServers } from './duplicate-servers.ts'
 import { isUnconnected, type NodeSearch, searchNodes } from './node-search.ts'

@@ -2,11 +2,16 @@
 // The format is documented in docs/reference/observability.md.
 
 import { createReadStream } from 'node:fs'
-import { formatLine, type JsonFrame, type JsonLine, jsonFrame } from '../../../json/event-lines.ts'
-import { parseSavedObject } from '../../../json/saved-json.ts'
+import { sanitize } from '../../../src/base/wording.ts'
 import { UsageError, type WireEvent, type ZreMessage } from '../../../src/index.ts'
+import {
+  formatLine,
+  type JsonFrame,
+  type JsonLine,
+  jsonFrame,
+} from '../../../src/json-lines/event-lines.ts'
+import { parseSavedObject } from '../../../src/json-lines/saved-json.ts'
 import { type Damage, readEntries } from '../../shared/ndjson-reader.ts'
-import { sanitize } from '../../terminal/control-characters.ts'
 
 /** The fields shared by all lines of a capture, except its header line. */
 interface Moment {

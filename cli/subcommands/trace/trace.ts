@@ -3,8 +3,9 @@
 
 import { createWriteStream, openSync } from 'node:fs'
 import type { Command } from 'commander'
-import { heapBytesOf } from '../../../json/saved-json.ts'
+import { sanitize } from '../../../src/base/wording.ts'
 import { UsageError, type WireEvent } from '../../../src/index.ts'
+import { heapBytesOf } from '../../../src/json-lines/saved-json.ts'
 import {
   integer,
   listed,
@@ -20,7 +21,6 @@ import { type Damage, describeDamage } from '../../shared/ndjson-reader.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
 import { tryJoin, visit, wrapToTerminal } from '../../shared/subcommand-runner.ts'
-import { sanitize } from '../../terminal/control-characters.ts'
 import { Output } from '../../terminal/output.ts'
 import {
   type Captured,

@@ -1,11 +1,11 @@
 // Implements the tool project(): adds the machines, rights and checks of a project file to a run.
 
-import { nodeNameOf, type Project } from '../../../project/model.ts'
-import { deviceOf, rulesOf, withdrawnRightsOf } from '../../../project/rights.ts'
 import { EVERYONE } from '../../../protocol/devices/rights.ts'
 import { copyOptions } from '../../../src/base/copy-options.ts'
 import { refuseUnknownOptions } from '../../../src/base/unknown-options.ts'
 import { UsageError } from '../../../src/errors.ts'
+import { nodeNameOf, type Project } from '../../../src/project/model.ts'
+import { deviceOf, rulesOf, withdrawnRightsOf } from '../../../src/project/rights.ts'
 import type { CopyRequest } from '../create-copy.ts'
 import { FILE_OPTIONS } from '../files/options.ts'
 import type { FileCopy } from '../files/program-file-instance.ts'

@@ -1,9 +1,9 @@
 // The checks that each project gets: no program lacks a right, and each one recovers.
 
-import type { ProjectProgram } from '../../../project/model.ts'
 import { matches } from '../../../protocol/base/glob-patterns.ts'
 import type { Right } from '../../../protocol/devices/rights.ts'
 import type { Problem } from '../../../protocol/status/status.ts'
+import type { ProjectProgram } from '../../../src/project/model.ts'
 import type { FileCopy } from '../files/program-file-instance.ts'
 import type { ScenarioTools } from '../scenario.ts'
 

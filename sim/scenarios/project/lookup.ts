@@ -1,10 +1,10 @@
 // Finds and reads the project file for the scenario of this thread.
 
 import { dirname } from 'node:path'
-import { findProjectFile } from '../../../project/find.ts'
-import type { Project } from '../../../project/model.ts'
-import { readProject } from '../../../project/read.ts'
 import { UsageError } from '../../../src/errors.ts'
+import { findProjectFile } from '../../../src/project/find.ts'
+import type { Project } from '../../../src/project/model.ts'
+import { readProject } from '../../../src/project/read.ts'
 import { fileOf } from '../files/options.ts'
 import type { ProjectOptions } from './types.ts'
 

@@ -2,15 +2,15 @@
 
 import { existsSync, realpathSync, statSync } from 'node:fs'
 import { join, posix } from 'node:path'
+import { UsageError } from '../../../src/errors.ts'
+import { TEXT_OPTIONS } from '../../../src/node/flag-options.ts'
 import {
   isDataFolder,
   nodeNameOf,
   type Project,
   type ProjectMachine,
   type ProjectProgram,
-} from '../../../project/model.ts'
-import { UsageError } from '../../../src/errors.ts'
-import { TEXT_OPTIONS } from '../../../src/node/flag-options.ts'
+} from '../../../src/project/model.ts'
 import { APPS, type InstalledApp } from '../files/installed-app.ts'
 import { envOf, filesOf } from '../files/options.ts'
 import type { ProgramFileOptions } from '../files/types.ts'

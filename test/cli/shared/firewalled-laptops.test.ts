@@ -2,9 +2,9 @@
 
 import t, { type Test } from 'tap'
 import { hintsOf } from '../../../cli/shared/event-formatter.ts'
-import { asVisitor } from '../../../cli/shared/visitor-headers.ts'
 import { ChatStatus } from '../../../cli/subcommands/chat/status.ts'
 import { UnreachedMembers } from '../../../cli/subcommands/chat/unreached-members.ts'
+import { asVisitor } from '../../../src/fleet/common/visitor-headers.ts'
 import type { Lyre, LyreOptions } from '../../../src/index.ts'
 import { lyre } from '../../support/command.ts'
 import { startDoors } from '../../support/fleet.ts'

@@ -1,7 +1,7 @@
 /** Each command gives the whole answer, or names the nodes that are missing. */
 
 import t from 'tap'
-import { asVisitor } from '../../../cli/shared/visitor-headers.ts'
+import { asVisitor } from '../../../src/fleet/common/visitor-headers.ts'
 import { openMap } from '../../../src/libraries/maps/index.ts'
 import { defineService, serve } from '../../../src/libraries/services/index.ts'
 import { lyre } from '../../support/command.ts'

@@ -1,7 +1,7 @@
 /** What the commands read from the package.json of a project. */
 
 import t from 'tap'
-import { stalePackageWarnings } from '../../../cli/shared/package-json.ts'
+import { stalePackageWarnings } from '../../../src/project/package-json.ts'
 
 t.test('only a package that is older than its range is named', async (t) => {
   const dependencies = { old: '^2', exact: '1.10.0', newer: '^1.9.0', linked: 'file:..', gone: '2' }

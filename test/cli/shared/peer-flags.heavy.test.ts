@@ -3,7 +3,7 @@
 import { once } from 'node:events'
 import t, { type Test } from 'tap'
 import { matchesPeer } from '../../../cli/shared/peer-flags.ts'
-import { sorted } from '../../../cli/shared/sort-order.ts'
+import { sorted } from '../../../src/base/sort-order.ts'
 import type { Lyre } from '../../../src/index.ts'
 import { openFeed } from '../../../src/libraries/feeds/index.ts'
 import { whileLeader } from '../../../src/libraries/leaders/index.ts'

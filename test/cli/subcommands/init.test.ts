@@ -3,7 +3,7 @@
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join, relative } from 'node:path'
 import t, { type Test } from 'tap'
-import { readProject } from '../../../project/read.ts'
+import { readProject } from '../../../src/project/read.ts'
 import { lyre } from '../../support/command.ts'
 import { newFolder } from '../../support/folders.ts'
 

@@ -1,10 +1,10 @@
 /** `lyre output` and `lyre restart`, with simulated updaters. */
 
 import t from 'tap'
-import { journalFlags, parseJournal } from '../../../cli/subcommands/install/updater/journal.ts'
-import { servePrograms } from '../../../cli/subcommands/install/updater/program-server.ts'
 import { shortLabelOf } from '../../../cli/subcommands/programs/targets.ts'
 import { Simulation } from '../../../sim/index.ts'
+import { journalFlags, parseJournal } from '../../../src/fleet/systemd/journal.ts'
+import { servePrograms } from '../../../src/fleet/updater/program-server.ts'
 import { text } from '../../../src/index.ts'
 import { updates } from '../../../src/libraries/files/index.ts'
 import { callCommand, ended, lyre } from '../../support/command.ts'

@@ -5,8 +5,8 @@ import { text } from 'node:stream/consumers'
 import { setImmediate } from 'node:timers/promises'
 import t from 'tap'
 import { JsonOutput } from '../../../cli/terminal/json-output.ts'
-import { eventToJson } from '../../../json/event-lines.ts'
-import { MemoryLimit } from '../../../json/memory-limit.ts'
+import { eventToJson } from '../../../src/json-lines/event-lines.ts'
+import { MemoryLimit } from '../../../src/json-lines/memory-limit.ts'
 
 t.test('a long line is written as the reader takes it, and later lines wait', async (t) => {
   const stream = new PassThrough()

@@ -1,8 +1,8 @@
 // Reads the posts of tabs, and checks them before anything is parsed or run.
 
 import type { IncomingMessage } from 'node:http'
-import { GrowingBytes } from '../../../json/growing-bytes.ts'
 import { JSON_BYTES_MAX, jsonExcess, measureJson } from '../../../protocol/base/json-size.ts'
+import { GrowingBytes } from '../../../src/json-lines/growing-bytes.ts'
 import { POST_BYTES_MAX, type TabPost } from '../../shared/tab-protocol.ts'
 import { HttpError } from '../http-error.ts'
 

@@ -1,8 +1,14 @@
 // Watches the logs of all nodes while a tab shows them, and answers its queries.
 
 import { randomUUID } from 'node:crypto'
-import { COUNT, type Field, field, objectOf, TEXT } from '../../../json/command-schemas.ts'
 import { type LogLine, type LogWatch, type Lyre, watchLogs } from '../../../src/index.ts'
+import {
+  COUNT,
+  type Field,
+  field,
+  objectOf,
+  TEXT,
+} from '../../../src/json-lines/command-schemas.ts'
 import { LEVELS, type LogPage, type LogQuery, SEARCH_LENGTH_MAX } from '../../shared/log.ts'
 import { SyncMonitor } from '../sync-monitor.ts'
 import { LogHistory } from './log-history.ts'

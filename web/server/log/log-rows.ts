@@ -1,7 +1,7 @@
 // Converts the lines from watchLogs() into rows for the Log view.
 
-import { uncoloured } from '../../../json/strip-ansi.ts'
 import type { LogLine, LogLineRecord } from '../../../src/index.ts'
+import { uncoloured } from '../../../src/json-lines/strip-ansi.ts'
 import { LEVELS, type LogPlace, type LogRow } from '../../shared/log.ts'
 
 /** Looks up a peer's name. Undefined if the peer is unknown. */

@@ -2,9 +2,9 @@
 // server needs no memory per tab.
 
 import { randomUUID } from 'node:crypto'
-import { bytesOfData } from '../../../json/data.ts'
-import { entryToJson } from '../../../json/maps.ts'
 import type { Lyre } from '../../../src/index.ts'
+import { bytesOfData } from '../../../src/json-lines/data.ts'
+import { entryToJson } from '../../../src/json-lines/maps.ts'
 import type { MapEntry, SharedMap } from '../../../src/libraries/maps/index.ts'
 import type { ChangedEntry, MapChanges, MapCursor } from '../../shared/maps.ts'
 

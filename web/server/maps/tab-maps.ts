@@ -1,6 +1,8 @@
 // The maps that the page and tabs use. One diskless node opens each map once for all tabs. That
 // node has only the rights of a tab.
 
+import { BROWSER_HEADER, VISITOR_HEADER } from '../../../protocol/zre/zre.ts'
+import { type Lyre, UsageError } from '../../../src/index.ts'
 import {
   ANY,
   BOOLEAN,
@@ -13,8 +15,8 @@ import {
   objectOf,
   type Shape,
   TEXT,
-} from '../../../json/command-schemas.ts'
-import { checkWrites } from '../../../json/map-checks.ts'
+} from '../../../src/json-lines/command-schemas.ts'
+import { checkWrites } from '../../../src/json-lines/map-checks.ts'
 import {
   changeMap,
   failureToJson,
@@ -23,9 +25,7 @@ import {
   strandedOf,
   valueOfEntry,
   viewMap,
-} from '../../../json/maps.ts'
-import { BROWSER_HEADER, VISITOR_HEADER } from '../../../protocol/zre/zre.ts'
-import { type Lyre, UsageError } from '../../../src/index.ts'
+} from '../../../src/json-lines/maps.ts'
 import {
   type MapCheck,
   type MapEntry,

@@ -1,5 +1,6 @@
 // The commands of the Operate view, and which of them a server allows.
 
+import { type Lyre, UsageError } from '../../../src/index.ts'
 import {
   BOOLEAN,
   COUNT,
@@ -10,8 +11,7 @@ import {
   type Shape,
   TEXT,
   TRUE,
-} from '../../../json/command-schemas.ts'
-import { type Lyre, UsageError } from '../../../src/index.ts'
+} from '../../../src/json-lines/command-schemas.ts'
 import type { Invocation, OfferKey } from '../../shared/operations.ts'
 import type { Point, PointsQuery } from '../../shared/values.ts'
 import {

@@ -1,9 +1,9 @@
 // Reads the arguments and values that a user has typed, and writes results for that user.
 
-import { parseData, type TypedData } from '../../../json/argument-parser.ts'
-import { parseArguments } from '../../../json/calls.ts'
-import { valueToJson } from '../../../json/data.ts'
-import { encodeJson, piecesOf } from '../../../json/json-writer.ts'
+import { parseData, type TypedData } from '../../../src/json-lines/argument-parser.ts'
+import { parseArguments } from '../../../src/json-lines/calls.ts'
+import { valueToJson } from '../../../src/json-lines/data.ts'
+import { encodeJson, piecesOf } from '../../../src/json-lines/json-writer.ts'
 import { parseDuration } from '../../../src/node/flag-options.ts'
 import type { TypedValue } from '../../shared/maps.ts'
 import type { ShownValue } from '../../shared/operations.ts'

@@ -1,5 +1,7 @@
 // The commands that a tab can give, with the types of their fields.
 
+import { isRecord } from '../../../protocol/base/plain-data.ts'
+import { UsageError } from '../../../src/index.ts'
 import {
   BOOLEAN,
   COUNT,
@@ -11,10 +13,8 @@ import {
   type Shape,
   TEXT,
   TRUE,
-} from '../../../json/command-schemas.ts'
-import { NODE_COMMANDS } from '../../../json/commands.ts'
-import { isRecord } from '../../../protocol/base/plain-data.ts'
-import { UsageError } from '../../../src/index.ts'
+} from '../../../src/json-lines/command-schemas.ts'
+import { NODE_COMMANDS } from '../../../src/json-lines/commands.ts'
 import type { CallStep } from '../../shared/call-bridge.ts'
 import { LOG_QUERY } from '../log/live-log.ts'
 import { OPERATION_COMMANDS } from '../operations/operations.ts'

@@ -1,11 +1,6 @@
 // The node of a tab. It is a whole ZRE node in the network of the node that serves the page.
 
 import { setMaxListeners } from 'node:events'
-import type { Command } from '../../../json/command-schemas.ts'
-import { type CommandReply, runCommand } from '../../../json/commands.ts'
-import { bytesToJson } from '../../../json/data.ts'
-import { bytesOfContent, eventToJson, identityOf } from '../../../json/event-lines.ts'
-import { longText } from '../../../json/json-writer.ts'
 import { BROWSER_HEADER } from '../../../protocol/zre/zre.ts'
 import {
   type HeardEvent,
@@ -14,6 +9,11 @@ import {
   type LyreOptions,
   UsageError,
 } from '../../../src/index.ts'
+import type { Command } from '../../../src/json-lines/command-schemas.ts'
+import { type CommandReply, runCommand } from '../../../src/json-lines/commands.ts'
+import { bytesToJson } from '../../../src/json-lines/data.ts'
+import { bytesOfContent, eventToJson, identityOf } from '../../../src/json-lines/event-lines.ts'
+import { longText } from '../../../src/json-lines/json-writer.ts'
 import { EVENT_TYPES } from '../../../src/node/reporting/events.ts'
 import type { CallStep } from '../../shared/call-bridge.ts'
 import { READ_ONLY, type TabLine } from '../../shared/tab-protocol.ts'

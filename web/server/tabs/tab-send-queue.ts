@@ -1,7 +1,7 @@
 // The send queue of one tab. Each line (a reply or an event) is kept until the tab confirms it, so
 // that it can be resent on a new stream.
 
-import { encodeJson } from '../../../json/json-writer.ts'
+import { encodeJson } from '../../../src/json-lines/json-writer.ts'
 import type { StreamData, TabLine } from '../../shared/tab-protocol.ts'
 
 /** The high-water mark: with more unconfirmed bytes, a tab counts as behind. */

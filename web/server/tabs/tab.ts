@@ -1,8 +1,8 @@
 // The server's side of one tab. Commands run exactly once, and replies and events arrive exactly
 // once, even across broken connections.
 
-import { checkCommand } from '../../../json/command-schemas.ts'
 import { type LyreOptions, UsageError } from '../../../src/index.ts'
+import { checkCommand } from '../../../src/json-lines/command-schemas.ts'
 import { errorToData } from '../../shared/json-encoding.ts'
 import type { LogPage, LogQuery } from '../../shared/log.ts'
 import { BEAT_MS, type TabLine, type TabPost } from '../../shared/tab-protocol.ts'

@@ -1,6 +1,13 @@
 // The types of the fields of a query for a view model.
 
-import { BOOLEAN, COUNT, type Field, field, objectOf, TEXT } from '../../../json/command-schemas.ts'
+import {
+  BOOLEAN,
+  COUNT,
+  type Field,
+  field,
+  objectOf,
+  TEXT,
+} from '../../../src/json-lines/command-schemas.ts'
 import { LINES_MAX } from '../../shared/values.ts'
 
 const TIME = field('a number', Number.isFinite)

@@ -2,8 +2,8 @@
 
 import { readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { findProjectFile } from '../../../project/find.ts'
 import { UsageError } from '../../../src/errors.ts'
+import { findProjectFile } from '../../../src/project/find.ts'
 import { DEFAULT_PORT } from '../http/listener.ts'
 
 /**

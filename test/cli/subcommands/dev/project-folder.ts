@@ -2,7 +2,7 @@
 
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { readProject } from '../../../../project/read.ts'
+import { readProject } from '../../../../src/project/read.ts'
 import { newFolder } from '../../../support/folders.ts'
 
 const DEFAULTS = {

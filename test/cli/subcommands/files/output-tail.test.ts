@@ -1,7 +1,7 @@
 /** What a failure repeats of the output of its command. */
 
 import t from 'tap'
-import { lastLinesOf, splitReason } from '../../../../cli/subcommands/files/output-tail.ts'
+import { lastLinesOf, splitReason } from '../../../../src/fleet/common/output-tail.ts'
 
 t.test('colours, empty lines and the frames of a stack take no room', async (t) => {
   const frames = '    at load (node:internal/modules/loader:1:2)\n'.repeat(20)

@@ -1,5 +1,5 @@
 import t from 'tap'
-import { RolloutReport } from '../../../../cli/subcommands/files/rollout-report.ts'
+import { RolloutReport } from '../../../../cli/subcommands/deploy/rollout-report.ts'
 import { createSite } from '../../../support/deploy.ts'
 
 async function observe(site) {

@@ -1,7 +1,7 @@
 /** The advice that install and deploy add to the output of a crashed program. */
 
 import t from 'tap'
-import { adviceForCrash } from '../../../../cli/subcommands/install/health/crash-advice.ts'
+import { adviceForCrash } from '../../../../src/fleet/systemd/crash-advice.ts'
 
 t.test(
   'a refused file gets advice about data, but a refused device or port does not',

@@ -1,8 +1,8 @@
 /** How the installed updater judges a new version. */
 
 import t from 'tap'
-import { Services } from '../../../../cli/subcommands/install/machine/service-monitor.ts'
-import { DeployTrials } from '../../../../cli/subcommands/install/updater/deploy-trials.ts'
+import { Services } from '../../../../src/fleet/systemd/service-monitor.ts'
+import { DeployTrials } from '../../../../src/fleet/updater/deploy-trials.ts'
 import { type Behaviour, createPi } from '../../../support/installed-programs.ts'
 import { NEEDS_PROC } from '../../../support/platform.ts'
 

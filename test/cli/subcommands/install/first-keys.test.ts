@@ -4,10 +4,10 @@ import { existsSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { PassThrough } from 'node:stream'
 import t, { type Test } from 'tap'
-import { offerList } from '../../../../cli/subcommands/install/fleet/first-keys.ts'
-import { readProject } from '../../../../project/read.ts'
+import { offerList } from '../../../../cli/subcommands/install/laptop/first-keys.ts'
 import { createLyre } from '../../../../src/index.ts'
 import { devices } from '../../../../src/libraries/devices/index.ts'
+import { readProject } from '../../../../src/project/read.ts'
 import { newFolder } from '../../../support/folders.ts'
 
 /** Installs the new machine `a`, while `b` has `keys`. A person types `answer`. */

@@ -1,5 +1,5 @@
 import t from 'tap'
-import { checkFleet } from '../../../../cli/subcommands/install/fleet-check.ts'
+import { checkFleet } from '../../../../cli/subcommands/install/laptop/fleet-check.ts'
 import { createSite } from '../../../support/deploy.ts'
 
 async function check(site, changes) {

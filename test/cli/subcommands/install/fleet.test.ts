@@ -3,19 +3,19 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { setImmediate as turn } from 'node:timers/promises'
 import t from 'tap'
-import { runInBatches } from '../../../../cli/subcommands/install/fleet/batches.ts'
-import { SshConnections } from '../../../../cli/subcommands/install/fleet/connections.ts'
-import { Handover } from '../../../../cli/subcommands/install/fleet/handover.ts'
+import { runInBatches } from '../../../../cli/subcommands/install/laptop/batches.ts'
+import { SshConnections } from '../../../../cli/subcommands/install/laptop/connections.ts'
+import { Handover } from '../../../../cli/subcommands/install/laptop/handover.ts'
+import { chooseMachines } from '../../../../cli/subcommands/install/usage.ts'
+import { targetsIn } from '../../../../cli/subcommands/programs/targets.ts'
 import {
   findMoves,
   findWaiting,
   reviewMove,
   unseenMoveWarnings,
-} from '../../../../cli/subcommands/install/fleet/moves.ts'
-import { planSteps } from '../../../../cli/subcommands/install/fleet/steps.ts'
-import { chooseMachines } from '../../../../cli/subcommands/install/fleet/usage.ts'
-import { targetsIn } from '../../../../cli/subcommands/programs/targets.ts'
-import { readProject } from '../../../../project/read.ts'
+} from '../../../../src/fleet/plan/moves.ts'
+import { planSteps } from '../../../../src/fleet/plan/steps.ts'
+import { readProject } from '../../../../src/project/read.ts'
 import { newFolder } from '../../../support/folders.ts'
 import { IS_WINDOWS } from '../../../support/platform.ts'
 

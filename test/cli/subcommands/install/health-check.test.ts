@@ -1,6 +1,9 @@
 import t from 'tap'
-import { asVisitor } from '../../../../cli/shared/visitor-headers.ts'
-import { awaitHealth, describeSplit } from '../../../../cli/subcommands/install/health-check.ts'
+import {
+  awaitHealth,
+  describeSplit,
+} from '../../../../cli/subcommands/install/laptop/health-check.ts'
+import { asVisitor } from '../../../../src/fleet/common/visitor-headers.ts'
 import { startNodes } from '../../../support/simulation.ts'
 
 t.test('a node that does not appear is a warning, or a fault if its cause is known', async (t) => {

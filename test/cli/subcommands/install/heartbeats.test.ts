@@ -2,10 +2,10 @@
 
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
 import t from 'tap'
-import { recordFirstCommand } from '../../../../cli/subcommands/install/health/first-command.ts'
-import { readHeartbeats } from '../../../../cli/subcommands/install/health/heartbeats.ts'
-import { Machine } from '../../../../cli/subcommands/install/machine/machine.ts'
 import { Simulation } from '../../../../sim/index.ts'
+import { recordFirstCommand } from '../../../../src/fleet/systemd/first-command.ts'
+import { readHeartbeats } from '../../../../src/fleet/systemd/heartbeats.ts'
+import { Machine } from '../../../../src/fleet/systemd/machine.ts'
 import { startHeartbeat } from '../../../../src/host/system/heartbeat.ts'
 import { Lyre } from '../../../../src/node/lyre.ts'
 import { newFolder } from '../../../support/folders.ts'

@@ -2,9 +2,9 @@
 
 import { mkdirSync, writeFileSync } from 'node:fs'
 import t from 'tap'
-import { planAdmission } from '../../../../cli/subcommands/install/admission.ts'
-import type { Findings } from '../../../../cli/subcommands/install/machine/installer.ts'
-import { install, type Setup } from '../../../../cli/subcommands/install/machine-setup.ts'
+import { install, type Setup } from '../../../../cli/subcommands/install/laptop/machine-setup.ts'
+import { planAdmission } from '../../../../cli/subcommands/install/plan/admission.ts'
+import type { Findings } from '../../../../src/fleet/plan/findings.ts'
 import { createNetworkKey, replaceNetworkKey } from '../../../../src/index.ts'
 import { lyre } from '../../../support/command.ts'
 import { newFolder } from '../../../support/folders.ts'

@@ -3,20 +3,21 @@
 import * as fs from 'node:fs'
 import { basename, dirname } from 'node:path'
 import t, { type Test } from 'tap'
-import { Installer } from '../../../../cli/subcommands/install/machine/installer.ts'
-import { ENABLED, Machine, UNITS } from '../../../../cli/subcommands/install/machine/machine.ts'
-import { unitsOf } from '../../../../cli/subcommands/install/machine/systemd-units.ts'
+import { Installer } from '../../../../src/fleet/installer/installer.ts'
 import {
   saveUndoRecord,
   undoInterruptedTrial,
-} from '../../../../cli/subcommands/install/machine/undo-record.ts'
+} from '../../../../src/fleet/installer/undo-record.ts'
+import { Machine } from '../../../../src/fleet/systemd/machine.ts'
+import { unitsOf } from '../../../../src/fleet/systemd/systemd-units.ts'
 import {
   backUpUnits,
   restoreUnits,
   switchUnits,
-} from '../../../../cli/subcommands/install/machine/unit-switch.ts'
-import { type Changes, merge } from '../../../../cli/subcommands/install/settings.ts'
+} from '../../../../src/fleet/systemd/unit-switch.ts'
 import { createNetworkKey } from '../../../../src/index.ts'
+import { type Changes, merge } from '../../../../src/project/installed-settings.ts'
+import { ENABLED, UNITS } from '../../../../src/project/machine-paths.ts'
 import { newFolder } from '../../../support/folders.ts'
 import { unpackSample } from '../../../support/listed-files.ts'
 import { NEEDS_PROC } from '../../../support/platform.ts'

@@ -6,7 +6,7 @@ import t from 'tap'
 import {
   findStoredMaps,
   withMapsHeld,
-} from '../../../../cli/subcommands/install/fleet/moved-maps.ts'
+} from '../../../../cli/subcommands/install/laptop/moved-maps.ts'
 import { fileNameOf } from '../../../../protocol/maps/file-format.ts'
 import { Simulation } from '../../../../sim/index.ts'
 import { openMap } from '../../../../src/libraries/maps/index.ts'

@@ -4,12 +4,12 @@ import { execFileSync } from 'node:child_process'
 import * as fs from 'node:fs'
 import { dirname } from 'node:path'
 import t, { type Test } from 'tap'
-import { Machine } from '../../../../cli/subcommands/install/machine/machine.ts'
 import {
   buildPackages,
   nativeTargetOf,
   selectBuildsScript,
-} from '../../../../cli/subcommands/install/machine/package-builds.ts'
+} from '../../../../src/fleet/installer/package-builds.ts'
+import { Machine } from '../../../../src/fleet/systemd/machine.ts'
 import { installVersion } from '../../../../src/libraries/files/index.ts'
 import { newFolder } from '../../../support/folders.ts'
 import { NEEDS_PROC } from '../../../support/platform.ts'

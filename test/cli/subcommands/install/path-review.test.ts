@@ -3,11 +3,15 @@
 import fs from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
-import { keptFilesOf } from '../../../../cli/subcommands/install/machine/kept-files.ts'
-import { APPS, Machine } from '../../../../cli/subcommands/install/machine/machine.ts'
-import { writePieces } from '../../../../cli/subcommands/install/machine/received-files.ts'
-import { reviewPaths, reviewProjectPaths } from '../../../../cli/subcommands/install/path-review.ts'
+import {
+  reviewPaths,
+  reviewProjectPaths,
+} from '../../../../cli/subcommands/install/laptop/path-review.ts'
+import { keptFilesOf } from '../../../../src/fleet/installer/kept-files.ts'
+import { writePieces } from '../../../../src/fleet/installer/received-files.ts'
+import { Machine } from '../../../../src/fleet/systemd/machine.ts'
 import { installVersion } from '../../../../src/libraries/files/index.ts'
+import { APPS } from '../../../../src/project/machine-paths.ts'
 import { NEEDS_LINKS, NEEDS_MODES } from '../../../support/platform.ts'
 
 t.test('new patterns replace the saved ones, and only they have to match', async (t) => {

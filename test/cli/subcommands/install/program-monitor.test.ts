@@ -1,8 +1,8 @@
 /** How the installed updater watches the programs between updates. */
 
 import t from 'tap'
-import { monitorPrograms } from '../../../../cli/subcommands/install/updater/program-monitor.ts'
-import { parseMemoryMax, parseRestartBlocked } from '../../../../project/setting-parsers.ts'
+import { monitorPrograms } from '../../../../src/fleet/updater/program-monitor.ts'
+import { parseMemoryMax, parseRestartBlocked } from '../../../../src/project/setting-parsers.ts'
 import { createPi } from '../../../support/installed-programs.ts'
 import { NEEDS_PROC } from '../../../support/platform.ts'
 

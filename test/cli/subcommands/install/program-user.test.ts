@@ -1,7 +1,7 @@
 import t from 'tap'
-import { privilegeLines } from '../../../../cli/subcommands/install/machine/program-user.ts'
-import { type Changes, merge } from '../../../../cli/subcommands/install/settings.ts'
-import { parseCapability } from '../../../../project/setting-parsers.ts'
+import { privilegeLines } from '../../../../src/fleet/systemd/program-user.ts'
+import { type Changes, merge } from '../../../../src/project/installed-settings.ts'
+import { parseCapability } from '../../../../src/project/setting-parsers.ts'
 
 const linesOf = (...layers: Changes[]): string =>
   privilegeLines('my.app', merge(...layers), ['sudo', 'input', 'bluetooth']).join('\n')

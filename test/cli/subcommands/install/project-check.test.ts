@@ -1,24 +1,21 @@
 import t from 'tap'
-import { findMain } from '../../../../cli/shared/app-programs.ts'
 import {
   mainWarnings,
   refuseOtherPackage,
-} from '../../../../cli/subcommands/install/installed-project.ts'
-import { currentOf, Machine } from '../../../../cli/subcommands/install/machine/machine.ts'
-import { packagesByAppOf } from '../../../../cli/subcommands/install/machine/runtime-folder.ts'
+} from '../../../../cli/subcommands/install/laptop/installed-project.ts'
 import {
   checkLyreTravels,
   envFileWarnings,
   inheritSettings,
   refuseSecondCopy,
   secondCopyWarnings,
-} from '../../../../cli/subcommands/install/project-check.ts'
-import {
-  type Changes,
-  merge,
-  programFactsOf,
-} from '../../../../cli/subcommands/install/settings.ts'
+} from '../../../../cli/subcommands/install/plan/project-check.ts'
+import { packagesByAppOf } from '../../../../src/fleet/installer/runtime-folder.ts'
+import { Machine } from '../../../../src/fleet/systemd/machine.ts'
 import { listVersion } from '../../../../src/libraries/files/index.ts'
+import { findMain } from '../../../../src/project/app-programs.ts'
+import { type Changes, merge, programFactsOf } from '../../../../src/project/installed-settings.ts'
+import { currentOf } from '../../../../src/project/machine-paths.ts'
 
 for (const main of ['dist/server/index.js', './dist/server/index', 'dist/server']) {
   t.test(`the main file is the one that package.json calls ${main}`, async (t) => {

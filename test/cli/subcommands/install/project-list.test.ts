@@ -7,13 +7,13 @@ import t, { type Test } from 'tap'
 import {
   addRulesForDeploy,
   describeRights,
-  readList,
 } from '../../../../cli/subcommands/devices/project-rules.ts'
-import { planProjectAdmission } from '../../../../cli/subcommands/install/project-admission.ts'
-import { finishList, prepareList } from '../../../../cli/subcommands/install/project-list.ts'
-import { readProject } from '../../../../project/read.ts'
-import { formatRule, rulesOf } from '../../../../project/rights.ts'
+import { finishList, prepareList } from '../../../../cli/subcommands/install/laptop/project-list.ts'
+import { planProjectAdmission } from '../../../../cli/subcommands/install/plan/project-admission.ts'
+import { readList } from '../../../../src/fleet/laptop/device-list.ts'
 import { devices } from '../../../../src/libraries/devices/index.ts'
+import { readProject } from '../../../../src/project/read.ts'
+import { formatRule, rulesOf } from '../../../../src/project/rights.ts'
 import { simulatedDevices } from '../../../support/devices.ts'
 import { newFolder } from '../../../support/folders.ts'
 import { startNodes } from '../../../support/simulation.ts'

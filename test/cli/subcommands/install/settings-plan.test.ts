@@ -1,20 +1,18 @@
 /** How the project file becomes the settings of a machine, and how the two are compared. */
 
 import t from 'tap'
-import { stateOf, unitsOf } from '../../../../cli/subcommands/install/machine/systemd-units.ts'
+import { planSettings } from '../../../../cli/subcommands/install/plan/settings-plan.ts'
+import { differencesOf, settingsFactsOf } from '../../../../src/fleet/plan/settings-facts.ts'
+import { hideValues, secretsOf } from '../../../../src/fleet/systemd/hidden-values.ts'
+import { unitsOf } from '../../../../src/fleet/systemd/systemd-units.ts'
 import {
   type Changes,
   merge,
   ownVariablesOf,
   programFactsOf,
   type Settings,
-} from '../../../../cli/subcommands/install/settings.ts'
-import {
-  differencesOf,
-  settingsFactsOf,
-} from '../../../../cli/subcommands/install/settings-facts.ts'
-import { planSettings } from '../../../../cli/subcommands/install/settings-plan.ts'
-import { hideValues, secretsOf } from '../../../../cli/subcommands/install/updater/hidden-values.ts'
+} from '../../../../src/project/installed-settings.ts'
+import { stateOf } from '../../../../src/project/machine-paths.ts'
 
 const root = t.testdir({ '.env': 'TOKEN=from-the-file\nEMPTY=\n' })
 const program = (name: string, more = {}) => ({

@@ -3,12 +3,9 @@
 import { spawnSync } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import t from 'tap'
-import {
-  unitsOf,
-  variablesFile,
-} from '../../../../cli/subcommands/install/machine/systemd-units.ts'
-import { merge, parsePrograms } from '../../../../cli/subcommands/install/settings.ts'
-import { installationIn } from '../../../../cli/subcommands/install/updater/installed-app.ts'
+import { unitsOf, variablesFile } from '../../../../src/fleet/systemd/systemd-units.ts'
+import { installationIn } from '../../../../src/fleet/updater/installed-app.ts'
+import { merge, parsePrograms } from '../../../../src/project/installed-settings.ts'
 import { NEEDS_PROC } from '../../../support/platform.ts'
 
 const ODD = 'a "b" \\ $HOME `id` %h;'

@@ -2,8 +2,8 @@
 
 import t from 'tap'
 import { PipeSession } from '../../../../cli/subcommands/pipe/session.ts'
-import { formatLine } from '../../../../json/event-lines.ts'
-import { MemoryLimit } from '../../../../json/memory-limit.ts'
+import { formatLine } from '../../../../src/json-lines/event-lines.ts'
+import { MemoryLimit } from '../../../../src/json-lines/memory-limit.ts'
 import { openMap } from '../../../../src/libraries/maps/index.ts'
 import {
   callContext,

@@ -1,0 +1,85 @@
+// Checks the arguments and flags of `lyre install` against the project file.
+
+import { basename } from 'node:path'
+import { sanitize } from '../../../src/base/wording.ts'
+import { UsageError } from '../../../src/index.ts'
+import type { Project, ProjectMachine } from '../../../src/project/model.ts'
+import type { InstallFlags } from './flags.ts'
+
+/** The lasting flags, each with its key in the file. The next run would undo such a flag. */
+const KEYS = new Map<keyof InstallFlags, string>([
+  ['main', 'run'],
+  ['program', 'programs'],
+  ['env', 'env'],
+  ['exclude', 'exclude'],
+  ['capability', 'capabilities'],
+  ['root', 'root'],
+  ['withoutRoot', 'root'],
+  ['restartBlocked', 'restartBlocked'],
+  ['memoryMax', 'memoryMax'],
+  ['data', 'data'],
+  ['group', 'group'],
+  ['as', 'machines'],
+  ['role', 'roles'],
+  ['node', 'nodes'],
+])
+
+/**
+ * @param words names or ssh destinations. None means all machines.
+ * @throws UsageError
+ */
+export function chooseMachines(
+  project: Project,
+  flags: InstallFlags,
+  words: readonly string[],
+): readonly ProjectMachine[] {
+  const { machines } = project
+  const file = basename(project.file)
+
+  for (const [flag, key] of KEYS) {
+    if (flags[flag] === undefined) continue
+    const typed = flag.replace(/[A-Z]/, (letter) => `-${letter.toLowerCase()}`)
+    throw new UsageError(
+      `the settings come from ${file}: leave out --${typed}, and set "${key}" there`,
+    )
+  }
+
+  if (flags.invitation !== undefined)
+    throw new UsageError(`the copies of an image are no machines of ${file}: add --app FOLDER`)
+  if (flags.prune && (flags.local || flags.remove))
+    throw new UsageError(`choose --prune or ${flags.local ? '--local' : '--remove'}`)
+  if (flags.local && words.length !== 1)
+    throw new UsageError('say which machine this is: lyre install MACHINE --local')
+  for (const flag of ['replace', 'remove'] as const) {
+    if (flags[flag] && words.length === 0)
+      throw new UsageError(`--${flag} needs named machines: lyre install MACHINE --${flag}`)
+  }
+
+  if (machines.length === 0) throw new UsageError(`${file} has no machine: add one to "machines"`)
+  if (words.length === 0) return machines
+
+  const chosen = words.map((word) => {
+    const machine =
+      machines.find(({ name }) => name === word) ?? machines.find(({ ssh }) => ssh === word)
+    if (machine !== undefined) return machine
+    const advice = flags.remove ? `. For another one, add --app ${project.name}` : ''
+    const names = machines.map(({ name }) => name).join(', ')
+    throw new UsageError(`${file} has no machine ${sanitize(word)}. It has ${names}${advice}`)
+  })
+
+  return [...new Set(chosen)]
+}
+
+/** The flags that a further run needs for the machines that this one has not finished. */
+export function flagsToRepeat(flags: InstallFlags): string[] {
+  return [
+    flags.replace && '--replace',
+    flags.remove && '--remove',
+    flags.prune && '--prune',
+    flags.settingsOnly && '--settings-only',
+    flags.withoutNode && '--without-node',
+    ...(flags.replaceSecret ?? []).flatMap((name) => ['--replace-secret', name]),
+    flags.local && '--local',
+    flags.dryRun && '--dry-run',
+  ].filter((flag) => flag !== undefined)
+}

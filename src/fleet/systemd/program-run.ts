@@ -1,0 +1,71 @@
+// One run of a systemd unit, from its start to the end of its main process.
+
+import { readHeartbeats } from './heartbeats.ts'
+import type { Machine } from './machine.ts'
+import { memoryBytesOf, processesOf, startOf, uptimeMsOf } from './processes.ts'
+import type { Observation } from './rules.ts'
+
+const PROPERTIES = '--property=SubState,InvocationID,MainPID,ControlGroup'
+const OUTPUT_LINES = 100
+
+/** Only find() asks systemd. Later observations read files in memory, so they can be frequent. */
+export class ProgramRun {
+  readonly unit: string
+  readonly pid: number
+  /** Whether the unit was stopped on purpose. */
+  readonly isStopped: boolean
+  /** Whether the program has ended by itself, and systemd waits to start it again. */
+  readonly hasCrashed: boolean
+  readonly #machine: Machine
+  readonly #properties: ReadonlyMap<string, string>
+  readonly #startedAt: number | undefined
+
+  /** The present run of a unit, or else its last one. */
+  static async find(machine: Machine, unit: string): Promise<ProgramRun> {
+    const text = await machine.run('systemctl', 'show', PROPERTIES, unit)
+    const lines = text.matchAll(/^(\w+)=(.*)$/gm)
+    const properties = new Map(Array.from(lines, ([, key = '', value = '']) => [key, value]))
+    return new ProgramRun(machine, unit, properties)
+  }
+
+  private constructor(machine: Machine, unit: string, properties: ReadonlyMap<string, string>) {
+    this.unit = unit
+    this.pid = Number(properties.get('MainPID') ?? 0)
+    this.isStopped = properties.get('SubState') === 'dead'
+    this.hasCrashed = properties.get('SubState') === 'auto-restart'
+    this.#machine = machine
+    this.#properties = properties
+    this.#startedAt = startOf(machine, this.pid)
+  }
+
+  get hasEnded(): boolean {
+    return this.#startedAt === undefined || startOf(this.#machine, this.pid) !== this.#startedAt
+  }
+
+  processes(): number[] {
+    return processesOf(this.#machine, this.pid, this.#properties.get('ControlGroup') ?? '')
+  }
+
+  /** @returns undefined if the run has ended. */
+  observe(): Observation | undefined {
+    if (this.#startedAt === undefined || this.hasEnded) return undefined
+    return {
+      now: uptimeMsOf(this.#machine),
+      startedAt: this.#startedAt,
+      memoryBytes: memoryBytesOf(this.#machine, this.processes()),
+      ...readHeartbeats(this.#machine, this.unit),
+    }
+  }
+
+  /** A blocked program cannot handle SIGTERM, for which systemd would wait 90 s. */
+  async kill(): Promise<void> {
+    await this.#machine.attempt('systemctl', 'kill', '--signal=SIGKILL', this.unit)
+  }
+
+  /** The last lines that this run has printed. */
+  async output(): Promise<string> {
+    const flags = ['--quiet', '--no-pager', '--output=cat', `--lines=${OUTPUT_LINES}`]
+    const match = `_SYSTEMD_INVOCATION_ID=${this.#properties.get('InvocationID')}`
+    return (await this.#machine.attempt('journalctl', ...flags, match)).output
+  }
+}

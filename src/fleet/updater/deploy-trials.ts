@@ -1,0 +1,121 @@
+// The trial and the check with which the installed updater tests a deployed version.
+
+import { setTimeout as sleep } from 'node:timers/promises'
+import { parseEnv } from 'node:util'
+import type { Trial } from '../../libraries/files/index.ts'
+import type { Variable } from '../../project/installed-settings.ts'
+import { APPS, unitOf } from '../../project/machine-paths.ts'
+import { lastLinesOf } from '../common/output-tail.ts'
+import { variablesOf } from '../installer/runtime-folder.ts'
+import { adviceForCrash } from '../systemd/crash-advice.ts'
+import { hideValues, secretsOf } from '../systemd/hidden-values.ts'
+import { type KeptNodes, readKeptNodes } from '../systemd/kept-nodes.ts'
+import { ProgramError, StartTrial } from '../systemd/start-trial.ts'
+import type { InstalledApp } from './installed-app.ts'
+
+/** A shutdown stops the programs and the updater within this time, and is no failed trial. */
+const SHUTDOWN_MS = 1_000
+
+type Pause = (ms: number, signal: AbortSignal | undefined) => Promise<unknown>
+
+/** Tests one update after the other. */
+export class DeployTrials {
+  readonly #installed: InstalledApp
+  readonly #pause: Pause
+  #current: StartTrial | undefined
+  /** The signal of the step that runs. */
+  #signal: AbortSignal | undefined
+  /** The nodes of the version that a rollback would restore. */
+  #formerNodes: KeptNodes = new Map()
+
+  constructor(installed: InstalledApp, pause: Pause = (ms, signal) => sleep(ms, 0, { signal })) {
+    this.#installed = installed
+    this.#pause = pause
+  }
+
+  /**
+   * Restarts the programs, and waits until they have loaded.
+   * @throws Error if one fails.
+   */
+  async trial({ isReturn, isBack, attempt, signal }: Trial): Promise<void> {
+    const { machine, app } = this.#installed
+    const isExempt = isReturn || isBack || this.#isWithoutNode()
+    const trial = this.#begin(isExempt)
+
+    // In a repeated trial, the running programs may be those of the new version.
+    if (!isReturn) {
+      this.#formerNodes = attempt === 1 ? await trial.findKeptNodes() : readKeptNodes(machine, app)
+    }
+    await trial.expect(isExempt && !isReturn ? new Map() : this.#formerNodes)
+
+    await trial.restart()
+    await this.#explain(signal, () => trial.settle())
+  }
+
+  /** @throws Error if a program has failed. */
+  async check({ isBack, signal }: Trial): Promise<void> {
+    let trial = this.#current
+    // A deploy of the same files checks without a trial.
+    if (trial === undefined) {
+      trial = this.#begin(isBack || this.#isWithoutNode())
+      await trial.expect(await trial.findKeptNodes())
+    }
+    await this.#explain(signal, () => trial.check())
+  }
+
+  /** The update has passed or failed. */
+  end(): void {
+    this.#current = undefined
+  }
+
+  #begin(isExempt: boolean): StartTrial {
+    const { machine, app, settings } = this.#installed
+    const units = settings.programs.map((program) => unitOf(app, program))
+    const pause = (ms: number): Promise<unknown> => this.#pause(ms, this.#signal)
+    this.#current = new StartTrial(machine, { app, units, settings, isExempt, pause })
+    return this.#current
+  }
+
+  #isWithoutNode(): boolean {
+    const { machine, app } = this.#installed
+    try {
+      return JSON.parse(machine.read(`${APPS}/${app}/.lyre-facts.json`) ?? '').withoutNode === true
+    } catch {
+      return false
+    }
+  }
+
+  /** Runs a step, and adds the program's last lines to its failure. */
+  async #explain(signal: AbortSignal, step: () => Promise<void>): Promise<void> {
+    this.#signal = signal
+    try {
+      await step()
+    } catch (error) {
+      await this.#pause(SHUTDOWN_MS, signal)
+      if (!(error instanceof ProgramError)) throw error
+      await this.#installed.machine.attempt('journalctl', '--sync')
+      const lines = lastLinesOf(this.#hideVariables(await error.run.output()))
+      throw lines === ''
+        ? error
+        : new Error(`${error.message}. ${adviceForCrash(lines)}It printed: ${lines}`)
+    }
+  }
+
+  /** All peers can read why a version has failed, and errors often quote their input. */
+  #hideVariables(output: string): string {
+    const { machine, app, settings } = this.#installed
+    const variables = [...variablesOf(machine, app, settings), ...this.#readEnvFile()]
+    return hideValues(output, [...secretsOf(settings), ...variables])
+  }
+
+  #readEnvFile(): Variable[] {
+    const { machine, app } = this.#installed
+    try {
+      const values = parseEnv(machine.read(`${APPS}/${app}/.env`) ?? '')
+      return Object.entries(values).map(([name, value = '']) => [name, value])
+    } catch {
+      // A virtual environment of Python is a folder with this name.
+      return []
+    }
+  }
+}

@@ -1,0 +1,220 @@
+// Watches the programs between updates. One that crashes, hangs or is blocked cannot report that,
+// so the updater does. It also restarts a program that exceeds a limit of the settings.
+
+import type { Lyre } from '../../index.ts'
+import { unitOf } from '../../project/machine-paths.ts'
+import { ownLocationIn } from '../common/output-tail.ts'
+import { readKeptNodes, saveKeptNodes } from '../systemd/kept-nodes.ts'
+import { exhaustsMemory } from '../systemd/memory-pressure.ts'
+import { uptimeMsOf } from '../systemd/processes.ts'
+import { ProgramRun } from '../systemd/program-run.ts'
+import {
+  allowFor,
+  blockedNodesOf,
+  type Fault,
+  faultOf,
+  LOADING_MS,
+  loadMsOf,
+  type Observation,
+} from '../systemd/rules.ts'
+import type { InstalledApp } from './installed-app.ts'
+
+const ROUND_MS = 1_000
+/** How often systemd is asked for a program that does not run. */
+const SEARCH_MS = 5_000
+/** Shorter than the 10 s after which peers report a silent node as missing. */
+const BLOCKED_MS = 8_000
+/** A program keeps running if it has not ended for this time. */
+const RECOVERED_MS = 20_000
+/** How long a program has to keep ending, because an update and its rollback restart it too. */
+const FAILING_MS = 60_000
+/** This many crashes within this time are a crash loop, as for `peer-restarting`. */
+const LOOP_CRASHES = 3
+const LOOP_MS = 600_000
+/** How long `lyre status` shows a restart. */
+const RESTART_SHOWN_MS = 3_600_000
+/** After a pause of the whole machine, a program needs a moment for its next heartbeat. */
+const FAULT_ROUNDS = 3
+const EXHAUSTION: Fault = { kind: 'memory', text: "was about to use up the machine's memory" }
+
+type Reporter = Pick<Lyre, 'report' | 'every'>
+type Report = Parameters<Lyre['report']>
+
+/**
+ * Watches all programs until the node stops.
+ * @param print writes to the updater's journal.
+ */
+export function monitorPrograms(
+  lyre: Reporter,
+  installed: InstalledApp,
+  print: (line: string) => void,
+  updates: { readonly isOnTrial: boolean },
+): void {
+  const { app, settings } = installed
+  const monitors = settings.programs.map(
+    (one) => new ProgramMonitor(installed, unitOf(app, one), print),
+  )
+  let endings = new Map<string, () => void>()
+
+  const round = async (): Promise<void> => {
+    const reports: Report[] = []
+    const [largest] = monitors.toSorted((one, other) => other.memoryBytes - one.memoryBytes)
+    for (const monitor of monitors)
+      reports.push(...(await monitor.poll(updates.isOnTrial, monitor === largest)))
+
+    const former = endings
+    endings = new Map(
+      reports.map(([code, text, options]) => [
+        `${code} ${options?.subject}`,
+        lyre.report(code, text, options),
+      ]),
+    )
+    for (const [key, end] of former) if (!endings.has(key)) end()
+  }
+  void lyre.every(ROUND_MS, round, { name: 'the monitor of the programs' })
+}
+
+/** A report that lasts for some time after its event. */
+interface Event {
+  readonly report: Report
+  readonly endsAt: number
+}
+
+/** Watches one program, over all its runs. */
+class ProgramMonitor {
+  /** The program's memory at the last poll. */
+  memoryBytes = 0
+  readonly #installed: InstalledApp
+  readonly #unit: string
+  readonly #print: (line: string) => void
+  #run: ProgramRun | undefined
+  #searchAt = 0
+  #faultCount = 0
+  /** The last crashes since the program was deployed or restarted on purpose. */
+  #crashTimes: readonly number[] = []
+  #crash: Event | undefined
+  #restart: Event | undefined
+
+  constructor(installed: InstalledApp, unit: string, print: (line: string) => void) {
+    this.#installed = installed
+    this.#unit = unit
+    this.#print = print
+  }
+
+  /** @returns what is wrong now. */
+  async poll(isOnTrial: boolean, isLargest: boolean): Promise<Report[]> {
+    if (isOnTrial) this.#crashTimes = []
+    const now = uptimeMsOf(this.#installed.machine)
+    const run = await this.#follow(now)
+    const seen = run.observe()
+    this.memoryBytes = seen?.memoryBytes ?? 0
+    const reports = seen === undefined ? [] : await this.#checkHealth(run, seen, isLargest)
+    if (!isOnTrial && (run.isStopped || run.hasCrashed)) reports.push(...this.#reportMissing())
+    const events = [this.#crash, this.#restart]
+    return [...reports, ...events.flatMap((one) => (one && now < one.endsAt ? [one.report] : []))]
+  }
+
+  /** The project file says that its programs run, so even a stop on purpose is a problem. */
+  #reportMissing(): Report[] {
+    const { app, settings } = this.#installed
+    const program = settings.programs.find((one) => unitOf(app, one) === this.#unit)
+    if (program?.kind === undefined) return []
+    const text = `the program ${program.name} does not run: see why with lyre output, or start it with lyre restart`
+    return [['monitor-failed', text, { subject: program.name }]]
+  }
+
+  /** Finds the next run if the last one has ended. A stop on purpose is no fault. */
+  async #follow(now: number): Promise<ProgramRun> {
+    const unit = this.#unit
+    const former = this.#run
+    if (former !== undefined && (!former.hasEnded || now < this.#searchAt)) return former
+
+    this.#searchAt = now + SEARCH_MS
+    this.#faultCount = 0
+    this.#run = await ProgramRun.find(this.#installed.machine, unit)
+    if (!former?.hasCrashed)
+      this.#crashTimes = this.#run.hasCrashed ? [...this.#crashTimes, now].slice(-LOOP_CRASHES) : []
+
+    if (this.#run.isStopped) this.#crash = undefined
+    else if (former !== undefined) {
+      // Tabs can read problems, so show no output besides the location.
+      const location = ownLocationIn(await former.output())
+      const where = location === undefined ? '' : `, and fails at ${location}`
+      const text = `${unit} does not keep running${where}: see why with lyre output`
+
+      // The slower a crash loop is, the longer a program has to run to prove that it is over.
+      const loopMs = this.#crashLoopMs(now)
+      const afterMs = loopMs < FAILING_MS ? FAILING_MS : 0
+      const report: Report = ['monitor-failed', text, { subject: unit, afterMs }]
+      this.#crash = { report, endsAt: now + Math.max(RECOVERED_MS, loopMs) }
+    }
+    return this.#run
+  }
+
+  /** The time that the last crashes have taken, or 0 if they are no crash loop. */
+  #crashLoopMs(now: number): number {
+    const ms = now - (this.#crashTimes.at(-LOOP_CRASHES) ?? now)
+    return ms <= LOOP_MS ? ms : 0
+  }
+
+  async #checkHealth(run: ProgramRun, seen: Observation, isLargest: boolean): Promise<Report[]> {
+    const { memoryBytesMax, restartBlockedMs } = this.#installed.settings
+    const nodeDueAt = seen.startedAt + allowFor(LOADING_MS, await this.#expectedLoadMs(seen))
+
+    const blockedMs = restartBlockedMs || Number.POSITIVE_INFINITY
+    const isExhausting =
+      memoryBytesMax === 'auto' &&
+      isLargest &&
+      exhaustsMemory(this.#installed.machine, seen.memoryBytes)
+    const excess = isExhausting
+      ? EXHAUSTION
+      : faultOf(seen, {
+          memoryBytesMax,
+          blockedMs,
+          needsNode: seen.now > nodeDueAt + blockedMs,
+        })
+    this.#faultCount = excess === undefined ? 0 : this.#faultCount + 1
+    if (excess !== undefined && this.#faultCount >= FAULT_ROUNDS)
+      await this.#restartFor(run, excess, seen.now)
+
+    const fault = faultOf(seen, { blockedMs: BLOCKED_MS, needsNode: seen.now > nodeDueAt })
+    if (fault === undefined) return []
+    const names = blockedNodesOf(seen, BLOCKED_MS).map(({ name }) => name)
+    const advice = restartBlockedMs ? 'The updater will restart it' : 'Restart it with lyre restart'
+    const text = `${this.#unit} ${fault.text}. ${advice}`
+    const subjects = names.length > 0 ? names : [this.#unit]
+    return subjects.map((subject) => ['program-blocked', text, { subject }])
+  }
+
+  /**
+   * Also remembers a node that has lasted.
+   * @returns undefined if the program needs no node.
+   */
+  async #expectedLoadMs(seen: Observation): Promise<number | undefined> {
+    const { machine, app } = this.#installed
+    const kept = readKeptNodes(machine, app)
+    const loadMs = loadMsOf(seen)
+    const hasLasted = loadMs !== undefined && seen.now - seen.startedAt - loadMs > LOADING_MS
+    if (hasLasted && !kept.has(this.#unit)) {
+      await saveKeptNodes(machine, app, new Map(kept).set(this.#unit, loadMs))
+    }
+    // A program may stop its node on purpose, and peers report a node that has crashed.
+    // A silent one may be waiting for an event.
+    return seen.hasEndedNode || seen.isSilent ? undefined : kept.get(this.#unit)
+  }
+
+  async #restartFor(run: ProgramRun, fault: Fault, now: number): Promise<void> {
+    const unit = this.#unit
+    const reason =
+      fault.kind === 'memory'
+        ? fault.text
+        : 'was blocked for longer than its limit ("restartBlocked" in a project file, otherwise --restart-blocked)'
+    const text = `${unit} was restarted, because it ${reason}`
+    const report: Report = ['program-restarted', text, { subject: unit, severity: 'warning' }]
+    this.#restart = { report, endsAt: now + RESTART_SHOWN_MS }
+    this.#print(text)
+
+    await run.kill()
+    await this.#installed.machine.attempt('systemctl', 'restart', unit)
+  }
+}

@@ -1,0 +1,34 @@
+// The paths and unit names on an installed machine.
+
+import type { Program } from './installed-settings.ts'
+
+export const APPS = '/opt/lyre'
+export const INSTALLATIONS = `${APPS}/.install`
+export const KEYS = '/etc/lyre'
+export const NETWORK_KEY = `${KEYS}/network.key`
+export const DEVICE_KEY = `${NETWORK_KEY}.device`
+export const INVITATION = `${KEYS}/invitation`
+export const UNITS = '/etc/systemd/system'
+export const ENABLED = `${UNITS}/multi-user.target.wants`
+export const COMMAND = '/usr/local/bin/lyre'
+
+/**
+ * The path of the symlink to the active generation: the folder with Lyre, Node.js, the settings and
+ * the scripts.
+ */
+export function currentOf(app: string): string {
+  return `${INSTALLATIONS}/${app}/current`
+}
+
+export function unitOf(app: string, { name, wasUnnamed }: Program): string {
+  return name === '' || wasUnnamed ? `${app}.service` : `${app}@${name}.service`
+}
+
+export function updatesUnitOf(app: string): string {
+  return `${app}-updates.service`
+}
+
+/** The state folder of a program, relative to /var/lib. */
+export function stateOf(app: string, { name, wasUnnamed }: Program): string {
+  return name === '' || wasUnnamed ? app : `${app}/${name}`
+}

@@ -1,0 +1,140 @@
+/** `lyre deploy` and `lyre status` with a project file, and simulated machines. */
+
+import { mkdirSync, writeFileSync } from 'node:fs'
+import t from 'tap'
+import { settingsFactsOf } from '../../../../src/fleet/plan/settings-facts.ts'
+import { settingsOf } from '../../../../src/project/project-settings.ts'
+import { readProject } from '../../../../src/project/read.ts'
+import { lyre } from '../../../support/command.ts'
+import { createSite } from '../../../support/deploy.ts'
+import { newFolder } from '../../../support/folders.ts'
+import { IS_WINDOWS } from '../../../support/platform.ts'
+
+const POSIX = { skip: IS_WINDOWS && 'a simulated disk cannot have the paths of Windows' }
+const FAN = { programs: ['fan'] }
+
+/** The machines `a` and `b` are installed with the program `fan`. */
+async function begin(t, options = (_name: string) => ({})) {
+  const root = newFolder(t)
+  const file = `${root}/lyre.jsonc`
+  const programs = { fan: { run: 'fan.js' }, pump: { run: 'fan.js' } }
+  const describe = (changes: object): void => {
+    const usual = { name: 'app', app: 'dist', group: 'G', probation: '1s', programs }
+    writeFileSync(file, JSON.stringify({ ...usual, machines: { a: FAN, b: FAN }, ...changes }))
+  }
+  mkdirSync(`${root}/dist`)
+  writeFileSync(`${root}/dist/fan.js`, '')
+  describe({})
+
+  const site = await createSite([])
+  const { simulation, networkKey } = site
+  writeFileSync(`${root}/key`, networkKey.format(), { mode: 0o600 })
+  const project = readProject(file)
+  for (const machine of project.machines) {
+    const facts = settingsFactsOf(settingsOf(project, machine))
+    await site.on(machine.name, {
+      installation: { name: 'app', exclude: project.exclude, ...facts },
+      ...options(machine.name),
+    })
+  }
+
+  const command = (line: string, text = 'one') => {
+    const sealed = {
+      get now() {
+        return simulation.now
+      },
+      schedule: simulation.schedule.bind(simulation),
+      runUntil: simulation.runUntil.bind(simulation),
+      createLyre(options) {
+        const node = simulation.createLyre({ ...options, networkKey })
+        for (const name of ['main', '.env', 'db/log', 'a.db'])
+          simulation.disk(node).writeFile(`${project.app}/${name}`, text)
+        return node
+      },
+    }
+    return lyre([...line.split(' '), '--project', file, '--key', `${root}/key`], {
+      simulation: sealed as never,
+    })
+  }
+  return { site, describe, command }
+}
+
+t.test('a deploy needs no flag, and --back neither builds nor compares', POSIX, async (t) => {
+  const { site, describe, command } = await begin(t)
+  t.has(await command('deploy'), { code: 0 })
+  t.has(await command('deploy', 'two'), { code: 0 })
+  t.same([...site.texts(), site.read('a', '.env')], ['two', 'two', undefined])
+  t.match(await command('status'), { code: 0, text: /All machines have the settings/ })
+
+  describe({ build: 'exit 1', machines: { a: FAN, b: { programs: ['pump'] } } })
+  t.has(await command('deploy --back'), { code: 0 })
+  t.same(site.texts(), ['one', 'one'])
+})
+
+t.test('a failed deploy prints the crash once, and names the way back', POSIX, async (t) => {
+  const { site, command } = await begin(t, (name) => ({
+    trial() {
+      if (site.read(name) === `not ${name}`)
+        throw new Error('fan has ended. It printed: Error: no fan | at /fan.js:1')
+    },
+  }))
+  await command('deploy')
+  t.notMatch((await command('deploy', 'not a')).errors, /different versions|--back/)
+
+  const { code, text, errors } = await command('deploy', 'not b')
+  t.equal(code, 1)
+  t.equal(`${text}${errors}`.match(/no fan/g).length, 1)
+  t.match(errors, '\n  b printed:\n    Error: no fan\n    at /fan.js:1\n')
+  t.match(errors, /different versions: the new one stays on a\.\n.* deploy --back --project/)
+  t.match((await command('deploy --json', 'not b')).text, /"event":"error".*no fan \| at/)
+
+  t.has(await command('deploy --back'), { code: 0 })
+  t.same(site.texts(), ['one', 'one'])
+})
+
+t.test('a deploy sends no local data, and a machine keeps what it has', POSIX, async (t) => {
+  const { site, describe, command } = await begin(t)
+  describe({ data: ['db', 'a.db'], exclude: ['!db'] })
+  t.has(await command('deploy'), { code: 0, errors: '' })
+  describe({ data: ['db', 'a.db'] })
+  for (const line of ['deploy', 'deploy --back']) {
+    t.has(await command(line, 'two'), { code: 0, errors: '' })
+    t.same([site.read('a', 'db/log'), site.read('a', 'a.db')], ['one', undefined])
+  }
+})
+
+t.test('a missing program stops a deploy, and other differences warn', POSIX, async (t) => {
+  const { site, describe, command } = await begin(t)
+  describe({ machines: { a: FAN, b: { programs: ['fan', 'pump'] } } })
+  const lacking = /b lacks the program pump.*pull.* install b --project/s
+  t.match(await command('deploy'), { code: 2, errors: lacking })
+  t.match(await command('status'), { code: 1, text: lacking })
+  t.same(site.tried, [])
+
+  describe({ machines: { a: { ...FAN, env: { BED: 'north' } } } })
+  const differing = /a lacks the variable BED.*b runs app .* is not in lyre.jsonc/s
+  t.match(await command('deploy'), { code: 0, errors: differing })
+  t.match(await command('status'), { code: 0, text: differing })
+})
+
+t.test('a machine that is off is named, and holds up no other', POSIX, async (t) => {
+  const { site, command } = await begin(t)
+  site.off('b')
+  await site.simulation.run(60_000)
+  const startedAt = site.simulation.now
+  t.match(await command('deploy'), { code: 1, errors: /all machines except b/ })
+  t.same(site.tried, ['a one'])
+  t.ok(site.simulation.now - startedAt < 30_000)
+  t.match(await command('status'), { code: 1, text: /b is missing \(fan\)/ })
+
+  site.off('a')
+  t.match(await command('deploy'), { code: 1, errors: /no machine of lyre.jsonc is here/ })
+})
+
+t.test('an updater that announces no settings gets the version', POSIX, async (t) => {
+  const { site, describe, command } = await begin(t)
+  await site.on('old', { packages: ['app'] })
+  describe({ machines: { a: FAN, b: FAN, old: FAN } })
+  t.match(await command('deploy'), { code: 0, errors: /old has unknown settings/ })
+  t.equal(site.read('old'), 'one')
+})

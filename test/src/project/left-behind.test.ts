@@ -1,0 +1,28 @@
+/** The user learns what the machines will lack, before they are changed. */
+
+import t from 'tap'
+import { checkCommandsTravel, leftBehindWarnings } from '../../../src/project/left-behind.ts'
+import { createProject } from '../../cli/subcommands/dev/project-folder.ts'
+
+t.test('a command whose file stays behind is refused', async (t) => {
+  const files = { '.venv/bin/python': '', 'a.py': '', 'own/b.py': '', 'own/b.ini': '' }
+  const check = (command: string) => () => {
+    const programs = { sensor: { lyre: `pipe -- ${command}` } }
+    checkCommandsTravel(createProject(t, { programs, exclude: ['./own'] }, files).project)
+  }
+  t.throws(check('.venv/bin/python a.py'), /lyre.jsonc:1:.*write python3/)
+  for (const command of ['python3 own/b.py', './absent', '../outside'])
+    t.throws(check(command), /does not travel/)
+  for (const command of ['./a.py own/b.ini', '/opt/venv/bin/python a.py', 'python3 a.py'])
+    t.doesNotThrow(check(command))
+})
+
+t.test('local data and unused variables are named, without values', async (t) => {
+  const programs = { sensor: { run: 'a.js', secrets: ['TOKEN'], env: { BED: '1' } } }
+  const { project } = createProject(
+    t,
+    { programs, data: ['db', 'seed', 'absent'], exclude: ['!seed/'] },
+    { '.env': 'TOKEN=a\nBED=b\nRATE=c\nendOfKey==', 'db/a': '', 'seed/a': '' },
+  )
+  t.match(leftBehindWarnings(project), [/^db stays/, /^no program gets RATE from .env/])
+})

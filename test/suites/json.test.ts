@@ -1,3 +1,0 @@
-import { runTogether } from '../support/together.ts'
-
-await runTogether(import.meta.url)
