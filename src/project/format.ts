@@ -4,13 +4,8 @@ import { fits, TEXT_BYTES_MAX } from '../../protocol/zre/zre.ts'
 import { UsageError } from '../errors.ts'
 import { checkDeviceName, checkNodes, checkRoles } from '../node/devices/list-editor.ts'
 import { parsePort, TEXT_OPTIONS } from '../node/flag-options.ts'
-import {
-  DEFAULT_GROUP,
-  parseCapability,
-  parseMemoryMax,
-  parseRestartBlocked,
-  parseTimeoutMs,
-} from './setting-parsers.ts'
+import { machineShapes } from './machine-settings.ts'
+import { DEFAULT_GROUP, parseTimeoutMs } from './setting-parsers.ts'
 import {
   boolean,
   described,
@@ -80,19 +75,7 @@ const NETWORK = object(
 /** At the top of the file, these are the defaults for all machines. */
 const MACHINE_DEFAULTS = {
   env: described('environment variables for the programs', variables),
-  capabilities: described(
-    'capabilities of Linux for the programs, such as CAP_NET_RAW',
-    parsed(list(parsed(line, parseCapability)), (names) => names.flat()),
-  ),
-  root: described('run the programs as root', boolean),
-  restartBlocked: described(
-    'restart a program that is blocked this long, or off (default 2m)',
-    parsed(line, parseRestartBlocked),
-  ),
-  memoryMax: described(
-    'restart a program that uses more, such as 200M, or off (default auto)',
-    parsed(line, (text) => (text === 'auto' ? text : parseMemoryMax(text))),
-  ),
+  ...machineShapes(),
 }
 
 const PROGRAM = object({

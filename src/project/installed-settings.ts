@@ -1,16 +1,8 @@
 // The saved settings of an installation, and how the flags of a later run are merged into them.
 
-import { sep } from 'node:path'
 import type { InstallationFacts } from '../../protocol/updates/facts.ts'
-import { UsageError } from '../errors.ts'
-import {
-  DEFAULT_GROUP,
-  PLAIN_NAME,
-  PLAIN_NAME_RULE,
-  parseLine,
-  RESERVED_VARIABLES,
-  splitWords,
-} from './setting-parsers.ts'
+import type { MachineSettings } from './machine-settings.ts'
+import { DEFAULT_GROUP } from './setting-parsers.ts'
 
 /** One service of an application. */
 export interface Program {
@@ -31,7 +23,7 @@ export interface Program {
 }
 
 /** The installation of one application on one machine. */
-export interface Settings {
+export interface Settings extends MachineSettings {
   /** The name of the machine in the network. Default: its host name at each boot. */
   readonly name?: string | undefined
   readonly group: string
@@ -49,14 +41,6 @@ export interface Settings {
   readonly secrets?: readonly Variable[] | undefined
   /** The paths that belong to the machine, as in .gitignore. */
   readonly exclude: readonly string[]
-  /** Further capabilities of Linux for the programs, such as `CAP_NET_RAW`. */
-  readonly capabilities?: readonly string[] | undefined
-  /** The updater restarts a program that is blocked for longer than this. 0: never. */
-  readonly restartBlockedMs?: number | undefined
-  /** The updater restarts a program that uses more memory than this. 0: no limit. */
-  readonly memoryBytesMax?: number | 'auto' | undefined
-  /** Whether the programs run as root. */
-  readonly isRoot?: boolean | undefined
 }
 
 export type Variable = readonly [name: string, value: string]
@@ -68,26 +52,18 @@ export const TOKEN_VARIABLE = 'LYRE_WEB_TOKEN'
 
 /** Merges layers of settings. Later layers win, and variables are merged by name. */
 export function merge(...layers: readonly Changes[]): Settings {
-  const last = <Key extends keyof Settings>(key: Key): Changes[Key] =>
-    layers.findLast((layer) => layer[key] !== undefined)?.[key]
+  const given = layers.flatMap(Object.entries).filter(([, value]) => value !== undefined)
+  const last: Changes = Object.fromEntries(given)
+  const { group = DEFAULT_GROUP, main = [], programs = [{ name: '' }], exclude = [] } = last
   const variables = new Map(layers.flatMap((layer) => layer.variables ?? []))
+
   return {
-    name: last('name'),
-    capabilities: last('capabilities'),
-    restartBlockedMs: last('restartBlockedMs'),
-    memoryBytesMax: last('memoryBytesMax'),
-    isRoot: last('isRoot'),
-    group: last('group') ?? DEFAULT_GROUP,
-    packageName: last('packageName'),
-    main: last('main') ?? [],
-    defaultMain: last('defaultMain'),
-    programs: [
-      ...new Map(last('programs')?.map((one) => [one.name, one]) ?? [['', { name: '' }]]).values(),
-    ],
+    ...last,
+    group,
+    main,
+    programs: [...new Map(programs.map((one) => [one.name, one])).values()],
     variables: [...variables].filter(([, value]) => value !== ''),
-    publicVariables: last('publicVariables'),
-    secrets: last('secrets'),
-    exclude: last('exclude') ?? [],
+    exclude,
   }
 }
 
@@ -129,36 +105,4 @@ export function programFactsOf(
   const { main, defaultMain = main[0] } = settings
   const usesMain = settings.programs.some(({ command }) => command === undefined)
   return { programs: [...new Set(filesOf(settings))], ...(usesMain && { defaultMain }) }
-}
-
-/**
- * Parses --program: either `NAME=FILE ARGUMENTS`, or comma-separated names.
- * @throws UsageError
- */
-export function parsePrograms(text: string): Program[] {
-  const [, name, command] = /^([^=]*)=(.*)$/s.exec(text) ?? []
-  const programs =
-    name === undefined || command === undefined
-      ? text.split(',').map((one) => ({ name: one.trim() }))
-      : [{ name, command: parseCommand(command) }]
-  if (programs.every((one) => PLAIN_NAME.test(one.name))) return programs
-  throw new UsageError(`The name of a program has ${PLAIN_NAME_RULE}.`)
-}
-
-/**
- * Reads a file and its arguments. Quotes keep spaces in a word, and nothing else is special.
- * @throws UsageError
- */
-export function parseCommand(text: string): string[] {
-  const [file, ...args] = splitWords(parseLine(text))
-  if (file) return [file.replaceAll(sep, '/').replace(/^\.\//, ''), ...args]
-  throw new UsageError('It has to be a file of the application, and may have arguments.')
-}
-
-/** @throws UsageError */
-export function parseVariable(text: string): Variable {
-  const [, name, value = ''] = /^([A-Za-z_]\w*)=(.*)$/.exec(parseLine(text)) ?? []
-  if (name === undefined) throw new UsageError('It has to be NAME=VALUE, or NAME= to remove one.')
-  if (RESERVED_VARIABLES.includes(name)) throw new UsageError(`lyre install sets ${name} itself.`)
-  return [name, value]
 }

@@ -4,6 +4,7 @@ import type { Program } from './installed-settings.ts'
 
 export const APPS = '/opt/lyre'
 export const INSTALLATIONS = `${APPS}/.install`
+export const STATES = '/var/lib'
 export const KEYS = '/etc/lyre'
 export const NETWORK_KEY = `${KEYS}/network.key`
 export const DEVICE_KEY = `${NETWORK_KEY}.device`
@@ -29,6 +30,10 @@ export function updatesUnitOf(app: string): string {
 }
 
 /** The state folder of a program, relative to /var/lib. */
-export function stateOf(app: string, { name, wasUnnamed }: Program): string {
+export function stateNameOf(app: string, { name, wasUnnamed }: Program): string {
   return name === '' || wasUnnamed ? app : `${app}/${name}`
+}
+
+export function stateFolderOf(app: string, program: Program): string {
+  return `${STATES}/${stateNameOf(app, program)}`
 }

@@ -1,6 +1,7 @@
 // An installation as its project file describes it, checked and with all defaults filled in.
 
 import type { Right } from '../../protocol/devices/rights.ts'
+import type { MachineSettings } from './machine-settings.ts'
 
 /** Environment variables by name. */
 export type Variables = ReadonlyMap<string, string>
@@ -65,7 +66,7 @@ export interface ProjectProgram {
   readonly secrets: readonly string[]
 }
 
-export interface ProjectMachine {
+export interface ProjectMachine extends MachineSettings {
   /** Its name in the network. */
   readonly name: string
   /** Its destination for ssh. */
@@ -75,14 +76,6 @@ export interface ProjectMachine {
   readonly env: Variables
   /** Its roles in the list of devices, beside those of its programs. */
   readonly roles: readonly string[]
-  /** Further capabilities of Linux for its programs, such as `CAP_NET_RAW`. */
-  readonly capabilities: readonly string[]
-  /** Whether its programs run as root. */
-  readonly isRoot: boolean
-  /** The updater restarts a program that is blocked for longer than this. 0: never. */
-  readonly restartBlockedMs: number
-  /** The updater restarts a program that uses more. 0: no limit. `auto`: what the machine has. */
-  readonly memoryBytesMax: number | 'auto'
 }
 
 /** Whether a machine creates a path of `data` as a folder. A name with a dot counts as a file. */

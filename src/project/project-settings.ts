@@ -1,6 +1,7 @@
 // Turns a machine of the project file into the settings of its installation.
 
 import { merge, type Program, type Settings } from './installed-settings.ts'
+import { pickMachineSettings } from './machine-settings.ts'
 import { nodeNameOf, type Project, type ProjectMachine } from './model.ts'
 
 /** A machine that the project file describes. */
@@ -11,7 +12,6 @@ export interface Described {
 
 /** The settings that the file states. They lack what only the machine knows, such as secrets. */
 export function settingsOf(project: Project, machine: ProjectMachine): Settings {
-  const { name, capabilities, isRoot, restartBlockedMs, memoryBytesMax } = machine
   const programs = machine.programs.map(
     (program): Program => ({
       name: program.name,
@@ -24,15 +24,12 @@ export function settingsOf(project: Project, machine: ProjectMachine): Settings 
 
   const variables = [...project.network, ...machine.env]
   return merge({
-    name,
+    name: machine.name,
     group: project.group,
     exclude: project.exclude,
     programs,
     variables,
     publicVariables: variables,
-    capabilities,
-    isRoot,
-    restartBlockedMs,
-    memoryBytesMax,
+    ...pickMachineSettings(machine),
   })
 }

@@ -6,6 +6,7 @@ import { TEXT_OPTIONS } from '../node/flag-options.ts'
 import { conflictsIn, defaultDestinationOf, roleOf } from './conflicts.ts'
 import { PROJECT_FILE } from './find.ts'
 import { type FileSettings, FORMAT } from './format.ts'
+import { readMachineSettings } from './machine-settings.ts'
 import {
   isDataFolder,
   type Mock,
@@ -21,7 +22,6 @@ import { parseInnerPath } from './values.ts'
 const ALWAYS_EXCLUDED = ['.git', '.env*', '.lyre']
 /** These work only on the computer that has made them. */
 const PYTHON_FOLDERS = ['.venv', 'venv', '__pycache__']
-const RESTART_BLOCKED_MS = 120_000
 
 /** @throws UsageError with the file and the line of the first mistake. */
 export function readProject(file: string): Project {
@@ -136,9 +136,6 @@ function machinesOf(settings: FileSettings, programs: readonly ProjectProgram[])
     programs: machine.programs.flatMap((wanted) => programs.filter((one) => one.name === wanted)),
     env: new Map([...(settings.env ?? []), ...(machine.env ?? [])]),
     roles: machine.roles ?? [],
-    capabilities: machine.capabilities ?? settings.capabilities ?? [],
-    isRoot: machine.root ?? settings.root ?? false,
-    restartBlockedMs: machine.restartBlocked ?? settings.restartBlocked ?? RESTART_BLOCKED_MS,
-    memoryBytesMax: machine.memoryMax ?? settings.memoryMax ?? 'auto',
+    ...readMachineSettings({ ...settings, ...machine }),
   }))
 }

@@ -1,6 +1,7 @@
 // The rules for settings that both the project file and the flags of `lyre install` have.
 
 import { suggestName } from '../base/nearest-name.ts'
+import { parseSize } from '../base/sizes.ts'
 import { UsageError } from '../errors.ts'
 import { parseDuration } from '../node/flag-options.ts'
 
@@ -68,9 +69,8 @@ export function parseRestartBlocked(text: string): number {
  */
 export function parseMemoryMax(text: string): number {
   if (text === 'off') return 0
-  const [, digits = text, unit = ''] = /^(\d+)([kMG])$/.exec(text) ?? []
-  const bytes = Number(digits) * 1_024 ** ['', 'k', 'M', 'G'].indexOf(unit)
-  if (Number.isSafeInteger(bytes) && bytes >= MEMORY_BYTES_MIN) return bytes
+  const bytes = parseSize(text)
+  if (bytes >= MEMORY_BYTES_MIN) return bytes
   throw new UsageError('It has to be a size of at least 16M, such as 200M or 1G, or off.')
 }
 

@@ -4,7 +4,6 @@
 import type { Node } from 'jsonc-parser'
 import { suggestName } from '../base/nearest-name.ts'
 import { UsageError } from '../errors.ts'
-import { Mistake } from './syntax.ts'
 
 export interface Shape<Value> {
   readonly schema: object
@@ -144,5 +143,15 @@ function refuseDuplicates(nodes: readonly Node[]): void {
   for (const node of nodes) {
     if (seen.has(node.value)) throw new Mistake(node, `${node.value} occurs twice: remove one`)
     seen.add(node.value)
+  }
+}
+
+/** A wrong key or value. */
+export class Mistake extends Error {
+  readonly node: Node
+
+  constructor(node: Node, message: string) {
+    super(message)
+    this.node = node
   }
 }

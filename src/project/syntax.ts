@@ -11,16 +11,7 @@ import {
   printParseErrorCode,
 } from 'jsonc-parser'
 import { UsageError } from '../errors.ts'
-
-/** A wrong key or value. */
-export class Mistake extends Error {
-  readonly node: Node
-
-  constructor(node: Node, message: string) {
-    super(message)
-    this.node = node
-  }
-}
+import { Mistake } from './shapes.ts'
 
 /** The keys that lead to a value. A number is a position in an array or in an object. */
 export type SettingPath = readonly (string | number)[]

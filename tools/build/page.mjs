@@ -5,6 +5,8 @@ import { buildSync } from 'esbuild'
 import { licencesOf } from './inlined.mjs'
 
 const BROWSERS = ['chrome108', 'firefox112', 'safari16']
+/** `lyre dev` writes them for its programs. In this module, they survive a bundler too. */
+const DEV_SCRIPTS = ['preload.cjs', 'resolve.cjs', 'python/sitecustomize.py']
 
 /** The plugin of Rollup that has the module. */
 export function builtPage() {
@@ -85,6 +87,11 @@ function buildPage() {
   }
   files['/lyre/licences.txt'] = licencesOf(inlinedPaths)
 
-  const code = `export const FILES = ${JSON.stringify(files, null, 2)}`
+  const scripts = DEV_SCRIPTS.map((name) => [
+    name,
+    readFileSync(`cli/subcommands/dev/injected/${name}`, 'utf8'),
+  ])
+  const code = `export const FILES = ${JSON.stringify(files, null, 2)}
+export const DEV_SCRIPTS = ${JSON.stringify(Object.fromEntries(scripts), null, 2)}`
   return { code, map: { mappings: '' }, meta: { inlinedPaths } }
 }

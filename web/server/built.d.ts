@@ -4,4 +4,6 @@
 declare module '#built' {
   /** The files of the page, by path. */
   export const FILES: Readonly<Record<string, string>>
+  /** The files of cli/subcommands/dev/injected/, by path. */
+  export const DEV_SCRIPTS: Readonly<Record<string, string>>
 }

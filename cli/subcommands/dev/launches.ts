@@ -4,9 +4,11 @@ import { mkdirSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { UsageError } from '../../../src/index.ts'
 import type { Environment } from '../../../src/node/flag-options.ts'
-import { nodeNameOf, type Project, type ProjectProgram } from '../../../src/project/model.ts'
+import { nodeNameOf, type Project } from '../../../src/project/model.ts'
+import type { ProgramDescription } from '../../../src/project/program-description.ts'
+import { describeInProject } from '../../../src/project/program-description.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
-import { DEV_ENV_FILE, deviceVariables, programVariables, stateFolderOf } from './environment.ts'
+import { DEV_ENV_FILE, devHomeOf, deviceVariables, programVariables } from './environment.ts'
 import { withEnvFileHidden } from './hidden-env.ts'
 import { writePreload } from './preload.ts'
 
@@ -60,7 +62,9 @@ export function prepareLaunches(
         continue
       }
 
-      const own = programVariables(project, machine, program)
+      const folders = { folder: project.app, home: devHomeOf(project, machine, program) }
+      const description = describeInProject({ project, machine }, program, folders)
+      const own = programVariables(project, program, description)
       for (const secret of program.secrets.filter((name) => !own[name]))
         notes.add(`${program.name} runs without ${secret}: give it a test value in ${DEV_ENV_FILE}`)
 
@@ -68,11 +72,11 @@ export function prepareLaunches(
       const variables = deviceVariables(project, machine.name, io.variables, own)
       const { NODE_OPTIONS = '', ...env } =
         program.kind === 'lyre' ? withEnvFileHidden(project, variables) : variables
-      mkdirSync(stateFolderOf(project, machine, program), { recursive: true })
+      mkdirSync(description.home, { recursive: true })
       launches.push({
         name,
-        args: argumentsOf(project, program, io.file),
-        cwd: project.app,
+        args: argumentsOf(project, description, io.file),
+        cwd: description.folder,
         env: { ...env, LYRE_DEFAULT_NAME: name, NODE_OPTIONS: `${preload} ${NODE_OPTIONS}` },
       })
     }
@@ -80,7 +84,7 @@ export function prepareLaunches(
   return { launches, notes: [...notes] }
 }
 
-function argumentsOf({ app, mocks }: Project, program: ProjectProgram, lyre: string): string[] {
+function argumentsOf({ app, mocks }: Project, program: ProgramDescription, lyre: string): string[] {
   const words = program.command.map(
     (word) => mocks.find(({ original }) => original === resolve(app, word))?.replacement ?? word,
   )

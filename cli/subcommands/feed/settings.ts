@@ -2,6 +2,7 @@
 // describe.
 
 import type { Command } from 'commander'
+import { parseSize } from '../../../src/base/sizes.ts'
 import { sanitize } from '../../../src/base/wording.ts'
 import { isRefused } from '../../../src/fleet/common/refusal.ts'
 import { type Lyre, type LyreOptions, UsageError } from '../../../src/index.ts'
@@ -20,7 +21,6 @@ import type { ProcessIo } from '../../shared/process-io.ts'
 import { SharedFlag } from '../../shared/subcommand.ts'
 import { type Visit, visit } from '../../shared/subcommand-runner.ts'
 import { defaultName } from '../../shared/user-identity.ts'
-import { parseSize } from '../log/settings.ts'
 
 /** The flags of the subcommands that open a feed. */
 export interface FeedSettings extends NodeSettings {
@@ -51,17 +51,12 @@ const BYTES_MIN = 65_536
 const REPORTED_BY_SUBCOMMANDS: readonly string[] = ['feed-gap', 'feed-full']
 
 const STORE_FLAGS: readonly FeedFlag[] = [
-  ['--max <size>', 'delete the oldest entries beyond this size (at first 64M)', parseMax],
+  ['--max <size>', 'delete the oldest entries beyond this size (at first 64M)', parseSize],
   ['--keep <duration>', 'delete entries after this time; forever ends that', parseKeep],
   ['--when-full <action>', 'delete unread entries (at first), or refuse new ones', parseWhenFull],
   ['--sync <duration>', 'spare an SD card: a crash may lose so much time', parseWait],
   ['--memory', 'keep everything in memory, without --state'],
 ]
-
-/** Also takes the units that the status prints, such as 64KiB. */
-function parseMax(text: string): number {
-  return parseSize(text.replace(/ ?K(iB)?$/, 'k').replace(/ ?([MG])iB$/, '$1'))
-}
 
 /** A time to wait, in milliseconds. 0 needs no unit. */
 export function parseWait(text: string): number {

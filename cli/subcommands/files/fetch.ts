@@ -1,7 +1,7 @@
 // `lyre fetch`: gets the files that peers offer to a group.
 
 import { InvalidArgumentError } from 'commander'
-import { formatSize } from '../../../src/base/sizes.ts'
+import { formatSize, parseSize } from '../../../src/base/sizes.ts'
 import { sortedOffers } from '../../../src/base/sort-order.ts'
 import { pluralize, sanitize } from '../../../src/base/wording.ts'
 import { describeMissing } from '../../../src/fleet/common/incomplete-results.ts'
@@ -33,7 +33,6 @@ import type { ProcessIo } from '../../shared/process-io.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
 import { type Visit, visit } from '../../shared/subcommand-runner.ts'
 import { defaultName } from '../../shared/user-identity.ts'
-import { parseSize } from '../log/settings.ts'
 import { AtomicUpdates } from './atomic-updates.ts'
 import { Fetches, type FetchSettings } from './fetch-progress.ts'
 import { monitor } from './monitor-command.ts'

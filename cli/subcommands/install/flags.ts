@@ -1,13 +1,7 @@
 // The flags of `lyre install`.
 
 import type { Command } from 'commander'
-import {
-  type Program,
-  parseCommand,
-  parsePrograms,
-  parseVariable,
-  type Variable,
-} from '../../../src/project/installed-settings.ts'
+import { type Program, type Variable } from '../../../src/project/installed-settings.ts'
 import {
   DEFAULT_GROUP,
   parseCapability,
@@ -28,6 +22,7 @@ import { commaSeparated, repeated, type Subcommand, withChoice } from '../../sha
 import { type DescriptionSettings, withDescription } from '../device-list/flags.ts'
 import { YES_HELP } from '../devices/project-rules.ts'
 import { type DecisionSettings, withDecision } from '../map/unauthorized-entries.ts'
+import { parseCommand, parsePrograms, parseVariable } from './flag-parsers.ts'
 
 /** The flags of `lyre install`. */
 export interface InstallFlags

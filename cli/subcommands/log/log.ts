@@ -1,6 +1,7 @@
 // `lyre log`: collects the logs of all nodes that send theirs, and shows and saves them. Records
 // are saved before they are shown.
 
+import { parseSize } from '../../../src/base/sizes.ts'
 import { compareTexts, sorted } from '../../../src/base/sort-order.ts'
 import { sanitize } from '../../../src/base/wording.ts'
 import type { Collector, LoggingNodeDiagnostics, LogLine } from '../../../src/index.ts'
@@ -35,7 +36,6 @@ import {
   type LogFilter,
   logOption,
   parseAge,
-  parseSize,
   withNodes,
   withTimes,
   withTopics,

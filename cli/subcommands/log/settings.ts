@@ -27,12 +27,6 @@ export interface LogFilter {
 }
 
 const LEVELS = Object.keys(LOG_LEVELS)
-const SIZE_UNITS: ReadonlyMap<string, number> = new Map([
-  ['', 1],
-  ['k', 2 ** 10],
-  ['M', 2 ** 20],
-  ['G', 2 ** 30],
-])
 
 /**
  * A flag that the subcommands of `lyre log` share. Its variable is LYRE_LOG_ and the name of the
@@ -134,16 +128,6 @@ function levelOf(level: string): number {
 function isNodeCalled(node: LogLine['node'], called: string): boolean {
   const hash = node.uuid === undefined ? node.hash?.toString(16).padStart(4, '0') : undefined
   return hash === called || node.stableId === called || matchesPeer(node, called)
-}
-
-/** A size in bytes. */
-export function parseSize(text: string): number {
-  const [, digits, unit = ''] = /^(\d+)([kMG]?)$/.exec(text) ?? []
-  const size = Number(digits) * (SIZE_UNITS.get(unit) as number)
-  if (size >= 1_024 && Number.isSafeInteger(size)) return size
-  throw new InvalidArgumentError(
-    'A size is a number of bytes with k, M or G, such as 64M. The smallest is 1k.',
-  )
 }
 
 /** The largest age of a file, in milliseconds. */

@@ -3,10 +3,9 @@
 import { statSync } from 'node:fs'
 import { join, posix } from 'node:path'
 import { ExcludedPaths } from '../../../src/libraries/updates/excluded-paths.ts'
+import { APPS } from '../../../src/project/machine-paths.ts'
 import { isWithin } from './project-paths.ts'
 
-/** The folder of a machine's applications. */
-export const APPS = '/opt/lyre'
 /** The paths of `data` are links into this folder, which all versions share. */
 export const DATA = `${APPS}/.data`
 export const OUTSIDE_ADVICE =

@@ -5,6 +5,7 @@ import { copyOptions } from '../../../src/base/copy-options.ts'
 import { refuseUnknownOptions } from '../../../src/base/unknown-options.ts'
 import { UsageError } from '../../../src/errors.ts'
 import { nodeNameOf, type Project } from '../../../src/project/model.ts'
+import { describeInProject } from '../../../src/project/program-description.ts'
 import { deviceOf, rulesOf, withdrawnRightsOf } from '../../../src/project/rights.ts'
 import type { CopyRequest } from '../create-copy.ts'
 import { FILE_OPTIONS } from '../files/options.ts'
@@ -76,16 +77,16 @@ function addMachines(
     for (const program of programs) {
       const earlier = copies.get(program.name) ?? []
       const given = copyOptions(added.get(program.name) ?? {}, PROGRAM_OPTIONS)
-      const placement = { project, machine, program }
+      const description = describeInProject({ project, machine }, program)
       const copy = addCopy({
         program: program.name,
         name: nodeNameOf(machine, program),
         machine: machine.name,
         index: earlier.length,
-        main: mainFileOf(app, program),
-        options: { ...optionsOf(placement, given, warn), ...device },
+        main: mainFileOf(app, description),
+        options: { ...optionsOf(program, description, given, warn), ...device },
         app,
-        sandbox: sandboxOf(placement, warn),
+        sandbox: sandboxOf(program.name, description, warn),
       })
       copies.set(program.name, [...earlier, copy])
     }

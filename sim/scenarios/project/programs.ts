@@ -3,33 +3,15 @@
 import { existsSync, realpathSync, statSync } from 'node:fs'
 import { join, posix } from 'node:path'
 import { UsageError } from '../../../src/errors.ts'
-import { TEXT_OPTIONS } from '../../../src/node/flag-options.ts'
-import {
-  isDataFolder,
-  nodeNameOf,
-  type Project,
-  type ProjectMachine,
-  type ProjectProgram,
-} from '../../../src/project/model.ts'
-import { APPS, type InstalledApp } from '../files/installed-app.ts'
+import { APPS } from '../../../src/project/machine-paths.ts'
+import { isDataFolder, type Project, type ProjectProgram } from '../../../src/project/model.ts'
+import type { ProgramDescription } from '../../../src/project/program-description.ts'
+import { variablesOffSite } from '../../../src/project/program-description.ts'
+import { type InstalledApp } from '../files/installed-app.ts'
 import { envOf, filesOf } from '../files/options.ts'
 import type { ProgramFileOptions } from '../files/types.ts'
 import type { FetchHandler } from '../program-types.ts'
 import type { ProjectProgramOptions } from './types.ts'
-
-/** A program on one of its machines. */
-export interface Placement {
-  readonly project: Project
-  readonly machine: ProjectMachine
-  readonly program: ProjectProgram
-}
-
-/** These variables name interfaces, addresses and keys that simulated machines do not have. */
-const SITE_VARIABLES: ReadonlySet<string> = new Set(
-  Object.values(TEXT_OPTIONS)
-    .map(({ variable }) => variable)
-    .filter((name) => !/^LYRE_(NAME|LOG_LEVEL|BEACON_INTERVAL)$/.test(name)),
-)
 
 /** @throws UsageError if a file is missing. */
 export function installedAppOf({ name, app, data, exclude, mocks }: Project): InstalledApp {
@@ -49,32 +31,33 @@ export function installedAppOf({ name, app, data, exclude, mocks }: Project): In
  * The real path of a program's file, or of its mock.
  * @throws UsageError if it is missing.
  */
-export function mainFileOf({ folder, mocks }: InstalledApp, { command }: ProjectProgram): string {
+export function mainFileOf(
+  { folder, mocks }: InstalledApp,
+  { command }: ProgramDescription,
+): string {
   const file = builtPath(join(folder, command[0] as string))
   return new Map(mocks).get(file) ?? file
 }
 
 /** The options of a copy: those of the project file, and those that the scenario adds. */
 export function optionsOf(
-  placement: Placement,
+  program: ProjectProgram,
+  description: ProgramDescription,
   added: ProjectProgramOptions,
   warn: (text: string) => void,
 ): ProgramFileOptions {
-  const { program } = placement
-  const state = stateFolderOf(placement)
+  const secrets = Object.fromEntries(program.secrets.map((name) => [name, placeholderOf(name)]))
+  const folders = [description.home, ...description.writable.filter((path) => path !== APPS)]
 
   return {
     ...added,
     node: added.node ?? false,
-    args: added.args ?? program.command.slice(1),
-    env: (copy) => ({ ...variablesOf(placement, state), ...envOf(added, copy) }),
-    files: (copy) => Object.fromEntries([[`${state}/`, ''], ...filesOf(added, copy)]),
+    args: added.args ?? description.command.slice(1),
+    env: (copy) => ({ ...variablesOffSite(description), ...secrets, ...envOf(added, copy) }),
+    files: (copy) =>
+      Object.fromEntries([...folders.map((path) => [`${path}/`, '']), ...filesOf(added, copy)]),
     fetch: added.fetch ?? acceptingServer(program, warn),
   }
-}
-
-export function stateFolderOf({ project, program }: Placement): string {
-  return `/var/lib/${project.name}/${program.name}`
 }
 
 /** A path of `data`, which ends with `/` if a machine creates it as a folder. */
@@ -82,17 +65,6 @@ function dataPathOf(app: string, path: string): string {
   const isFile =
     statSync(join(app, path), { throwIfNoEntry: false })?.isFile() ?? !isDataFolder(path)
   return posix.join(path, isFile ? '' : '/')
-}
-
-function variablesOf({ machine, program }: Placement, state: string): Record<string, string> {
-  const variables = [...machine.env, ...program.env].filter(([name]) => !SITE_VARIABLES.has(name))
-  return {
-    HOME: state,
-    LYRE_STATE: state,
-    LYRE_DEFAULT_NAME: nodeNameOf(machine, program),
-    ...Object.fromEntries(variables),
-    ...Object.fromEntries(program.secrets.map((name) => [name, placeholderOf(name)])),
-  }
 }
 
 /** A URL also serves as a token or password, while the secret of a webhook has to be a URL. */

@@ -1,25 +1,28 @@
-// Where a program of a project may write. It follows the unit that `lyre install` writes, in
-// cli/subcommands/install/machine/.
+// Where a program of a project may write. It renders the description, as a unit does.
 
-import { posix } from 'node:path'
+import { APPS, KEYS } from '../../../src/project/machine-paths.ts'
+import type { ProgramDescription } from '../../../src/project/program-description.ts'
 import type { Sandbox } from '../../world/disk/sandbox.ts'
-import { APPS, DATA, OUTSIDE_ADVICE } from '../files/installed-app.ts'
+import { DATA, OUTSIDE_ADVICE } from '../files/installed-app.ts'
 import { isWithin } from '../files/project-paths.ts'
 import { userSite } from '../stack-traces.ts'
-import { type Placement, stateFolderOf } from './programs.ts'
 
 const WRITABLE = ['/tmp', '/var/tmp', '/dev', '/proc', '/sys', DATA]
-/** On a real machine, the updater saves the list of devices here. A simulated one has none. */
-const KEYS = '/etc/lyre'
 const WRITE_ADVICE =
   'On its machine, a program can write only to its state folder (HOME), to /tmp, and to the paths that "data" lists in the project file'
 
-export function sandboxOf(placement: Placement, warn: (text: string) => void): Sandbox {
-  const { project, machine, program } = placement
-  const home = stateFolderOf(placement)
-  const writable = [...WRITABLE, KEYS, home]
-  if (machine.isRoot) writable.push('/run', '/var/run')
-  if (machine.isRoot || machine.capabilities.includes('CAP_DAC_OVERRIDE')) writable.push(APPS)
+export function sandboxOf(
+  name: string,
+  description: ProgramDescription,
+  warn: (text: string) => void,
+): Sandbox {
+  const { home, isRoot, capabilities } = description
+  // Root owns the applications.
+  const ignoresOwners = isRoot || capabilities.includes('CAP_DAC_OVERRIDE')
+  const opened = description.writable.filter((path) => ignoresOwners || path !== APPS)
+  // On a real machine, the updater saves the list of devices in KEYS. A simulated one has none.
+  const writable = [...WRITABLE, KEYS, home, ...opened]
+  if (opened.includes('/run')) writable.push('/var/run')
 
   return {
     home,
@@ -32,11 +35,11 @@ export function sandboxOf(placement: Placement, warn: (text: string) => void): S
       // A program that catches the errors of its disk would otherwise pass, and save nothing.
       const site = userSite()
       const place = site === undefined ? folder : `${folder} (${site})`
-      warn(`${program.name} may not write in ${place}. ${WRITE_ADVICE}`)
+      warn(`${name} may not write in ${place}. ${WRITE_ADVICE}`)
       return WRITE_ADVICE
     },
     adviceForMissing(path) {
-      const isOwn = isWithin(posix.join(APPS, project.name), path) || isWithin(DATA, path)
+      const isOwn = isWithin(description.folder, path) || isWithin(DATA, path)
       return isWithin(APPS, path) && !isOwn ? OUTSIDE_ADVICE : undefined
     },
   }

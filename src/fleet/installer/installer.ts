@@ -23,7 +23,8 @@ import {
   INSTALLATIONS,
   INVITATION,
   KEYS,
-  stateOf,
+  STATES,
+  stateFolderOf,
   UNITS,
   unitOf,
 } from '../../project/machine-paths.ts'
@@ -66,7 +67,7 @@ export interface RunOptions {
  * deleted those files.
  */
 const BEGUN = '.begun'
-const PLACES = [APPS, KEYS, UNITS, '/var/lib']
+const PLACES = [APPS, KEYS, UNITS, STATES]
 /** Matches the folders that one run of the installer creates. */
 const RUN_FOLDER = /^[\da-f]{12}(\.incoming)?$/
 
@@ -257,7 +258,7 @@ export class Installer {
 
   /** The files in which a program stores its maps. */
   async mapFiles(name: string): Promise<string[]> {
-    return this.#machine.list(`/var/lib/${stateOf(this.#app, this.#program(name))}/maps`)
+    return this.#machine.list(`${stateFolderOf(this.#app, this.#program(name))}/maps`)
   }
 
   /** Removes the services and Lyre. The application, its data and the keys stay. */

@@ -6,7 +6,7 @@ import { statSync } from 'node:fs'
 import { chmod, copyFile, mkdir, readFile, symlink, writeFile } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { TEXT_OPTIONS } from '../../node/flag-options.ts'
-import { ownVariablesOf, type Settings, type Variable } from '../../project/installed-settings.ts'
+import { type Settings, type Variable } from '../../project/installed-settings.ts'
 import {
   APPS,
   currentOf,
@@ -17,6 +17,7 @@ import {
   updatesUnitOf,
 } from '../../project/machine-paths.ts'
 import { readPackageJson } from '../../project/package-json.ts'
+import { describeProgram } from '../../project/program-description.ts'
 import { defaultsOf } from '../systemd/existing-units.ts'
 import { type Machine } from '../systemd/machine.ts'
 import {
@@ -100,7 +101,7 @@ export async function writeGeneration(
   await put(`units/${updatesUnitOf(app)}`, '')
   // Only root may read the files with variables, because those may contain passwords.
   for (const program of settings.programs) {
-    const text = variablesFile(ownVariablesOf(program, settings))
+    const text = variablesFile(describeProgram(app, settings, program).variables.own)
     await put(`units/${unitOf(app, program)}`, text, 0o600)
   }
 

@@ -2,7 +2,7 @@
 
 import { listNames } from '../../base/wording.ts'
 import { UsageError } from '../../index.ts'
-import { APPS } from '../../project/machine-paths.ts'
+import { APPS, STATES } from '../../project/machine-paths.ts'
 import type { Project, ProjectMachine, ProjectProgram } from '../../project/model.ts'
 import { commandFor } from '../common/typed-commands.ts'
 import { removalCommand } from './comparison.ts'
@@ -115,7 +115,7 @@ export function reviewMove(
   const { program, from, to } = move
   const data = project.data.map((path) => `${APPS}/${project.name}/${path}`).join(', ')
   const dataNotice = data && `. The data in ${data} stays there too: copy what it needs`
-  const notice = `${program.name} moves from ${from} to ${to} without its state, which stays in /var/lib/${project.name} on ${from}${dataNotice}`
+  const notice = `${program.name} moves from ${from} to ${to} without its state, which stays in ${STATES}/${project.name} on ${from}${dataNotice}`
   if (connected.includes(from)) return notice
 
   const isListed = project.machines.some(({ name }) => name === from)

@@ -9,6 +9,7 @@ import {
   type Settings,
   type Variable,
 } from '../../project/installed-settings.ts'
+import { announceSettings, differingSettings } from '../../project/machine-settings.ts'
 import type { Project, ProjectMachine } from '../../project/model.ts'
 import { settingsOf } from '../../project/project-settings.ts'
 
@@ -30,15 +31,9 @@ export interface Difference {
 const WITHHELD = ''
 
 export function settingsFactsOf(settings: Settings): SettingsFacts {
-  const { capabilities = [], isRoot = false, restartBlockedMs = 0, memoryBytesMax = 0 } = settings
   return {
     services: settings.programs.map((program) => serviceOf(program, settings)),
-    settings: {
-      capabilities: capabilities.toSorted().join(),
-      root: String(isRoot),
-      restartBlocked: String(restartBlockedMs),
-      memoryMax: String(memoryBytesMax),
-    },
+    settings: announceSettings(settings),
   }
 }
 
@@ -92,8 +87,8 @@ export function differencesOf(
   }
 
   for (const { name } of surplus) others.push(`still runs ${name || 'a program without a name'}`)
-  for (const [key, value] of Object.entries(settingsFactsOf(wanted).settings))
-    if (facts.settings?.[key] !== value) others.push(`has another value for "${key}"`)
+  for (const key of differingSettings(wanted, facts.settings))
+    others.push(`has another value for "${key}"`)
   // A version brings its own patterns, so only further ones of the machine make a difference.
   for (const pattern of exclude)
     if (!wanted.exclude.some((one) => isSamePattern(one, pattern)))

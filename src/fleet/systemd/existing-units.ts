@@ -3,7 +3,14 @@
 import { existsSync, lstatSync } from 'node:fs'
 import { TEXT_OPTIONS, type TextOption } from '../../node/flag-options.ts'
 import { type Changes, type Program, type Variable } from '../../project/installed-settings.ts'
-import { APPS, ENABLED, INSTALLATIONS, UNITS, updatesUnitOf } from '../../project/machine-paths.ts'
+import {
+  APPS,
+  ENABLED,
+  INSTALLATIONS,
+  STATES,
+  UNITS,
+  updatesUnitOf,
+} from '../../project/machine-paths.ts'
 import { splitWords } from '../../project/setting-parsers.ts'
 import type { FoundUnit } from '../plan/findings.ts'
 import { type Machine } from './machine.ts'
@@ -60,7 +67,7 @@ export function refuseForeign(machine: Machine, app: string, found: readonly Fou
   const [taken] = [
     ...found.filter(({ author }) => author === 'other').map(({ name }) => `${UNITS}/${name}`),
     ...packaged.filter(has),
-    ...(isStateOurs ? [] : [`/var/lib/${app}`].filter(has)),
+    ...(isStateOurs ? [] : [`${STATES}/${app}`].filter(has)),
   ]
   if (taken === undefined) return
   throw new Error(

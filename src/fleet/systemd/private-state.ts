@@ -4,11 +4,12 @@
 // folder. Here the former units stay in charge until all is moved, and those move a folder back.
 
 import { lstatSync, type Stats } from 'node:fs'
+import { STATES } from '../../project/machine-paths.ts'
 import type { Machine } from './machine.ts'
 import { userOf } from './program-user.ts'
 
 export function hasPrivateState(machine: Machine, app: string): boolean {
-  return statusOf(machine, `/var/lib/private/${app}`) !== undefined
+  return statusOf(machine, `${STATES}/private/${app}`) !== undefined
 }
 
 /** Call it while the programs are stopped, and before their units are replaced. */
@@ -16,7 +17,7 @@ export async function movePrivateState(machine: Machine, app: string): Promise<v
   await move(machine, app)
 
   // systemd gives a folder of root to the user, with its content. It would leave one of `nobody`.
-  const path = machine.at(`/var/lib/${app}`)
+  const path = machine.at(`${STATES}/${app}`)
   const chown = ['-exec', 'chown', `root:${userOf(app)}`, '{}', '+']
   await machine.run('find', path, '-maxdepth', '1', '-type', 'd', ...chown)
   // Other users could not enter /var/lib/private, so they stay out.
@@ -25,8 +26,8 @@ export async function movePrivateState(machine: Machine, app: string): Promise<v
 
 /** Replaces nothing except systemd's links. */
 async function move(machine: Machine, name: string): Promise<void> {
-  const from = `/var/lib/private/${name}`
-  const to = `/var/lib/${name}`
+  const from = `${STATES}/private/${name}`
+  const to = `${STATES}/${name}`
   if ((await machine.targetOf(to))?.endsWith(`private/${name}`)) await machine.remove(to)
 
   const existing = statusOf(machine, to)

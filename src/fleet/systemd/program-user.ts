@@ -1,7 +1,7 @@
 // The system user of an application's programs, and what its units allow it.
 
-import type { Settings } from '../../project/installed-settings.ts'
-import { APPS } from '../../project/machine-paths.ts'
+import { STATES } from '../../project/machine-paths.ts'
+import type { ProgramDescription } from '../../project/program-description.ts'
 import { KEY_GROUP, type Machine } from './machine.ts'
 
 const USER_LENGTH_MAX = 31
@@ -37,7 +37,7 @@ export function hasUser(machine: Machine, app: string): boolean {
 /** Creates the user and its group, unless they exist. */
 export async function addUser(machine: Machine, app: string): Promise<void> {
   const user = userOf(app)
-  const home = `/var/lib/${app}`
+  const home = `${STATES}/${app}`
   // Prefer systemd-sysusers, because useradd refuses to run if a power cut has left its lock file.
   const sysusers = ['systemd-sysusers', '--inline', `u ${user} - - ${home}`]
   await machine.attempt('env', WITHOUT_DYNAMIC_USERS, ...sysusers)
@@ -55,7 +55,7 @@ export async function addUser(machine: Machine, app: string): Promise<void> {
  */
 export function privilegeLines(
   app: string,
-  { isRoot, capabilities = [] }: Settings,
+  { isRoot, capabilities, writable }: ProgramDescription,
   groups: readonly string[],
 ): string[] {
   const hardware = HARDWARE_GROUPS.filter((group) => groups.includes(group))
@@ -63,11 +63,10 @@ export function privilegeLines(
     `User=${isRoot ? 'root' : userOf(app)}`,
     `Group=${userOf(app)}`,
     `SupplementaryGroups=${[KEY_GROUP, ...hardware].join(' ')}`,
-    `AmbientCapabilities=${['CAP_NET_BIND_SERVICE', ...capabilities].join(' ')}`,
+    `AmbientCapabilities=${capabilities.join(' ')}`,
     'ProtectSystem=strict',
     'ProtectHome=read-only',
     'PrivateTmp=yes',
-    // pigpio does not start without its lock file in /run.
-    `ReadWritePaths=${APPS}${isRoot ? ' /run' : ''}`,
+    `ReadWritePaths=${writable.join(' ')}`,
   ]
 }

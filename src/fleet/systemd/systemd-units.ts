@@ -1,7 +1,6 @@
 // Generates the systemd units, and the shell scripts that the units and users run.
 
 import {
-  commandOf,
   isDashboard,
   type Program,
   type Settings,
@@ -12,10 +11,11 @@ import {
   currentOf,
   INVITATION,
   NETWORK_KEY,
-  stateOf,
+  stateNameOf,
   unitOf,
   updatesUnitOf,
 } from '../../project/machine-paths.ts'
+import { describeProgram } from '../../project/program-description.ts'
 import { shellWord } from '../common/typed-commands.ts'
 import { HEARTBEAT_VARIABLE } from './first-command.ts'
 import { heartbeatFolderOf } from './heartbeats.ts'
@@ -46,9 +46,11 @@ export function unitsOf(installation: UnitInputs): Map<string, string> {
 }
 
 function programUnit({ app, settings, groups }: UnitInputs, program: Program): string {
-  const [file = '', ...args] = commandOf(program, settings)
-  const isCommand = program.kind === 'lyre'
-  const state = stateOf(app, program)
+  const description = describeProgram(app, settings, program)
+  const { kind, command, folder, variables } = description
+  const [file = '', ...args] = command
+  const isCommand = kind === 'lyre'
+  const state = stateNameOf(app, program)
   // Use a relative path. The working folder is resolved without symlinks, so process.argv[1]
   // matches the program's real path.
   const start = isCommand ? [`${currentOf(app)}/${MAIN}`, file] : [`./${file}`]
@@ -56,15 +58,15 @@ function programUnit({ app, settings, groups }: UnitInputs, program: Program): s
   return unit(app, unitOf(app, program), `Lyre program ${state}`, [
     `ExecStartPre=+/bin/sh ${currentOf(app)}/data.sh`,
     `ExecStart=${currentOf(app)}/node --max-semi-space-size=2 ${words.join(' ')}`,
-    `WorkingDirectory=${APPS}/${app}`,
-    ...privilegeLines(app, settings, groups),
+    `WorkingDirectory=${folder}`,
+    ...privilegeLines(app, description, groups),
     `RuntimeDirectory=lyre-${state.replace('/', '@')}`,
     `Environment=${HEARTBEAT_VARIABLE}=${heartbeatFolderOf(unitOf(app, program))}`,
     '# If memory runs out, the kernel ends a program, so that the updater can still roll back.',
     'OOMScoreAdjust=500',
     `StateDirectory=${state}`,
     'StateDirectoryMode=0750',
-    `Environment=LYRE_STATE=/var/lib/${state} HOME=/var/lib/${state}`,
+    `Environment=${variables.folders.map((pair) => pair.join('=')).join(' ')}`,
     ...(isCommand ? commandLines(app, program) : []),
   ])
 }

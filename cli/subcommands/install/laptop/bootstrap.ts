@@ -6,6 +6,7 @@ import { gzipSync } from 'node:zlib'
 import { shellWord } from '../../../../src/fleet/common/typed-commands.ts'
 import { ownFiles } from '../../../../src/fleet/installer/lyre-package-files.ts'
 import { PREFIX } from '../../../../src/fleet/installer/remote-calls.ts'
+import { currentOf } from '../../../../src/project/machine-paths.ts'
 
 /** sudo writes this line to standard error each time that it waits for a password. */
 export const PASSWORD_PROMPT = `${PREFIX}password`
@@ -32,7 +33,7 @@ const PLACES = [
   '"$HOME"/.volta/tools/image/node/*/bin/node',
   '"$HOME"/.local/bin/node',
   '"$HOME"/*/bin/node',
-  '/opt/lyre/.install/*/current/node',
+  `${currentOf('*')}/node`,
 ]
 /** A Node.js script that prints the real path of Node.js, or fails if its version is too old. */
 const PROBE =

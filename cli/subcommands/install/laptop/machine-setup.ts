@@ -4,7 +4,6 @@ import { posix } from 'node:path'
 import { formatSize } from '../../../../src/base/sizes.ts'
 import { pluralize } from '../../../../src/base/wording.ts'
 import type { Findings } from '../../../../src/fleet/plan/findings.ts'
-import { describeLimits } from '../../../../src/fleet/plan/limits.ts'
 import { hideValues, secretsOf } from '../../../../src/fleet/systemd/hidden-values.ts'
 import {
   findInstallations,
@@ -38,10 +37,12 @@ import {
   INSTALLATIONS,
   KEYS,
   NETWORK_KEY,
-  stateOf,
+  STATES,
+  stateFolderOf,
   unitOf,
   updatesUnitOf,
 } from '../../../../src/project/machine-paths.ts'
+import { describeSettings } from '../../../../src/project/machine-settings.ts'
 import { stalePackageWarnings } from '../../../../src/project/package-json.ts'
 import { type Described, settingsOf } from '../../../../src/project/project-settings.ts'
 import type { ProcessIo } from '../../../shared/process-io.ts'
@@ -424,7 +425,7 @@ export async function remove(setup: Setup): Promise<Result> {
   if (!flags.dryRun) await target.remove()
   if (units.length === 0) print(`${app} has no services there`)
   else {
-    const kept = `${APPS}/${app}, the state in /var/lib/${app} and the keys in ${KEYS} stay`
+    const kept = `${APPS}/${app}, the state in ${STATES}/${app} and the keys in ${KEYS} stay`
     print(`${flags.dryRun ? 'would remove' : 'removed'} ${listed}. ${kept}`)
   }
   return { state: flags.dryRun ? 'planned' : 'removed' }
@@ -508,7 +509,7 @@ function stateWarnings(app: string, saved: Changes, settings: Settings): string[
     const [file] = commandOf(added, settings)
     const old = onlyIn(former, settings).find((one) => commandOf(one, former)[0] === file)
     if (old === undefined) return []
-    return `${file} gets the state folder /var/lib/${stateOf(app, added)}, and its earlier state stays in /var/lib/${stateOf(app, old)}: if it needs that, stop ${unitOf(app, added)} and move the files`
+    return `${file} gets the state folder ${stateFolderOf(app, added)}, and its earlier state stays in ${stateFolderOf(app, old)}: if it needs that, stop ${unitOf(app, added)} and move the files`
   })
 }
 
@@ -544,13 +545,11 @@ function describe(app: string, settings: Settings, { node, units }: Findings): s
     byHand && `take over ${byHand}, and save the old files in ${INSTALLATIONS}/${app}/replaced`,
     gone && `remove ${gone}`,
     variables.length === 0 ? '' : `set ${variables.map(([name]) => name).join(', ')}`,
-    settings.isRoot ? 'run the programs as root' : '',
-    settings.capabilities?.length ? `allow ${settings.capabilities.join(', ')}` : '',
     ...programs.map(
       (one) =>
         `run ${one.kind === 'lyre' ? 'lyre ' : ''}${commandOf(one, settings).join(' ')} as ${unitOf(app, one)}`,
     ),
-    ...describeLimits(settings),
+    ...describeSettings(settings),
     `fetch updates for the group ${group} with ${updatesUnitOf(app)}`,
   ].filter((line) => line !== '')
 }

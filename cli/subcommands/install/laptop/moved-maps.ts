@@ -7,7 +7,7 @@ import { commandFor } from '../../../../src/fleet/common/typed-commands.ts'
 import { UsageError } from '../../../../src/index.ts'
 import { findMaps, openMap, type SharedMap } from '../../../../src/libraries/maps/index.ts'
 import type { Program } from '../../../../src/project/installed-settings.ts'
-import { stateOf } from '../../../../src/project/machine-paths.ts'
+import { stateFolderOf } from '../../../../src/project/machine-paths.ts'
 import { type Visit, visit } from '../../../shared/subcommand-runner.ts'
 import { networkFlags } from '../plan/admission.ts'
 import type { Connected, FleetRun } from './rollout.ts'
@@ -104,7 +104,7 @@ export async function withMapsHeld(
 }
 
 function describeClosed(app: string, { from, program, file }: StoredMap): string {
-  const path = `/var/lib/${stateOf(app, program)}/maps/${file}`
+  const path = `${stateFolderOf(app, program)}/maps/${file}`
   return `The map ${file.replace(FILE_ENDING, '')} cannot leave ${from}, because no node has it open: first get ${program.name} running there. To go on without its entries, run there: sudo mv ${path} ${path}.old`
 }
 

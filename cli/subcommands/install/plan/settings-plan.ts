@@ -15,7 +15,7 @@ import {
   TOKEN_VARIABLE,
   type Variable,
 } from '../../../../src/project/installed-settings.ts'
-import { stateOf } from '../../../../src/project/machine-paths.ts'
+import { STATES, stateFolderOf, stateNameOf } from '../../../../src/project/machine-paths.ts'
 import { type Described, settingsOf } from '../../../../src/project/project-settings.ts'
 import { planSecrets, type SecretSources } from './secrets.ts'
 
@@ -53,7 +53,7 @@ export function planSettings(described: Described, saved: Changes, sources: Sour
     settings,
     steps: [
       ...steps,
-      ...(heir ? [`keep the state of ${heir.name} in /var/lib/${project.name}`] : []),
+      ...(heir ? [`keep the state of ${heir.name} in ${STATES}/${project.name}`] : []),
     ],
     warnings: [...warnings, ...lossWarnings(described, former, settings)],
   }
@@ -109,12 +109,12 @@ function withToken(program: Program, settings: Settings, former: Settings): Prog
 
 function lossWarnings({ project }: Described, former: Settings, settings: Settings): string[] {
   const file = basename(project.file)
-  const states = settings.programs.map((one) => stateOf(project.name, one))
+  const states = settings.programs.map((one) => stateNameOf(project.name, one))
   const warnings = former.programs
-    .filter((one) => !states.includes(stateOf(project.name, one)))
+    .filter((one) => !states.includes(stateNameOf(project.name, one)))
     .map(
       (one) =>
-        `it no longer runs ${one.name || commandOf(one, former)[0]}, whose state stays in /var/lib/${stateOf(project.name, one)}`,
+        `it no longer runs ${one.name || commandOf(one, former)[0]}, whose state stays in ${stateFolderOf(project.name, one)}`,
     )
 
   const variables = new Map([

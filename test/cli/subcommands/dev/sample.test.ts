@@ -3,7 +3,7 @@
 import { join } from 'node:path'
 import t from 'tap'
 import { DEV_OWNER, devNetworkOf } from '../../../../cli/shared/dev-folder.ts'
-import { stateFolderOf } from '../../../../cli/subcommands/dev/environment.ts'
+import { devHomeOf } from '../../../../cli/subcommands/dev/environment.ts'
 import { createLyre } from '../../../../src/index.ts'
 import { devices } from '../../../../src/libraries/devices/index.ts'
 import { readProject } from '../../../../src/project/read.ts'
@@ -19,7 +19,7 @@ t.test('a program keeps its keys, its list of devices and its state', async (t) 
     ...devNetworkOf(project, 'front'),
     beaconPort: await freePort(),
     name: 'front/door',
-    state: stateFolderOf(project, project.machines[0], project.programs[0]),
+    state: devHomeOf(project, project.machines[0], project.programs[0]),
   })
   t.teardown(() => lyre.stop())
 

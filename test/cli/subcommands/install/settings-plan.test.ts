@@ -12,7 +12,7 @@ import {
   programFactsOf,
   type Settings,
 } from '../../../../src/project/installed-settings.ts'
-import { stateOf } from '../../../../src/project/machine-paths.ts'
+import { stateNameOf } from '../../../../src/project/machine-paths.ts'
 
 const root = t.testdir({ '.env': 'TOKEN=from-the-file\nEMPTY=\n' })
 const program = (name: string, more = {}) => ({
@@ -102,7 +102,7 @@ t.test('the unnamed program keeps its unit and its state under its new name', as
   const pi = describe([uploader, pump])
   const { settings } = plan(pi, plan(pi, merge({ main: ['pump.js'] })).settings)
   t.same(
-    settings.programs.map((one) => stateOf('app', one)),
+    settings.programs.map((one) => stateNameOf('app', one)),
     ['app/uploader', 'app'],
   )
   t.ok(unitsFor(settings).has('app.service'))
@@ -111,7 +111,11 @@ t.test('the unnamed program keeps its unit and its state under its new name', as
     /lose privileges .* root/,
     /"memoryMax"/,
   ])
-  t.equal(stateOf('app', plan(describe([pump])).settings.programs[0]), 'app/pump', 'a new machine')
+  t.equal(
+    stateNameOf('app', plan(describe([pump])).settings.programs[0]),
+    'app/pump',
+    'a new machine',
+  )
 })
 
 t.test('each dashboard keeps a token of its own, which no unit shows', async (t) => {

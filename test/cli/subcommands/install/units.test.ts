@@ -3,9 +3,10 @@
 import { spawnSync } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import t from 'tap'
+import { parsePrograms } from '../../../../cli/subcommands/install/flag-parsers.ts'
 import { unitsOf, variablesFile } from '../../../../src/fleet/systemd/systemd-units.ts'
 import { installationIn } from '../../../../src/fleet/updater/installed-app.ts'
-import { merge, parsePrograms } from '../../../../src/project/installed-settings.ts'
+import { merge } from '../../../../src/project/installed-settings.ts'
 import { NEEDS_PROC } from '../../../support/platform.ts'
 
 const ODD = 'a "b" \\ $HOME `id` %h;'
