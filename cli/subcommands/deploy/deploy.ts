@@ -14,6 +14,7 @@ import {
 } from '../../../src/libraries/files/index.ts'
 import {
   filesOnLoopback,
+  findMain,
   guessPrograms,
   keylessWarnings,
 } from '../../../src/project/app-programs.ts'
@@ -41,7 +42,8 @@ import { defaultName } from '../../shared/user-identity.ts'
 import { describeMissingKey } from '../devices/joining.ts'
 import { YES_HELP } from '../devices/project-rules.ts'
 import { showReading } from '../files/read-progress.ts'
-import { mainWarnings, refuseOtherPackage } from '../install/laptop/installed-project.ts'
+import { refuseOtherPackage } from '../install/laptop/installed-project.ts'
+import { mainWarnings } from '../install/plan/project-check.ts'
 import { describeAbsent, prepareDeploy } from './project-deploy.ts'
 import { describeFailure, describeSplit } from './rollout-failure.ts'
 import { RolloutReport } from './rollout-report.ts'
@@ -290,7 +292,8 @@ function versionOptions(
     onInstallation(facts, peer) {
       if (!settings.replace) refuseOtherPackage(folder, facts, peer.name)
       if (project !== undefined) return
-      for (const text of mainWarnings(folder, facts)) warn(sanitize(`${peer.name}: ${text}`))
+      for (const text of mainWarnings(folder, findMain(folder), facts))
+        warn(sanitize(`${peer.name}: ${text}`))
     },
   }
 }

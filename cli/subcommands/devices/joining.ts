@@ -2,17 +2,13 @@
 
 import { commandFor } from '../../../src/fleet/common/typed-commands.ts'
 import { joiningAdvice } from '../../../src/fleet/plan/key-advice.ts'
-import { looksLikeKey, readNetworkKey } from '../../../src/index.ts'
 import type { Project } from '../../../src/project/model.ts'
 import type { KeySettings } from '../../shared/key-flags.ts'
-
-export function hasKey({ key }: KeySettings): boolean {
-  return key !== undefined && (looksLikeKey(key) || readNetworkKey(key) !== undefined)
-}
+import { readKey } from '../install/laptop/network-look.ts'
 
 /** For a command that does not look at the machines. Undefined if it has a key, or wants none. */
 export function describeMissingKey(project: Project, flags: KeySettings): string | undefined {
   const [machine] = project.machines
-  if (hasKey(flags) || flags.open || machine === undefined) return undefined
+  if (readKey(flags) || flags.open || machine === undefined) return undefined
   return `this computer has no key, so it cannot see installed machines. If they are new, run ${commandFor(project, 'install')}\n${joiningAdvice(project, machine)}`
 }

@@ -23,10 +23,12 @@ import { type DescriptionSettings, withDescription } from '../device-list/flags.
 import { YES_HELP } from '../devices/project-rules.ts'
 import { type DecisionSettings, withDecision } from '../map/unauthorized-entries.ts'
 import { parseCommand, parsePrograms, parseVariable } from './flag-parsers.ts'
+import type { Order } from './plan/wanted.ts'
 
 /** The flags of `lyre install`. */
 export interface InstallFlags
   extends Omit<NodeSettings, 'group'>,
+    Order,
     DescriptionSettings,
     DecisionSettings {
   readonly app?: string
@@ -42,21 +44,12 @@ export interface InstallFlags
   readonly restartBlocked?: number
   /** Bytes. */
   readonly memoryMax?: number
-  readonly withoutNode?: true
   readonly data?: readonly string[]
-  readonly settingsOnly?: true
   /** Milliseconds. */
   readonly probation?: number
   readonly group?: string
   readonly as?: string
-  readonly replace?: true
-  readonly replaceSecret?: readonly string[]
   readonly yes?: true
-  readonly prune?: true
-  readonly dryRun?: true
-  readonly remove?: true
-  readonly local?: true
-  readonly invitation?: string
   /** Milliseconds. */
   readonly wait?: number
 }

@@ -1,9 +1,11 @@
-// Checks the arguments and flags of `lyre install` against the project file.
+// Checks the arguments and flags of `lyre install`.
 
-import { basename } from 'node:path'
+import { statSync } from 'node:fs'
+import { basename, resolve } from 'node:path'
 import { sanitize } from '../../../src/base/wording.ts'
 import { UsageError } from '../../../src/index.ts'
 import type { Project, ProjectMachine } from '../../../src/project/model.ts'
+import { PLAIN_NAME, PLAIN_NAME_RULE } from '../../../src/project/setting-parsers.ts'
 import type { InstallFlags } from './flags.ts'
 
 /** The lasting flags, each with its key in the file. The next run would undo such a flag. */
@@ -82,4 +84,57 @@ export function flagsToRepeat(flags: InstallFlags): string[] {
     flags.local && '--local',
     flags.dryRun && '--dry-run',
   ].filter((flag) => flag !== undefined)
+}
+
+/**
+ * @returns the name of the application, and its folder.
+ * @throws UsageError
+ */
+export function checkUsage(
+  flags: InstallFlags,
+  hosts: readonly string[],
+): { app: string; folder: string } {
+  const { app: folder, local = false } = flags
+  if (folder === undefined)
+    throw new UsageError(
+      'there is no lyre.jsonc: run lyre init, or name the folder of the application: --app FOLDER',
+    )
+
+  if (hosts.length > 0 === local) {
+    throw new UsageError(
+      local
+        ? '--local installs on this machine: leave out the hosts'
+        : 'name the machines, or add --local',
+    )
+  }
+  const wrong = hosts.find((host) => !/^[^\s-]\S*$/.test(host))
+  if (wrong !== undefined) throw new UsageError(`'${sanitize(wrong)}' is no destination for ssh`)
+
+  if (flags.as !== undefined && hosts.length > 1)
+    throw new UsageError('--as names one machine: install one at a time')
+  if (flags.invitation !== undefined && !local)
+    throw new UsageError('--invitation goes with --local')
+  if (flags.prune) throw new UsageError('--prune needs a project file: leave out --app')
+  if (flags.root && flags.withoutRoot) throw new UsageError('choose --root or --without-root')
+  if (flags.settingsOnly && flags.data) {
+    throw new UsageError(
+      '--data goes with the code: leave out --settings-only, or use lyre deploy --data',
+    )
+  }
+
+  const app = basename(resolve(folder))
+  if (!PLAIN_NAME.test(app)) {
+    throw new UsageError(
+      `the folder of --app gives the services their name, so that has ${PLAIN_NAME_RULE}: rename '${sanitize(app)}'`,
+    )
+  }
+
+  if (
+    !flags.remove &&
+    !flags.settingsOnly &&
+    !statSync(folder, { throwIfNoEntry: false })?.isDirectory()
+  ) {
+    throw new UsageError(`${folder} is no folder: --app names the folder of the application`)
+  }
+  return { app, folder }
 }

@@ -1,6 +1,6 @@
 // Orders moves so that a machine gives up a program only after its receiver has passed.
 
-import type { ProjectMachine, ProjectProgram } from '../../project/model.ts'
+import type { ProjectProgram } from '../../project/model.ts'
 import type { Move } from './moves.ts'
 
 /** One installation of a machine. */
@@ -12,7 +12,7 @@ export interface Step {
 }
 
 /** Receivers come first. If moves form a circle, as in a swap, one machine takes two steps. */
-export function planSteps<Item extends { readonly machine: ProjectMachine }>(
+export function planSteps<Item extends { readonly machine: { readonly name: string } }>(
   items: readonly Item[],
   moves: readonly Move[],
 ): (Item & Step)[] {

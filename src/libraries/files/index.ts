@@ -290,6 +290,7 @@ export async function listVersion(
  * copy has no addon for them. deploy() does this itself.
  * @throws UsageError if a package is not installed, or needs a build but is from no registry; the
  * signal's reason.
+ * @deprecated Only `lyre install` needs it, and it gets no new options.
  */
 export async function planNativePackages(
   folder: string,
@@ -305,6 +306,7 @@ export async function planNativePackages(
 /**
  * Finds the warnings that deploy() would emit about a folder, for a caller of listVersion().
  * @throws UsageError if the folder is missing; the signal's reason.
+ * @deprecated Only `lyre install` needs it. deploy() emits the same warnings.
  */
 export async function reviewVersion(
   folder: string,

@@ -3,30 +3,10 @@
 import { createReadStream } from 'node:fs'
 import type { Piece } from '../../../../src/fleet/installer/received-files.ts'
 import type { VersionEntry } from '../../../../src/libraries/files/index.ts'
-import { commandOf, type Settings } from '../../../../src/project/installed-settings.ts'
 import type { Target } from './ssh.ts'
 
 /** The payload size of one call, which the target machine has to hold in memory. */
 const CALL_BYTES = 2 ** 20
-
-/** @throws Error if a program's main file is not among the `entries` to upload. */
-export function checkPrograms(
-  folder: string,
-  entries: readonly VersionEntry[],
-  settings: Settings,
-): void {
-  for (const program of settings.programs) {
-    if (program.kind === 'lyre') continue
-    const [file] = commandOf(program, settings)
-    if (file !== undefined && entries.some(({ name }) => name === file)) continue
-    if (program.kind === 'run')
-      throw new Error(`${program.name} runs ${file}, which does not travel: check "exclude"`)
-    const flag = program.command === undefined ? '--main' : '--program'
-    throw new Error(
-      `${folder} has no ${file ?? 'main.mjs, main.js or index.js'}: name the file to run with ${flag}`,
-    )
-  }
-}
 
 /**
  * Uploads the entries to the target machine.

@@ -1,18 +1,9 @@
 // Decides when each machine of a project is installed.
 
-import type { Move } from '../../../../src/fleet/plan/moves.ts'
-import type { ProjectMachine } from '../../../../src/project/model.ts'
+import type { Job } from '../plan/plan.ts'
 
 /** As in a deploy. More machines would only share the same WiFi. */
-const BATCH = 5
-
-export interface Job {
-  readonly machine: ProjectMachine
-  /** Whether programs run there, which a bad version would break. */
-  readonly isRunning: boolean
-  /** The programs that it takes over from other machines. */
-  readonly moves: readonly Move[]
-}
+export const BATCH = 5
 
 /**
  * `unhealthy`: a new machine is installed, but its programs fail, perhaps for lack of another one.
@@ -24,6 +15,7 @@ export type Verdict = 'passed' | 'failed' | 'unhealthy' | 'harmful'
 export async function runInBatches<Item extends Job>(
   jobs: readonly Item[],
   install: (job: Item, isRetry: boolean) => Promise<Verdict>,
+  batch = BATCH,
 ): Promise<void> {
   const active = new Set<Promise<void>>()
   const passed: Item[] = []
@@ -40,7 +32,7 @@ export async function runInBatches<Item extends Job>(
   }
 
   for (const job of jobs.toSorted((one, other) => rankOf(one) - rankOf(other))) {
-    if (active.size >= BATCH) await Promise.race(active)
+    if (active.size >= batch) await Promise.race(active)
     if (isHalted) break
 
     // A new machine has no probation, so it proves too little for one whose programs run.
@@ -60,7 +52,7 @@ export async function runInBatches<Item extends Job>(
 }
 
 /** Moved programs and services come first, because other programs may need them to start. */
-function rankOf({ machine, moves }: Job): number {
+function rankOf({ isServer, moves }: Job): number {
   if (moves.length > 0) return 0
-  return machine.programs.some(({ may }) => may.has('serve')) ? 1 : 2
+  return isServer ? 1 : 2
 }

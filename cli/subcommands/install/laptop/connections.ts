@@ -1,7 +1,12 @@
 // Connects to many machines at once, while ssh and sudo prompt for one machine at a time.
 
-import type { Passwords } from '../sudo-passwords.ts'
 import { connect, LoginError, type SshOptions, type Target } from './ssh.ts'
+
+/** Asks the user for the password of sudo. */
+interface Passwords {
+  ask(host: string, attempt: number): Promise<string>
+  close(): void
+}
 
 export class SshConnections {
   readonly #options: Omit<SshOptions, 'askPassword'>

@@ -1,72 +1,59 @@
-// Offers to create a list of devices if neither this computer nor a machine has a key.
+// Makes sure that a new list of devices is wanted, if this computer has no key.
 
 import { listNames } from '../../../../src/base/wording.ts'
 import { commandFor } from '../../../../src/fleet/common/typed-commands.ts'
-import { showChanges } from '../../../../src/fleet/laptop/device-list.ts'
-import type { Findings } from '../../../../src/fleet/plan/findings.ts'
+import type { Reporter } from '../../../../src/fleet/laptop/operator.ts'
 import { joiningAdvice } from '../../../../src/fleet/plan/key-advice.ts'
 import { UsageError } from '../../../../src/index.ts'
-import type { ProjectMachine } from '../../../../src/project/model.ts'
-import { formatRule, rulesOf } from '../../../../src/project/rights.ts'
-import type { VisitHooks } from '../../../shared/subcommand-runner.ts'
-import { machineName } from '../../device-list/flags.ts'
-import { createList } from '../../devices/create-list.ts'
-import { requireConsent } from '../../devices/project-rules.ts'
-import type { Connected, FleetRun } from './rollout.ts'
-
-/** @throws UsageError if the machines have a network already, or the user does not agree. */
-export async function offerList(
-  run: FleetRun,
-  connected: readonly Connected[],
-  hooks: VisitHooks,
-): Promise<void> {
-  const { project, flags, io } = run
-  const unreached = await refuseExistingNetwork(run, connected)
-  if (flags.replace) {
-    throw new UsageError(
-      '--replace needs the keys of the network, and no machine that answers has them: switch on one that has, or leave out --replace to begin a new network',
-    )
-  }
-
-  const except = unreached.length === 0 ? '' : `, but ${listNames(unreached)} did not answer`
-  hooks.print(`Neither this computer nor a machine has a key${except}.`)
-  hooks.print(
-    `A list of devices gives each machine its own key and rights. For one shared key, first run ${commandFor(project, 'secure')}`,
-  )
-  showChanges(hooks, project, { added: rulesOf(project).map(formatRule) })
-  await requireConsent(hooks, 'create a list of devices', flags, io)
-  if (flags.dryRun) return hooks.print('would create a list of devices, and install the machines')
-
-  const own = machineName()
-  const name = project.machines.some((machine) => machine.name === own) ? `${own}-owner` : own
-  await createList(hooks, { ...flags, name }, io, project)
-}
+import type { Project } from '../../../../src/project/model.ts'
+import type { SeenMachine } from '../plan/seen.ts'
+import type { Run } from './run.ts'
 
 /**
  * Also looks at the machines that this run does not install, because a new SD card has no key.
  * @returns the machines that did not answer.
+ * @throws UsageError if the machines have a network already.
  */
-async function refuseExistingNetwork(
-  { project, io, open }: FleetRun,
-  connected: readonly Connected[],
+export async function refuseExistingNetwork(
+  { wanted, operator, open }: Run,
+  project: Project,
+  seen: readonly SeenMachine[],
 ): Promise<string[]> {
-  const check = (machine: ProjectMachine, { keys }: Findings): void => {
-    if (keys.network === undefined) return
-    throw new UsageError(
-      `${machine.name} has keys, and this computer has none. ${joiningAdvice(project, machine)}`,
-    )
-  }
-  for (const { machine, findings } of connected) check(machine, findings)
-
+  const known = new Map(seen.map(({ machine, findings }) => [machine.name, findings]))
+  const knownFirst = project.machines.toSorted(
+    (one, other) => Number(known.has(other.name)) - Number(known.has(one.name)),
+  )
   const unreached: string[] = []
-  for (const machine of project.machines) {
-    if (connected.some((one) => one.machine === machine)) continue
-    const findings = await open(machine)
-      .then((target) => target.look())
-      .catch(() => undefined)
-    io.signal.throwIfAborted()
+
+  for (const machine of knownFirst) {
+    const findings =
+      known.get(machine.name) ??
+      (await open(machine.ssh)
+        .then((target) => target.look())
+        .catch(() => undefined))
+    operator.signal.throwIfAborted()
     if (findings === undefined) unreached.push(machine.name)
-    else check(machine, findings)
+    else if (findings.keys.network !== undefined) {
+      throw new UsageError(
+        `${machine.name} has keys, and this computer has none. ${joiningAdvice(project, machine)}`,
+      )
+    }
   }
-  return unreached
+
+  if (!wanted.order.replace) return unreached
+  throw new UsageError(
+    '--replace needs the keys of the network, and no machine that answers has them: switch on one that has, or leave out --replace to begin a new network',
+  )
+}
+
+export function introduceList(
+  { print }: Reporter,
+  project: Project,
+  unreached: readonly string[],
+): void {
+  const except = unreached.length === 0 ? '' : `, but ${listNames(unreached)} did not answer`
+  print(`Neither this computer nor a machine has a key${except}.`)
+  print(
+    `A list of devices gives each machine its own key and rights. For one shared key, first run ${commandFor(project, 'secure')}`,
+  )
 }

@@ -1,11 +1,11 @@
 // Keeps a machine from joining the fleet of another project. Only the name of the folder and the
 // group tell two applications apart.
 
-import { describeMissing } from '../../../../src/fleet/common/incomplete-results.ts'
-import { isNameless } from '../../../../src/fleet/common/visitor-headers.ts'
-import { findOffers, type VersionMetadata } from '../../../../src/libraries/files/index.ts'
-import type { Visit } from '../../../shared/subcommand-runner.ts'
-import { listOf } from '../../files/formatting.ts'
+import { listFirst } from '../../../../protocol/base/short-lists.ts'
+import { sorted } from '../../../../src/base/sort-order.ts'
+import type { SeenGroup } from '../plan/seen.ts'
+
+const NAMES_MAX = 5
 
 /** A machine that is not in its group yet. */
 export interface Newcomer {
@@ -13,28 +13,22 @@ export interface Newcomer {
   readonly group: string
   /** Whether the user has named the group, and thereby confirmed that the machine belongs to it. */
   readonly isGroupNamed: boolean
-  /** The names of the machines that this run installs. */
+  /** The names of the machines that this run has installed, and its own. */
   readonly names: ReadonlySet<string>
 }
 
 /**
- * Looks at the group that a machine is about to join.
  * @returns warnings.
  * @throws Error if the group has a deploy, unless the user has named it.
  */
-export async function checkFleet(
-  { lyre, signal }: Pick<Visit, 'lyre' | 'signal'>,
+export function checkFleet(
+  { holders, members, doubt }: SeenGroup,
   { app, group, isGroupNamed, names }: Newcomer,
-  timeoutMs: number,
-): Promise<string[]> {
-  lyre.join(group)
-  await lyre.start({ signal })
-
-  const found = await findOffers(lyre, { signal, timeoutMs })
-  const deployed = found.items.find((offer) => offer.group === group && offer.name === app)
-  if (deployed !== undefined) {
-    const holders = listOf(deployed.peers.map(({ name }) => name))
-    const fact = `the group ${group} has a deploy of ${app} (on ${holders})`
+): string[] {
+  const listOf = (all: readonly string[]): string => listFirst(sorted(all), NAMES_MAX)
+  // A machine of this run offers its deploy no longer once it is installed.
+  if (holders.some((name) => !names.has(name))) {
+    const fact = `the group ${group} has a deploy of ${app} (on ${listOf(holders)})`
     if (isGroupNamed)
       return [`${fact}: if that is another version, run lyre deploy to give all machines this one`]
     const advice = [
@@ -44,29 +38,12 @@ export async function checkFleet(
     throw new Error([`nothing is installed, because ${fact}`, ...advice].join('\n'))
   }
 
-  const doubts = found.isComplete
-    ? []
-    : [`no deploy of ${app} was found in the group ${group}, but ${describeMissing(found)}`]
-  const others = lyre
-    .peersInGroup(group)
-    .flatMap((peer) => (names.has(peer.name) || isNameless(peer) ? [] : peer.name))
+  const doubts =
+    doubt === undefined ? [] : [`no deploy of ${app} was found in the group ${group}, but ${doubt}`]
+  const others = members.filter((name) => !names.has(name))
   if (isGroupNamed || others.length === 0) return doubts
   return [
     ...doubts,
     `it shares the group ${group} with ${listOf(others)}, and a deploy reaches all that have a folder ${app}: if they run another application, install this one again with --group NAME`,
   ]
-}
-
-/** The deploys that peers offer. They are older than an installation that happens now. */
-export async function findDeploys(
-  { lyre, signal }: Pick<Visit, 'lyre' | 'signal'>,
-  { app, group }: Pick<Newcomer, 'app' | 'group'>,
-  timeoutMs: number,
-): Promise<VersionMetadata[]> {
-  lyre.join(group)
-  await lyre.start({ signal })
-  const { items } = await findOffers(lyre, { signal, timeoutMs })
-  return items.flatMap((offer) =>
-    offer.group === group && offer.name === app ? offer.metadata : [],
-  )
 }

@@ -2,10 +2,9 @@
 
 import { addressOf, programsAt } from '../../../../src/fleet/common/program-nodes.ts'
 import { isNameless, isVisitor } from '../../../../src/fleet/common/visitor-headers.ts'
+import type { OperatorMesh } from '../../../../src/fleet/laptop/operator.ts'
 import type { Peer, PeerStatus, Problem } from '../../../../src/index.ts'
 import type { Installation } from '../../../../src/libraries/files/index.ts'
-import { hintsOfSearch } from '../../../shared/peer-flags.ts'
-import type { Visit } from '../../../shared/subcommand-runner.ts'
 
 /** A machine that has just been installed. */
 export interface Installed {
@@ -41,7 +40,7 @@ const POLL_MS = 200
 
 /** Waits until the updater and all other nodes of a machine have answered, and have no problem. */
 export async function awaitHealth(
-  { lyre, network, signal, pause }: Visit,
+  { lyre, network, signal, pause, hints }: OperatorMesh,
   { name, addresses, programCount, causes }: Installed,
   waitMs: number,
 ): Promise<Health> {
@@ -72,7 +71,7 @@ export async function awaitHealth(
       )
     }
     if (!own.some(({ peer }) => peer.name === name)) {
-      faults.push(`this computer does not find ${name} in the network`, ...hintsOfSearch(lyre))
+      faults.push(`this computer does not find ${name} in the network`, ...hints())
     }
 
     const warnings = describe((problem) => !isFault(problem))

@@ -1,8 +1,7 @@
-// Compares a project with the package and the main file that machines were installed with.
+// Compares a project with the package that machines were installed with.
 
 import { UsageError } from '../../../../src/index.ts'
 import type { InstallationFacts } from '../../../../src/libraries/files/index.ts'
-import { findMain } from '../../../../src/project/app-programs.ts'
 import { findPackageJson } from '../../../../src/project/package-json.ts'
 
 /** @throws UsageError if a deploy would give this package the secrets of another one. */
@@ -16,17 +15,4 @@ export function refuseOtherPackage(
   throw new UsageError(
     `nothing is deployed, because ${name} on ${machine} is the package ${packageNames[0]}, and this one is ${own}. If you have only renamed it, add --replace, which keeps the variables and the data. To run both, give this folder another name and install it`,
   )
-}
-
-/** Warns if the project has got another main file, because a machine keeps running its own. */
-export function mainWarnings(
-  folder: string,
-  { programs = [], defaultMain }: Pick<InstallationFacts, 'programs' | 'defaultMain'>,
-): string[] {
-  const [main] = findMain(folder)
-  if (main === undefined || defaultMain === undefined) return []
-  if (main === defaultMain || programs.includes(main)) return []
-  return [
-    `the project's main file is ${main}, but the machine keeps running ${programs.join(', ')}: to switch, run lyre install HOST --app ${folder} --main ${main}`,
-  ]
 }

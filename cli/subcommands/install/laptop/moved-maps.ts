@@ -4,45 +4,13 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { sanitize } from '../../../../src/base/wording.ts'
 import { commandFor } from '../../../../src/fleet/common/typed-commands.ts'
+import type { Mesh, Operator } from '../../../../src/fleet/laptop/operator.ts'
 import { UsageError } from '../../../../src/index.ts'
 import { findMaps, openMap, type SharedMap } from '../../../../src/libraries/maps/index.ts'
-import type { Program } from '../../../../src/project/installed-settings.ts'
 import { stateFolderOf } from '../../../../src/project/machine-paths.ts'
-import { type Visit, visit } from '../../../shared/subcommand-runner.ts'
-import { networkFlags } from '../plan/admission.ts'
-import type { Connected, FleetRun } from './rollout.ts'
-
-/** A map in the state folder of an old copy. */
-interface StoredMap {
-  readonly from: string
-  readonly program: Program
-  readonly file: string
-}
-
-/** The hash and the version, which follow the readable part of the name of a map's file. */
-const FILE_ENDING = /-[\da-f]+\.v\d+$/
-
-/** The maps of the programs that machines give up, unless no program can be their successor. */
-export async function findStoredMaps(connected: readonly Connected[]): Promise<StoredMap[]> {
-  const before = connected.flatMap(({ findings }) => findings.settings.programs ?? [])
-  const after = connected.flatMap(({ machine }) => machine.programs)
-  const has = (programs: readonly { readonly name: string }[], name: string): boolean =>
-    programs.some((one) => one.name === name)
-  // Any new program may be an old one under another name.
-  const hasNewProgram = after.some(({ name }) => !has(before, name))
-
-  const stored: StoredMap[] = []
-  for (const { machine, findings, target } of connected) {
-    for (const program of findings.settings.programs ?? []) {
-      // A program without a name passes its state folder on.
-      if (program.name === '' || has(machine.programs, program.name)) continue
-      if (!hasNewProgram && !has(after, program.name)) continue
-      for (const file of await target.mapFiles(program.name))
-        if (FILE_ENDING.test(file)) stored.push({ from: machine.name, program, file })
-    }
-  }
-  return stored
-}
+import type { StoredMap } from '../plan/stored-maps.ts'
+import { FILE_ENDING } from '../plan/stored-maps.ts'
+import type { Wanted } from '../plan/wanted.ts'
 
 /**
  * Runs `install` while this computer is a holder of the maps. Its copy stays unless other holders
@@ -51,16 +19,18 @@ export async function findStoredMaps(connected: readonly Connected[]): Promise<S
  * @throws UsageError before `install` if no node has one of the maps open.
  */
 export async function withMapsHeld(
-  { project, flags, io }: Pick<FleetRun, 'project' | 'flags' | 'io'>,
+  operator: Operator,
+  { project, order }: Pick<Wanted, 'project' | 'order'>,
   stored: readonly StoredMap[],
   install: () => Promise<void>,
 ): Promise<number> {
-  if (stored.length === 0 || flags.local) return await install().then(() => 0)
+  if (project === undefined || stored.length === 0 || order.local)
+    return await install().then(() => 0)
 
   const state = createStateFolder(project.root)
   const unconfirmed = new Set<SharedMap>()
   let closed: readonly StoredMap[] = []
-  const hold = async (context: Visit): Promise<number> => {
+  const hold = async (context: Mesh): Promise<number> => {
     const { lyre, signal, print, warn } = context
     await lyre.start({ signal })
     const open = (await findMaps(lyre, { signal })).items.map(({ name }) => name)
@@ -71,8 +41,8 @@ export async function withMapsHeld(
 
     const maps: SharedMap[] = []
     for (const name of new Set(stored.flatMap(namesOf))) {
-      print(sanitize(`${flags.dryRun ? 'would hold' : 'hold'} the map ${name} during the move`))
-      if (flags.dryRun) continue
+      print(sanitize(`${order.dryRun ? 'would hold' : 'hold'} the map ${name} during the move`))
+      if (order.dryRun) continue
       const map = await openMap(lyre, name, { signal })
       await map.synced({ signal })
       maps.push(map)
@@ -94,7 +64,7 @@ export async function withMapsHeld(
   }
 
   try {
-    const exitCode = await visit({ ...networkFlags(flags), state }, io, hold)
+    const exitCode = await operator.visit(hold, { state })
     if (closed.length === 0) return exitCode
     const reasons = closed.map((map) => describeClosed(project.name, map))
     throw new UsageError(sanitize(`nothing is installed. ${reasons.join('. ')}`))

@@ -2,14 +2,16 @@
 
 import { existsSync } from 'node:fs'
 import { typedWord } from '../../../../src/fleet/common/typed-commands.ts'
+import { localStore } from '../../../../src/fleet/common/versions.ts'
 import type { Findings } from '../../../../src/fleet/plan/findings.ts'
-import { reviewVersion } from '../../../../src/libraries/files/index.ts'
-import type { InstallFlags } from '../flags.ts'
+import { reviewFolder } from '../../../../src/libraries/updates/deploy/version-review.ts'
+import type { Changes } from '../../../../src/project/installed-settings.ts'
+import type { Order } from '../plan/wanted.ts'
 
 interface Context {
   readonly folder: string
-  readonly flags: InstallFlags
-  readonly io: { readonly signal: AbortSignal }
+  readonly flags: Pick<Order, 'settingsOnly'> & Pick<Changes, 'exclude'>
+  readonly signal: AbortSignal
   warn(line: string): void
 }
 
@@ -18,7 +20,7 @@ interface Context {
  * @throws Error if a forgotten pattern would ship files over those of the machine.
  */
 export async function reviewPaths(
-  { folder, flags, io: { signal }, warn }: Context,
+  { folder, flags, signal, warn }: Context,
   { settings, keptFiles }: Pick<Findings, 'settings' | 'keptFiles'>,
 ): Promise<readonly string[]> {
   const saved = settings.exclude ?? []
@@ -30,7 +32,12 @@ export async function reviewPaths(
   }
   const isReset = exclude.includes('')
   const formerExclude = flags.exclude && !isReset ? saved : undefined
-  const review = await reviewVersion(folder, { exclude, formerExclude, keptFiles, signal })
+  const review = await reviewFolder(localStore(), folder, {
+    exclude,
+    formerExclude,
+    keptFiles,
+    signal,
+  })
 
   // A saved pattern may well match nothing, because a clone lacks the machine's own files.
   if (flags.exclude !== undefined) for (const warning of review.patternWarnings) warn(warning)
@@ -57,12 +64,17 @@ export async function reviewPaths(
  * @throws Error if the file lacks a pattern of --exclude that keeps files of this computer away.
  */
 export async function reviewProjectPaths(
-  { folder, io: { signal }, warn }: Omit<Context, 'flags'>,
+  { folder, signal, warn }: Omit<Context, 'flags'>,
   { settings, keptFiles }: Pick<Findings, 'settings' | 'keptFiles'>,
   exclude: readonly string[],
 ): Promise<readonly string[]> {
   const formerExclude = settings.exclude ?? []
-  const review = await reviewVersion(folder, { exclude, formerExclude, keptFiles, signal })
+  const review = await reviewFolder(localStore(), folder, {
+    exclude,
+    formerExclude,
+    keptFiles,
+    signal,
+  })
   const isCovered = (pattern: string): boolean =>
     review.exclude.includes(pattern) || (pattern.startsWith('.env') && exclude.includes('.env*'))
   const dropped = formerExclude.filter((pattern) => !isCovered(pattern)).join(', ')

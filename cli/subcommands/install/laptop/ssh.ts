@@ -7,13 +7,15 @@ import { typedWord } from '../../../../src/fleet/common/typed-commands.ts'
 import type { Installer } from '../../../../src/fleet/installer/installer.ts'
 import type { Reply, Request } from '../../../../src/fleet/installer/remote-calls.ts'
 import { PREFIX } from '../../../../src/fleet/installer/remote-calls.ts'
-import type { ProcessIo } from '../../../shared/process-io.ts'
+import type { Environment } from '../../../../src/node/flag-options.ts'
 import { bootstrapOf, PASSWORD_PROMPT } from './bootstrap.ts'
 
 /** The methods of an installer, here or on another machine. */
 export type Target = Pick<Installer, keyof Installer>
 
-export interface SshOptions extends Pick<ProcessIo, 'variables' | 'signal'> {
+export interface SshOptions {
+  readonly variables: Environment
+  readonly signal: AbortSignal
   readonly app: string
   /** Lyre's own files, as packed by packLyre(). */
   readonly pack: Uint8Array

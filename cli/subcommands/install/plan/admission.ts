@@ -1,89 +1,33 @@
 // Decides how a machine joins the network: it keeps its existing keys, receives the network key, or
 // is admitted as a device.
 
-import { readFileSync } from 'node:fs'
-import { ownCommand } from '../../../../src/fleet/common/typed-commands.ts'
-import { PAIRING_MS } from '../../../../src/fleet/installer/keys.ts'
-import type { Findings } from '../../../../src/fleet/plan/findings.ts'
-import {
-  looksLikeKey,
-  NetworkKey,
-  openPairing,
-  readNetworkKey,
-  UsageError,
-} from '../../../../src/index.ts'
-import {
-  type DeviceListing,
-  devices,
-  hasDevices,
-  type ListedDevice,
-} from '../../../../src/libraries/devices/index.ts'
-import type { Settings } from '../../../../src/project/installed-settings.ts'
+import { commandFor } from '../../../../src/fleet/common/typed-commands.ts'
+import type { Findings, PublicKeys } from '../../../../src/fleet/plan/findings.ts'
+import { joiningAdvice, recoveryCommand } from '../../../../src/fleet/plan/key-advice.ts'
+import { type ListedDevice } from '../../../../src/libraries/devices/index.ts'
+import { listedDeviceOf, missingOf } from '../../../../src/project/list-differences.ts'
 import { KEYS, NETWORK_KEY } from '../../../../src/project/machine-paths.ts'
-import type { ProcessIo } from '../../../shared/process-io.ts'
-import { visit } from '../../../shared/subcommand-runner.ts'
-import type { InstallFlags } from '../flags.ts'
-import type { Target } from '../laptop/ssh.ts'
+import type { ProjectMachine } from '../../../../src/project/model.ts'
+import type { Described } from '../../../../src/project/project-settings.ts'
+import type { Membership, SeenMachine } from './seen.ts'
+import type { Order, WantedMachine } from './wanted.ts'
 
-/** The network key and the device list, as known to the computer that runs `lyre install`. */
-export interface Membership {
-  readonly key: NetworkKey | undefined
-  /** Undefined in a network with one shared key. */
-  readonly devices: readonly ListedDevice[] | undefined
-  readonly revoked: DeviceListing['revoked']
-}
-
-/** The planned step that lets one machine join the network. */
-export interface Admission {
+/** The step that lets one machine join the network. */
+export type Admission = {
   /** The description of the step that is printed. */
   readonly what: string
   /** The machine's name in the device list. */
   readonly name?: string
-  /** Whether the machine replaces another device with the same name. */
-  readonly isReplacement?: boolean
-  perform?(target: Target, settings: Settings, signal: AbortSignal): Promise<void>
-}
+} & (
+  | { readonly kind: 'keep' }
+  | { readonly kind: 'key'; readonly isOfOtherNetwork: boolean }
+  | { readonly kind: 'invitation'; readonly path: string }
+  | (Rights & { readonly kind: 'pair'; readonly name: string; readonly isReplacement: boolean })
+)
 
-/** @throws UsageError if the flags do not fit the network. */
-export async function readMembership(flags: InstallFlags, io: ProcessIo): Promise<Membership> {
-  const { key: given, local } = flags
-  const key =
-    given === undefined
-      ? undefined
-      : looksLikeKey(given)
-        ? NetworkKey.parse(given)
-        : readNetworkKey(given)
+type Rights = Pick<WantedMachine, 'roles' | 'nodes'>
 
-  let listed: DeviceListing | undefined
-  if (given !== undefined) {
-    await visit(networkFlags(flags), io, async ({ lyre, signal }) => {
-      if (!hasDevices(lyre)) return 0
-      // Sync the device list first, because another owner may have assigned a name or revoked a
-      // key.
-      if (!local && !flags.dryRun) await lyre.start({ signal }).then(() => lyre.synced({ signal }))
-      listed = devices(lyre).list()
-      return 0
-    })
-  } else if (!local) {
-    throw new UsageError(`updates need a sealed network: first run ${ownCommand()} secure`)
-  }
-
-  if ((flags.role ?? flags.node) !== undefined && (listed === undefined || local)) {
-    throw new UsageError(
-      `--${flags.role ? 'role' : 'node'} is for a device that an owner admits over ssh: ${local ? 'leave it out' : `first run ${ownCommand()} devices init`}`,
-    )
-  }
-  return { key, devices: listed?.devices, revoked: listed?.revoked ?? [] }
-}
-
-/**
- * The flags for this command's own node. --group is removed, because it applies only to the
- * installed machines.
- */
-export function networkFlags(flags: InstallFlags): Omit<InstallFlags, 'group'> {
-  const { group: _, ...others } = flags
-  return others
-}
+const KEEP = { kind: 'keep', what: `keep the keys in ${KEYS}` } as const
 
 /**
  * Plans how a machine joins the network.
@@ -91,96 +35,74 @@ export function networkFlags(flags: InstallFlags): Omit<InstallFlags, 'group'> {
  * @throws Error if it cannot join.
  */
 export function planAdmission(
-  flags: InstallFlags,
+  order: Order,
   membership: Membership,
-  findings: Findings,
+  { machine, findings }: Pick<SeenMachine, 'machine' | 'findings'>,
   name: string,
 ): Admission {
-  const { key, devices: listed } = membership
-  const { network, device: id, offered } = findings.keys
-  const keeping = { what: `keep the keys in ${KEYS}` }
-
-  if (flags.invitation !== undefined) return planInvitation(flags.invitation, findings)
-  if (key === undefined) {
-    if (network !== undefined) return keeping
+  const { key, devices } = membership
+  const { keys } = findings
+  if (order.invitation !== undefined) return planInvitation(order.invitation, findings)
+  if (key === undefined && devices === undefined) {
+    if (keys.network !== undefined) return KEEP
     throw new Error(
       `there is no ${NETWORK_KEY}: name the network key with --key, or give an image an --invitation`,
     )
   }
 
+  // A machine that installs itself can change neither the list nor the keys of this computer.
+  const described = order.local ? undefined : machine.described
   // Search the whole key text, because after a rotation it also contains the former key.
-  const isOfOtherNetwork = network !== undefined && !key.format().includes(network)
-  if (isOfOtherNetwork && !flags.replace) {
-    throw new Error(`${NETWORK_KEY} is the key of another network: --replace replaces it`)
+  const isOfOtherNetwork = keys.network !== undefined && !key?.format().includes(keys.network)
+  if (isOfOtherNetwork && !order.replace) throw new Error(describeOtherNetwork(described))
+
+  if (devices !== undefined) {
+    if (described) checkCard(described, membership, keys, order.replace === true)
+    const rights = described ? rightsOf(described.machine, devices) : machine
+    return planDevice(order, membership, keys, { ...rights, as: machine.stated.name, name })
   }
 
-  const isCurrent = network === key.publicKey
-  if (listed === undefined) {
-    if (isCurrent) return keeping
-    return {
-      what: 'hand over the network key',
-      perform: (target) => target.saveKey(key.format(), isOfOtherNetwork),
-    }
+  if (described && keys.device !== undefined && !isOfOtherNetwork) {
+    throw new Error(
+      `it is in a list of devices, and this computer is not: first run ${recoveryCommand(described.project)} with the recovery key`,
+    )
   }
+  if (keys.network === key?.publicKey) return KEEP
+  return { kind: 'key', what: 'hand over the network key', isOfOtherNetwork }
+}
 
-  const device = listed.find((one) => one.id === offered) ?? listed.find((one) => one.id === id)
-  const { as = device?.name ?? name, role: roles, node: nodes } = flags
-  const isSame = (wanted: readonly string[] | undefined, given: readonly string[] = []): boolean =>
-    wanted === undefined || wanted.join() === given.join()
-  if (
-    isCurrent &&
-    as === device?.name &&
-    id === device.id &&
-    isSame(roles, device.roles) &&
-    isSame(nodes, device.nodes)
-  ) {
-    return { ...keeping, name: as }
-  }
+function planDevice(
+  order: Order,
+  { key, devices: listed = [] }: Membership,
+  keys: PublicKeys,
+  wanted: Rights & { readonly as: string | undefined; readonly name: string },
+): Admission {
+  const device =
+    listed.find(({ id }) => id === keys.offered) ?? listed.find(({ id }) => id === keys.device)
+  const { as = device?.name ?? wanted.name, roles, nodes } = wanted
+  const isSame = (stated: readonly string[] | undefined, given: readonly string[] = []): boolean =>
+    stated === undefined || stated.join() === given.join()
 
-  if (flags.local) {
+  const isAdmitted =
+    keys.network === key?.publicKey && as === device?.name && keys.device === device.id
+  if (isAdmitted && isSame(roles, device.roles) && isSame(nodes, device.nodes))
+    return { ...KEEP, name: as }
+  if (order.local) {
     throw new Error(
       `this network has a key for each device: give an image an --invitation, or first run lyre pair --join --key ${NETWORK_KEY}`,
     )
   }
+
   const replaced = as === device?.name ? undefined : listed.find((one) => one.name === as)
-  if (replaced !== undefined && !flags.replace) {
+  if (replaced !== undefined && !order.replace) {
     throw new Error(
       `another device is called ${as}: choose a name with --as, add --replace if that one has broken, or first run lyre revoke ${as}`,
     )
   }
 
   const given = (roles ?? (replaced ?? device)?.roles)?.join(', ') || 'no role'
-  return {
-    name: as,
-    isReplacement: replaced !== undefined,
-    what: `admit it ${replaced ? 'in place of' : 'as'} the device ${as} (${given})`,
-    async perform(target, settings, signal) {
-      const { deviceKey, interface: wanted, scan } = flags
-      const pairing = await openPairing({
-        networkKey: key,
-        deviceKey,
-        as,
-        roles,
-        nodes,
-        replace: replaced !== undefined,
-        interface: wanted,
-        scan,
-        signal,
-        forMs: 2 * PAIRING_MS,
-      })
-
-      try {
-        await Promise.all([
-          pairing.done,
-          target.join({ code: pairing.code, from: pairing.name }, settings),
-        ])
-      } catch (error) {
-        throw new Error(`it was not admitted over the local network: ${(error as Error).message}`)
-      } finally {
-        await pairing.close()
-      }
-    },
-  }
+  const what = `admit it ${replaced ? 'in place of' : 'as'} the device ${as} (${given})`
+  return { kind: 'pair', what, name: as, roles, nodes, isReplacement: replaced !== undefined }
 }
 
 function planInvitation(path: string, { isBooted, keys }: Findings): Admission {
@@ -191,6 +113,59 @@ function planInvitation(path: string, { isBooted, keys }: Findings): Admission {
   }
   if (keys.device !== undefined)
     throw new Error(`all copies of the image would be one device: delete ${KEYS}`)
-  const text = readFileSync(path, 'utf8')
-  return { what: 'copy the invitation', perform: (target) => target.saveInvitation(text) }
+  return { kind: 'invitation', what: 'copy the invitation', path }
+}
+
+/** It only adds roles and names, because the installation may still fail. */
+function rightsOf(machine: ProjectMachine, devices: readonly ListedDevice[]): Rights {
+  const listed = listedDeviceOf(machine, { devices })
+  const missing = missingOf(machine, { devices })
+  return { roles: [...listed.roles, ...missing.roles], nodes: [...listed.nodes, ...missing.nodes] }
+}
+
+function describeOtherNetwork(described: Described | undefined): string {
+  if (described === undefined)
+    return `${NETWORK_KEY} is the key of another network: --replace replaces it`
+  const { project, machine } = described
+  return `it is in another network than this computer: ${commandFor(project, 'install', machine.name, '--replace')} takes it out of that one.\nIf the machines should stay as they are, this computer needs their keys. ${joiningAdvice(project, machine)}`
+}
+
+/** @throws Error unless the SD card with these keys may become the machine. */
+function checkCard(
+  { project, machine }: Described,
+  { devices = [], revoked }: Membership,
+  keys: PublicKeys,
+  isReplacing: boolean,
+): void {
+  const { name } = machine
+  const replace = `${commandFor(project, 'install', name, '--replace')}`
+  const own =
+    devices.find(({ id }) => id === keys.offered) ?? devices.find(({ id }) => id === keys.device)
+  if (own?.name === name) return
+
+  if (revoked.some(({ id }) => id === keys.device)) {
+    throw new Error(`its key is revoked: write a new system to its SD card, and run ${replace}`)
+  }
+  const isKnown = [...devices, ...revoked].some((device) => device.name === name)
+  if (isReplacing) {
+    const hasMachines = devices.some((device) =>
+      project.machines.some((one) => one.name === device.name),
+    )
+    if (isKnown || hasMachines || keys.network !== undefined) return
+    const other = project.machines.find((one) => one.name !== name) ?? machine
+    throw new Error(
+      `the list of devices on this computer has no machine of this project: leave out --replace to add ${name} to it.\nIf the machines were installed from another computer, this one needs their keys. ${joiningAdvice(project, other)}`,
+    )
+  }
+
+  if (own !== undefined) {
+    throw new Error(
+      `it has the key of ${own.name}: check its "ssh" in the project file.\nIf you have renamed it, first run ${commandFor(project, 'devices', 'set', own.name, '--rename', name)}\nIf its SD card is a copy, run ${replace}`,
+    )
+  }
+  if (isKnown) {
+    throw new Error(
+      `the list of devices knows ${name} by another key: if it has a new SD card, run ${replace}`,
+    )
+  }
 }

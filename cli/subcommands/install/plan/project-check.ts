@@ -1,22 +1,17 @@
 // Compares the project on this computer with what a machine has, before anything changes there.
 
-import { existsSync, readFileSync } from 'node:fs'
-import { join } from 'node:path'
 import type { Findings } from '../../../../src/fleet/plan/findings.ts'
-import type { VersionEntry } from '../../../../src/libraries/files/index.ts'
+import type { InstallationFacts } from '../../../../src/libraries/files/index.ts'
 import type { Changes } from '../../../../src/project/installed-settings.ts'
-import { APPS } from '../../../../src/project/machine-paths.ts'
-import { findPackageJson } from '../../../../src/project/package-json.ts'
 import type { Described } from '../../../../src/project/project-settings.ts'
-
-const OWN_SCRIPT = /^(?!node_modules\/).*\.[cm]?[jt]s$(?<!\.d\.[cm]?ts)/
-const IMPORTS_LYRE = /\b(?:from|import|require)\s*\(?\s*['"]lyre(?:\/[\w-]+)?['"]/
+import type { Order } from './wanted.ts'
 
 /** The project that is being installed. */
-interface Project {
+interface Application {
   readonly app: string
   readonly folder: string
-  readonly flags: { readonly replace?: true; readonly settingsOnly?: true }
+  readonly packageName: string | undefined
+  readonly order: Order
   readonly described?: Described | undefined
   warn(line: string): void
 }
@@ -26,15 +21,14 @@ interface Project {
  * @throws Error if they belong to another package, unless the user wants to replace that.
  */
 export function inheritSettings(
-  { app, folder, flags, described, warn }: Project,
+  { app, packageName, order, described, warn }: Application,
   { settings, packageNames }: Pick<Findings, 'settings' | 'packageNames'>,
 ): Changes {
-  const packageName = findPackageJson(folder)?.name
   const [other] = packageNames
   if (packageName === undefined) return settings
   if (other === undefined || packageNames.includes(packageName)) return { ...settings, packageName }
 
-  if (!flags.replace || flags.settingsOnly) {
+  if (!order.replace || order.settingsOnly) {
     const lines = [
       `nothing is installed, because its ${app} is the package ${other}, and this one is ${packageName}`,
       described
@@ -55,44 +49,12 @@ export function inheritSettings(
   return { name, group, exclude, variables, packageName }
 }
 
-/**
- * Notices that Lyre stays behind as a development dependency. A bundle needs no Lyre.
- * @param programs the files that the machine runs.
- * @throws Error if one of them imports Lyre. Another file only warns, because it may be a test.
- */
-export function checkLyreTravels(
-  { folder, warn }: Pick<Project, 'folder' | 'warn'>,
-  entries: readonly VersionEntry[],
-  programs: readonly string[],
-): void {
-  if (!findPackageJson(folder)?.devDependencies.includes('lyre')) return
-  if (entries.some(({ name }) => name === 'node_modules/lyre')) return
-
-  const importers = entries
-    .filter(({ name }) => OWN_SCRIPT.test(name))
-    .filter((entry) => entry.kind === 'file' && IMPORTS_LYRE.test(readFileSync(entry.path, 'utf8')))
-    .map(({ name }) => name)
-  const program = importers.find((name) => programs.includes(name))
-  const text = `${program ?? importers[0]} imports lyre, which stays behind because package.json has it only in devDependencies: move it to dependencies`
-  if (program !== undefined) throw new Error(text)
-  if (importers.length > 0) warn(text)
-}
-
-/** Warns if the project has a `.env` outside the folder, which therefore does not travel. */
-export function envFileWarnings({ app, folder }: Pick<Project, 'app' | 'folder'>): string[] {
-  const path = join(findPackageJson(folder)?.folder ?? folder, '.env')
-  if (!existsSync(path) || existsSync(join(folder, '.env'))) return []
-  return [
-    `${path} stays on this computer, because it is outside ${folder}: if the programs need its variables, add --env NAME=VALUE, or write ${APPS}/${app}/.env on the machine`,
-  ]
-}
-
 /** Warns before a package is installed under a second name, as from a clone in another folder. */
 export function secondCopyWarnings(
-  { app, folder }: Pick<Project, 'app' | 'folder'>,
+  { app, folder, packageName }: Pick<Application, 'app' | 'folder' | 'packageName'>,
   packagesByApp: Findings['packagesByApp'],
 ): string[] {
-  const copy = findOtherCopy({ app, folder }, packagesByApp)
+  const copy = findOtherCopy({ app, packageName }, packagesByApp)
   if (copy === undefined) return []
   const { name, other } = copy
   return [
@@ -102,10 +64,10 @@ export function secondCopyWarnings(
 
 /** @throws Error if the machine has the project under another name, so that it would run twice. */
 export function refuseSecondCopy(
-  { app, folder }: Pick<Project, 'app' | 'folder'>,
+  { app, packageName }: Pick<Application, 'app' | 'packageName'>,
   packagesByApp: Findings['packagesByApp'],
 ): void {
-  const copy = findOtherCopy({ app, folder }, packagesByApp)
+  const copy = findOtherCopy({ app, packageName }, packagesByApp)
   if (copy === undefined) return
   const { name, other } = copy
   const lines = [
@@ -119,11 +81,23 @@ export function refuseSecondCopy(
 
 /** Before the first install of `app`: the name of its package, and the application that has it. */
 function findOtherCopy(
-  { app, folder }: Pick<Project, 'app' | 'folder'>,
+  { app, packageName: name }: Pick<Application, 'app' | 'packageName'>,
   packagesByApp: Findings['packagesByApp'],
 ): { readonly name: string; readonly other: string } | undefined {
-  const name = findPackageJson(folder)?.name
   if (name === undefined || Object.hasOwn(packagesByApp, app)) return undefined
   const other = Object.keys(packagesByApp).find((one) => packagesByApp[one]?.includes(name))
   return other === undefined ? undefined : { name, other }
+}
+
+/** Warns if the project has got another main file, because a machine keeps running its own. */
+export function mainWarnings(
+  folder: string,
+  [main]: readonly string[],
+  { programs = [], defaultMain }: Pick<InstallationFacts, 'programs' | 'defaultMain'>,
+): string[] {
+  if (main === undefined || defaultMain === undefined) return []
+  if (main === defaultMain || programs.includes(main)) return []
+  return [
+    `the project's main file is ${main}, but the machine keeps running ${programs.join(', ')}: to switch, run lyre install HOST --app ${folder} --main ${main}`,
+  ]
 }

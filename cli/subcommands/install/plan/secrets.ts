@@ -1,15 +1,12 @@
 // Decides which value a machine gets for each secret that the project file names.
 
-import { readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { parseEnv } from 'node:util'
-import type { Environment } from '../../../../src/node/flag-options.ts'
 import type { Changes, Variable } from '../../../../src/project/installed-settings.ts'
 import type { Described } from '../../../../src/project/project-settings.ts'
 
 /** What this computer and the other machines contribute. */
 export interface SecretSources {
-  readonly variables: Environment
+  readonly local: ReadonlyMap<string, FoundSecret>
   /** The secrets whose values on the machine are to be replaced. */
   readonly replaced: readonly string[]
   /** The settings that the machines of this run had before it, by name. */
@@ -22,7 +19,7 @@ interface SecretPlan {
   readonly warnings: string[]
 }
 
-interface FoundSecret {
+export interface FoundSecret {
   readonly value: string
   readonly source: string
 }
@@ -31,7 +28,7 @@ interface FoundSecret {
 export function planSecrets(
   { project, machine }: Described,
   saved: Changes,
-  { variables, replaced, fleet = new Map() }: SecretSources,
+  { local, replaced, fleet = new Map() }: SecretSources,
 ): SecretPlan {
   const known = new Set(project.programs.flatMap(({ secrets }) => secrets))
   // The message does not quote the word, which may be a value.
@@ -41,7 +38,6 @@ export function planSecrets(
     )
 
   const envFile = join(project.root, '.env')
-  const local = readLocalSecrets(envFile, variables)
   const installed = valuesOf(saved)
   const needed = new Set(machine.programs.flatMap(({ secrets }) => secrets))
 
@@ -135,17 +131,4 @@ function findInstalled(
     )
   }
   return used[0] ?? own[0] ?? (agree(ofCopies) ? ofCopies[0] : undefined)
-}
-
-/** The environment overrides the file. An empty value is none, as in a copy of `.env.example`. */
-function readLocalSecrets(envFile: string, variables: Environment): Map<string, FoundSecret> {
-  // A virtual environment of Python is a folder with this name.
-  const isFile = statSync(envFile, { throwIfNoEntry: false })?.isFile()
-  const text = isFile ? readFileSync(envFile, 'utf8').replace(/^\uFEFF/, '') : ''
-  const entriesOf = (values: Environment, source: string): [string, FoundSecret][] =>
-    Object.entries(values).flatMap(([name, value]) => (value ? [[name, { value, source }]] : []))
-  return new Map([
-    ...entriesOf(parseEnv(text), envFile),
-    ...entriesOf(variables, 'the environment'),
-  ])
 }

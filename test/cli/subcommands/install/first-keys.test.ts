@@ -4,7 +4,10 @@ import { existsSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { PassThrough } from 'node:stream'
 import t, { type Test } from 'tap'
-import { offerList } from '../../../../cli/subcommands/install/laptop/first-keys.ts'
+import { refuseExistingNetwork } from '../../../../cli/subcommands/install/laptop/first-keys.ts'
+import { beginList, showList } from '../../../../cli/subcommands/install/laptop/project-list.ts'
+import { planList } from '../../../../cli/subcommands/install/plan/list-plan.ts'
+import { createOperator } from '../../../../cli/subcommands/install/terminal-operator.ts'
 import { createLyre } from '../../../../src/index.ts'
 import { devices } from '../../../../src/libraries/devices/index.ts'
 import { readProject } from '../../../../src/project/read.ts'
@@ -25,9 +28,13 @@ function offer(t: Test, { answer = 'y', flags = {}, keys = {}, roles = {} }) {
   input.write(`${answer}\n`)
   const io = { input, errors: new PassThrough(), signal, variables: {} }
   const open = async () => ({ look: async () => ({ keys }) })
-  const run = { project, flags: { key, ...flags }, io, open }
   const hooks = { signal, print() {}, printJson() {}, output: { ready() {} } }
-  const done = offerList(run, [{ machine: project.machines[0], findings: { keys: {} } }], hooks)
+  const operator = createOperator({ key, ...flags }, io, hooks)
+  const seen = [{ machine: project.machines[0], findings: { keys: {} } }]
+  const plan = planList({ project, machines: project.machines, order: flags }, {})
+  const done = refuseExistingNetwork({ wanted: { order: flags }, operator, open }, project, seen)
+    .then(() => showList(operator, plan))
+    .then(() => beginList(operator, plan))
   return { key, input, done }
 }
 
@@ -45,10 +52,9 @@ t.test('a new list has the default rules unless the file names everyone', async 
   t.equal(await countRules({ everyone: {} }), 0)
 })
 
-t.test('no key is created without consent, in a dry run, or beside a network', async (t) => {
+t.test('no key is created without consent, or beside a network', async (t) => {
   for (const [given, outcome] of [
     [{ answer: 'n' }, /nothing has changed/],
-    [{ flags: { dryRun: true } }, /^planned$/],
     [{ flags: { replace: true } }, /--replace needs the keys/],
     [{ keys: { network: 'theirs' } }, /ssh -t b.local sudo lyre pair.*--join.*devices recover/s],
   ] as const) {

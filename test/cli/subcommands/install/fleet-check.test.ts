@@ -1,11 +1,14 @@
 import t from 'tap'
 import { checkFleet } from '../../../../cli/subcommands/install/laptop/fleet-check.ts'
+import { lookAtGroup } from '../../../../cli/subcommands/install/laptop/network-look.ts'
 import { createSite } from '../../../support/deploy.ts'
 
 async function check(site, changes) {
   const lyre = await site.laptop()
   const newcomer = { app: 'app', group: 'G', isGroupNamed: false, names: new Set(), ...changes }
-  const checking = checkFleet({ lyre }, newcomer, 60_000)
+  const checking = lookAtGroup({ lyre }, newcomer, 60_000).then((seen) =>
+    checkFleet(seen, newcomer),
+  )
   const result = await site.simulation.runUntil(checking.catch((error) => error))
   await site.simulation.runUntil(lyre.stop())
   return result

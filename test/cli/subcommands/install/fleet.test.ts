@@ -73,7 +73,7 @@ t.test('a bad version reaches only one machine whose programs run', async (t) =>
 })
 
 t.test('moved programs and services come first', async (t) => {
-  t.equal(await schedule([{}, { machine: server }, { moves: [{}] }]), '2 1 0+')
+  t.equal(await schedule([{}, { isServer: true }, { moves: [{}] }]), '2 1 0+')
 })
 
 t.test('a new machine is tried again as long as others pass after it', async (t) => {

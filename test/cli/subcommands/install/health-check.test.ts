@@ -12,7 +12,12 @@ t.test('a node that does not appear is a warning, or a fault if its cause is kno
   await start(asVisitor({ name: 'pi' }))
   const look = (causes = []) => {
     const lyre = simulation.createLyre()
-    const visit = { lyre, network: simulation, pause: (ms) => simulation.sleep(ms) }
+    const visit = {
+      lyre,
+      network: simulation,
+      hints: () => [],
+      pause: (ms) => simulation.sleep(ms),
+    }
     const machine = { name: 'pi', addresses: ['10.0.0.1'], programCount: 1, causes }
     return simulation.runUntil(awaitHealth(visit, machine, 20_000))
   }

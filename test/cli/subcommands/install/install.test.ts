@@ -2,8 +2,12 @@
 
 import { mkdirSync, writeFileSync } from 'node:fs'
 import t from 'tap'
-import { install, type Setup } from '../../../../cli/subcommands/install/laptop/machine-setup.ts'
+import { LocalCode } from '../../../../cli/subcommands/install/laptop/local-code.ts'
+import { lookAtMachine } from '../../../../cli/subcommands/install/laptop/look.ts'
+import { install } from '../../../../cli/subcommands/install/laptop/machine-setup.ts'
 import { planAdmission } from '../../../../cli/subcommands/install/plan/admission.ts'
+import { planMachine } from '../../../../cli/subcommands/install/plan/machine-plan.ts'
+import { wantedByFlags } from '../../../../cli/subcommands/install/wanted-state.ts'
 import type { Findings } from '../../../../src/fleet/plan/findings.ts'
 import { createNetworkKey, replaceNetworkKey } from '../../../../src/index.ts'
 import { lyre } from '../../../support/command.ts'
@@ -39,7 +43,7 @@ async function createPlanner(t) {
   const warnings: string[] = []
   const lines: string[] = []
 
-  const plan = (changes: Partial<Findings>, names: readonly string[] = [], flags = {}) => {
+  const plan = async (changes: Partial<Findings>, names: readonly string[] = [], flags = {}) => {
     const findings: Findings = {
       hostName: 'pi',
       node: { path: '/usr/bin/node', needsCopy: false },
@@ -53,17 +57,16 @@ async function createPlanner(t) {
       ...changes,
     }
 
-    const setup = {
-      target: { look: async () => findings, missing: async (paths: string[]) => paths },
-      app: 'app',
-      folder,
-      flags: { dryRun: true, ...flags },
-      io: { signal: new AbortController().signal },
-      names: new Set(names),
-      print: (line: string) => lines.push(line),
-      warn: (line: string) => warnings.push(line),
-    }
-    return install(setup as unknown as Setup, { key, devices: undefined })
+    const target = { look: async () => findings, missing: async (paths: string[]) => paths }
+    const wanted = wantedByFlags({ app: folder, dryRun: true, ...flags }, ['pi'])
+    const operator = { signal: new AbortController().signal }
+    const code = new LocalCode(wanted, operator)
+    const one = await lookAtMachine(wanted, code, wanted.machines[0], target)
+    const seen = { source: code.source, membership: { key }, groups: new Map() }
+
+    const print = (line: string) => lines.push(line)
+    const warn = (line: string) => warnings.push(line)
+    return install({ wanted, operator, print, warn }, planMachine(wanted, seen, one, names))
   }
 
   return { folder, plan, warnings, lines }
@@ -146,7 +149,7 @@ t.test('an interrupted admission goes on, and another machine does not get its n
   const key = await createNetworkKey()
   const devices = [{ id: 'ab', name: 'pi', roles: ['door'], nodes: [], isContested: false }]
   const plan = (keys: Findings['keys']) =>
-    planAdmission({}, { key, devices }, { keys } as Findings, 'pi').what
+    planAdmission({}, { key, devices }, { machine: { stated: {} }, findings: { keys } }, 'pi').what
   t.match(plan({ network: key.publicKey, device: 'ab' }), 'keep the keys')
   t.match(
     plan({ network: key.publicKey, device: undefined, offered: 'ab' }),

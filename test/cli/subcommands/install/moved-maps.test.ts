@@ -3,10 +3,9 @@
 import { readdirSync } from 'node:fs'
 import { PassThrough } from 'node:stream'
 import t from 'tap'
-import {
-  findStoredMaps,
-  withMapsHeld,
-} from '../../../../cli/subcommands/install/laptop/moved-maps.ts'
+import { withMapsHeld } from '../../../../cli/subcommands/install/laptop/moved-maps.ts'
+import { findStoredMaps } from '../../../../cli/subcommands/install/plan/stored-maps.ts'
+import { createOperator } from '../../../../cli/subcommands/install/terminal-operator.ts'
 import { fileNameOf } from '../../../../protocol/maps/file-format.ts'
 import { Simulation } from '../../../../sim/index.ts'
 import { openMap } from '../../../../src/libraries/maps/index.ts'
@@ -25,10 +24,10 @@ async function begin(t) {
   const root = newFolder(t)
   const errors = new PassThrough({ encoding: 'utf8' })
   const io = { network, errors, output: new PassThrough(), signal: new AbortController().signal }
-  const run = { project: { name: 'farm', root, file: 'lyre.jsonc' }, flags: {}, io }
+  const wanted = { project: { name: 'farm', root, file: 'lyre.jsonc' }, order: {} }
   const stored = { from: 'a', program: { name: 'heater' }, file: fileNameOf('settings') }
   const move = (install: () => Promise<void>) =>
-    network.runUntil(withMapsHeld(run as never, [stored as never], install))
+    network.runUntil(withMapsHeld(createOperator({}, io, io), wanted, [stored as never], install))
   return { network, start, old, move, errors, left: () => readdirSync(`${root}/.lyre`).sort() }
 }
 
@@ -60,16 +59,16 @@ t.test('a map that no node has open is refused before any machine changes', POSI
 
 t.test('the maps of a program that is given up are held if it may have a successor', async (t) => {
   const machine = (before: string[], after: string[]) => ({
-    machine: { programs: after.map((name) => ({ name })) },
+    machine: { stated: { programs: after.map((name) => ({ name })) } },
     findings: { settings: { programs: before.map((name) => ({ name })) } },
-    target: { mapFiles: async () => [fileNameOf('settings'), `${fileNameOf('left')}.old`] },
+    mapFiles: { get: () => [fileNameOf('settings'), `${fileNameOf('left')}.old`] },
   })
-  const held = async (...machines: object[]): Promise<string[]> =>
-    (await findStoredMaps(machines as never)).map(({ program }) => program.name)
+  const held = (...machines: object[]): string[] =>
+    findStoredMaps(machines as never).map(({ program }) => program.name)
 
-  t.same(await held(machine(['fan'], []), machine([], ['fan'])), ['fan'], 'moved')
-  t.same(await held(machine(['fan'], []), machine(['fan'], ['fan'])), ['fan'], 'half moved')
-  t.same(await held(machine(['fan', 'pump'], ['vent', 'pump'])), ['fan'], 'renamed')
-  t.same(await held(machine(['fan', 'pump'], ['pump'])), [], 'deleted')
-  t.same(await held(machine([''], ['fan'])), [], 'named for the first time')
+  t.same(held(machine(['fan'], []), machine([], ['fan'])), ['fan'], 'moved')
+  t.same(held(machine(['fan'], []), machine(['fan'], ['fan'])), ['fan'], 'half moved')
+  t.same(held(machine(['fan', 'pump'], ['vent', 'pump'])), ['fan'], 'renamed')
+  t.same(held(machine(['fan', 'pump'], ['pump'])), [], 'deleted')
+  t.same(held(machine([''], ['fan'])), [], 'named for the first time')
 })

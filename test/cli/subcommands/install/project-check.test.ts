@@ -1,12 +1,13 @@
 import t from 'tap'
+import { refuseOtherPackage } from '../../../../cli/subcommands/install/laptop/installed-project.ts'
 import {
-  mainWarnings,
-  refuseOtherPackage,
-} from '../../../../cli/subcommands/install/laptop/installed-project.ts'
-import {
-  checkLyreTravels,
   envFileWarnings,
+  filesWithoutLyre,
+} from '../../../../cli/subcommands/install/laptop/local-code.ts'
+import { checkLyreTravels } from '../../../../cli/subcommands/install/plan/code-plan.ts'
+import {
   inheritSettings,
+  mainWarnings,
   refuseSecondCopy,
   secondCopyWarnings,
 } from '../../../../cli/subcommands/install/plan/project-check.ts'
@@ -31,7 +32,6 @@ for (const main of ['dist/server/index.js', './dist/server/index', 'dist/server'
 }
 
 t.test('another package is replaced only on request, and hands over no secret', async (t) => {
-  const root = t.testdir({ 'package.json': '{ "name": "bell" }', dist: {} })
   const settings = {
     isRoot: true,
     variables: [
@@ -41,7 +41,7 @@ t.test('another package is replaced only on request, and hands over no secret', 
   } as const
   const inherit = (packageNames: string[], flags = {}) =>
     inheritSettings(
-      { app: 'dist', folder: `${root}/dist`, flags, warn() {} },
+      { app: 'dist', packageName: 'bell', order: flags, warn() {} },
       { settings, packageNames },
     )
   t.throws(() => inherit(['heating']), /is the package heating, and this one is bell.*--replace/s)
@@ -56,12 +56,9 @@ t.test('Lyre as a development dependency stops only a program that imports it', 
     'package.json': '{ "devDependencies": { "lyre": "*" } }',
     dist: { 'door.js': 'require("lyre/maps")', 'bundle.js': '' },
   })
-  const warnings: string[] = []
-  const project = { folder: `${root}/dist`, warn: (line: string) => void warnings.push(line) }
-  const entries = await listVersion(project.folder)
-  t.throws(() => checkLyreTravels(project, entries, ['door.js']), /only in devDependencies/)
-  checkLyreTravels(project, entries, ['bundle.js'])
-  t.match(warnings, [/^door.js imports lyre/])
+  const importers = filesWithoutLyre(`${root}/dist`, await listVersion(`${root}/dist`))
+  t.throws(() => checkLyreTravels(importers, ['door.js']), /only in devDependencies/)
+  t.match(checkLyreTravels(importers, ['bundle.js']), [/^door.js imports lyre/])
 })
 
 t.test('a .env of the project is named if the folder has none', async (t) => {
@@ -82,7 +79,7 @@ t.test('a deploy refuses a package that the machine does not know', async (t) =>
 t.test('a new main file is named, unless the user has chosen another one over it', async (t) => {
   const root = t.testdir({ 'package.json': '{ "main": "new.js" }', 'new.js': '' })
   const warningsFor = (saved: Changes) =>
-    mainWarnings(root, programFactsOf(merge({ main: ['old.js'] }, saved)))
+    mainWarnings(root, findMain(root), programFactsOf(merge({ main: ['old.js'] }, saved)))
   t.match(warningsFor({}), [/keeps running old.js: .* --main new.js/])
   t.same(warningsFor({ main: ['new.js'] }), [])
   t.same(warningsFor({ defaultMain: 'new.js' }), [])
@@ -94,7 +91,10 @@ t.test('the first install of a package under a second name warns', async (t) => 
   const machine = new Machine({ root: folder } as never)
   const warningsWith = async (app: string, settings: string): Promise<string[]> => {
     await machine.write(`${currentOf(app)}/settings.json`, settings)
-    return secondCopyWarnings({ app: 'clone', folder }, packagesByAppOf(machine))
+    return secondCopyWarnings(
+      { app: 'clone', folder, packageName: 'bell' },
+      packagesByAppOf(machine),
+    )
   }
   t.same(await warningsWith('damaged', '{'), [])
   t.same(await warningsWith('pump', '{"packageName":"pump"}'), [])
@@ -103,14 +103,17 @@ t.test('the first install of a package under a second name warns', async (t) => 
 })
 
 t.test('a project is not installed beside the copy that --app has made', async (t) => {
-  const folder = `${t.testdir({ 'package.json': '{ "name": "shop" }', dist: {} })}/dist`
-  t.throws(() => refuseSecondCopy({ app: 'shop', folder }, { dist: ['shop'] }), /"name": "dist"/)
-  t.doesNotThrow(() => refuseSecondCopy({ app: 'dist', folder }, { dist: ['shop'] }))
-  t.doesNotThrow(() => refuseSecondCopy({ app: 'shop', folder }, { dist: ['other'] }))
+  const packageName = 'shop'
+  t.throws(
+    () => refuseSecondCopy({ app: 'shop', packageName }, { dist: ['shop'] }),
+    /"name": "dist"/,
+  )
+  t.doesNotThrow(() => refuseSecondCopy({ app: 'dist', packageName }, { dist: ['shop'] }))
+  t.doesNotThrow(() => refuseSecondCopy({ app: 'shop', packageName }, { dist: ['other'] }))
 })
 
 t.test('a renamed project is not installed beside its former self', async (t) => {
-  const project = { app: 'store', folder: t.testdir({ 'package.json': '{ "name": "till" }' }) }
+  const project = { app: 'store', packageName: 'till' }
   t.throws(
     () => refuseSecondCopy(project, { shop: ['till'] }),
     /"name": "shop".*--app shop --remove/s,

@@ -8,9 +8,17 @@ import {
   addRulesForDeploy,
   describeRights,
 } from '../../../../cli/subcommands/devices/project-rules.ts'
-import { finishList, prepareList } from '../../../../cli/subcommands/install/laptop/project-list.ts'
-import { planProjectAdmission } from '../../../../cli/subcommands/install/plan/project-admission.ts'
-import { readList } from '../../../../src/fleet/laptop/device-list.ts'
+import {
+  beginList,
+  finishList,
+  showList,
+} from '../../../../cli/subcommands/install/laptop/project-list.ts'
+import { planAdmission } from '../../../../cli/subcommands/install/plan/admission.ts'
+import { planList } from '../../../../cli/subcommands/install/plan/list-plan.ts'
+import { wantedMachineOf } from '../../../../cli/subcommands/install/plan/wanted.ts'
+import { createOperator } from '../../../../cli/subcommands/install/terminal-operator.ts'
+import { reviewAfterChange } from '../../../../cli/subcommands/map/unauthorized-entries.ts'
+import { isOwner, readList } from '../../../../src/fleet/laptop/device-list.ts'
 import { devices } from '../../../../src/libraries/devices/index.ts'
 import { readProject } from '../../../../src/project/read.ts'
 import { formatRule, rulesOf } from '../../../../src/project/rights.ts'
@@ -57,8 +65,13 @@ async function house(t: Test, changes = {}, on = 'laptop') {
   const io = { input: new PassThrough(), errors: new PassThrough() }
 
   const install = async (flags, installed) => {
-    const run = { project, machines: project.machines, flags, io }
-    return finishList(context, run, await prepareList(context, run), installed)
+    const mesh = { ...context, reviewMaps: () => reviewAfterChange(context, flags, io) }
+    const operator = { ...createOperator(flags, io, context), visit: (act) => act(mesh) }
+    const membership = { listing: await readList(mesh, project), isOwner: isOwner(lyre) }
+    const plan = planList({ project, machines: project.machines, order: flags }, membership)
+    await showList(operator, plan)
+    await beginList(operator, plan)
+    return finishList(mesh, plan, installed)
   }
 
   const list = devices(witness)
@@ -97,7 +110,6 @@ for (const command of ['install', 'deploy'] as const) {
     const site = await house(t, withTab)
     t.match(site.status(), [/^Missing .*: tab may call door.open\./])
     await t.rejects(site[command](), /nothing has changed.* add --yes/)
-    await site.install({ dryRun: true }, 0)
     t.match(site.said(), '+ tab may call door.open')
     t.same(site.rules('tab'), [])
 
@@ -178,8 +190,8 @@ t.test('an SD card becomes a machine only if its keys allow that', async (t) => 
   const b = { id: '2', name: 'b', roles: [], nodes: [] }
   const plan = (keys, flags = {}, listed = [a, b], revoked = [{ id: '0', name: 'a' }]) => {
     const membership = { key, devices: listed, revoked }
-    const described = { project, machine: project.machines[0] }
-    return planProjectAdmission(flags, membership, { keys }, described).what
+    const machine = wantedMachineOf(project, project.machines[0])
+    return planAdmission(flags, membership, { machine, findings: { keys } }, 'a').what
   }
   const replace = { replace: true }
 

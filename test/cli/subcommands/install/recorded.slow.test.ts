@@ -108,7 +108,11 @@ t.test('installations by a project file stay as they are', NEEDS_MOUNTS, async (
   }
 
   await compare('file-dry-run', '--dry-run', site(['door'], ['bell', 'note']))
-  await lyre('devices init --name laptop')
+  t.match(await lyre('devices init --name laptop'), { code: 0 }, 'the dry run has created no list')
+  t.match(await lyre('install --dry-run'), {
+    code: 0,
+    text: /\+ app@door may serve door.*would admit/s,
+  })
   await compare('file-without-consent', 'a b')
   await compare('file-first', '--yes')
   await compare('file-limits', 'a --settings-only', site(['door'], ['bell', 'note'], limits))

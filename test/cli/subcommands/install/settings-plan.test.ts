@@ -1,6 +1,7 @@
 /** How the project file becomes the settings of a machine, and how the two are compared. */
 
 import t from 'tap'
+import { readLocalSecrets } from '../../../../cli/subcommands/install/laptop/local-secrets.ts'
 import { planSettings } from '../../../../cli/subcommands/install/plan/settings-plan.ts'
 import { differencesOf, settingsFactsOf } from '../../../../src/fleet/plan/settings-facts.ts'
 import { hideValues, secretsOf } from '../../../../src/fleet/systemd/hidden-values.ts'
@@ -40,7 +41,8 @@ function describe(programs, more = {}) {
 }
 
 function plan(described, saved: Changes = {}, sources = {}) {
-  return planSettings(described, saved, { variables: {}, replaced: [], passedOn: [], ...sources })
+  const local = readLocalSecrets(`${root}/.env`, sources.variables ?? {})
+  return planSettings(described, saved, { local, replaced: [], passedOn: [], ...sources })
 }
 
 const tokensOf = (settings: Settings) =>

@@ -1,0 +1,103 @@
+// Connects the fleet code to the flags, the terminal and the other commands.
+
+import { createInstaller, Installer } from '../../../src/fleet/installer/installer.ts'
+import { packageOf } from '../../../src/fleet/installer/lyre-package-files.ts'
+import type { Operator } from '../../../src/fleet/laptop/operator.ts'
+import { keyFileOf } from '../../shared/key-advice.ts'
+import { hintsOfSearch } from '../../shared/peer-flags.ts'
+import type { ProcessIo } from '../../shared/process-io.ts'
+import type { VisitHooks } from '../../shared/subcommand-runner.ts'
+import { visit } from '../../shared/subcommand-runner.ts'
+import { machineName } from '../device-list/flags.ts'
+import { createList } from '../devices/create-list.ts'
+import { requireConsent } from '../devices/project-rules.ts'
+import { finishReplacement } from '../devices/replacement.ts'
+import { reviewAfterChange } from '../map/unauthorized-entries.ts'
+import type { InstallFlags } from './flags.ts'
+import { HostsReport } from './hosts-report.ts'
+import { packLyre } from './laptop/bootstrap.ts'
+import { changeMachines } from './laptop/change-machines.ts'
+import { SshConnections } from './laptop/connections.ts'
+import type { Outcome } from './laptop/run.ts'
+import type { Target } from './laptop/ssh.ts'
+import type { Wanted } from './plan/wanted.ts'
+import { ProjectReport } from './report.ts'
+import { Passwords } from './sudo-passwords.ts'
+import { flagsToRepeat } from './usage.ts'
+
+const REPLACEMENT_MS = 5_000
+
+/** @throws UsageError before any machine is changed. */
+export async function runOverSsh(
+  wanted: Wanted,
+  flags: InstallFlags,
+  io: ProcessIo,
+  hooks: VisitHooks,
+): Promise<Outcome> {
+  const { app, project, machines } = wanted
+  // A project creates its key if there is none.
+  const keys = project && !flags.local && { key: flags.key ?? keyFileOf(flags, io) }
+  const operator = createOperator({ ...flags, ...keys }, io, hooks)
+  const progress = project
+    ? new ProjectReport(hooks, machines, project, flagsToRepeat(flags))
+    : new HostsReport(hooks, machines)
+
+  let here: Installer | undefined
+  let connections: SshConnections | undefined
+  const open = async (host: string): Promise<Target> => {
+    if (flags.local) {
+      here = createInstaller(app, io)
+      return here
+    }
+    const { signal, variables } = operator
+    if (connections === undefined) progress.begin()
+    connections ??= new SshConnections(
+      { app, signal, variables, pack: packLyre(packageOf(io.file)) },
+      new Passwords(io),
+    )
+    return await connections.open(host)
+  }
+
+  try {
+    return await changeMachines({ wanted, operator, progress, open })
+  } finally {
+    await (here ?? connections)?.close()
+  }
+}
+
+export function createOperator(flags: InstallFlags, given: ProcessIo, hooks: VisitHooks): Operator {
+  // --group applies only to the installed machines.
+  const { group: _, ...network } = flags
+  const io = { ...given, signal: hooks.signal }
+
+  return {
+    ...hooks,
+    variables: io.variables,
+    key: flags.key,
+    pairing: { deviceKey: flags.deviceKey, interface: flags.interface, scan: flags.scan },
+    consent: (action) => requireConsent(hooks, action, flags, io),
+
+    async visit(act, options) {
+      let acted: ReturnType<typeof act> | undefined
+      await visit({ ...network, ...options }, io, (context) => {
+        acted = act({
+          ...context,
+          hints: () => hintsOfSearch(context.lyre),
+          reviewMaps: () => reviewAfterChange(context, flags, io),
+        })
+        return acted.then(() => 0)
+      })
+      io.signal.throwIfAborted()
+      return await (acted as ReturnType<typeof act>)
+    },
+
+    async createList(project) {
+      const own = machineName()
+      const name = project.machines.some((machine) => machine.name === own) ? `${own}-owner` : own
+      await createList(hooks, { ...flags, name }, io, project)
+    },
+
+    finishReplacement: async (name) =>
+      (await finishReplacement({ ...network, wait: REPLACEMENT_MS }, io, name)) === 0,
+  }
+}
