@@ -1,10 +1,10 @@
 // Notices a computer that has the project, but not the keys of its machines.
 
 import { commandFor } from '../../../src/fleet/common/typed-commands.ts'
+import { readKey } from '../../../src/fleet/laptop/network-look.ts'
 import { joiningAdvice } from '../../../src/fleet/plan/key-advice.ts'
 import type { Project } from '../../../src/project/model.ts'
 import type { KeySettings } from '../../shared/key-flags.ts'
-import { readKey } from '../install/laptop/network-look.ts'
 
 /** For a command that does not look at the machines. Undefined if it has a key, or wants none. */
 export function describeMissingKey(project: Project, flags: KeySettings): string | undefined {

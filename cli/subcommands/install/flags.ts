@@ -1,6 +1,7 @@
 // The flags of `lyre install`.
 
 import type { Command } from 'commander'
+import type { Order } from '../../../src/fleet/plan/wanted.ts'
 import { type Program, type Variable } from '../../../src/project/installed-settings.ts'
 import {
   DEFAULT_GROUP,
@@ -23,7 +24,6 @@ import { type DescriptionSettings, withDescription } from '../device-list/flags.
 import { YES_HELP } from '../devices/project-rules.ts'
 import { type DecisionSettings, withDecision } from '../map/unauthorized-entries.ts'
 import { parseCommand, parsePrograms, parseVariable } from './flag-parsers.ts'
-import type { Order } from './plan/wanted.ts'
 
 /** The flags of `lyre install`. */
 export interface InstallFlags

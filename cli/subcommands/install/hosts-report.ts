@@ -1,9 +1,9 @@
 // Prints the outcomes of `lyre install --app`, in the order in which the hosts were typed.
 
 import { sanitize } from '../../../src/base/wording.ts'
-import type { Progress, Result } from './laptop/run.ts'
+import type { Progress, Result } from '../../../src/fleet/laptop/run.ts'
+import type { WantedMachine } from '../../../src/fleet/plan/wanted.ts'
 import { MachineLines } from './machine-lines.ts'
-import type { WantedMachine } from './plan/wanted.ts'
 
 const UNTOUCHED = 'left as it was, because an earlier machine has failed'
 

@@ -2,6 +2,8 @@
 
 import { sanitize } from '../../../src/base/wording.ts'
 import { commandFor, ownCommand, typedWord } from '../../../src/fleet/common/typed-commands.ts'
+import type { Result } from '../../../src/fleet/laptop/run.ts'
+import type { Wanted } from '../../../src/fleet/plan/wanted.ts'
 import { UsageError } from '../../../src/index.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import { projectOf } from '../../shared/project.ts'
@@ -9,8 +11,6 @@ import { buildForMachines } from '../../shared/project-build.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
 import { perform } from '../../shared/subcommand-runner.ts'
 import { type InstallFlags, withInstallFlags } from './flags.ts'
-import type { Result } from './laptop/run.ts'
-import type { Wanted } from './plan/wanted.ts'
 import { runOverSsh } from './terminal-operator.ts'
 import { wantedByFlags, wantedByProject } from './wanted-state.ts'
 

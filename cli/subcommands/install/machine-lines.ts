@@ -1,8 +1,8 @@
 // Prints the lines of `lyre install` that are about one machine.
 
 import { sanitize } from '../../../src/base/wording.ts'
+import type { WantedMachine } from '../../../src/fleet/plan/wanted.ts'
 import type { VisitHooks } from '../../shared/subcommand-runner.ts'
-import type { WantedMachine } from './plan/wanted.ts'
 
 export class MachineLines {
   protected readonly hooks: VisitHooks

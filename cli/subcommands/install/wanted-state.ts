@@ -1,13 +1,13 @@
 // Reads the wanted state from its two sources: a project file, or flags.
 
 import { posix } from 'node:path'
+import type { Wanted } from '../../../src/fleet/plan/wanted.ts'
+import { wantedMachineOf } from '../../../src/fleet/plan/wanted.ts'
 import { TEXT_OPTIONS } from '../../../src/node/flag-options.ts'
 import type { Changes, Variable } from '../../../src/project/installed-settings.ts'
 import type { Project } from '../../../src/project/model.ts'
+import { portableDataPath } from './data-paths.ts'
 import type { InstallFlags } from './flags.ts'
-import { portableDataPath } from './laptop/data-paths.ts'
-import type { Wanted } from './plan/wanted.ts'
-import { wantedMachineOf } from './plan/wanted.ts'
 import { checkUsage, chooseMachines } from './usage.ts'
 
 const HERE = 'this machine'

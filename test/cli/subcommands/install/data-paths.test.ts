@@ -1,6 +1,6 @@
 import { resolve } from 'node:path'
 import t from 'tap'
-import { portableDataPath } from '../../../../cli/subcommands/install/laptop/data-paths.ts'
+import { portableDataPath } from '../../../../cli/subcommands/install/data-paths.ts'
 
 t.test('a data path means the same however it is typed', async (t) => {
   for (const typed of ['a.db', './a.db', 'shop/a.db', 'out/shop/a.db', resolve('out/shop/a.db')]) {

@@ -1,0 +1,81 @@
+// The one way to change machines over ssh.
+
+import { sanitize } from '../../base/wording.ts'
+import { findInstallations } from '../../libraries/files/index.ts'
+import type { Plan } from '../plan/plan.ts'
+import { planChanges } from '../plan/plan.ts'
+import { entriesOf } from '../plan/wanted.ts'
+import { introduceList } from './first-keys.ts'
+import { describeSplit } from './health-check.ts'
+import { lookAround } from './look.ts'
+import { withMapsHeld } from './moved-maps.ts'
+import type { Mesh } from './operator.ts'
+import { beginList, finishList, showList } from './project-list.ts'
+import type { Look, Outcome, Result, Run } from './run.ts'
+import { Turns } from './turns.ts'
+
+/** @throws UsageError before any machine is changed. */
+export async function changeMachines(run: Run): Promise<Outcome> {
+  const look = await lookAround(run)
+  const plan = planChanges(run.wanted, look)
+  await showPlan(run, look, plan)
+  const outcome = await applyPlan(run, look, plan)
+  return await verify(run, outcome)
+}
+
+/** Shows what concerns all machines, and asks. The steps of a machine appear at its turn. */
+async function showPlan({ operator, progress }: Run, { unasked }: Look, plan: Plan): Promise<void> {
+  for (const [machine, error] of plan.refused) progress.fail(machine, error)
+  for (const warning of plan.warnings) operator.warn(sanitize(warning))
+  if (plan.list === undefined) return
+
+  if (plan.list.listing === undefined) introduceList(operator, plan.list.project, unasked)
+  await showList(operator, plan.list)
+}
+
+/** Rights are added before the first machine, and taken away after the last. */
+async function applyPlan(run: Run, look: Look, plan: Plan): Promise<Outcome> {
+  const { wanted, operator } = run
+  const turns = new Turns(run, look, plan)
+  const { results } = turns
+  const list = wanted.order.dryRun ? undefined : plan.list
+
+  if (wanted.order.dryRun && plan.list && plan.list.listing === undefined) {
+    operator.print('would create a list of devices, and install the machines')
+    for (const { machine } of plan.jobs) turns.pass(machine, { state: 'planned' })
+    return { results, exitCode: 0 }
+  }
+
+  if (list) await beginList(operator, list)
+  const mapsCode = await withMapsHeld(operator, wanted, plan.maps, () => turns.takeAll())
+  const installed = entriesOf([...results.keys()])
+  const listCode = list && (await operator.visit((mesh) => finishList(mesh, list, installed)))
+  return { results, exitCode: listCode || mapsCode }
+}
+
+/** Each machine has had its own check. This one asks whether all have passed, and agree. */
+async function verify({ wanted, operator, progress }: Run, outcome: Outcome): Promise<Outcome> {
+  const { app, project, machines, order, waitMs: timeoutMs } = wanted
+  const results = [...outcome.results.values()]
+  operator.signal.throwIfAborted()
+  progress.end()
+  if (results.length < machines.length) return { ...outcome, exitCode: 1 }
+
+  const [{ state, group = '' }] = results as [Result]
+  const names = new Set((project?.machines ?? results).map(({ name = '' }) => name))
+  if (state !== 'ok' || order.local || names.size < 2) return outcome
+
+  const compare = async ({ lyre, signal, warn }: Mesh): Promise<void> => {
+    const watch = lyre.watchStatus()
+    await lyre.start({ signal })
+    const limits = { signal, timeoutMs }
+    const [{ items }] = await Promise.all([
+      findInstallations(lyre, group, app, limits),
+      lyre.synced(limits),
+    ])
+    const split = describeSplit(watch.list(), names, items)
+    if (split) warn(sanitize(split))
+  }
+  await operator.visit(compare, { isObserver: true })
+  return outcome
+}

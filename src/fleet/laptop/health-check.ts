@@ -1,0 +1,119 @@
+// Checks the health of a machine over the network, as `lyre status` does.
+
+import type { Peer, PeerStatus, Problem } from '../../index.ts'
+import type { Installation } from '../../libraries/files/index.ts'
+import { addressOf, programsAt } from '../common/program-nodes.ts'
+import { isNameless, isVisitor } from '../common/visitor-headers.ts'
+import type { OperatorMesh } from './operator.ts'
+
+/** A machine that has just been installed. */
+export interface Installed {
+  readonly name: string
+  readonly addresses: readonly string[]
+  /** How many of its programs are known to start a node. */
+  readonly programCount: number
+  /** What may hide those nodes. It becomes a fault if one of them is not found. */
+  readonly causes: readonly string[]
+}
+
+/** How the network sees a machine. */
+export interface Health {
+  /** The reasons why the machine is unhealthy. */
+  readonly faults: readonly string[]
+  readonly warnings: readonly string[]
+}
+
+/**
+ * The problems that even a healthy program reports while its peers on other machines are not
+ * installed yet.
+ */
+const ABOUT_OTHERS = [
+  'no-majority',
+  'no-leader',
+  'round-failed',
+  'feed-waiting',
+  'map-behind',
+  'peer-missing',
+  'peer-restarting',
+]
+const POLL_MS = 200
+
+/** Waits until the updater and all other nodes of a machine have answered, and have no problem. */
+export async function awaitHealth(
+  { lyre, network, signal, pause, hints }: OperatorMesh,
+  { name, addresses, programCount, causes }: Installed,
+  waitMs: number,
+): Promise<Health> {
+  const watch = lyre.watchStatus()
+  const isThere = (peer: Peer): boolean => addresses.includes(addressOf(peer))
+  const lacksProgram = (): boolean => programsAt(lyre.peers(), addresses).length < programCount
+
+  const check = (): Health => {
+    const all = watch.list()
+    const own = all.filter(({ peer }) => isThere(peer) && !(isVisitor(peer) && isNameless(peer)))
+    const twin = all.find(({ peer }) => peer.name === name && !isThere(peer))
+    const isFault = ({ severity, code }: Problem): boolean =>
+      severity === 'problem' && !ABOUT_OTHERS.includes(code)
+    const describe = (isChosen: (problem: Problem) => boolean): string[] =>
+      own.flatMap(({ peer, problems }) =>
+        problems.filter(isChosen).map(({ text, code }) => `${peer.name}: ${text} [${code}]`),
+      )
+
+    const faults = [
+      ...own
+        .filter(({ state }) => state === 'pending')
+        .map(({ peer }) => `${peer.name} does not answer`),
+      ...describe(isFault),
+    ]
+    if (twin !== undefined) {
+      faults.push(
+        `the machine at ${addressOf(twin.peer)} is also called ${name}: choose another name with --as`,
+      )
+    }
+    if (!own.some(({ peer }) => peer.name === name)) {
+      faults.push(`this computer does not find ${name} in the network`, ...hints())
+    }
+
+    const warnings = describe((problem) => !isFault(problem))
+    if (lacksProgram()) faults.push(...causes)
+    // Without a cause it is no fault, because a program may start its node only now and then.
+    if (lacksProgram() && causes.length === 0) {
+      warnings.push(
+        `a program runs, but this computer does not find its node: see with lyre output ${name} whether it hangs before startLyre()`,
+      )
+    }
+    return { faults, warnings }
+  }
+
+  await lyre.start({ signal })
+  const endAt = network.now + waitMs
+  await lyre.synced({ signal, timeoutMs: waitMs })
+  while ((check().faults.length > 0 || lacksProgram()) && network.now < endAt) await pause(POLL_MS)
+  return check()
+}
+
+/**
+ * A warning if the named machines run different versions. A new machine may fetch the last deploy
+ * from machines not yet installed.
+ */
+export function describeSplit(
+  all: readonly Pick<PeerStatus, 'peer' | 'version'>[],
+  names: ReadonlySet<string>,
+  installations: readonly Pick<Installation, 'peer' | 'content'>[] = [],
+): string | undefined {
+  const known = all.filter(({ peer, version }) => names.has(peer.name) && version)
+  if (new Set(known.map(({ version }) => version)).size < 2) return undefined
+
+  // Versions whose files differ only in their dates have different ids, but the same content.
+  const contents = new Set(
+    known.map(({ peer }) => installations.find((one) => one.peer.uuid === peer.uuid)?.content),
+  )
+  const isCertain = !contents.has(undefined)
+  if (isCertain && contents.size === 1) return undefined
+
+  const doubt = isCertain
+    ? ''
+    : '. Their code may be the same, because the dates of files are part of a version'
+  const listed = known.map(({ peer, version }) => `${peer.name} ${version}`).sort()
+  return `the machines run different versions (${listed.join(', ')}): send the same one to all with lyre deploy${doubt}`
+}

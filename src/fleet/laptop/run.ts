@@ -1,0 +1,51 @@
+// What the steps of one run share.
+
+import type { Seen } from '../plan/seen.ts'
+import type { Wanted, WantedMachine } from '../plan/wanted.ts'
+import type { Operator } from './operator.ts'
+import type { Target } from './ssh.ts'
+
+/** The outcome for one machine. */
+export interface Result {
+  readonly state: 'ok' | 'written' | 'planned' | 'removed'
+  readonly name?: string
+  readonly group?: string
+  /** The links of its dashboards. */
+  readonly links?: readonly string[]
+}
+
+/** An installation has failed on a machine whose programs ran, so no further machine gets it. */
+export class ReinstallError extends Error {}
+
+/** Shows how each machine fares. */
+export interface Progress {
+  print(machine: WantedMachine, line: string): void
+  warn(machine: WantedMachine, line: string): void
+  pass(machine: WantedMachine, result: Result): void
+  /** @param error its first line is the cause, and details follow. */
+  fail(machine: WantedMachine, error: Error): void
+  /** No further machine is changed. */
+  end(): void
+}
+
+export interface Run {
+  readonly wanted: Wanted
+  readonly operator: Operator
+  readonly progress: Progress
+  /** Starts an installer on a machine. Each serves one installation. */
+  open(host: string): Promise<Target>
+}
+
+/** What a look has found, and the connections that it has opened. */
+export interface Look extends Seen {
+  readonly targets: ReadonlyMap<WantedMachine, Target>
+  /** The machines of a project that may have keys, while this computer has none. */
+  readonly unasked: readonly string[]
+}
+
+/** What a run has achieved. */
+export interface Outcome {
+  /** The machines that have passed. */
+  readonly results: ReadonlyMap<WantedMachine, Result>
+  readonly exitCode: number
+}

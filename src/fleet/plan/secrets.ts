@@ -1,0 +1,134 @@
+// Decides which value a machine gets for each secret that the project file names.
+
+import { join } from 'node:path'
+import type { Changes, Variable } from '../../project/installed-settings.ts'
+import type { Described } from '../../project/project-settings.ts'
+
+/** What this computer and the other machines contribute. */
+export interface SecretSources {
+  readonly local: ReadonlyMap<string, FoundSecret>
+  /** The secrets whose values on the machine are to be replaced. */
+  readonly replaced: readonly string[]
+  /** The settings that the machines of this run had before it, by name. */
+  readonly fleet?: ReadonlyMap<string, Changes> | undefined
+}
+
+interface SecretPlan {
+  readonly secrets: Variable[]
+  readonly steps: string[]
+  readonly warnings: string[]
+}
+
+export interface FoundSecret {
+  readonly value: string
+  readonly source: string
+}
+
+/** @throws Error if a secret has no value. */
+export function planSecrets(
+  { project, machine }: Described,
+  saved: Changes,
+  { local, replaced, fleet = new Map() }: SecretSources,
+): SecretPlan {
+  const known = new Set(project.programs.flatMap(({ secrets }) => secrets))
+  // The message does not quote the word, which may be a value.
+  if (!replaced.every((name) => known.has(name)))
+    throw new Error(
+      `--replace-secret takes the name of a secret: ${[...known].join(', ') || 'the project has none'}`,
+    )
+
+  const envFile = join(project.root, '.env')
+  const installed = valuesOf(saved)
+  const needed = new Set(machine.programs.flatMap(({ secrets }) => secrets))
+
+  const plan: SecretPlan = { secrets: [], steps: [], warnings: [] }
+  const missing: string[] = []
+  for (const name of needed) {
+    const kept = replaced.includes(name)
+      ? undefined
+      : findInstalled(name, { project, machine }, saved, fleet)
+    const own = local.get(name)
+    if (kept !== undefined) {
+      const advice = `, which differs from that in ${own?.source}: --replace-secret ${name} replaces it`
+      const step =
+        kept.source === machine.name
+          ? `keep its secret ${name}`
+          : `send the secret ${name} from ${kept.source}`
+      plan.secrets.push([name, kept.value])
+      plan.steps.push(`${step}${own && own.value !== kept.value ? advice : ''}`)
+    } else if (own !== undefined) {
+      plan.secrets.push([name, own.value])
+      plan.steps.push(`send the secret ${name} from ${own.source}`)
+    } else missing.push(name)
+  }
+
+  if (missing.length > 0) {
+    throw new Error(
+      `nothing is installed, because there is no value for the secret ${missing.join(', ')}: set it in the environment, or in ${envFile}\nIf its program runs on another machine, you can also install both in one command.`,
+    )
+  }
+
+  const former = new Map(saved.secrets)
+  for (const [name, value] of installed) {
+    if (needed.has(name) || !(known.has(name) || former.has(name))) continue
+    if (local.get(name)?.value === value || machine.env.has(name)) {
+      plan.steps.push(`remove the secret ${name}, which none of its programs names`)
+      continue
+    }
+
+    plan.secrets.push([name, value])
+    plan.warnings.push(
+      `none of its programs gets the secret ${name}. The value stays there for root, because this computer has no copy: to delete it, give the machine "env": { "${name}": "" }`,
+    )
+  }
+
+  return plan
+}
+
+function valuesOf({ secrets = [], variables = [] }: Changes): Map<string, string> {
+  return new Map([...secrets, ...variables])
+}
+
+/**
+ * The value that the machine's programs have so far, here or on the machine that they leave.
+ * Programs without one take that of the machine, or else the one that their other copies share.
+ * @throws Error if they have different values, because a machine has only one.
+ */
+function findInstalled(
+  secret: string,
+  { project, machine }: Described,
+  saved: Changes,
+  fleet: ReadonlyMap<string, Changes>,
+): FoundSecret | undefined {
+  const valueAt = (source: string, settings: Changes): FoundSecret[] => {
+    const value = valuesOf(settings).get(secret)
+    return value === undefined ? [] : [{ value, source }]
+  }
+  const agree = (all: readonly FoundSecret[]): boolean =>
+    all.every(({ value }) => value === all[0]?.value)
+
+  const own = valueAt(machine.name, saved)
+  const used: FoundSecret[] = []
+  const ofCopies: FoundSecret[] = []
+  for (const { name } of machine.programs.filter(({ secrets }) => secrets.includes(secret))) {
+    const isProgram = (one: { readonly name: string }): boolean => one.name === name
+    if (saved.programs?.some(isProgram)) {
+      used.push(...own)
+      continue
+    }
+    for (const [source, settings] of fleet) {
+      if (!settings.programs?.some(isProgram)) continue
+      const stays = project.machines.find((one) => one.name === source)?.programs.some(isProgram)
+      if (stays) ofCopies.push(...valueAt(source, settings))
+      else used.push(...valueAt(source, settings))
+    }
+  }
+
+  if (!agree(used)) {
+    const sources = [...new Set(used.map(({ source }) => source))].join(' and ')
+    throw new Error(
+      `nothing is installed, because its programs have different values for the secret ${secret} on ${sources}, and a machine has only one: choose it with --replace-secret ${secret}`,
+    )
+  }
+  return used[0] ?? own[0] ?? (agree(ofCopies) ? ofCopies[0] : undefined)
+}

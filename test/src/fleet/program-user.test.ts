@@ -1,0 +1,21 @@
+import t from 'tap'
+import { privilegeLines } from '../../../src/fleet/systemd/program-user.ts'
+import { type Changes, merge } from '../../../src/project/installed-settings.ts'
+import { parseCapability } from '../../../src/project/setting-parsers.ts'
+
+const linesOf = (...layers: Changes[]): string =>
+  privilegeLines('my.app', merge(...layers), ['sudo', 'input', 'bluetooth']).join('\n')
+
+t.test('a program gets its own user, low ports and the groups of the hardware', async (t) => {
+  t.match(linesOf(), /^User=lyre-my_app$.*=lyre input bluetooth$.*=CAP_NET_BIND_SERVICE$/ms)
+})
+
+t.test('root and capabilities last until they are taken back', async (t) => {
+  const given = { isRoot: true, capabilities: parseCapability('net_raw') }
+  t.match(linesOf(given, {}), /^User=root\nGroup=lyre-my_app$.* CAP_NET_RAW$.* \/run$/ms)
+  t.equal(linesOf(given, { isRoot: false, capabilities: parseCapability('none') }), linesOf())
+})
+
+t.test('a misspelled capability is refused', async (t) => {
+  t.throws(() => parseCapability('CAP_NETRAW'), /such as CAP_NET_RAW/)
+})
