@@ -19,7 +19,7 @@ const ORDER = {
   'web/': 'shared < client, server < page',
   'cli/': 'terminal < shared < subcommands < program.ts < main.ts',
   'cli/subcommands/':
-    'chat, device-list, doctor, feed, files, init, leader, log, method-signatures.ts, pipe, trace, web.ts < demo, dev, map, sim < devices < install, status < programs < deploy, (?!method-signatures|web)*.ts',
+    'device-list, doctor, feed, files, init, leader, log, method-signatures.ts, pipe, trace, web.ts < chat, dev, map, sim < demo, devices < install, status < programs < deploy, (?!method-signatures|web)*.ts',
 }
 
 const LIBRARY_ENTRIES = 'src/libraries/*/index.ts'
@@ -73,7 +73,7 @@ const IMPORTS_ONLY = {
   'sim/world/wifi/': 'src/errors.ts src/base/copy-options.ts sim/world/',
   [PROGRAM_ENTRIES]: `protocol/index.ts src/index.ts ${LIBRARY_ENTRIES} ${ZEROMQ} src/host/system/signal-handling.ts src/host/host.ts src/base/ src/node/*.ts src/node/reporting/ src/node/security/ sim/scenarios/files/`,
   // What the command cannot do through the entries is a gap in the API.
-  'cli/': `src/index.ts ${LIBRARY_ENTRIES} ${TEXT_OPTIONS} ${FIELDS} ${HELPERS} ${SHARED} src/fleet/ sim/index.ts sim/sweeps/ web/server/index.ts`,
+  'cli/': `src/index.ts ${LIBRARY_ENTRIES} ${TEXT_OPTIONS} ${FIELDS} ${HELPERS} ${SHARED} src/fleet/ sim/index.ts sim/sweeps/ web/server/index.ts dist/web/built.js`,
   'cli/shared/': `src/index.ts ${TEXT_OPTIONS} ${HELPERS} ${SHARED} src/fleet/common/ cli/terminal/`,
   'cli/terminal/': `src/index.ts ${HELPERS} src/json-lines/`,
   'test/protocol/': 'protocol/ test/',
@@ -213,6 +213,11 @@ export default {
       "an example imports 'lyre', as its reader will",
       { path: paths('examples/') },
       { path: paths(OURS), pathNot: paths('examples/'), dependencyTypesNot: ['aliased-tsconfig'] },
+    ),
+    forbid(
+      'a plan does no I/O',
+      { path: paths('src/fleet/plan/') },
+      { dependencyTypes: ['core'], pathNot: '^(node:)?(path|crypto)$' },
     ),
     forbid('imports form no circle', { path: paths(SOURCE) }, { circular: true }),
     // No other rule would see such an import.

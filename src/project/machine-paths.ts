@@ -1,6 +1,10 @@
 // The paths and unit names on an installed machine.
 
-import type { Program } from './installed-settings.ts'
+/** What the names of a program depend on. */
+interface Program {
+  readonly name: string
+  readonly wasUnnamed?: boolean
+}
 
 export const APPS = '/opt/lyre'
 export const INSTALLATIONS = `${APPS}/.install`

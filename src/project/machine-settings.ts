@@ -1,7 +1,10 @@
 // The table of the settings that a machine has for all its programs. It drives the check of the
 // project file, its schema, the defaults, the printed plan and the comparison with a machine.
 
+import { posix } from 'node:path'
 import { formatSize } from '../base/sizes.ts'
+import { UsageError } from '../errors.ts'
+import { APPS } from './machine-paths.ts'
 import {
   parseCapability,
   parseLine,
@@ -50,6 +53,16 @@ const TABLE = {
     byDefault: [],
     announce: announceSet,
     describe: (names) => `allow ${names.join(', ')}`,
+  }),
+
+  writable: row<readonly string[]>({
+    key: 'writable',
+    description: 'folders outside the application that programs may write, such as /mnt/usb',
+    shape: list(parsed(text, parseOuterFolder)),
+    unset: [],
+    byDefault: undefined,
+    announce: announceSet,
+    describe: (folders) => `let the programs write in ${folders.join(', ')}`,
   }),
 
   restartBlockedMs: row({
@@ -128,4 +141,18 @@ export function differingSettings(
 export function describeSettings(settings: MachineSettings): string[] {
   const keys = differingSettings(settings)
   return ROWS.flatMap(([name, one]) => (keys.includes(one.key) ? one.describe(settings[name]) : []))
+}
+
+/** @throws UsageError unless a unit can open this folder for a program. */
+function parseOuterFolder(path: string): string {
+  const folder = posix.resolve('/', path)
+  const isIn = (top: string): boolean => `${folder}/`.startsWith(`${top}/`)
+  if (!path.startsWith('/') || folder === '/' || /[*?"\\]/.test(path))
+    throw new UsageError(
+      'it has to be the absolute path of one folder on the machine, such as /mnt/usb',
+    )
+  if (isIn(APPS)) throw new UsageError('name a folder of the application in "data"')
+  if (isIn('/tmp') || isIn('/var/tmp'))
+    throw new UsageError('each program has a /tmp of its own: choose a folder outside it')
+  return folder
 }

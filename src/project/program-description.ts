@@ -45,7 +45,7 @@ export function describeProgram(
   program: Program,
   { folder, home }: Folders = { folder: `${APPS}/${app}`, home: stateFolderOf(app, program) },
 ): ProgramDescription {
-  const { isRoot, capabilities, ...others } = effectiveSettingsOf(settings)
+  const { isRoot, capabilities, writable, ...others } = effectiveSettingsOf(settings)
   others satisfies Record<Exclude<keyof typeof others, Supervised>, never>
 
   return {
@@ -62,7 +62,7 @@ export function describeProgram(
       own: ownVariablesOf(program, settings),
     },
     // pigpio does not start without its lock file in /run.
-    writable: [APPS, ...(isRoot ? ['/run'] : [])],
+    writable: [APPS, ...(isRoot ? ['/run'] : []), ...writable],
     isRoot,
     capabilities: ['CAP_NET_BIND_SERVICE', ...capabilities],
   }

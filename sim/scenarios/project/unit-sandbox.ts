@@ -9,7 +9,7 @@ import { userSite } from '../stack-traces.ts'
 
 const WRITABLE = ['/tmp', '/var/tmp', '/dev', '/proc', '/sys', DATA]
 const WRITE_ADVICE =
-  'On its machine, a program can write only to its state folder (HOME), to /tmp, and to the paths that "data" lists in the project file'
+  'On its machine, a program can write only to its state folder (HOME), to /tmp, and to the paths that "data" or "writable" lists in the project file'
 
 export function sandboxOf(
   name: string,

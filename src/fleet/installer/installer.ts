@@ -33,7 +33,7 @@ import { findUnits, refuseForeign, settingsOf } from '../systemd/existing-units.
 import { readHeartbeats, readUntrusted } from '../systemd/heartbeats.ts'
 import { saveKeptNodes } from '../systemd/kept-nodes.ts'
 import { Machine, runCommand } from '../systemd/machine.ts'
-import { addUser, programGidOf } from '../systemd/program-user.ts'
+import { addUser, programGidOf, unwritableWarnings } from '../systemd/program-user.ts'
 import type { Services } from '../systemd/service-monitor.ts'
 import { linkFileOf, unitsOf } from '../systemd/systemd-units.ts'
 import { removeUnits, type UnitSite } from '../systemd/unit-switch.ts'
@@ -215,6 +215,7 @@ export class Installer {
       })
 
       warnings.push(...(await this.#linkCommand(app)))
+      warnings.push(...(await unwritableWarnings(machine, app, settings)))
       // Skip the cleanup if this process runs from the former generation (with --local), because it
       // may still load files from there.
       if (!machine.options.lyre.startsWith(this.#installFolder)) await this.#tidy()

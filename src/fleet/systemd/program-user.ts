@@ -1,7 +1,11 @@
 // The system user of an application's programs, and what its units allow it.
 
-import { STATES } from '../../project/machine-paths.ts'
+import { existsSync } from 'node:fs'
+import type { Settings } from '../../project/installed-settings.ts'
+import { APPS, STATES } from '../../project/machine-paths.ts'
+import { effectiveSettingsOf } from '../../project/machine-settings.ts'
 import type { ProgramDescription } from '../../project/program-description.ts'
+import { typedWord } from '../common/typed-commands.ts'
 import { KEY_GROUP, type Machine } from './machine.ts'
 
 const USER_LENGTH_MAX = 31
@@ -58,15 +62,57 @@ export function privilegeLines(
   { isRoot, capabilities, writable }: ProgramDescription,
   groups: readonly string[],
 ): string[] {
-  const hardware = HARDWARE_GROUPS.filter((group) => groups.includes(group))
   return [
     `User=${isRoot ? 'root' : userOf(app)}`,
     `Group=${userOf(app)}`,
-    `SupplementaryGroups=${[KEY_GROUP, ...hardware].join(' ')}`,
+    `SupplementaryGroups=${furtherGroupsOf(groups).join(' ')}`,
     `AmbientCapabilities=${capabilities.join(' ')}`,
     'ProtectSystem=strict',
     'ProtectHome=read-only',
     'PrivateTmp=yes',
-    `ReadWritePaths=${writable.join(' ')}`,
+    `ReadWritePaths=${writable.map(pathWord).join(' ')}`,
   ]
+}
+
+function furtherGroupsOf(groups: readonly string[]): string[] {
+  return [KEY_GROUP, ...HARDWARE_GROUPS.filter((group) => groups.includes(group))]
+}
+
+/** The dash lets a program start although a folder of the user is missing. */
+function pathWord(path: string): string {
+  return path === APPS || path === '/run' ? path : `"-${path.replaceAll('%', '%%')}"`
+}
+
+/** Names each folder of `writable` that the programs cannot write. It changes no owner. */
+export async function unwritableWarnings(
+  machine: Machine,
+  app: string,
+  settings: Settings,
+): Promise<string[]> {
+  const { writable, isRoot, capabilities } = effectiveSettingsOf(settings)
+  const user = isRoot || capabilities.includes('CAP_DAC_OVERRIDE') ? 'root' : userOf(app)
+  const ids = machine.groups()
+  const groups = furtherGroupsOf([...ids.keys()]).map((name) => ids.get(name))
+  const asProgram = [`--reuid=${user}`, `--regid=${userOf(app)}`, `--groups=${groups.join()}`]
+
+  const warnings: string[] = []
+  for (const folder of writable) {
+    const path = machine.at(folder)
+    const { isOk } = await machine.attempt(
+      'setpriv',
+      ...asProgram,
+      'test',
+      '-w',
+      path,
+      '-a',
+      '-x',
+      path,
+    )
+    if (isOk) continue
+    const cause = existsSync(path)
+      ? `as the user ${user}: run sudo chown ${user} ${typedWord(folder)} there, or mount a FAT disk with uid=${user}. The disk must not be read-only`
+      : 'which is missing: mount or create it, and then run lyre restart'
+    warnings.push(`its programs cannot write in ${folder}, ${cause}`)
+  }
+  return warnings
 }

@@ -16,7 +16,7 @@ t.test('new patterns replace the saved ones, and only they have to match', async
   const review = async (saved: string[], exclude?: string[]) => {
     const warnings: string[] = []
     const warn = (text: string) => void warnings.push(text)
-    const context = { folder, flags: { exclude }, io: new AbortController(), warn }
+    const context = { folder, flags: { exclude }, warn }
     const patterns = await reviewPaths(context, { settings: { exclude: saved }, keptFiles: [] })
     return { patterns, warnings }
   }
@@ -59,7 +59,7 @@ t.test('other users cannot enter the staging folder', NEEDS_MODES, async (t) => 
 t.test('the project file drops no pattern of --exclude in silence', async (t) => {
   const folder = join(t.testdir({ app: { 'site.json': '' } }), 'app')
   const warnings: string[] = []
-  const context = { folder, io: new AbortController(), warn: (text) => void warnings.push(text) }
+  const context = { folder, warn: (text) => void warnings.push(text) }
   const review = (exclude: string[]) =>
     reviewProjectPaths(context, { settings: { exclude }, keptFiles: [] }, ['.env*'])
   await t.rejects(review(['site.json']), /add site.json to "exclude"/)

@@ -120,3 +120,31 @@ t.test('a machine says what it lacks', NEEDS_MOUNTS, async (t) => {
   })
   t.same(fs.readdirSync(`${top}/pi/opt`), [])
 })
+
+t.test(
+  'a writable folder that is missing or closed is named, and stays',
+  NEEDS_MOUNTS,
+  async (t) => {
+    const { project, env, addMachine, lyre } = await begin(t)
+    const root = addMachine('pi.local', 'pi')
+    delete env.LYRE_INSTALL_ENV
+    for (const name of ['open', 'closed']) fs.mkdirSync(`${root}/${name}`)
+    fs.chmodSync(`${root}/open`, 0o777)
+    const machine = {
+      programs: ['one'],
+      env: { LYRE_INTERFACE: '127.0.0.1' },
+      writable: ['/open', '/closed', '/gone'],
+    }
+    const programs = { one: { run: 'main.mjs' } }
+    write(
+      `${project}/lyre.jsonc`,
+      JSON.stringify({ name: 'app', app: 'app', programs, machines: { pi: machine } }),
+    )
+
+    const { code, errors } = await lyre('install --yes')
+    t.equal(code, 0, errors)
+    t.match(errors, /in \/closed, as the user lyre-app.*in \/gone, which is missing/s)
+    t.notMatch(errors, '/open')
+    t.equal(fs.statSync(`${root}/closed`).uid, 0)
+  },
+)
