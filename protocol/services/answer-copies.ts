@@ -3,7 +3,7 @@
 
 import { sampleOf } from '../base/frame-samples.ts'
 import type { Frames } from '../zre/zre.ts'
-import { bytesOf, type EncodedValue } from './calls.ts'
+import { bytesOf, type EncodedValue, SMALL_CALL_BYTES } from './calls.ts'
 
 const CHANGED = 'its buffer has changed while too many answers waited: return a copy'
 
@@ -12,25 +12,35 @@ export function withCopiedBytes(content: Frames): Frames {
   return content.length === 1 ? content : content.map((frame, at) => (at > 0 ? copy(frame) : frame))
 }
 
+interface HeldResult {
+  readonly value: EncodedValue | undefined
+  /** The size of its copy. 0 if its bytes are still those of the handler. */
+  readonly bytes: number
+  readonly sample: number
+}
+
 /**
  * The results that wait for slow callers. Their copies are limited, because a thousand calls may
- * all return the same picture. Further results are only checked for changes.
+ * all return the same picture. Of further results, only short JSON is kept, and bytes are checked
+ * for changes.
  */
 export class HeldResults<Call> {
-  /** A copy of each result, or else a sample of its bytes. */
-  readonly #results = new Map<Call, EncodedValue | number>()
+  readonly #results = new Map<Call, HeldResult>()
   #freeBytes: number
 
   constructor(bytesMax: number) {
     this.#freeBytes = bytesMax
   }
 
-  /** @returns whether the result is copied. */
+  /** @returns false if the result is too large, and has to be encoded again later. */
   hold(call: Call, { text, frames }: EncodedValue): boolean {
     const hasRoom = this.#freeBytes > 0
-    this.#results.set(call, hasRoom ? { text, frames: frames.map(copy) } : sampleOf(frames))
-    if (hasRoom) this.#freeBytes -= text.length + bytesOf(frames)
-    return hasRoom
+    const bytes = hasRoom ? text.length + bytesOf(frames) : 0
+    const isKept = hasRoom || text.length <= SMALL_CALL_BYTES
+    const value = isKept ? { text, frames: hasRoom ? frames.map(copy) : frames } : undefined
+    this.#results.set(call, { value, bytes, sample: sampleOf(frames) })
+    this.#freeBytes -= bytes
+    return isKept
   }
 
   /**
@@ -38,16 +48,13 @@ export class HeldResults<Call> {
    * @throws TypeError if its bytes have changed.
    */
   get(call: Call, encode: () => EncodedValue): EncodedValue {
-    const held = this.#results.get(call)
-    if (typeof held === 'object') return held
-    const { text, frames } = encode()
-    if (sampleOf(frames) !== held) throw new TypeError(CHANGED)
-    return { text, frames: frames.map(copy) }
+    const { value = encode(), bytes, sample } = this.#results.get(call) as HeldResult
+    if (sampleOf(value.frames) !== sample) throw new TypeError(CHANGED)
+    return bytes > 0 ? value : { text: value.text, frames: value.frames.map(copy) }
   }
 
   delete(call: Call): void {
-    const held = this.#results.get(call)
-    if (typeof held === 'object') this.#freeBytes += held.text.length + bytesOf(held.frames)
+    this.#freeBytes += this.#results.get(call)?.bytes ?? 0
     this.#results.delete(call)
   }
 }

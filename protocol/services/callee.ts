@@ -401,9 +401,6 @@ export class Callee {
   finish(call: IncomingCall, outcome: Outcome, now: number): void {
     const { uuid, id } = call
     if (call.isRemoved) return
-    // The stop may have caused the failure. Without an answer, the caller tries again.
-    if (this.#isStopping && call.isIdempotent && outcome.type === 'error') call.isAborted = true
-
     const answer = call.heldAnswer ?? this.#answerOf(call, outcome)
     call.heldAnswer = undefined
     const isKnown = this.#callers.get(uuid)?.calls.get(id) === call

@@ -125,6 +125,8 @@ export class OutgoingCall {
    * release().
    */
   isHeld = false
+  /** An earlier call that it must not overtake, and the stopping peer that still has that. */
+  behind: { readonly call: OutgoingCall; readonly uuid: Uuid } | undefined
   /** The key of the queue in which it waits for a server. */
   lineKey: string | undefined
   /** Whether the caller no longer waits for the answer. */
@@ -319,16 +321,21 @@ export class Caller {
   /** A callee stops: only its started calls stay there, except for streams (calls.md 8.2). */
   #handleStopping(uuid: Uuid, startedIds: ReadonlySet<number>, now: number): void {
     this.#removeServer(uuid, now)
+    const repeatable = new Map<string, OutgoingCall['behind']>()
+
     for (const call of [...this.#calls.values()]) {
       if (!call.places.includes(uuid)) continue
       const { id, request } = call
+      const method = `${request.service}.${request.method}`
       const refusal = { type: 'refusal', id, running: 0, ...STOPPING } as const
-      const canMove = request.uuid === undefined || request.isIdempotent
 
       if (call.isStream) this.#fail(call, { type: 'exit', uuid })
-      else if (startedIds.has(id)) continue
-      else if (canMove) this.#handleAnswer(call, refusal, { uuid, now })
-      else this.#fail(call, { ...refusal, uuid })
+      else if (startedIds.has(id)) {
+        if (request.isIdempotent) repeatable.set(method, { call, uuid })
+      } else if (request.uuid === undefined || request.isIdempotent) {
+        call.behind = repeatable.get(method)
+        this.#handleAnswer(call, refusal, { uuid, now })
+      } else this.#fail(call, { ...refusal, uuid })
     }
     this.#restoreOrder()
   }
@@ -518,7 +525,7 @@ export class Caller {
    * @returns false if it has to wait.
    */
   #advance(call: OutgoingCall, now: number): boolean {
-    if (call.isHeld) return false
+    if (call.isHeld || (call.behind !== undefined && isBehind(call))) return false
     if (this.#place(call, now)) return true
     const { id, request, beyondJson } = call
     if (beyondJson === undefined) return false
@@ -638,7 +645,10 @@ export class Caller {
   #wait(call: OutgoingCall): void {
     // A call that may have run, or that a present server has refused, gets its own queue. It may
     // fit no server, and must not block others.
-    const isFree = call.exitCount === 0 && !call.refusals.some((uuid) => this.servers.get(uuid))
+    const isFree =
+      call.exitCount === 0 &&
+      !isBehind(call) &&
+      !call.refusals.some((uuid) => this.servers.get(uuid))
     const key = isFree ? keyOf(call.request) : `${call.id}`
     const queue = this.#waiting.get(key) ?? new LinkedQueue()
     this.#waiting.set(key, queue)
@@ -683,6 +693,10 @@ export class Caller {
     call.aborted = true
     this.#leaveQueue(call)
   }
+}
+
+function isBehind({ behind }: OutgoingCall): boolean {
+  return behind !== undefined && !behind.call.aborted && behind.call.places.includes(behind.uuid)
 }
 
 function keyOf({ service, uuid = '', name = '' }: CallRequest): string {

@@ -177,7 +177,7 @@ export function forbiddenOf(
 }
 
 /** The refusal of a callee that stops (calls.md 8). */
-export const STOPPING = { code: 'unserved', text: 'is stopping, so the call has not run' } as const
+export const STOPPING = { code: 'unserved', text: 'has refused the call during its stop' } as const
 
 /** An encoded value: the part of a message after its head. */
 export interface EncodedValue {

@@ -99,8 +99,8 @@ export function resemblesQuery(line: string): boolean {
 export function mayMeanQuery(line: string, addressees: readonly Addressee[]): boolean {
   const { keyword, rest } = parseCommand(line.trimStart())
   const { peers, text } = findAddressees(rest, addressees)
-  const isOneName = (peers.length > 0 && text === '') || /^\p{L}\S*$/u.test(rest.trim())
-  return resemblesQuery(line) || (isOneName && !keyword.includes('/'))
+  const isShortened = /^(q[^/]*|[dp]m)$/.test(keyword) && /^\p{L}/u.test(rest.trim())
+  return resemblesQuery(line) || isShortened || (peers.length > 0 && text === '')
 }
 
 /**

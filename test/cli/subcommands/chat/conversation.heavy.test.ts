@@ -262,7 +262,15 @@ t.test('the lines after a failed /query of a script reach nobody until /part', a
   bob.lyre.on('whisper', ({ content }) => heard.push(text(content)))
   const failures = [
     ...['/query carol', '/query', ' /query bob', '/q bob', '/ query bob', '/querybob'],
-    ...['/qeury bob', '/wuery carol hi', '/qry carol', ' /qeury bob', '/dm bob', '/dm carol'],
+    ...[
+      '/qeury bob',
+      '/wuery carol hi',
+      '/qry carol',
+      ' /qeury bob',
+      '/dm bob',
+      '/dm carol',
+      '/qry bob hi',
+    ],
   ]
   for (const failure of failures) {
     for (const line of [failure, `secret of ${failure}`, '/me hides', '/part']) await type(line)
@@ -285,7 +293,14 @@ t.test('the lines after a failed /query of a script reach nobody until /part', a
 
 t.test('other failed commands leave a script in its room', async (t) => {
   const { type, bob } = await startPair(t, { interactive: false })
-  for (const line of ['/var is full', '/queue/7 is full', '/wisper bob hi', ' /quota is full'])
+  for (const line of [
+    '/var is full',
+    '/data full',
+    '/qnap 99%',
+    '/queue/7 is full',
+    '/wisper bob hi',
+    ' /quota is full',
+  ])
     await type(line)
   t.equal(text((await bob.next('shout')).content), ' /quota is full')
 })

@@ -12,7 +12,10 @@ import {
   use,
 } from '../../../../src/libraries/services/index.ts'
 
-const till = defineService('till', { print: { oneAtATime: true }, count: { idempotent: true } })
+const till = defineService('till', {
+  print: { oneAtATime: true },
+  count: { idempotent: true, oneAtATime: true },
+})
 const pause = (lyre, ms) => new Promise((resolve) => lyre.clock.schedule(ms, resolve))
 const outcome = (answer) => answer.catch(({ code }) => code)
 const never = () => new Promise(() => {})
@@ -84,7 +87,7 @@ t.test('all() does not wait for a server that has refused it at its stop', async
   const beganAt = simulation.now
   const replies = all(kiosk, till).book()[Symbol.asyncIterator]()
   const [reply] = await finish(replies.next(), first.stop())
-  t.match(reply.value.error, { code: 'unserved', message: /first is stopping/ })
+  t.match(reply.value.error, { code: 'unserved', message: /first has refused/ })
   t.ok(simulation.now - beganAt < 1_000)
 })
 
@@ -170,15 +173,14 @@ t.test('a handler that finishes during a stop can still use its map', async (t) 
   t.same(await finish(answer, first.stop()), ['receipt', undefined])
 })
 
-t.test('an idempotent call of any age that fails during a stop runs elsewhere', async (t) => {
-  const handlersOf = (lyre) => ({
-    count: () => new Promise((_, reject) => lyre.beforeStop(() => reject(new Error('closed')))),
-  })
-  const { simulation, kiosk, first, second, finish } = await meet(t, handlersOf)
-  const answer = outcome(use(kiosk, till, { timeoutMs: 80_000 }).count())
+t.test('a cut idempotent call of any age runs elsewhere, ahead of the next one', async (t) => {
+  const { simulation, kiosk, first, second, finish } = await meet(t, () => ({ count: never }))
+  const remote = use(kiosk, till, { timeoutMs: 80_000 })
+  const answers = [outcome(remote.count()), outcome(remote.count())]
   await simulation.run(55_000)
-  serve(second, till, { count: () => 7 })
-  t.same(await finish(answer, first.stop()), [7, undefined])
+  let count = 0
+  serve(second, till, { count: () => ++count })
+  t.same(await finish(...answers, first.stop()), [1, 2, undefined])
 })
 
 t.test('calls keep their order over a restart, also if some were not sent yet', async (t) => {
