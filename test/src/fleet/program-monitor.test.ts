@@ -103,7 +103,8 @@ t.test('a limit can be turned off, and is refused if no program could keep it', 
   t.same(['1m', 'off'].map(parseRestartBlocked), [60_000, 0])
   t.same(['64M', 'off'].map(parseMemoryMax), [2 ** 26, 0])
   t.throws(() => parseRestartBlocked('1s'), /at least 5s/)
-  for (const text of ['200', '1M', '50%']) t.throws(() => parseMemoryMax(text), /at least 16M/)
+  t.throws(() => parseMemoryMax('1M'), /at least 16M/)
+  for (const text of ['200', '50%']) t.throws(() => parseMemoryMax(text), /such as 64M/)
 })
 
 t.test(

@@ -1,10 +1,15 @@
 import t from 'tap'
 import { privilegeLines } from '../../../src/fleet/systemd/program-user.ts'
 import { type Changes, merge } from '../../../src/project/installed-settings.ts'
+import { describeProgram } from '../../../src/project/program-description.ts'
 import { parseCapability } from '../../../src/project/setting-parsers.ts'
 
 const linesOf = (...layers: Changes[]): string =>
-  privilegeLines('my.app', merge(...layers), ['sudo', 'input', 'bluetooth']).join('\n')
+  privilegeLines('my.app', describeProgram('my.app', merge(...layers), { name: '' }), [
+    'sudo',
+    'input',
+    'bluetooth',
+  ]).join('\n')
 
 t.test('a program gets its own user, low ports and the groups of the hardware', async (t) => {
   t.match(linesOf(), /^User=lyre-my_app$.*=lyre input bluetooth$.*=CAP_NET_BIND_SERVICE$/ms)

@@ -159,7 +159,6 @@ t.test('a service may reuse the buffer that it has returned or yielded', async (
 })
 
 t.test('a handler that finishes during a stop can still use its map', async (t) => {
-  let map
   const handlersOf = (lyre) => ({
     book: () =>
       pause(lyre, 500)
@@ -167,7 +166,7 @@ t.test('a handler that finishes during a stop can still use its map', async (t) 
         .then(() => 'receipt'),
   })
   const { simulation, first, remote, finish } = await meet(t, handlersOf)
-  map = await simulation.runUntil(openMap(first, 'sales'))
+  const map = await simulation.runUntil(openMap(first, 'sales'))
   const answer = outcome(remote.book())
   await simulation.run(100)
   t.same(await finish(answer, first.stop()), ['receipt', undefined])
