@@ -2,15 +2,24 @@
 
 import { existsSync, readFileSync } from 'node:fs'
 import { UsageError } from '../../../src/index.ts'
-import { SCENARIO } from './starter.ts'
+
+export const SCENARIO = 'test/heating.scenario.ts'
 
 type Entries = Readonly<Record<string, string>>
+
+interface Engine {
+  readonly name?: string
+  readonly version?: string
+}
 
 /** The content of a package.json. Its other fields pass through unchanged. */
 export interface Manifest {
   readonly name?: string
   readonly private?: boolean
   readonly type?: string
+  readonly packageManager?: string
+  readonly devEngines?: { readonly packageManager?: Engine | Engine[] }
+  readonly workspaces?: unknown
   readonly scripts?: Entries & { readonly build?: string }
   readonly dependencies?: Entries
   readonly devDependencies?: Entries
@@ -19,7 +28,8 @@ export interface Manifest {
 const PACKAGES: Entries = { zod: '^4.6.7' }
 /** The simulator loads programs with esbuild, and a scenario in TypeScript with tsx. */
 const TOOLS: Entries = {
-  '@types/node': '^20.19.43',
+  // npm refuses to install vitest beside older types.
+  '@types/node': '^22.20.0',
   esbuild: '^0.28.2',
   tsx: '^4.23.16',
   typescript: '~6.0.3',

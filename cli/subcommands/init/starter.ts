@@ -2,12 +2,11 @@
 
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-
-export const SCENARIO = 'test/heating.scenario.ts'
+import { SCENARIO } from './manifest.ts'
+import type { PackageManager } from './package-manager.ts'
+import { pathFrom, repositoryOf } from './workspace.ts'
 
 const SOURCES = ['src/shared.ts', 'src/sensor.ts', 'src/heater.ts', SCENARIO]
-/** npm leaves a .gitignore out of a package, so the example cannot have one. */
-const IGNORED = ['node_modules/', 'dist/', '.env*', 'repro-*.json']
 
 export interface Starter {
   /** The command that compiles it. */
@@ -17,7 +16,12 @@ export interface Starter {
 }
 
 /** @param lyre the folder of Lyre's package. */
-export function starterFor(root: string, name: string, lyre: string): Starter {
+export function starterFor(
+  root: string,
+  name: string,
+  lyre: string,
+  manager: PackageManager,
+): Starter {
   const read = (path: string): string => readFileSync(join(lyre, 'examples/starter', path), 'utf8')
 
   // Another tsconfig.json, as from `tsc --init`, would not write dist/.
@@ -26,12 +30,36 @@ export function starterFor(root: string, name: string, lyre: string): Starter {
   const build = hasConfig ? `tsc -p ${config}` : 'tsc'
   const project = read('lyre.jsonc').replace('"tsc"', `"${build}"`).replace('my-project', name)
 
+  // GitHub reads only the workflows at the top of a repository.
+  const top = manager.top === root ? root : repositoryOf(manager.top)
+  const workflow = join(top, `.github/workflows/simulate${top === root ? '' : `-${name}`}.yml`)
+
   const files = new Map([
-    ['lyre.jsonc', project],
+    ['lyre.jsonc', withSchemaPath(project, root, manager)],
     ...SOURCES.map((path) => [path, read(path)] as const),
     [config, read('tsconfig.json')],
-    ['.github/workflows/simulate.yml', read('simulate.yml')],
-    ['.gitignore', `${IGNORED.join('\n')}\n`],
+    [pathFrom(root, workflow), adaptWorkflow(read('simulate.yml'), manager, pathFrom(top, root))],
   ])
   return { build, files }
+}
+
+/** In a workspace, npm and Yarn install Lyre at the top. */
+export function withSchemaPath(text: string, root: string, { name, top }: PackageManager): string {
+  const folder =
+    [root, top].find((one) => existsSync(join(one, 'node_modules/lyre'))) ??
+    (name === 'npm' || name === 'yarn' ? top : root)
+  return text.replace('./node_modules', `${pathFrom(root, folder)}/node_modules`)
+}
+
+/** @param folder the path of the project in its repository. */
+function adaptWorkflow(template: string, manager: PackageManager, folder: string): string {
+  const text = template
+    .replace('npm ci', manager.installInCi.join('\n      - run: '))
+    .replace('npx lyre', manager.lyre)
+  if (folder === '.') return text
+
+  const defaults = `defaults:\n  run:\n    working-directory: ${JSON.stringify(folder)}\n`
+  return text
+    .replace(/^(?=jobs:)/m, () => defaults)
+    .replace(/^ +(?=report\.xml|repro-)/gm, (indent) => `${indent}${folder}/`)
 }

@@ -3,13 +3,25 @@
 import { basename, dirname, relative } from 'node:path'
 import type { Project } from '../../project/model.ts'
 
+const LYRE_COMMANDS: ReadonlyMap<string, string> = new Map([
+  ['pnpm', 'pnpm lyre'],
+  ['yarn', 'yarn lyre'],
+  ['bun', 'bun run lyre'],
+])
+
+/** How a package manager runs the Lyre of a project. npx refuses some projects of the others. */
+export function lyreCommandOf(manager: string): string {
+  return LYRE_COMMANDS.get(manager) ?? 'npx lyre'
+}
+
 /**
  * The command that the user can type to run `lyre` again. `npx lyre` works only where the package
  * is installed, not in a checkout.
  */
 export function ownCommand(): string {
   const [, main = ''] = process.argv
-  if (/[\\/]node_modules[\\/]/.test(main)) return 'npx lyre'
+  const { npm_config_user_agent: agent = '' } = process.env
+  if (/[\\/]node_modules[\\/]/.test(main)) return lyreCommandOf(agent.replace(/\/.*/, ''))
   return basename(main) === 'lyre' ? 'lyre' : `node ${relative(process.cwd(), main)}`
 }
 

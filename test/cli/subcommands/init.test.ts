@@ -10,7 +10,12 @@ import { newFolder } from '../../support/folders.ts'
 const MANIFEST = { name: '@ada/Escape Room', dependencies: { lyre: 'file:lyre.tgz' } }
 const NODE = 'await startLyre()'
 
-async function init(t: Test, files: Record<string, string | object>, flags = ['--skip-install']) {
+async function init(
+  t: Test,
+  files: Record<string, string | object>,
+  flags = ['--skip-install'],
+  { folder = '.', variables = {} } = {},
+) {
   const root = newFolder(t)
   for (const [path, content] of Object.entries({ 'package.json': MANIFEST, ...files })) {
     mkdirSync(dirname(join(root, path)), { recursive: true })
@@ -18,7 +23,9 @@ async function init(t: Test, files: Record<string, string | object>, flags = ['-
   }
   const before = readdirSync(root)
   // No package manager is on this path.
-  const ended = await lyre(['init', root, ...flags], { variables: { PATH: root } })
+  const ended = await lyre(['init', join(root, folder), ...flags], {
+    variables: { PATH: root, ...variables },
+  })
   return {
     ...ended,
     added: readdirSync(root).filter((name) => !before.includes(name)),
@@ -35,13 +42,15 @@ t.test('a new project has the name of its package, and the tools of these tests'
   const { type, scripts, dependencies, devDependencies } = JSON.parse(read('package.json'))
   const own = JSON.parse(readFileSync(new URL('../../../package.json', import.meta.url), 'utf8'))
   t.equal(type, 'module')
-  t.has(own.devDependencies, { ...devDependencies, zod: dependencies.zod })
+  const { '@types/node': types, ...tools } = devDependencies
+  t.match(types, /^\^22\./, 'npm refuses vitest beside older types')
+  t.has(own.devDependencies, { ...tools, zod: dependencies.zod })
   t.match(read('.github/workflows/simulate.yml'), scripts.sim)
 })
 
 t.test('files, scripts and packages that exist stay as they are', async (t) => {
   const own = { ...MANIFEST, scripts: { dev: 'vite' }, devDependencies: { typescript: '5.9.0' } }
-  const files = { '.gitignore': 'mine', 'tsconfig.json': '{}', 'test/heating.scenario.ts': 'mine' }
+  const files = { 'tsconfig.json': '{}', 'test/heating.scenario.ts': 'mine' }
   const { read, project } = await init(t, { ...files, 'package.json': own })
   for (const [path, text] of Object.entries(files)) t.equal(read(path), text)
   t.has(JSON.parse(read('package.json')), own)
@@ -59,6 +68,71 @@ t.test('nothing is written beside a project file or a damaged package.json', asy
 t.test('it fails if the package manager of the project fails', async (t) => {
   const ended = await init(t, { 'yarn.lock': '' }, [])
   t.match(ended, { code: 1, errors: /its packages are missing: run yarn install again/ })
+})
+
+t.test('a .gitignore gets only what it lacks, also in a project with programs', async (t) => {
+  const own = 'node_modules\r\n/dist\r\n*.tgz\r\n!.env.example\r\nrepro-*'
+  const whole = `${own}\r\n.env\r\n.env.development\r\n!/lyre.tgz\r\n`
+  for (const files of [{}, { 'door.js': NODE }, { '.gitignore': whole }])
+    t.equal((await init(t, { '.gitignore': own, ...files })).read('.gitignore'), whole)
+})
+
+for (const [command, files, agent] of [
+  ['pnpm lyre', { 'pnpm-lock.yaml': '' }, 'npm/11.0.0'],
+  [
+    'pnpm lyre',
+    { 'package.json': { ...MANIFEST, devEngines: { packageManager: { name: 'pnpm' } } } },
+  ],
+  ['yarn lyre', { 'package.json': { ...MANIFEST, packageManager: 'yarn@4.9.0' } }],
+  ['bun run lyre', { 'bun.lockb': '' }],
+  ['bun run lyre', {}, 'bun/1.3.0 npm/? node/v24.3.0'],
+] as const) {
+  t.test(`${Object.keys(files)[0] ?? agent} leads to ${command}, also in CI`, async (t) => {
+    const variables = { npm_config_user_agent: agent }
+    const { text, read } = await init(t, files, undefined, { variables })
+    for (const one of [text, read('.github/workflows/simulate.yml')]) {
+      t.match(one, `${command} sim`)
+      t.notMatch(one, /\bnpx |\bnpm ci/)
+    }
+  })
+}
+
+t.test('only a member of a workspace uses its package manager and its workflows', async (t) => {
+  const yaml = "packages:\n- 'apps/*' # ours\n- '!apps/old'\nallowBuilds:\n    sharp: true\n"
+  const initIn = (folder: string) =>
+    init(t, { 'pnpm-workspace.yaml': yaml, [`${folder}/package.json`]: MANIFEST }, undefined, {
+      folder,
+    })
+
+  const { text, read } = await initIn('apps/shed')
+  t.match(text, 'with pnpm install')
+  t.has(JSON.parse(read('apps/shed/package.json')), { name: MANIFEST.name, version: '0.0.0' })
+  t.match(read('.github/workflows/simulate-escape-room.yml'), 'working-directory: "apps/shed"')
+  t.equal(read('pnpm-workspace.yaml'), yaml.replace('sharp', 'esbuild: false\n    sharp'))
+  for (const folder of ['apps/old', 'tools'])
+    t.match((await initIn(folder)).text, 'with npm install')
+})
+
+t.test('Yarn 1 installs from the top of a workspace', async (t) => {
+  const files = {
+    'package.json': { workspaces: ['*'] },
+    'yarn.lock': '',
+    'a/package.json': MANIFEST,
+  }
+  t.match((await init(t, files, undefined, { folder: 'a' })).text, 'yarn --cwd .. install')
+})
+
+t.test('Yarn is told to write node_modules, unless that would change a workspace', async (t) => {
+  const top = { ...MANIFEST, packageManager: 'yarn@4.9.0' }
+  t.equal(
+    (await init(t, { 'package.json': top })).read('.yarnrc.yml'),
+    'nodeLinker: node-modules\n',
+  )
+
+  const files = { 'package.json': { ...top, workspaces: ['./*/'] }, 'shed/package.json': MANIFEST }
+  const { errors, added } = await init(t, files, undefined, { folder: 'shed' })
+  t.match(errors, 'yarn config set nodeLinker node-modules')
+  t.same(added, ['.github'])
 })
 
 for (const [kind, files, wanted] of [
