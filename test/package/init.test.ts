@@ -36,4 +36,9 @@ t.test('under lyre dev, its heater obeys the commands of the page', async (t) =>
   t.match(await lyre(values), /pi-1\/sensor +temperature/)
   await lyre(disable)
   t.match(await lyre(values), /pi-2\/heater +heating +false/)
+
+  await lyre(disable.replace('false', 'true'))
+  await dev.next('| heating')
+  dev.process.kill()
+  await dev.next('| resting')
 })

@@ -26,6 +26,7 @@ function regulate() {
 }
 
 switchRelay(false) // a crash may have left it on
+lyre.on('stop', () => switchRelay(false))
 void lyre.every(1_000, regulate)
 serve(lyre, heaterService, {
   async enable(isOn) {
