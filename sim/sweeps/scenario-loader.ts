@@ -76,7 +76,7 @@ export function explainImport(
   const mayCompile = isSyntax || /MODULE_NOT_FOUND|UNSUPPORTED_DIR_IMPORT/.test(code)
   const lines = [`it cannot be loaded: ${messageWithPlace(stack ?? String(error))}`]
   if (/Cannot find (package|module) 'lyre/.test(message)) {
-    lines.push('Install Lyre in the project of the scenario: npm install lyre')
+    lines.push('Install Lyre in the project of the scenario: npm install PATH/lyre-VERSION.tgz')
   } else if (mayCompile && isTypeScript(file) && !compilersFor(file).some(Boolean)) {
     lines.push('Node.js runs only a part of TypeScript. For all of it: npm install --save-dev tsx')
   } else if (isSyntax && stack?.startsWith('SyntaxError')) lines.push(...syntaxErrorIn(file))
