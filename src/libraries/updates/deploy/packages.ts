@@ -14,6 +14,8 @@ import { namesPackages, type Package, readProject } from './project-dependencies
  * Python there.
  */
 const NO_PART_OF_A_PACKAGE = ['/node_modules', '.git', '.npmrc', 'node_gyp_bins']
+/** The user's own packages may also have secrets, and the keys of `lyre dev`. */
+const NO_PART_OF_A_LOCAL_PACKAGE = [...NO_PART_OF_A_PACKAGE, '.env*', '.lyre']
 /**
  * Leaves out all of Lyre except the 140 or so files needed at run time. A Pi would write thousands
  * more, twice per version.
@@ -190,15 +192,17 @@ export function layOut(
  */
 export async function entriesOf(
   store: FileStore,
-  { folder, fields: { name: title, files, main, bin } }: Package,
+  { folder, isLocal, fields: { name: title, files, main, bin } }: Package,
   signal: AbortSignal | undefined,
 ): Promise<SourceEntry[]> {
-  const leftOut = title === 'lyre' ? NO_PART_OF_LYRE : NO_PART_OF_A_PACKAGE
+  const isInstalled = folder.split(store.disk.path.sep).includes('node_modules')
+  const usual = isLocal || !isInstalled ? NO_PART_OF_A_LOCAL_PACKAGE : NO_PART_OF_A_PACKAGE
+  const leftOut = title === 'lyre' ? NO_PART_OF_LYRE : usual
   const listing = await new SourceTree(store, [folder], leftOut).list(signal)
   const entries = [...listing.values()]
     .filter(({ name }) => name.includes('/'))
     .map((entry) => ({ ...entry, name: entry.name.slice(entry.name.indexOf('/') + 1) }))
-  const isInstalled = folder.split(store.disk.path.sep).includes('node_modules')
+
   if (isInstalled || !Array.isArray(files)) return entries
   const commands = typeof bin === 'string' ? [bin] : Object.values(Object(bin))
   const patterns = [...files, 'package.json', main ?? 'index.js', ...commands]

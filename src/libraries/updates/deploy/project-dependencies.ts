@@ -6,6 +6,8 @@ import { isMissing, UsageError } from '../../kit.ts'
 
 /** Valid npm package names. Any other name could lead out of `node_modules`. */
 const PACKAGE_NAME = /^(?:@[^/\\]+\/)?[^/\\.][^/\\]*$/
+/** A range that names a folder of this computer. */
+const LOCAL_RANGE = /^(?:file:|link:|portal:|workspace:|\.{0,2}\/)(?!.*\.(?:tgz|tar|gz)$)/
 
 /** A project, or a package that is installed. */
 export interface Package {
@@ -20,6 +22,10 @@ export interface Package {
    * package.
    */
   isShadowed?: boolean
+  /**
+   * Whether it comes from a folder of the user. Some package managers copy it instead of linking.
+   */
+  isLocal?: boolean
 }
 
 /**
@@ -65,6 +71,7 @@ async function addDependencies(store: FileStore, project: Package): Promise<void
         const known = packages.get(found.folder) ?? found
         packages.set(known.folder, known)
         user.dependencies.set(name, known)
+        known.isLocal ||= isLocalIn(user, name)
         const hoisted = await resolvePackage(store, project.folder, name)
         known.isShadowed ||= hoisted !== undefined && hoisted.folder !== known.folder
       }
@@ -94,6 +101,12 @@ function needsOf({ fields }: Package): Map<string, 'required' | 'optional' | 'of
     ...namesIn('dependencies').map((name) => [name, 'required'] as const),
     ...namesIn('optionalDependencies').map((name) => [name, 'optional'] as const),
   ])
+}
+
+function isLocalIn({ fields }: Package, name: string): boolean {
+  return ['dependencies', 'optionalDependencies'].some((field) =>
+    LOCAL_RANGE.test(Object(fields[field])[name]),
+  )
 }
 
 async function resolvePackage(

@@ -222,3 +222,25 @@ t.test(
     t.equal(follow('old ms').from, 'project/node_modules/old/node_modules/ms')
   },
 )
+
+t.test('no .env of a linked package travels, even if it is published', NEEDS_LINKS, async (t) => {
+  const names = await filesOf(t, {
+    '.': uses('a', 'b', 'copied', 'installed'),
+    'node_modules/a': '-> a',
+    'node_modules/b': '-> b',
+    a: { dependencies: { copied: 'file:../copied' } },
+    'a/.env': '',
+    'a/.envrc': '',
+    'a/.lyre/network.key': '',
+    b: { files: ['lib'] },
+    'b/lib/.env.local': '',
+    'node_modules/copied': {},
+    'node_modules/copied/.env': '',
+    'node_modules/installed': {},
+    'node_modules/installed/.env': '',
+  })
+  t.same(
+    names.filter((name) => name.includes('/.')),
+    ['node_modules/installed/.env'],
+  )
+})
