@@ -13,6 +13,7 @@ import type { MachineRecord } from '../../files/machine-registry.ts'
 import type { RolloutMachine } from './options.ts'
 
 const MACHINES_MAX = 4_096
+const DISK_FULL = 'its disk is full'
 const UUID_DIGITS_MIN = 6
 
 /** The release of a rollout. */
@@ -142,6 +143,7 @@ export class RolloutTable {
       const former = this.#rows.get(place)
       const state = answer?.state ?? (former?.state === 'failed' ? 'failed' : 'waiting')
       const isWhole = state === 'trying' || state === 'done'
+      const transfer = state === 'fetching' ? members.get(peer.uuid) : undefined
 
       this.#rows.set(place, {
         peer,
@@ -150,9 +152,9 @@ export class RolloutTable {
         isStaged: true,
         hasCheck: value.hasCheck,
         version: value.current?.id,
-        reason: answer?.reason,
+        reason: answer?.reason ?? (transfer?.isDiskFull ? DISK_FULL : undefined),
         stage: answer?.stage,
-        progress: isWhole ? 1 : state === 'fetching' ? (members.get(peer.uuid)?.progress ?? 0) : 0,
+        progress: isWhole ? 1 : (transfer?.progress ?? 0),
         putAside: answer?.aside ?? former?.putAside,
         number: former?.number ?? ++this.#count,
         countAtTurn: former?.countAtTurn ?? this.#count,
@@ -297,7 +299,7 @@ function otherOf({
     hasCheck: false,
     putAside: undefined,
     state: state === 'behind' ? 'waiting' : state,
-    reason: isDiskFull ? 'its disk is full' : failure?.reason,
+    reason: isDiskFull ? DISK_FULL : failure?.reason,
   }
 }
 
