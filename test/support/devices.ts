@@ -77,7 +77,7 @@ async function found(machines: Machines, enforce: boolean) {
      */
     admit(
       name: string,
-      { roles = [] as string[], nodes = [] as string[], replace = false } = {},
+      { roles = [] as string[], nodes = [] as string[], replace = false, hasList = true } = {},
     ): string {
       const pair = signingPairOf(ciphers)
       const path = devicePathOf(keyPathOf(name))
@@ -89,7 +89,7 @@ async function found(machines: Machines, enforce: boolean) {
 
       const { network, entries } = owner.list
       giveKey(name)
-      new OwnDevice(hostOf(name), path, pair, network).folder.write(entries.values())
+      if (hasList) new OwnDevice(hostOf(name), path, pair, network).folder.write(entries.values())
       writeDeviceKey(hostOf(name).storage, path, { ...pair, network })
       return toHex(pair.publicKey)
     },

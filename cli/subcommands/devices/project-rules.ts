@@ -74,7 +74,7 @@ export async function requireConsent(
 
 /** Says for `lyre status` how the list differs from the project. */
 export function describeRights(lyre: Lyre, project: Project, flags: KeySettings): string[] {
-  if (isRefused(lyre)) return [describeRefusal(project)]
+  if (isRefused(lyre)) return [describeRefusal(lyre, project)]
   if (!hasDevices(lyre))
     return describeMissingKey(project, flags)?.split('\n') ?? unenforcedNotes(project, undefined)
 

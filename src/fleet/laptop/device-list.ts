@@ -2,14 +2,14 @@
 
 import { basename } from 'node:path'
 import { listNames } from '../../base/wording.ts'
-import { Lyre, TimeoutError, UsageError } from '../../index.ts'
+import { type Lyre, TimeoutError, UsageError } from '../../index.ts'
 import type { DeviceListing } from '../../libraries/devices/index.ts'
 import { devices, hasDevices } from '../../libraries/devices/index.ts'
 import { listedRulesOf, missingRules } from '../../project/list-differences.ts'
 import type { Project } from '../../project/model.ts'
 import type { RoleRule } from '../../project/rights.ts'
 import { rulesOf } from '../../project/rights.ts'
-import { isRefused } from '../common/refusal.ts'
+import { isRefused, refusalOf } from '../common/refusal.ts'
 import { commandFor, ownCommand } from '../common/typed-commands.ts'
 import { recoveryCommand } from '../plan/key-advice.ts'
 import type { Mesh, Reporter } from './operator.ts'
@@ -31,7 +31,7 @@ export async function readList(
 ): Promise<DeviceListing | undefined> {
   await lyre.start({ signal })
   await lyre.synced({ signal })
-  if (isRefused(lyre)) throw new UsageError(describeRefusal(project))
+  if (isRefused(lyre)) throw new UsageError(describeRefusal(lyre, project))
 
   const listing = hasDevices(lyre) ? devices(lyre).list() : undefined
   for (const note of unenforcedNotes(project, listing)) warn(note)
@@ -95,7 +95,10 @@ export function unenforcedNotes(project: Project, listing: DeviceListing | undef
   return [`"may" in ${basename(project.file)} has no effect ${why}`]
 }
 
-export function describeRefusal(project: Project): string {
+export function describeRefusal(lyre: Lyre, project: Project): string {
+  // A list that is missing or damaged here says nothing about who is in it.
+  const refusal = refusalOf(lyre)
+  if (refusal?.includes('until it has compared the list')) return refusal
   return `this computer is not in the list of devices: run ${recoveryCommand(project)} with the recovery key, or let an owner run ${ownCommand()} pair --as NAME`
 }
 

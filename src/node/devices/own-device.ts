@@ -103,7 +103,7 @@ export class OwnDevice {
       return `${damaged} is damaged and may have had a revocation, ${wait}, or delete that file and its twin to go on without them`
     }
     if (this.#folders.some(({ hasBase }) => hasBase)) return undefined
-    return `${this.folder.path} has no list of devices, ${wait}, or pair this machine again`
+    return `${this.folder.path} has no list of devices, ${wait}, copy that folder from another device, or pair this machine again`
   }
 
   /**

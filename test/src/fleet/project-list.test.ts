@@ -49,6 +49,7 @@ async function house(t: Test, changes = {}, on = 'laptop') {
   network.admit('b', { roles: ['house@idle'] })
 
   network.giveKey('stranger')
+  if (on === 'runner') network.admit(on, { hasList: false })
   const witness = network.node('b')
   await witness.start()
 
@@ -177,6 +178,11 @@ t.test('a computer that is no owner may do what leaves the list as it is', async
 t.test('a computer with only the network key is sent to the recovery', async (t) => {
   const site = await house(t, {}, 'stranger')
   await t.rejects(site.install(), /not in the list of devices: run .* devices recover/)
+})
+
+t.test('a listed computer with only its keys is told that it lacks the list', async (t) => {
+  const site = await house(t, {}, 'runner')
+  await t.rejects(site.deploy(), /network.key.device-list has no list of devices.*copy that folder/)
 })
 
 t.test('an SD card becomes a machine only if its keys allow that', async (t) => {
