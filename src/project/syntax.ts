@@ -1,7 +1,7 @@
 // Reads a file of JSON with comments, and gives each mistake its line. Messages never quote a
 // line, because it could hold a secret.
 
-import { readFileSync } from 'node:fs'
+import { closeSync, openSync, readSync } from 'node:fs'
 import { relative } from 'node:path'
 import {
   getNodePath,
@@ -9,9 +9,13 @@ import {
   type ParseError,
   parseTree,
   printParseErrorCode,
+  visit,
 } from 'jsonc-parser'
 import { UsageError } from '../errors.ts'
 import { Mistake } from './shapes.ts'
+
+const FILE_KIB_MAX = 256
+const DEPTH_MAX = 32
 
 /** The keys that lead to a value. A number is a position in an array or in an object. */
 export type SettingPath = readonly (string | number)[]
@@ -61,6 +65,7 @@ export function readJsonc<Result>(file: string, interpret: (tree: Node) => Resul
     return new UsageError(`${name}:${lines.length}:${(lines.at(-1) ?? '').length + 1}: ${message}`)
   }
 
+  checkDepth(text, errorAt)
   const errors: ParseError[] = []
   const tree = parseTree(text, errors, { allowTrailingComma: true, allowEmptyContent: true })
   const [first] = errors
@@ -77,6 +82,21 @@ export function readJsonc<Result>(file: string, interpret: (tree: Node) => Resul
   }
 }
 
+/** The parser is recursive, so it has to be stopped before it overflows the stack. */
+function checkDepth(text: string, errorAt: (offset: number, message: string) => Error): void {
+  let depth = 0
+  const open = (offset: number): void => {
+    if (++depth <= DEPTH_MAX) return
+    throw errorAt(
+      offset,
+      `this is nested more than ${DEPTH_MAX} levels deep: add the missing } or ]`,
+    )
+  }
+  const close = (): void => void depth--
+  const visitor = { onObjectBegin: open, onArrayBegin: open, onObjectEnd: close, onArrayEnd: close }
+  visit(text, visitor, { allowTrailingComma: true })
+}
+
 function explain({ error, offset }: ParseError, text: string): string {
   if (text.startsWith('<<<<<<<', offset)) return 'resolve this merge conflict'
   if (/[\p{Z}\p{C}]/u.test(text.charAt(offset))) {
@@ -88,11 +108,27 @@ function explain({ error, offset }: ParseError, text: string): string {
 
 function readText(file: string, name: string): string {
   try {
-    const bytes = readFileSync(file)
+    const bytes = readBytes(file)
     return new TextDecoder(encodingOf(bytes), { fatal: true }).decode(bytes)
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException
     throw new UsageError(`${name} ${READ_ERRORS.get(code) ?? `cannot be read: ${message}`}`)
+  }
+}
+
+/** Counts what it reads, because a pipe or a device does not report its size. */
+function readBytes(file: string): Uint8Array {
+  const bytes = new Uint8Array(FILE_KIB_MAX * 1_024 + 1)
+  const descriptor = openSync(file, 'r')
+  try {
+    for (let length = 0; length < bytes.length; ) {
+      const count = readSync(descriptor, bytes.subarray(length))
+      if (count === 0) return bytes.subarray(0, length)
+      length += count
+    }
+    throw new Error(`it is larger than ${FILE_KIB_MAX} KiB`)
+  } finally {
+    closeSync(descriptor)
   }
 }
 

@@ -169,3 +169,13 @@ t.test("Python's environments and caches stay behind, unless exclude asks for th
   t.same(sentWith([]), ['lib/a.py'])
   t.same(sentWith(['!venv']), ['venv/a', 'lib/a.py'])
 })
+
+t.test('a file that is too large or too deep is refused', async (t) => {
+  const root = t.testdir()
+  t.throws(() => read(root, textOf({}) + ' '.repeat(2 ** 18)), /is larger than 256 KiB/)
+  for (const part of ['[', '{"a":', '[},', '{],"a":'])
+    t.throws(() => read(root, part.repeat(30_000)), /:1:\d+: .* more than 32 levels/)
+  t.doesNotThrow(() =>
+    read(root, `// ${'{'.repeat(99)}\n${textOf({ build: '['.repeat(200_000) })}`),
+  )
+})
