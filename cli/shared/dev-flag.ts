@@ -2,7 +2,7 @@
 
 import { existsSync } from 'node:fs'
 import type { Command } from 'commander'
-import { devNetworkOf } from './dev-folder.ts'
+import { devNetworkOf, isDevRunning } from './dev-folder.ts'
 import { projectOf } from './project.ts'
 import { SharedFlag, type Subcommand } from './subcommand.ts'
 
@@ -29,8 +29,15 @@ export function withDev(command: Command): Command {
   if (WITHOUT_DEV.includes(command.name())) return command
   command.addOption(new SharedFlag('--dev', 'use the network of lyre dev in this project'))
   return command.hook('preAction', (_, acting) => {
-    if (acting === command && command.getOptionValue('dev')) useDevNetwork(acting as Subcommand)
+    if (acting !== command) return
+    if (command.getOptionValue('dev')) useDevNetwork(acting as Subcommand)
+    else noticeDev(acting as Subcommand)
   })
+}
+
+function noticeDev(subcommand: Subcommand): void {
+  const project = projectOf(subcommand.opts(), subcommand.io)
+  if (project !== undefined && isDevRunning(project)) subcommand.setOptionValue('isBesideDev', true)
 }
 
 function useDevNetwork(subcommand: Subcommand): void {

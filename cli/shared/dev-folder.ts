@@ -1,12 +1,14 @@
 // Where `lyre dev` keeps the keys and the state of a project, and how nodes reach its network.
 
 import { createHash } from 'node:crypto'
-import { realpathSync } from 'node:fs'
+import { readFileSync, realpathSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import type { Project } from '../../src/project/model.ts'
 
 /** The device that owns the list. The dashboard and commands with --dev use its key. */
 export const DEV_OWNER = 'lyre-dev'
+/** Marks the device of a machine that has left the file. */
+export const FORMER_ROLE = 'lyre-dev-former'
 
 /** The options of a node in the network of `lyre dev`. */
 export interface DevNetwork {
@@ -18,6 +20,16 @@ export interface DevNetwork {
 /** Each project file has a folder, so that two sites of one project can run at once. */
 export function devFolderOf({ root, file }: Project): string {
   return join(root, '.lyre', `dev-${basename(file, '.jsonc')}`)
+}
+
+/** Only reads the lock, because taking it would stop a `lyre dev` that is just starting. */
+export function isDevRunning(project: Project): boolean {
+  try {
+    const pid = Number.parseInt(readFileSync(join(devFolderOf(project), 'lyre.lock'), 'utf8'), 10)
+    return pid > 0 && process.kill(pid, 0)
+  } catch {
+    return false
+  }
 }
 
 /** Has a folder for each device, with its keys and the state of its programs. */

@@ -24,6 +24,8 @@ export interface NodeSettings extends TextSettings, KeySettings, MetricsSettings
   readonly group?: readonly string[]
   readonly header?: readonly Header[]
   readonly json?: true
+  /** Set if `lyre dev` runs the project, and the command lacks --dev. */
+  readonly isBesideDev?: true
 }
 
 type Header = readonly [key: string, value: string]

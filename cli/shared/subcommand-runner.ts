@@ -19,6 +19,7 @@ import type { JsonLine } from '../../src/json-lines/event-lines.ts'
 import { JsonOutput } from '../terminal/json-output.ts'
 import type { Output } from '../terminal/output.ts'
 import { wrapLine } from '../terminal/text-width.ts'
+import { hintAtDev } from './dev-hint.ts'
 import { hintsOf, warningLines } from './event-formatter.ts'
 import { type NodeSettings, nodeOptions } from './flags.ts'
 import { serveMetrics } from './metrics-server.ts'
@@ -139,6 +140,7 @@ export async function visit(
     for (const group of settings.group ?? []) lyre.join(group)
     return await perform(settings, io, async (context) => {
       showOwnWarnings(lyre, context)
+      hintAtDev(lyre, settings, io)
       await serveMetrics(settings, () => lyre, errors)
 
       return act({

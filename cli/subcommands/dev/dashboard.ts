@@ -17,6 +17,7 @@ export class Dashboard {
   #lyre: Lyre | undefined
   #server: WebServer | undefined
   #page: string | undefined
+  #machines: readonly string[] = []
 
   /** @param port the value of --listen. */
   constructor(port: number | undefined, print: (text: string) => void) {
@@ -24,10 +25,14 @@ export class Dashboard {
     this.#print = print
   }
 
-  /** Starts the server, or starts it again if the project names another page. */
+  /** Starts the server. It starts again for another page, and to forget a machine. */
   async serve(project: Project): Promise<void> {
     const app = pageOf(project)
-    if (this.#server !== undefined && app === this.#page) return
+    const machines = project.machines.map(({ name }) => name)
+    const hasAll = this.#machines.every((name) => machines.includes(name))
+    this.#machines = machines
+    if (this.#server !== undefined && app === this.#page && hasAll) return
+
     const port = this.#server?.port ?? this.#port ?? dashboardPortOf(project)
     await this.close()
 

@@ -1,6 +1,7 @@
 // Gives each machine a key for development, and makes the list of devices what the file says.
 
-import { cpSync, existsSync } from 'node:fs'
+import { cpSync, existsSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
 import { asVisitor } from '../../../src/fleet/common/visitor-headers.ts'
 import { createLyre, openPairing, pairWith, TimeoutError } from '../../../src/index.ts'
 import { type Devices, devices, initDevices } from '../../../src/libraries/devices/index.ts'
@@ -12,7 +13,8 @@ import {
   rulesOf,
   withdrawnRightsOf,
 } from '../../../src/project/rights.ts'
-import { DEV_OWNER, devNetworkOf } from '../../shared/dev-folder.ts'
+import { DEV_OWNER, devNetworkOf, FORMER_ROLE } from '../../shared/dev-folder.ts'
+import { devHomeOf } from './environment.ts'
 
 const NO_WAIT = { timeoutMs: 0 }
 
@@ -38,6 +40,14 @@ export async function updateDeviceList(project: Project, signal: AbortSignal): P
   }
 }
 
+/** Otherwise the programs would miss a peer that was off when it left the file. */
+export function forgetExpectedPeers(project: Project): void {
+  for (const machine of project.machines) {
+    for (const program of machine.programs)
+      rmSync(join(devHomeOf(project, machine, program), 'lyre-expected.json'), { force: true })
+  }
+}
+
 async function updateRules(project: Project, list: Devices): Promise<void> {
   const initial = (['set', 'shout', 'append'] as const)
     .filter((right) => !withdrawnRightsOf(project).includes(right))
@@ -57,10 +67,11 @@ async function updateRules(project: Project, list: Devices): Promise<void> {
 
 async function updateMachines(project: Project, list: Devices, signal: AbortSignal): Promise<void> {
   const listed = list.list().devices.map(({ name }) => name)
-  for (const name of listed.filter((one) => one !== DEV_OWNER)) {
+  for (const { name, roles } of list.list().devices.filter((one) => one.name !== DEV_OWNER)) {
     // A machine that has left the file keeps its roles, so that its entries in maps stay valid.
     const machine = project.machines.find((one) => one.name === name)
-    await savedHere(list.set(name, machine ? deviceOf(machine) : { nodes: [] }, NO_WAIT))
+    const former = { nodes: [], roles: [...new Set([...roles, FORMER_ROLE])] }
+    await savedHere(list.set(name, machine ? deviceOf(machine) : former, NO_WAIT))
   }
 
   // Pairing has its own port, because the dashboard would report its nodes as unencrypted.

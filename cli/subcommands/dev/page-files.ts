@@ -3,6 +3,7 @@
 import { statSync } from 'node:fs'
 import { basename, dirname, resolve, sep } from 'node:path'
 import { parseArgs } from 'node:util'
+import { linkedPackagesOf } from '../../../src/project/linked-packages.ts'
 import type { Project } from '../../../src/project/model.ts'
 import { type Sources, scanSources } from './source-files.ts'
 
@@ -38,9 +39,10 @@ export function fingerprintPrograms(project: Project, sources: Sources): object 
   // The output shows whether a script belongs to a program, to the page or to both.
   const hasOutput = build !== undefined && app !== root
   const output = hasOutput ? scanSources({ ...project, root: app }) : []
-  const inputs = [...sources].filter(
-    ([path]) => !FOR_BROWSERS.test(path) && !(hasOutput && SCRIPT.test(path)),
-  )
+  const linked = linkedPackagesOf(root)
+  const isCompiled = (path: string): boolean =>
+    hasOutput && SCRIPT.test(path) && !linked.some((folder) => isInside(path, folder))
+  const inputs = [...sources].filter(([path]) => !FOR_BROWSERS.test(path) && !isCompiled(path))
   const files = [...inputs, ...output]
     .filter(([path]) => !pageOnly.some((page) => isInside(path, page)))
     .map(([path, { hash }]) => `${path} ${hash}`)

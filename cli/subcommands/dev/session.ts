@@ -13,7 +13,7 @@ import type { VisitHooks } from '../../shared/subcommand-runner.ts'
 import { Colours } from '../../terminal/colours.ts'
 import { colourDepth } from '../../terminal/terminal.ts'
 import { Dashboard } from './dashboard.ts'
-import { updateDeviceList } from './device-list.ts'
+import { forgetExpectedPeers, updateDeviceList } from './device-list.ts'
 import { startProcess } from './guarded-process.ts'
 import { prepareLaunches } from './launches.ts'
 import { formatLine } from './output-lines.ts'
@@ -128,6 +128,7 @@ export class DevSession {
         // The old programs would complain about the new rules.
         await this.#supervisor.replace([])
         this.#listed = undefined
+        forgetExpectedPeers(project)
         await updateDeviceList(project, this.#hooks.signal)
         this.#listed = project
       }

@@ -3,6 +3,7 @@
 import { createHash } from 'node:crypto'
 import { readdirSync, readFileSync, statSync } from 'node:fs'
 import { basename, join, resolve, sep } from 'node:path'
+import { linkedPackagesOf } from '../../../src/project/linked-packages.ts'
 import type { Project } from '../../../src/project/model.ts'
 import { DEV_ENV_FILE } from './environment.ts'
 
@@ -41,7 +42,7 @@ export function scanSources(project: Project, before: Sources = new Map()): Sour
     (build !== undefined && PAGE.test(path)) ||
     included.some((one) => path === one || path.startsWith(one + sep))
 
-  const folders = new Set(build === undefined ? [root, app] : [root])
+  const folders = new Set([root, ...(build === undefined ? [app] : []), ...linkedPackagesOf(root)])
   const found = [...folders].flatMap((folder) => listFiles(folder, [app, ...data]))
   const paths = new Set([file, join(root, DEV_ENV_FILE), ...found.filter(isSource)])
   const sources = new Map<string, SourceFile>()

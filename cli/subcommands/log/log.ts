@@ -6,6 +6,7 @@ import { compareTexts, sorted } from '../../../src/base/sort-order.ts'
 import { sanitize } from '../../../src/base/wording.ts'
 import type { Collector, LoggingNodeDiagnostics, LogLine } from '../../../src/index.ts'
 import { heapBytesOf } from '../../../src/json-lines/saved-json.ts'
+import { hintAtDev } from '../../shared/dev-hint.ts'
 import { warningLines } from '../../shared/event-formatter.ts'
 import {
   formatDuration,
@@ -193,6 +194,7 @@ async function collect(settings: LogSettings, io: ProcessIo): Promise<number> {
     })
     collector.on('starting', (lyre) => {
       showOwnWarnings(lyre, context)
+      hintAtDev(lyre, settings, io)
       for (const path of stores.paths) lyre.reportVolatile(path)
     })
 

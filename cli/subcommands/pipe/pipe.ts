@@ -3,6 +3,7 @@
 
 import { UsageError } from '../../../src/index.ts'
 import { childVariablesOf } from '../../shared/child-environment.ts'
+import { hintAtDev } from '../../shared/dev-hint.ts'
 import {
   listed,
   type NodeSettings,
@@ -108,6 +109,7 @@ async function pipe(
 
   const want = settings.want ?? (settings.wantNothing ? [] : undefined)
   const lyre = network.createLyre({ ...nodeOptions(settings), ...limitsOf(settings), want })
+  hintAtDev(lyre, settings, io)
   for (const group of settings.group ?? []) lyre.join(group)
   await serveMetrics(settings, () => lyre, errors)
   if (program !== undefined) {

@@ -1,7 +1,9 @@
-import { basename } from 'node:path'
+import { symlinkSync } from 'node:fs'
+import { basename, join } from 'node:path'
 import t from 'tap'
+import { fingerprintPrograms } from '../../../../cli/subcommands/dev/page-files.ts'
 import { SourceChanges } from '../../../../cli/subcommands/dev/source-changes.ts'
-import { scanSources } from '../../../../cli/subcommands/dev/source-files.ts'
+import { differences, scanSources } from '../../../../cli/subcommands/dev/source-files.ts'
 import { createProject } from './project-folder.ts'
 
 function watch(t: object, settings: object = { build: 'tsc', app: 'dist' }) {
@@ -56,4 +58,34 @@ t.test('a script that a program writes causes no loop, but quick edits all count
     [1, 2, 3, 4].map(() => edit('src/a.ts').length),
     [1, 1, 1, 1],
   )
+})
+
+t.test('linked packages are sources, also those of a linked package', async (t) => {
+  const { project, write } = createProject(
+    t,
+    { build: 'tsc', app: 'dist' },
+    {
+      'vite.config.js': '',
+      'package.json': '{ "dependencies": { "a": "*", "installed": "*" } }',
+      '../a/package.json': '{ "dependencies": { "b": "*" } }',
+      '../b/package.json': '{ "dependencies": { "a": "*" } }',
+      '../node_modules/installed/package.json': '{}',
+    },
+  )
+  for (const name of ['a', 'b'])
+    symlinkSync(
+      join(project.root, '..', name),
+      join(project.root, '../node_modules', name),
+      'junction',
+    )
+  const before = scanSources(project)
+  const fingerprint = fingerprintPrograms(project, before)
+
+  for (const name of ['a/a.js', 'b/b.js', 'node_modules/installed/c.js']) write(`../${name}`, '')
+  const after = scanSources(project)
+  t.same(
+    differences(before, after, 'hash').map((path) => basename(path)),
+    ['a.js', 'b.js'],
+  )
+  t.notSame(fingerprintPrograms(project, after), fingerprint)
 })
