@@ -9,6 +9,8 @@ export interface Platform {
   readonly processor: string
   /** As in `process.versions.modules`. Absent if any Node.js will do. */
   readonly abi?: string | undefined
+  /** As in `process.versions.node`. Only a machine has it. */
+  readonly node?: string | undefined
 }
 
 /** A package of a version that a machine replaces with its own build, if it has one. */

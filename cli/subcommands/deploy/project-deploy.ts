@@ -17,6 +17,7 @@ import {
 import { TimeoutError, UsageError } from '../../../src/index.ts'
 import type { Installation } from '../../../src/libraries/files/index.ts'
 import type { Project } from '../../../src/project/model.ts'
+import { findUnrunnable } from '../../../src/project/typescript-needs.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import type { Visit } from '../../shared/subcommand-runner.ts'
 import { addRulesForDeploy, type ConsentFlags } from '../devices/project-rules.ts'
@@ -74,6 +75,10 @@ function reviewMachines(
   machines: readonly MachineComparison[],
   installations: readonly Installation[],
 ): string[] {
+  const runtimes = new Map(installations.map(({ peer, platform }) => [peer.name, platform]))
+  const unrunnable = findUnrunnable(project, runtimes)
+  if (unrunnable !== undefined) throw new UsageError(`nothing is deployed, because ${unrunnable}`)
+
   const differing = machines.filter(({ state }) => state === 'differs')
   const advice = adviseInstall(project, machines)
   const obstacles = differing.flatMap(({ name, differences }) => {

@@ -2,6 +2,7 @@
 
 import type { Device, Lyre } from '../../../src/index.ts'
 import { type DeviceListing, devices, hasDevices } from '../../../src/libraries/devices/index.ts'
+import { FORMER_ROLE } from '../../shared/dev-folder.ts'
 
 /** One listed device. */
 export interface DeviceRow extends Omit<Device, 'via'> {
@@ -27,7 +28,8 @@ export function deviceRowsOf(
   const answering = lyre.peers().filter(({ state }) => state !== 'silent')
   const here = new Set([lyre, ...answering].map(({ device }) => device?.id))
   const mayLeave = (word: string): boolean => word === 'owner' || optional.includes(word)
-  return listing.devices.map(({ id, name, roles }) => {
+  const current = listing.devices.filter(({ roles }) => !roles.includes(FORMER_ROLE))
+  return current.map(({ id, name, roles }) => {
     const absence = [name, ...roles].some(mayLeave) ? 'away' : 'missing'
     return { id, name, roles, state: here.has(id) ? 'here' : absence }
   })

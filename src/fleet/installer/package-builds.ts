@@ -12,13 +12,14 @@ import {
   type VersionFacts,
 } from '../../libraries/files/index.ts'
 import { APPS } from '../../project/machine-paths.ts'
-import { type Machine } from '../systemd/machine.ts'
+import type { Machine } from '../systemd/machine.ts'
 import { installWithNpm } from './npm.ts'
 
 const PLATFORM = {
   system: process.platform,
   processor: process.arch,
   abi: process.versions.modules,
+  node: process.versions.node,
 }
 /** Many addons load only in one major version of Node.js, so each has its own builds. */
 const RUNTIME = `${PLATFORM.processor}-${PLATFORM.abi}`

@@ -14,6 +14,7 @@ import {
 import { filesOf, merge } from '../../project/installed-settings.ts'
 import { APPS } from '../../project/machine-paths.ts'
 import { findPackageJson, stalePackageWarnings } from '../../project/package-json.ts'
+import { typeScriptNeedOf } from '../../project/typescript-needs.ts'
 import { localStore } from '../common/versions.ts'
 import type { Findings } from '../plan/findings.ts'
 import type { ProgramText, SeenMachine, SeenSource, SeenVersion } from '../plan/seen.ts'
@@ -123,6 +124,7 @@ function readProgramText(folder: string, file: string): ProgramText {
   return {
     startsNode: filesWithNode(folder, [file]).length > 0,
     isOnLoopback: filesOnLoopback(folder, [file]).length > 0,
+    typeScript: typeScriptNeedOf(folder, file),
     warnings: keylessWarnings(folder, [file]),
   }
 }

@@ -5,8 +5,14 @@ import { pluralize } from '../../base/wording.ts'
 import type { VersionEntry } from '../../libraries/files/index.ts'
 import type { NativePlan } from '../../libraries/updates/deploy/native-plan.ts'
 import type { Settings } from '../../project/installed-settings.ts'
-import { commandOf, filesOf, programFactsOf } from '../../project/installed-settings.ts'
+import {
+  commandOf,
+  filesOf,
+  ownVariablesOf,
+  programFactsOf,
+} from '../../project/installed-settings.ts'
 import { APPS } from '../../project/machine-paths.ts'
+import { describeUnrunnable } from '../../project/typescript-needs.ts'
 import { mainWarnings } from './project-check.ts'
 import type { SeenMachine, SeenSource, SeenVersion } from './seen.ts'
 import type { Wanted } from './wanted.ts'
@@ -40,6 +46,7 @@ export function planCode(
   const { native, facts, entries, texts } = version
   const files = [...new Set(filesOf(settings))]
   checkPrograms(folder, entries, settings)
+  checkTypeScript(one, version, settings)
 
   // The variable replaces the option of a program.
   const hasInterface = settings.variables.some(([name]) => name === 'LYRE_INTERFACE')
@@ -121,6 +128,20 @@ function checkPrograms(folder: string, entries: readonly VersionEntry[], setting
     throw new Error(
       `${folder} has no ${file ?? 'main.mjs, main.js or index.js'}: name the file to run with ${flag}`,
     )
+  }
+}
+
+/** @throws Error if a program loads TypeScript that the machine's Node.js cannot run. */
+function checkTypeScript(
+  { findings }: SeenMachine,
+  { texts }: SeenVersion,
+  settings: Settings,
+): void {
+  for (const program of settings.programs.filter(({ kind }) => kind !== 'lyre')) {
+    const [file = ''] = commandOf(program, settings)
+    const variables = [...settings.variables, ...ownVariablesOf(program, settings)]
+    const why = describeUnrunnable(texts.get(file)?.typeScript, findings.native.platform, variables)
+    if (why !== undefined) throw new Error(why)
   }
 }
 

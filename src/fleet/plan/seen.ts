@@ -1,9 +1,10 @@
 // All that a look has found. A plan needs nothing else, so it does no I/O.
 
-import { NetworkKey } from '../../index.ts'
+import type { NetworkKey } from '../../index.ts'
 import type { DeviceListing, ListedDevice } from '../../libraries/devices/index.ts'
 import type { VersionEntry, VersionFacts, VersionMetadata } from '../../libraries/files/index.ts'
 import type { NativePlan } from '../../libraries/updates/deploy/native-plan.ts'
+import type { TypeScriptNeed } from '../../project/typescript-needs.ts'
 import type { Findings } from './findings.ts'
 import type { FoundSecret } from './secrets.ts'
 import type { WantedMachine } from './wanted.ts'
@@ -67,6 +68,7 @@ export interface SeenVersion {
 export interface ProgramText {
   readonly startsNode: boolean
   readonly isOnLoopback: boolean
+  readonly typeScript: TypeScriptNeed | undefined
   readonly warnings: readonly string[]
 }
 

@@ -51,6 +51,8 @@ t.test(
       dev.lines.items.join().includes('Add "set": ["moisture"]'),
     )
 
+    t.notMatch((await run(t, 'status', '--dev', ...flags)).text, 'north')
+
     dev.process.kill('SIGKILL')
     await eventually(
       'the program has ended',
