@@ -104,7 +104,7 @@ const PACKAGES = {
   'src/node/*.ts': 'eventemitter3 uuid',
   [WITH_KIT]: 'eventemitter3 ignore mqtt yjs y-protocols @automerge/automerge-repo',
   [`src/json-lines/ src/fleet/ ${ZEROMQ}`]: 'node:*',
-  'src/project/': 'node:* ignore jsonc-parser',
+  'src/project/': 'node:* dotenv ignore jsonc-parser',
   'sim/world/digest.ts sim/world/event-loop-turn.ts': 'node:*',
   'sim/scenarios/ sim/sweeps/': 'node:* esbuild',
   'web/server/': 'node:* mrmime uqr',

@@ -77,3 +77,27 @@ export async function askYesOrNo(
   signal.throwIfAborted()
   return /^y(es)?$/i.test(value.trim())
 }
+
+/**
+ * Asks a question for which a wrong no does harm too, and repeats it until the answer is clear.
+ * @returns undefined without a terminal, and at the end of the input.
+ */
+export async function askUntilClear(
+  { input, errors }: { readonly input: Readable; readonly errors: Writable },
+  question: string,
+  signal: AbortSignal,
+): Promise<boolean | undefined> {
+  if (!(input as Partial<ReadStream>).isTTY || input.readableEnded) return undefined
+  const lines = createInterface({ input, terminal: false, signal })
+  let answer: string | undefined
+
+  errors.write(`${question} (y/n) `)
+  for await (const line of lines) {
+    answer = /^(y|yes|n|no)$/.exec(line.trim().toLowerCase())?.[0]
+    if (answer !== undefined) break
+    errors.write('Type y or n: ')
+  }
+  lines.close()
+  signal.throwIfAborted()
+  return answer?.startsWith('y')
+}

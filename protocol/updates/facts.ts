@@ -13,6 +13,7 @@ import {
 
 /** The name of the file in the top folder of a version. */
 export const FACTS_FILE = '.lyre-facts.json'
+const COMMIT = /^[\da-f]{40,64}$/
 const INSTALLATION_KEY = /^lyre\/files\/installation-[\da-f]{8}\/(.+)$/s
 
 /** What a version tells the updaters. It must hold no secret. */
@@ -29,6 +30,32 @@ export interface VersionFacts {
   readonly native?: readonly NativePackage[] | undefined
   /** The folders of the packages with addons that the program can do without. */
   readonly optionalAddons?: readonly string[] | undefined
+  /** Where the version comes from. */
+  readonly origin?: VersionOrigin | undefined
+  /** The settings that it was deployed for, by the name of the machine. */
+  readonly needs?: Readonly<Record<string, SettingsFacts>> | undefined
+}
+
+/** Who has sent a version, and from which checkout. */
+export interface VersionOrigin {
+  readonly sender: string
+  /** Absent for a folder without git. */
+  readonly commit?: string | undefined
+  /** Whether the checkout had changes that are not in the commit. */
+  readonly hasChanges?: boolean | undefined
+}
+
+/** The settings of one machine, as far as all peers may know them. */
+export type SettingsFacts = Pick<InstallationFacts, 'programs' | 'services' | 'settings'>
+
+/** What a machine tells of a version that it keeps. */
+export interface KeptVersionFacts {
+  readonly id: string
+  readonly origin?: VersionOrigin | undefined
+  /** The files of today's programs that it lacks. */
+  readonly lacks: readonly string[]
+  /** How the machine's settings differ from those that the version was deployed for. */
+  readonly differences: readonly string[]
 }
 
 /** What a machine tells each deploy about its installation. It must hold no secret. */
@@ -45,8 +72,10 @@ export interface InstallationFacts {
   readonly programs?: readonly string[] | undefined
   /** The name of the package in the active version and at the last installation. */
   readonly packageNames?: readonly string[] | undefined
-  /** A hash of the active version without the dates of its files. updates() adds it. */
+  /** A hash of the active version without its facts and dates. updates() adds it. */
   readonly content?: string | undefined
+  /** The active version, and then the previous one. updates() adds them. */
+  readonly versions?: readonly KeptVersionFacts[] | undefined
   /** The project's main file at the time when the installation's main file was chosen. */
   readonly defaultMain?: string | undefined
   /** The installed programs. A digest is empty if its value may be a secret. */
@@ -73,6 +102,8 @@ const VERSION_GRAMMAR: Grammar<VersionFacts> = {
   native: (value) => Array.isArray(value) && value.every(isNativePackage),
   optionalAddons: isStringList,
   withoutNode: (value) => typeof value === 'boolean',
+  origin: isOrigin,
+  needs: (value) => value === Object(value) && Object.values(Object(value)).every(isSettings),
 }
 
 const INSTALLATION_GRAMMAR: Grammar<InstallationFacts> = {
@@ -86,6 +117,7 @@ const INSTALLATION_GRAMMAR: Grammar<InstallationFacts> = {
   defaultMain: (value) => typeof value === 'string',
   services: (value) => Array.isArray(value) && value.every(isService),
   settings: isStringRecord,
+  versions: (value) => Array.isArray(value) && value.every(isKeptVersion),
 }
 
 /** The names of the facts of a version that this Lyre knows. */
@@ -164,4 +196,22 @@ function isStringRecord(value: unknown): boolean {
 function isService(value: unknown): boolean {
   const { name, command, variables } = Object(value)
   return isStringList([name, command]) && isStringRecord(variables)
+}
+
+function isSettings(value: unknown): boolean {
+  const names = ['programs', 'services', 'settings'] as const
+  return names.every((name) => INSTALLATION_GRAMMAR[name](Object(value)[name]))
+}
+
+function isOrigin(value: unknown): boolean {
+  const { sender, commit, hasChanges = false } = Object(value)
+  const isCommit = commit === undefined || (typeof commit === 'string' && COMMIT.test(commit))
+  return typeof sender === 'string' && isCommit && typeof hasChanges === 'boolean'
+}
+
+function isKeptVersion(value: unknown): boolean {
+  const { id, origin, lacks, differences } = Object(value)
+  return (
+    [[id], lacks, differences].every(isStringList) && (origin === undefined || isOrigin(origin))
+  )
 }

@@ -20,6 +20,8 @@ export interface Program {
   readonly token?: string
   /** Whether it keeps the unit and the state folder that it had as the unnamed program. */
   readonly wasUnnamed?: boolean
+  /** The name of its state folder, if that is not its own. A renamed program keeps its folder. */
+  readonly state?: string
 }
 
 /** The installation of one application on one machine. */

@@ -4,6 +4,7 @@
 interface Program {
   readonly name: string
   readonly wasUnnamed?: boolean
+  readonly state?: string
 }
 
 export const APPS = '/opt/lyre'
@@ -34,8 +35,8 @@ export function updatesUnitOf(app: string): string {
 }
 
 /** The state folder of a program, relative to /var/lib. */
-export function stateNameOf(app: string, { name, wasUnnamed }: Program): string {
-  return name === '' || wasUnnamed ? app : `${app}/${name}`
+export function stateNameOf(app: string, { name, wasUnnamed, state = name }: Program): string {
+  return name === '' || wasUnnamed ? app : `${app}/${state}`
 }
 
 export function stateFolderOf(app: string, program: Program): string {

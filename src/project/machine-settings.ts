@@ -126,21 +126,12 @@ export function announceSettings(settings: MachineSettings): Record<string, stri
   )
 }
 
-/** The keys of the settings that differ. A setting that a machine does not announce is unset. */
-export function differingSettings(
-  wanted: MachineSettings,
-  announced: Readonly<Record<string, string>> = {},
-): string[] {
-  const actual = { ...announceSettings({}), ...announced }
-  return Object.entries(announceSettings(wanted)).flatMap(([key, value]) =>
-    actual[key] === value ? [] : key,
-  )
-}
-
 /** The steps that `lyre install` prints. */
 export function describeSettings(settings: MachineSettings): string[] {
-  const keys = differingSettings(settings)
-  return ROWS.flatMap(([name, one]) => (keys.includes(one.key) ? one.describe(settings[name]) : []))
+  const announced = announceSettings(settings)
+  return ROWS.flatMap(([name, one]) =>
+    announced[one.key] === one.announce(one.unset) ? [] : one.describe(settings[name]),
+  )
 }
 
 /** @throws UsageError unless a unit can open this folder for a program. */

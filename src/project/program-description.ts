@@ -22,7 +22,7 @@ export interface ProgramDescription extends Folders {
   readonly kind: 'run' | 'lyre'
   readonly command: readonly string[]
   /** Later layers win. A unit keeps them apart, because only root may read the last two. */
-  readonly variables: Readonly<Record<'folders' | 'machine' | 'own', readonly Variable[]>>
+  readonly variables: Readonly<Record<'defaults' | 'machine' | 'own', readonly Variable[]>>
   /** The folders beside its home and /tmp that are not read-only. Their owners still count. */
   readonly writable: readonly string[]
   readonly isRoot: boolean
@@ -54,9 +54,11 @@ export function describeProgram(
     folder,
     home,
     variables: {
-      folders: [
+      defaults: [
         ['LYRE_STATE', home],
         ['HOME', home],
+        // Python holds its lines back unless it prints to a terminal.
+        ['PYTHONUNBUFFERED', '1'],
       ],
       machine: settings.variables,
       own: ownVariablesOf(program, settings),
@@ -81,7 +83,7 @@ export function describeInProject(
 
 /** The variables for a run in another network than that of the site. */
 export function variablesOffSite({ variables }: ProgramDescription): Record<string, string> {
-  const { folders, machine, own } = variables
+  const { defaults, machine, own } = variables
   const stated = [...machine, ...own].filter(([name]) => !SITE_VARIABLES.has(name))
-  return Object.fromEntries([...folders, ...stated])
+  return Object.fromEntries([...defaults, ...stated])
 }

@@ -5,6 +5,7 @@ import { sanitize } from '../../../src/base/wording.ts'
 import { commandFor, ownCommand, typedWord } from '../../../src/fleet/common/typed-commands.ts'
 import { PUBLISHER_HEADERS } from '../../../src/fleet/common/visitor-headers.ts'
 import { refuseOtherPackage } from '../../../src/fleet/laptop/installed-project.ts'
+import { checkAnswers } from '../../../src/fleet/laptop/questions.ts'
 import { mainWarnings } from '../../../src/fleet/plan/project-check.ts'
 import { TimeoutError, UsageError } from '../../../src/index.ts'
 import {
@@ -26,7 +27,6 @@ import { DEFAULT_GROUP } from '../../../src/project/setting-parsers.ts'
 import {
   integer,
   listed,
-  type NodeSettings,
   parseText,
   parseTimeoutMs,
   USER_NAME,
@@ -44,7 +44,9 @@ import { defaultName } from '../../shared/user-identity.ts'
 import { describeMissingKey } from '../devices/joining.ts'
 import { YES_HELP } from '../devices/project-rules.ts'
 import { showReading } from '../files/read-progress.ts'
-import { describeAbsent, prepareDeploy } from './project-deploy.ts'
+import { answerFlagsOf, withAnswerFlags } from '../install/flags.ts'
+import type { ProjectFlags } from './project-deploy.ts'
+import { ProjectDeploy, SettingsError } from './project-deploy.ts'
 import { describeFailure, describeSplit } from './rollout-failure.ts'
 import { RolloutReport } from './rollout-report.ts'
 
@@ -53,29 +55,16 @@ const BATCH_MAX = 64
 const SILENCE_MS = 5_000
 
 /** The flags of `lyre deploy`. */
-interface DeploySettings extends NodeSettings {
-  readonly back?: true
+interface DeploySettings extends ProjectFlags {
   /** The name of the offer. */
   readonly as?: string
-  /** Patterns as in .gitignore. */
-  readonly exclude?: readonly string[]
-  readonly data?: readonly string[]
   readonly notData?: readonly string[]
   /**
    * Whether to send the application's packages too. If undefined, they are sent when a machine asks
    * for them.
    */
   readonly packages?: boolean
-  readonly withoutPackages?: boolean
-  readonly withoutNode?: true
-  readonly yes?: true
-  readonly replace?: true
-  readonly expect?: readonly string[]
   readonly batch?: number
-  /** In milliseconds. */
-  readonly probation?: number
-  /** In milliseconds. */
-  readonly wait?: number
 }
 
 /** What to deploy, and to which machines. */
@@ -97,6 +86,8 @@ export function declare(subcommand: Subcommand): void {
     .option('--without-packages', 'send only the folder')
     .option('--without-node', 'accept a program that no longer keeps a node')
     .option('--replace', 'accept a package.json with another name than on the machines')
+    .option('--apply', 'apply settings of the project file over ssh without asking')
+    .option('--code-only', 'send the code, although settings or secrets differ')
     .option('--yes', YES_HELP)
     .option('--expect <peers>', 'machines that have to get it: pi1,pi2', commaSeparated(parseText))
     .option(
@@ -113,21 +104,25 @@ export function declare(subcommand: Subcommand): void {
       parseTimeoutMs,
     )
 
+  withAnswerFlags(subcommand)
   withNetwork(withJson(withName(subcommand, USER_NAME))).addHelpText(
     'after',
     `
-Without a folder, it builds the project of lyre.jsonc, and sends its code.
+Without a folder, it builds the project of lyre.jsonc, and sends its code. If
+settings or secrets differ too, it offers to apply them over ssh.
 The machines run lyre fetch --watch with --then and --check, or with --atomic.
 One machine tries the version first. A failure stops the rollout.
 
 Examples:
   lyre deploy
+  lyre deploy --apply --yes
   lyre deploy --back
   lyre deploy shop --group FLEET --data shop.db --exclude .git
   lyre deploy shop --group FLEET --expect pi1,pi2,pi3 --probation 2m
   lyre deploy --back --group FLEET
 
-Exit codes: 0: done; 1: a machine failed or is missing; 2: wrong usage.`,
+Exit codes: 0: done; 1: a machine failed or is missing; 2: wrong usage,
+or a question that was declined or needs a flag.`,
   )
   subcommand.setAction(run)
 }
@@ -142,6 +137,7 @@ async function run(
   // A rollback is complete without a folder, so its --group says that the file is not meant.
   const isComplete = folder !== undefined || (back && group !== undefined)
   const project = isComplete ? undefined : projectOf(settings, io)
+  checkSettingsFlags(settings, project)
   if (project !== undefined) return await deployProject(project, settings, io)
 
   if (group === undefined) {
@@ -163,7 +159,7 @@ async function deployProject(
   settings: DeploySettings,
   io: ProcessIo,
 ): Promise<number> {
-  const { app: folder, group, name } = project
+  const { app: folder, group } = project
   for (const flag of ['group', 'as'] as const) {
     if (settings[flag] === undefined) continue
     throw new UsageError(
@@ -176,11 +172,7 @@ async function deployProject(
 
   if (!settings.back) await buildForMachines(project, io)
   const data = [...project.data, ...(settings.data ?? [])]
-  return await rollOut(
-    { folder, group, project },
-    { ...settings, group: [group], as: name, data },
-    io,
-  )
+  return await rollOut({ folder, group, project }, { ...settings, group: [group], data }, io)
 }
 
 function rollOut(source: Source, settings: DeploySettings, io: ProcessIo): Promise<number> {
@@ -215,32 +207,39 @@ function rollOut(source: Source, settings: DeploySettings, io: ProcessIo): Promi
 
     try {
       await lyre.start({ signal })
-      const expect = project ? await prepareDeploy(visit, project, settings, io) : settings.expect
+      const ofProject = project && new ProjectDeploy(visit, project, settings, io)
+      const expect = (await ofProject?.prepare()) ?? settings.expect
       const rollout =
         folder === undefined || back
           ? await deployBack(lyre, group, {
               ...stages,
               expect,
               name:
-                settings.as ?? (folder && lyre.disk.path.basename(lyre.disk.path.resolve(folder))),
+                project?.name ??
+                settings.as ??
+                (folder && lyre.disk.path.basename(lyre.disk.path.resolve(folder))),
             })
           : await deploy(lyre, group, folder, {
               ...stages,
               ...versionOptions(visit, folder, settings, project),
               expect,
+              facts: {
+                ...ofProject?.facts,
+                withoutNode: settings.withoutNode,
+                exclude: project?.exclude,
+              },
               onProgress: reading.onProgress,
             })
 
-      const missing = (project?.machines ?? [])
-        .map((machine) => machine.name)
-        .filter((machine) => !rollout.machines.some(({ peer }) => peer.name === machine))
-      if (project && missing.length > 0)
-        throw new RolloutError(describeAbsent(project, missing), { ...rollout, missing })
-
+      await ofProject?.verify(rollout)
       report.end(rollout, true)
       if (expect === undefined) report.warnOfAbsent(rollout)
       return 0
     } catch (error) {
+      if (error instanceof SettingsError) {
+        printError(error.message)
+        return 1
+      }
       if (error instanceof RolloutError) report.end(error.rollout, false)
       else if (signal.aborted) report.interrupt()
       if (!(error instanceof RolloutError || error instanceof TimeoutError)) throw error
@@ -280,15 +279,14 @@ function versionOptions(
   settings: DeploySettings,
   project?: Project,
 ): DeployOptions {
-  const { exclude, data, notData, withoutNode } = settings
+  const { exclude, data, notData } = settings
   return {
-    name: settings.as,
+    name: project?.name ?? settings.as,
     folderName: project?.name,
     exclude,
     data,
     notData,
     packages: settings.withoutPackages ? false : settings.packages,
-    facts: { withoutNode, exclude: project?.exclude },
     onInstallation(facts, peer) {
       if (!settings.replace) refuseOtherPackage(folder, facts, peer.name)
       if (project !== undefined) return
@@ -296,6 +294,19 @@ function versionOptions(
         warn(sanitize(`${peer.name}: ${text}`))
     },
   }
+}
+
+/** @throws UsageError if a flag concerns settings, and this deploy brings none. */
+function checkSettingsFlags(settings: DeploySettings, project: Project | undefined): void {
+  const [flag] = settings.apply ? ['--apply'] : answerFlagsOf(settings)
+  if (flag === undefined) return
+  if (settings.back || settings.codeOnly)
+    throw new UsageError(
+      `${settings.back ? '--back' : '--code-only'} changes no settings: leave out ${flag}`,
+    )
+  if (project === undefined)
+    throw new UsageError(`${flag} is for the deploy of a project file, without a folder`)
+  checkAnswers(project, settings)
 }
 
 /** @throws UsageError if the flags that choose the files contradict each other, or --back. */

@@ -5,6 +5,7 @@ import { commandFor } from '../../../src/fleet/common/typed-commands.ts'
 import {
   describeRefusal,
   isOwner,
+  listingOf,
   saveRules,
   showChanges,
   unenforcedNotes,
@@ -100,4 +101,19 @@ export function describeRights(lyre: Lyre, project: Project, flags: KeySettings)
     ...note('Surplus', surplus, `Remove that with ${commandFor(project, 'install', '--prune')}`),
     ...unenforcedNotes(project, listing),
   ]
+}
+
+/** The rules that the programs need, and that an enforced list lacks. */
+export function lackingRulesOf(lyre: Lyre, project: Project): string[] {
+  const listing = listingOf(lyre)
+  return listing?.isEnforced ? missingRules(project, listing).map(formatRule) : []
+}
+
+/** @throws UsageError if programs would lack rights that this computer cannot give them. */
+export function refuseWithoutRules(lyre: Lyre, project: Project): void {
+  const rules = lackingRulesOf(lyre, project)
+  if (rules.length === 0 || isOwner(lyre)) return
+  throw new UsageError(
+    `nothing is deployed, because the list of devices lacks rules: ${rules.join(', ')}. ${ownerAdvice(project, devices(lyre).list())}. To send only the code, add --code-only`,
+  )
 }

@@ -1,6 +1,7 @@
-// Reads the values of --program, --main and --env.
+// Reads the values of --program, --main, --env and --renamed.
 
 import { sep } from 'node:path'
+import type { Rename } from '../../../src/fleet/plan/renames.ts'
 import { UsageError } from '../../../src/index.ts'
 import type { Program, Variable } from '../../../src/project/installed-settings.ts'
 import {
@@ -41,4 +42,11 @@ export function parseVariable(text: string): Variable {
   if (name === undefined) throw new UsageError('It has to be NAME=VALUE, or NAME= to remove one.')
   if (RESERVED_VARIABLES.includes(name)) throw new UsageError(`lyre install sets ${name} itself.`)
   return [name, value]
+}
+
+/** @throws UsageError */
+export function parseRename(text: string): Rename {
+  const [, from = '', to = ''] = /^(.*?)=(.*)$/.exec(text) ?? []
+  if (PLAIN_NAME.test(from) && PLAIN_NAME.test(to)) return { from, to }
+  throw new UsageError('It has to be OLD=NEW, with the two names of a program.')
 }

@@ -1,7 +1,7 @@
 // The flags of `lyre install`.
 
 import type { Command } from 'commander'
-import type { Order } from '../../../src/fleet/plan/wanted.ts'
+import type { Answers, Order } from '../../../src/fleet/plan/wanted.ts'
 import { type Program, type Variable } from '../../../src/project/installed-settings.ts'
 import {
   DEFAULT_GROUP,
@@ -23,7 +23,7 @@ import { commaSeparated, repeated, type Subcommand, withChoice } from '../../sha
 import { type DescriptionSettings, withDescription } from '../device-list/flags.ts'
 import { YES_HELP } from '../devices/project-rules.ts'
 import { type DecisionSettings, withDecision } from '../map/unauthorized-entries.ts'
-import { parseCommand, parsePrograms, parseVariable } from './flag-parsers.ts'
+import { parseCommand, parsePrograms, parseRename, parseVariable } from './flag-parsers.ts'
 
 /** The flags of `lyre install`. */
 export interface InstallFlags
@@ -49,7 +49,6 @@ export interface InstallFlags
   readonly probation?: number
   readonly group?: string
   readonly as?: string
-  readonly yes?: true
   /** Milliseconds. */
   readonly wait?: number
 }
@@ -100,15 +99,10 @@ export function withInstallFlags(subcommand: Subcommand): void {
       '--replace',
       'replace the key of another network, the broken device with this name, or the application of another package',
     )
-    .option(
-      '--replace-secret <names>',
-      'send these secrets of the project file, although a machine has them',
-      commaSeparated(parseText),
-    )
     .option('--settings-only', 'change the settings, and keep the code that the machine has')
     .option(
       '--probation <duration>',
-      'how long replaced programs have to run on the first machine (default 30s)',
+      'how long replaced programs have to run on each machine (default 30s)',
       parseTimeoutMs,
     )
     .option('--dry-run', 'only show what would be done')
@@ -125,8 +119,52 @@ export function withInstallFlags(subcommand: Subcommand): void {
       parseTimeoutMs,
     )
 
+  withAnswerFlags(subcommand)
   withChoice(subcommand, ['root'], ['withoutRoot'])
   withNetwork(withJson(subcommand))
+}
+
+/** The flags with which a script answers the questions of `install` and `deploy`. */
+export function withAnswerFlags(subcommand: Subcommand): void {
+  subcommand
+    .option(
+      '--replace-secret <names>',
+      'send these secrets of the project file, although a machine has them',
+      commaSeparated(parseText),
+    )
+    .option(
+      '--keep-secret <names>',
+      'let the machines keep these, although yours have changed',
+      commaSeparated(parseText),
+    )
+    .option(
+      '--renamed <old=new>',
+      'a program has a new name, and keeps its state',
+      commaSeparated(parseRename),
+    )
+    .option(
+      '--new-program <names>',
+      'these are not renamed, and start without state',
+      commaSeparated(parseText),
+    )
+}
+
+/** The answers of a script, as it has typed them. */
+export function answerFlagsOf({
+  replaceSecret,
+  keepSecret,
+  renamed,
+  newProgram,
+}: Answers): string[] {
+  const values = {
+    '--replace-secret': replaceSecret,
+    '--keep-secret': keepSecret,
+    '--renamed': renamed?.map(({ from, to }) => `${from}=${to}`),
+    '--new-program': newProgram,
+  }
+  return Object.entries(values).flatMap(([flag, names = []]) =>
+    names.flatMap((name) => [flag, name]),
+  )
 }
 
 function withHealthFlags(subcommand: Subcommand): void {

@@ -1,5 +1,6 @@
 // Connects the fleet code to the flags, the terminal and the other commands.
 
+import { sanitize } from '../../../src/base/wording.ts'
 import { createInstaller, Installer } from '../../../src/fleet/installer/installer.ts'
 import { packageOf } from '../../../src/fleet/installer/lyre-package-files.ts'
 import { packLyre } from '../../../src/fleet/laptop/bootstrap.ts'
@@ -14,6 +15,7 @@ import { hintsOfSearch } from '../../shared/peer-flags.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import type { VisitHooks } from '../../shared/subcommand-runner.ts'
 import { visit } from '../../shared/subcommand-runner.ts'
+import { askUntilClear, askYesOrNo } from '../../terminal/prompts.ts'
 import { machineName } from '../device-list/flags.ts'
 import { createList } from '../devices/create-list.ts'
 import { requireConsent } from '../devices/project-rules.ts'
@@ -75,6 +77,14 @@ export function createOperator(flags: InstallFlags, given: ProcessIo, hooks: Vis
     variables: io.variables,
     key: flags.key,
     pairing: { deviceKey: flags.deviceKey, interface: flags.interface, scan: flags.scan },
+    async ask(question, byDefault) {
+      await hooks.output.ready()
+      return await (byDefault === false ? askYesOrNo : askUntilClear)(
+        io,
+        sanitize(question),
+        hooks.signal,
+      )
+    },
     consent: (action) => requireConsent(hooks, action, flags, io),
 
     async visit(act, options) {

@@ -3,10 +3,12 @@
 import { statSync } from 'node:fs'
 import { basename, resolve } from 'node:path'
 import { sanitize } from '../../../src/base/wording.ts'
+import { checkAnswers } from '../../../src/fleet/laptop/questions.ts'
 import { UsageError } from '../../../src/index.ts'
 import type { Project, ProjectMachine } from '../../../src/project/model.ts'
 import { PLAIN_NAME, PLAIN_NAME_RULE } from '../../../src/project/setting-parsers.ts'
 import type { InstallFlags } from './flags.ts'
+import { answerFlagsOf } from './flags.ts'
 
 /** The lasting flags, each with its key in the file. The next run would undo such a flag. */
 const KEYS = new Map<keyof InstallFlags, string>([
@@ -46,6 +48,8 @@ export function chooseMachines(
     )
   }
 
+  // The plan of each machine checks --replace-secret, with the exit code 1.
+  checkAnswers(project, { ...flags, replaceSecret: flags.keepSecret && flags.replaceSecret })
   if (flags.invitation !== undefined)
     throw new UsageError(`the copies of an image are no machines of ${file}: add --app FOLDER`)
   if (flags.prune && (flags.local || flags.remove))
@@ -80,7 +84,7 @@ export function flagsToRepeat(flags: InstallFlags): string[] {
     flags.prune && '--prune',
     flags.settingsOnly && '--settings-only',
     flags.withoutNode && '--without-node',
-    ...(flags.replaceSecret ?? []).flatMap((name) => ['--replace-secret', name]),
+    ...answerFlagsOf(flags),
     flags.local && '--local',
     flags.dryRun && '--dry-run',
   ].filter((flag) => flag !== undefined)
@@ -114,7 +118,8 @@ export function checkUsage(
     throw new UsageError('--as names one machine: install one at a time')
   if (flags.invitation !== undefined && !local)
     throw new UsageError('--invitation goes with --local')
-  if (flags.prune) throw new UsageError('--prune needs a project file: leave out --app')
+  const [forProject] = flags.prune ? ['--prune'] : answerFlagsOf({ ...flags, replaceSecret: [] })
+  if (forProject) throw new UsageError(`${forProject} needs a project file: leave out --app`)
   if (flags.root && flags.withoutRoot) throw new UsageError('choose --root or --without-root')
   if (flags.settingsOnly && flags.data) {
     throw new UsageError(

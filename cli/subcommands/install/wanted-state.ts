@@ -1,11 +1,13 @@
 // Reads the wanted state from its two sources: a project file, or flags.
 
 import { posix } from 'node:path'
+import { projectFactsOf } from '../../../src/fleet/laptop/checkout.ts'
 import type { Wanted } from '../../../src/fleet/plan/wanted.ts'
 import { wantedMachineOf } from '../../../src/fleet/plan/wanted.ts'
 import { TEXT_OPTIONS } from '../../../src/node/flag-options.ts'
 import type { Changes, Variable } from '../../../src/project/installed-settings.ts'
 import type { Project } from '../../../src/project/model.ts'
+import { defaultName } from '../../shared/user-identity.ts'
 import { portableDataPath } from './data-paths.ts'
 import type { InstallFlags } from './flags.ts'
 import { checkUsage, chooseMachines } from './usage.ts'
@@ -66,6 +68,7 @@ export function wantedByProject(
     app: project.name,
     folder: project.app,
     project,
+    facts: projectFactsOf(project, defaultName()),
     machines: chooseMachines(project, flags, words).map((one) => wantedMachineOf(project, one)),
     data: project.data.map((path) => `./${posix.join(project.name, path)}`),
   }

@@ -1,18 +1,13 @@
 // Determines which listed devices have a node online.
 
 import type { Device, Lyre } from '../../../src/index.ts'
-import { type DeviceListing, devices, hasDevices } from '../../../src/libraries/devices/index.ts'
+import { type DeviceListing } from '../../../src/libraries/devices/index.ts'
 import { FORMER_ROLE } from '../../shared/dev-folder.ts'
 
 /** One listed device. */
 export interface DeviceRow extends Omit<Device, 'via'> {
   /** `away`: it is offline, but allowed to be. `missing`: it is offline, and should not be. */
   readonly state: 'here' | 'missing' | 'away'
-}
-
-/** The device list, or undefined if the node has no device key. */
-export function listingOf(lyre: Lyre): DeviceListing | undefined {
-  return hasDevices(lyre) ? devices(lyre).list() : undefined
 }
 
 /**

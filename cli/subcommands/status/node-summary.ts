@@ -5,10 +5,11 @@ import { listFirst } from '../../../protocol/base/short-lists.ts'
 import { compareTexts, sorted } from '../../../src/base/sort-order.ts'
 import { pluralize } from '../../../src/base/wording.ts'
 import { isNameless, isTab, isVisitor } from '../../../src/fleet/common/visitor-headers.ts'
+import { listingOf } from '../../../src/fleet/laptop/device-list.ts'
 import type { Device, Lyre, Peer, PeerStatus, Problem } from '../../../src/index.ts'
 import { type SharedCause, sharedCausesOf } from '../../../src/index.ts'
 import { matchesPeer } from '../../shared/peer-flags.ts'
-import { type DeviceRow, deviceOfName, deviceRowsOf, listingOf } from './device-presence.ts'
+import { type DeviceRow, deviceOfName, deviceRowsOf } from './device-presence.ts'
 import type { NodeSearch } from './node-search.ts'
 
 /** One node. */

@@ -3,6 +3,7 @@
 import { withMore } from '../../../protocol/base/short-lists.ts'
 import { listNames, sanitize } from '../../../src/base/wording.ts'
 import { FIREWALL_ADVICE } from '../../../src/fleet/common/incomplete-results.ts'
+import { listingOf } from '../../../src/fleet/laptop/device-list.ts'
 import { findMachines } from '../../../src/fleet/laptop/installed-machines.ts'
 import {
   describeNoticers,
@@ -33,11 +34,17 @@ import { formatCompactAge } from '../../terminal/durations.ts'
 import { tableOf } from '../../terminal/table.ts'
 import { describeMissingKey } from '../devices/joining.ts'
 import { describeRights } from '../devices/project-rules.ts'
-import { type DeviceRow, listingOf } from './device-presence.ts'
+import { type DeviceRow } from './device-presence.ts'
 import { findDuplicateServers, withDuplicateServers } from './duplicate-servers.ts'
 import { isUnconnected, type NodeSearch, searchNodes } from './node-search.ts'
 import { type Row, type Survey, surveyOf } from './node-summary.ts'
-import { describeMachines, type ProjectSurvey, withMachines } from './project-survey.ts'
+import {
+  absenceWarnings,
+  describeMachines,
+  otherDevicesOf,
+  type ProjectSurvey,
+  withMachines,
+} from './project-survey.ts'
 
 /** The flags of `lyre status`. */
 interface StatusSettings extends NodeSettings, WaitSettings {
@@ -98,10 +105,10 @@ The exit code is 0 if all is well. It is 1 if a node has a problem or is
 missing, or if the answer may be incomplete. Warnings and unknown nodes fail
 nothing.
 
-With lyre.jsonc, each of its machines and programs has to be here. Other
-differences from the file are named, and fail nothing.
+With lyre.jsonc, its machines have to be here, have its settings, and run the
+same code. Other devices may be away.
 
-With a list of devices, each device except the owners has to be here. Once that
+Without that file, each listed device except the owners has to be here. Once the
 list is enforced, --expect takes only names and whole uuids.
 
 Examples:
@@ -140,10 +147,16 @@ function showStatus(settings: StatusSettings, io: ProcessIo): Promise<number> {
 
     const takeSurvey = (): ProjectSurvey => {
       const all = withDuplicateServers(lyre, watch.list())
-      const survey = surveyOf(lyre, all, expect, optional, synced)
+      const survey = surveyOf(
+        lyre,
+        all,
+        expect,
+        [...optional, ...otherDevicesOf(lyre, project)],
+        synced,
+      )
       if (project === undefined) return survey
       const rights = describeRights(lyre, project, settings)
-      return { ...withMachines(survey, project, installations), rights }
+      return { ...withMachines(lyre, survey, project, installations), rights }
     }
 
     while (!isFinal(takeSurvey()) && network.now < endAt) await pause(POLL_MS)
@@ -160,6 +173,8 @@ function showStatus(settings: StatusSettings, io: ProcessIo): Promise<number> {
 
     show(visit, survey, compared)
     showDoubts(visit, survey, synced, wait)
+    for (const text of project ? absenceWarnings(project, survey, optional) : [])
+      visit.warn(sanitize(text))
     if (settings.acknowledge) {
       if (!(await acknowledge(visit, watch, wait))) return 1
       survey = takeSurvey()
@@ -268,9 +283,18 @@ function showDoubts(
 }
 
 /** The parts of a survey whose change makes --watch print a new table. Times are left out. */
-function fingerprintOf({ nodes, devices, machines, rights }: ProjectSurvey): string {
+function fingerprintOf({
+  nodes,
+  devices,
+  machines,
+  rights,
+  code,
+  hasDifferentCode,
+}: ProjectSurvey): string {
   return JSON.stringify([
     rights,
+    code,
+    hasDifferentCode,
     machines,
     devices?.filter(isMissing),
     nodes.map(({ name, uuid, device, state, version, problems }) => [

@@ -128,6 +128,9 @@ export class Installer {
       settings,
       units: found.map(({ name, author }) => ({ name, author })),
       links: linksOf(machine, found),
+      withState: (settings.programs ?? [])
+        .filter((one) => machine.list(stateFolderOf(app, one)).length > 0)
+        .map(({ name }) => name),
       isRunning: (await findPrograms(site)).running.length > 0,
       packageNames: packageNamesOf(machine, app, settings.packageName),
       packagesByApp: packagesByAppOf(machine),

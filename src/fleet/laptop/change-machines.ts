@@ -4,23 +4,51 @@ import { sanitize } from '../../base/wording.ts'
 import { findInstallations } from '../../libraries/files/index.ts'
 import type { Plan } from '../plan/plan.ts'
 import { planChanges } from '../plan/plan.ts'
-import { entriesOf } from '../plan/wanted.ts'
+import { findPossibleRenames } from '../plan/renames.ts'
+import { entriesOf, machineSecretsOf } from '../plan/wanted.ts'
+import { confirmCheckout } from './checkout.ts'
 import { introduceList } from './first-keys.ts'
 import { describeSplit } from './health-check.ts'
 import { lookAround } from './look.ts'
 import { withMapsHeld } from './moved-maps.ts'
 import type { Mesh } from './operator.ts'
 import { beginList, finishList, showList } from './project-list.ts'
+import { askAboutRenames, askAboutSecrets } from './questions.ts'
 import type { Look, Outcome, Result, Run } from './run.ts'
 import { Turns } from './turns.ts'
 
 /** @throws UsageError before any machine is changed. */
-export async function changeMachines(run: Run): Promise<Outcome> {
-  const look = await lookAround(run)
+export async function changeMachines(given: Run): Promise<Outcome> {
+  const look = await lookAround(given)
+  const run = await withAnswers(given, look)
   const plan = planChanges(run.wanted, look)
   await showPlan(run, look, plan)
   const outcome = await applyPlan(run, look, plan)
   return await verify(run, outcome)
+}
+
+/** Asks the questions that a first plan raises. */
+async function withAnswers(run: Run, look: Look): Promise<Run> {
+  const { wanted, operator } = run
+  const { project } = wanted
+  let { order } = wanted
+  const { secretRecord: record } = look
+  if (project === undefined || record === undefined) return run
+
+  const { jobs, moves } = planChanges(wanted, look)
+  if (jobs.length === 0) return run
+  if (!order.isPartOfDeploy) await confirmCheckout(operator, project, look.installations, order)
+
+  const differing = jobs.flatMap(({ machine, plan }) => {
+    if (!('settings' in plan)) return []
+    const values = new Map(plan.settings.secrets)
+    return machineSecretsOf(entriesOf([machine])).filter(
+      ({ name }) => values.get(name) !== record.local.get(name)?.value,
+    )
+  })
+  order = await askAboutSecrets(operator, record.compare(differing).changed, order)
+  order = await askAboutRenames(operator, findPossibleRenames(look.machines, jobs, moves), order)
+  return { ...run, wanted: { ...wanted, order } }
 }
 
 /** Shows what concerns all machines, and asks. The steps of a machine appear at its turn. */
@@ -63,7 +91,7 @@ async function verify({ wanted, operator, progress }: Run, outcome: Outcome): Pr
 
   const [{ state, group = '' }] = results as [Result]
   const names = new Set((project?.machines ?? results).map(({ name = '' }) => name))
-  if (state !== 'ok' || order.local || names.size < 2) return outcome
+  if (state !== 'ok' || order.local || order.isPartOfDeploy || names.size < 2) return outcome
 
   const compare = async ({ lyre, signal, warn }: Mesh): Promise<void> => {
     const watch = lyre.watchStatus()

@@ -111,7 +111,7 @@ export class LocalCode {
       exclude,
       signal,
     })
-    const facts = { ...native.facts, exclude }
+    const facts = { ...this.#wanted.facts, ...native.facts, exclude }
     return {
       native,
       facts,

@@ -7,6 +7,7 @@ import { refuseExistingNetwork } from './first-keys.ts'
 import { LocalCode } from './local-code.ts'
 import { lookAtNetwork, readMembership } from './network-look.ts'
 import type { Look, Run } from './run.ts'
+import { SecretRecord } from './secret-record.ts'
 import type { Target } from './ssh.ts'
 
 /** @throws UsageError if this computer lacks the keys for the run. */
@@ -16,6 +17,7 @@ export async function lookAround(run: Run): Promise<Look> {
   const membership = await readMembership(operator, wanted)
   const code = new LocalCode(wanted, operator)
 
+  const secretRecord = project && !order.remove ? new SecretRecord(project, operator) : undefined
   const targets = new Map<WantedMachine, Target>()
   const machines: SeenMachine[] = []
   // All prompts of ssh and sudo come here, so that the user can leave during the rest.
@@ -36,7 +38,7 @@ export async function lookAround(run: Run): Promise<Look> {
   const isNew = project && !membership.key && !order.local && !order.remove && machines.length > 0
   const unasked = isNew ? await refuseExistingNetwork(run, project, machines) : []
   const network = await lookAtNetwork(operator, wanted, membership.key ? machines : [])
-  return { source: code.source, membership, machines, targets, unasked, ...network }
+  return { source: code.source, membership, machines, targets, unasked, secretRecord, ...network }
 }
 
 export async function lookAtMachine(

@@ -23,7 +23,6 @@ export interface Setup {
   readonly operator: Operator
   readonly target: Target
   readonly admissions: Admissions
-  readonly probationMs: number
   /** Runs when all is prepared, right before the programs start. */
   beforeSwitch(): Promise<void>
   print(line: string): void
@@ -87,10 +86,9 @@ async function buildOn(
 /** Activates the installation, and waits until the machine is ok. */
 async function switchOver(setup: Setup, plan: MachinePlan): Promise<void> {
   const {
-    wanted: { order, data, project },
+    wanted: { order, data, project, probationMs },
     operator,
     target,
-    probationMs,
     print,
     warn,
   } = setup

@@ -3,17 +3,20 @@
 import { looksLikeKey, NetworkKey, readNetworkKey, UsageError } from '../../index.ts'
 import type { DeviceListing } from '../../libraries/devices/index.ts'
 import { devices, hasDevices } from '../../libraries/devices/index.ts'
+import type { Installation } from '../../libraries/files/index.ts'
 import { findOffers } from '../../libraries/files/index.ts'
 import { merge } from '../../project/installed-settings.ts'
 import { describeMissing } from '../common/incomplete-results.ts'
 import { ownCommand } from '../common/typed-commands.ts'
 import { isNameless } from '../common/visitor-headers.ts'
 import type { Newcomer } from '../plan/fleet-check.ts'
-import type { Membership, Seen, SeenGroup, SeenMachine } from '../plan/seen.ts'
+import { announcedProgramsOf } from '../plan/moves.ts'
+import type { Membership, SeenGroup, SeenMachine } from '../plan/seen.ts'
 import type { Wanted } from '../plan/wanted.ts'
 import { isOwner, readList } from './device-list.ts'
 import { findMachines } from './installed-machines.ts'
 import type { Mesh, Operator } from './operator.ts'
+import type { Look } from './run.ts'
 
 export function readKey({ key }: { readonly key?: string | undefined }): NetworkKey | undefined {
   if (key === undefined) return undefined
@@ -68,8 +71,8 @@ export async function lookAtNetwork(
   operator: Operator,
   { app, project, order, waitMs }: Wanted,
   machines: readonly SeenMachine[],
-): Promise<Pick<Seen, 'announced' | 'groups'>> {
-  const announced = new Map<string, readonly string[]>()
+): Promise<Pick<Look, 'announced' | 'groups' | 'installations'>> {
+  const installations: Installation[] = []
   const groups = new Map<string, SeenGroup>()
   const booted = machines.filter(({ findings }) => findings.isBooted)
   const receivers = order.dryRun || order.settingsOnly ? [] : booted
@@ -79,17 +82,12 @@ export async function lookAtNetwork(
 
   const look = async (mesh: Mesh): Promise<void> => {
     await mesh.lyre.start({ signal: mesh.signal })
-    for (const { peer, services } of project ? await findMachines(mesh, project) : [])
-      if (services)
-        announced.set(
-          peer.name,
-          services.map(({ name }) => name),
-        )
+    if (project) installations.push(...(await findMachines(mesh, project)))
     for (const group of new Set(names))
       groups.set(group, await lookAtGroup(mesh, { app, group }, waitMs))
   }
   if ((project ? booted : receivers).length > 0) await operator.visit(look, { isObserver: true })
-  return { announced, groups }
+  return { announced: announcedProgramsOf(installations), groups, installations }
 }
 
 export async function lookAtGroup(

@@ -53,6 +53,11 @@ export interface Operator extends Reporter {
     act: (mesh: OperatorMesh) => Promise<Result>,
     options?: MeshOptions,
   ): Promise<Result>
+  /**
+   * @param byDefault what the Enter key means. Without it, the user has to type y or n.
+   * @returns undefined if there is no terminal.
+   */
+  ask(question: string, byDefault?: false): Promise<boolean | undefined>
   /** @throws UsageError unless the user agrees to the action. */
   consent(action: string): Promise<void>
   /** Creates the keys and the list of devices, and shows the recovery key. */

@@ -1,8 +1,10 @@
 // What the steps of one run share.
 
+import type { Installation } from '../../libraries/files/index.ts'
 import type { Seen } from '../plan/seen.ts'
 import type { Wanted, WantedMachine } from '../plan/wanted.ts'
 import type { Operator } from './operator.ts'
+import { SecretRecord } from './secret-record.ts'
 import type { Target } from './ssh.ts'
 
 /** The outcome for one machine. */
@@ -39,6 +41,10 @@ export interface Run {
 /** What a look has found, and the connections that it has opened. */
 export interface Look extends Seen {
   readonly targets: ReadonlyMap<WantedMachine, Target>
+  /** Undefined unless the run installs a project. */
+  readonly secretRecord: SecretRecord | undefined
+  /** What the machines of a project announce. */
+  readonly installations: readonly Installation[]
   /** The machines of a project that may have keys, while this computer has none. */
   readonly unasked: readonly string[]
 }

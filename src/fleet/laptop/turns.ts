@@ -4,6 +4,7 @@ import { planMachine } from '../plan/machine-plan.ts'
 import type { Job, Plan } from '../plan/plan.ts'
 import { withKept } from '../plan/plan.ts'
 import type { WantedMachine } from '../plan/wanted.ts'
+import { entriesOf, machineSecretsOf } from '../plan/wanted.ts'
 import { Admissions } from './admissions.ts'
 import type { Verdict } from './batches.ts'
 import { BATCH, runInBatches } from './batches.ts'
@@ -29,7 +30,6 @@ export class Turns {
   readonly #latest = new Map<WantedMachine, Job>()
   /** The names of the machines that run their new programs. */
   readonly #receivers = new Set<string>()
-  #hasPassedProbation = false
 
   constructor(run: Run, look: Look, plan: Plan) {
     this.#run = run
@@ -44,14 +44,17 @@ export class Turns {
 
   async takeAll(): Promise<void> {
     const { project, order } = this.#run.wanted
-    // Without a project, nothing says which machines may restart together.
-    const batch = project && !order.remove ? BATCH : 1
+    // Hosts that flags name take their turns in order, unless that adds up their probations.
+    const isSlow = project !== undefined || this.#plan.jobs.some(({ isRunning }) => isRunning)
+    const batch = isSlow && !order.remove ? BATCH : 1
     await runInBatches(this.#plan.jobs, (job, isRetry) => this.#take(job, isRetry), batch)
     if (!order.dryRun) await this.#endBrokenMoves()
   }
 
   pass(machine: WantedMachine, result: Result): void {
     this.results.set(machine, result)
+    if (result.state === 'ok' || result.state === 'written')
+      this.#look.secretRecord?.settle(machineSecretsOf(entriesOf([machine])))
     this.#run.progress.pass(machine, result)
   }
 
@@ -68,7 +71,6 @@ export class Turns {
         hasSwitched = true
       })
       this.#receivers.add(machine.name)
-      this.#hasPassedProbation ||= job.isRunning
       if (kept.length === 0) this.pass(machine, result)
       return 'passed'
     } catch (error) {
@@ -91,7 +93,6 @@ export class Turns {
       operator,
       target,
       admissions: this.#admissions,
-      probationMs: this.#hasPassedProbation ? 0 : wanted.probationMs,
       beforeSwitch: () => handover.stopOldCopies().then(onSwitch),
       print: (line) => progress.print(machine, line),
       warn: (line) => progress.warn(machine, line),

@@ -20,6 +20,8 @@ export interface Findings {
   readonly units: readonly Omit<FoundUnit, 'text'>[]
   /** The links of the dashboards that run, by unit. */
   readonly links: Readonly<Record<string, string>>
+  /** The names of the programs whose state folders are not empty. */
+  readonly withState: readonly string[]
   /** Whether one of its programs runs. */
   readonly isRunning: boolean
   /** The name of its package in the active version and at the last installation, if known. */

@@ -2,6 +2,7 @@
 
 import { listNames } from '../../base/wording.ts'
 import { UsageError } from '../../index.ts'
+import type { Installation } from '../../libraries/files/index.ts'
 import { APPS, STATES } from '../../project/machine-paths.ts'
 import type { Project, ProjectMachine, ProjectProgram } from '../../project/model.ts'
 import { commandFor } from '../common/typed-commands.ts'
@@ -132,5 +133,14 @@ export function reviewMove(
   if (program.nodes.length === 0) return `${notice}. It also runs there until you run: ${command}`
   throw new UsageError(
     `nothing is installed, because ${from} still runs ${program.name}, and only one node can be called ${program.nodes[0]}. Run: ${command}`,
+  )
+}
+
+/** The names of the programs on each machine that tells them. */
+export function announcedProgramsOf(installations: readonly Installation[]): Map<string, string[]> {
+  return new Map(
+    installations.flatMap(({ peer, services }) =>
+      services ? [[peer.name, services.map(({ name }) => name)]] : [],
+    ),
   )
 }

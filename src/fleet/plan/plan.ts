@@ -63,7 +63,7 @@ export function planChanges(wanted: Wanted, seen: Seen): Plan {
     refused,
     warnings,
     list: planList({ project, order, machines: entriesOf(wanted.machines) }, seen.membership),
-    maps: findStoredMaps(ready),
+    maps: findStoredMaps(ready, order.renamed),
     moves,
     jobs: planJobs(wanted, seen, ready, moves),
   }

@@ -1,6 +1,7 @@
 // Decides which value a machine gets for each secret that the project file names.
 
 import { join } from 'node:path'
+import type { EnvValue } from '../../project/env-file.ts'
 import type { Changes, Variable } from '../../project/installed-settings.ts'
 import type { Described } from '../../project/project-settings.ts'
 
@@ -19,8 +20,7 @@ interface SecretPlan {
   readonly warnings: string[]
 }
 
-export interface FoundSecret {
-  readonly value: string
+export interface FoundSecret extends EnvValue {
   readonly source: string
 }
 
@@ -57,6 +57,8 @@ export function planSecrets(
       plan.secrets.push([name, kept.value])
       plan.steps.push(`${step}${own && own.value !== kept.value ? advice : ''}`)
     } else if (own !== undefined) {
+      if (own.refusal) throw new Error(own.refusal)
+      if (own.warning) plan.warnings.push(own.warning)
       plan.secrets.push([name, own.value])
       plan.steps.push(`send the secret ${name} from ${own.source}`)
     } else missing.push(name)

@@ -2,33 +2,25 @@
 // Spec: protocol/updates/facts.md.
 
 import { createHash } from 'node:crypto'
-import type { InstallationFacts } from '../../libraries/files/index.ts'
+import {
+  compareSettings,
+  type Difference,
+  difference,
+  doubt,
+  isComparable,
+  type ServiceFacts,
+  WITHHELD,
+} from '../../../protocol/updates/settings-differences.ts'
+import type { InstallationFacts, SettingsFacts } from '../../libraries/files/index.ts'
 import {
   isPublic,
   type Program,
   type Settings,
   type Variable,
 } from '../../project/installed-settings.ts'
-import { announceSettings, differingSettings } from '../../project/machine-settings.ts'
+import { announceSettings } from '../../project/machine-settings.ts'
 import type { Project, ProjectMachine } from '../../project/model.ts'
 import { settingsOf } from '../../project/project-settings.ts'
-
-type Service = NonNullable<InstallationFacts['services']>[number]
-
-interface SettingsFacts {
-  readonly services: readonly Service[]
-  readonly settings: Readonly<Record<string, string>>
-}
-
-/** One way in which a machine is not what the project file says. */
-export interface Difference {
-  /** The words that follow the name of the machine, such as "lacks the program pump". */
-  readonly text: string
-  readonly stopsDeploy: boolean
-}
-
-/** Stands for the digest of anything that is not in the project file, and may be a secret. */
-const WITHHELD = ''
 
 export function settingsFactsOf(settings: Settings): SettingsFacts {
   return {
@@ -37,7 +29,7 @@ export function settingsFactsOf(settings: Settings): SettingsFacts {
   }
 }
 
-function serviceOf(program: Program, settings: Settings): Service {
+function serviceOf(program: Program, settings: Settings): ServiceFacts {
   const { name, kind, command, variables = [], secrets = [] } = program
   const digested = ([key, value]: Variable): Variable => [key, digestOf(value)]
   return {
@@ -57,64 +49,35 @@ function digestOf(value: unknown): string {
   return createHash('sha256').update(JSON.stringify(value)).digest('hex').slice(0, 8)
 }
 
+/** What a version of the project needs on a machine. */
+export function needsOf(project: Project, machine: ProjectMachine): SettingsFacts {
+  return {
+    programs: machine.programs.map(({ kind, command: [file = ''] }) =>
+      kind === 'run' ? file : '',
+    ),
+    ...settingsFactsOf(settingsOf(project, machine)),
+  }
+}
+
 /** @param facts what the machine announces. An earlier Lyre announces less, or nothing. */
 export function differencesOf(
   project: Project,
   machine: ProjectMachine,
-  facts: InstallationFacts | undefined,
+  facts: InstallationFacts,
 ): Difference[] {
-  if (facts?.services === undefined)
-    return [{ text: 'has unknown settings, because its Lyre is older', stopsDeploy: false }]
+  // A setting that a machine does not announce is unset there.
+  const settings = { ...announceSettings({}), ...facts.settings }
+  const differences = compareSettings(needsOf(project, machine), { ...facts, settings })
+  if (facts.services === undefined) return differences
 
-  const { services, exclude = [] } = facts
-  const wanted = settingsOf(project, machine)
-  const surplus = new Set(services)
-  const missing: string[] = []
-  const others: string[] = []
-  for (const program of wanted.programs) {
-    const runsFile = facts.programs?.includes(program.command?.[0] ?? '')
-    const service = [...surplus].find(({ name }) => name === program.name || (!name && runsFile))
-    if (service === undefined) {
-      missing.push(`lacks the program ${program.name}`)
-      continue
-    }
-    surplus.delete(service)
-    for (const secret of program.secrets ?? []) {
-      if (!Object.hasOwn(service.variables, secret))
-        missing.push(`lacks the secret ${secret} for ${program.name}`)
-    }
-    others.push(...compareServices(serviceOf(program, wanted), service))
-  }
-
-  for (const { name } of surplus) others.push(`still runs ${name || 'a program without a name'}`)
-  for (const key of differingSettings(wanted, facts.settings))
-    others.push(`has another value for "${key}"`)
   // A version brings its own patterns, so only further ones of the machine make a difference.
-  for (const pattern of exclude)
-    if (!wanted.exclude.some((one) => isSamePattern(one, pattern)))
-      others.push(`still excludes ${pattern}`)
-
-  return [
-    ...missing.map((text) => ({ text, stopsDeploy: true })),
-    ...Array.from(new Set(others), (text) => ({ text, stopsDeploy: false })),
-  ]
+  const patterns = (facts.exclude ?? [])
+    .filter((saved) => !project.exclude.some((stated) => isSamePattern(stated, saved)))
+    .map((pattern) => `still excludes ${pattern}`)
+  return [...differences, ...patterns.map(isComparable(facts) ? difference : doubt)]
 }
 
 /** A machine saves `./cache` and `dist/cache` as `/cache`. */
 function isSamePattern(stated: string, saved: string): boolean {
   return stated === saved || (saved.startsWith('/') && stated.endsWith(saved))
-}
-
-function compareServices(wanted: Service, actual: Service): string[] {
-  if (actual.command === WITHHELD) return ['was installed with flags']
-
-  const texts = wanted.command === actual.command ? [] : [`has another command for ${wanted.name}`]
-  const present = new Map(Object.entries(actual.variables))
-  for (const [name, digest] of Object.entries(wanted.variables)) {
-    if (present.has(name) && present.get(name) !== digest)
-      texts.push(`has another value for ${name}`)
-    if (!present.has(name) && digest !== WITHHELD) texts.push(`lacks the variable ${name}`)
-    present.delete(name)
-  }
-  return [...texts, ...Array.from(present.keys(), (name) => `still sets ${name}`)]
 }

@@ -15,8 +15,9 @@ import {
   TOKEN_VARIABLE,
   type Variable,
 } from '../../project/installed-settings.ts'
-import { STATES, stateFolderOf, stateNameOf } from '../../project/machine-paths.ts'
+import { stateFolderOf, stateNameOf } from '../../project/machine-paths.ts'
 import { type Described, settingsOf } from '../../project/project-settings.ts'
+import { withStateFolders } from './renames.ts'
 import { planSecrets, type SecretSources } from './secrets.ts'
 
 /** The new settings of a machine, and what the user has to know about them. */
@@ -44,16 +45,18 @@ export function planSettings(described: Described, saved: Changes, sources: Sour
   const isInstalled = (saved.programs ?? saved.main) !== undefined
   const former = merge(isInstalled ? {} : { programs: [] }, saved)
   const heir = heirOfUnnamed(former, wanted)
-  const programs = wanted.programs.map((program) => ({
+  const programs = withStateFolders(wanted.programs, former.programs).map((program) => ({
     ...withToken(program, wanted, former),
-    ...(program === heir && { wasUnnamed: true }),
+    ...(program.name === heir?.name && { wasUnnamed: true }),
   }))
   const settings = { ...wanted, programs }
   return {
     settings,
     steps: [
       ...steps,
-      ...(heir ? [`keep the state of ${heir.name} in ${STATES}/${project.name}`] : []),
+      ...programs
+        .filter(({ state, wasUnnamed }) => state ?? wasUnnamed)
+        .map((one) => `keep the state of ${one.name} in ${stateFolderOf(project.name, one)}`),
     ],
     warnings: [...warnings, ...lossWarnings(described, former, settings)],
   }

@@ -1,6 +1,8 @@
 // Finds the maps that moved and renamed programs would leave behind.
 
 import type { Program } from '../../project/installed-settings.ts'
+import type { Rename } from './renames.ts'
+import { applyRenames } from './renames.ts'
 import type { SeenMachine } from './seen.ts'
 
 /** A map in the state folder of an old copy. */
@@ -14,7 +16,10 @@ export interface StoredMap {
 export const FILE_ENDING = /-[\da-f]+\.v\d+$/
 
 /** The maps of the programs that machines give up, unless no program can be their successor. */
-export function findStoredMaps(machines: readonly SeenMachine[]): StoredMap[] {
+export function findStoredMaps(
+  machines: readonly SeenMachine[],
+  renames: readonly Rename[] = [],
+): StoredMap[] {
   const before = machines.flatMap(({ findings }) => findings.settings.programs ?? [])
   const after = machines.flatMap(({ machine }) => machine.stated.programs ?? [])
   const has = (programs: readonly { readonly name: string }[], name: string): boolean =>
@@ -24,7 +29,11 @@ export function findStoredMaps(machines: readonly SeenMachine[]): StoredMap[] {
 
   const stored: StoredMap[] = []
   for (const { machine, findings, mapFiles } of machines) {
-    for (const program of findings.settings.programs ?? []) {
+    for (const program of applyRenames(
+      findings.settings.programs ?? [],
+      machine.stated.programs ?? [],
+      renames,
+    )) {
       // A program without a name passes its state folder on.
       if (program.name === '' || has(machine.stated.programs ?? [], program.name)) continue
       if (!hasNewProgram && !has(after, program.name)) continue

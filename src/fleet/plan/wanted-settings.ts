@@ -4,10 +4,12 @@ import type { Changes, Program, Settings } from '../../project/installed-setting
 import { commandOf, merge } from '../../project/installed-settings.ts'
 import { stateFolderOf, unitOf } from '../../project/machine-paths.ts'
 import { inheritSettings, refuseSecondCopy, secondCopyWarnings } from './project-check.ts'
+import { applyRenames } from './renames.ts'
 import type { Seen, SeenMachine } from './seen.ts'
 import type { SettingsPlan } from './settings-plan.ts'
 import { planSettings } from './settings-plan.ts'
 import type { Wanted } from './wanted.ts'
+import { replacedOn } from './wanted.ts'
 
 /** @throws Error if the machine would lose something. */
 export function planWantedSettings(wanted: Wanted, seen: Seen, one: SeenMachine): SettingsPlan {
@@ -23,15 +25,21 @@ export function planWantedSettings(wanted: Wanted, seen: Seen, one: SeenMachine)
 
   const saved = inheritSettings(application, findings)
   if (described) refuseSecondCopy(application, findings.packagesByApp)
+  const programs =
+    saved.programs && applyRenames(saved.programs, stated.programs ?? [], order.renamed ?? [])
   const plan = described
-    ? planSettings(described, saved, {
-        local: seen.source.secrets,
-        replaced: order.replaceSecret ?? [],
-        fleet: new Map(
-          seen.machines.map(({ machine, findings }) => [machine.name, findings.settings]),
-        ),
-        passedOn,
-      })
+    ? planSettings(
+        described,
+        { ...saved, programs },
+        {
+          local: seen.source.secrets,
+          replaced: replacedOn(one.machine.name, order),
+          fleet: new Map(
+            seen.machines.map(({ machine, findings }) => [machine.name, findings.settings]),
+          ),
+          passedOn,
+        },
+      )
     : addFlags(wanted, seen.source.main, saved, stated)
   if (paths instanceof Error) throw paths
 

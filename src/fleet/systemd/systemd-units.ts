@@ -60,13 +60,13 @@ function programUnit({ app, settings, groups }: UnitInputs, program: Program): s
     `ExecStart=${currentOf(app)}/node --max-semi-space-size=2 ${words.join(' ')}`,
     `WorkingDirectory=${folder}`,
     ...privilegeLines(app, description, groups),
-    `RuntimeDirectory=lyre-${state.replace('/', '@')}`,
+    `RuntimeDirectory=lyre-${unitOf(app, program).replace(/\.service$/, '')}`,
     `Environment=${HEARTBEAT_VARIABLE}=${heartbeatFolderOf(unitOf(app, program))}`,
     '# If memory runs out, the kernel ends a program, so that the updater can still roll back.',
     'OOMScoreAdjust=500',
     `StateDirectory=${state}`,
     'StateDirectoryMode=0750',
-    `Environment=${variables.folders.map((pair) => pair.join('=')).join(' ')}`,
+    `Environment=${variables.defaults.map((pair) => pair.join('=')).join(' ')}`,
     ...(isCommand ? commandLines(app, program) : []),
   ])
 }

@@ -1,8 +1,8 @@
 // The trial and the check with which the installed updater tests a deployed version.
 
 import { setTimeout as sleep } from 'node:timers/promises'
-import { parseEnv } from 'node:util'
 import type { Trial } from '../../libraries/files/index.ts'
+import { readEnvValues } from '../../project/env-file.ts'
 import type { Variable } from '../../project/installed-settings.ts'
 import { APPS, unitOf } from '../../project/machine-paths.ts'
 import { lastLinesOf } from '../common/output-tail.ts'
@@ -111,10 +111,10 @@ export class DeployTrials {
   #readEnvFile(): Variable[] {
     const { machine, app } = this.#installed
     try {
-      const values = parseEnv(machine.read(`${APPS}/${app}/.env`) ?? '')
-      return Object.entries(values).map(([name, value = '']) => [name, value])
+      const values = readEnvValues(machine.at(`${APPS}/${app}/.env`))
+      return Array.from(values, ([name, { value }]) => [name, value])
     } catch {
-      // A virtual environment of Python is a folder with this name.
+      // The report of the failure matters more than a file that cannot be read.
       return []
     }
   }

@@ -72,7 +72,13 @@ export type { FailedEntry, FleetState } from '../../../protocol/files/fleet.ts'
 export type { AsideSummary, MachineState } from '../../../protocol/files/machine-status.ts'
 export type { Stage } from '../../../protocol/files/releases.ts'
 export type { Proof } from '../../../protocol/files/signatures.ts'
-export type { InstallationFacts, VersionFacts } from '../../../protocol/updates/facts.ts'
+export type {
+  InstallationFacts,
+  KeptVersionFacts,
+  SettingsFacts,
+  VersionFacts,
+  VersionOrigin,
+} from '../../../protocol/updates/facts.ts'
 export type { NativePackage, Platform } from '../../../protocol/updates/native-packages.ts'
 export type { Installation } from '../updates/deploy/installations.ts'
 export type {

@@ -15,6 +15,8 @@ import { dataOf } from './data-paths.ts'
 import { DeployHistory } from './deploy-history.ts'
 import { Deployment, WAIT_MS } from './deployment.ts'
 import { snapshotForFleet } from './fleet-snapshot.ts'
+import { checkRollback } from './installation-check.ts'
+import { installationsOf, trustedAmong } from './installations.ts'
 import { keptFileWarnings } from './machine-paths.ts'
 import { checkOptions, type DeployOptions, type Rollout } from './options.ts'
 import { type FolderSnapshot, takeSnapshot } from './snapshot.ts'
@@ -77,6 +79,11 @@ export async function runDeploy(
       keptFileWarnings(history.machines, snapshot, paths.data).forEach(warn)
 
     const version = snapshot?.version ?? history.previous()
+    if (snapshot === undefined)
+      checkRollback(
+        trustedAmong(lyre, installationsOf(lyre, group, name), order.expect),
+        version.id,
+      )
     const release = {
       mark: `${snapshot ? '' : ROLLBACK_PREFIX}${bytesToUuid(lyre.randomBytes(16))}`.slice(0, 16),
       ...paths,

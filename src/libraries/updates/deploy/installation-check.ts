@@ -2,12 +2,10 @@
 // Spec: facts.md.
 
 import { decodeManifest } from '../../../../protocol/files/files.ts'
-import { isInPackages } from '../../../../protocol/updates/project-files.ts'
 import { filesOf } from '../../files/hub.ts'
-import { isWithin } from '../../files/receiving/name-checks.ts'
 import { emitOfferWarning } from '../../files/warnings.ts'
 import { type Scope, UsageError } from '../../kit.ts'
-import { ExcludedPaths } from '../excluded-paths.ts'
+import { missingPrograms } from '../program-files.ts'
 import { DeployHistory } from './deploy-history.ts'
 import { type Installation, installationsOf } from './installations.ts'
 import type { FolderSnapshot } from './snapshot.ts'
@@ -43,22 +41,34 @@ export function checkPrograms(
   snapshot: FolderSnapshot,
 ): void {
   if (installations.length === 0) return
-  const { files, links } = decodeManifest(snapshot.manifest)
-  const shipped = new Set([...files, ...links].map(({ name }) => name))
-  const excluded = new ExcludedPaths(snapshot.facts.exclude)
+  const manifest = decodeManifest(snapshot.manifest)
 
   for (const { name, programs = [], peer } of installations) {
-    // The machine itself may provide a package or an excluded file.
-    const missing = programs
-      .map((file) => `${name}/${file}`)
-      .find((path) => !isWithin(path, shipped) && !isInPackages(path) && !excluded.has(path, false))
+    const [missing] = missingPrograms(manifest, snapshot.facts, name, programs)
     if (missing === undefined) continue
     const advice =
       snapshot.name === name
         ? 'build the project first. If the file has moved, run lyre install with --main or --program'
         : `rename the folder ${snapshot.name} to ${name}`
     throw new UsageError(
-      `nothing is deployed, because ${peer.name} runs ${missing}, which this version lacks: ${advice}`,
+      `nothing is deployed, because ${peer.name} runs ${name}/${missing}, which this version lacks: ${advice}`,
+    )
+  }
+}
+
+/** @throws UsageError if the version of a rollback lacks a file that a machine runs. */
+export function checkRollback(installations: readonly Installation[], id: string): void {
+  const kept = installations.flatMap(({ versions = [] }) => versions.filter((one) => one.id === id))
+  const lacking = kept.flatMap(({ lacks }) => lacks)
+  const { commit, hasChanges } = kept[0]?.origin ?? {}
+
+  for (const { programs = [], peer } of installations) {
+    const missing = programs.find((file) => lacking.includes(file))
+    if (missing === undefined) continue
+    const source = commit ? `the commit ${commit.slice(0, 10)}` : 'the earlier state of the project'
+    const caveat = hasChanges ? '. That version also had changes that were not committed' : ''
+    throw new UsageError(
+      `nothing has changed, because ${peer.name} runs ${missing}, which the previous version lacks: check out ${source}, and run lyre deploy${caveat}`,
     )
   }
 }

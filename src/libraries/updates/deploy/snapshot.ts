@@ -14,6 +14,7 @@ import type { DeployOptions } from './options.ts'
 import { withPackages } from './packages.ts'
 import { withRunnableScripts } from './scripts.ts'
 import { withFacts, withPrivate } from './version-facts.ts'
+import { withInstalledDates } from './version-listing.ts'
 import { patternWarningsOf, shippingWarnings } from './version-review.ts'
 
 /**
@@ -67,7 +68,13 @@ export async function takeSnapshot(
   const stated = { ignored: await ignoredFiles(store, folder, own), ...options.facts }
   const facts = keepsModes ? stated : withPrivate(store, own, stated)
   const runnable = keepsModes ? listing : await withRunnableScripts(store, listing)
-  const reading = await sourceReader.read(withFacts(runnable, name, facts), options)
+  const whole = withFacts(runnable, name, facts)
+  // A machine that has just got this version with its settings has to recognize it by its id.
+  const isLikeInstalled = facts.needs !== undefined
+  const reading = await sourceReader.read(
+    isLikeInstalled ? withInstalledDates([...whole.values()]) : whole,
+    options,
+  )
 
   const refuseChange = (changed: string | undefined): void => {
     if (changed === undefined) return
@@ -76,7 +83,7 @@ export async function takeSnapshot(
     )
   }
   refuseChange(reading.changed[0]?.name)
-  const snapshot = sourceReader.describe(reading)
+  const snapshot = sourceReader.describe(reading, isLikeInstalled || undefined)
   refuseIncomplete(folder, decodeManifest(snapshot.manifest))
 
   const kept: (Uint8Array | undefined)[] = []

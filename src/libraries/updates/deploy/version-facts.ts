@@ -25,6 +25,8 @@ const DUTIES: Readonly<Record<keyof VersionFacts, string>> = {
   withoutNode: 'judge a program by its node',
   native: 'use native packages that are built on the machine',
   optionalAddons: 'accept an optional addon if that is for another processor',
+  origin: 'tell which commit it runs',
+  needs: 'hold back code whose settings it has missed',
 }
 
 /**

@@ -91,6 +91,11 @@ export async function listInstalled(
   const leftOut = [...unread, ...leavingLinks({ folders: all('folder'), links })]
   refuseIncomplete(folder, { files: all('file'), leftOut })
 
+  return withInstalledDates(entries)
+}
+
+/** The dates that entries have after `lyre install` has copied them. */
+export function withInstalledDates(entries: readonly SourceEntry[]): Listing {
   const dateOf = ({ kind, modifiedAt }: SourceEntry): number =>
     kind === 'file' ? Math.floor(modifiedAt / 1_000) * 1_000 : 0
   return new Map(entries.map((entry) => [entry.name, { ...entry, modifiedAt: dateOf(entry) }]))

@@ -2,12 +2,26 @@
 
 import { utf8 } from '../../../../protocol/base/bytes.ts'
 import { bytesToId, decodeManifest } from '../../../../protocol/files/files.ts'
+import { PieceTable } from '../../../../protocol/files/piece-table.ts'
+import { innerName } from '../../../../protocol/updates/project-files.ts'
 import type { FileStore } from '../../files/file-store.ts'
 
-/** The hash of a manifest without its dates, which a build or a copy changes. */
-export function contentDigest(store: FileStore, manifest: Uint8Array): string {
-  const { files, folders, links, hashes } = decodeManifest(manifest)
-  const text = JSON.stringify([files, folders, links, hashes.join()], (key, value) =>
+/**
+ * The hash of a manifest without its dates, which a build or a copy changes.
+ * @param ignored a file in the top folder that does not count.
+ */
+export function contentDigest(store: FileStore, encoded: Uint8Array, ignored?: string): string {
+  const manifest = decodeManifest(encoded)
+  const pieces = new PieceTable(manifest)
+  const files = manifest.files.flatMap((file, index) => {
+    const [first, end] = pieces.rangeOf(index)
+    const hashes = Array.from({ length: end - first }, (_, offset) =>
+      pieces.hashOf(first + offset).join(),
+    )
+    return innerName(file.name) === ignored ? [] : { ...file, hashes }
+  })
+
+  const text = JSON.stringify([files, manifest.folders, manifest.links], (key, value) =>
     key === 'modifiedAt' ? undefined : value,
   )
   return bytesToId(store.hash(utf8(text)))

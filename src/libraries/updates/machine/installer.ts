@@ -4,6 +4,7 @@
 import type { Manifest } from '../../../../protocol/files/files.ts'
 import { ROLLBACK_PREFIX } from '../../../../protocol/files/releases.ts'
 import { shorten } from '../../../../protocol/files/shortened-text.ts'
+import type { VersionFacts } from '../../../../protocol/updates/facts.ts'
 import {
   afterTrial,
   carriesAll,
@@ -25,6 +26,7 @@ import { isOn, UsageError } from '../../kit.ts'
 import { CURRENT } from './install-root.ts'
 import { checkAddons } from './native-addon-check.ts'
 import type { Update, UpdateOptions } from './options.ts'
+import { factsIn } from './pristine-copies.ts'
 import { listPrograms, type Program } from './process-list.ts'
 import { type IncomingVersion, ReleaseFolders } from './release-folder-manager.ts'
 import { type TrialContext, triesVersions, tryOnce, tryVersion } from './trial-and-health-check.ts'
@@ -55,6 +57,8 @@ export interface VersionInstallerContext {
   pause(ms: number): Promise<void>
   /** The `at` that a new version has to exceed. Undefined means the `at` of the current version. */
   floorAt?(state: UpdateState): number | undefined
+  /** @throws if the machine must not switch to a version with these facts. */
+  checkFacts?(facts: VersionFacts): void
   /** Reports a step of the running installation. */
   report(state: Update['state'], error?: Error, putAside?: Update['putAside']): void
 }
@@ -217,6 +221,8 @@ export class VersionInstaller {
     if (version.release || source.isLocal) {
       const originals = versions.pristineCopies.folderOf(version)
       await checkAddons(versions.root, originals, manifest, versions.platform)
+      if (!version.release?.mark.startsWith(ROLLBACK_PREFIX))
+        this.#context.checkFacts?.(await factsIn(versions.root.store, originals, manifest))
     }
 
     const incoming: IncomingVersion = {

@@ -4,6 +4,7 @@
 
 import type { Answer } from '../../../../protocol/files/machine-status.ts'
 import type { UpdateState, Version } from '../../../../protocol/updates/update-state.ts'
+import { MissedSettingsError } from './needed-settings.ts'
 import type { Update } from './options.ts'
 
 /** The reported status of one updated folder. */
@@ -38,6 +39,11 @@ export class RolloutStatus {
     isIdle: boolean,
   ): void {
     if (mark !== this.#last?.mark) return
+    if (error instanceof MissedSettingsError) {
+      this.#last = { mark, state: 'refused', reason: error.message }
+      return
+    }
+
     const names = putAside.map(({ name }) => name)
     this.#last = {
       mark,

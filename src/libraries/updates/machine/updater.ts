@@ -26,6 +26,7 @@ import { isOn, pause, type ResettableTimer, Scope, TimeoutError, UsageError } fr
 import { VersionInstaller } from './installer.ts'
 import { type AnnouncerContext, MachineAnnouncer } from './machine-announcer.ts'
 import { ManualChangeWatcher } from './manual-change-watcher.ts'
+import { checkSettings } from './needed-settings.ts'
 import type { Update, UpdateOptions } from './options.ts'
 import { RolloutStatus } from './rollout-status.ts'
 import type { FolderStatus } from './status.ts'
@@ -99,6 +100,11 @@ export class Updater {
         pause: (ms) => pause(context.hub.lyre.clock, ms, this.#signal),
         report: (state, error, putAside) => this.#report(state, { error, putAside }),
         floorAt: (state) => floorAt(context.hub, state),
+        checkFacts: (facts) => {
+          const { installation } = context.options
+          if (installation?.name === this.state.name)
+            checkSettings(facts, context.hub.lyre.name, installation)
+        },
       },
       versions,
       state,

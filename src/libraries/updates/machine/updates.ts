@@ -33,8 +33,9 @@ import {
   UsageError,
   warnOfUnknownOptions,
 } from '../../kit.ts'
-import { contentDigest } from './content-digest.ts'
 import { orAbsent, targetAt } from './fs-helpers.ts'
+import type { KeptFacts } from './kept-version-facts.ts'
+import { readKeptFacts } from './kept-version-facts.ts'
 import { UPDATE_OPTIONS, type Update, type UpdateOptions } from './options.ts'
 import { UpdatesStatus } from './status.ts'
 import { Updater } from './updater.ts'
@@ -77,8 +78,7 @@ export class Updates {
   /** Serializes the runs, so that one begins only when the previous one has unlocked the folder. */
   readonly #jobs = new SerialQueue()
   #run: Run | undefined
-  /** The digest of the installation's active version. */
-  #content: string | undefined
+  #keptFacts: KeptFacts = {}
 
   /** Use updates(). */
   constructor(tools: VersionsDisk, lyre: Lyre, group: string, options: UpdateOptions) {
@@ -153,27 +153,25 @@ export class Updates {
     const facts = readInstallation(this.#options.installation)
     if (facts === undefined) return
     const key = installationKey(placeOf(`${this.#options.to} ${facts.name}`), this.#group)
-    if (isOpen)
-      lyre.set(
-        key,
-        { ...facts, ...(this.#content && { content: this.#content }) },
-        { group: this.#group },
-      )
+    if (isOpen) lyre.set(key, { ...facts, ...this.#keptFacts }, { group: this.#group })
     else lyre.set(key, undefined)
   }
 
-  /** Adds the content of the active version to the facts, if this is the installed application. */
+  /** Adds the kept versions to the facts, if this is the installed application. */
   async #announceContent(run: Run, updater: Updater, versions: VersionStore): Promise<void> {
     const { name, current } = updater.state
-    if (current === undefined || name !== this.#options.installation?.name) return
+    const { installation } = this.#options
+    if (current === undefined || name !== installation?.name) return
 
-    // Without the fact, peers compare the ids of versions.
-    const content = await versions.pristineCopies
-      .readManifest(current)
-      .then((manifest) => manifest && contentDigest(this.#tools.store, manifest))
-      .catch(() => undefined)
+    // Without these facts, peers compare the ids of versions.
+    const facts = await readKeptFacts(
+      versions,
+      updater.state,
+      this.#hub.lyre.name,
+      installation,
+    ).catch(() => ({}))
     if (run.scope.isClosed || updater.state.current?.id !== current.id) return
-    this.#content = content
+    this.#keptFacts = facts
     this.#announceInstallation(true)
   }
 

@@ -1,6 +1,6 @@
 /**
- * Installations leave the units, settings and lines that a3073eac has left. A recording that is
- * missing is written, and its test fails.
+ * Installations leave the units, settings and lines that a3073eac has left. Only PYTHONUNBUFFERED
+ * is added. A recording that is missing is written, and its test fails.
  */
 
 import * as fs from 'node:fs'
@@ -53,6 +53,7 @@ async function createSite(t: Test) {
       .map((one) => ({ ...JSON.parse(one), time: 0 }))
     const seen = JSON.stringify({ code, lines, machines: roots.map(filesOf) }, undefined, 2)
       .replaceAll(top, 'TOP')
+      .replaceAll(' PYTHONUNBUFFERED=1', '')
       .replaceAll(RegExp(`\\b${env.LYRE_PORT}\\b`, 'g'), 'PORT')
       .replaceAll(/node \S+cli\/main\.js/g, 'lyre')
 

@@ -1,0 +1,57 @@
+// Asks git where a version comes from, and whether this checkout has the code that runs.
+
+import { spawnSync } from 'node:child_process'
+import { sanitize } from '../../base/wording.ts'
+import { UsageError } from '../../index.ts'
+import type { Installation, VersionFacts } from '../../libraries/files/index.ts'
+import type { Project } from '../../project/model.ts'
+import { describeRunningCode, runningCodeOf } from '../plan/running-code.ts'
+import { needsOf } from '../plan/settings-facts.ts'
+import type { Order } from '../plan/wanted.ts'
+import type { Operator } from './operator.ts'
+
+/** What each version of a project says of its origin and its settings. */
+export function projectFactsOf(project: Project, sender: string): VersionFacts {
+  const commit = git(project, 'rev-parse', '--verify', 'HEAD')
+  const checkout = commit && {
+    commit,
+    hasChanges: git(project, 'status', '--porcelain', '.') !== '',
+  }
+  return {
+    origin: { sender, ...checkout },
+    needs: Object.fromEntries(project.machines.map((one) => [one.name, needsOf(project, one)])),
+  }
+}
+
+/**
+ * Warns if this would undo a commit that runs. A user at a terminal has to agree.
+ * @throws UsageError
+ */
+export async function confirmCheckout(
+  operator: Pick<Operator, 'warn' | 'ask'>,
+  project: Project,
+  installations: readonly Installation[],
+  { yes, dryRun }: Pick<Order, 'yes' | 'dryRun'>,
+): Promise<void> {
+  if (git(project, 'rev-parse', '--is-shallow-repository') !== 'false') return
+  const lacking = runningCodeOf(installations).filter(
+    ({ commit }) =>
+      commit && git(project, 'merge-base', '--is-ancestor', commit, 'HEAD') === undefined,
+  )
+  for (const code of lacking)
+    operator.warn(
+      sanitize(
+        `${describeRunningCode(code)}. This checkout lacks that commit, so its changes would be undone`,
+      ),
+    )
+  if (lacking.length === 0 || yes || dryRun) return
+
+  if ((await operator.ask('Do you want to replace it?', false)) === false)
+    throw new UsageError('nothing has changed: pull that commit, and run this again')
+}
+
+/** @returns undefined if git fails, or is not installed. */
+function git({ root }: Project, ...words: readonly string[]): string | undefined {
+  const { status, stdout } = spawnSync('git', words, { cwd: root, encoding: 'utf8' })
+  return status === 0 ? stdout.trim() : undefined
+}

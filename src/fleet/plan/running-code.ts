@@ -1,0 +1,42 @@
+// Says which code the machines run, from what they announce.
+
+import type { Installation, VersionOrigin } from '../../libraries/files/index.ts'
+
+/** The machines whose active versions have one origin. */
+export interface RunningCode extends VersionOrigin {
+  readonly machines: readonly string[]
+}
+
+export function runningCodeOf(installations: readonly Installation[]): RunningCode[] {
+  const all = new Map<string, RunningCode>()
+  for (const { peer, versions } of installations) {
+    const origin = versions?.[0]?.origin
+    const key = JSON.stringify(origin)
+    if (origin)
+      all.set(key, { ...origin, machines: [...(all.get(key)?.machines ?? []), peer.name] })
+  }
+  return [...all.values()]
+}
+
+export function describeRunningCode({ machines, commit, hasChanges, sender }: RunningCode): string {
+  const code = commit ? `the commit ${commit.slice(0, 10)}` : 'code without a commit'
+  const changes = hasChanges ? ' with uncommitted changes' : ''
+  return `${machines.join(', ')} ${machines.length === 1 ? 'runs' : 'run'} ${code}${changes}, sent by ${sender}`
+}
+
+/** Whether two of the machines are known to run different files. */
+export function hasDifferentCode(installations: readonly Installation[]): boolean {
+  return installations.some((one) =>
+    installations.some((other) => one.content !== other.content && canCompare(one, other)),
+  )
+}
+
+function canCompare(one: Installation, other: Installation): boolean {
+  if (one.content === undefined || other.content === undefined) return false
+  // An updater without `versions` computes its digest in another way.
+  if ((one.versions === undefined) !== (other.versions === undefined)) return false
+  // An install leaves out the packages that a machine builds itself.
+  return (
+    `${one.builds}` === `${other.builds}` || one.platform?.processor === other.platform?.processor
+  )
+}

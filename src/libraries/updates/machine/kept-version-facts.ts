@@ -1,0 +1,53 @@
+// Reads what an installed machine tells its peers about the versions that it keeps.
+// Spec: facts.md.
+
+import { decodeManifest } from '../../../../protocol/files/files.ts'
+import {
+  FACTS_FILE,
+  type InstallationFacts,
+  type KeptVersionFacts,
+} from '../../../../protocol/updates/facts.ts'
+import { missedSettings } from '../../../../protocol/updates/settings-differences.ts'
+import type { UpdateState } from '../../../../protocol/updates/update-state.ts'
+import { missingPrograms } from '../program-files.ts'
+import { contentDigest } from './content-digest.ts'
+import { factsIn } from './pristine-copies.ts'
+import { VersionStore } from './version-store.ts'
+
+export type KeptFacts = Pick<InstallationFacts, 'content' | 'versions'>
+
+export async function readKeptFacts(
+  { root: { store }, pristineCopies }: VersionStore,
+  { current, previous }: UpdateState,
+  machine: string,
+  installation: InstallationFacts,
+): Promise<KeptFacts> {
+  const versions: KeptVersionFacts[] = []
+  let content: string | undefined
+  let programs: string[] | undefined
+
+  for (const version of [current, previous]) {
+    const encoded = version && (await pristineCopies.readManifest(version))
+    if (version === undefined || encoded === undefined) break
+    const manifest = decodeManifest(encoded)
+    const facts = await factsIn(store, pristineCopies.folderOf(version), manifest)
+
+    content ??= contentDigest(store, encoded, FACTS_FILE)
+    // The programs of the other machines count too, because a new card keeps no previous version.
+    programs ??= [installation, ...Object.values(facts.needs ?? {})].flatMap(
+      (one) => one.programs ?? [],
+    )
+    versions.push({
+      id: version.id,
+      ...(facts.origin && { origin: facts.origin }),
+      lacks: missingPrograms(
+        manifest,
+        facts,
+        installation.name,
+        [...new Set(programs)].filter(Boolean),
+      ),
+      differences: missedSettings(facts, machine, installation),
+    })
+  }
+  return content === undefined ? {} : { content, versions }
+}
