@@ -74,7 +74,8 @@ export class Commands {
   whisper(uuid: Uuid, content: Frames, signal?: Withdrawal, method?: unknown): number {
     const now = this.#driver.commandTime()
     const count = this.#harmony.whisper(uuid, content, now, signal)
-    if (method !== undefined && count > 0 && this.#needsWatch(content, now)) {
+    const mayWatch = now >= this.#changedBuffers.pausedUntil && method !== undefined && count > 0
+    if (mayWatch && this.#isUncopied(content)) {
       this.#changedBuffers.watch(content, this.#harmony.watchQueues(uuid, undefined), method, now)
     }
     if (hasOwnedFrames) this.#hold(content, count)
@@ -87,7 +88,8 @@ export class Commands {
   shout(group: string, content: Frames, method?: unknown): number {
     const now = this.#driver.commandTime()
     const count = this.#harmony.shout(group, content, now)
-    if (method !== undefined && count > 0 && this.#needsWatch(content, now)) {
+    const mayWatch = now >= this.#changedBuffers.pausedUntil && method !== undefined && count > 0
+    if (mayWatch && this.#isUncopied(content)) {
       this.#changedBuffers.watch(content, this.#harmony.watchQueues(undefined, group), method, now)
     }
     if (hasOwnedFrames) this.#hold(content, count)
@@ -97,9 +99,9 @@ export class Commands {
   }
 
   /** A small frame is copied at once, unless it has to wait in a mailbox. */
-  #needsWatch(content: Frames, now: number): boolean {
+  #isUncopied(content: Frames): boolean {
     const isSmall = content.length === 1 && (content[0] as Uint8Array).length <= COPY_BYTES_MAX
-    return (!isSmall || this.#messages.waiting > 0) && now >= this.#changedBuffers.pausedUntil
+    return !isSmall || this.#messages.waiting > 0
   }
 
   /** Protects sent content from freeContent(). A simulation or a capture may keep it for ever. */

@@ -3,7 +3,7 @@
 import { sanitize } from '../../base/wording.ts'
 import { UsageError } from '../../index.ts'
 import type { Project } from '../../project/model.ts'
-import type { PossibleRename } from '../plan/renames.ts'
+import type { PossibleRename } from '../plan/possible-renames.ts'
 import type { Answers, MachineSecret, Order } from '../plan/wanted.ts'
 import { replacedOn } from '../plan/wanted.ts'
 import type { Operator } from './operator.ts'

@@ -9,7 +9,6 @@ import { runScenario } from '../../../sim/scenarios/run.ts'
 import { scenario } from '../../../sim/scenarios/scenario.ts'
 import { unitsOf } from '../../../src/fleet/systemd/systemd-units.ts'
 import { ownVariablesOf } from '../../../src/project/installed-settings.ts'
-import { announceSettings } from '../../../src/project/machine-settings.ts'
 import { settingsOf } from '../../../src/project/project-settings.ts'
 import { createProject } from '../../cli/subcommands/dev/project-folder.ts'
 import { IS_WINDOWS } from '../../support/platform.ts'
@@ -72,12 +71,6 @@ t.test(
     })
   },
 )
-
-t.test('a machine that does not announce a setting differs only if that is stated', async (t) => {
-  const { writable: _, ...earlier } = announceSettings({})
-  t.same(differingSettings({}, earlier), [])
-  t.same(differingSettings({ writable: ['/mnt'] }, earlier), ['writable'])
-})
 
 t.test('a writable folder is absolute, and outside the application and /tmp', async (t) => {
   for (const folder of ['usb', '/', '/media/*', '/opt/lyre/shed/db', '/mnt/../tmp'])

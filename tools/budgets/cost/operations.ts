@@ -66,7 +66,9 @@ export const OPERATIONS: Readonly<Record<string, (nodes: Nodes) => Promise<Work>
     })
     const remote = use(one, sum)
     await nodes.clock.run(1_000)
-    return thousandTimes(nodes.clock, 0.025, (index) => remote.add(index, 1))
+    const work = thousandTimes(nodes.clock, 0.025, (index) => remote.add(index, 1))
+    // The caller renews its deadline in each sixth run, and V8 compiles again after the first time.
+    return { ...work, warmUpCount: 18 }
   },
 
   async value(nodes) {

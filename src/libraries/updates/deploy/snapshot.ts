@@ -7,6 +7,7 @@ import { listOf } from '../../files/display-names.ts'
 import { relativeTo } from '../../files/exclude-patterns.ts'
 import type { FileStore } from '../../files/file-store.ts'
 import type { Snapshot, SourceReader } from '../../files/source-reader.ts'
+import type { SourceEntry } from '../../files/source-tree.ts'
 import { type Listing, SourceTree } from '../../files/source-tree.ts'
 import { UsageError } from '../../kit.ts'
 import { ignoredFiles } from './ignored-files.ts'
@@ -14,7 +15,6 @@ import type { DeployOptions } from './options.ts'
 import { withPackages } from './packages.ts'
 import { withRunnableScripts } from './scripts.ts'
 import { withFacts, withPrivate } from './version-facts.ts'
-import { withInstalledDates } from './version-listing.ts'
 import { patternWarningsOf, shippingWarnings } from './version-review.ts'
 
 /**
@@ -170,4 +170,11 @@ export async function dataPathOf(store: FileStore, folder: string, typed: string
     ? found.kind === 'folder'
     : portable.endsWith('/') || !steps.at(-1)?.includes('.')
   return isFolder ? `${name}/` : name
+}
+
+/** The dates that entries have after `lyre install` has copied them. */
+export function withInstalledDates(entries: readonly SourceEntry[]): Listing {
+  const dateOf = ({ kind, modifiedAt }: SourceEntry): number =>
+    kind === 'file' ? Math.floor(modifiedAt / 1_000) * 1_000 : 0
+  return new Map(entries.map((entry) => [entry.name, { ...entry, modifiedAt: dateOf(entry) }]))
 }

@@ -9,7 +9,7 @@ import { ignoredFiles } from './ignored-files.ts'
 import type { DeployOptions } from './options.ts'
 import { withPackages } from './packages.ts'
 import { withRunnableScripts } from './scripts.ts'
-import { refuseIncomplete } from './snapshot.ts'
+import { refuseIncomplete, withInstalledDates } from './snapshot.ts'
 import { checkFacts, withFacts, withPrivate } from './version-facts.ts'
 
 /** A file, folder or link of a version. */
@@ -92,11 +92,4 @@ export async function listInstalled(
   refuseIncomplete(folder, { files: all('file'), leftOut })
 
   return withInstalledDates(entries)
-}
-
-/** The dates that entries have after `lyre install` has copied them. */
-export function withInstalledDates(entries: readonly SourceEntry[]): Listing {
-  const dateOf = ({ kind, modifiedAt }: SourceEntry): number =>
-    kind === 'file' ? Math.floor(modifiedAt / 1_000) * 1_000 : 0
-  return new Map(entries.map((entry) => [entry.name, { ...entry, modifiedAt: dateOf(entry) }]))
 }

@@ -30,13 +30,16 @@ async function begin(t, options = (_name: string) => ({})) {
   const { simulation, networkKey } = site
   writeFileSync(`${root}/key`, networkKey.format(), { mode: 0o600 })
   const project = readProject(file)
-  for (const machine of project.machines) {
-    const facts = settingsFactsOf(settingsOf(project, machine))
-    await site.on(machine.name, {
+  /** Starts the updater of a machine with the settings of a project. */
+  const boot = (name: string, installed = readProject(file)) => {
+    const machine = installed.machines.find((one) => one.name === name)
+    const facts = settingsFactsOf(settingsOf(installed, machine))
+    return site.on(name, {
       installation: { name: 'app', exclude: project.exclude, ...facts },
-      ...options(machine.name),
+      ...options(name),
     })
   }
+  for (const { name } of project.machines) await boot(name)
 
   const command = (line: string, text = 'one') => {
     const sealed = {
@@ -56,7 +59,7 @@ async function begin(t, options = (_name: string) => ({})) {
       simulation: sealed as never,
     })
   }
-  return { site, describe, command }
+  return { site, describe, command, boot, project }
 }
 
 t.test('a deploy needs no flag, and --back neither builds nor compares', POSIX, async (t) => {
@@ -103,19 +106,29 @@ t.test('a deploy sends no local data, and a machine keeps what it has', POSIX, a
   }
 })
 
-t.test('a missing program stops a deploy, and other differences warn', POSIX, async (t) => {
-  const { site, describe, command } = await begin(t)
-  describe({ machines: { a: FAN, b: { programs: ['fan', 'pump'] } } })
-  const lacking = /b lacks the program pump.*pull.* install b --project/s
-  t.match(await command('deploy'), { code: 2, errors: lacking })
-  t.match(await command('status'), { code: 1, text: lacking })
-  t.same(site.tried, [])
+t.test(
+  'each difference stops a script, unless it sends only code that can run',
+  POSIX,
+  async (t) => {
+    const { site, describe, command } = await begin(t)
+    describe({ machines: { a: FAN, b: { programs: ['fan', 'pump'] } } })
+    const lacking = /b lacks the program pump.*pull.* install b --project/s
+    t.match(await command('deploy'), { code: 2, errors: lacking })
+    t.match(await command('deploy --code-only'), { code: 2, errors: lacking })
+    t.match(await command('status'), { code: 1, text: lacking })
+    t.same(site.tried, [])
 
-  describe({ machines: { a: { ...FAN, env: { BED: 'north' } } } })
-  const differing = /a lacks the variable BED.*b runs app .* is not in lyre.jsonc/s
-  t.match(await command('deploy'), { code: 0, errors: differing })
-  t.match(await command('status'), { code: 0, text: differing })
-})
+    describe({ machines: { a: { ...FAN, env: { BED: 'north' } } } })
+    const differing = /a lacks the variable BED.*b runs app .* is not in lyre.jsonc/s
+    t.match(await command('deploy --yes'), {
+      code: 2,
+      errors: /variable BED.*--apply.*--code-only/,
+    })
+    t.same(site.tried, [])
+    t.match(await command('deploy --code-only'), { code: 0, errors: differing })
+    t.match(await command('status'), { code: 1, text: differing })
+  },
+)
 
 t.test('a machine that is off is named, and holds up no other', POSIX, async (t) => {
   const { site, command } = await begin(t)
@@ -137,4 +150,43 @@ t.test('an updater that announces no settings gets the version', POSIX, async (t
   describe({ machines: { a: FAN, b: FAN, old: FAN } })
   t.match(await command('deploy'), { code: 0, errors: /old has unknown settings/ })
   t.equal(site.read('old'), 'one')
+})
+
+t.test(
+  'a machine that has missed settings keeps its code, except in a rollback',
+  POSIX,
+  async (t) => {
+    const { site, describe, command, boot, project } = await begin(t)
+    await command('deploy')
+    for (const name of ['a', 'b']) site.off(name)
+    describe({ env: { LIMIT: '55' } })
+    await boot('a')
+    await command('deploy', 'two')
+    await command('deploy', 'three')
+
+    await boot('b', project)
+    await site.simulation.run(60_000)
+    t.same(site.texts(), ['three', 'one'])
+    t.match(await command('status'), {
+      code: 1,
+      text: /run lyre deploy.*variable LIMIT.*sent by .*run different code/s,
+    })
+
+    t.has(await command('deploy --back'), { code: 0 })
+    t.same(site.texts(), ['two', 'two'])
+  },
+)
+
+t.test('a rollback names the settings that have changed since its version', POSIX, async (t) => {
+  const { site, describe, command, boot } = await begin(t)
+  await command('deploy')
+  site.off('a')
+  describe({ machines: { a: { ...FAN, env: { LIMIT: '55' } }, b: FAN } })
+  await boot('a')
+  await site.simulation.run(60_000)
+  await command('deploy', 'two')
+  t.match(await command('deploy --back'), {
+    code: 0,
+    errors: /since that version.*a still sets LIMIT/,
+  })
 })

@@ -1,0 +1,105 @@
+/** Changed secrets, renamed programs and missing commits. */
+
+import { execFileSync } from 'node:child_process'
+import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
+import t from 'tap'
+import { confirmCheckout, projectFactsOf } from '../../../src/fleet/laptop/checkout.ts'
+import { askAboutRenames, askAboutSecrets } from '../../../src/fleet/laptop/questions.ts'
+import { SecretRecord } from '../../../src/fleet/laptop/secret-record.ts'
+import { applyRenames, withStateFolders } from '../../../src/fleet/plan/renames.ts'
+import { newFolder } from '../../support/folders.ts'
+
+const [A, B, C] = ['a', 'b', 'c'].map((machine) => ({ machine, name: 'PIN' }))
+
+/** Without answers, it is a script. */
+function user(...answers) {
+  const warnings = []
+  return { warnings, warn: (line) => warnings.push(line), ask: async () => answers.shift() }
+}
+
+function laptop(t) {
+  const root = newFolder(t)
+  const project = { root, file: `${root}/lyre.jsonc`, machines: [] }
+  writeFileSync(project.file, '{}')
+  const recordWith = (PIN) =>
+    new SecretRecord(project, { variables: { HOME: root, PIN }, warn: t.fail })
+  return { root, project, recordWith }
+}
+
+t.test('a changed secret stays pending for each machine until it is settled there', async (t) => {
+  const { recordWith } = laptop(t)
+  t.same(recordWith('old').compare([A]), { changed: [], unknown: [A] })
+  recordWith('old').settle([A, B])
+  t.same(recordWith('new').compare([A, B, C]).changed, [A, B, C])
+
+  recordWith('new').settle([A])
+  recordWith(undefined).settle([B])
+  t.same(recordWith('new').compare([A, B]), { changed: [B], unknown: [] })
+  t.same(recordWith(undefined).compare([A, B]), { changed: [], unknown: [] })
+})
+
+t.test('the record is private, holds no value, and is like none if damaged', async (t) => {
+  const { root, recordWith } = laptop(t)
+  recordWith('the-value').settle([A])
+  const folder = `${root}/.config/lyre/secrets`
+  const path = `${folder}/${readdirSync(folder)}`
+  t.notMatch(readFileSync(path, 'utf8'), 'the-value')
+  if (process.platform !== 'win32') t.equal(statSync(path).mode & 0o077, 0)
+
+  writeFileSync(path, '{')
+  t.same(recordWith('other').compare([A]).unknown, [A])
+})
+
+t.test('a user decides on a changed secret, and --yes does not', async (t) => {
+  t.same(await askAboutSecrets(user(true), [B], {}), { renewed: [B], keepSecret: [] })
+  t.same(await askAboutSecrets(user(false), [B], {}), { renewed: [], keepSecret: ['PIN'] })
+  await t.rejects(
+    askAboutSecrets(user(), [B], { yes: true }),
+    /--replace-secret PIN.*--keep-secret PIN/,
+  )
+})
+
+t.test('a script has to decide on a rename only if the file is the same', async (t) => {
+  const same = { machine: 'a', from: 'books', to: 'ledger', isSameFile: true }
+  const other = { ...same, to: 'fan', isSameFile: false }
+  await t.rejects(askAboutRenames(user(), [same], {}), /--renamed books=ledger.*--new-program/)
+
+  const script = user()
+  t.same((await askAboutRenames(script, [same, other], { newProgram: ['ledger'] })).renamed, [])
+  t.match(script.warnings, [/fan replaces books on a/])
+  t.same(await askAboutRenames(user(true, true), [same, other], {}), {
+    renamed: [{ from: 'books', to: 'ledger' }],
+  })
+})
+
+t.test('a renamed program keeps its folder, also if its old name returns', async (t) => {
+  const [books, ledger] = [{ name: 'books' }, { name: 'ledger' }]
+  const installed = applyRenames([books], [ledger], [{ from: 'books', to: 'ledger' }])
+  t.same(withStateFolders([books, ledger], installed), [
+    { ...books, state: 'books.2' },
+    { ...ledger, state: 'books' },
+  ])
+})
+
+t.test('only a full checkout that lacks the running commit gets a question', async (t) => {
+  const { root, project } = laptop(t)
+  const git = (line) =>
+    execFileSync('git', `-c user.name=a -c user.email=a@b ${line}`.split(' '), { cwd: root })
+  const confirm = (asked, origin) =>
+    confirmCheckout(asked, project, [{ peer: { name: 'pi' }, versions: [{ origin }] }], {})
+  const foreign = { sender: 'colleague', commit: 'f'.repeat(40) }
+  await t.resolves(confirm(user(false), foreign))
+
+  git('init -q')
+  git('commit -q --allow-empty -m first')
+  const { origin } = projectFactsOf(project, 'me')
+  t.match(origin, { sender: 'me', commit: /^[\da-f]{40}/, hasChanges: true })
+  await t.resolves(confirm(user(false), origin))
+  await t.rejects(confirm(user(false), foreign), /nothing has changed/)
+
+  const script = user()
+  await confirm(script, foreign)
+  t.match(script.warnings, [/pi runs the commit f{10}, sent by colleague/])
+  writeFileSync(`${root}/.git/shallow`, `${origin.commit}\n`)
+  await t.resolves(confirm(user(false), foreign))
+})
