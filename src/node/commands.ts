@@ -74,10 +74,10 @@ export class Commands {
   whisper(uuid: Uuid, content: Frames, signal?: Withdrawal, method?: unknown): number {
     const now = this.#driver.commandTime()
     const count = this.#harmony.whisper(uuid, content, now, signal)
-    const mayWatch = now >= this.#changedBuffers.pausedUntil && method !== undefined && count > 0
-    if (mayWatch && this.#isUncopied(content)) {
-      this.#changedBuffers.watch(content, this.#harmony.watchQueues(uuid, undefined), method, now)
-    }
+    // A small frame is copied at once, unless it has to wait. The test is inlined for speed.
+    const isSmall = content.length === 1 && (content[0] as Uint8Array).length <= COPY_BYTES_MAX
+    if (method !== undefined && count > 0 && (!isSmall || this.#messages.waiting > 0))
+      this.#watch(content, method, now, { uuid })
     if (hasOwnedFrames) this.#hold(content, count)
     this.#hooks?.handleAction({ type: 'whisper', uuid, content, count })
     if (!this.#harmony.idle) this.#driver.run()
@@ -88,20 +88,18 @@ export class Commands {
   shout(group: string, content: Frames, method?: unknown): number {
     const now = this.#driver.commandTime()
     const count = this.#harmony.shout(group, content, now)
-    const mayWatch = now >= this.#changedBuffers.pausedUntil && method !== undefined && count > 0
-    if (mayWatch && this.#isUncopied(content)) {
-      this.#changedBuffers.watch(content, this.#harmony.watchQueues(undefined, group), method, now)
-    }
+    const isSmall = content.length === 1 && (content[0] as Uint8Array).length <= COPY_BYTES_MAX
+    if (method !== undefined && count > 0 && (!isSmall || this.#messages.waiting > 0))
+      this.#watch(content, method, now, { group })
     if (hasOwnedFrames) this.#hold(content, count)
     this.#hooks?.handleAction({ type: 'shout', group, content, count })
     if (!this.#harmony.idle) this.#driver.run()
     return count
   }
 
-  /** A small frame is copied at once, unless it has to wait in a mailbox. */
-  #isUncopied(content: Frames): boolean {
-    const isSmall = content.length === 1 && (content[0] as Uint8Array).length <= COPY_BYTES_MAX
-    return !isSmall || this.#messages.waiting > 0
+  #watch(content: Frames, method: unknown, now: number, to: { uuid?: Uuid; group?: string }): void {
+    if (now < this.#changedBuffers.pausedUntil) return
+    this.#changedBuffers.watch(content, this.#harmony.watchQueues(to.uuid, to.group), method, now)
   }
 
   /** Protects sent content from freeContent(). A simulation or a capture may keep it for ever. */
