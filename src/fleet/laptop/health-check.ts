@@ -10,6 +10,8 @@ import type { OperatorMesh } from './operator.ts'
 export interface Installed {
   readonly name: string
   readonly addresses: readonly string[]
+  /** The other machines of its project. As containers do, they may share an address with it. */
+  readonly neighbours?: readonly string[]
   /** How many of its programs are known to start a node. */
   readonly programCount: number
   /** What may hide those nodes. It becomes a fault if one of them is not found. */
@@ -41,11 +43,12 @@ const POLL_MS = 200
 /** Waits until the updater and all other nodes of a machine have answered, and have no problem. */
 export async function awaitHealth(
   { lyre, network, signal, pause, hints }: OperatorMesh,
-  { name, addresses, programCount, causes }: Installed,
+  { name, addresses, neighbours = [], programCount, causes }: Installed,
   waitMs: number,
 ): Promise<Health> {
   const watch = lyre.watchStatus()
-  const isThere = (peer: Peer): boolean => addresses.includes(addressOf(peer))
+  const isThere = (peer: Peer): boolean =>
+    addresses.includes(addressOf(peer)) && !neighbours.includes(peer.name)
   const lacksProgram = (): boolean => programsAt(lyre.peers(), addresses).length < programCount
 
   const check = (): Health => {

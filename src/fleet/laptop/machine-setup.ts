@@ -159,6 +159,9 @@ async function checkHealth(
   const installed = {
     name,
     addresses,
+    neighbours: (wanted.project?.machines ?? []).flatMap((one) =>
+      one.name === name ? [] : one.name,
+    ),
     programCount: code?.nodeCount ?? 0,
     causes: code?.doubts ?? [],
   }
