@@ -29,11 +29,12 @@ export async function buildProject(project: Project, io: BuildIo): Promise<void>
  * @returns warnings about what else the machines do not get.
  */
 export async function buildForMachines(project: Project, io: BuildIo): Promise<string[]> {
-  const { checkCommandsTravel, leftBehindWarnings } = await import(
+  const { checkCommandsTravel, checkSourcesExist, leftBehindWarnings } = await import(
     '../../src/project/left-behind.ts'
   )
   await buildProject(project, io)
   checkCommandsTravel(project)
+  checkSourcesExist(project)
   return leftBehindWarnings(project)
 }
 

@@ -1,11 +1,46 @@
 // Finds what works on this computer, but will be missing on the machines.
 
 import { existsSync } from 'node:fs'
-import { join, posix } from 'node:path'
+import { join, parse, posix, resolve, sep } from 'node:path'
 import ignore from 'ignore'
 import { isFolder, refuse, SCRIPT } from './app-folder.ts'
+import { readCompilerOptions } from './compiler-options.ts'
 import { readEnvFile } from './env-file.ts'
 import { isDataFolder, type Project } from './model.ts'
+import { listFiles } from './own-files.ts'
+import { readPackageJson } from './package-json.ts'
+
+/** Frameworks read these folders at run time, and compilers do not copy them. */
+const ASSET_FOLDERS = ['public', 'static', 'views', 'templates', 'config', 'locales']
+const ONLY_TSC = /^(npx )?(\S*\/)?tsc( [^&|;]*)?$/
+
+/** @throws UsageError if a program's source is gone. tsc then leaves its old output in place. */
+export function checkSourcesExist(project: Project): void {
+  const { root, app, build = '', programs } = project
+  const script = /^(?:npm|pnpm|yarn|bun) (?:run )?(\S+)$/.exec(build)?.[1]
+  const { scripts = {} } = readPackageJson(root) ?? {}
+  const steps = ['pre', '', 'post'].flatMap((prefix) => scripts[prefix + script] ?? [])
+  const command = script ? steps.join(' && ') : build
+  const outDir = ONLY_TSC.test(command) ? readCompilerOptions(root, command)?.outDir : undefined
+  if (outDir === undefined || resolve(root, outDir) === root) return
+
+  const output = resolve(root, outDir)
+  const stems = new Set(listFiles(root, [output]).map((path) => parse(path).name))
+  for (const {
+    name,
+    kind,
+    command: [file = ''],
+  } of programs) {
+    const isOutput =
+      kind === 'run' && join(app, file).startsWith(output + sep) && !file.includes('node_modules/')
+    if (isOutput && !stems.has(parse(file).name))
+      refuse(
+        project,
+        ['programs', name, kind],
+        `${file} is left from an earlier build, and has no source: name the new file`,
+      )
+  }
+}
 
 /** @throws UsageError if the executable or a script of a command does not travel. */
 export function checkCommandsTravel(project: Project): void {
@@ -29,11 +64,18 @@ export function checkCommandsTravel(project: Project): void {
   }
 }
 
-/** Names the data and the variables of `.env` that no machine gets. */
+/** Names the data, the folders and the variables of `.env` that no machine gets. */
 export function leftBehindWarnings(project: Project): string[] {
   const warnings = project.data
     .filter((path) => existsSync(join(project.app, path)) && !travels(project, path))
     .map((path) => describeLocalData(project, path))
+
+  for (const name of ASSET_FOLDERS) {
+    if (isFolder(join(project.root, name)) && !existsSync(join(project.app, name)))
+      warnings.push(
+        `${name}/ stays on this computer, because it is outside "app": if a program reads it, add it to "include"`,
+      )
+  }
 
   const given = new Set([
     ...project.network.keys(),

@@ -12,13 +12,14 @@ export interface PackageJson {
   /** The wanted range of each production package. */
   readonly dependencies: ReadonlyMap<string, unknown>
   readonly devDependencies: readonly string[]
+  readonly scripts: Readonly<Record<string, unknown>>
 }
 
 /** @returns undefined if the file is absent or damaged. Sending the folder reports damage. */
 export function readPackageJson(folder: string): PackageJson | undefined {
   try {
     const text = readFileSync(join(folder, 'package.json'), 'utf8')
-    const { name, main, version, dependencies, devDependencies } = JSON.parse(
+    const { name, main, version, dependencies, devDependencies, scripts } = JSON.parse(
       text.replace(/^\uFEFF/, ''),
     )
     return {
@@ -27,6 +28,7 @@ export function readPackageJson(folder: string): PackageJson | undefined {
       main: typeof main === 'string' ? main : undefined,
       version: typeof version === 'string' ? version : undefined,
       dependencies: new Map(Object.entries(Object(dependencies))),
+      scripts: Object(scripts),
       devDependencies: Object.keys(Object(devDependencies)),
     }
   } catch {

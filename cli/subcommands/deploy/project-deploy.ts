@@ -7,7 +7,7 @@ import { sanitize } from '../../../src/base/wording.ts'
 import { commandFor } from '../../../src/fleet/common/typed-commands.ts'
 import { confirmCheckout, projectFactsOf } from '../../../src/fleet/laptop/checkout.ts'
 import { listingOf, readList } from '../../../src/fleet/laptop/device-list.ts'
-import { findMachines } from '../../../src/fleet/laptop/installed-machines.ts'
+import { findMachines, findManualChanges } from '../../../src/fleet/laptop/installed-machines.ts'
 import type { Operator } from '../../../src/fleet/laptop/operator.ts'
 import { askAboutSecrets } from '../../../src/fleet/laptop/questions.ts'
 import { SecretRecord } from '../../../src/fleet/laptop/secret-record.ts'
@@ -110,7 +110,13 @@ export class ProjectDeploy {
     const runtimes = new Map(this.#installations.map(({ peer, platform }) => [peer.name, platform]))
     const unrunnable = findUnrunnable(project, runtimes)
     if (unrunnable !== undefined) throw new UsageError(`nothing is deployed, because ${unrunnable}`)
-    await confirmCheckout(this.#operator, project, this.#installations, this.#flags)
+    await confirmCheckout(
+      this.#operator,
+      project,
+      this.#installations,
+      this.#flags,
+      this.facts.origin?.sender,
+    )
 
     this.#reviewUnchanged(machines.filter((one) => codeOnly || !needsSettings(one)))
     if (!codeOnly) await this.#bringSettings(machines)
@@ -129,6 +135,8 @@ export class ProjectDeploy {
       .filter((name) => !rollout.machines.some(({ peer }) => peer.name === name))
     if (missing.length > 0)
       throw new RolloutError(describeAbsent(project, missing), { ...rollout, missing })
+    const edits = await findManualChanges(this.#visit, project)
+    if (edits.length > 0) throw new RolloutError(edits.join('; '), rollout)
     if (back || codeOnly) return
 
     // A machine may have come back during the rollout.
@@ -195,6 +203,14 @@ export class ProjectDeploy {
 
     const all = machineSecretsOf(project.machines)
     const secrets = machineSecretsOf(ready)
+    for (const [name, { overrides }] of this.#record.local) {
+      if (overrides && all.some((one) => one.name === name))
+        this.#visit.warn(
+          sanitize(
+            `${name} of your environment overrides another value in ${overrides}: to use that, unset the variable`,
+          ),
+        )
+    }
     const answers = await askAboutSecrets(
       this.#operator,
       this.#record.compare(secrets).changed,

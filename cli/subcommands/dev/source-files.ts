@@ -1,19 +1,17 @@
 // Finds the source files of a project. Polling works alike on all systems, editors and volumes.
 
 import { createHash } from 'node:crypto'
-import { readdirSync, readFileSync, statSync } from 'node:fs'
+import { readFileSync, statSync } from 'node:fs'
 import { basename, join, resolve, sep } from 'node:path'
 import { linkedPackagesOf } from '../../../src/project/linked-packages.ts'
 import type { Project } from '../../../src/project/model.ts'
+import { listFiles } from '../../../src/project/own-files.ts'
 import { DEV_ENV_FILE } from './environment.ts'
 
 const CODE = /\.([cm]?[jt]sx?|vue|svelte|py|sh|rb|lua|go|rs|c|cc|cpp|h|java|proto)$/
 const SETTINGS = /^(package|tsconfig.*)\.json$/
 /** These need no restart, but a build may have to bundle them. */
 const PAGE = /\.(html|s?css|svg)$/
-const SKIPPED = /^(\..*|node_modules|__pycache__)$/
-/** These files mark a virtual environment of Python, and a cache such as Cargo's. */
-const FOREIGN_MARKS = ['pyvenv.cfg', 'CACHEDIR.TAG']
 const JSON_IMPORT = /(?<=(?:from|require|import)[ (]{1,3}['"])\.[^'"\n]+\.json(?=['"])/g
 const READ_BYTES_MAX = 2 ** 21
 
@@ -59,21 +57,6 @@ export function scanSources(project: Project, before: Sources = new Map()): Sour
 export function differences(before: Sources, after: Sources, field: 'stamp' | 'hash'): string[] {
   const paths = new Set([...before.keys(), ...after.keys()])
   return [...paths].filter((path) => before.get(path)?.[field] !== after.get(path)?.[field])
-}
-
-function listFiles(folder: string, skipped: readonly string[]): string[] {
-  try {
-    const entries = readdirSync(folder, { withFileTypes: true })
-    if (entries.some(({ name }) => FOREIGN_MARKS.includes(name))) return []
-    return entries.flatMap((entry) => {
-      const path = join(folder, entry.name)
-      if (SKIPPED.test(entry.name) || skipped.includes(path)) return []
-      return entry.isDirectory() ? listFiles(path, skipped) : [path]
-    })
-  } catch {
-    // It was just removed, or belongs to another user.
-    return []
-  }
 }
 
 /** @returns undefined if the file is missing or unreadable. */

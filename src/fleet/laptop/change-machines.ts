@@ -37,7 +37,14 @@ async function withAnswers(run: Run, look: Look): Promise<Run> {
 
   const { jobs, moves } = planChanges(wanted, look)
   if (jobs.length === 0) return run
-  if (!order.isPartOfDeploy) await confirmCheckout(operator, project, look.installations, order)
+  if (!order.isPartOfDeploy)
+    await confirmCheckout(
+      operator,
+      project,
+      look.installations,
+      order,
+      wanted.facts?.origin?.sender,
+    )
 
   const differing = jobs.flatMap(({ machine, plan }) => {
     if (!('settings' in plan)) return []

@@ -32,18 +32,24 @@ export async function confirmCheckout(
   project: Project,
   installations: readonly Installation[],
   { yes, dryRun }: Pick<Order, 'yes' | 'dryRun'>,
+  sender: string | undefined,
 ): Promise<void> {
   if (git(project, 'rev-parse', '--is-shallow-repository') !== 'false') return
-  const lacking = runningCodeOf(installations).filter(
+  const running = runningCodeOf(installations)
+  const lacking = running.filter(
     ({ commit }) =>
       commit && git(project, 'merge-base', '--is-ancestor', commit, 'HEAD') === undefined,
   )
   for (const code of lacking)
     operator.warn(
       sanitize(
-        `${describeRunningCode(code)}. This checkout lacks that commit, so its changes would be undone`,
+        `${describeRunningCode(code)}. This checkout lacks that commit, so this may undo its changes`,
       ),
     )
+  for (const code of running.filter(
+    (one) => one.hasChanges && one.sender !== sender && !lacking.includes(one),
+  ))
+    operator.warn(sanitize(`${describeRunningCode(code)}. This checkout may lack those changes`))
   if (lacking.length === 0 || yes || dryRun) return
 
   if ((await operator.ask('Do you want to replace it?', false)) === false)

@@ -12,6 +12,8 @@ export interface Installed {
   readonly addresses: readonly string[]
   /** The other machines of its project. As containers do, they may share an address with it. */
   readonly neighbours?: readonly string[]
+  /** The result of programProblemsOf() before the run. They are no fault of this installation. */
+  readonly formerProblems?: readonly string[]
   /** How many of its programs are known to start a node. */
   readonly programCount: number
   /** What may hide those nodes. It becomes a fault if one of them is not found. */
@@ -40,10 +42,24 @@ const ABOUT_OTHERS = [
 ]
 const POLL_MS = 200
 
+/** What programs report, such as an unplugged sensor. The reports of updaters are left out. */
+export function programProblemsOf(
+  all: readonly PeerStatus[],
+  updaters: readonly Pick<Installation, 'peer'>[],
+): string[] {
+  return all
+    .filter(({ peer }) => !updaters.some((one) => one.peer.uuid === peer.uuid))
+    .flatMap(({ peer, problems }) => problems.map(({ code }) => keyOf(peer, code)))
+}
+
+function keyOf({ name }: Peer, code: string): string {
+  return `${code} ${name}`
+}
+
 /** Waits until the updater and all other nodes of a machine have answered, and have no problem. */
 export async function awaitHealth(
   { lyre, network, signal, pause, hints }: OperatorMesh,
-  { name, addresses, neighbours = [], programCount, causes }: Installed,
+  { name, addresses, neighbours = [], formerProblems = [], programCount, causes }: Installed,
   waitMs: number,
 ): Promise<Health> {
   const watch = lyre.watchStatus()
@@ -55,11 +71,15 @@ export async function awaitHealth(
     const all = watch.list()
     const own = all.filter(({ peer }) => isThere(peer) && !(isVisitor(peer) && isNameless(peer)))
     const twin = all.find(({ peer }) => peer.name === name && !isThere(peer))
-    const isFault = ({ severity, code }: Problem): boolean =>
-      severity === 'problem' && !ABOUT_OTHERS.includes(code)
-    const describe = (isChosen: (problem: Problem) => boolean): string[] =>
+    const isFault = ({ severity, code }: Problem, peer: Peer): boolean =>
+      severity === 'problem' &&
+      !ABOUT_OTHERS.includes(code) &&
+      !formerProblems.includes(keyOf(peer, code))
+    const describe = (isChosen: typeof isFault): string[] =>
       own.flatMap(({ peer, problems }) =>
-        problems.filter(isChosen).map(({ text, code }) => `${peer.name}: ${text} [${code}]`),
+        problems
+          .filter((one) => isChosen(one, peer))
+          .map(({ text, code }) => `${peer.name}: ${text} [${code}]`),
       )
 
     const faults = [
@@ -77,7 +97,7 @@ export async function awaitHealth(
       faults.push(`this computer does not find ${name} in the network`, ...hints())
     }
 
-    const warnings = describe((problem) => !isFault(problem))
+    const warnings = describe((problem, peer) => !isFault(problem, peer))
     if (lacksProgram()) faults.push(...causes)
     // Without a cause it is no fault, because a program may start its node only now and then.
     if (lacksProgram() && causes.length === 0) {

@@ -6,6 +6,8 @@ import type { Project } from '../../project/model.ts'
 import type { Mesh } from './operator.ts'
 
 const POLL_MS = 200
+/** After an update, a machine has this time to scan its code, and to withdraw an old report. */
+const RESCAN_MS = 5_000
 
 /**
  * Finds the machines that have the application.
@@ -24,5 +26,31 @@ export async function findMachines(
     const isComplete = machines.every((one) => items.some(({ peer }) => peer.name === one.name))
     if (isComplete || network.now >= endAt) return items
     await pause(POLL_MS)
+  }
+}
+
+/** Says on which machines of the project somebody has changed the code by hand. */
+export async function findManualChanges(
+  { lyre, network, pause }: Mesh,
+  { machines }: Project,
+): Promise<string[]> {
+  const watch = lyre.watchStatus()
+  const list = (): string[] =>
+    watch
+      .list()
+      .filter(({ peer }) => machines.some(({ name }) => name === peer.name))
+      .flatMap(({ peer, problems }) =>
+        problems.flatMap(({ code, text }) =>
+          code === 'update-replaced' ? `on ${peer.name}, ${text}` : [],
+        ),
+      )
+
+  try {
+    const endAt = network.now + RESCAN_MS
+    do await pause(POLL_MS)
+    while (list().length > 0 && network.now < endAt)
+    return list()
+  } finally {
+    watch.close()
   }
 }

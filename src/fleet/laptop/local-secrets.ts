@@ -12,7 +12,10 @@ export function readLocalSecrets(
   const secrets = new Map<string, FoundSecret>()
   for (const [name, found] of readEnvValues(envFile))
     if (found.value) secrets.set(name, { ...found, source: envFile })
-  for (const [name, value] of Object.entries(variables))
-    if (value) secrets.set(name, { value, source: 'the environment' })
+  for (const [name, value] of Object.entries(variables)) {
+    const saved = secrets.get(name)
+    const overrides = saved?.value === value ? undefined : saved?.source
+    if (value) secrets.set(name, { value, source: 'the environment', overrides })
+  }
   return secrets
 }

@@ -23,6 +23,7 @@ export interface Setup {
   readonly operator: Operator
   readonly target: Target
   readonly admissions: Admissions
+  readonly formerProblems: readonly string[]
   /** Runs when all is prepared, right before the programs start. */
   beforeSwitch(): Promise<void>
   print(line: string): void
@@ -152,7 +153,7 @@ function sign(
 }
 
 async function checkHealth(
-  { wanted, operator, target, warn }: Setup,
+  { wanted, operator, target, formerProblems, warn }: Setup,
   { name, settings, code }: MachinePlan,
 ): Promise<void> {
   const addresses = await target.settle()
@@ -162,6 +163,7 @@ async function checkHealth(
     neighbours: (wanted.project?.machines ?? []).flatMap((one) =>
       one.name === name ? [] : one.name,
     ),
+    formerProblems,
     programCount: code?.nodeCount ?? 0,
     causes: code?.doubts ?? [],
   }

@@ -14,6 +14,7 @@ import { announcedProgramsOf } from '../plan/moves.ts'
 import type { Membership, SeenGroup, SeenMachine } from '../plan/seen.ts'
 import type { Wanted } from '../plan/wanted.ts'
 import { isOwner, readList } from './device-list.ts'
+import { programProblemsOf } from './health-check.ts'
 import { findMachines } from './installed-machines.ts'
 import type { Mesh, Operator } from './operator.ts'
 import type { Look } from './run.ts'
@@ -71,8 +72,9 @@ export async function lookAtNetwork(
   operator: Operator,
   { app, project, order, waitMs }: Wanted,
   machines: readonly SeenMachine[],
-): Promise<Pick<Look, 'announced' | 'groups' | 'installations'>> {
+): Promise<Pick<Look, 'announced' | 'groups' | 'installations' | 'formerProblems'>> {
   const installations: Installation[] = []
+  const formerProblems: string[] = []
   const groups = new Map<string, SeenGroup>()
   const booted = machines.filter(({ findings }) => findings.isBooted)
   const receivers = order.dryRun || order.settingsOnly ? [] : booted
@@ -81,13 +83,15 @@ export async function lookAtNetwork(
   )
 
   const look = async (mesh: Mesh): Promise<void> => {
+    const watch = project && mesh.lyre.watchStatus()
     await mesh.lyre.start({ signal: mesh.signal })
     if (project) installations.push(...(await findMachines(mesh, project)))
     for (const group of new Set(names))
       groups.set(group, await lookAtGroup(mesh, { app, group }, waitMs))
+    formerProblems.push(...programProblemsOf(watch?.list() ?? [], installations))
   }
   if ((project ? booted : receivers).length > 0) await operator.visit(look, { isObserver: true })
-  return { announced: announcedProgramsOf(installations), groups, installations }
+  return { announced: announcedProgramsOf(installations), groups, installations, formerProblems }
 }
 
 export async function lookAtGroup(

@@ -45,6 +45,8 @@ export interface Look extends Seen {
   readonly secretRecord: SecretRecord | undefined
   /** What the machines of a project announce. */
   readonly installations: readonly Installation[]
+  /** What the programs of a project reported before the run. */
+  readonly formerProblems: readonly string[]
   /** The machines of a project that may have keys, while this computer has none. */
   readonly unasked: readonly string[]
 }

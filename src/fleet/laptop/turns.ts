@@ -93,6 +93,7 @@ export class Turns {
       operator,
       target,
       admissions: this.#admissions,
+      formerProblems: this.#look.formerProblems,
       beforeSwitch: () => handover.stopOldCopies().then(onSwitch),
       print: (line) => progress.print(machine, line),
       warn: (line) => progress.warn(machine, line),

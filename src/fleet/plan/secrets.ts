@@ -22,6 +22,8 @@ interface SecretPlan {
 
 export interface FoundSecret extends EnvValue {
   readonly source: string
+  /** Another source on this computer, whose different value does not count. */
+  readonly overrides?: string | undefined
 }
 
 /** @throws Error if a secret has no value. */

@@ -1,6 +1,10 @@
 import t from 'tap'
 import { asVisitor } from '../../../src/fleet/common/visitor-headers.ts'
-import { awaitHealth, describeSplit } from '../../../src/fleet/laptop/health-check.ts'
+import {
+  awaitHealth,
+  describeSplit,
+  programProblemsOf,
+} from '../../../src/fleet/laptop/health-check.ts'
 import { startNodes } from '../../support/simulation.ts'
 
 t.test('a node that does not appear is a warning, or a fault if its cause is known', async (t) => {
@@ -22,6 +26,30 @@ t.test('a node that does not appear is a warning, or a fault if its cause is kno
   t.same(await look(['loopback']), { faults: ['loopback'], warnings: [] })
   simulation.schedule(() => void start({ name: 'pi/app' }), 10_000)
   t.same(await look(['loopback']), { faults: [], warnings: [] }, 'a late node is found')
+})
+
+t.test('a problem from before the run, or of a neighbour, is no fault', async (t) => {
+  const { simulation } = await startNodes(t)
+  const [updater, other] = ['pi', 'other'].map((name) =>
+    simulation.createLyre({ name }, { machine: 'pi' }),
+  )
+  await Promise.all([updater.start(), other.start()])
+  other.report('sensor', 'it is unplugged')
+  const faultsWith = async (more) => {
+    const visit = {
+      lyre: simulation.createLyre(),
+      network: simulation,
+      pause: (ms) => simulation.sleep(ms),
+      hints: () => [],
+    }
+    const machine = { name: 'pi', addresses: ['10.0.0.1'], programCount: 0, causes: [], ...more }
+    return (await simulation.runUntil(awaitHealth(visit, machine, 5_000))).faults
+  }
+
+  t.match(await faultsWith({}), [/unplugged/])
+  t.same(await faultsWith({ neighbours: ['other'] }), [])
+  const formerProblems = programProblemsOf([{ peer: other, problems: other.problems() }], [])
+  t.same(await faultsWith({ formerProblems }), [])
 })
 
 t.test('installed machines with different versions get a warning', async (t) => {

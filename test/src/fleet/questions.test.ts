@@ -73,7 +73,8 @@ t.test('a script has to decide on a rename only if the file is the same', async 
 })
 
 t.test('a renamed program keeps its folder, also if its old name returns', async (t) => {
-  const [books, ledger] = [{ name: 'books' }, { name: 'ledger' }]
+  const books = { name: 'books' }
+  const ledger = { name: 'ledger' }
   const installed = applyRenames([books], [ledger], [{ from: 'books', to: 'ledger' }])
   t.same(withStateFolders([books, ledger], installed), [
     { ...books, state: 'books.2' },
@@ -86,7 +87,7 @@ t.test('only a full checkout that lacks the running commit gets a question', asy
   const git = (line) =>
     execFileSync('git', `-c user.name=a -c user.email=a@b ${line}`.split(' '), { cwd: root })
   const confirm = (asked, origin) =>
-    confirmCheckout(asked, project, [{ peer: { name: 'pi' }, versions: [{ origin }] }], {})
+    confirmCheckout(asked, project, [{ peer: { name: 'pi' }, versions: [{ origin }] }], {}, 'me')
   const foreign = { sender: 'colleague', commit: 'f'.repeat(40) }
   await t.resolves(confirm(user(false), foreign))
 
@@ -100,6 +101,8 @@ t.test('only a full checkout that lacks the running commit gets a question', asy
   const script = user()
   await confirm(script, foreign)
   t.match(script.warnings, [/pi runs the commit f{10}, sent by colleague/])
+  await confirm(script, { ...origin, sender: 'colleague' })
+  t.match(script.warnings[1], /with uncommitted changes, sent by colleague/)
   writeFileSync(`${root}/.git/shallow`, `${origin.commit}\n`)
   await t.resolves(confirm(user(false), foreign))
 })

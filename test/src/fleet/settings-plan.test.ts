@@ -147,7 +147,7 @@ t.test('only a missing program or secret stops a deploy', async (t) => {
       ...programFactsOf(settings),
       ...settingsFactsOf(settings),
     }
-    return differencesOf(project, machine, facts).map(({ text, stopsDeploy }) =>
+    return differencesOf(project, machine, facts ?? { name: 'app' }).map(({ text, stopsDeploy }) =>
       stopsDeploy ? `STOP ${text}` : text,
     )
   }
@@ -173,4 +173,12 @@ t.test('only a missing program or secret stops a deploy', async (t) => {
   t.match(compare(pi), [/^has unknown settings/])
   const byFlags = merge({ main: ['uploader.js'], variables: [['TOKEN', 'real']] })
   t.same(compare(describe([uploader]), byFlags), ['was installed with flags'])
+})
+
+t.test('a machine that does not announce a setting differs only if that is stated', async (t) => {
+  const earlier = { name: 'app', ...settingsFactsOf(plan(describe([pump])).settings) }
+  delete earlier.settings.writable
+  const compare = ({ project, machine }) => differencesOf(project, machine, earlier)
+  t.same(compare(describe([pump])), [])
+  t.match(compare(describe([pump], { writable: ['/mnt'] })), [{ text: /"writable"/ }])
 })

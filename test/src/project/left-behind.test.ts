@@ -1,7 +1,11 @@
 /** The user learns what the machines will lack, before they are changed. */
 
 import t from 'tap'
-import { checkCommandsTravel, leftBehindWarnings } from '../../../src/project/left-behind.ts'
+import {
+  checkCommandsTravel,
+  checkSourcesExist,
+  leftBehindWarnings,
+} from '../../../src/project/left-behind.ts'
 import { createProject } from '../../cli/subcommands/dev/project-folder.ts'
 
 t.test('a command whose file stays behind is refused', async (t) => {
@@ -25,4 +29,19 @@ t.test('local data and unused variables are named, without values', async (t) =>
     { '.env': 'TOKEN=a\nBED=b\nRATE=c\nendOfKey==', 'db/a': '', 'seed/a': '' },
   )
   t.match(leftBehindWarnings(project), [/^db stays/, /^no program gets RATE from .env/])
+})
+
+t.test('what tsc leaves behind is refused, and what it does not copy is named', async (t) => {
+  const files = {
+    'package.json': '{ "scripts": { "build": "tsc" } }',
+    'tsconfig.json': '{ "compilerOptions": { "outDir": "dist" } }',
+    'src/new.ts': '',
+    'public/index.html': '',
+  }
+  const running = (run) =>
+    createProject(t, { app: 'dist', build: 'npm run build', programs: { sensor: { run } } }, files)
+      .project
+  t.doesNotThrow(() => checkSourcesExist(running('new.js')))
+  t.throws(() => checkSourcesExist(running('old.js')), /old.js is left from an earlier build/)
+  t.match(leftBehindWarnings(running('new.js')), [/^public\/ stays/])
 })

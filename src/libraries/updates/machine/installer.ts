@@ -24,6 +24,7 @@ import {
 } from '../../../../protocol/updates/update-state.ts'
 import { isOn, UsageError } from '../../kit.ts'
 import { CURRENT } from './install-root.ts'
+import { isRepetition } from './kept-version-facts.ts'
 import { checkAddons } from './native-addon-check.ts'
 import type { Update, UpdateOptions } from './options.ts'
 import { factsIn } from './pristine-copies.ts'
@@ -477,7 +478,7 @@ export class VersionInstaller {
         this.#state,
         (pending.kind === 'trial' && localTrial) || this.#try.bind(this, pending),
       )
-      const state = afterTrial(this.#state, failure)
+      const state = await this.#withWayBack(afterTrial(this.#state, failure))
       await this.#save({ ...state, pending: state.pending && { ...state.pending, attempts: 1 } })
     }
 
@@ -490,6 +491,16 @@ export class VersionInstaller {
     if (!isRetired) this.#signal.throwIfAborted()
     await this.#releaseFolders.tidy(this.#state)
     this.#end(errorNow())
+  }
+
+  /** The same files with other dates or facts must not push out the previous version. */
+  async #withWayBack(next: UpdateState): Promise<UpdateState> {
+    const { current, previous } = this.#state
+    const { current: passed } = next
+    if (!current || !previous || !passed || isSame(current, passed) || isSame(previous, passed))
+      return next
+    const isRepeated = await isRepetition(this.#versions, passed, current).catch(() => false)
+    return isRepeated ? { ...next, previous } : next
   }
 
   /** Undoes the switch to a version that was never tried. */

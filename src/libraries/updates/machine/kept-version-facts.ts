@@ -8,9 +8,9 @@ import {
   type KeptVersionFacts,
 } from '../../../../protocol/updates/facts.ts'
 import { missedSettings } from '../../../../protocol/updates/settings-differences.ts'
-import type { UpdateState } from '../../../../protocol/updates/update-state.ts'
+import type { UpdateState, Version } from '../../../../protocol/updates/update-state.ts'
+import { contentDigest } from '../content-digest.ts'
 import { missingPrograms } from '../program-files.ts'
-import { contentDigest } from './content-digest.ts'
 import { factsIn } from './pristine-copies.ts'
 import { VersionStore } from './version-store.ts'
 
@@ -50,4 +50,20 @@ export async function readKeptFacts(
     })
   }
   return content === undefined ? {} : { content, versions }
+}
+
+/** Whether a version of a project brings the files of the former one again (facts.md). */
+export async function isRepetition(
+  { root: { store }, pristineCopies }: VersionStore,
+  version: Version,
+  former: Version,
+): Promise<boolean> {
+  const encoded = await pristineCopies.readManifest(version)
+  if (encoded === undefined) return false
+  const { origin } = await factsIn(store, pristineCopies.folderOf(version), decodeManifest(encoded))
+  const before = origin && (await pristineCopies.readManifest(former))
+  return (
+    before !== undefined &&
+    contentDigest(store, before, FACTS_FILE) === contentDigest(store, encoded, FACTS_FILE)
+  )
 }

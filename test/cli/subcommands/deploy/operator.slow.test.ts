@@ -61,13 +61,14 @@ function compare(t: Test, top, machine, { PIN, pump, fan }) {
       name,
       { code, argument, ...(LIMIT && { LIMIT }), ...(hasSecret && { PIN }), born },
     ])
+
+  const read = (path) => (fs.existsSync(path) ? fs.readFileSync(path, 'utf8') : '')
+  const ofUnit = (name, ending) => read(`${top}/${machine}/run/app@${name}.service.${ending}`)
   const running = fs
     .readdirSync(`${top}/${machine}/run`)
     .flatMap((file) => /^app@(.*)\.service\.pid$/.exec(file)?.[1] ?? [])
-  const got = running.map((name) => [
-    name,
-    JSON.parse(fs.readFileSync(`${top}/${machine}/run/app@${name}.service.log`, 'utf8')),
-  ])
+    .filter((name) => /\) [^Z]/.test(read(`/proc/${ofUnit(name, 'pid')}/stat`)))
+  const got = running.map((name) => [name, JSON.parse(ofUnit(name, 'log'))])
   t.strictSame(Object.fromEntries(got), Object.fromEntries(wanted), `${machine} runs the project`)
 }
 
@@ -114,6 +115,16 @@ t.test(`after each success, the machines run the project (seed ${SEED})`, LONG, 
     else for (const machine of ['a', 'b']) compare(t, top, machine, site)
   }
   t.has(await lyre('status'), { code: 0 })
+
+  const pidOfPump = () => fs.readFileSync(`${top}/a/run/app@${site.pump.name}.service.pid`, 'utf8')
+  const pid = pidOfPump()
+  t.has(await lyre('deploy --name colleague'), { code: 0 })
+  t.equal(pidOfPump(), pid, 'another sender is no reason for a restart')
+
+  await on('a', 'echo // >> /opt/lyre/app/pump.mjs')
+  t.match(await lyre('deploy'), { code: 1, errors: /changed by hand/ })
+  await on('a', 'rm /opt/lyre/app/pump.mjs')
+  t.has(await lyre('deploy'), { code: 0 })
 
   EDITS.file(site, 21)
   writeProject(project, site)

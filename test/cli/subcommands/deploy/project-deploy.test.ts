@@ -190,3 +190,12 @@ t.test('a rollback names the settings that have changed since its version', POSI
     errors: /since that version.*a still sets LIMIT/,
   })
 })
+
+t.test('the same files again do not use up the way back', POSIX, async (t) => {
+  const { site, command } = await begin(t)
+  await command('deploy')
+  await command('deploy', 'two')
+  await command('deploy --name colleague', 'two')
+  await command('deploy --back')
+  t.same(site.texts(), ['one', 'one'])
+})

@@ -50,6 +50,7 @@ async function createPlanner(t) {
       isBooted: true,
       whyVolatile: undefined,
       keys: { network: former.publicKey, device: undefined },
+      native: { platform: { system: 'linux', processor: 'arm64' }, builds: [] },
       settings: {},
       units: [],
       isRunning: false,

@@ -1,10 +1,10 @@
 // Compares versions by their content. Their ids also depend on the dates of their files.
 
-import { utf8 } from '../../../../protocol/base/bytes.ts'
-import { bytesToId, decodeManifest } from '../../../../protocol/files/files.ts'
-import { PieceTable } from '../../../../protocol/files/piece-table.ts'
-import { innerName } from '../../../../protocol/updates/project-files.ts'
-import type { FileStore } from '../../files/file-store.ts'
+import { utf8 } from '../../../protocol/base/bytes.ts'
+import { bytesToId, decodeManifest } from '../../../protocol/files/files.ts'
+import { PieceTable } from '../../../protocol/files/piece-table.ts'
+import { innerName } from '../../../protocol/updates/project-files.ts'
+import type { FileStore } from '../files/file-store.ts'
 
 /**
  * The hash of a manifest without its dates, which a build or a copy changes.
