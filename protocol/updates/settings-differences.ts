@@ -39,7 +39,7 @@ export function isComparable({ services }: SettingsFacts): boolean {
   return services?.every(({ command }) => command !== WITHHELD) ?? false
 }
 
-/** @param wanted has one of its `programs` for each service, which is empty if that runs no file. */
+/** @param wanted its `programs` have the file of each service, or an empty string. */
 export function compareSettings(wanted: SettingsFacts, actual: SettingsFacts): Difference[] {
   if (actual.services === undefined)
     return [doubt('has unknown settings, because its Lyre is older')]

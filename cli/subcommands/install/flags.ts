@@ -2,7 +2,7 @@
 
 import type { Command } from 'commander'
 import type { Answers, Order } from '../../../src/fleet/plan/wanted.ts'
-import { type Program, type Variable } from '../../../src/project/installed-settings.ts'
+import type { Program, Variable } from '../../../src/project/installed-settings.ts'
 import {
   DEFAULT_GROUP,
   parseCapability,

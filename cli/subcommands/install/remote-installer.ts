@@ -3,7 +3,7 @@
 
 import { createInterface } from 'node:readline'
 import { createInstaller } from '../../../src/fleet/installer/installer.ts'
-import type { Request, Reply } from '../../../src/fleet/installer/remote-calls.ts'
+import type { Reply, Request } from '../../../src/fleet/installer/remote-calls.ts'
 import { PREFIX } from '../../../src/fleet/installer/remote-calls.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'

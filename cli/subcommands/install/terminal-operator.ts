@@ -1,7 +1,7 @@
 // Connects the fleet code to the flags, the terminal and the other commands.
 
 import { sanitize } from '../../../src/base/wording.ts'
-import { createInstaller, Installer } from '../../../src/fleet/installer/installer.ts'
+import { createInstaller, type Installer } from '../../../src/fleet/installer/installer.ts'
 import { packageOf } from '../../../src/fleet/installer/lyre-package-files.ts'
 import { packLyre } from '../../../src/fleet/laptop/bootstrap.ts'
 import { changeMachines } from '../../../src/fleet/laptop/change-machines.ts'

@@ -1,7 +1,7 @@
 // Determines which listed devices have a node online.
 
 import type { Device, Lyre } from '../../../src/index.ts'
-import { type DeviceListing } from '../../../src/libraries/devices/index.ts'
+import type { DeviceListing } from '../../../src/libraries/devices/index.ts'
 import { FORMER_ROLE } from '../../shared/dev-folder.ts'
 
 /** One listed device. */

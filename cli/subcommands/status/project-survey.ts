@@ -19,7 +19,7 @@ import {
   hasDifferentCode,
   runningCodeOf,
 } from '../../../src/fleet/plan/running-code.ts'
-import { Lyre } from '../../../src/index.ts'
+import type { Lyre } from '../../../src/index.ts'
 import type { Installation } from '../../../src/libraries/files/index.ts'
 import type { Project } from '../../../src/project/model.ts'
 import { lackingRulesOf } from '../devices/project-rules.ts'

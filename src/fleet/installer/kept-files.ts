@@ -3,7 +3,7 @@
 import { existsSync, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs'
 import { dirname, join, relative } from 'node:path'
 import { APPS } from '../../project/machine-paths.ts'
-import { type Machine } from '../systemd/machine.ts'
+import type { Machine } from '../systemd/machine.ts'
 
 /**
  * The `.env` and git-ignored files that are still as the active version has brought them, relative

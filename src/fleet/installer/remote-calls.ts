@@ -1,6 +1,6 @@
 // The JSON lines by which a laptop calls the installer of a machine over ssh.
 
-import { Installer } from './installer.ts'
+import type { Installer } from './installer.ts'
 
 /** Starts each reply line, because the user's shell may print other lines. */
 export const PREFIX = 'lyre-install '

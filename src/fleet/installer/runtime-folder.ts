@@ -6,7 +6,7 @@ import { statSync } from 'node:fs'
 import { chmod, copyFile, mkdir, readFile, symlink, writeFile } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { TEXT_OPTIONS } from '../../node/flag-options.ts'
-import { type Settings, type Variable } from '../../project/installed-settings.ts'
+import type { Settings, Variable } from '../../project/installed-settings.ts'
 import {
   APPS,
   currentOf,
@@ -19,7 +19,7 @@ import {
 import { readPackageJson } from '../../project/package-json.ts'
 import { describeProgram } from '../../project/program-description.ts'
 import { defaultsOf } from '../systemd/existing-units.ts'
-import { type Machine } from '../systemd/machine.ts'
+import type { Machine } from '../systemd/machine.ts'
 import {
   commandScript,
   dataScript,

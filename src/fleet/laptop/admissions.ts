@@ -1,7 +1,7 @@
 // Gives machines their keys.
 
 import { readFileSync } from 'node:fs'
-import { NetworkKey, openPairing } from '../../index.ts'
+import { type NetworkKey, openPairing } from '../../index.ts'
 import { PAIRING_MS } from '../installer/keys.ts'
 import type { MachinePlan } from '../plan/machine-plan.ts'
 import { readKey } from './network-look.ts'

@@ -1,7 +1,6 @@
 // What the code of the laptop needs of the command that runs it.
 
-import type { PairingOptions } from '../../index.ts'
-import { Lyre } from '../../index.ts'
+import type { Lyre, PairingOptions } from '../../index.ts'
 import type { JsonLine } from '../../json-lines/event-lines.ts'
 import type { Environment } from '../../node/flag-options.ts'
 import type { Project } from '../../project/model.ts'

@@ -10,7 +10,7 @@ import {
   unusedRoles,
 } from '../../project/list-differences.ts'
 import type { ProjectMachine } from '../../project/model.ts'
-import { type DeviceDescription } from '../../project/rights.ts'
+import type { DeviceDescription } from '../../project/rights.ts'
 import { commandFor } from '../common/typed-commands.ts'
 import type { ListPlan } from '../plan/list-plan.ts'
 import { losesWrites } from '../plan/list-plan.ts'

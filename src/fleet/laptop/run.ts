@@ -4,7 +4,7 @@ import type { Installation } from '../../libraries/files/index.ts'
 import type { Seen } from '../plan/seen.ts'
 import type { Wanted, WantedMachine } from '../plan/wanted.ts'
 import type { Operator } from './operator.ts'
-import { SecretRecord } from './secret-record.ts'
+import type { SecretRecord } from './secret-record.ts'
 import type { Target } from './ssh.ts'
 
 /** The outcome for one machine. */

@@ -1,7 +1,7 @@
 // Decides how a machine joins the network: it keeps its existing keys, receives the network key, or
 // is admitted as a device.
 
-import { type ListedDevice } from '../../libraries/devices/index.ts'
+import type { ListedDevice } from '../../libraries/devices/index.ts'
 import { listedDeviceOf, missingOf } from '../../project/list-differences.ts'
 import { KEYS, NETWORK_KEY } from '../../project/machine-paths.ts'
 import type { ProjectMachine } from '../../project/model.ts'

@@ -2,7 +2,7 @@
 
 import { existsSync, lstatSync } from 'node:fs'
 import { TEXT_OPTIONS, type TextOption } from '../../node/flag-options.ts'
-import { type Changes, type Program, type Variable } from '../../project/installed-settings.ts'
+import type { Changes, Program, Variable } from '../../project/installed-settings.ts'
 import {
   APPS,
   ENABLED,
@@ -13,7 +13,7 @@ import {
 } from '../../project/machine-paths.ts'
 import { splitWords } from '../../project/setting-parsers.ts'
 import type { FoundUnit } from '../plan/findings.ts'
-import { type Machine } from './machine.ts'
+import type { Machine } from './machine.ts'
 import { hasPrivateState } from './private-state.ts'
 import { hasUser } from './program-user.ts'
 import { GENERATED_HEADER } from './systemd-units.ts'

@@ -3,7 +3,7 @@
 import { closeSync, constants, openSync, readSync, renameSync } from 'node:fs'
 import { APPS } from '../../project/machine-paths.ts'
 import { FIRST_COMMAND_FILE, type FirstCommand, HEARTBEAT_VARIABLE } from './first-command.ts'
-import { type Machine } from './machine.ts'
+import type { Machine } from './machine.ts'
 import { startOf } from './processes.ts'
 
 const ENDED = 'heartbeat.ended'

@@ -2,7 +2,7 @@
 // a power cut in a trial, only the new version runs.
 
 import { INSTALLATIONS } from '../../project/machine-paths.ts'
-import { type Machine } from './machine.ts'
+import type { Machine } from './machine.ts'
 import type { ProgramRun } from './program-run.ts'
 import { loadMsOf } from './rules.ts'
 

@@ -4,7 +4,7 @@
 import { currentOf, ENABLED, UNITS } from '../../project/machine-paths.ts'
 import type { FoundUnit } from '../plan/findings.ts'
 import { findUnits, preserve, preservedLinesOf } from './existing-units.ts'
-import { type Machine } from './machine.ts'
+import type { Machine } from './machine.ts'
 import { hasPrivateState, movePrivateState } from './private-state.ts'
 
 /** The services of one application on one machine. */

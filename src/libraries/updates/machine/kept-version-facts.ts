@@ -12,7 +12,7 @@ import type { UpdateState, Version } from '../../../../protocol/updates/update-s
 import { contentDigest } from '../content-digest.ts'
 import { missingPrograms } from '../program-files.ts'
 import { factsIn } from './pristine-copies.ts'
-import { VersionStore } from './version-store.ts'
+import type { VersionStore } from './version-store.ts'
 
 export type KeptFacts = Pick<InstallationFacts, 'content' | 'versions'>
 
