@@ -51,6 +51,8 @@ export type SettingsFacts = Pick<InstallationFacts, 'programs' | 'services' | 's
 /** What a machine tells of a version that it keeps. */
 export interface KeptVersionFacts {
   readonly id: string
+  /** As in an installation. */
+  readonly content: string
   readonly origin?: VersionOrigin | undefined
   /** The files of today's programs that it lacks. */
   readonly lacks: readonly string[]
@@ -210,8 +212,9 @@ function isOrigin(value: unknown): boolean {
 }
 
 function isKeptVersion(value: unknown): boolean {
-  const { id, origin, lacks, differences } = Object(value)
+  const { id, content, origin, lacks, differences } = Object(value)
   return (
-    [[id], lacks, differences].every(isStringList) && (origin === undefined || isOrigin(origin))
+    [[id, content], lacks, differences].every(isStringList) &&
+    (origin === undefined || isOrigin(origin))
   )
 }

@@ -16,6 +16,7 @@ export type MachineVersions = Pick<MachineValue, 'current' | 'previous' | 'offer
 export function rollbackOf(
   machines: readonly MachineVersions[],
   offers: readonly Pick<OfferValue, 'id' | 'release'>[],
+  contents: ReadonlyMap<string | undefined, string> = new Map(),
 ): KeptVersion | undefined {
   const latest = latestOf(
     machines.flatMap(({ current, offered, stop }) =>
@@ -29,7 +30,8 @@ export function rollbackOf(
   // because their dates differ.
   const isCopy = (version: KeptVersion): boolean =>
     version.stage === undefined && latestFiles.includes(filesOf(version))
-  const kept = all.filter((version) => version.id !== latest?.id && !isCopy(version))
+  const contentOf = (id: string | undefined): string | undefined => contents.get(id) ?? id
+  const kept = all.filter((one) => contentOf(one.id) !== contentOf(latest?.id) && !isCopy(one))
 
   const stages = [
     ...kept,

@@ -1,7 +1,7 @@
 // Finds what works on this computer, but will be missing on the machines.
 
 import { existsSync } from 'node:fs'
-import { join, parse, posix, resolve, sep } from 'node:path'
+import { join, posix, resolve, sep } from 'node:path'
 import ignore from 'ignore'
 import { isFolder, refuse, SCRIPT } from './app-folder.ts'
 import { readCompilerOptions } from './compiler-options.ts'
@@ -25,7 +25,8 @@ export function checkSourcesExist(project: Project): void {
   if (outDir === undefined || resolve(root, outDir) === root) return
 
   const output = resolve(root, outDir)
-  const stems = new Set(listFiles(root, [output]).map((path) => parse(path).name))
+  const stemOf = (path: string): string => path.replace(/\.\w+$/, '')
+  const stems = listFiles(root, [output]).map(stemOf)
   for (const {
     name,
     kind,
@@ -33,7 +34,8 @@ export function checkSourcesExist(project: Project): void {
   } of programs) {
     const isOutput =
       kind === 'run' && join(app, file).startsWith(output + sep) && !file.includes('node_modules/')
-    if (isOutput && !stems.has(parse(file).name))
+    const ending = stemOf(join(app, file).slice(output.length))
+    if (isOutput && !stems.some((stem) => stem.endsWith(ending)))
       refuse(
         project,
         ['programs', name, kind],

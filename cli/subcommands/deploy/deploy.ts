@@ -72,6 +72,8 @@ interface Source {
   readonly folder: string | undefined
   readonly group: string
   readonly project?: Project
+  /** Warnings of what the project has only on this computer. */
+  readonly leftBehind?: readonly string[]
 }
 
 /** Declares the flags and the action of `lyre deploy`. */
@@ -170,20 +172,24 @@ async function deployProject(
   const refusal = describeMissingKey(project, settings)
   if (refusal !== undefined) throw new UsageError(refusal)
 
-  if (!settings.back) await buildForMachines(project, io)
+  const leftBehind = settings.back ? [] : await buildForMachines(project, io)
   const data = [...project.data, ...(settings.data ?? [])]
-  return await rollOut({ folder, group, project }, { ...settings, group: [group], data }, io)
+  return await rollOut(
+    { folder, group, project, leftBehind },
+    { ...settings, group: [group], data },
+    io,
+  )
 }
 
 function rollOut(source: Source, settings: DeploySettings, io: ProcessIo): Promise<number> {
-  const { folder, group, project } = source
+  const { folder, group, project, leftBehind = [] } = source
   const { name = defaultName(), back } = settings
   const warnings = folder === undefined || back ? [] : projectWarnings(folder, settings, project)
   const options = { headers: PUBLISHER_HEADERS }
 
   return visit({ ...settings, name, options }, io, async (visit) => {
     const { lyre, network, signal, print, warn, printError } = visit
-    for (const text of warnings) warn(sanitize(text))
+    for (const text of [...leftBehind, ...warnings]) warn(sanitize(text))
     lyre.on(
       'warning',
       ({ code, text }) => code === 'offer-failed' && !report.hasBegun && warn(sanitize(text)),

@@ -26,7 +26,6 @@ import { machineSecretsOf, replacedOn } from '../../../src/fleet/plan/wanted.ts'
 import { TimeoutError, UsageError } from '../../../src/index.ts'
 import type { Installation, Rollout, VersionFacts } from '../../../src/libraries/files/index.ts'
 import { RolloutError } from '../../../src/libraries/files/index.ts'
-import { leftBehindWarnings } from '../../../src/project/left-behind.ts'
 import type { Project, ProjectMachine } from '../../../src/project/model.ts'
 import { findUnrunnable } from '../../../src/project/typescript-needs.ts'
 import type { NodeSettings } from '../../shared/flags.ts'
@@ -102,7 +101,7 @@ export class ProjectDeploy {
     const expected = [...new Set([...namesWith(machines, 'ok', 'differs'), ...expect])]
     if (expected.length === 0) {
       throw new TimeoutError(
-        `nothing is deployed, because no machine of ${basename(project.file)} is here with ${project.name}. If they are new, run: ${commandFor(project, 'install')}`,
+        `nothing is deployed, because no machine of ${basename(project.file)} is here with ${project.name}. If they are new, or "network" or "group" has changed, run: ${commandFor(project, 'install')}`,
       )
     }
     if (back) return expected
@@ -273,7 +272,6 @@ export class ProjectDeploy {
       throw new UsageError(
         `settings travel with the whole project: leave out ${exclude ? '--exclude, and set "exclude" in its file' : '--without-packages'}`,
       )
-    for (const warning of leftBehindWarnings(this.#project)) this.#visit.warn(sanitize(warning))
 
     const flags = installFlagsOf(answers)
     const wanted = {

@@ -50,3 +50,13 @@ t.test(
     t.equal(rollbackOf([otherModes, first], [])?.id, 'before')
   },
 )
+
+t.test('a rollback skips the twin of a version that a new machine has got', async (t) => {
+  const kept = (id, at, stage) => ({ id, at, stage, files: 1 })
+  const machines = [
+    { current: kept('bad', 2, 'open'), previous: kept('good', 1, 'open') },
+    { current: kept('twin', 3) },
+  ]
+  const contents = new Map(Object.entries({ bad: 'same', twin: 'same' }))
+  t.equal(rollbackOf(machines, [], contents).id, 'good')
+})

@@ -38,7 +38,7 @@ t.test('facts.md 1.3: malformed needs and origins are ignored', async (t) => {
   t.same(readFacts(facts), facts)
   t.same(readFacts({ needs: { pi: {} }, origin: { sender: 'a', commit: '--help' } }), {})
 
-  const kept = { id: '1', lacks: [], differences: [] }
+  const kept = { id: '1', content: 'c', lacks: [], differences: [] }
   t.ok(readInstallation({ name: 'app', versions: [kept] }).versions)
   t.notOk(readInstallation({ name: 'app', versions: [{ ...kept, origin: 1 }] }).versions)
 })

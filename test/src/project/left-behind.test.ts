@@ -42,6 +42,6 @@ t.test('what tsc leaves behind is refused, and what it does not copy is named', 
     createProject(t, { app: 'dist', build: 'npm run build', programs: { sensor: { run } } }, files)
       .project
   t.doesNotThrow(() => checkSourcesExist(running('new.js')))
-  t.throws(() => checkSourcesExist(running('old.js')), /old.js is left from an earlier build/)
+  t.throws(() => checkSourcesExist(running('old/new.js')), /new.js is left from an earlier build/)
   t.match(leftBehindWarnings(running('new.js')), [/^public\/ stays/])
 })

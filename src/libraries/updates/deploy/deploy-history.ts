@@ -9,6 +9,7 @@ import {
 import { groupOfOffer, type OfferValue } from '../../../../protocol/files/files.ts'
 import type { KeptVersion, MachineValue } from '../../../../protocol/files/machine-status.ts'
 import type { ReleaseMetadata } from '../../../../protocol/files/version-catalog.ts'
+import type { KeptVersionFacts } from '../../../../protocol/updates/facts.ts'
 import {
   latestOf,
   type MachineVersions,
@@ -164,12 +165,14 @@ export class DeployHistory {
 
   /**
    * The last version that the fleet ran before the latest one.
+   * @param known tells which versions differ only in dates and facts. Those are the last resort.
    * @throws UsageError if no machine has it.
    */
-  previous(): KeptVersion {
+  previous(known: readonly KeptVersionFacts[]): KeptVersion {
     const { isEnforced } = this.#hub.signatures
     const values = this.machines.map(({ value }) => (isEnforced ? this.#provenOf(value) : value))
-    const chosen = rollbackOf(values, this.#offered)
+    const contents = new Map(known.map(({ id, content }) => [id, content]))
+    const chosen = rollbackOf(values, this.#offered, contents) ?? rollbackOf(values, this.#offered)
     if (chosen !== undefined) {
       const { proof: _, stage: __, ...version } = chosen
       return version

@@ -4,6 +4,7 @@
 import { bytesToUuid } from '../../../../protocol/base/bytes.ts'
 import { offerKey, TITLE_LENGTH_MAX } from '../../../../protocol/files/files.ts'
 import { FLEET_SUBSCRIPTION } from '../../../../protocol/files/fleet.ts'
+import type { KeptVersion } from '../../../../protocol/files/machine-status.ts'
 import { PROBATION_MS, ROLLBACK_PREFIX } from '../../../../protocol/files/releases.ts'
 import type { FileStore } from '../../files/file-store.ts'
 import { filesOf } from '../../files/hub.ts'
@@ -78,12 +79,7 @@ export async function runDeploy(
     if (snapshot !== undefined)
       keptFileWarnings(history.machines, snapshot, paths.data).forEach(warn)
 
-    const version = snapshot?.version ?? history.previous()
-    if (snapshot === undefined)
-      checkRollback(
-        trustedAmong(lyre, installationsOf(lyre, group, name), order.expect),
-        version.id,
-      )
+    const version = snapshot?.version ?? chooseRollback(lyre, history, order)
     const release = {
       mark: `${snapshot ? '' : ROLLBACK_PREFIX}${bytesToUuid(lyre.randomBytes(16))}`.slice(0, 16),
       ...paths,
@@ -116,6 +112,18 @@ export async function runDeploy(
     signal.throwIfAborted()
     return await new Deployment(scope, hub, content, order).run()
   })
+}
+
+/** @throws UsageError if no machine has the previous version, or one could not run it. */
+function chooseRollback(
+  lyre: Lyre,
+  history: DeployHistory,
+  { group, expect }: DeployOrder,
+): KeptVersion {
+  const installations = trustedAmong(lyre, installationsOf(lyre, group, history.name), expect)
+  const version = history.previous(installations.flatMap(({ versions = [] }) => versions))
+  checkRollback(installations, version.id)
+  return version
 }
 
 /**

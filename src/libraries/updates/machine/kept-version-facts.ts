@@ -23,7 +23,6 @@ export async function readKeptFacts(
   installation: InstallationFacts,
 ): Promise<KeptFacts> {
   const versions: KeptVersionFacts[] = []
-  let content: string | undefined
   let programs: string[] | undefined
 
   for (const version of [current, previous]) {
@@ -32,13 +31,13 @@ export async function readKeptFacts(
     const manifest = decodeManifest(encoded)
     const facts = await factsIn(store, pristineCopies.folderOf(version), manifest)
 
-    content ??= contentDigest(store, encoded, FACTS_FILE)
     // The programs of the other machines count too, because a new card keeps no previous version.
     programs ??= [installation, ...Object.values(facts.needs ?? {})].flatMap(
       (one) => one.programs ?? [],
     )
     versions.push({
       id: version.id,
+      content: contentDigest(store, encoded, FACTS_FILE),
       ...(facts.origin && { origin: facts.origin }),
       lacks: missingPrograms(
         manifest,
@@ -49,7 +48,7 @@ export async function readKeptFacts(
       differences: missedSettings(facts, machine, installation),
     })
   }
-  return content === undefined ? {} : { content, versions }
+  return versions[0] ? { content: versions[0].content, versions } : {}
 }
 
 /** Whether a version of a project brings the files of the former one again (facts.md). */
