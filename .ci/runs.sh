@@ -19,7 +19,7 @@ release_run+=({test,slow,docs,network}@{20,22,24,26})
 # These mostly test logic, but also ciphers, threads and the simulator's copy of Node.js.
 release_run+=({heavy,simulator,interop}@{20,26})
 # These test logic or another program. The stage `versions` proves that a seed is the same on all.
-release_run+=({simulations,browser,mqtt,fuzz}@26)
+release_run+=({simulations,operator,browser,mqtt,fuzz}@26)
 for file in .ci/stages/{scenarios,swarm}*.sh; do release_run+=("$(basename "$file" .sh)"); done
 release_run+=(bench)
 
@@ -52,12 +52,13 @@ choose_stages() {
 
 workloads=(book flap flashcrowd rolling sleepers roam soak hostile sealed logs questions)
 
-# slow_tests STAGE: prints the *.slow.test.ts of `docs`, `simulations`, `simulator` or `slow`.
+# slow_tests STAGE: prints the *.slow.test.ts that belong to a stage.
 slow_tests() {
   local file owner
   find test tools -name node_modules -prune -o -name '*.slow.test.ts' -print | sort | while read -r file; do
     case $file in
       test/repo/*) owner=docs ;;
+      */operator.slow.*) owner=operator ;;
       test/src/host/* | */memory.slow.* | */sim/scenario.slow.* | */examples/*) owner=slow ;;
       test/src/*) owner=simulations ;;
       test/sim/* | test/cli/subcommands/sim/* | tools/fuzz/*) owner=simulator ;;

@@ -44,7 +44,7 @@ t.test('two commands give sealed machines that take updates', NEEDS_MOUNTS, asyn
 
   write(`${project}/app/main.mjs`, 'throw new Error("no sensor")')
   t.match(await lyre('deploy app --group FLEET --probation 20s'), { code: 1 })
-  t.match(await lyre('install second pi-1.local --app app'), {
+  t.match(await lyre('install second pi-1.local --app app', 'open sesame\n'), {
     code: 1,
     errors:
       /app.service does not keep running.*Error: no sensor.*run again.*pi-1.local: left as it was/s,
