@@ -17,9 +17,9 @@ release_run=(check protocol budgets instructions contents seeds versions release
 # These use the sockets, processes, files and memory of Node.js, which differ between its versions.
 release_run+=({test,slow,docs,network}@{20,22,24,26})
 # These mostly test logic, but also ciphers, threads and the simulator's copy of Node.js.
-release_run+=({heavy,simulator,interop}@{20,26})
+release_run+=({heavy,simulator,operator,interop}@{20,26})
 # These test logic or another program. The stage `versions` proves that a seed is the same on all.
-release_run+=({simulations,operator,browser,mqtt,fuzz}@26)
+release_run+=({simulations,browser,mqtt,fuzz}@26)
 for file in .ci/stages/{scenarios,swarm}*.sh; do release_run+=("$(basename "$file" .sh)"); done
 release_run+=(bench)
 
