@@ -38,6 +38,9 @@ const LISTS = [
   '--voters',
   '--capability',
   '--replace-secret',
+  '--keep-secret',
+  '--renamed',
+  '--new-program',
 ]
 
 async function subcommandAt(path: readonly string[], variables = {}): Promise<Subcommand> {

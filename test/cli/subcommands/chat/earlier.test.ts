@@ -14,6 +14,8 @@ function createRoom(t: Test) {
   /** A node that knows nothing of earlier lines. */
   const node = async (name: string, group = 'CHAT') => {
     const lyre = simulation.createLyre({ name })
+    // A line in an empty room is meant here, so its warning is not printed.
+    lyre.on('warning', () => {})
     lyre.join(group)
     await lyre.start()
     return lyre

@@ -16,6 +16,7 @@ const till = defineService('till', {
   print: { oneAtATime: true },
   count: { idempotent: true, oneAtATime: true },
 })
+const IDLE = { print() {}, count() {} }
 const pause = (lyre, ms) => new Promise((resolve) => lyre.clock.schedule(ms, resolve))
 const outcome = (answer) => answer.catch(({ code }) => code)
 const never = () => new Promise(() => {})
@@ -28,7 +29,7 @@ async function meet(t, handlersOf, { latencyMs = 20, definition = till } = {}) {
     simulation.createLyre({ name, state: '/state' }),
   )
   const [kiosk, first, second] = nodes
-  serve(first, definition, handlersOf(first))
+  serve(first, definition, { ...IDLE, ...handlersOf(first) })
   const remote = use(kiosk, definition, { timeoutMs: 2_000 })
   await Promise.all(nodes.map((node) => node.start()))
   await simulation.run(15_000)
@@ -68,7 +69,7 @@ t.test('at a stop, running calls answer and the others move on (calls.md 8.1, 8.
   const answers = [outcome(remote.print('running')), outcome(remote.print('queued'))]
   await simulation.run(200)
 
-  serve(second, till, handlersOf(second))
+  serve(second, till, { ...IDLE, ...handlersOf(second) })
   answers.push(outcome(remote.print('travelling')))
   await finish(first.stop())
   t.same(await finish(...answers), ['running', 'queued', 'travelling'])
@@ -178,7 +179,7 @@ t.test('a cut idempotent call of any age runs elsewhere, ahead of the next one',
   const answers = [outcome(remote.count()), outcome(remote.count())]
   await simulation.run(55_000)
   let count = 0
-  serve(second, till, { count: () => ++count })
+  serve(second, till, { ...IDLE, count: () => ++count })
   t.same(await finish(...answers, first.stop()), [1, 2, undefined])
 })
 
