@@ -177,7 +177,7 @@ export type {
   SeedOutcome,
   Trace,
 } from './peers/effects.ts'
-export { Harmony, type RunningSync } from './peers/harmony.ts'
+export { Harmony, type QueueWatch, type RunningSync } from './peers/harmony.ts'
 export type { ConnectionId } from './peers/link-state.ts'
 export {
   type KeptMessages,
