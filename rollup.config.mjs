@@ -86,7 +86,8 @@ function chunkName({ name, moduleIds }) {
   if (name.startsWith('src/')) return name
   // The helpers of plugins have no file, and their ids begin with a zero byte.
   const id = moduleIds.at(-1)
-  const path = id.startsWith('\0') ? id.slice(1).toLowerCase() : id.slice(resolve('.').length + 1)
+  const inner = id.replace(resolve('.'), '').slice(1)
+  const path = id.startsWith('\0') ? inner.toLowerCase().replace(/^\W/, '') : inner
   return `chunks/${path.replace(/\.\w+$/, '').replaceAll(/[^a-z\d]+/g, '-')}`
 }
 
