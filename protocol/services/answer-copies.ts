@@ -53,6 +53,14 @@ export class HeldResults<Call> {
     return bytes > 0 ? value : { text: value.text, frames: value.frames.map(copy) }
   }
 
+  /** The size of a result. 0 if the call has none. */
+  bytesOf(call: Call): number {
+    const held = this.#results.get(call)
+    if (held === undefined) return 0
+    const { value } = held
+    return value ? value.text.length + bytesOf(value.frames) : Number.POSITIVE_INFINITY
+  }
+
   delete(call: Call): void {
     this.#freeBytes += this.#results.get(call)?.bytes ?? 0
     this.#results.delete(call)

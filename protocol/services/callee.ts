@@ -205,7 +205,12 @@ export class Callee {
   }
 
   /** @param memoryBytes of a call, as measureCallMessage() finds it. */
-  handleMessage(uuid: Uuid, message: CallerMessage, memoryBytes = 0, now = 0): void {
+  handleMessage(
+    uuid: Uuid,
+    message: Exclude<CallerMessage, { type: 'receipt' }>,
+    memoryBytes = 0,
+    now = 0,
+  ): void {
     if (message.type === 'deadline') {
       this.#gate.handleDeadline(uuid, message)
       return
@@ -383,6 +388,12 @@ export class Callee {
     const isCopied = this.#heldResults.hold(call, encodeCallValue(outcome.value, call.isExact))
     call.hasHeldResult = true
     return isCopied ? { type: 'result', value: undefined } : outcome
+  }
+
+  /** Whether a held answer is small enough to overtake others (calls.md 9.3). */
+  isSmall(call: IncomingCall): boolean {
+    const bytes = call.heldAnswer ? bytesOf(call.heldAnswer) : this.#heldResults.bytesOf(call)
+    return bytes <= SMALL_CALL_BYTES
   }
 
   #answerOf(call: IncomingCall, outcome: Outcome): Frames {

@@ -268,6 +268,8 @@ export class Caller {
     if (message.type === 'stopping') this.#handleStopping(uuid, new Set(message.value), now)
     else if (call?.places.includes(uuid)) this.#handleAnswer(call, message, { uuid, now })
     else if (message.type === 'probe') this.handleClock(uuid, message.sentAt, now)
+    else if (message.type === 'echo')
+      this.#handlers.send(uuid, encodeCallMessage({ type: 'receipt', id: 0 }))
     if ('running' in message && server !== undefined) this.servers.report(server, message.running)
     if (this.#waiting.size > 0) this.handleRoom(now)
   }
@@ -591,7 +593,10 @@ export class Caller {
       ? clock?.forceProbe(request.timeoutMs)
       : clock?.renew(timeoutAt, request.timeoutMs)
     if (deadline === undefined) return
-    this.#handlers.send(uuid, encodeCallMessage({ type: 'deadline', id: 0, ...deadline }))
+    this.#handlers.send(
+      uuid,
+      encodeCallMessage({ type: 'deadline', id: 0, sendsReceipts: true, ...deadline }),
+    )
   }
 
   /**

@@ -80,7 +80,9 @@ export type CallerMessage =
   | { readonly type: 'cancel'; readonly id: number }
   /** Asks for the callee's time. The answer is a probe with the id 0. */
   | { readonly type: 'clock'; readonly id: 0 }
-  | (Deadline & { readonly type: 'deadline'; readonly id: 0 })
+  | (Deadline & { readonly type: 'deadline'; readonly id: 0; readonly sendsReceipts?: true })
+  /** The answer to an echo. */
+  | { readonly type: 'receipt'; readonly id: 0 }
   | { readonly type: 'confirm'; readonly id: number; readonly startBy: number }
   | { readonly type: 'more'; readonly id: number; readonly count: number }
 
@@ -100,6 +102,8 @@ export type CalleeMessage =
       readonly text: string
     }
   | { readonly type: 'probe'; readonly id: number; readonly sentAt: number }
+  /** Asks whether all earlier messages have arrived. */
+  | { readonly type: 'echo'; readonly id: 0 }
   | { readonly type: 'stream'; readonly id: number }
   | (Encoded & { readonly type: 'value'; readonly id: number; readonly value: unknown })
   | { readonly type: 'end'; readonly id: number; readonly running: number }
@@ -154,6 +158,8 @@ const CODES = {
   probe: 15,
   clock: 16,
   stopping: 17,
+  echo: 18,
+  receipt: 19,
 } as const satisfies Readonly<Record<CallMessage['type'], number>>
 /** A call that may be sent again. */
 const IDEMPOTENT_CALL = 11
@@ -233,6 +239,7 @@ export function encodeCallMessage(
       break
     case 'deadline':
       writer.u64(message.startBy).u64(message.timeoutMs)
+      if (message.sendsReceipts) writer.u8(1)
       break
     case 'confirm':
       writer.u64(message.startBy)
@@ -334,9 +341,13 @@ function read(reader: Reader, content: Frames): CallMessage | undefined {
     case 'stream':
       return { type, id }
     case 'clock':
+    case 'echo':
+    case 'receipt':
       return { type, id: 0 }
-    case 'deadline':
-      return { type, id: 0, startBy: reader.u64(), timeoutMs: reader.u64() }
+    case 'deadline': {
+      const deadline = { type, id: 0, startBy: reader.u64(), timeoutMs: reader.u64() } as const
+      return reader.rest().length > 0 ? { ...deadline, sendsReceipts: true } : deadline
+    }
     case 'confirm':
       return { type, id, startBy: reader.u64() }
     case 'probe':

@@ -29,6 +29,7 @@ import {
   type SlowPeers,
 } from '../kit.ts'
 import { Announcements, type Server } from './announcements.ts'
+import { AnswerPacer } from './answer-pacer.ts'
 import { CallMeter, NAMELESS } from './call-metrics.ts'
 import { CallRights } from './call-rights.ts'
 import { FinishingCalls } from './finishing-calls.ts'
@@ -71,6 +72,7 @@ export class Hub {
   readonly #channel: Channel
   readonly #caller: Caller
   readonly #callee: Callee
+  readonly #pacer: AnswerPacer
   readonly #announcements: Announcements
   /** The peers whose send queues are congested. Calls to them are held back. */
   readonly #slowPeers: SlowPeers
@@ -92,6 +94,7 @@ export class Hub {
     this.streamBytesMax = Math.max(limits.unreadBytesMax, 2 * limits.messageBytesMax)
     this.#guard = new JsonGuard(limits.jsonBytesMax, lyre.name)
     this.#channel = scope.channel(CALLS_CHANNEL)
+    this.#pacer = new AnswerPacer(this.#channel, clock)
 
     this.discoveryWait = new ServiceDiscoveryWait(scope, this.#channel, {
       servicesOf: (uuid) => {
@@ -119,7 +122,10 @@ export class Hub {
 
     this.#callee = new Callee(
       {
-        send: (uuid, content) => this.#sendChecked(uuid, content),
+        send: (uuid, content) => {
+          this.#sendChecked(uuid, content)
+          this.#pacer.handleSent(uuid, content)
+        },
         abort: (call) => {
           this.runner.abort(call)
           this.#finishing.handleChange()
@@ -130,7 +136,11 @@ export class Hub {
       limits.unreadBytesMax,
     )
 
-    this.runner = new Runner(scope, this.#callee, this.meter, () => this.#handleCalleeChange())
+    this.runner = new Runner(
+      scope,
+      { callee: this.#callee, meter: this.meter, pacer: this.#pacer },
+      () => this.#handleCalleeChange(),
+    )
     this.#announcements = new Announcements(scope, this.#channel, this.#callee, this.rights)
     scope.addMetrics(() => this.#samples())
 
@@ -297,11 +307,16 @@ export class Hub {
         break
       }
 
+      case 'receipt':
+        this.#pacer.handleReceipt(uuid)
+        return
+
       case 'cancel':
       case 'more':
       case 'deadline':
       case 'confirm':
       case 'clock':
+        if ('sendsReceipts' in message) this.#pacer.add(uuid)
         this.#callee.handleMessage(uuid, message, 0, this.lyre.clock.now())
         if (this.#callee.isReady) this.#startSoon()
         break
@@ -379,6 +394,7 @@ export class Hub {
     this.#exiting = peer
     const hasServed = this.#announcements.handleExit(peer)
     this.#callee.handleExit(peer.uuid)
+    this.#pacer.handleExit(peer.uuid)
     this.#caller.handleExit(peer.uuid, this.lyre.clock.now())
     this.#exiting = undefined
     if (this.#callee.isReady) this.#startSoon()

@@ -3,6 +3,7 @@
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import type { Callee, IncomingCall, Outcome } from '../../../protocol/services/callee.ts'
 import { isPromise, type Lyre, type Scope, UsageError } from '../kit.ts'
+import type { AnswerPacer } from './answer-pacer.ts'
 import { type CallMeter, NAMELESS } from './call-metrics.ts'
 import { CallError, describeError, noMethod, whyBlocked, whyNotSent, whyUnread } from './errors.ts'
 import { HandlerFailures } from './handler-failures.ts'
@@ -69,12 +70,19 @@ interface Run {
   wake: (() => void) | undefined
 }
 
+interface RunnerParts {
+  readonly callee: Callee
+  readonly meter: CallMeter
+  readonly pacer: AnswerPacer
+}
+
 /** Runs the calls of one node. */
 export class Runner {
   readonly services = new Map<string, ServedService>()
   readonly #lyre: Lyre
   readonly #callee: Callee
   readonly #meter: CallMeter
+  readonly #pacer: AnswerPacer
   readonly #changed: () => void
   readonly #failures: HandlerFailures
   readonly #order = new ValidationOrder()
@@ -88,10 +96,11 @@ export class Runner {
   #contexts: ContextStore | undefined
 
   /** @param changed called when the callee may have a call to start, or a new timeout. */
-  constructor(scope: Scope, callee: Callee, meter: CallMeter, changed: () => void) {
+  constructor(scope: Scope, { callee, meter, pacer }: RunnerParts, changed: () => void) {
     this.#lyre = scope.lyre
     this.#callee = callee
     this.#meter = meter
+    this.#pacer = pacer
     this.#changed = changed
     this.#failures = new HandlerFailures(scope)
   }
@@ -220,7 +229,8 @@ export class Runner {
     context.signal.addEventListener('abort', leave)
     let outcome: Outcome | undefined
     while (!call.isAborted && outcome === undefined) {
-      if (!call.hasCredit || this.#isCongested(call)) await this.#waitForReader(run)
+      if (!call.hasCredit || this.#isCongested(call) || this.#pacer.isFull(call.uuid))
+        await this.#waitForReader(run)
       else {
         const { done, value } = await within(served, context, next)
         if (done) return { type: 'end' }
@@ -290,12 +300,20 @@ export class Runner {
   }
 
   #finish(run: Run, given: Outcome): void {
-    const { call, beganAt } = run
-    if (!call.isAborted && this.#isCongested(call)) {
-      const held = call.hasTurn ? this.#holdAnswer(run, given) : this.#holdResult(run, given)
-      void this.#drain(run).then(() => this.#finish(run, held))
+    const { call } = run
+    const isCongested = this.#isCongested(call)
+    if (call.isAborted || !(isCongested || this.#pacer.isOverloaded(call.uuid))) {
+      this.#end(run, given)
       return
     }
+
+    const held = call.hasTurn ? this.#holdAnswer(run, given) : this.#holdResult(run, given)
+    if (!isCongested && this.#callee.isSmall(call)) this.#end(run, held)
+    else void this.#drain(run).then(() => this.#finish(run, held))
+  }
+
+  #end(run: Run, given: Outcome): void {
+    const { call, beganAt } = run
     this.#runs.delete(call)
     HandlerContext.end(run.context)
     this.#failures.handleProgress(call)
@@ -339,6 +357,8 @@ export class Runner {
   }
 
   #drain({ call, context }: Run): Promise<void> {
+    if (!this.#isCongested(call) && this.#pacer.isFull(call.uuid))
+      return this.#pacer.wait(call.uuid, context.signal)
     // Ignore rejections: they mean that the call was cancelled or the node stopped, so there is
     // nothing left to send.
     return this.#lyre.drained({ peer: call.uuid, signal: context.signal }).catch(() => {})

@@ -22,8 +22,8 @@ const outcome = (answer) => answer.catch(({ code }) => code)
 const never = () => new Promise(() => {})
 
 /** A kiosk, and two nodes of which the first serves. */
-async function meet(t, handlersOf, { latencyMs = 20, definition = till } = {}) {
-  const simulation = new Simulation({ seed: 1, links: { latencyMs } })
+async function meet(t, handlersOf, { definition = till, ...links } = {}) {
+  const simulation = new Simulation({ seed: 1, links: { latencyMs: 20, ...links } })
   t.teardown(() => simulation.stop())
   const nodes = ['kiosk', 'first', 'second'].map((name) =>
     simulation.createLyre({ name, state: '/state' }),
@@ -192,4 +192,37 @@ t.test('calls keep their order over a restart, also if some were not sent yet', 
   const remote = use(kiosk, till, { peer: 'first' })
   await finish(...numbers.map((number) => remote.print(number)), first.stop(), first.start())
   t.equal(printed.join(), numbers.join())
+})
+
+const THIN_LINK = { bandwidthBytes: 250_000 }
+const camera = () => ({
+  status: () => 'ok',
+  picture: () => new Uint8Array(50_000),
+  async *film() {
+    for (;;) yield new Uint8Array(50_000)
+  },
+})
+
+t.test('a stream uses a slow link, and leaves room for calls (calls.md 9.1, 9.2)', async (t) => {
+  const { simulation, remote, finish } = await meet(t, camera, THIN_LINK)
+  let bytes = 0
+  const watch = async () => {
+    for await (const frame of remote.film()) bytes += frame.length
+  }
+  void outcome(watch())
+  await simulation.run(20_000)
+  t.ok(bytes > 0.9 * 20 * THIN_LINK.bandwidthBytes)
+  t.same(await finish(outcome(remote.status())), ['ok'])
+})
+
+t.test('results that have timed out do not pile up on a slow link (calls.md 9.3)', async (t) => {
+  const { simulation, kiosk, remote, finish } = await meet(t, camera, THIN_LINK)
+  const patient = use(kiosk, till, { timeoutMs: 4_000 })
+  const answers = []
+  while (answers.length < 200) {
+    void outcome(remote.picture())
+    answers.push(outcome(patient.status()))
+    await simulation.run(100)
+  }
+  t.same([...new Set(await finish(...answers))], ['ok'])
 })
