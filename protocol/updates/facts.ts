@@ -54,6 +54,10 @@ export interface KeptVersionFacts {
   /** As in an installation. */
   readonly content: string
   readonly origin?: VersionOrigin | undefined
+  /** The names in its `needs`. */
+  readonly machines?: readonly string[] | undefined
+  /** This machine's entry in its `needs`. */
+  readonly needs?: SettingsFacts | undefined
   /** The files of today's programs that it lacks. */
   readonly lacks: readonly string[]
   /** How the machine's settings differ from those that the version was deployed for. */
@@ -141,6 +145,14 @@ export function encodeFacts(facts: VersionFacts): string | undefined {
   return fields.length === 0 ? undefined : `${JSON.stringify(Object.fromEntries(fields))}\n`
 }
 
+/** Whether two versions with the same files can stand for each other (facts.md 4.3). */
+export function areInterchangeable(one: VersionFacts, other: VersionFacts): boolean {
+  const [first, second] = [one, other].map(
+    ({ origin, needs, ...rest }) => `${needs === undefined} ${encodeFacts(rest)}`,
+  )
+  return first === second
+}
+
 /** Reads the file, and ignores what it does not understand (facts.md 1.3). */
 export function decodeFacts(file: Uint8Array): VersionFacts {
   if (jsonExcess(measureJson(file), JSON_BYTES_MAX) !== undefined) return {}
@@ -212,9 +224,10 @@ function isOrigin(value: unknown): boolean {
 }
 
 function isKeptVersion(value: unknown): boolean {
-  const { id, content, origin, lacks, differences } = Object(value)
+  const { id, content, origin, lacks, differences, machines = [], needs } = Object(value)
   return (
-    [[id, content], lacks, differences].every(isStringList) &&
+    [[id, content], lacks, differences, machines].every(isStringList) &&
+    (needs === undefined || isSettings(needs)) &&
     (origin === undefined || isOrigin(origin))
   )
 }

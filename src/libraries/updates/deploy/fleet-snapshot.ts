@@ -2,18 +2,15 @@
 // Spec: facts.md.
 
 import { asksForPackages } from '../../../../protocol/files/machine-status.ts'
-import type { VersionOrigin } from '../../../../protocol/updates/facts.ts'
-import { FACTS_FILE } from '../../../../protocol/updates/facts.ts'
+import type { VersionFacts } from '../../../../protocol/updates/facts.ts'
 import type { FileStore } from '../../files/file-store.ts'
 import { filesOf } from '../../files/hub.ts'
 import type { SourceReader } from '../../files/source-reader.ts'
 import { SourceTree } from '../../files/source-tree.ts'
 import { emitOfferWarning } from '../../files/warnings.ts'
 import { knownValues, type Scope } from '../../kit.ts'
-import { contentDigest } from '../content-digest.ts'
 import { DeployHistory } from './deploy-history.ts'
 import { checkName, checkPrograms } from './installation-check.ts'
-import type { Installation } from './installations.ts'
 import { installationsOf, trustedAmong } from './installations.ts'
 import {
   describeExclusion,
@@ -24,6 +21,7 @@ import {
 } from './machine-paths.ts'
 import { checkNativePackages } from './native-check.ts'
 import type { DeployOptions } from './options.ts'
+import { preferRunning } from './running-version.ts'
 import { type FolderSnapshot, takeSnapshot } from './snapshot.ts'
 import { oldUpdaterWarnings } from './version-facts.ts'
 
@@ -66,20 +64,15 @@ export async function snapshotForFleet(
   const native = packages && (await checkNativePackages(store, scope, { ...order, exclude }))
   const facts = { ...order.facts, ...native, exclude: machinePaths }
   const early = packages || machinePaths.length > 0 ? undefined : order.early
-  const take = (origin: VersionOrigin | undefined): Promise<FolderSnapshot> =>
+  const take = (changes: VersionFacts): Promise<FolderSnapshot> =>
     takeSnapshot(store, sourceReader, {
       ...order,
       exclude,
       packages,
-      facts: { ...facts, origin },
+      facts: { ...facts, ...changes },
       signal,
     })
-  const snapshot = await preferRunning(
-    store,
-    early ?? (await take(facts.origin)),
-    installations,
-    take,
-  )
+  const snapshot = await preferRunning(store, early ?? (await take({})), installations, take)
   checkPrograms(installations, snapshot)
 
   const { machines } = new DeployHistory(filesOf(lyre), group, name)
@@ -94,23 +87,6 @@ export async function snapshotForFleet(
   ]
   for (const warning of warnings) emitOfferWarning(scope, warning)
   return snapshot
-}
-
-/** Another commit or sender alone is no reason to restart programs, so their version stays. */
-async function preferRunning(
-  store: FileStore,
-  own: FolderSnapshot,
-  installations: readonly Installation[],
-  take: (origin: VersionOrigin) => Promise<FolderSnapshot>,
-): Promise<FolderSnapshot> {
-  if (own.facts.origin === undefined) return own
-  const content = contentDigest(store, own.manifest, FACTS_FILE)
-  const alike = installations.flatMap((one) => (one.content === content && one.versions?.[0]) || [])
-  const [running] = alike
-  if (running?.origin === undefined || alike.some(({ id }) => id === own.version.id)) return own
-
-  const again = await take(running.origin)
-  return again.version.id === running.id ? again : own
 }
 
 /** The deploy's own fact `exclude`, spelled as an installation saves it: `app/key` is `/key`. */

@@ -39,6 +39,11 @@ export async function readKeptFacts(
       id: version.id,
       content: contentDigest(store, encoded, FACTS_FILE),
       ...(facts.origin && { origin: facts.origin }),
+      ...(facts.needs &&
+        version === current && {
+          machines: Object.keys(facts.needs),
+          needs: new Map(Object.entries(facts.needs)).get(machine),
+        }),
       lacks: missingPrograms(
         manifest,
         facts,

@@ -13,6 +13,7 @@ import {
 } from '../../../../protocol/files/files.ts'
 import { DATA_MAX, isData } from '../../../../protocol/files/releases.ts'
 import { type Proof, readProof } from '../../../../protocol/files/signatures.ts'
+import { areInterchangeable, FACTS_FILE } from '../../../../protocol/updates/facts.ts'
 import {
   localVersionOf,
   type UpdateState,
@@ -33,6 +34,7 @@ import { contentDigest } from '../content-digest.ts'
 import { dataPathOf } from '../deploy/snapshot.ts'
 import { VersionInstaller } from './installer.ts'
 import type { PutAside, Update } from './options.ts'
+import { factsIn } from './pristine-copies.ts'
 import type { Place, VersionSource } from './version-source.ts'
 import { rootNameOf, rootNamesIn, VersionStore, type VersionsDisk } from './version-store.ts'
 
@@ -142,7 +144,7 @@ export async function installFolder(
     const { state } = installer
 
     const data = await dataPathsOf(store, folder, state, options.data)
-    const same = await sameManifest(store, versions, state, snapshot.manifest)
+    const same = await sameManifest(versions, state, folder, snapshot.manifest)
     const encoded = same ?? snapshot.manifest
     const manifest = decodeManifest(encoded)
     const { replaces = [] } = options
@@ -310,18 +312,25 @@ async function findRoot(
 
 /**
  * The current version's manifest if it equals `manifest`. Dates are ignored, because copying often
- * changes them.
+ * changes them, and so are the facts that need no restart.
  */
 async function sameManifest(
-  store: FileStore,
   versions: VersionStore,
   { current }: UpdateState,
+  folder: string,
   manifest: Uint8Array,
 ): Promise<Uint8Array | undefined> {
+  const { store } = versions.root
   const stored = current && (await versions.manifestOf(current))
-  return stored && contentDigest(store, stored) === contentDigest(store, manifest)
-    ? stored
-    : undefined
+  if (current === undefined || stored === undefined) return undefined
+  if (contentDigest(store, stored) === contentDigest(store, manifest)) return stored
+  if (contentDigest(store, stored, FACTS_FILE) !== contentDigest(store, manifest, FACTS_FILE))
+    return undefined
+
+  const originals = versions.pristineCopies.folderOf(current)
+  const kept = await factsIn(store, originals, decodeManifest(stored)).catch(() => undefined)
+  const given = await factsIn(store, store.disk.path.dirname(folder), decodeManifest(manifest))
+  return kept?.origin && given.origin && areInterchangeable(kept, given) ? stored : undefined
 }
 
 async function copyPieces(

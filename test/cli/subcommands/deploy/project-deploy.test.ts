@@ -41,7 +41,7 @@ async function begin(t, options = (_name: string) => ({})) {
   }
   for (const { name } of project.machines) await boot(name)
 
-  const command = (line: string, text = 'one') => {
+  const command = (line: string, text = 'one', savedAt = 0) => {
     const sealed = {
       get now() {
         return simulation.now
@@ -50,8 +50,10 @@ async function begin(t, options = (_name: string) => ({})) {
       runUntil: simulation.runUntil.bind(simulation),
       createLyre(options) {
         const node = simulation.createLyre({ ...options, networkKey })
-        for (const name of ['main', '.env', 'db/log', 'a.db'])
+        for (const name of ['main', '.env', 'db/log', 'a.db']) {
           simulation.disk(node).writeFile(`${project.app}/${name}`, text)
+          if (savedAt) void node.disk.utimes(`${project.app}/${name}`, savedAt, savedAt)
+        }
         return node
       },
     }
@@ -198,4 +200,16 @@ t.test('the same files again do not use up the way back', POSIX, async (t) => {
   await command('deploy --name colleague', 'two')
   await command('deploy --back')
   t.same(site.texts(), ['one', 'one'])
+})
+
+t.test("one machine's settings restart no other (facts.md 4.3)", POSIX, async (t) => {
+  const { site, describe, command, boot } = await begin(t)
+  await command('deploy', 'one', 1)
+  site.off('a')
+  describe({ machines: { a: { ...FAN, env: { LIMIT: '55' } }, b: FAN, c: FAN } })
+  await boot('a')
+  await boot('c')
+  await site.simulation.run(60_000)
+  t.has(await command('deploy', 'one', 1), { code: 0 })
+  t.same(site.tried.toSorted(), ['a one', 'b one', 'c one'])
 })

@@ -201,3 +201,14 @@ t.test('data paths outlast a deploy that ships them, also if they are named late
     ['one', 'kept', 'kept'],
   )
 })
+
+t.test('the same files from another sender are no new version (facts.md 4.3)', async (t) => {
+  const site = await createSite(['a'])
+  const installWith = (facts) => {
+    site.simulation.disk(site.nodes.a).writeFile('/new/app/.lyre-facts.json', JSON.stringify(facts))
+    return install(site, 'a', 'local')
+  }
+  await installWith({ origin: { sender: 'one' } })
+  t.has(await installWith({ origin: { sender: 'two' } }), { isNew: false })
+  t.has(await installWith({ origin: { sender: 'two' }, private: ['main'] }), { isNew: true })
+})
