@@ -61,6 +61,7 @@ export class Prompts {
 
 /**
  * Asks for yes or no, and releases the terminal afterwards, because ssh or sudo may ask next.
+ * @param byDefault the meaning of any other answer. Without it, the question is repeated.
  * @returns undefined if the input is no terminal.
  * @throws the signal's reason on abort.
  */
@@ -68,36 +69,20 @@ export async function askYesOrNo(
   { input, errors }: { readonly input: Readable; readonly errors: Writable },
   question: string,
   signal: AbortSignal,
+  byDefault?: false,
 ): Promise<boolean | undefined> {
   if (!(input as Partial<ReadStream>).isTTY) return undefined
+  if (input.readableEnded) return byDefault
   const lines = createInterface({ input, terminal: false, signal })
-  errors.write(`${question} (y/n) `)
-  const { value = '' } = await lines[Symbol.asyncIterator]().next()
-  lines.close()
-  signal.throwIfAborted()
-  return /^y(es)?$/i.test(value.trim())
-}
-
-/**
- * Asks a question for which a wrong no does harm too, and repeats it until the answer is clear.
- * @returns undefined without a terminal, and at the end of the input.
- */
-export async function askUntilClear(
-  { input, errors }: { readonly input: Readable; readonly errors: Writable },
-  question: string,
-  signal: AbortSignal,
-): Promise<boolean | undefined> {
-  if (!(input as Partial<ReadStream>).isTTY || input.readableEnded) return undefined
-  const lines = createInterface({ input, terminal: false, signal })
-  let answer: string | undefined
+  let answer: boolean | undefined = byDefault
 
   errors.write(`${question} (y/n) `)
   for await (const line of lines) {
-    answer = /^(y|yes|n|no)$/.exec(line.trim().toLowerCase())?.[0]
+    answer = /^(y|yes|n|no)$/.exec(line.trim().toLowerCase())?.[0].startsWith('y') ?? byDefault
     if (answer !== undefined) break
     errors.write('Type y or n: ')
   }
   lines.close()
   signal.throwIfAborted()
-  return answer?.startsWith('y')
+  return answer
 }

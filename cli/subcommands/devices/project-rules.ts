@@ -67,7 +67,7 @@ export async function requireConsent(
 ): Promise<void> {
   if (yes || dryRun) return
   await output.ready()
-  const answer = await askYesOrNo(io, `Do you want to ${action}?`, signal)
+  const answer = await askYesOrNo(io, `Do you want to ${action}?`, signal, false)
   if (answer) return
   const how = answer === undefined ? 'add --yes' : 'run this again and answer y'
   throw new UsageError(`nothing has changed: to ${action}, ${how}`)

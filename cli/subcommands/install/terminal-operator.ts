@@ -15,7 +15,7 @@ import { hintsOfSearch } from '../../shared/peer-flags.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import type { VisitHooks } from '../../shared/subcommand-runner.ts'
 import { visit } from '../../shared/subcommand-runner.ts'
-import { askUntilClear, askYesOrNo } from '../../terminal/prompts.ts'
+import { askYesOrNo } from '../../terminal/prompts.ts'
 import { machineName } from '../device-list/flags.ts'
 import { createList } from '../devices/create-list.ts'
 import { requireConsent } from '../devices/project-rules.ts'
@@ -79,11 +79,7 @@ export function createOperator(flags: InstallFlags, given: ProcessIo, hooks: Vis
     pairing: { deviceKey: flags.deviceKey, interface: flags.interface, scan: flags.scan },
     async ask(question, byDefault) {
       await hooks.output.ready()
-      return await (byDefault === false ? askYesOrNo : askUntilClear)(
-        io,
-        sanitize(question),
-        hooks.signal,
-      )
+      return await askYesOrNo(io, sanitize(question), hooks.signal, byDefault)
     },
     consent: (action) => requireConsent(hooks, action, flags, io),
 

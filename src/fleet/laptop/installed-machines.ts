@@ -31,7 +31,7 @@ export async function findMachines(
 
 /** Says on which machines of the project somebody has changed the code by hand. */
 export async function findManualChanges(
-  { lyre, network, pause }: Mesh,
+  { lyre, network, signal, pause }: Mesh,
   { machines }: Project,
 ): Promise<string[]> {
   const watch = lyre.watchStatus()
@@ -46,9 +46,9 @@ export async function findManualChanges(
       )
 
   try {
+    await lyre.synced({ signal })
     const endAt = network.now + RESCAN_MS
-    do await pause(POLL_MS)
-    while (list().length > 0 && network.now < endAt)
+    while (list().length > 0 && network.now < endAt) await pause(POLL_MS)
     return list()
   } finally {
     watch.close()

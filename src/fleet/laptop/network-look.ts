@@ -88,6 +88,7 @@ export async function lookAtNetwork(
     if (project) installations.push(...(await findMachines(mesh, project)))
     for (const group of new Set(names))
       groups.set(group, await lookAtGroup(mesh, { app, group }, waitMs))
+    if (watch) await mesh.lyre.synced({ signal: mesh.signal, timeoutMs: waitMs })
     formerProblems.push(...programProblemsOf(watch?.list() ?? [], installations))
   }
   if ((project ? booted : receivers).length > 0) await operator.visit(look, { isObserver: true })
