@@ -2,7 +2,7 @@
 // loses the lines appended in between.
 // Spec: storage.md.
 
-import type { DiskFile } from '../kit.ts'
+import type { DiskFile } from '../../kit.ts'
 
 /**
  * How long written lines stay buffered: the longest expected delay between copying a file and

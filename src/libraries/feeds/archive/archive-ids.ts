@@ -2,11 +2,11 @@
 // another's entries by reusing their ids.
 // Spec: storage.md.
 
-import { toHex, utf8 } from '../../../protocol/base/bytes.ts'
-import { RecentMap } from '../../../protocol/base/recent-map.ts'
-import { SavedIds } from '../../../protocol/feeds/archived-id-set.ts'
-import { NAME_BYTES } from '../../../protocol/feeds/epoch-ranges.ts'
-import { type Lyre, Rights } from '../kit.ts'
+import { toHex, utf8 } from '../../../../protocol/base/bytes.ts'
+import { RecentMap } from '../../../../protocol/base/recent-map.ts'
+import { SavedIds } from '../../../../protocol/feeds/archived-id-set.ts'
+import { NAME_BYTES } from '../../../../protocol/feeds/epoch-ranges.ts'
+import { type Lyre, Rights } from '../../kit.ts'
 
 const KEYS_MAX = 64
 

@@ -1,8 +1,8 @@
 // Implements saveFeed(): writes each entry once to files of JSON lines that people and programs can
 // read, and deletes old files.
 
-import { toBase64 } from '../../../protocol/base/base64.ts'
-import { defaultBytesFor } from '../../../protocol/feeds/retention.ts'
+import { toBase64 } from '../../../../protocol/base/base64.ts'
+import { defaultBytesFor } from '../../../../protocol/feeds/retention.ts'
 import {
   checkNumber,
   type Lyre,
@@ -12,14 +12,14 @@ import {
   Scope,
   type Storage,
   UsageError,
-} from '../kit.ts'
+} from '../../kit.ts'
+import { handlerOf } from '../bulk-handler.ts'
+import { ARCHIVE_OPTIONS, parseId } from '../options.ts'
+import type { Feed, FeedEntry, FeedGap, SaveFeedOptions } from '../types.ts'
 import { ArchiveIds } from './archive-ids.ts'
 import { loadLimit, saveLimit } from './archive-limit.ts'
 import { ArchiveLock } from './archive-lock.ts'
-import { handlerOf } from './bulk-handler.ts'
-import { ARCHIVE_OPTIONS, parseId } from './options.ts'
 import { LineFiles } from './rotating-line-files.ts'
-import type { Feed, FeedEntry, FeedGap, SaveFeedOptions } from './types.ts'
 
 const BYTES_MIN = 64 * 2 ** 10
 /**

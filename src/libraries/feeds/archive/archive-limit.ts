@@ -1,7 +1,7 @@
 // Persists the `bytesMax` of saveFeed() in its output folder.
 // Spec: storage.md.
 
-import type { Disk } from '../kit.ts'
+import type { Disk } from '../../kit.ts'
 
 /**
  * The limit is stored in the name of an empty file, so that a power cut cannot leave it half

@@ -1,7 +1,7 @@
 // Keeps other nodes out of the folder of saveFeed().
 // Spec: storage.md.
 
-import { codeOf, type Disk, isMissing, type Storage, UsageError } from '../kit.ts'
+import { codeOf, type Disk, isMissing, type Storage, UsageError } from '../../kit.ts'
 
 /**
  * The lock lives in a hidden subfolder, because users move the visible files away, and the folder

@@ -2,8 +2,8 @@
 // is used twice.
 // Spec: storage.md.
 
-import { concatenate, utf8 } from '../../../protocol/base/bytes.ts'
-import { closeAfter, type Disk, type DiskFile, isMissing, type Lyre } from '../kit.ts'
+import { concatenate, utf8 } from '../../../../protocol/base/bytes.ts'
+import { closeAfter, type Disk, type DiskFile, isMissing, type Lyre } from '../../kit.ts'
 import { RecentLines } from './recent-lines.ts'
 
 const LINE_FEED = 0x0a
