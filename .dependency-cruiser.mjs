@@ -51,7 +51,7 @@ const FIELDS = 'protocol/descriptions/fields.ts'
 
 /** Small helpers that know nothing of nodes, so the command hides no gap in the API with them. */
 const HELPERS =
-  'protocol/base/short-lists.ts protocol/base/plain-data.ts src/base/sizes.ts src/base/sort-order.ts src/base/wording.ts src/base/nearest-name.ts'
+  'protocol/base/short-lists.ts protocol/base/plain-data.ts src/base/sizes.ts src/base/sort-order.ts src/base/times.ts src/base/wording.ts src/base/nearest-name.ts'
 
 /** The project file and the lines of JSON, which are no part of the API. */
 const SHARED = 'src/project/ src/json-lines/'

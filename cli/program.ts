@@ -218,7 +218,7 @@ Examples:
   lyre set temperature 21.5 --name bed-1
   lyre values temperature --peer bed-1
   lyre call pump.run 30 --peer pump-1
-  lyre feed read readings --state logger
+  lyre feed read readings --memory
   lyre deploy app --group FLEET --expect bed-1,bed-2
   lyre send --peer ada "the tomatoes are ripe"
   lyre doctor

@@ -2,6 +2,7 @@
 // command is called.
 
 import { type Command, InvalidArgumentError } from 'commander'
+import { parseDate } from '../../src/base/times.ts'
 import type { LyreOptions } from '../../src/index.ts'
 import {
   formatDuration,
@@ -215,4 +216,14 @@ function parseHeader(header: string): Header {
   const at = header.indexOf('=')
   if (at > 0) return [header.slice(0, at), header.slice(at + 1)]
   throw new InvalidArgumentError('A header is KEY=VALUE, such as kind=thermometer.')
+}
+
+/** The value of --since or --until, in milliseconds since 1970. */
+export function parseTime(text: string): number {
+  if (/^[\d.]+(ms|s|m|h|d)$/.test(text)) return Date.now() - parseDuration(text)
+  const time = parseDate(text)
+  if (time !== undefined) return time
+  throw new InvalidArgumentError(
+    'A time is a date, such as 2026-11-27T16:00, or how long ago, such as 10m or 2d.',
+  )
 }

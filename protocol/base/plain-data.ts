@@ -26,9 +26,10 @@ const PATH_LENGTH_MAX = 120
  * A copy of data for JSON.stringify(). As in JSON, toJSON() is used, so a Date becomes a text, and
  * fields that are undefined or functions are left out. An Error becomes an object with its name,
  * its message and its fields.
+ * @param dates gets the place of each Date.
  * @throws TypeError that names what JSON would lose, and its place.
  */
-export function toPlainData(data: unknown, placeBytes: PlaceBytes): unknown {
+export function toPlainData(data: unknown, placeBytes: PlaceBytes, dates?: Path[]): unknown {
   const path: (string | number)[] = []
   const refuse = (what: string): TypeError =>
     new TypeError(`${what}${placeOf(path)} is no JSON data`)
@@ -43,6 +44,7 @@ export function toPlainData(data: unknown, placeBytes: PlaceBytes): unknown {
   const copy = (given: unknown, isField: boolean): unknown => {
     const value = isObject(given) && !isPlainBytes(given) ? applyToJson(given, path) : given
     if (typeof value === 'number' && !Number.isFinite(value)) throw refuse(String(value))
+    if (value !== given && tagOf(given as object) === 'Date') dates?.push([...path])
     if (typeof value === 'bigint') throw refuse('a bigint')
     if (typeof value === 'function' || typeof value === 'symbol') {
       if (isField) return undefined

@@ -65,6 +65,19 @@ export class SavedIds {
     if (this.#recentCount >= this.#blockRanges) this.#seal()
   }
 
+  /** Like add() for each number of the range. */
+  addRange(epoch: string, { first, last }: Range, file: number): void {
+    const key = BigInt(`0x${epoch}`)
+    const ranges = this.#recent.get(key) ?? []
+    if (first <= (ranges.at(-1)?.last ?? 0)) {
+      for (let number = first; number <= last; number++) this.add(epoch, number, file)
+      return
+    }
+    ranges.push({ first, last, file })
+    this.#recent.set(key, ranges)
+    if (++this.#recentCount >= this.#blockRanges) this.#seal()
+  }
+
   /** Forgets the ids in the files up to this number. */
   handleDeleted(upTo: number): void {
     if (upTo <= this.#deletedUpTo) return

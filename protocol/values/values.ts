@@ -3,7 +3,7 @@
 import { fromUtf8, Reader, utf8, Writer } from '../base/bytes.ts'
 import { WireError } from '../base/errors.ts'
 import { measureJson } from '../base/json-size.ts'
-import { isObject, isPlainBytes, placeOf, toPlainData } from '../base/plain-data.ts'
+import { isObject, isPlainBytes, type Path, placeOf, toPlainData } from '../base/plain-data.ts'
 import type { Frames } from '../zre/zre.ts'
 
 /** How many values a node can have. */
@@ -62,13 +62,18 @@ export function encodeValue(value: unknown): Uint8Array | undefined {
 
 /**
  * Like encodeValue().
+ * @param dates gets the place of each Date.
  * @throws TypeError that names what cannot be a value. Also what getters and toJSON() throw.
  */
-export function encodeValueOrThrow(value: unknown): Uint8Array {
+export function encodeValueOrThrow(value: unknown, dates?: Path[]): Uint8Array {
   if (isObject(value) && isPlainBytes(value)) return prefixed(BYTES_DATA, value)
-  const tree = toPlainData(value, (_, path) => {
-    throw new TypeError(`the bytes${placeOf(path)} can be a value, but not a part of one`)
-  })
+  const tree = toPlainData(
+    value,
+    (_, path) => {
+      throw new TypeError(`the bytes${placeOf(path)} can be a value, but not a part of one`)
+    },
+    dates,
+  )
   if (tree === undefined) throw new TypeError('undefined is no JSON data')
   const data = prefixed(JSON_DATA, utf8(JSON.stringify(tree)))
   if (isDeep(data)) throw new TypeError(`the data has more than ${DEPTH_MAX} levels of nesting`)

@@ -472,6 +472,13 @@ export interface Disk {
    */
   whyVolatile?(path: string): Promise<string | undefined>
   /**
+   * The size of the disk that holds a path, and how much of it an ordinary user can still fill.
+   * Undefined if that is unknown. Custom hosts may lack it.
+   */
+  spaceOf?(
+    path: string,
+  ): Promise<{ readonly freeBytes: number; readonly totalBytes: number } | undefined>
+  /**
    * Calls back after an entry of a folder has changed, with its name if the system tells it.
    * Folders inside need their own call. Systems can miss changes, as on network drives. Watching
    * does not keep the process alive.

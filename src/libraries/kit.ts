@@ -30,6 +30,7 @@ export { describeAbsence, nameOfNode } from '../base/peer-names.ts'
 export { ResettableTimer } from '../base/resettable-timer.ts'
 export { hideSecrets } from '../base/secret-redaction.ts'
 export { SerialQueue } from '../base/serial-queue.ts'
+export { formatSize } from '../base/sizes.ts'
 export {
   formatIssues,
   isPromise,
@@ -39,6 +40,7 @@ export {
   type SchemaResult,
   type StandardSchema,
 } from '../base/standard-schema.ts'
+export { parseDate, TimeFormat } from '../base/times.ts'
 export {
   type OptionNames,
   refuseUnknownOptions,
@@ -57,7 +59,8 @@ export { describerOf } from '../node/descriptions/describer.ts'
 export { type DescriptionWatch, watchDescriptions } from '../node/descriptions/description-watch.ts'
 export { type Actor, quoted, Rights, type Signed } from '../node/devices/rights.ts'
 export { type FindOptions, type Found, type List, listsOf } from '../node/list-queries.ts'
-export { mistakesOf } from '../node/mistakes/mistakes.ts'
+export { warnOfDates } from '../node/mistakes/dates.ts'
+export { isOwnCall, mistakesOf } from '../node/mistakes/mistakes.ts'
 export { text, type ValueEvent } from '../node/reporting/events.ts'
 export { listen } from '../node/reporting/library-listeners.ts'
 export type { WarningEvent } from '../node/reporting/warning-event.ts'

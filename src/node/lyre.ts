@@ -4,6 +4,7 @@
 import { EventEmitter } from 'eventemitter3'
 import { isUuid, type Uuid } from '../../protocol/base/bytes.ts'
 import { canonicalEndpoint } from '../../protocol/base/endpoints.ts'
+import type { Path } from '../../protocol/base/plain-data.ts'
 import { channelOfGroup, publicGroups } from '../../protocol/channels/channels.ts'
 import type { Device } from '../../protocol/devices/device.ts'
 import type { LogFields, LogLevel } from '../../protocol/log/log.ts'
@@ -39,6 +40,7 @@ import type { Driver } from './driver.ts'
 import { LINGER_MS } from './lifecycle/shutdown.ts'
 import type { StopHook } from './lifecycle/stop-participant.ts'
 import type { FindOptions, Found, List } from './list-queries.ts'
+import { warnOfDates } from './mistakes/dates.ts'
 import type { LyreLimits, LyreOptions } from './options.ts'
 import { type Round, repeat } from './periodic-loop.ts'
 import type { LyreEvents } from './reporting/events.ts'
@@ -486,8 +488,10 @@ export class Lyre extends EventEmitter<LyreEvents> {
   set(key: string, value: unknown, options: ValueOptions = {}): void {
     if (options === null) checkObject('options', options)
     warnOfUnknownOptions(this, 'set()', options, { group: true, keepMs: true, ageMs: true })
-    this.#node.openValues().set(key, value, options)
+    const dates: Path[] | undefined = typeof value === 'object' ? [] : undefined
+    this.#node.openValues().set(key, value, options, dates)
     this.#node.hooks?.handleAction({ type: 'value', key, value })
+    if (dates?.length) warnOfDates(this, `the value of ${key}`, dates)
   }
 
   /**

@@ -1,5 +1,6 @@
 // typedValues(): a wrapper around the live values of a node that validates and types them by key.
 
+import type { Path } from '../../protocol/base/plain-data.ts'
 import type { PeerValue } from '../../protocol/values/peer-values.ts'
 import { decodeValue, encodeValueOrThrow } from '../../protocol/values/values.ts'
 import { jsonSchemaOf } from '../base/json-schema.ts'
@@ -8,6 +9,7 @@ import { UsageError } from '../errors.ts'
 import { describerOf } from './descriptions/describer.ts'
 import type { FindOptions, Found } from './list-queries.ts'
 import type { Lyre } from './lyre.ts'
+import { warnOfDates } from './mistakes/dates.ts'
 import type { ValueEvent } from './reporting/events.ts'
 import { listen } from './reporting/library-listeners.ts'
 import { Warnings } from './reporting/warnings.ts'
@@ -107,9 +109,13 @@ class NodeValues extends ValidatedValues {
   }
 
   set(key: string, value: unknown, options?: ValueOptions): void {
+    const dates: Path[] = []
+    const received = asReceived(value, dates)
     if (value === undefined) this.#validators.checkKey(key)
-    else this.#validators.check(key, asReceived(value))
-    this.#lyre.set(key, value, options)
+    else
+      warnOfDates(this.#lyre, `the value of ${key}`, dates, this.#validators.check(key, received))
+    // The node knows no validator, and would warn of each Date.
+    this.#lyre.set(key, dates.length > 0 ? received : value, options)
     if (this.#isWriter) return
     this.#isWriter = true
     this.#describe()
@@ -140,9 +146,9 @@ class NodeValues extends ValidatedValues {
 /**
  * Peers validate a value after its JSON round trip, in which a Date becomes a string, for example.
  */
-function asReceived(value: unknown): unknown {
+function asReceived(value: unknown, dates: Path[]): unknown {
   try {
-    return decodeValue(encodeValueOrThrow(value))
+    return decodeValue(encodeValueOrThrow(value, dates))
   } catch {
     // The value cannot be encoded. Pass it on unchanged, so that the node's set() reports why.
     return value

@@ -17,7 +17,7 @@ import {
   replaceNetworkKey,
   startLyre,
 } from '../../src/index.ts'
-import { openFeed, saveFeed } from '../../src/libraries/feeds/index.ts'
+import { exportFeed, openFeed, saveFeed } from '../../src/libraries/feeds/index.ts'
 import { fence, vote, whileLeader } from '../../src/libraries/leaders/index.ts'
 import { serveRun, serveWeb } from '../../web/server/index.ts'
 import { playProgram } from '../support/scenarios.ts'
@@ -86,6 +86,7 @@ const THROWING = {
   'openFeed()': ({ ada }, typo) => openFeed(ada, 'other', typo),
   'append()': ({ feed }, typo) => feed.append(1, typo),
   'saveFeed()': ({ ada, feed }, typo) => saveFeed(ada, feed, { to: '/saved', ...typo }),
+  'exportFeed()': ({ ada }, typo) => exportFeed(ada, { feed: 'farm', ...typo }),
   'new Simulation()': (_, typo) => new Simulation({ seed: 1, ...typo }),
   'the option links': (_, links) => new Simulation({ seed: 1, links }),
   'the option wifi': (_, wifi) => new Simulation({ seed: 1, wifi }),

@@ -48,6 +48,7 @@ const BENCHMARKS = new Map<string, Benchmark>(
         '--max-semi-space-size=64',
       ],
     },
+    archive: { about: 'a logger and its exports with a year of readings' },
     sockets: { about: 'lyre/zeromq beside zeromq.js, pyzmq and libzmq in C', takes: OPTIONS },
     values: { about: 'live values of 100 nodes' },
     wear: {

@@ -12,3 +12,15 @@ export interface FeedTail {
   /** Why entries may be missing. */
   readonly warnings: readonly string[]
 }
+
+/** `{ feedExport }` is answered with a ticket, and `{ exportNotes: TICKET }` with its warnings. */
+export interface ExportQuery {
+  readonly feed: string
+  /** The uuid of the logger. */
+  readonly peer: string
+  readonly since: number
+  readonly until: number
+  readonly timeZone: string
+  /** The name of the download. */
+  readonly file: string
+}

@@ -1,7 +1,8 @@
-// `lyre feed`: appends to feeds, reads them, keeps copies, shows their sizes, and forgets readers.
+// `lyre feed`: appends to feeds, reads, exports and keeps them, shows sizes, and forgets readers.
 
 import type { Subcommand } from '../../shared/subcommand.ts'
 import { declareAppend } from './append.ts'
+import { declareExport } from './export.ts'
 import { declareForget } from './forget.ts'
 import { declareKeep } from './keep.ts'
 import { declareRead } from './read.ts'
@@ -18,7 +19,8 @@ The folder remembers --max, --keep and --when-full until you give others.
 
 Examples:
   lyre feed append farm 21.5 --state sensor
-  lyre feed read farm --state logger
+  lyre feed read farm --memory
+  lyre feed export farm --since 2026-06-01 --until 2026-07-01
   lyre feed keep farm --state copies
   lyre feed status
 
@@ -28,6 +30,7 @@ Each of these has its own --help: lyre feed read --help.`,
     subcommand.command(name).description(what) as Subcommand
   declareAppend(add('append', 'add entries to a feed'))
   declareRead(add('read', 'print the entries that this reader has not had yet'))
+  declareExport(add('export', 'print a range of time from the archive of a logger'))
   declareKeep(add('keep', 'store copies for readers that are absent'))
   declareStatus(add('status', 'show sizes, and the backlog of each reader'))
   declareForget(add('forget', 'remove a reader that will not return'))

@@ -62,6 +62,7 @@ export function declareRead(subcommand: Subcommand): void {
 Each line has the writer's time, its name and the value. The next call with the
 same --state goes on behind the last line that was written. After a crash, some
 lines may come again: --json has an id by which you recognise them.
+Writers remember such a reader until lyre feed forget. For a look, use --memory.
 
 Without --revoked, it skips the entries of revoked devices, and exits with 1 if
 there were any. It also exits with 1 if this machine is revoked.

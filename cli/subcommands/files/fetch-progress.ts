@@ -79,6 +79,7 @@ export class Fetches {
   readonly #settings: FetchSettings
   readonly #to: string
   readonly #progress: ProgressBar
+  readonly #partial = new Set<string>()
   readonly #running = new Map<Offer, RunningFetch>()
   readonly #pending = new Set<Promise<void>>()
   #hasFailed = false
@@ -165,9 +166,16 @@ export class Fetches {
       const percent = Math.floor((100 * bytes) / Math.max(1, total))
       print(`${percent} % of ${sanitize(name)} is here: the same command goes on from there`)
     }
+    if (offer.isPartial) this.#partial.add(`${offer.from}/${name}`)
+    else this.#partial.delete(`${offer.from}/${name}`)
     if (entries.length === 0) return
     for (const line of linesOf(entries)) warn(`${sanitize(offer.from)} has left out ${line}`)
     printJson({ event: 'left-out', time: Date.now(), id, name, entries })
+  }
+
+  /** Whether the publisher has left out an entry of the last version of some offer. */
+  get isPartial(): boolean {
+    return this.#partial.size > 0
   }
 
   showSuccess({ id, name, files, bytes }: Offer): void {

@@ -9,7 +9,7 @@ import {
   UsageError,
 } from '../../../src/index.ts'
 import { uncoloured } from '../../../src/json-lines/strip-ansi.ts'
-import { parseDuration, parseText } from '../../shared/flags.ts'
+import { parseDuration, parseText, parseTime } from '../../shared/flags.ts'
 import { matchesPeer, withPeerFilter } from '../../shared/peer-flags.ts'
 import { repeated, SharedFlag } from '../../shared/subcommand.ts'
 
@@ -135,18 +135,6 @@ export function parseAge(text: string): number {
   const ms = parseDuration(text)
   if (ms >= 1_000) return ms
   throw new InvalidArgumentError('The shortest time is 1s.')
-}
-
-function parseTime(text: string): number {
-  if (/^[\d.]+(ms|s|m|h|d)$/.test(text)) return Date.now() - parseDuration(text)
-  const [day = ''] = /^\d{4}-\d\d-\d\d/.exec(text) ?? []
-  // Work around Date.parse(), which reads a date without a time as UTC, and accepts February 30 as
-  // a day in March.
-  const time = Date.parse(text === day ? `${day}T00:00` : text)
-  if (!Number.isNaN(time) && new Date(day).getUTCDate() === Number(day.slice(-2))) return time
-  throw new InvalidArgumentError(
-    'A time is a date, such as 2026-11-27T16:00, or how long ago, such as 10m or 2d.',
-  )
 }
 
 function parseEvent(text: string): string {

@@ -81,6 +81,10 @@ export function createFileSystem(
   }
 
   return {
+    async spaceOf() {
+      const totalBytes = volume.condition.bytesMax
+      return Number.isFinite(totalBytes) ? { freeBytes: volume.freeBytes, totalBytes } : undefined
+    },
     call,
     record,
     async request(name, ...args): Promise<never> {

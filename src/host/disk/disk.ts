@@ -139,11 +139,16 @@ function renaming({ request }: FileSystem): Disk['rename'] {
 }
 
 /** The optional methods of `Disk` that this file system supports. */
-function optionalOf({ cloneFile, memoryOf }: FileSystem): Pick<Disk, 'cloneFile' | 'whyVolatile'> {
+function optionalOf({
+  cloneFile,
+  memoryOf,
+  spaceOf,
+}: FileSystem): Pick<Disk, 'cloneFile' | 'spaceOf' | 'whyVolatile'> {
   const members: ReturnType<typeof optionalOf> = {}
   if (cloneFile !== undefined) {
     members.cloneFile = async (from, to) => await cloneFile(checkPath(from), checkPath(to))
   }
+  if (spaceOf !== undefined) members.spaceOf = async (path) => await spaceOf(checkPath(path))
   if (memoryOf !== undefined) {
     members.whyVolatile = async (path) => {
       const memory = memoryOf(checkPath(path))

@@ -61,6 +61,7 @@ export interface FileSystem {
    * known.
    */
   readonly memoryOf?: (path: string) => string | undefined
+  readonly spaceOf?: Disk['spaceOf']
   readonly cloneFile?: Disk['cloneFile']
   readonly startBulkWriter?: StartBulkWriter
   readonly watch: Disk['watch']

@@ -35,6 +35,10 @@ export const systemFiles: FileSystem = {
   request: (name, ...args) => request(name, encode(name, args)) as never,
   syncVolumes,
   memoryOf,
+  async spaceOf(path) {
+    const { bavail, blocks, bsize } = await fs.promises.statfs(encodePath(path))
+    return blocks > 0 ? { freeBytes: bavail * bsize, totalBytes: blocks * bsize } : undefined
+  },
   cloneFile: (from, to) =>
     fs.promises.copyFile(encodePath(from), encodePath(to), fs.constants.COPYFILE_FICLONE),
   startBulkWriter,

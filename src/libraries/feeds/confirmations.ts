@@ -86,6 +86,20 @@ export class FeedConfirmations {
     this.#addressed.set(to, { first: this.#addressed.get(to)?.first ?? number, last: number })
   }
 
+  /** Whether entries were appended since the feed was opened, and no reader or keeper has any. */
+  isUnfetched(): boolean {
+    if (this.#unchecked === undefined) return false
+    const { epoch, last } = this.#unchecked
+    const log = this.#ownLogs().find(({ epochRanges }) =>
+      epochRanges.some((it) => it.epoch === epoch),
+    )
+    if (log === undefined || this.#reachedIn(log.id, undefined) >= this.#firstAppended) return false
+
+    const appended = [{ first: this.#firstAppended, last }]
+    const acks = this.#context.peerStates.acks.of(log.origin, undefined)
+    return countOf(this.#progress.untakenIn(log, appended, acks)) === countOf(appended)
+  }
+
   /** See `Feed.fetched()`. */
   async fetched({ signal, timeoutMs = NEVER }: FeedWaitOptions, appends: Promise<unknown>) {
     const site = captureSite()

@@ -1,19 +1,24 @@
 // An open feed: its methods, and how it closes.
 
 import { isUuid } from '../../../protocol/base/bytes.ts'
+import type { Path } from '../../../protocol/base/plain-data.ts'
 import type { Range } from '../../../protocol/feeds/ranges.ts'
 import type { SavedPosition } from '../../../protocol/feeds/saved-state.ts'
 import { fits, TEXT_BYTES_MAX } from '../../../protocol/zre/zre.ts'
 import {
+  type CallSite,
   ClosableEmitter,
+  captureSite,
   checkObject,
   noteWork,
   onAbort,
   ResettableTimer,
   UsageError,
   Waiters,
+  warnOfDates,
   warnOfUnknownOptions,
 } from '../kit.ts'
+import { BacklogWatch } from './backlog-watch.ts'
 import { FeedConfirmations } from './confirmations.ts'
 import type { FeedContext, HandlerCalls } from './context.ts'
 import { MessageRouter } from './message-router.ts'
@@ -59,12 +64,14 @@ export class OpenFeed extends ClosableEmitter<FeedEvents> implements Feed {
   readonly #context: FeedContext
   readonly #waiters: Waiters
   readonly #confirmations: FeedConfirmations
+  readonly #backlogWatch: BacklogWatch
   readonly #file: PositionFile
   readonly #calls: HandlerCalls
   readonly #release: () => void
   #readLoop: ReadLoop | undefined
   /** Appends settle in order, so waiting for the last one waits for all. */
   #lastAppend: Promise<unknown> = Promise.resolve()
+  #firstAppendSite: CallSite | undefined
   #isStopping = false
   #isStoppedByHandler = false
   #closing: Promise<void> | undefined
@@ -86,10 +93,12 @@ export class OpenFeed extends ClosableEmitter<FeedEvents> implements Feed {
       router.logServer.progress,
       this.#waiters,
     )
+    this.#backlogWatch = new BacklogWatch(this.#context)
     this.#calls = calls
     this.#release = release
     scope.addMetrics(() => base.reports.samples(this.status()))
     base.reports.isPinned = () => base.store.isPinned
+    base.reports.describeFull = () => this.#backlogWatch.describeFull()
     scope.joinStop({ finishWork: () => this.#finishReading() })
     // Ignore a failure here, because close() or the node's stop hook reports it.
     scope.own(() => this.#end().catch(() => {}))
@@ -118,18 +127,24 @@ export class OpenFeed extends ClosableEmitter<FeedEvents> implements Feed {
   /** The logs have changed. */
   handleChange(): void {
     this.#router.handleChange()
+    this.#backlogWatch.handleChange()
   }
 
   append(value: unknown, options: AppendOptions = {}): Promise<string> {
+    this.#firstAppendSite ??= captureSite(OpenFeed.prototype.append)
     const describe = (): string => `append() to the feed ${this.name}`
     return noteWork(this.#append(value, options), OpenFeed.prototype.append, describe)
   }
 
   async #append(value: unknown, options: AppendOptions): Promise<string> {
     this.#checkOpen()
-    const entry = entryOf(this.#context.scope.lyre, value, options)
+    const dates: Path[] = []
+    const entry = entryOf(this.#context.scope.lyre, value, options, dates)
     const { scope, accessControl, store, settings } = this.#context
-    settings.validators?.check('the entry', valueOfEntry(entry))
+    const validated = settings.validators?.check('the entry', valueOfEntry(entry))
+    if (dates.length > 0)
+      warnOfDates(scope.lyre, `an entry of the feed ${this.name}`, dates, validated)
+
     // Only report a missing right, and store the entry anyway, so that a missing rule loses no
     // data.
     accessControl.tries(scope.lyre, 'append')
@@ -179,7 +194,12 @@ export class OpenFeed extends ClosableEmitter<FeedEvents> implements Feed {
 
     const gap = (gap: FeedGap): void => void this.emit('gap', gap)
     const withheld = (skipped: FeedWithheld): void => void this.emit('withheld', skipped)
-    const handlers = { entry: handler, gap, withheld, calls: this.#calls }
+    const failure = (entry: FeedEntry, error: unknown): void => {
+      // An abort or a failed disk is not the fault of the entry.
+      if (!settings.isArchive && !settings.signal?.aborted)
+        this.#context.reports.handleFailedEntry(entry, error)
+    }
+    const handlers = { entry: handler, gap, withheld, failure, calls: this.#calls }
     const readLoop = new ReadLoop(this.#context, this.#file, handlers, settings)
     this.#readLoop = readLoop
     this.#router.setReader(readLoop.fetchDriver)
@@ -306,9 +326,11 @@ export class OpenFeed extends ClosableEmitter<FeedEvents> implements Feed {
   }
 
   async #shutDown(): Promise<void> {
-    const { scope, store, peerStates } = this.#context
+    const { scope, store, peerStates, reports } = this.#context
     try {
       await this.#file.close()
+      const site = this.#firstAppendSite
+      if (site && this.#confirmations.isUnfetched()) reports.handleUnfetched(site)
       this.#router.logServer.announce(undefined, true)
       scope.close()
       await peerStates.save()

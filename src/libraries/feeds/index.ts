@@ -7,15 +7,24 @@ import { createAsyncStore } from '../../host/system/async-store.ts'
 import { systemHost } from '../../host/system/index.ts'
 import type { Host, Lyre } from '../kit.ts'
 import { checkObject } from '../kit.ts'
-import { saveFeedWith } from './archive/archive.ts'
+import { saveFeedWith } from './archive/save-feed.ts'
 import type { HandlerCalls } from './context.ts'
 import { openFeedWith } from './open.ts'
 import type { Feed, FeedOptions, SaveFeedOptions } from './types.ts'
 
-export { DeliveryError, FeedFullError } from './errors.ts'
+export type { ArchiveGap } from '../../../protocol/feeds/archive-gaps.ts'
+export type { SavedEntry } from '../../../protocol/feeds/archive-lines.ts'
+export {
+  type ExportFeedOptions,
+  type ExportTime,
+  exportFeed,
+  type FeedExport,
+} from './archive/export-feed.ts'
+export { DeliveryError, FeedFullError, IncompleteExportError } from './errors.ts'
 export { findFeeds, listFeeds } from './status.ts'
 export type {
   AppendOptions,
+  ExportGap,
   Feed,
   FeedEntry,
   FeedEvents,

@@ -2,7 +2,7 @@
 
 import { fromUtf8 } from '../../../protocol/base/bytes.ts'
 import { JSON_BYTES_MAX } from '../../../protocol/base/json-size.ts'
-import { isObject, isPlainBytes } from '../../../protocol/base/plain-data.ts'
+import { isObject, isPlainBytes, type Path } from '../../../protocol/base/plain-data.ts'
 import { parseForeignJson } from '../../../protocol/base/untrusted-json.ts'
 import { isChannelName } from '../../../protocol/channels/channels.ts'
 import { ENTRY_BYTES_MAX, type Entry } from '../../../protocol/feeds/batch.ts'
@@ -162,7 +162,7 @@ export function readSettingsOf(lyre: Lyre, options: ReadOptions): ReadSettings {
 }
 
 /** @throws UsageError if an argument of append() is wrong. */
-export function entryOf(lyre: Lyre, given: unknown, options: AppendOptions): Entry {
+export function entryOf(lyre: Lyre, given: unknown, options: AppendOptions, dates: Path[]): Entry {
   refuseUnknownOptions('append()', options, { to: true, expiresMs: true })
   const { expiresMs } = options
   const to = options.to === undefined ? undefined : (nameOfNode(lyre, options.to) ?? '')
@@ -176,7 +176,7 @@ export function entryOf(lyre: Lyre, given: unknown, options: AppendOptions): Ent
   let value: Uint8Array
   try {
     // Drop the first byte, which is the type tag of a live value.
-    value = encodeValueOrThrow(given).subarray(1)
+    value = encodeValueOrThrow(given, dates).subarray(1)
   } catch (cause) {
     const rule = 'an entry has to be a Uint8Array, or data that JSON can hold'
     throw new UsageError(`${rule}: ${(cause as Error | undefined)?.message}`, { cause })

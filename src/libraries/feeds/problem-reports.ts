@@ -1,7 +1,11 @@
 // The problems and counters of one feed.
 
+import { isObject } from '../../../protocol/base/plain-data.ts'
 import {
+  type CallSite,
+  isOwnCall,
   type MetricSource,
+  mistakesOf,
   quoted,
   type ResettableTimer,
   type Scope,
@@ -10,7 +14,7 @@ import {
 } from '../kit.ts'
 import { FeedFullError } from './errors.ts'
 import type { StoreProblem } from './store/types.ts'
-import type { FeedGap, FeedStatus } from './types.ts'
+import type { FeedEntry, FeedGap, FeedStatus } from './types.ts'
 
 /** How often a full feed checks whether its readers have caught up enough to free space. */
 const FULL_CHECK_MS = 5_000
@@ -23,6 +27,8 @@ export class FeedReports {
   readonly reads: StallDetector
   /** See `Store.isPinned`. */
   isPinned: () => boolean = () => false
+  /** Names the readers that a full feed waits for, if it knows any. */
+  describeFull: () => string | undefined = () => undefined
   readonly #fullTimer: ResettableTimer
   readonly #appends: StallDetector
   readonly #scope: Scope
@@ -68,9 +74,12 @@ export class FeedReports {
     } catch (error) {
       const text = `the feed ${this.feed} cannot store new entries: ${(error as Error).message}`
       if (error instanceof FeedFullError) {
-        this.#scope.raise('feed-full', error.message, { subject: this.feed, topic: this.feed })
+        const why = this.describeFull() ?? error.message
+        this.#scope.raise('feed-full', why, { subject: this.feed, topic: this.feed })
         this.#fullTimer.within(FULL_CHECK_MS)
-      } else if (!(error instanceof UsageError))
+        throw new FeedFullError(why)
+      }
+      if (!(error instanceof UsageError))
         this.#scope.note('feed-unwritten', text, { subject: this.feed, topic: 'append' })
       throw error
     } finally {
@@ -140,6 +149,19 @@ export class FeedReports {
   handleCutOff(): void {
     const text = `the node stops before the reader of the feed ${this.feed} has finished its entry, which will come again: give stop() a longer lingerMs, and do not await it in the handler`
     this.#scope.emitWarning('stop-hook-failed', text)
+  }
+
+  /** @param site that of the first append(). */
+  handleUnfetched(site: CallSite): void {
+    const text = `the feed ${this.feed} closes, and no reader or keeper has fetched an entry of this run. They can do so only while it is open: await feed.fetched() before you stop`
+    if (!isOwnCall(site)) mistakesOf(this.#scope.lyre).warn('feed-unfetched', text, site)
+  }
+
+  handleFailedEntry({ id, writer }: FeedEntry, error: unknown): void {
+    // `lyre feed read` ends its reading with a symbol.
+    if (typeof error === 'symbol') return
+    const text = `the handler of the feed ${this.feed} has failed at the entry ${id} of ${writer}, which the next read() passes again. To skip it, begin the handler with: if (entry.id === ${JSON.stringify(id)}) return`
+    mistakesOf(this.#scope.lyre).warn('entry-failed', text, isObject(error) ? error : {}, id)
   }
 
   handleDamage(text: string, topic: string): void {

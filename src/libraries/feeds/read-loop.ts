@@ -51,6 +51,8 @@ export interface ReadLoopHandlers {
   readonly entry: (entry: FeedEntry) => unknown
   readonly gap: (gap: FeedGap) => void
   readonly withheld: (withheld: FeedWithheld) => void
+  /** Called when `entry` has thrown. */
+  readonly failure: (entry: FeedEntry, error: unknown) => void
   readonly calls: HandlerCalls
 }
 
@@ -86,7 +88,7 @@ export class ReadLoop {
   #yieldAt = 0
   #handledAt: number
   /** A token for the handler call in progress. */
-  #running: object | undefined
+  #running: { readonly entry: FeedEntry } | undefined
 
   constructor(
     context: FeedContext,
@@ -204,6 +206,9 @@ export class ReadLoop {
         this.#calls.disable()
         return isDone
       })
+    } catch (error) {
+      if (this.#running) this.#handlers.failure(this.#running.entry, error)
+      throw error
     } finally {
       this.#running = undefined
       this.#calls.disable()
@@ -413,24 +418,26 @@ export class ReadLoop {
     if (bulk === undefined) return undefined
     const agedMs = this.#context.clock.uptime() - delivery.measuredAt
     const entries = new Map<number, FeedEntry>()
+    let hasAddressed = false
     for (const { epochRanges, batches } of runsOf(delivery)) {
       const former = finishedIn(formerBranchPositions, epochRanges)
       for (const batch of batches) {
         for (const [index, entry] of batch.entries.entries()) {
           const number = batch.first + index
           if (rangeAt(delivery.remote.finished, number)) continue
+          hasAddressed ||= entry.to !== undefined && entry.to !== this.#context.links.self.name
           if (!this.#isDue(delivery, batch, entry, number, former)) continue
           const given = this.#entryOf(delivery, batch, entry, number, agedMs)
           if (given !== undefined) entries.set(number, given)
         }
       }
     }
-    await bulk([...entries.values()])
+    await bulk([...entries.values()], hasAddressed)
     return entries
   }
 
   #call(entry: FeedEntry): unknown {
-    this.#running = {}
+    this.#running = { entry }
     return this.#calls.run(this.#running, () => this.#handlers.entry(entry))
   }
 

@@ -1,6 +1,7 @@
 // The public types of `lyre/feeds`.
 
 import type { EventEmitter } from 'eventemitter3'
+import type { ArchiveGap } from '../../../protocol/feeds/archive-gaps.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import type { StandardSchema } from '../kit.ts'
 
@@ -124,11 +125,22 @@ export interface SaveFeedOptions
   readonly to: string
   /**
    * The oldest file is deleted beyond this total size. At least 64 KiB. Saved in the folder until
-   * you pass another. Default: 64 MiB.
+   * you pass another. Default: as much as the disk can hold, except for a reserve.
    */
   readonly bytesMax?: number | undefined
+  /**
+   * Answers `lyre feed export`, exportFeed() and the dashboard, as the service `archive/FEED`.
+   * Default: false.
+   */
+  readonly serve?: boolean | undefined
   /** Ends the call. */
   readonly signal?: AbortSignal | undefined
+}
+
+/** Entries that an export lacks. */
+export interface ExportGap extends ArchiveGap {
+  /** The same in words. */
+  readonly text: string
 }
 
 /** Entries that this reader will never get. */

@@ -223,6 +223,12 @@ export class Offer {
     return this.#manifest?.decoded.leftOut ?? []
   }
 
+  /** Whether `leftOut` names more than empty folders. Like that, it is known after a fetch. */
+  get isPartial(): boolean {
+    const folders = new Set(this.#manifest?.decoded.folders.map(({ name }) => name))
+    return this.leftOut.some(({ name }) => !folders.has(name))
+  }
+
   /**
    * The names and sizes of all files.
    * @throws as fetch() does.

@@ -2,6 +2,7 @@
 // unchanged for a while (debounce).
 // Spec: files.md.
 
+import { andMore } from '../../../protocol/base/short-lists.ts'
 import { NEVER } from '../../../protocol/base/time.ts'
 import { ChangeDebouncer } from '../../../protocol/files/debounce.ts'
 import {
@@ -236,6 +237,7 @@ export class ShareVersions {
     this.#warnOfWatching()
     if (!this.#changes.handleScan(begunAt)) return
     const stable = this.#stableListing()
+    this.#reportUnstable(stable)
     if (this.#isOffered(stable)) return this.#changes.handleOffered()
     if (failure !== undefined) {
       this.#offered = stable
@@ -318,6 +320,14 @@ export class ShareVersions {
       ({ name, modifiedAt }) =>
         offered.get(name)?.modifiedAt === modifiedAt || this.#events.isNoisy(name),
     )
+  }
+
+  #reportUnstable(stable: Listing): void {
+    const names = stable === this.#seen ? [] : differences(this.#seen, stable)
+    const [subject] = names
+    const text = `the offer is out of date for ${subject}${andMore(names.length - 1)}, because a file is shared only when it has stopped changing: share finished files, exclude it, or send readings as a feed`
+    if (subject === undefined) this.#scope.settle('offer-outdated')
+    else this.#scope.note('offer-outdated', text, { subject, topic: '' })
   }
 
   #warnOfWatching(): void {

@@ -1,6 +1,7 @@
 // Checks the arguments of `lyre/maps`.
 
 import { utf8 } from '../../../protocol/base/bytes.ts'
+import type { Path } from '../../../protocol/base/plain-data.ts'
 import { isKey, KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../../protocol/maps/entry.ts'
 import { isMapName, NAME_BYTES_MAX, PIECE_BYTES } from '../../../protocol/maps/maps.ts'
 import { encodeValueOrThrow } from '../../../protocol/values/values.ts'
@@ -116,11 +117,11 @@ export function checkPattern(pattern: string): string {
   throw new UsageError(`a pattern is a key, in which * stands for any text, not ${shown(pattern)}`)
 }
 
-export function encodeMapValue(key: string, value: unknown): Uint8Array {
+export function encodeMapValue(key: string, value: unknown, dates?: Path[]): Uint8Array {
   if (value === undefined) throw new UsageError(`the value of ${key} is undefined: use delete()`)
   let data: Uint8Array
   try {
-    data = encodeValueOrThrow(value)
+    data = encodeValueOrThrow(value, dates)
   } catch (cause) {
     const rule = `the value of ${key} has to be a Uint8Array, or data that JSON can hold`
     throw new UsageError(cause instanceof Error ? `${rule}: ${cause.message}` : rule, { cause })

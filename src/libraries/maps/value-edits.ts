@@ -1,9 +1,10 @@
 // Turns the arguments of set() and update() into the content of an entry, and warns if set() drops
 // a hidden field or an expiry.
 
+import type { Path } from '../../../protocol/base/plain-data.ts'
 import { decodedOf, type Entry } from '../../../protocol/maps/entry.ts'
 import { decodeValue } from '../../../protocol/values/values.ts'
-import { isPromise, type KeyValidators, UsageError } from '../kit.ts'
+import { isPromise, type KeyValidators, UsageError, warnOfDates } from '../kit.ts'
 import type { MapContext } from './context.ts'
 import { MapError } from './errors.ts'
 import { encodeMapValue, expiresMsOf } from './options.ts'
@@ -72,9 +73,12 @@ export class Edits {
    *   large.
    */
   encode(key: string, value: unknown): Uint8Array {
-    const data = encodeMapValue(key, value)
+    const dates: Path[] = []
+    const data = encodeMapValue(key, value, dates)
     // Validate the value after a JSON round trip, because that is what readers get.
-    this.#validators?.check(key, decodeValue(data))
+    const validated = this.#validators?.check(key, decodeValue(data))
+    if (dates.length > 0)
+      warnOfDates(this.#context.scope.lyre, `the value of ${key}`, dates, validated)
     return data
   }
 

@@ -5,7 +5,16 @@ import { internalsOf } from '../../base/internals.ts'
 import { framesOf, isOfLyre, userPlaceOf } from '../../base/stack-frames.ts'
 import type { WarningNode } from '../reporting/warnings.ts'
 
-const MISTAKE_CODES = ['buffer-changed', 'values-unread', 'key-ignored', 'shout-early'] as const
+const MISTAKE_CODES = [
+  'buffer-changed',
+  'values-unread',
+  'key-ignored',
+  'shout-early',
+  'date-as-string',
+  'feed-unfetched',
+  'entry-failed',
+  'archive-clocks',
+] as const
 
 type MistakeCode = (typeof MISTAKE_CODES)[number]
 
@@ -32,7 +41,8 @@ export function isOwnCall({ stack }: CallSite): boolean {
 export class Mistakes {
   readonly #node: WarningNode
   readonly #surface: (error: unknown) => void
-  readonly #warned: MistakeCode[] = []
+  /** The last topic of each code. */
+  readonly #warned: Partial<Record<MistakeCode, string>> = {}
 
   /** @param surface reports an error that a handler threw. */
   constructor(node: WarningNode, surface: (error: unknown) => void) {
@@ -40,10 +50,17 @@ export class Mistakes {
     this.#surface = surface
   }
 
-  /** Warns at once, so the program's handlers run. */
-  warn(code: MistakeCode, advice: string, site: CallSite): void {
-    if (this.#warned.includes(code)) return
-    this.#warned.push(code)
+  hasWarned(code: MistakeCode): boolean {
+    return code in this.#warned
+  }
+
+  /**
+   * Warns at once, so the program's handlers run.
+   * @param topic another one than last time warns again.
+   */
+  warn(code: MistakeCode, advice: string, site: CallSite, topic = ''): void {
+    if (this.#warned[code] === topic) return
+    this.#warned[code] = topic
 
     const place = userPlaceOf(site.stack)
     const text = place === undefined ? advice : `${advice} (at ${place})`
@@ -58,6 +75,6 @@ export class Mistakes {
 
   /** Warns in a later turn, for code that a handler must not interrupt. */
   warnSoon(code: MistakeCode, advice: string, site: CallSite): void {
-    if (!this.#warned.includes(code)) this.#node.clock.defer(() => this.warn(code, advice, site))
+    if (!this.hasWarned(code)) this.#node.clock.defer(() => this.warn(code, advice, site))
   }
 }

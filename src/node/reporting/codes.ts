@@ -167,6 +167,26 @@ interface Codes {
    * @see docs/reference/feeds.md#options
    */
   'feed-full': Code<'status' | 'event', 'problem'>
+  /**
+   * A feed is near its limit, and a known reader lacks its oldest entries.
+   * @see docs/reference/feeds.md#options
+   */
+  'feed-behind': Code<'status' | 'event', 'problem'>
+  /**
+   * The disk of `saveFeed()` is near its reserve, at which the oldest files are deleted.
+   * @see docs/reference/feeds.md#savefeed
+   */
+  'archive-filling': Code<'status' | 'event', 'warning'>
+  /**
+   * Loss: `saveFeed()` has deleted its oldest files, although nobody has chosen a limit.
+   * @see docs/reference/feeds.md#savefeed
+   */
+  'archive-deleted': Code<'status' | 'event', 'problem'>
+  /**
+   * In an export, the clocks of a writer and of the logger disagree.
+   * @see docs/reference/feeds.md#export
+   */
+  'archive-clocks': Code<'event'>
   /** Loss: the disk was full before `bytesMax`, so a feed has deleted its oldest entries. */
   'feed-shrunk': Code<'status' | 'event', 'warning'>
   /** Loss: entries, limits or a position on this node's disk were damaged, emptied or deleted. */
@@ -316,6 +336,11 @@ interface Codes {
    * @see docs/guide/files.md
    */
   'offer-failed': Code<'status' | 'event', 'warning'>
+  /**
+   * A shared file keeps changing, so its offer lacks it or is out of date.
+   * @see docs/reference/files.md#what-is-offered
+   */
+  'offer-outdated': Code<'status', 'problem'>
 
   // MQTT.
 
@@ -422,6 +447,21 @@ interface Codes {
    * @see docs/reference/api.md#traps
    */
   'buffer-changed': Code<'event'>
+  /**
+   * A value or an entry has a `Date`, which readers get as a string.
+   * @see docs/reference/api.md#traps
+   */
+  'date-as-string': Code<'event'>
+  /**
+   * A feed closes before any entry of this run was fetched.
+   * @see docs/reference/api.md#traps
+   */
+  'feed-unfetched': Code<'event'>
+  /**
+   * The handler of a feed has thrown, so its entry will come again.
+   * @see docs/reference/api.md#traps
+   */
+  'entry-failed': Code<'event'>
   /**
    * A node without the option `want` receives many values, and reads none.
    * @see docs/reference/api.md#traps

@@ -188,12 +188,14 @@ export class KeyValidators {
 
   /**
    * Checks a value that the program writes.
+   * @returns what readers get.
    * @throws UsageError if its key has no validator, or if the validator refuses it.
    */
-  check(key: string, value: unknown): void {
+  check(key: string, value: unknown): unknown {
     this.checkKey(key)
-    const { failure } = this.validate(key, value)
-    if (failure !== undefined) throw new UsageError(failure)
+    const valid = this.validate(key, value)
+    if (valid.failure !== undefined) throw new UsageError(valid.failure)
+    return valid.value
   }
 
   #unnamed(key: unknown): string {

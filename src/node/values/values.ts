@@ -3,6 +3,7 @@
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { WireError } from '../../../protocol/base/errors.ts'
+import type { Path } from '../../../protocol/base/plain-data.ts'
 import { NEVER } from '../../../protocol/base/time.ts'
 import type { KeyHolder } from '../../../protocol/devices/effective-rights.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
@@ -183,7 +184,12 @@ export class Values {
   }
 
   /** @throws UsageError if an argument is wrong or a limit is exceeded. */
-  set(key: string, value: unknown, { group, keepMs = 0, ageMs = 0 }: ValueOptions): void {
+  set(
+    key: string,
+    value: unknown,
+    { group, keepMs = 0, ageMs = 0 }: ValueOptions,
+    dates?: Path[],
+  ): void {
     if (typeof key !== 'string' || key === '' || !fits(key, VALUE_KEY_BYTES_MAX)) {
       throw new UsageError(
         `the key of a value is a string of 1 to ${VALUE_KEY_BYTES_MAX} bytes of UTF-8`,
@@ -204,7 +210,7 @@ export class Values {
       throw new UsageError(`ageMs has to be a number from 0, not ${String(ageMs)}`)
     }
 
-    const data = value === undefined ? undefined : encode(key, value)
+    const data = value === undefined ? undefined : encode(key, value, dates)
     const at = this.#node.clock.now() - ageMs
     const exceeded = this.#own.set(key, data && { data, group, keepMs: Math.round(keepMs), at })
     if (exceeded?.limit === 'count') {
@@ -443,9 +449,9 @@ export class Values {
   }
 }
 
-function encode(key: string, value: unknown): Uint8Array {
+function encode(key: string, value: unknown, dates: Path[] | undefined): Uint8Array {
   try {
-    return encodeValueOrThrow(value)
+    return encodeValueOrThrow(value, dates)
   } catch (cause) {
     const rule = `the value of ${key} has to be a Uint8Array, or data that JSON can hold`
     throw new UsageError(`${rule}: ${(cause as Error | undefined)?.message}`, { cause })

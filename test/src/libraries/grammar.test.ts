@@ -55,7 +55,7 @@ const OPENS = {
 }
 /** These return a result, or run until their signal is aborted. */
 const OTHERS =
-  `all use servers findServers findFeeds listFeeds saveFeed deploy deployBack findOffers listOffers signVersion
+  `all use servers findServers findFeeds listFeeds saveFeed exportFeed deploy deployBack findOffers listOffers signVersion
   fence findRoles listRoles vote whileLeader findMaps listMaps readHeldMap forgetMqttNode
   findInstallations logStream registerMetrics typedValues`.split(/\s+/)
 const WITHOUT_NODE =

@@ -1,8 +1,10 @@
 // The feeds that nodes hold, and the backlog of each reader.
 
 import type { VNode } from 'preact'
-import type { FeedRow } from '../../shared/operations.ts'
+import { ARCHIVE_SERVICE } from '../../../protocol/feeds/archive-lines.ts'
+import type { FeedRow, ServiceRow } from '../../shared/operations.ts'
 import type { PageState } from '../page-state.ts'
+import { FeedDownload } from './feed-download.tsx'
 import { FeedEntries } from './feed-entries.tsx'
 import { Name, numberOf, Rows, sizeOf, Tag, type Trouble } from './list-components.tsx'
 
@@ -29,26 +31,50 @@ function troubleOfReader({ backlog, isPresent }: Reader, feed: FeedRow): Trouble
 
 export function Feeds({
   rows,
+  services,
   pageState,
 }: {
   readonly rows: readonly FeedRow[]
+  /** Those that this page may call. */
+  readonly services: readonly ServiceRow[]
   readonly pageState: PageState
 }): VNode {
+  const hasArchive = (row: FeedRow): boolean =>
+    services.some(
+      ({ name, nodes }) =>
+        name === ARCHIVE_SERVICE + row.name && nodes.some(({ uuid }) => uuid === row.uuid),
+    )
+
   return (
     <Rows
-      rows={rows}
+      rows={[...rows.filter(hasArchive), ...rows.filter((row) => !hasArchive(row))]}
       find="Find a feed or a node"
       textOf={({ name, node, readers }) =>
         [name, node, ...readers.map(({ name }) => name)].join(' ')
       }
       troubleOf={troubleOfFeed}
     >
-      {(row) => <Feed key={row.uuid + row.name} row={row} pageState={pageState} />}
+      {(row) => (
+        <Feed
+          key={row.uuid + row.name}
+          row={row}
+          hasArchive={hasArchive(row)}
+          pageState={pageState}
+        />
+      )}
     </Rows>
   )
 }
 
-function Feed({ row, pageState }: { readonly row: FeedRow; readonly pageState: PageState }): VNode {
+function Feed({
+  row,
+  hasArchive,
+  pageState,
+}: {
+  readonly row: FeedRow
+  readonly hasArchive: boolean
+  readonly pageState: PageState
+}): VNode {
   const { name, node, roles, entries, bytes, bytesMax, readers } = row
   const trouble = troubleOfFeed(row)
   const size = `${numberOf(entries)} ${entries === 1 ? 'entry' : 'entries'}, ${sizeOf(bytes)} of ${sizeOf(bytesMax)}`
@@ -81,6 +107,7 @@ function Feed({ row, pageState }: { readonly row: FeedRow; readonly pageState: P
       {trouble === 'bad' && (
         <p class="problem">The backlog nearly fills the feed, which then deletes unread entries.</p>
       )}
+      {hasArchive && <FeedDownload row={row} pageState={pageState} />}
       {entries > 0 && <FeedEntries name={name} pageState={pageState} />}
     </li>
   )

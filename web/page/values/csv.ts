@@ -1,5 +1,6 @@
 // Writes the points of a plot for a spreadsheet (RFC 4180).
 
+import { CSV_START, cellOf } from '../../../protocol/base/csv.ts'
 import type { Point, ValueRow } from '../../shared/values.ts'
 
 /** The points of one node. */
@@ -10,9 +11,6 @@ export interface CsvLine {
   readonly field: string
   readonly points: readonly Point[]
 }
-
-/** A spreadsheet may also begin a cell after a semicolon or a tab, whatever the quotes say. */
-const FORMULA = /(^|[,;\t\r\n])(?=[\s"\p{C}]*[-+=@＝＋－＠])/gu
 
 /**
  * Splits a row's key into key and field, because the field `a` of `m` and the key `m.a` would
@@ -42,14 +40,5 @@ export function csvOf(lines: readonly CsvLine[], offsetMs: number): string {
     })
     .sort((one, other) => one.at - other.at)
     .map(({ at, cells }) => `${new Date(at + offsetMs).toISOString()},${cells}\r\n`)
-  // Without the byte order mark, Excel does not read UTF-8.
-  return `\ufefftime,node,key,field,value,unit\r\n${rows.join('')}`
-}
-
-/**
- * Prevents CSV formula injection: peers choose these strings, and a leading apostrophe disables a
- * formula.
- */
-function cellOf(text: string): string {
-  return `"${text.replace(FORMULA, "$1'").replaceAll('"', '""')}"`
+  return `${CSV_START}time,node,key,field,value,unit\r\n${rows.join('')}`
 }

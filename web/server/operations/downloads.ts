@@ -1,4 +1,4 @@
-// Streams the files of offers to browsers. A browser sends no token when it follows a link, so the
+// Streams files and exports to browsers. A browser sends no token when it follows a link, so the
 // link has a ticket.
 
 import { randomBytes } from 'node:crypto'
@@ -37,7 +37,8 @@ interface Download {
   /** The offer or file list that this download keeps in memory. It counts towards SOURCES_MAX. */
   readonly source: object
   readonly name: string
-  readonly bytes: number
+  /** Undefined if the size is known only at the end. */
+  readonly bytes: number | undefined
   /** Only a download with an ETag can be resumed with a range request. */
   readonly etag: string | undefined
   read(signal: AbortSignal, start: number): AsyncIterable<Uint8Array>
@@ -61,9 +62,13 @@ export class Downloads {
    * @throws UsageError if there is no such file, or too many downloads are running or have tickets.
    */
   allow(listed: ListedOffer, file: string | undefined, timeZone?: string): string {
+    return this.add(file === undefined ? allFiles(listed, timeZone) : oneFile(listed, file))
+  }
+
+  /** Like allow(), for any content. */
+  add(download: Download): string {
     if (this.#running.size >= RUNNING_MAX) throw new UsageError(BUSY)
     const ticket = randomBytes(16).toString('hex')
-    const download = file === undefined ? allFiles(listed, timeZone) : oneFile(listed, file)
     const sources = new Set([download, ...this.#tickets.values()].map(({ source }) => source))
     if (this.#tickets.size >= TICKETS_MAX || sources.size > SOURCES_MAX)
       throw new UsageError(TOO_MANY)
@@ -87,8 +92,7 @@ export class Downloads {
     }
     if (this.#running.size >= RUNNING_MAX && 'range' in request.headers) this.#endOldest(ticket)
     if (this.#running.size >= RUNNING_MAX) throw new HttpError(503, BUSY)
-    const content = { ...download, headers: headersOf(download) }
-    const part = writeRangeHead(request, response, content)
+    const part = writeHead(request, response, download)
     response.flushHeaders()
     this.#running.set(response, ticket)
     try {
@@ -97,7 +101,7 @@ export class Downloads {
       }
       response.end()
     } catch {
-      // The browser has fewer bytes than `content-length`, so it reports a failure.
+      // The browser misses the end of the response, so it reports a failure.
       response.destroy()
     } finally {
       this.#running.delete(response)
@@ -143,6 +147,14 @@ export class Downloads {
       cancel()
     }
   }
+}
+
+function writeHead(request: IncomingMessage, response: ServerResponse, download: Download): Part {
+  const { bytes, etag } = download
+  const headers = headersOf(download)
+  if (bytes !== undefined) return writeRangeHead(request, response, { bytes, etag, headers })
+  response.writeHead(200, headers)
+  return { start: 0, length: Number.POSITIVE_INFINITY }
 }
 
 function oneFile({ offer, files }: ListedOffer, name: string): Download {

@@ -12,6 +12,7 @@ import {
   TEXT,
   TRUE,
 } from '../../../src/json-lines/command-schemas.ts'
+import type { ExportQuery } from '../../shared/feeds.ts'
 import type { Invocation, OfferKey } from '../../shared/operations.ts'
 import type { Point, PointsQuery } from '../../shared/values.ts'
 import {
@@ -25,6 +26,7 @@ import type { NodeDescriptions } from '../node-descriptions.ts'
 import { ReplyDiff } from '../reply-diff.ts'
 import { POINTS_QUERY } from '../view-models/view-query.ts'
 import type { Downloads } from './downloads.ts'
+import { FeedExports } from './feed-exports.ts'
 import { FeedTails } from './feed-tails.ts'
 import { OfferedFiles } from './offered-files.ts'
 import { membersOf, Overviews } from './overview.ts'
@@ -33,6 +35,7 @@ import { readValue } from './value-texts.ts'
 
 const ARGUMENTS_MAX = 64
 const OFFER = objectOf({ needed: { id: NAME, group: NAME }, optional: { name: TEXT, from: TEXT } })
+const TIME = field('a number', Number.isFinite)
 const WORDS = field(
   `an array of up to ${ARGUMENTS_MAX} strings`,
   (value) =>
@@ -62,13 +65,21 @@ export const OPERATION_COMMANDS: Readonly<Record<string, Shape>> = {
     needed: {
       invoke: objectOf({
         needed: { id: COUNT, service: NAME, method: NAME, args: WORDS },
-        optional: { node: NAME, isConfirmed: BOOLEAN, startBy: field('a number', Number.isFinite) },
+        optional: { node: NAME, isConfirmed: BOOLEAN, startBy: TIME },
       }),
     },
   },
   nextOf: { needed: { nextOf: COUNT } },
   cancelCall: { needed: { cancelCall: COUNT } },
   download: { needed: { download: OFFER }, optional: { file: TEXT, timeZone: TEXT } },
+  feedExport: {
+    needed: {
+      feedExport: objectOf({
+        needed: { feed: NAME, peer: NAME, since: TIME, until: TIME, timeZone: NAME, file: NAME },
+      }),
+    },
+  },
+  exportNotes: { needed: { exportNotes: NAME } },
   dismiss: { needed: { dismiss: TEXT } },
   readValue: { needed: { readValue: TEXT, expires: TEXT } },
   mapCheck: MAP_CHECK,
@@ -109,6 +120,7 @@ export function createOperations(options: OperationsOptions): () => TabOperation
 
   return () => {
     const calls = new PageCalls(lyre, ownCaller)
+    const feedExports = new FeedExports(downloads, ownCaller)
     const changes = new ReplyDiff()
 
     const run = ({ type, fields }: Command): unknown => {
@@ -132,6 +144,10 @@ export function createOperations(options: OperationsOptions): () => TabOperation
           return readValue(value as string, expires as string, lyre.limits.jsonBytesMax)
         case 'feedTail':
           return tails.get(value as string)
+        case 'feedExport':
+          return feedExports.begin(value as ExportQuery)
+        case 'exportNotes':
+          return feedExports.notesOf(value as string)
         case 'mapCheck':
         case 'mapChanges':
         case 'mapStranded':

@@ -4,6 +4,7 @@
 
 import { toHex, utf8 } from '../../../../protocol/base/bytes.ts'
 import { RecentMap } from '../../../../protocol/base/recent-map.ts'
+import type { IdRange } from '../../../../protocol/feeds/archive-summary.ts'
 import { SavedIds } from '../../../../protocol/feeds/archived-id-set.ts'
 import { NAME_BYTES } from '../../../../protocol/feeds/epoch-ranges.ts'
 import { type Lyre, Rights } from '../../kit.ts'
@@ -45,6 +46,10 @@ export class ArchiveIds {
    */
   add({ epoch, number, writer }: Written, file: number): void {
     this.#ids.add(this.#keyOf(epoch, writer), number, file)
+  }
+
+  addRange([writer, epoch, first, last]: IdRange, file: number): void {
+    this.#ids.addRange(this.#keyOf(epoch, writer), { first, last }, file)
   }
 
   /** Forgets the entries in the files up to this number. */

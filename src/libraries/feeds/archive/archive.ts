@@ -1,27 +1,22 @@
-// Implements saveFeed(): writes each entry once to files of JSON lines that people and programs can
-// read, and deletes old files.
+// Writes each entry once to files of JSON lines that people and programs can read, and deletes old
+// files. Spec: storage.md.
 
 import { toBase64 } from '../../../../protocol/base/base64.ts'
-import { defaultBytesFor } from '../../../../protocol/feeds/retention.ts'
-import {
-  checkNumber,
-  type Lyre,
-  perNode,
-  ResettableTimer,
-  refuseUnknownOptions,
-  Scope,
-  type Storage,
-  UsageError,
-} from '../../kit.ts'
-import { handlerOf } from '../bulk-handler.ts'
-import { ARCHIVE_OPTIONS, parseId } from '../options.ts'
-import type { Feed, FeedEntry, FeedGap, SaveFeedOptions } from '../types.ts'
+import { BYTES_DEFAULT, defaultBytesFor } from '../../../../protocol/feeds/retention.ts'
+import { type Lyre, ResettableTimer, Scope } from '../../kit.ts'
+import { parseId } from '../options.ts'
+import type { FeedEntry, FeedGap } from '../types.ts'
 import { ArchiveIds } from './archive-ids.ts'
+import { ArchiveIndex, type IndexedFile } from './archive-index.ts'
 import { loadLimit, saveLimit } from './archive-limit.ts'
-import { ArchiveLock } from './archive-lock.ts'
-import { LineFiles } from './rotating-line-files.ts'
+import type { ArchiveLock } from './archive-lock.ts'
+import { DiskReserve } from './disk-reserve.ts'
+import { ADDRESSED_MARKER, GAPS_PREFIX, unlessMissing } from './folder.ts'
+import { type LineFile, LineFiles } from './rotating-line-files.ts'
 
-const BYTES_MIN = 64 * 2 ** 10
+const UNLIMITED = Number.POSITIVE_INFINITY
+/** How often the free space is measured, because other programs fill the disk too. */
+const MEASURE_MS = 10_000
 /**
  * The fraction of `bytesMax` that one file may use. Small, so that deleting a file loses little.
  */
@@ -34,71 +29,20 @@ const GAP_VERSION = 1
 /** How often saveFeed() checks that the recently written files still exist. */
 const WATCH_MS = 1_000
 
-/** The folders to which each node is saving. */
-const busyFoldersOf = perNode(() => new Set<string>())
-
-/**
- * See `saveFeed()`.
- * @param storage provides the lock on the output folder. Without it, the folder is not locked.
- */
-export async function saveFeedWith(
-  storage: Storage | undefined,
-  lyre: Lyre,
-  feed: Feed,
-  options: SaveFeedOptions,
-): Promise<void> {
-  refuseUnknownOptions('saveFeed()', options, {
-    to: true,
-    bytesMax: true,
-    signal: true,
-    from: true,
-    orderWaitMs: true,
-    idleMs: true,
-    revoked: true,
-  })
-  const { to, bytesMax, signal, from, orderWaitMs, idleMs, revoked } = options
-  if (typeof to !== 'string' || to === '') throw new UsageError('saveFeed() needs a folder in to')
-  if (bytesMax !== undefined) checkNumber('bytesMax', bytesMax, { min: BYTES_MIN })
-
-  const folder = lyre.disk.path.resolve(to)
-  const busy = busyFoldersOf(lyre)
-  if (busy.has(folder)) {
-    throw new UsageError(`saveFeed() already writes to ${folder}: give each feed its own folder`)
-  }
-
-  const lock = new ArchiveLock(lyre.disk, storage, folder)
-  const archive = new FeedArchive(lyre, folder, lock)
-  const handleGap = (gap: FeedGap): void => archive.handleGap(gap)
-  busy.add(folder)
-
-  try {
-    const isRewound = from !== undefined && from !== 'now'
-    await archive.load(bytesMax, isRewound || feed.readerName === undefined)
-    // An application may pass a wrapper of the feed that has only read().
-    feed.on?.('gap', handleGap)
-    await feed.read(
-      handlerOf((entries) => archive.save(entries)),
-      { ...ARCHIVE_OPTIONS, signal, from, orderWaitMs, idleMs, revoked },
-    )
-    await archive.save([])
-  } finally {
-    feed.off?.('gap', handleGap)
-    await archive.close()
-    lock.release()
-    busy.delete(folder)
-  }
-}
-
-class FeedArchive {
+export class FeedArchive {
   readonly #lyre: Lyre
   readonly #folder: string
   readonly #lock: ArchiveLock
   readonly #entries: LineFiles
   readonly #gaps: LineFiles
   readonly #ids: ArchiveIds
+  readonly #index: ArchiveIndex
+  readonly #scope: Scope
+  readonly #reserve: DiskReserve
   readonly #gapLines: string[] = []
   readonly #watchTimer: ResettableTimer
   #bytesMax = 0
+  #measureAt = 0
   /**
    * When rereading the feed: the latest `writtenAt` that was in the files at the start. Used only
    * for a warning.
@@ -114,31 +58,63 @@ class FeedArchive {
     this.#lyre = lyre
     this.#folder = folder
     this.#ids = new ArchiveIds(lyre)
-    this.#entries = new LineFiles(lyre, folder, '', ID_OF_LINE)
-    this.#gaps = new LineFiles(lyre, folder, 'gaps-', GAP_LINE)
+    this.#index = new ArchiveIndex(lyre.disk, folder)
+    this.#scope = Scope.overRestarts(lyre)
+    this.#reserve = new DiskReserve(this.#scope, folder)
+    this.#entries = new LineFiles(lyre, folder, '', ENTRY_LINE)
+    this.#gaps = new LineFiles(lyre, folder, GAPS_PREFIX, GAP_LINE)
     this.#watchTimer = new ResettableTimer(lyre.clock, () => void this.save([]).catch(() => {}))
   }
 
-  /**
-   * Reads the existing files.
-   * @param isAgain whether the feed may deliver entries that were already saved.
-   */
-  async load(given: number | undefined, isAgain: boolean): Promise<void> {
+  /** Reads the existing files. A rewound or new reader may get entries that are saved already. */
+  async load(
+    given: number | undefined,
+    { isRewound, isNewReader }: { readonly isRewound: boolean; readonly isNewReader: boolean },
+  ): Promise<void> {
     const { disk } = this.#lyre
     await disk.mkdir(this.#folder, { recursive: true })
     await this.#lock.claim()
     await this.#gaps.load()
-    await this.#entries.load((line, file) => {
-      const [, epoch, number] = ID_OF_LINE.exec(line) ?? []
-      if (epoch !== undefined)
-        this.#ids.add({ epoch, number: Number(number), writer: writerOf(line) }, file)
-      if (!isAgain) return
-      this.#savedUntil = Math.max(this.#savedUntil, Number(TIME_OF_LINE.exec(line)?.[1] ?? 0))
-    })
+    const writtenUntil = await this.#loadEntries(isRewound)
+    if (isRewound || isNewReader) this.#savedUntil = writtenUntil
+
     const chosen = given ?? (await loadLimit(disk, this.#folder))
+    const usual = defaultBytesFor(this.#entries.bytes + this.#gaps.bytes)
     this.#isChosen = chosen !== undefined
-    this.#bytesMax = chosen ?? defaultBytesFor(this.#entries.bytes + this.#gaps.bytes)
+    this.#bytesMax = chosen ?? ((await this.#reserve.measure()) === undefined ? usual : UNLIMITED)
+    if (!this.#isChosen) this.#entries.onDelete = (number) => this.#reportDeleted(number)
     await this.#saveLimit()
+  }
+
+  /**
+   * @param isRewound ignores the index, so that the entry of a damaged line is saved again.
+   * @returns the latest `writtenAt`.
+   */
+  async #loadEntries(isRewound: boolean): Promise<number> {
+    const index = this.#index
+    let writtenUntil = Number.NEGATIVE_INFINITY
+    let unsaved: IndexedFile | undefined
+    const add = async (file: IndexedFile): Promise<number> => {
+      // Only the next file shows that one is finished.
+      if (unsaved) await index.save(unsaved)
+      unsaved = undefined
+      for (const range of file.ids) this.#ids.addRange(range, file.number)
+      writtenUntil = Math.max(writtenUntil, file.writtenUntil)
+      return file.bytes
+    }
+
+    await this.#entries.load({
+      async recall(number) {
+        const file = isRewound ? undefined : await index.recall(number)
+        return file && (await add(file))
+      },
+      async take(number) {
+        const file = await unlessMissing(index.summarize(number))
+        if (file) await add(file)
+        unsaved = file
+      },
+    })
+    return writtenUntil
   }
 
   /** Writes a gap record in the background. If that write fails, the next save() rejects. */
@@ -155,8 +131,11 @@ class FeedArchive {
   }
 
   /** Resolves when the entries, and all gaps so far, are on the disk. */
-  save(entries: readonly FeedEntry[]): Promise<void> {
-    this.#writing = this.#writing.then(() => this.#write(entries))
+  save(entries: readonly FeedEntry[], hasAddressed = false): Promise<void> {
+    // The ages of the entries were measured just now.
+    const savedAt = Math.round(this.#lyre.clock.wall())
+    if (hasAddressed) this.#writing = this.#writing.then(() => this.#markAddressed())
+    this.#writing = this.#writing.then(() => this.#write(entries, savedAt))
     return this.#writing
   }
 
@@ -165,9 +144,15 @@ class FeedArchive {
     this.#watchTimer.close()
     await this.#writing.catch(() => {})
     for (const files of [this.#gaps, this.#entries]) await files.close()
+    this.#scope.close()
   }
 
-  async #write(entries: readonly FeedEntry[]): Promise<void> {
+  async #markAddressed(): Promise<void> {
+    const { disk } = this.#lyre
+    await unlessMissing(disk.appendFile(disk.path.join(this.#folder, ADDRESSED_MARKER), ''))
+  }
+
+  async #write(entries: readonly FeedEntry[], savedAt: number): Promise<void> {
     const bytesMax = this.#bytesMax
     const { used } = this.#entries
     const fileBytesMax = Math.min(bytesMax * FILE_SHARE, FILE_BYTES_MAX)
@@ -182,7 +167,7 @@ class FeedArchive {
     for (;;) {
       const fresh = [...waiting].filter(([, written]) => !this.#ids.has(written))
       if (fresh.length === 0) break
-      const lines = fresh.map(([entry]) => `${JSON.stringify(recordOf(entry))}\n`)
+      const lines = fresh.map(([entry]) => `${JSON.stringify(recordOf(entry, savedAt))}\n`)
       const { deletedUpTo } = this.#entries
       const files = await this.#entries.append(lines, bytesMax - this.#gaps.bytes, fileBytesMax)
 
@@ -198,11 +183,38 @@ class FeedArchive {
     const isWatching = this.#gaps.isWatching || this.#entries.isWatching
     if (isWatching && !this.#watchTimer.isSet) this.#watchTimer.within(WATCH_MS)
 
-    if (this.#entries.used === used) return
+    const hasNewFile = this.#entries.used > used
+    const finished = hasNewFile ? this.#entries.finished.filter(({ number }) => number >= used) : []
+    if (bytesMax === UNLIMITED) await this.#keepReserve(finished)
+    if (!hasNewFile) return
+
+    for (const file of finished) await this.#index.save(file)
+    await this.#index.keepOnly(this.#entries.finished)
     // Renew the lock and the limit after starting a file, because the user may have moved the whole
     // folder away.
     await this.#lock.claim()
     await this.#saveLimit()
+  }
+
+  /** Each finished file pays for one old file, so neither restarts nor other programs delete more. */
+  async #keepReserve(finished: readonly LineFile[]): Promise<void> {
+    const now = this.#lyre.clock.now()
+    if (finished.length === 0 && now < this.#measureAt) return
+    this.#measureAt = now + MEASURE_MS
+    const roomBytes = (await this.#reserve.measure()) ?? UNLIMITED
+    if (finished.length === 0 || roomBytes >= FILE_BYTES_MAX) return
+
+    await this.#entries.shrinkBy(
+      finished.reduce((sum, { bytes }) => sum + bytes, 0),
+      BYTES_DEFAULT,
+    )
+    this.#ids.handleDeleted(this.#entries.deletedUpTo)
+  }
+
+  async #reportDeleted(number: number): Promise<void> {
+    const file =
+      (await this.#index.recall(number)) ?? (await unlessMissing(this.#index.summarize(number)))
+    if (file) this.#reserve.reportDeleted(file, this.#bytesMax)
   }
 
   /**
@@ -212,10 +224,9 @@ class FeedArchive {
     const subject = this.#folder
     const text = `saveFeed() reads its feed again, and deletes the oldest files in ${subject} to make room for old entries; their lines are lost unless the feed still has them: raise bytesMax, or move the files away first`
     this.#savedUntil = Number.NEGATIVE_INFINITY
-    const scope = new Scope(this.#lyre)
+    const scope = this.#scope
     scope.emitWarning('feed-dropped', text, { topic: subject })
     scope.lose('feed-dropped', 1, () => text, { subject, topic: subject, severity: 'warning' })
-    scope.close()
   }
 
   async #saveLimit(): Promise<void> {
@@ -223,29 +234,13 @@ class FeedArchive {
   }
 }
 
-/**
- * Captures the epoch and the entry number from the id at the start of a saved line (see
- * recordOf()).
- */
-const ID_OF_LINE = /^\{"id":"([\da-f]{16})-(\d+)[@"]/
-const WRITER_OF_LINE = /,"writer":("(?:[^"\\]|\\.)*")/
-const TIME_OF_LINE = /,"writtenAt":(\d+)/
+const ENTRY_LINE = /^\{"id":"[\da-f]{16}-\d+[@"]/
 const GAP_LINE = /^\{"version":\d+,"writer":/
 
-/**
- * Extracts the writer's name from a saved line. Returns an empty string if an edit has made it
- * unreadable.
- */
-function writerOf(line: string): string {
-  const text = WRITER_OF_LINE.exec(line)?.[1] ?? '""'
-  try {
-    return text.includes('\\') ? JSON.parse(text) : text.slice(1, -1)
-  } catch {
-    return ''
-  }
-}
-
-function recordOf({ id, writer, writtenAt, value, isRevoked }: FeedEntry): object {
-  if (!(value instanceof Uint8Array)) return { id, writer, writtenAt, isRevoked, value }
-  return { id, writer, writtenAt, isRevoked, value: { base64: toBase64(value) } }
+function recordOf(
+  { id, writer, writtenAt, ageMs, value, isRevoked }: FeedEntry,
+  savedAt: number,
+): object {
+  const plain = value instanceof Uint8Array ? { base64: toBase64(value) } : value
+  return { id, writer, writtenAt, savedAt, ageMs, isRevoked, value: plain }
 }

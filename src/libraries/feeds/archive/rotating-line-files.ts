@@ -3,19 +3,30 @@
 // Spec: storage.md.
 
 import { concatenate, utf8 } from '../../../../protocol/base/bytes.ts'
-import { closeAfter, type Disk, type DiskFile, isMissing, type Lyre } from '../../kit.ts'
+import { closeAfter, type Disk, type DiskFile, type Lyre } from '../../kit.ts'
+import {
+  fileNameOf,
+  isWholeLine,
+  seriesIn,
+  stemOf,
+  unlessMissing,
+  WITHOUT_MARKER_MAX,
+} from './folder.ts'
 import { RecentLines } from './recent-lines.ts'
 
 const LINE_FEED = 0x0a
-/**
- * Without a `.used` file, only files numbered below this can be ours. That excludes files named by
- * an eight-digit date.
- */
-const WITHOUT_MARKER_MAX = 1_000_000
 
-interface LineFile {
+export interface LineFile {
   readonly number: number
   bytes: number
+}
+
+/** What the owner of a series does with its files at the start. */
+interface Loader {
+  /** @returns the size of a complete file of this series that need not be read. */
+  recall(number: number): Promise<number | undefined>
+  /** Called for each other file of this series. */
+  take(number: number): Promise<void>
 }
 
 /**
@@ -23,6 +34,8 @@ interface LineFile {
  * records the highest number used.
  */
 export class LineFiles {
+  /** Called before a file is deleted to free space. */
+  onDelete: ((number: number) => Promise<void>) | undefined
   readonly #disk: Disk
   readonly #folder: string
   readonly #prefix: string
@@ -57,23 +70,22 @@ export class LineFiles {
     return !this.#recent.isEmpty
   }
 
+  /** The files that get no more lines, oldest first. */
+  get finished(): readonly Readonly<LineFile>[] {
+    return this.#files.filter(({ number }) => number < this.#used)
+  }
+
   get bytes(): number {
     return this.#files.reduce((sum, { bytes }) => sum + bytes, 0)
   }
 
   /**
-   * Calls `take` with each complete line of this series, and truncates a last line that a power cut
+   * Finds the files of this series, and truncates a last line that a power cut
    * or a full disk has torn.
    */
-  async load(take?: (line: string, file: number) => void): Promise<void> {
+  async load(loader?: Loader): Promise<void> {
     const disk = this.#disk
-    const names = await disk.readdir(this.#folder)
-    const numbersOf = (pattern: string) =>
-      names
-        .flatMap((name) => name.match(pattern)?.slice(1).map(Number) ?? [])
-        .sort((one, other) => one - other)
-    const numbers = numbersOf(`^${this.#prefix}(\\d{8})\\.ndjson$`)
-    const markers = numbersOf(`^\\.${this.#prefix}(\\d{8})\\.used$`)
+    const { numbers, markers } = seriesIn(await disk.readdir(this.#folder), this.#prefix)
 
     let highest = markers.at(-1) ?? 0
     let repair: (() => Promise<unknown>) | undefined
@@ -81,20 +93,29 @@ export class LineFiles {
       const isExpected = number <= highest + 1
       if (!isExpected && (markers.length > 0 || number >= WITHOUT_MARKER_MAX)) continue
 
+      const knownBytes = await loader?.recall(number)
+      if (knownBytes !== undefined) {
+        highest = Math.max(highest, number)
+        this.#files.push({ number, bytes: knownBytes })
+        repair = undefined
+        continue
+      }
+
       const path = this.#pathOf(number)
       const content = await unlessMissing(disk.readFile(path))
       if (content === undefined) continue
-      const lines = new TextDecoder().decode(content).split('\n')
-      const [first = ''] = lines
+      const first = new TextDecoder().decode(
+        content.subarray(0, content.indexOf(LINE_FEED) + 1 || undefined),
+      )
       // Skip the user's files, which start with a complete line in another format. Our own may be
       // empty, torn or damaged.
       if (!this.#ownLine.test(first) && (!isExpected || isWholeLine(first))) continue
 
       highest = Math.max(highest, number)
       const end = content.lastIndexOf(LINE_FEED) + 1
-      const isUnended = isWholeLine(lines.at(-1) as string)
+      const isUnended = isWholeLine(new TextDecoder().decode(content.subarray(end)))
       const bytes = isUnended ? content.length : end
-      if (take) for (const line of lines) if (isWholeLine(line)) take(line, number)
+      await loader?.take(number)
       const file = { number, bytes }
       this.#files.push(file)
 
@@ -143,6 +164,17 @@ export class LineFiles {
    */
   async rescue(): Promise<void> {
     for (const lines of await this.#recent.takeLost()) await this.#begin(concatenate(lines))
+  }
+
+  /** Deletes about `bytes` of the oldest files, but leaves at least `bytesMin`. */
+  async shrinkBy(bytes: number, bytesMin: number): Promise<void> {
+    await this.#measure(this.#files.slice(0, -1))
+    let left = bytes
+    for (const file of this.finished) {
+      if (left < file.bytes / 2 || this.bytes - file.bytes < bytesMin) return
+      left -= file.bytes
+      await this.#deleteFirst()
+    }
   }
 
   close(): Promise<void> {
@@ -221,7 +253,7 @@ export class LineFiles {
   /** Records the highest number in a `.used` file, and fsyncs the folder. */
   async #writeMarker(number: number, markers: readonly number[]): Promise<void> {
     const pathOf = (each: number) =>
-      this.#disk.path.join(this.#folder, `.${this.#stemOf(each)}.used`)
+      this.#disk.path.join(this.#folder, `.${stemOf(each, this.#prefix)}.used`)
     if (!markers.includes(number)) await this.#disk.appendFile(pathOf(number), '')
     await this.#disk.sync(this.#folder)
     this.#used = number
@@ -231,11 +263,15 @@ export class LineFiles {
   async #deleteOldest(bytesMax: number): Promise<void> {
     if (this.bytes <= bytesMax) return
     await this.#measure(this.#files.slice(0, -1))
-    while (this.#files.length > 1 && this.bytes > bytesMax) {
-      this.#deletedUpTo = (this.#files.shift() as LineFile).number
-      await this.#recent.forget(this.#deletedUpTo)
-      await this.#disk.rm(this.#pathOf(this.#deletedUpTo), { force: true })
-    }
+    while (this.#files.length > 1 && this.bytes > bytesMax) await this.#deleteFirst()
+  }
+
+  async #deleteFirst(): Promise<void> {
+    const { number } = this.#files.shift() as LineFile
+    this.#deletedUpTo = number
+    await this.onDelete?.(number)
+    await this.#recent.forget(number)
+    await this.#disk.rm(this.#pathOf(number), { force: true })
   }
 
   /** Refreshes the sizes of files, because the user may have moved or emptied them. */
@@ -248,32 +284,6 @@ export class LineFiles {
   }
 
   #pathOf(number: number): string {
-    return this.#disk.path.join(this.#folder, `${this.#stemOf(number)}.ndjson`)
-  }
-
-  #stemOf(number: number): string {
-    return this.#prefix + String(number).padStart(8, '0')
-  }
-}
-
-/**
- * Whether a line is complete. Tests for valid JSON, which a torn line never is, because an editor
- * may remove the last line feed.
- */
-function isWholeLine(line: string): boolean {
-  try {
-    JSON.parse(line)
-    return true
-  } catch {
-    return false
-  }
-}
-
-async function unlessMissing<Result>(promise: Promise<Result>): Promise<Result | undefined> {
-  try {
-    return await promise
-  } catch (error) {
-    if (!isMissing(error)) throw error
-    return undefined
+    return this.#disk.path.join(this.#folder, fileNameOf(number, this.#prefix))
   }
 }

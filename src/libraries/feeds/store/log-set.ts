@@ -10,10 +10,12 @@ import { codeOf } from '../../kit.ts'
 import { FeedFullError } from '../errors.ts'
 import { Log, type LogContext, type LogState, type Segment } from './log.ts'
 import { newestOf } from './segment-reader.ts'
-import type { StoreOptions } from './types.ts'
+import type { LogSummary, StoreOptions } from './types.ts'
 
 /** The most bytes, across all logs, that may be buffered in memory until the next sync. */
 const UNSYNCED_BYTES_MAX = 1_024 * 1_024
+/** Entries beyond this share of `bytesMax` or `keepMs` are endangered. */
+const SAFE_SHARE = 3 / 4
 const DISK_FULL: readonly unknown[] = ['ENOSPC', 'EDQUOT']
 
 /** What a set of logs needs from its store. */
@@ -30,6 +32,8 @@ export type Source = Pick<LogState, 'origin' | 'writer' | 'isOwn'>
 export class LogSet {
   readonly #context: LogSetContext
   #logs: readonly Log[]
+  /** For each own log, the last entry that is near `keepMs`. */
+  readonly #agedUpTo = new WeakMap<Log, number>()
 
   constructor(context: LogSetContext, states: readonly LogState[]) {
     this.#context = context
@@ -74,7 +78,7 @@ export class LogSet {
     if (isFull()) await this.trim(bytesMax - bytes, known)
     if (isFull()) {
       throw new FeedFullError(
-        `the feed ${feed} is full of unread entries: start its readers, forget those that will not return, or raise bytesMax (--max)`,
+        `the feed ${feed} is full of unread entries: start a reader with a state folder, or raise bytesMax (--max)`,
       )
     }
 
@@ -125,10 +129,47 @@ export class LogSet {
 
   /** Deletes a log's oldest segments as long as all their batches are at least `keepMs` old. */
   async expire(log: Log, keepMs: number): Promise<void> {
+    if (log.isOwn && !this.#context.limits.keepsUnread)
+      await this.#findAged(log, SAFE_SHARE * keepMs)
     while (!log.isEmpty && !this.#isPinned(log)) {
       const newest = await newestOf(log, log.segments[0] as Segment)
       if (newest !== undefined && ageAt(newest, this.#context.now()).ms < keepMs) return
       await log.dropOldest()
+    }
+  }
+
+  /** See `Store.endangered()`. */
+  endangered(): LogSummary[] {
+    const { bytesMax, keepMs } = this.#context.limits
+    const charge = this.#charge
+    if (charge <= SAFE_SHARE * bytesMax && keepMs === Number.POSITIVE_INFINITY) return []
+
+    return this.#logs
+      .filter(({ isOwn }) => isOwn)
+      .flatMap((log) => {
+        // Copies make room first, down to half of the limit.
+        let excess =
+          log.charge - SAFE_SHARE * Math.max(bytesMax / 2, bytesMax - charge + log.charge)
+        let last = this.#agedUpTo.get(log) ?? 0
+        for (const segment of log.segments) {
+          if (excess <= 0) break
+          excess -= segment.size
+          last = Math.max(last, log.endOf(segment) - 1)
+        }
+        return last === 0
+          ? []
+          : { ...log.summary, ranges: intersect(log.summary.ranges, [{ first: 1, last }]) }
+      })
+  }
+
+  async #findAged(log: Log, ageMs: number): Promise<void> {
+    for (const segment of log.segments) {
+      const last = log.endOf(segment) - 1
+      if (last <= (this.#agedUpTo.get(log) ?? 0)) continue
+      const newest = await newestOf(log, segment)
+      if (newest === undefined || ageAt(newest, this.#context.now()).ms < ageMs) return
+      this.#agedUpTo.set(log, last)
+      this.#context.onChange()
     }
   }
 

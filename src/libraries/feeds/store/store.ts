@@ -119,6 +119,14 @@ class FileStore implements Store {
     return this.#logSet.isPinned
   }
 
+  get limits(): Limits {
+    return this.#limits
+  }
+
+  endangered(): LogSummary[] {
+    return this.#logSet.endangered()
+  }
+
   async open(given: GivenLimits): Promise<void> {
     const context = this.#context
     const states = await recoverLogs(context)

@@ -120,6 +120,9 @@ export interface Store {
   readonly time: number
   /** Whether the oldest own entries have to stay, because they are unread. */
   readonly isPinned: boolean
+  readonly limits: { readonly keepsUnread: boolean; readonly keepMs: number }
+  /** The own logs that are near a limit, with only the entries that it would delete next. */
+  endangered(): LogSummary[]
   /** The summaries of all logs. A summary keeps its object identity until its log changes. */
   logs(): readonly LogSummary[]
   /**

@@ -166,7 +166,7 @@ t.test('the sample of a saved feed is continued, and is what Lyre writes', async
   ]
   const { lyre, farm, disk, save, values } = await createLogger()
   await save(entries)
-  t.equal(disk.readFile(FIRST, 'utf8'), sample)
+  t.equal(disk.readFile(FIRST, 'utf8').replaceAll(/,"savedAt":\d+/g, ''), sample)
   await farm.until(lyre.disk.writeFile(FIRST, sample))
   await save([...entries, entryOf(3)])
   t.same(values(), [{ moisture: 41.5 }, { base64: 'AP8=' }, 'für dich', 3])
@@ -342,4 +342,44 @@ t.test('a logger that reads again warns when old entries push out files', async 
   t.same(codes(), [])
   await save(entries, { from: 'start' })
   t.same(codes(), ['feed-dropped'])
+})
+
+const MIB = 2 ** 20
+/** Each of these entries fills a file. */
+const wholeFiles = (first, last) =>
+  numbers(first, last).map((number) => entryOf(number, 'x'.repeat(3.9 * MIB)))
+const problemOf = (lyre, wanted) => lyre.problems().find(({ code }) => code === wanted)?.text
+
+t.test('without a limit, it grows to the reserve, and then deletes what it writes', async (t) => {
+  const { lyre, disk, paths, save } = await createLogger()
+  const codes = []
+  lyre.on('warning', ({ code }) => code.startsWith('archive') && codes.push(code))
+  disk.bytesMax = 120 * MIB
+  await save(wholeFiles(1, 20))
+  t.same([paths().length, codes], [20, ['archive-filling']])
+
+  disk.writeFile('/other', new Uint8Array(30 * MIB))
+  for (const number of [21, 22]) await save([entryOf(number)])
+  t.equal(paths()[0], FIRST, 'neither another program nor a restart deletes a file')
+  await save(wholeFiles(23, 24))
+  t.same([paths().length, paths()[0]], [20, '/log/00000003.ndjson'])
+  t.match(problemOf(lyre, 'archive-deleted'), /from 1970-01-01.*nearly full/)
+})
+
+t.test('on a disk of unknown size, it keeps 64 MiB, and reports what it deletes', async (t) => {
+  const { lyre, paths, save } = await createLogger()
+  await save(wholeFiles(1, 17))
+  t.equal(paths().length, 16)
+  t.match(problemOf(lyre, 'archive-deleted'), /unknown size/)
+})
+
+t.test('an entry is saved once with an index, with a torn one, and with none', async (t) => {
+  const { farm, lyre, disk, paths, save } = await createLogger()
+  await save(wholeFiles(1, 4))
+  const [first, second] = disk.paths().filter((path) => path.includes('.index/'))
+  const summary = disk.readFile(first, 'utf8')
+  disk.writeFile(first, summary.slice(0, 50))
+  await farm.until(lyre.disk.rm(second))
+  await save(wholeFiles(1, 4))
+  t.same([paths().length, disk.readFile(first, 'utf8')], [4, summary])
 })

@@ -215,7 +215,7 @@ for (const [how, write] of Object.entries({
   },
 })) {
   t.test(`a file that ${how} all the time is left out until it rests`, async (t) => {
-    const { simulation, disk, calls, seen, warnings, run, share, next } = await start(t, [
+    const { ada, simulation, disk, calls, seen, warnings, run, share, next } = await start(t, [
       '/app/log',
       ...MANY,
     ])
@@ -244,7 +244,8 @@ for (const [how, write] of Object.entries({
 
     await writeFor(70_000)
     t.equal(seen.length, 3)
-    t.same((await next()).leftOut, [])
+    t.match(ada.problems(), [{ code: 'offer-outdated', subject: 'app/log' }])
+    t.same([(await next()).leftOut, ada.problems()], [[], []])
   })
 }
 

@@ -1,0 +1,66 @@
+// Reads dates, and writes times with their offset, as in 2026-06-01T14:00:00.000+02:00.
+// biome-ignore-all lint/style/noRestrictedGlobals: a Date only converts a given time here.
+
+const MINUTE_MS = 60_000
+/** Time zones change their offsets only at multiples of this. */
+const PERIOD_MS = 15 * MINUTE_MS
+const TWO_DIGITS = Array.from({ length: 60 }, (_, count) => String(count).padStart(2, '0'))
+
+/** It remembers the last quarter of an hour, because a Date for each row would triple an export. */
+export class TimeFormat {
+  readonly #offsetMinutesAt: (time: number) => number
+  #periodAt = Number.NaN
+  #hour = ''
+  #minute = 0
+  #offset = ''
+
+  /**
+   * @param timeZone Default: that of this machine.
+   * @throws RangeError if it is unknown.
+   */
+  constructor(timeZone?: string) {
+    this.#offsetMinutesAt = offsetsOf(timeZone)
+  }
+
+  format(time: number): string {
+    const periodAt = Math.floor(time / PERIOD_MS) * PERIOD_MS
+    if (periodAt !== this.#periodAt) this.#begin(periodAt)
+    const ms = (time - periodAt) | 0
+    const minute = TWO_DIGITS[this.#minute + Math.floor(ms / MINUTE_MS)]
+    const second = TWO_DIGITS[Math.floor(ms / 1_000) % 60]
+    const inHour = `${minute}:${second}.${String(1_000 + (ms % 1_000)).slice(1)}`
+    return this.#hour + inHour + this.#offset
+  }
+
+  #begin(periodAt: number): void {
+    const minutes = Math.round(this.#offsetMinutesAt(periodAt) / 15) * 15
+    const local = new Date(periodAt + minutes * MINUTE_MS)
+    const size = Math.abs(minutes)
+    this.#periodAt = periodAt
+    this.#hour = local.toISOString().slice(0, -10)
+    this.#minute = local.getUTCMinutes()
+    this.#offset = `${minutes < 0 ? '-' : '+'}${TWO_DIGITS[Math.floor(size / 60)]}:${TWO_DIGITS[size % 60]}`
+  }
+}
+
+function offsetsOf(timeZone: string | undefined): (time: number) => number {
+  if (timeZone === undefined) return (time) => -new Date(time).getTimezoneOffset()
+  // Intl takes megabytes of memory, which a logger should not spend on a warning.
+  if (timeZone === 'UTC') return () => 0
+
+  const zone = new Intl.DateTimeFormat('en', { timeZone, timeZoneName: 'longOffset' })
+  return (time) => {
+    const [, sign, hours = 0, minutes = 0] = /GMT(.)(\d+):(\d+)/.exec(zone.format(time)) ?? []
+    return (sign === '+' ? 1 : -1) * (60 * Number(hours) + Number(minutes))
+  }
+}
+
+/** Reads `2026-11-27T16:00`, or a date alone. Without an offset, it is local. */
+export function parseDate(text: string): number | undefined {
+  const [day = ''] = /^\d{4}-\d\d-\d\d/.exec(text) ?? []
+  // Work around Date.parse(), which reads a date without a time as UTC, and accepts February 30 as
+  // a day in March.
+  const time = Date.parse(text === day ? `${day}T00:00` : text)
+  if (!Number.isNaN(time) && new Date(day).getUTCDate() === Number(day.slice(-2))) return time
+  return undefined
+}

@@ -1,0 +1,63 @@
+// Says in words what an export lacks, and where two clocks disagree.
+
+import type { ArchiveGap } from '../../../../protocol/feeds/archive-gaps.ts'
+import type { TimeFormat } from '../../kit.ts'
+import { fileNameOf } from './folder.ts'
+import type { ClockMismatch } from './folder-export.ts'
+
+const CAUSES: ReadonlyMap<string, string> = new Map([
+  ['retention', 'its feed has deleted them before the logger came'],
+  ['damage', 'its disk has lost them'],
+  [
+    'unsaved',
+    'they have not arrived yet, the logger has skipped them, or their lines were removed',
+  ],
+])
+const UNITS = [
+  ['days', 86_400_000],
+  ['hours', 3_600_000],
+  ['minutes', 60_000],
+] as const
+
+export function describeGap(
+  { cause, writer, count = 0, files, since, until }: ArchiveGap,
+  times: TimeFormat,
+): string {
+  const bounds = [
+    ...(since === undefined ? [] : [` after ${times.format(since)}`]),
+    ...(until === undefined ? [] : [` before ${times.format(until)}`]),
+  ].join(' and')
+  if (files === undefined)
+    return `the archive lacks ${entriesOf(count)} of ${writer}${bounds}, because ${CAUSES.get(cause)}`
+
+  const first = fileNameOf(files.first)
+  const names =
+    files.first === files.last ? `${first} is` : `${first} to ${fileNameOf(files.last)} are`
+  const state = cause === 'missing-file' ? 'missing or empty' : `damaged in ${count} of its lines`
+  return `${names} ${state}, so the archive lacks entries${bounds}`
+}
+
+export function describeMismatch({
+  writer,
+  offsetMs,
+  exportedCount,
+  leftOutCount,
+}: ClockMismatch): string {
+  const ms = Math.abs(offsetMs)
+  const [unit, unitMs] = UNITS.find(([, each]) => ms >= 2 * each) ?? ['seconds', 1_000]
+  return [
+    `the clock of ${writer} was up to ${Math.round(ms / unitMs)} ${unit} ${offsetMs > 0 ? 'ahead of' : 'behind'} the logger's, and either may be the wrong one`,
+    ...(exportedCount > 0
+      ? [`That concerns ${entriesOf(exportedCount)} of this export: compare time with writtenAt`]
+      : []),
+    ...(leftOutCount > 0
+      ? [
+          `By the writer's clock, the range would have ${entriesOf(leftOutCount)} more: widen it to get them`,
+        ]
+      : []),
+  ].join('. ')
+}
+
+function entriesOf(count: number): string {
+  return count === 1 ? '1 entry' : `${count} entries`
+}

@@ -1,0 +1,79 @@
+// The names in the folder of an archive, and how its files are read. Spec: storage.md.
+
+import { type Disk, isMissing } from '../../kit.ts'
+
+export const GAPS_PREFIX = 'gaps-'
+/** This empty file says that the logger has skipped entries for other readers. */
+export const ADDRESSED_MARKER = '.addressed'
+/**
+ * Without a `.used` file, only files numbered below this can be ours. That excludes files named by
+ * an eight-digit date.
+ */
+export const WITHOUT_MARKER_MAX = 1_000_000
+/** Lines are parsed and sent in pieces of this size. */
+const CHUNK_BYTES = 32_768
+
+export function stemOf(number: number, prefix = ''): string {
+  return prefix + String(number).padStart(8, '0')
+}
+
+export function fileNameOf(number: number, prefix = ''): string {
+  return `${stemOf(number, prefix)}.ndjson`
+}
+
+/** The ascending numbers of the files of a series, and of its `.used` files. */
+export function seriesIn(
+  names: readonly string[],
+  prefix = '',
+): { readonly numbers: number[]; readonly markers: number[] } {
+  const numbersOf = (pattern: string): number[] =>
+    names
+      .flatMap((name) => name.match(pattern)?.slice(1).map(Number) ?? [])
+      .sort((one, other) => one - other)
+  return {
+    numbers: numbersOf(`^${prefix}(\\d{8})\\.ndjson$`),
+    markers: numbersOf(`^\\.${prefix}(\\d{8})\\.used$`),
+  }
+}
+
+/**
+ * The lines in the first `bytes` of a file, some at a time. A torn last line is left out, because
+ * the logger is still writing it, or will write it again.
+ */
+export async function* linesIn(
+  disk: Disk,
+  path: string,
+  bytes = Number.POSITIVE_INFINITY,
+): AsyncGenerator<string[]> {
+  const content = (await disk.readFile(path)).subarray(0, bytes)
+  const decoder = new TextDecoder()
+  for (let start = 0; start < content.length; ) {
+    const end = content.indexOf(0x0a, start + CHUNK_BYTES) + 1 || content.length
+    const lines = decoder.decode(content.subarray(start, end)).split('\n')
+    if (!lines.at(-1) || !isWholeLine(lines.at(-1) as string)) lines.pop()
+    yield lines.filter((line) => line.length > 1)
+    start = end
+  }
+}
+
+/**
+ * Whether a line is complete. Tests for valid JSON, which a torn line never is, because an editor
+ * may remove the last line feed.
+ */
+export function isWholeLine(line: string): boolean {
+  try {
+    JSON.parse(line)
+    return true
+  } catch {
+    return false
+  }
+}
+
+export async function unlessMissing<Result>(promise: Promise<Result>): Promise<Result | undefined> {
+  try {
+    return await promise
+  } catch (error) {
+    if (!isMissing(error)) throw error
+    return undefined
+  }
+}

@@ -1,0 +1,79 @@
+// Names the known readers that lack entries which a limit is about to delete, or to hold up.
+
+import { andMore } from '../../../protocol/base/short-lists.ts'
+import { splitReaderKey } from '../../../protocol/feeds/reader-ids.ts'
+import { quoted, type ResettableTimer } from '../kit.ts'
+import type { FeedContext } from './context.ts'
+import type { LogSummary } from './store/types.ts'
+
+/** How often the writer checks whether its readers have caught up. */
+const CHECK_MS = 5_000
+const QUIET_MS = 3_600_000
+const NAMES_MAX = 5
+
+export class BacklogWatch {
+  readonly #context: FeedContext
+  readonly #timer: ResettableTimer
+
+  constructor(context: FeedContext) {
+    this.#context = context
+    this.#timer = context.scope.timer(() => this.#check())
+    this.handleChange()
+  }
+
+  handleChange(): void {
+    if (!this.#timer.isSet && this.#context.store.endangered().length > 0) this.#check()
+  }
+
+  #check(): void {
+    const { scope, store, reports } = this.#context
+    const advice = this.#describe(store.endangered())
+    if (advice === undefined) {
+      scope.settle('feed-behind')
+      return
+    }
+
+    const subject = reports.feed
+    const text = `the feed ${subject} is at or near its limit, where it ${store.limits.keepsUnread ? 'refuses new' : 'deletes unread'} entries, and ${advice}`
+    scope.raise('feed-behind', text, { subject, topic: subject, quietMs: QUIET_MS })
+    this.#timer.within(CHECK_MS)
+  }
+
+  describeFull(): string | undefined {
+    const { store, reports } = this.#context
+    const advice =
+      this.#describe(store.endangered()) ??
+      this.#describe(store.logs().filter(({ isOwn }) => isOwn))
+    return advice && `the feed ${reports.feed} is full of unread entries, because ${advice}`
+  }
+
+  /** @returns undefined if all known readers have these entries. */
+  #describe(logs: readonly LogSummary[]): string | undefined {
+    const { peerStates, reports, store } = this.#context
+    const readers = [...peerStates.acks.backlogs(logs)].filter(([key]) =>
+      peerStates.expectedReaders.has(key),
+    )
+    const names = readers.flatMap(([key, { name, backlog }]) => {
+      const hasTwin = readers.some(([other, reader]) => other !== key && reader.name === name)
+      // A new SD card makes a second reader of the same name.
+      const id = hasTwin ? ` (id ${splitReaderKey(key).folder?.slice(0, 8)})` : ''
+      return backlog > 0 ? { name, shown: name + id } : []
+    })
+    const [first] = names
+    if (first === undefined) return undefined
+
+    const list =
+      names
+        .slice(0, NAMES_MAX)
+        .map(({ shown }) => shown)
+        .join(', ') + andMore(Math.max(0, names.length - NAMES_MAX))
+    const who =
+      names.length === 1
+        ? `its reader ${list} is behind: start it`
+        : `its readers ${list} are behind: start them`
+    const limits = Number.isFinite(store.limits.keepMs)
+      ? 'bytesMax (--max) and keepMs (--keep)'
+      : 'bytesMax (--max)'
+    return `${who}, or raise ${limits}. Only if a reader will never return, run: lyre feed forget ${quoted(reports.feed)} ${names.length === 1 ? quoted(first.name) : 'NAME'}`
+  }
+}

@@ -1,0 +1,91 @@
+/** exportFeed() on simulated machines. */
+
+import t from 'tap'
+import { exportFeed, saveFeed } from '../../../../src/libraries/feeds/index.ts'
+// A simulation does not wait until a module is loaded.
+import '../../../../src/libraries/services/index.ts'
+import { Farm } from './farm.ts'
+
+const FIRST = '/log/00000001.ndjson'
+
+async function begin(values, options = { serve: true }, clockMs = 0) {
+  const farm = new Farm()
+  const [bed, logger] = [await farm.open('bed'), await farm.open('logger')]
+  farm.simulation.setWallClock(bed.lyre, clockMs)
+  const saving = saveFeed(logger.lyre, logger.feed, { to: '/log', ...options }).catch(
+    (error) => error,
+  )
+  await bed.appendEach(values)
+  await bed.fetched()
+
+  const collect = async (items) => {
+    const all = []
+    for await (const item of items) all.push(item)
+    return all
+  }
+  const get = (more = {}) => farm.until(collect(exportFeed(bed.lyre, { feed: 'farm', ...more })))
+  const csv = async (more) =>
+    (await farm.until(collect(exportFeed(logger.lyre, { folder: '/log', ...more }).csv()))).join('')
+  return { farm, bed, saving, get, csv, disk: farm.disk('logger') }
+}
+
+t.test('a logger answers for a range whose end is exclusive', async (t) => {
+  const { farm, bed, get } = await begin([1])
+  for (const value of [2, 3]) {
+    await bed.append('skipped', { to: 'valve' })
+    await bed.append(value)
+    await farm.run(5_000)
+  }
+  const [, second, third] = await get()
+  t.same(await get({ since: second.time, until: new Date(third.time) }), [second])
+})
+
+t.test('without the option, nothing is served', async (t) => {
+  await t.rejects((await begin([1], {})).get(), /no logger serves.*serve: true/)
+})
+
+t.test('a logger with a full disk still answers', async (t) => {
+  const { farm, bed, saving, disk, get } = await begin([1])
+  disk.isFull = true
+  await bed.append('x'.repeat(9_000))
+  t.has(await farm.until(saving), { code: 'ENOSPC' })
+  t.has(await get(), { length: 1 })
+})
+
+t.test('fields become columns, text stays text, and times have their offset', async (t) => {
+  const { csv } = await begin([{ probe: { celsius: -18.5 }, time: '=1+"a"' }, { tags: [1, 2] }])
+  const text = await csv({ timeZone: 'America/St_Johns' })
+  t.same(text.replaceAll(/[-\d]{10}T[:\d]{8}\.\d{3}-0[23]:30/g, 'T').split('\n'), [
+    '\ufefftime,writtenAt,writer,probe.celsius,value.time,tags',
+    `T,T,"bed",-18.5,"'=1+""a""",`,
+    'T,T,"bed",,,"[1,2]"',
+    '',
+  ])
+})
+
+t.test('a wrong clock is named, on both days that an entry may belong to', async (t) => {
+  const { get } = await begin([1], undefined, -3 * 86_400_000)
+  const said = []
+  const onWarning = (text) => said.push(text)
+  const [{ time }] = await get({ onWarning })
+  t.same(await get({ until: time, onWarning }), [])
+  t.match(said, [/bed was up to 3 days behind.*1 entry of this export/, /1 entry more/])
+})
+
+t.test('a repeated line comes once, and a gap fails only the ranges that it touches', async (t) => {
+  const { disk, get } = await begin([1])
+  disk.writeFile('/log/00000002.ndjson', disk.readFile(FIRST))
+  disk.writeFile('/log/.00000003.used', '')
+  await t.rejects(get(), { name: 'IncompleteExportError', message: /00000003.ndjson is missing/ })
+  const entries = await get({ onGap() {} })
+  t.equal(entries.length, 1)
+  t.same(await get({ until: entries[0].time }), [])
+})
+
+t.test('wrong options of an export are refused', async (t) => {
+  const { csv } = await begin([1])
+  await t.rejects(csv({ feed: 'farm' }), /either feed or folder/)
+  await t.rejects(csv({ since: '2026-02-30' }), /since has to be/)
+  await t.rejects(csv({ since: 5, until: 5 }), /exclusive/)
+  await t.rejects(csv({ folder: '/state' }), /no files of saveFeed/)
+})

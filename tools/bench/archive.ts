@@ -1,0 +1,88 @@
+/**
+ * The archive of a year of one sensor, beside that of a week: `npm run bench -- archive`. Each
+ * figure is a whole process with a heap of 256 MB. It needs 1 GB of disk.
+ */
+
+import { spawnSync } from 'node:child_process'
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { type Figures, mediansOf } from './figures.ts'
+import { ROOT } from './paths.ts'
+
+const ROUNDS = 7
+const INTERVAL_MS = 5_000
+const FILE_BYTES = 4 * 2 ** 20
+const LOGGER = `
+  const lyre = require('lyre').createLyre({ interface: '127.0.0.1', beacon: false, want: [] })
+  const { openFeed, saveFeed } = require('lyre/feeds')
+  openFeed(lyre, 'farm', { memory: true })
+    .then((feed) => saveFeed(lyre, feed, { to: process.argv[1], signal: AbortSignal.abort() }))
+    .then(() => console.error(process.resourceUsage().maxRSS))
+    .then(() => lyre.stop())`
+const READLINE = `
+  (async () => {
+    for (const name of fs.readdirSync(process.argv[1])) {
+      const input = fs.createReadStream(path.join(process.argv[1], name))
+      for await (const line of readline.createInterface({ input })) JSON.parse(line)
+    }
+  })()`
+
+const root = mkdtempSync(join(tmpdir(), 'lyre-bench-'))
+process.once('exit', () => rmSync(root, { recursive: true, force: true }))
+
+/** Writes the lines directly, because a feed would need minutes for them. */
+function writeArchive(since: string, until: string): string {
+  const folder = join(root, since)
+  const endAt = Date.parse(until)
+  let time = Date.parse(since)
+  let count = 0
+  mkdirSync(folder)
+
+  for (let file = 1; time < endAt; file++) {
+    let text = ''
+    for (; time < endAt && text.length < FILE_BYTES; time += INTERVAL_MS) {
+      text += `{"id":"0123456789abcdef-${++count}","writer":"freezer","writtenAt":${time},"savedAt":${time + 9},"ageMs":7,"value":{"celsius":${(count % 50) / 10 - 20}}}\n`
+    }
+    writeFileSync(join(folder, `${String(file).padStart(8, '0')}.ndjson`), text)
+  }
+  return folder
+}
+
+function run(...words: string[]): { readonly ms: number; readonly kilobytes: number } {
+  const beganAt = performance.now()
+  const { status, stderr } = spawnSync(process.execPath, ['--max-old-space-size=256', ...words], {
+    cwd: ROOT,
+    stdio: ['ignore', 'ignore', 'pipe'],
+    encoding: 'utf8',
+  })
+  if (status !== 0) throw new Error(stderr)
+  return { ms: performance.now() - beganAt, kilobytes: Number(stderr) }
+}
+
+function timeExport(folder: string, since: string, until: string): number {
+  return run('dist/src/cli/main.js', 'feed', 'export', folder, '--since', since, '--until', until)
+    .ms
+}
+
+const year = writeArchive('2026-01-01', '2027-01-01')
+const month = writeArchive('2026-06-01', '2026-07-01')
+const week = writeArchive('2026-06-10', '2026-06-17')
+// The first start writes the index, as a running logger does file by file.
+for (const folder of [year, week]) run('-e', LOGGER, folder)
+
+function measure(): Figures {
+  const ofYear = run('-e', LOGGER, year)
+  const ofWeek = run('-e', LOGGER, week)
+  const day = ['2026-06-12', '2026-06-13'] as const
+  return {
+    'start, year / week': ofYear.ms / ofWeek.ms,
+    'memory, year / week': ofYear.kilobytes / ofWeek.kilobytes,
+    'a day, year / week': timeExport(year, ...day) / timeExport(week, ...day),
+    'a month / readline':
+      timeExport(year, '2026-06-01', '2026-07-01') / run('-e', READLINE, month).ms,
+  }
+}
+
+for (const [name, ratio] of Object.entries(mediansOf(Array.from({ length: ROUNDS }, measure))))
+  console.log(`${name}: ${ratio.toFixed(2)}`)
