@@ -11,10 +11,11 @@ const ENDLESS = Number.POSITIVE_INFINITY
 export interface ArchiveGap {
   /**
    * `retention` and `damage`: the writer has lost them. `unsaved`: they have not arrived yet, were
-   * skipped, or their lines were removed. The others concern the files of the archive.
+   * skipped, or their lines were removed. `pending`: the logger is behind, or cannot save. The
+   * others concern the files of the archive.
    */
-  readonly cause: SavedGap['cause'] | 'unsaved' | 'missing-file' | 'damaged-file'
-  /** Undefined if the gap concerns files. */
+  readonly cause: SavedGap['cause'] | 'unsaved' | 'pending' | 'missing-file' | 'damaged-file'
+  /** Undefined if the gap concerns all writers. */
   readonly writer?: string | undefined
   /** How many entries or lines, if that is known. */
   readonly count?: number | undefined
@@ -32,9 +33,12 @@ export interface ArchiveOutline {
   /** The highest number that the logger has used. */
   readonly used: number
   readonly recorded: readonly SavedGap[]
-  /** Whether the logger has skipped entries for other readers, whose numbers are then missing. */
-  readonly hasAddressed: boolean
+  /** The writers with entries for other readers, whose numbers are missing for that reason. */
+  readonly addressing: readonly string[]
 }
+
+/** The writers whose newest entries the logger lacks. `all`: it does not read its feed now. */
+export type Pending = readonly string[] | 'all'
 
 type Placed = Stretch & { readonly file: number }
 
@@ -49,7 +53,7 @@ interface Break {
 }
 
 export function findGaps(outline: ArchiveOutline): ArchiveGap[] {
-  const { files, used, recorded, hasAddressed } = outline
+  const { files, used, recorded, addressing } = outline
   const writers = new Map<string, Placed[]>()
   for (const { number, stretches } of files) {
     for (const stretch of stretches) {
@@ -100,12 +104,23 @@ export function findGaps(outline: ArchiveOutline): ArchiveGap[] {
 
   for (const one of breaks) {
     // Earlier releases, whose lines lack `savedAt`, did not mark a feed with addressed entries.
-    const isUnsaved = one.isCertain && !hasAddressed && one.after.savedAt !== undefined
+    const isUnsaved =
+      one.isCertain && !addressing.includes(one.after.writer) && one.after.savedAt !== undefined
     const cause = explained.get(one) ?? (isUnsaved ? 'unsaved' : undefined)
     if (cause === undefined || cause === 'missing-file') continue
     gaps.push({ cause, writer: one.after.writer, count: one.count, ...spanOf(one.times) })
   }
   return [...gaps, ...unplaced.values()]
+}
+
+/** These gaps have no end, because their entries come after all that are saved. */
+export function pendingGaps({ files }: ArchiveOutline, pending: Pending): ArchiveGap[] {
+  const stretches = files.flatMap((file) => file.stretches)
+  const writers = pending === 'all' ? [undefined] : [...new Set(pending)]
+  return writers.map((writer) => {
+    const since = stretches.findLast((one) => one.writer === (writer ?? one.writer))?.lastAt
+    return { cause: 'pending', writer, since }
+  })
 }
 
 /** @param stretches those of one writer, in the order in which they were saved. */

@@ -39,6 +39,8 @@ export interface FileSummary {
   /** The days since 1970 on which it has an entry, by either clock. */
   readonly days: readonly number[]
   readonly writtenUntil: number
+  /** The times at which its entries without an age can really have been appended. */
+  readonly unaged?: { readonly since: number; readonly until: number } | undefined
   readonly fields: readonly FieldPath[]
   readonly stretches: readonly Stretch[]
   readonly damage?: Damage | undefined
@@ -53,7 +55,8 @@ interface FieldTree {
 }
 
 /** Whether a file can have an entry from `since` to before `until`. */
-export function touches({ days }: FileSummary, since: number, until: number): boolean {
+export function touches({ days, unaged }: FileSummary, since: number, until: number): boolean {
+  if (unaged && unaged.since < until && unaged.until >= since) return true
   return days.some((day) => day * DAY_MS < until && (day + 1) * DAY_MS > since)
 }
 
@@ -66,6 +69,7 @@ export class Summarizer {
   readonly #byEpoch = new Map<string, { readonly range: IdRange; readonly stretch: Stretch }>()
   readonly #byWriter = new Map<string, Stretch>()
   #writtenUntil = 0
+  #unaged: FileSummary['unaged']
   #lastAt: number | undefined
   #damage: Damage | undefined
 
@@ -73,6 +77,7 @@ export class Summarizer {
     return {
       days: [...this.#days],
       writtenUntil: this.#writtenUntil,
+      unaged: this.#unaged,
       fields: this.#fields,
       stretches: this.#stretches,
       damage: this.#damage,
@@ -89,7 +94,11 @@ export class Summarizer {
       return
     }
 
-    const { time, writtenAt, value } = entry
+    const { time, writtenAt, savedAt, ageMs, value } = entry
+    if (ageMs === undefined && savedAt !== undefined) {
+      const { since = time, until = savedAt } = this.#unaged ?? {}
+      this.#unaged = { since: Math.min(since, time), until: Math.max(until, savedAt) }
+    }
     if (this.#damage) this.#damage.until ??= time
     this.#lastAt = time
     this.#writtenUntil = Math.max(this.#writtenUntil, writtenAt)
@@ -101,7 +110,10 @@ export class Summarizer {
   #addNumber({ writer, time, savedAt }: SavedEntry, epoch: string, number: number): void {
     const ofEpoch = this.#byEpoch.get(epoch)
     const known = ofEpoch?.stretch.writer === writer ? ofEpoch : undefined
-    let stretch = known?.stretch ?? this.#byWriter.get(writer)
+    // Two writers can share a name, and a writer begins an epoch at each start.
+    const isContinued = (one: Stretch): boolean => one.last === number - 1 && one.writer === writer
+    let stretch =
+      known?.stretch ?? this.#stretches.findLast(isContinued) ?? this.#byWriter.get(writer)
     if (!stretch || (stretch.last !== number - 1 && this.#stretches.length < STRETCHES_MAX)) {
       stretch = {
         writer,

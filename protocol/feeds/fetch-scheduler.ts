@@ -230,6 +230,15 @@ export class FetchScheduler {
     })
   }
 
+  /** @returns a function that names the writers whose newest entries of now are still unread. */
+  watchUnread(): () => string[] {
+    const goals = [...this.#sources.origins]
+      .flatMap((origin) => this.#sources.of(origin))
+      .map(({ remote }) => ({ remote, tip: tipOf(remote.epochRanges) }))
+    return () =>
+      goals.flatMap(({ remote, tip }) => (rangeAt(remote.unread, tip) ? remote.log.writer : []))
+  }
+
   /**
    * Makes the next pollEffects() warn of all known entries that have not arrived, without the usual
    * delay.

@@ -12,6 +12,8 @@ import type { PieceSet } from './piece-set.ts'
 import { type Release, readRelease, TURN_MAX } from './releases.ts'
 import { readSigned, type SignedFacts } from './signatures.ts'
 
+/** The reason for leaving out an entry that has nothing to fetch. */
+export const NO_CONTENT = 'it is a device, socket or pipe'
 /** The channel in which nodes exchange files. */
 export const FILES_CHANNEL = 'lyre/files'
 /** The size of a piece, except the last one of each file. */

@@ -5,9 +5,12 @@ import type { FeedEntry } from './types.ts'
 /**
  * Saves entries, and resolves when they and all gaps reported so far are on the disk. Ignores
  * duplicates.
- * @param hasAddressed whether entries for other readers were left out.
+ * @param addressing the writers whose entries for other readers were left out.
  */
-export type BulkHandler = (entries: readonly FeedEntry[], hasAddressed?: boolean) => Promise<void>
+export type BulkHandler = (
+  entries: readonly FeedEntry[],
+  addressing?: readonly string[],
+) => Promise<void>
 
 const bulkHandlers = new WeakMap<object, BulkHandler>()
 

@@ -124,6 +124,11 @@ export class OpenFeed extends ClosableEmitter<FeedEvents> implements Feed {
     return this.#context.peerStates.expectedReaders.readOf(log)
   }
 
+  /** See `FetchScheduler.watchUnread()`. Undefined while no read() runs. */
+  watchUnread(): (() => string[]) | undefined {
+    return this.#readLoop?.fetchDriver.scheduler.watchUnread()
+  }
+
   /** The logs have changed. */
   handleChange(): void {
     this.#router.handleChange()

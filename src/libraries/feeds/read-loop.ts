@@ -418,21 +418,22 @@ export class ReadLoop {
     if (bulk === undefined) return undefined
     const agedMs = this.#context.clock.uptime() - delivery.measuredAt
     const entries = new Map<number, FeedEntry>()
-    let hasAddressed = false
+    const addressing = new Set<string>()
     for (const { epochRanges, batches } of runsOf(delivery)) {
       const former = finishedIn(formerBranchPositions, epochRanges)
       for (const batch of batches) {
         for (const [index, entry] of batch.entries.entries()) {
           const number = batch.first + index
           if (rangeAt(delivery.remote.finished, number)) continue
-          hasAddressed ||= entry.to !== undefined && entry.to !== this.#context.links.self.name
+          if (entry.to !== undefined && entry.to !== this.#context.links.self.name)
+            addressing.add(batch.writer ?? delivery.remote.log.writer)
           if (!this.#isDue(delivery, batch, entry, number, former)) continue
           const given = this.#entryOf(delivery, batch, entry, number, agedMs)
           if (given !== undefined) entries.set(number, given)
         }
       }
     }
-    await bulk([...entries.values()], hasAddressed)
+    await bulk([...entries.values()], [...addressing])
     return entries
   }
 

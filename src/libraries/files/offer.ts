@@ -10,6 +10,7 @@ import {
   isNewer,
   type LeftOutEntry,
   type Manifest,
+  NO_CONTENT,
   type OfferId,
   type OfferValue,
   PIECE_BYTES,
@@ -223,10 +224,10 @@ export class Offer {
     return this.#manifest?.decoded.leftOut ?? []
   }
 
-  /** Whether `leftOut` names more than empty folders. Like that, it is known after a fetch. */
+  /** Whether `leftOut` names a file or a link. Like that, it is known after a fetch. */
   get isPartial(): boolean {
     const folders = new Set(this.#manifest?.decoded.folders.map(({ name }) => name))
-    return this.leftOut.some(({ name }) => !folders.has(name))
+    return this.leftOut.some(({ name, reason }) => reason !== NO_CONTENT && !folders.has(name))
   }
 
   /**

@@ -2,7 +2,7 @@
 
 import ignore, { type Ignore } from 'ignore'
 import { fits, isSafeName, parentOf } from '../../../protocol/files/file-names.ts'
-import { FILES_MAX, NAME_BYTES_MAX } from '../../../protocol/files/files.ts'
+import { FILES_MAX, NAME_BYTES_MAX, NO_CONTENT } from '../../../protocol/files/files.ts'
 import { codeOf, forEachAtOnce, isMissing, UsageError } from '../kit.ts'
 import {
   anchored,
@@ -255,7 +255,7 @@ export class SourceTree {
       if (this.isExcluded(name, kind === 'folder')) return void hooks.onExcluded(name)
 
       const entry = { name, path, kind, bytes, mode, modifiedAt, version, isLinked }
-      const reason = kind === 'other' ? 'it is a device, socket or pipe' : flawOf(name, 'name')
+      const reason = kind === 'other' ? NO_CONTENT : flawOf(name, 'name')
       if (reason !== undefined) return leaveOut(place, reason, version)
       if (kind === 'link') return await this.#readLink(entry)
       if (kind === 'file') return entry

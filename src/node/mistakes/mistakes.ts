@@ -13,7 +13,7 @@ const MISTAKE_CODES = [
   'date-as-string',
   'feed-unfetched',
   'entry-failed',
-  'archive-clocks',
+  'export-uncertain',
 ] as const
 
 type MistakeCode = (typeof MISTAKE_CODES)[number]

@@ -183,10 +183,10 @@ interface Codes {
    */
   'archive-deleted': Code<'status' | 'event', 'problem'>
   /**
-   * In an export, the clocks of a writer and of the logger disagree.
+   * An export has entries of uncertain time, or its range goes beyond the archive.
    * @see docs/reference/feeds.md#export
    */
-  'archive-clocks': Code<'event'>
+  'export-uncertain': Code<'event'>
   /** Loss: the disk was full before `bytesMax`, so a feed has deleted its oldest entries. */
   'feed-shrunk': Code<'status' | 'event', 'warning'>
   /** Loss: entries, limits or a position on this node's disk were damaged, emptied or deleted. */

@@ -1,7 +1,7 @@
 /** The summaries of an archive's files, and the gaps that they show. */
 
 import t from 'tap'
-import { findGaps } from '../../../protocol/feeds/archive-gaps.ts'
+import { findGaps, pendingGaps } from '../../../protocol/feeds/archive-gaps.ts'
 import { clockOffsetOf, readEntryLine, readGapLine } from '../../../protocol/feeds/archive-lines.ts'
 import { FIELDS_MAX, Summarizer, touches } from '../../../protocol/feeds/archive-summary.ts'
 import { SavedIds } from '../../../protocol/feeds/archived-id-set.ts'
@@ -29,7 +29,7 @@ function gapsIn(texts, outline = {}, fields = {}) {
       ? { number: index + 1, ...summarize(text.split(' ').map((word) => lineOf(word, fields))) }
       : [],
   )
-  return findGaps({ files, used: texts.length, recorded: [], hasAddressed: false, ...outline }).map(
+  return findGaps({ files, used: texts.length, recorded: [], addressing: [], ...outline }).map(
     ({ cause, since = '', until = '' }) => `${cause} ${since}..${until}`,
   )
 }
@@ -40,7 +40,7 @@ t.test('late and repeated entries, and a late start, are no gaps', async (t) => 
 
 t.test('missing numbers are a gap, unless they may be for other readers', async (t) => {
   t.same(gapsIn(['a1 a5', 'a2']), ['unsaved 20..50'])
-  t.same(gapsIn(['a1 a5'], { hasAddressed: true }), [])
+  t.same(gapsIn(['a1 a5 b1 b3'], { addressing: ['a'] }), ['unsaved 10..30'])
   t.same(gapsIn(['a1 a5'], {}, { savedAt: undefined }), [])
 })
 
@@ -93,4 +93,10 @@ t.test('ranges of saved ids may overlap', async (t) => {
     [1, 2, 3, 4, 5, 6, 7].filter((number) => !ids.has('a', number)),
     [1, 6],
   )
+})
+
+t.test('a backlog begins at the last entry of its writer', async (t) => {
+  const outline = { files: [summarize([lineOf('a1'), lineOf('b2', { ageMs: undefined })])] }
+  t.has(pendingGaps(outline, ['a', 'c']), [{ since: 10 }, { since: undefined }])
+  t.has(pendingGaps(outline, 'all'), [{ since: 20 }])
 })

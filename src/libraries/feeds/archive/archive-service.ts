@@ -3,9 +3,14 @@
 
 import { fromUtf8, utf8 } from '../../../../protocol/base/bytes.ts'
 import { parseForeignJson } from '../../../../protocol/base/untrusted-json.ts'
+import { groupOfChannel } from '../../../../protocol/channels/channels.ts'
+import type { Pending } from '../../../../protocol/feeds/archive-gaps.ts'
 import { ARCHIVE_SERVICE } from '../../../../protocol/feeds/archive-lines.ts'
-import { codeOf, type Lyre, perNode, Scope, UsageError } from '../../kit.ts'
+import { FEED_PREFIX } from '../../../../protocol/feeds/feeds.ts'
+import { awaitAnswers, codeOf, type Lyre, pause, perNode, Scope, UsageError } from '../../kit.ts'
 import type { UseOptions } from '../../services/index.ts'
+import { OpenFeed } from '../feed.ts'
+import type { Feed } from '../types.ts'
 import { type ExportPart, readFolder, type TimeRange } from './folder-export.ts'
 
 interface ArchiveMethods {
@@ -13,30 +18,54 @@ interface ArchiveMethods {
   read(range?: Partial<TimeRange>): AsyncIterable<Uint8Array>
 }
 
+interface Served {
+  readonly scope: Scope
+  read(range: TimeRange): AsyncGenerator<ExportPart>
+}
+
+/** How long an export waits until the logger has saved what its writers had at the call. */
+const CATCH_UP_MS = 5_000
+const POLL_MS = 50
+
 /** The archives that a node serves, by the names of their feeds. */
-const servedBy = perNode(
-  () => new Map<string, { readonly folder: string; readonly scope: Scope }>(),
-)
+const servedBy = perNode(() => new Map<string, Served>())
 
 /** Serves a folder until the result closes, the node stops, or it serves that feed again. */
-export async function serveArchive(lyre: Lyre, feed: string, folder: string): Promise<Scope> {
+export async function serveArchive(lyre: Lyre, source: Feed, folder: string): Promise<Scope> {
   const { defineService, serve } = await import('../../services/index.ts')
+  const feed = source.name
   const served = servedBy(lyre)
   served.get(feed)?.scope.close()
 
+  async function* read(range: TimeRange): AsyncGenerator<ExportPart> {
+    yield* readFolder(lyre.disk, folder, range, await findPending(scope, source))
+  }
   const serving = serve(lyre, defineService<ArchiveMethods>(ARCHIVE_SERVICE + feed), {
     async *read({ since = Number.NEGATIVE_INFINITY, until = Number.POSITIVE_INFINITY } = {}) {
-      for await (const part of readFolder(lyre.disk, folder, { since, until }))
-        yield utf8(JSON.stringify(part))
+      for await (const part of read({ since, until })) yield utf8(JSON.stringify(part))
     },
   })
   const scope = new Scope(lyre)
-  served.set(feed, { folder, scope })
+  served.set(feed, { read, scope })
   scope.own(() => {
     serving.close()
     served.delete(feed)
   })
   return scope
+}
+
+async function findPending({ lyre, signal }: Scope, feed: Feed): Promise<Pending> {
+  // An application may pass a wrapper of the feed.
+  if (!(feed instanceof OpenFeed)) return []
+  if (lyre.isSearching()) await awaitAnswers(lyre, groupOfChannel(FEED_PREFIX + feed.name), signal)
+
+  const lateAt = lyre.clock.now() + CATCH_UP_MS
+  let unread = feed.watchUnread()
+  while (unread?.().length !== 0 && lyre.clock.now() < lateAt && !signal.aborted) {
+    await pause(lyre.clock, POLL_MS, signal)
+    unread ??= feed.watchUnread()
+  }
+  return unread?.() ?? 'all'
 }
 
 /** @throws UsageError if several loggers serve the feed; the errors of a call. */
@@ -47,7 +76,7 @@ export async function* askLogger(
   { peer, signal }: UseOptions,
 ): AsyncGenerator<ExportPart> {
   const own = peer === undefined ? servedBy(lyre).get(feed) : undefined
-  if (own) return yield* readFolder(lyre.disk, own.folder, range)
+  if (own) return yield* own.read(range)
 
   const { CallError, defineService, findServers, use } = await import('../../services/index.ts')
   const service = defineService<ArchiveMethods>(ARCHIVE_SERVICE + feed)

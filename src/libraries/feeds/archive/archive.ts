@@ -11,7 +11,7 @@ import { ArchiveIndex, type IndexedFile } from './archive-index.ts'
 import { loadLimit, saveLimit } from './archive-limit.ts'
 import type { ArchiveLock } from './archive-lock.ts'
 import { DiskReserve } from './disk-reserve.ts'
-import { ADDRESSED_MARKER, GAPS_PREFIX, unlessMissing } from './folder.ts'
+import { addAddressing, GAPS_PREFIX, unlessMissing } from './folder.ts'
 import { type LineFile, LineFiles } from './rotating-line-files.ts'
 
 const UNLIMITED = Number.POSITIVE_INFINITY
@@ -131,10 +131,11 @@ export class FeedArchive {
   }
 
   /** Resolves when the entries, and all gaps so far, are on the disk. */
-  save(entries: readonly FeedEntry[], hasAddressed = false): Promise<void> {
+  save(entries: readonly FeedEntry[], addressing: readonly string[] = []): Promise<void> {
     // The ages of the entries were measured just now.
     const savedAt = Math.round(this.#lyre.clock.wall())
-    if (hasAddressed) this.#writing = this.#writing.then(() => this.#markAddressed())
+    for (const writer of addressing)
+      this.#writing = this.#writing.then(() => addAddressing(this.#lyre.disk, this.#folder, writer))
     this.#writing = this.#writing.then(() => this.#write(entries, savedAt))
     return this.#writing
   }
@@ -145,11 +146,6 @@ export class FeedArchive {
     await this.#writing.catch(() => {})
     for (const files of [this.#gaps, this.#entries]) await files.close()
     this.#scope.close()
-  }
-
-  async #markAddressed(): Promise<void> {
-    const { disk } = this.#lyre
-    await unlessMissing(disk.appendFile(disk.path.join(this.#folder, ADDRESSED_MARKER), ''))
   }
 
   async #write(entries: readonly FeedEntry[], savedAt: number): Promise<void> {

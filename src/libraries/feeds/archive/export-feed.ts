@@ -20,7 +20,7 @@ import { IncompleteExportError } from '../errors.ts'
 import type { ExportGap } from '../types.ts'
 import { askLogger } from './archive-service.ts'
 import { EntryTable } from './entry-table.ts'
-import { describeGap, describeMismatch } from './export-notes.ts'
+import { describeGap, warningOf } from './export-notes.ts'
 import { type ExportPart, readFolder, type TimeRange } from './folder-export.ts'
 
 /** Milliseconds since 1970, a Date, or a string such as `2026-06-01`, which is a local midnight. */
@@ -43,7 +43,7 @@ export interface ExportFeedOptions {
   readonly timeZone?: string | undefined
   /** Gets each gap that can touch the range. Without it, the loop throws after the last entry. */
   readonly onGap?: ((gap: ExportGap) => void) | undefined
-  /** Called if the clocks of a writer and the logger disagree. Default: a warning of the node. */
+  /** Gets each doubt, such as two clocks that disagree. Default: a warning of the node. */
   readonly onWarning?: ((text: string) => void) | undefined
   readonly signal?: AbortSignal | undefined
 }
@@ -89,8 +89,10 @@ export function exportFeed<Value = unknown>(
   const range = rangeOf(options)
   const times = timeFormatOf(timeZone)
   const site = captureSite()
-  const { onGap, onWarning = (text) => mistakesOf(lyre).warn('archive-clocks', text, site, text) } =
-    options
+  const {
+    onGap,
+    onWarning = (text) => mistakesOf(lyre).warn('export-uncertain', text, site, text),
+  } = options
 
   async function* parts(): AsyncGenerator<ExportPart> {
     const gaps: ExportGap[] = []
@@ -98,7 +100,8 @@ export function exportFeed<Value = unknown>(
       ? readFolder(lyre.disk, folder, range)
       : askLogger(lyre, feed, range, options)) {
       signal?.throwIfAborted()
-      if (part.mismatch) onWarning(describeMismatch(part.mismatch))
+      const warning = warningOf(part, times)
+      if (warning) onWarning(warning)
       if (part.gap) gaps.push({ ...part.gap, text: describeGap(part.gap, times) })
       yield part
     }

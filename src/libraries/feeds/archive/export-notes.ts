@@ -3,7 +3,7 @@
 import type { ArchiveGap } from '../../../../protocol/feeds/archive-gaps.ts'
 import type { TimeFormat } from '../../kit.ts'
 import { fileNameOf } from './folder.ts'
-import type { ClockMismatch } from './folder-export.ts'
+import type { ClockMismatch, ExportPart } from './folder-export.ts'
 
 const CAUSES: ReadonlyMap<string, string> = new Map([
   ['retention', 'its feed has deleted them before the logger came'],
@@ -27,6 +27,11 @@ export function describeGap(
     ...(since === undefined ? [] : [` after ${times.format(since)}`]),
     ...(until === undefined ? [] : [` before ${times.format(until)}`]),
   ].join(' and')
+  if (cause === 'pending') {
+    return writer === undefined
+      ? `the logger is not saving, so the archive lacks entries${bounds}: see lyre status`
+      : `the logger has not yet saved the entries of ${writer}${bounds}: try again later`
+  }
   if (files === undefined)
     return `the archive lacks ${entriesOf(count)} of ${writer}${bounds}, because ${CAUSES.get(cause)}`
 
@@ -37,7 +42,21 @@ export function describeGap(
   return `${names} ${state}, so the archive lacks entries${bounds}`
 }
 
-export function describeMismatch({
+/** The warning in a part, if it has one. */
+export function warningOf(
+  { mismatch, unaged, edge }: ExportPart,
+  times: TimeFormat,
+): string | undefined {
+  if (mismatch) return describeMismatch(mismatch)
+  if (edge)
+    return `this archive ${edge.side} at ${times.format(edge.at)}, so entries beyond that are in another folder, or were never saved`
+  return (
+    unaged &&
+    `a reboot has hidden the age of ${entriesOf(unaged.count)} of ${unaged.writer}, which its clock dates before this range. If that clock was behind, they may belong here: widen the range to get them`
+  )
+}
+
+function describeMismatch({
   writer,
   offsetMs,
   exportedCount,

@@ -5,6 +5,8 @@ import {
   type ArchiveGap,
   type ArchiveOutline,
   findGaps,
+  type Pending,
+  pendingGaps,
 } from '../../../../protocol/feeds/archive-gaps.ts'
 import {
   clockOffsetOf,
@@ -19,7 +21,7 @@ import { SavedIds } from '../../../../protocol/feeds/archived-id-set.ts'
 import { type Disk, forEachAtOnce, isMissing, UsageError } from '../../kit.ts'
 import { ArchiveIndex, type IndexedFile } from './archive-index.ts'
 import {
-  ADDRESSED_MARKER,
+  addressingIn,
   fileNameOf,
   GAPS_PREFIX,
   linesIn,
@@ -50,20 +52,31 @@ export interface ExportPart {
   readonly entries?: readonly SavedEntry[]
   readonly gap?: ArchiveGap
   readonly mismatch?: ClockMismatch
+  /** Entries without an age that were written before the range, and saved after its start. */
+  readonly unaged?: { readonly writer: string; readonly count: number }
+  /** The range goes beyond this end of the folder, and the feed may have more entries there. */
+  readonly edge?: { readonly side: 'begins' | 'ends'; readonly at: number }
 }
 
 type OutlinedFile = Omit<IndexedFile, 'ids'>
+
+interface FolderOutline extends ArchiveOutline {
+  readonly files: readonly OutlinedFile[]
+  /** Whether it has only visible files, so that nothing says which was the last. */
+  readonly isCopy: boolean
+}
 
 /** @throws UsageError if the folder has no archive; the errors of the disk. */
 export async function* readFolder(
   disk: Disk,
   folder: string,
   range: TimeRange,
+  pending: Pending = [],
 ): AsyncGenerator<ExportPart> {
   const { since, until } = range
   const outline = await readOutline(disk, folder)
   const files = outline.files.filter((file) => touches(file, since, until))
-  const gaps = findGaps(outline).filter(
+  const gaps = [...findGaps(outline), ...pendingGaps(outline, pending)].filter(
     (gap) => (gap.since ?? since) < until && (gap.until ?? until) > since,
   )
   yield { fields: fieldsOf(files) }
@@ -91,13 +104,23 @@ export async function* readFolder(
   }
 
   for (const mismatch of filter.mismatches.values()) yield { mismatch }
+  for (const [writer, count] of filter.unaged) yield { unaged: { writer, count } }
   for (const gap of gaps) yield { gap }
+  if (gaps.length === 0) yield* edgesOf(outline, range)
 }
 
-async function readOutline(
-  disk: Disk,
-  folder: string,
-): Promise<Omit<ArchiveOutline, 'files'> & { readonly files: readonly OutlinedFile[] }> {
+function* edgesOf(
+  { files, isCopy }: FolderOutline,
+  { since, until }: TimeRange,
+): Generator<ExportPart> {
+  const first = files[0]?.stretches[0]
+  if (first && first.first > 1 && since < first.firstAt)
+    yield { edge: { side: 'begins', at: first.firstAt } }
+  const at = Math.max(...(files.at(-1)?.stretches ?? []).map(({ lastAt }) => lastAt))
+  if (isCopy && Number.isFinite(until - at) && until > at) yield { edge: { side: 'ends', at } }
+}
+
+async function readOutline(disk: Disk, folder: string): Promise<FolderOutline> {
   const names = (await unlessMissing(disk.readdir(folder))) ?? []
   const series = seriesIn(names)
   const numbers = series.numbers.filter(
@@ -130,7 +153,13 @@ async function readOutline(
     ))
       recorded.push(...lines.flatMap((line) => readGapLine(line) ?? []))
   }
-  return { files, used, recorded, hasAddressed: names.includes(ADDRESSED_MARKER) }
+  return {
+    files,
+    used,
+    recorded,
+    addressing: await addressingIn(disk, folder),
+    isCopy: series.markers.length === 0,
+  }
 }
 
 /** A writer that cron starts has a range of ids for each entry, which would fill the memory. */
@@ -154,6 +183,7 @@ function fieldsOf(files: readonly OutlinedFile[]): FieldPath[] {
 /** Admits each entry of a range once, and compares the two clocks. */
 class EntryFilter {
   readonly mismatches = new Map<string, ClockMismatch>()
+  readonly unaged = new Map<string, number>()
   readonly #range: TimeRange
   /** Only for writers whose numbers go back, as in files that were moved away and put back. */
   readonly #seen = new Map<string, SavedIds>()
@@ -168,9 +198,13 @@ class EntryFilter {
   }
 
   admits(entry: SavedEntry): boolean {
-    const { time, writtenAt, writer } = entry
+    const { time, writtenAt, savedAt = time, ageMs, writer } = entry
     const isInside = this.#includes(time)
     if (isInside && this.#seen.size > 0 && this.#isRepeated(entry)) return false
+
+    const { since } = this.#range
+    if (ageMs === undefined && time < since && savedAt >= since)
+      this.unaged.set(writer, (this.unaged.get(writer) ?? 0) + 1)
 
     const offsetMs = clockOffsetOf(entry)
     if (offsetMs === 0 || !(isInside || this.#includes(writtenAt))) return isInside

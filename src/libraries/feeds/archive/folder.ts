@@ -3,8 +3,8 @@
 import { type Disk, isMissing } from '../../kit.ts'
 
 export const GAPS_PREFIX = 'gaps-'
-/** This empty file says that the logger has skipped entries for other readers. */
-export const ADDRESSED_MARKER = '.addressed'
+/** Lists the writers whose entries for other readers the logger has skipped, as lines of JSON. */
+const ADDRESSED_FILE = '.addressed'
 /**
  * Without a `.used` file, only files numbered below this can be ours. That excludes files named by
  * an eight-digit date.
@@ -54,6 +54,25 @@ export async function* linesIn(
     yield lines.filter((line) => line.length > 1)
     start = end
   }
+}
+
+export async function addressingIn(disk: Disk, folder: string): Promise<string[]> {
+  const text =
+    (await unlessMissing(disk.readFile(disk.path.join(folder, ADDRESSED_FILE), 'utf8'))) ?? ''
+  return text
+    .split('\n')
+    .filter(isWholeLine)
+    .map((line) => JSON.parse(line))
+}
+
+export async function addAddressing(disk: Disk, folder: string, writer: string): Promise<void> {
+  if ((await addressingIn(disk, folder)).includes(writer)) return
+  // The line feed comes first, so that a torn line spoils no later one.
+  await unlessMissing(
+    disk.appendFile(disk.path.join(folder, ADDRESSED_FILE), `\n${JSON.stringify(writer)}`, {
+      flush: true,
+    }),
+  )
 }
 
 /**

@@ -59,13 +59,13 @@ export async function saveFeedWith(
 
   try {
     // It stays open after a failure, because users need their files most when the disk is full.
-    const serving = serves ? await serveArchive(lyre, feed.name, folder) : undefined
+    const serving = serves ? await serveArchive(lyre, feed, folder) : undefined
     const isRewound = from !== undefined && from !== 'now'
     await archive.load(bytesMax, { isRewound, isNewReader: feed.readerName === undefined })
     // An application may pass a wrapper of the feed that has only read().
     feed.on?.('gap', handleGap)
     await feed.read(
-      handlerOf((entries, hasAddressed) => archive.save(entries, hasAddressed)),
+      handlerOf((entries, addressing) => archive.save(entries, addressing)),
       { ...ARCHIVE_OPTIONS, signal, from, orderWaitMs, idleMs, revoked },
     )
     await archive.save([])

@@ -44,12 +44,13 @@ t.test('without the option, nothing is served', async (t) => {
   await t.rejects((await begin([1], {})).get(), /no logger serves.*serve: true/)
 })
 
-t.test('a logger with a full disk still answers', async (t) => {
+t.test('a logger with a full disk still answers, and says that it does not save', async (t) => {
   const { farm, bed, saving, disk, get } = await begin([1])
   disk.isFull = true
   await bed.append('x'.repeat(9_000))
   t.has(await farm.until(saving), { code: 'ENOSPC' })
-  t.has(await get(), { length: 1 })
+  t.has(await get({ onGap() {} }), { length: 1 })
+  await t.rejects(get(), /not saving/)
 })
 
 t.test('fields become columns, text stays text, and times have their offset', async (t) => {
@@ -88,4 +89,28 @@ t.test('wrong options of an export are refused', async (t) => {
   await t.rejects(csv({ since: '2026-02-30' }), /since has to be/)
   await t.rejects(csv({ since: 5, until: 5 }), /exclusive/)
   await t.rejects(csv({ folder: '/state' }), /no files of saveFeed/)
+})
+
+t.test('an export waits for a short backlog, and names a long one', async (t) => {
+  const { farm, bed, get } = await begin([1])
+  farm.simulation.setMachine('logger', { syncMs: 1_000 })
+  await bed.append(2)
+  await farm.run(100)
+  t.has(await get(), { length: 2 })
+
+  farm.simulation.setMachine('logger', { syncMs: 20_000 })
+  await bed.appendEach([3, 4])
+  await t.rejects(get(), /not yet saved the entries of bed/)
+})
+
+t.test('entries of unknown age and a late beginning are named', async (t) => {
+  const { disk, csv } = await begin([1])
+  disk.writeFile(
+    '/copy/00000001.ndjson',
+    '{"id":"aaaaaaaaaaaaaaaa-7","writer":"bed","writtenAt":5,"savedAt":9e11,"value":1}\n',
+  )
+  const said = []
+  for (const since of [0, 8e11])
+    await csv({ folder: '/copy', since, onWarning: (text) => said.push(text) })
+  t.match(said, [/archive begins at/, /hidden the age of 1 entry of bed/])
 })
