@@ -5,11 +5,13 @@ export const CSV_START = '\ufeff'
 
 /** A spreadsheet may also begin a cell after a semicolon or a tab, whatever the quotes say. */
 const FORMULA = /(^|[,;\t\r\n])(?=[\s"\p{C}]*[-+=@＝＋－＠])/gu
+const NUMBER = /^(-?\d+(\.\d+)?(e[-+]?\d+)?)?$/
 
 /**
  * Prevents CSV formula injection: peers choose these strings, and a leading apostrophe disables a
- * formula.
+ * formula. Numbers and lists of them stay as they are, or a frost would be missing from a sum.
  */
 export function cellOf(text: string): string {
+  if (text.split(/[,;[\]]/).every((part) => NUMBER.test(part.trim()))) return `"${text}"`
   return `"${text.replace(FORMULA, "$1'").replaceAll('"', '""')}"`
 }

@@ -164,12 +164,13 @@ function crosses({ before, after }: Break, { first, last }: Range): boolean {
   return before ? before.file < first && after.file > last : after.file === last + 1
 }
 
-/** The latest time in the file before these, and the first time in the file after them. */
+/** The latest time in the file before these, and when the next began, maybe with a backlog. */
 function timesAround({ files }: ArchiveOutline, { first, last }: Range): [number, number] {
   const filled = files.filter(({ stretches }) => stretches.length > 0)
   const before = filled.findLast(({ number }) => number < first)?.stretches ?? []
   const after = filled.find(({ number }) => number > last)?.stretches[0]
-  return [Math.max(...before.map(({ lastAt }) => lastAt)), after?.firstAt ?? ENDLESS]
+  const until = after ? Math.max(after.firstAt, after.firstSavedAt ?? 0) : ENDLESS
+  return [Math.max(...before.map(({ lastAt }) => lastAt)), until]
 }
 
 /** A clock may have jumped back, so the times come in any order. */

@@ -21,6 +21,7 @@ export interface Stretch {
   readonly first: number
   last: number
   readonly firstAt: number
+  readonly firstSavedAt?: number | undefined
   lastAt: number
   /** Of its last entry. */
   savedAt?: number | undefined
@@ -121,6 +122,7 @@ export class Summarizer {
         first: number,
         last: number,
         firstAt: time,
+        firstSavedAt: savedAt,
         lastAt: time,
         savedAt,
         lackingCount: 0,

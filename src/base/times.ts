@@ -55,12 +55,18 @@ function offsetsOf(timeZone: string | undefined): (time: number) => number {
   }
 }
 
-/** Reads `2026-11-27T16:00`, or a date alone. Without an offset, it is local. */
-export function parseDate(text: string): number | undefined {
+/** Reads `2026-11-27T16:00`, or a date alone. Without an offset, it is in the zone, or local. */
+export function parseDate(text: string, timeZone?: string): number | undefined {
   const [day = ''] = /^\d{4}-\d\d-\d\d/.exec(text) ?? []
   // Work around Date.parse(), which reads a date without a time as UTC, and accepts February 30 as
   // a day in March.
-  const time = Date.parse(text === day ? `${day}T00:00` : text)
-  if (!Number.isNaN(time) && new Date(day).getUTCDate() === Number(day.slice(-2))) return time
-  return undefined
+  const whole = text === day ? `${day}T00:00` : text
+  const time = Date.parse(whole)
+  if (Number.isNaN(time) || new Date(day).getUTCDate() !== Number(day.slice(-2))) return undefined
+  if (timeZone === undefined || !/^[T ][\d:.]+$/.test(whole.slice(day.length))) return time
+
+  // The second step corrects a first guess that lies across a change of the offset.
+  const offsetAt = offsetsOf(timeZone)
+  const wall = Date.parse(`${whole}Z`)
+  return wall - MINUTE_MS * offsetAt(wall - MINUTE_MS * offsetAt(wall))
 }

@@ -110,7 +110,10 @@ async function print(
     until,
     signal,
     onGap: (gap) => gaps.push(gap),
-    onWarning: (text) => warn(sanitize(text)),
+    onWarning(text) {
+      warn(sanitize(text))
+      printJson({ event: 'warning', time: Date.now(), code: 'export-uncertain', text })
+    },
   })
 
   let pieceCount = 0

@@ -57,6 +57,7 @@ t.test('a missing file spans all writers that it can have had', async (t) => {
   t.same(gapsIn(['', '', 'a5']), ['missing-file ..50'])
   t.same(gapsIn(['a1', '']), ['missing-file 10..'])
   t.same(gapsIn(['b1 a70', '', 'a80', 'b9']), ['missing-file 10..800'])
+  t.same(gapsIn(['', 'b1', 'a90'], {}, { savedAt: 800, ageMs: undefined }), ['missing-file ..800'])
 })
 
 t.test('a damaged line spans the lines around it', async (t) => {

@@ -38,7 +38,9 @@ export async function serveArchive(lyre: Lyre, source: Feed, folder: string): Pr
   served.get(feed)?.scope.close()
 
   async function* read(range: TimeRange): AsyncGenerator<ExportPart> {
-    yield* readFolder(lyre.disk, folder, range, await findPending(scope, source))
+    const pending = await findPending(scope, source)
+    const present = new Set([lyre, ...lyre.peers()].map(({ name }) => name))
+    yield* readFolder(lyre.disk, folder, range, { pending, present })
   }
   const serving = serve(lyre, defineService<ArchiveMethods>(ARCHIVE_SERVICE + feed), {
     async *read({ since = Number.NEGATIVE_INFINITY, until = Number.POSITIVE_INFINITY } = {}) {

@@ -39,7 +39,7 @@ export interface ExportFeedOptions {
   readonly since?: ExportTime | undefined
   /** Exclusive. Default: up to the last entry. */
   readonly until?: ExportTime | undefined
-  /** For the times in CSV and in messages, such as `Europe/Berlin`. Default: the local one. */
+  /** For dates, and the times in CSV, such as `Europe/Berlin`. Default: the local one. */
   readonly timeZone?: string | undefined
   /** Gets each gap that can touch the range. Without it, the loop throws after the last entry. */
   readonly onGap?: ((gap: ExportGap) => void) | undefined
@@ -86,8 +86,8 @@ export function exportFeed<Value = unknown>(
   const options = copyOptions(given, OPTIONS)
   const { feed = '', folder, timeZone } = options
   const signal = checkSignal(options.signal)
-  const range = rangeOf(options)
   const times = timeFormatOf(timeZone)
+  const range = rangeOf(options)
   const site = captureSite()
   const {
     onGap,
@@ -128,16 +128,17 @@ export function exportFeed<Value = unknown>(
 function rangeOf({
   since = Number.NEGATIVE_INFINITY,
   until = Number.POSITIVE_INFINITY,
+  timeZone,
 }: ExportFeedOptions): TimeRange {
-  const range = { since: timeOf('since', since), until: timeOf('until', until) }
+  const range = { since: timeOf('since', since, timeZone), until: timeOf('until', until, timeZone) }
   if (range.since < range.until) return range
   throw new UsageError(
     'until (--until) has to be after since (--since): it is exclusive, so for one day give it the next day',
   )
 }
 
-function timeOf(name: string, given: ExportTime): number {
-  const time = typeof given === 'string' ? parseDate(given) : given?.valueOf()
+function timeOf(name: string, given: ExportTime, timeZone: string | undefined): number {
+  const time = typeof given === 'string' ? parseDate(given, timeZone) : given?.valueOf()
   if (typeof time === 'number' && !Number.isNaN(time)) return time
   throw new UsageError(
     `${name} has to be a Date, milliseconds, or a date such as '2026-06-01', not ${shown(given)}`,

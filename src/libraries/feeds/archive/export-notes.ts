@@ -44,10 +44,12 @@ export function describeGap(
 
 /** The warning in a part, if it has one. */
 export function warningOf(
-  { mismatch, unaged, edge }: ExportPart,
+  { mismatch, unaged, edge, absent }: ExportPart,
   times: TimeFormat,
 ): string | undefined {
   if (mismatch) return describeMismatch(mismatch)
+  if (absent)
+    return `${absent.writer} is offline, and its last saved entry is from ${times.format(absent.lastAt)}: later ones arrive when it returns`
   if (edge)
     return `this archive ${edge.side} at ${times.format(edge.at)}, so entries beyond that are in another folder, or were never saved`
   return (

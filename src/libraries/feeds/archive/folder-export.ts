@@ -56,7 +56,18 @@ export interface ExportPart {
   readonly unaged?: { readonly writer: string; readonly count: number }
   /** The range goes beyond this end of the folder, and the feed may have more entries there. */
   readonly edge?: { readonly side: 'begins' | 'ends'; readonly at: number }
+  /** A writer that is offline, and can have more entries of the range than its last saved one. */
+  readonly absent?: { readonly writer: string; readonly lastAt: number }
 }
+
+/** What a logger knows of the writers, beyond its folder. */
+interface LoggerView {
+  readonly pending: Pending
+  readonly present: ReadonlySet<string>
+}
+
+/** A writer that fell silent this long before a range counts as retired. */
+const RETIRED_MS = 31 * 86_400_000
 
 type OutlinedFile = Omit<IndexedFile, 'ids'>
 
@@ -71,12 +82,12 @@ export async function* readFolder(
   disk: Disk,
   folder: string,
   range: TimeRange,
-  pending: Pending = [],
+  logger?: LoggerView,
 ): AsyncGenerator<ExportPart> {
   const { since, until } = range
   const outline = await readOutline(disk, folder)
   const files = outline.files.filter((file) => touches(file, since, until))
-  const gaps = [...findGaps(outline), ...pendingGaps(outline, pending)].filter(
+  const gaps = [...findGaps(outline), ...pendingGaps(outline, logger?.pending ?? [])].filter(
     (gap) => (gap.since ?? since) < until && (gap.until ?? until) > since,
   )
   yield { fields: fieldsOf(files) }
@@ -107,6 +118,19 @@ export async function* readFolder(
   for (const [writer, count] of filter.unaged) yield { unaged: { writer, count } }
   for (const gap of gaps) yield { gap }
   if (gaps.length === 0) yield* edgesOf(outline, range)
+  if (logger) yield* absencesOf(outline, range, logger)
+}
+
+function* absencesOf(
+  { files }: FolderOutline,
+  { since, until }: TimeRange,
+  { present }: LoggerView,
+): Generator<ExportPart> {
+  const stretches = files.flatMap((file) => file.stretches)
+  for (const [writer, lastAt] of new Map(stretches.map((one) => [one.writer, one.lastAt]))) {
+    if (!present.has(writer) && lastAt < until && lastAt > since - RETIRED_MS)
+      yield { absent: { writer, lastAt } }
+  }
 }
 
 function* edgesOf(

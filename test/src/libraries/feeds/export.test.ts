@@ -54,12 +54,12 @@ t.test('a logger with a full disk still answers, and says that it does not save'
 })
 
 t.test('fields become columns, text stays text, and times have their offset', async (t) => {
-  const { csv } = await begin([{ probe: { celsius: -18.5 }, time: '=1+"a"' }, { tags: [1, 2] }])
+  const { csv } = await begin([{ probe: { celsius: -18.5 }, time: '=1+"a"' }, { tags: [1, -2] }])
   const text = await csv({ timeZone: 'America/St_Johns' })
   t.same(text.replaceAll(/[-\d]{10}T[:\d]{8}\.\d{3}-0[23]:30/g, 'T').split('\n'), [
     '\ufefftime,writtenAt,writer,probe.celsius,value.time,tags',
     `T,T,"bed",-18.5,"'=1+""a""",`,
-    'T,T,"bed",,,"[1,2]"',
+    'T,T,"bed",,,"[1,-2]"',
     '',
   ])
 })
@@ -113,4 +113,25 @@ t.test('entries of unknown age and a late beginning are named', async (t) => {
   for (const since of [0, 8e11])
     await csv({ folder: '/copy', since, onWarning: (text) => said.push(text) })
   t.match(said, [/archive begins at/, /hidden the age of 1 entry of bed/])
+})
+
+t.test('a writer that is offline is named, until it counts as retired', async (t) => {
+  const { farm, get } = await begin([1])
+  const shed = await farm.open('shed')
+  await shed.append(2)
+  await shed.fetched()
+  await shed.stop()
+  await farm.run(5_000)
+  const warnings = []
+  const onWarning = (text) => warnings.push(text)
+  const [{ time }] = await get({ onWarning })
+  await get({ onWarning, since: time + 40 * 86_400_000 })
+  t.match(warnings, { length: 1, 0: /^shed is offline/ })
+})
+
+t.test('dates are in the chosen zone', async (t) => {
+  const { get } = await begin([1])
+  const since = new Date((await get())[0].time).toISOString().slice(0, 16)
+  t.has(await get({ since, timeZone: 'Asia/Tokyo' }), { length: 1 })
+  t.same(await get({ since, timeZone: 'America/New_York' }), [])
 })
