@@ -105,7 +105,7 @@ const PACKAGES = {
   [WITH_KIT]: 'eventemitter3 ignore mqtt yjs y-protocols @automerge/automerge-repo',
   [`src/json-lines/ src/fleet/ ${ZEROMQ}`]: 'node:*',
   'src/project/': 'node:* dotenv ignore jsonc-parser',
-  'sim/world/digest.ts sim/world/event-loop-turn.ts': 'node:*',
+  'sim/world/digest.ts sim/world/event-loop-turn.ts sim/world/standstill.ts': 'node:*',
   'sim/scenarios/ sim/sweeps/': 'node:* esbuild',
   'web/server/': 'node:* mrmime uqr',
   'web/shared/ web/client/ web/page/': 'eventemitter3 preact d3-force uplot',

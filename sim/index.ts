@@ -108,6 +108,7 @@ export {
   type ScenarioTools,
   scenario,
 } from './scenarios/scenario.ts'
+export type { ScriptTools } from './scenarios/script/types.ts'
 export type { ScenarioTime } from './scenarios/time/start.ts'
 export { type MachineOrNode, Simulation, type Statistics } from './simulation.ts'
 export { check } from './sweeps/check.ts'

@@ -4,6 +4,7 @@
 import { UsageError } from '../src/errors.ts'
 import type { VirtualClock } from './world/clock.ts'
 import { turn } from './world/event-loop-turn.ts'
+import { forgetStandstill, watchStandstill } from './world/standstill.ts'
 
 /** Steps between two turns of the real event loop, so that the process still handles signals. */
 const STEPS_MAX = 20_000
@@ -21,6 +22,7 @@ export class SimulationLoop {
 
   constructor(clock: VirtualClock) {
     this.#clock = clock
+    watchStandstill(clock)
   }
 
   /**
@@ -43,6 +45,7 @@ export class SimulationLoop {
   async run(endUs: number, done?: () => boolean): Promise<boolean> {
     if (this.#isRunning) throw new UsageError('run() is already running: await sleep() instead')
     this.#isRunning = true
+    forgetStandstill()
 
     const clock = this.#clock
     try {
@@ -74,6 +77,7 @@ export class SimulationLoop {
       return false
     } finally {
       this.#isRunning = false
+      watchStandstill(clock)
     }
   }
 

@@ -38,6 +38,7 @@ import { type MachineSettings, resolveMachine } from './world/machine-settings-a
 import { type OpenConnection, type SimulatedMachine, SimulatedNetwork } from './world/network.ts'
 import { Random } from './world/random.ts'
 import type { SimulatedNodeRecord } from './world/simulated-node.ts'
+import { forgetStandstill } from './world/standstill.ts'
 import type { Airtime } from './world/wifi/airtime.ts'
 import { resolveWifi } from './world/wifi/settings.ts'
 
@@ -691,6 +692,7 @@ export class Simulation {
       for (const process of [...records, ...this.#creator.collectors.values()]) {
         if (process.state !== 'crashed') process.vanish()
       }
+      forgetStandstill()
     }
   }
 

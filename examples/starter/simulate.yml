@@ -9,7 +9,7 @@ jobs:
         with:
           node-version: 22
       - run: npm ci
-      - run: npx lyre sim test/heating.scenario.ts --seeds 1..500 --budget 5m --strict --junit report.xml
+      - run: npx lyre sim test/heating.scenario.ts --seeds 1..500 --budget 5m --strict --fail-on-errors --junit report.xml
       - if: failure()
         uses: actions/upload-artifact@v4
         with:

@@ -8,8 +8,8 @@ import type { InstalledApp } from './files/installed-app.ts'
 import { checkRestartOn, replacedOf } from './files/options.ts'
 import { FileCopy } from './files/program-file-instance.ts'
 import type { ProgramFileOptions } from './files/types.ts'
+import { serversOf } from './http/simulated-fetch.ts'
 import { type CopySettings, ProgramInstance, type SharedByCopies } from './program-instance.ts'
-import { serversOf } from './simulated-fetch.ts'
 
 /** One instance of a program, whether the program is a function or a file. */
 export type AnyCopy = ProgramInstance | FileCopy

@@ -34,6 +34,11 @@ export class ScenarioDeviceList {
     return this.#isWanted
   }
 
+  /** Whether a program has the key of the scenario. */
+  get isSealed(): boolean {
+    return this.#members.size > 0
+  }
+
   /** Derived from the seed, so each call returns an equal key. */
   get networkKey(): NetworkKey {
     return drawSimulatedKey(this.#simulation.random.fork('network key'))

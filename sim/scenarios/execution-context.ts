@@ -3,8 +3,8 @@
 // and the checks of a scenario have a context too.
 
 import { AsyncLocalStorage, AsyncResource } from 'node:async_hooks'
+import type { HandlerFailure } from '../../src/base/failure-observer.ts'
 import type { NodeClock } from '../../src/base/node-clock.ts'
-import type { FailedRound } from '../../src/base/round-observer.ts'
 import type { WorkWatcher } from '../../src/base/work-observer.ts'
 import { UsageError } from '../../src/errors.ts'
 import type { Random } from '../world/random.ts'
@@ -18,6 +18,21 @@ import type { TimeZone } from './time/zone.ts'
 /** The time and the timers of a context. */
 export type ExecutionClock = Omit<NodeClock, 'bootId'>
 
+/** Follows the errors that programs catch. */
+export interface ErrorObserver {
+  /**
+   * The context adds a catch() to a promise.
+   * @param method the function that it has called.
+   * @returns the function that gets the error.
+   */
+  watchCatch(context: ExecutionContext, method: unknown): (error: unknown) => void
+  handleCaught(context: ExecutionContext, error: unknown): void
+  /** Its HTTP server answers with a status of 500 or more. */
+  handleServerError(context: ExecutionContext): void
+  /** It gets an answer with a status of 400 or more. */
+  handleRefusal(context: ExecutionContext): void
+}
+
 /** The callbacks from contexts to their run. */
 export interface ExecutionHandlers {
   /**
@@ -26,10 +41,12 @@ export interface ExecutionHandlers {
    */
   readonly zone: TimeZone | undefined
   readonly jobs: JobTracker
+  readonly errors: ErrorObserver
   threw(executionContext: ExecutionContext, error: unknown): void
-  /** A scheduler has caught the error of a job. */
-  jobThrew?(executionContext: ExecutionContext, error: Error): void
-  roundFailed?(executionContext: ExecutionContext, round: FailedRound): void
+  /** @returns whether the program has a listener for `unhandledRejection`, which has got it. */
+  rejected?(error: unknown, promise: unknown): boolean
+  /** Lyre or a scheduler has caught the error of a handler. */
+  handlerFailed(executionContext: ExecutionContext, failure: HandlerFailure): void
   /** Ends the run because of a mistake in the scenario that does not depend on the faults. */
   refuse(error: UsageError): void
   print(executionContext: ExecutionContext, text: string): void
@@ -53,7 +70,7 @@ export interface ExecutionHandlers {
   /**
    * The context calls fetch().
    * @param method the function that it has called.
-   * @returns undefined if its program has no option `fetch`.
+   * @returns undefined if its program has no option `fetch`, and no program serves the URL.
    */
   fetch(
     executionContext: ExecutionContext,

@@ -7,6 +7,7 @@ import type { Random } from '../world/random.ts'
 import type { AnyCopy } from './create-copy.ts'
 import { isDiskTriggered } from './disk-triggered-crashes.ts'
 import type { SharedByCopies } from './program-instance.ts'
+import { UPDATER } from './project/airtime.ts'
 
 /** A fault names machines or single copies. A copy of program() has the name of its machine. */
 export class Machines {
@@ -35,13 +36,26 @@ export class Machines {
     return new Map(this.targets.map((name) => [name, sparedOf(name)]))
   }
 
+  /** The machines whose power may fail. */
+  get withoutSparedPower(): string[] {
+    const { spared } = this
+    return this.names.filter(
+      (name) => !spared.get(name)?.some((one) => one === 'crash' || one === 'power'),
+    )
+  }
+
   /** Lets the faults of processes name copies in place of their machines. */
   aim(schedule: Schedule, random: Random): Schedule {
     return schedule.map((fault) => {
       const names = fault.machines.map((one) => this.#copiesOf(one).map(({ name }) => name))
       if (fault.kind === 'fetch') return { ...fault, machines: names.flat() }
       if (!hitsOneProcess(fault)) return fault
-      return { ...fault, machines: names.map((some) => random.pick(some)) }
+      return {
+        ...fault,
+        machines: names.map((some) =>
+          random.pick(some.length > 1 ? some.filter((name) => !name.endsWith(UPDATER)) : some),
+        ),
+      }
     })
   }
 

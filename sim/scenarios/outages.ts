@@ -1,28 +1,42 @@
-// Keeps a program from restarting while the machine that it shares is off or asleep.
+// Keeps a program from restarting while it is switched off, or its machine is off or asleep.
 
 import type { Repair } from '../runs/fault-target.ts'
 
 interface Outage {
-  readonly machine: string
+  /** The name of a machine or a copy. */
+  readonly name: string
   readonly waiting: (() => void)[]
+}
+
+interface Copy {
+  readonly name: string
+  readonly machine: string
 }
 
 export class Outages {
   readonly #current = new Set<Outage>()
 
-  begin(machine: string): Repair {
-    const outage: Outage = { machine, waiting: [] }
+  begin(name: string): Repair {
+    const outage: Outage = { name, waiting: [] }
     this.#current.add(outage)
     return () => {
       this.#current.delete(outage)
-      for (const start of outage.waiting) this.whenUp(machine, start)
+      for (const retry of outage.waiting) retry()
     }
   }
 
-  /** Calls `start` at once, or when the last outage of the machine ends. */
-  whenUp(machine: string, start: () => void): void {
-    const outage = [...this.#current].find((one) => one.machine === machine)
+  has(copy: Copy): boolean {
+    return this.#outageOf(copy) !== undefined
+  }
+
+  /** Calls `start` at once, or when the last outage of the copy ends. */
+  whenUp(copy: Copy, start: () => void): void {
+    const outage = this.#outageOf(copy)
     if (outage === undefined) start()
-    else outage.waiting.push(start)
+    else outage.waiting.push(() => this.whenUp(copy, start))
+  }
+
+  #outageOf(copy: Copy): Outage | undefined {
+    return [...this.#current].find(({ name }) => name === copy.machine || name === copy.name)
   }
 }

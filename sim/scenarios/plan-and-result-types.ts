@@ -33,6 +33,8 @@ export interface ScenarioPlan {
   readonly wifi?: WifiSettings
   /** Whether real I/O ends the run. Missing if it is only a warning. */
   readonly strict?: true
+  /** Whether a caught error fails the run. Missing if it is only a warning. */
+  readonly failOnErrors?: true
   /** Makes the run a capacity trial. `stormMs` is then the duration of the measurement. */
   readonly capacity?: CapacityTrial
 }
@@ -131,8 +133,9 @@ export interface UnreachedTimer {
    * `waiting`: it was due after the end of each run. `polling`: it fires and looks at the clock,
    * but no run is known to have crossed the time that it waits for. `counting`: it reaches the
    * first of `sites` only after more rounds than a run has, about `delayMs` after the start.
+   * `listening`: it is an HTTP server without a request, and `sites` has its port.
    */
-  readonly kind: 'waiting' | 'polling' | 'counting'
+  readonly kind: 'waiting' | 'polling' | 'counting' | 'listening'
   readonly delayMs: number
   /** How to reach it, in words for people. */
   readonly advice: string
@@ -143,6 +146,16 @@ export interface TimerResult extends UnreachedTimer {
   readonly hasRun: boolean
   /** Whether the run had the results of the probe, which give better advice. */
   readonly isProbed: boolean
+}
+
+/** A line whose error a program has printed, or a handler has thrown. */
+export interface CaughtError {
+  /** The copy that had it first. */
+  readonly name: string
+  readonly site: string
+  /** A sentence with the copy, the line and the error. */
+  readonly text: string
+  readonly count: number
 }
 
 /** The result of one run. */
@@ -167,6 +180,8 @@ export interface ScenarioVerdict {
    * that still fail.
    */
   readonly warnings: readonly string[]
+  /** The caught errors that no fault or mock explains, if any. `warnings` has them too. */
+  readonly errors?: readonly CaughtError[]
   /**
    * A tip on how the scenario could cover more of its programs' code. It is not a warning, because
    * nothing is wrong.

@@ -11,11 +11,12 @@ import type { SparedFault } from '../runs/faults/scheduled-fault.ts'
 import type { Simulation } from '../simulation.ts'
 import type { SimulatedNodeRecord } from '../world/simulated-node.ts'
 import type { ScenarioDeviceList } from './device-list.ts'
+import type { CaughtErrors } from './errors/caught-errors.ts'
 import { ExecutionContext, type ExecutionHandlers, outside } from './execution-context.ts'
+import type { Servers } from './http/simulated-fetch.ts'
+import type { SimulatedHttp } from './http/simulated-http.ts'
 import type { Outages } from './outages.ts'
 import type { ProgramContext, ProgramCopy } from './program-types.ts'
-import type { ServerWarnings } from './server-warnings.ts'
-import type { Servers } from './simulated-fetch.ts'
 import { describeError } from './stack-traces.ts'
 import { viewOf } from './state-proxy.ts'
 
@@ -37,8 +38,10 @@ export interface SharedByCopies {
   readonly simulation: Simulation
   readonly deviceList: ScenarioDeviceList
   readonly handlers: ExecutionHandlers
+  readonly caughtErrors: CaughtErrors
+  readonly hasWifi: boolean
   readonly outages: Outages
-  readonly serverWarnings: ServerWarnings
+  readonly http: SimulatedHttp
   /** Adds a warning to the result of the run, once. */
   warn(text: string): void
   calm(): boolean
@@ -152,7 +155,11 @@ export class ProgramInstance implements ProgramCopy<unknown> {
     this.end()
     // Restart in a separate step, so that no fault due at the same time hits the node while it
     // starts.
-    return () => void simulation.schedule(0, () => this.start(kept))
+    return () => void simulation.schedule(0, () => this.#startWhenUp(kept))
+  }
+
+  #startWhenUp(kept?: KeptIdentity): void {
+    this.#shared.outages.whenUp(this.settings, () => this.start(kept))
   }
 
   /** Stops all further callbacks of the current process, and aborts its signal. */
@@ -167,16 +174,16 @@ export class ProgramInstance implements ProgramCopy<unknown> {
 
   #createNode(kept: KeptIdentity | undefined): Lyre | undefined {
     const { simulation, deviceList } = this.#shared
-    const { name, node } = this.settings
+    const { name, machine, node } = this.settings
     const crashed = this.#crashed
     this.#crashed = undefined
     try {
       const options = {
         ...copyNodeOptions(node),
-        ...deviceList.keyOf(name, node),
+        ...deviceList.keyOf(machine, node),
         name: node.name ?? name,
       }
-      if (crashed === undefined) return simulation.createLyre(options, { machine: name })
+      if (crashed === undefined) return simulation.createLyre(options, { machine })
       // Restart with the current options: a process rereads its settings at each start, and an
       // operator may have changed them.
       Object.assign((simulation.node(crashed) as SimulatedNodeRecord).options, options)
@@ -211,7 +218,7 @@ export class ProgramInstance implements ProgramCopy<unknown> {
   #retry(error: unknown): void {
     const { simulation, handlers } = this.#shared
     this.startError = error
-    if (simulation.now > 0) simulation.schedule(RETRY_MS, () => this.start())
+    if (simulation.now > 0) simulation.schedule(RETRY_MS, () => this.#startWhenUp())
     else {
       const text = `the node of ${this.name} cannot start: ${describeError(error)}`
       handlers.refuse(new UsageError(text, { cause: error }))

@@ -16,6 +16,7 @@ import { Simulation } from '../simulation.ts'
 import { turn } from '../world/event-loop-turn.ts'
 import { MachineClock } from '../world/machine-settings-and-clock.ts'
 import { Random } from '../world/random.ts'
+import { forgetStandstill } from '../world/standstill.ts'
 import type { Broken } from './checks.ts'
 import { CrashLosses } from './crash-losses.ts'
 import type { AnyCopy } from './create-copy.ts'
@@ -25,6 +26,7 @@ import {
   CrashTriggers,
   isDiskTriggered,
 } from './disk-triggered-crashes.ts'
+import { CaughtErrors } from './errors/caught-errors.ts'
 import {
   type ExecutionClock,
   ExecutionContext,
@@ -32,6 +34,9 @@ import {
   outside,
 } from './execution-context.ts'
 import { spare } from './fault-exemptions.ts'
+import { ProgramServers } from './http/program-servers.ts'
+import { SimulatedFetch } from './http/simulated-fetch.ts'
+import { SimulatedHttp } from './http/simulated-http.ts'
 import { aimFaults, drawAim, isSeedOfJobs } from './jobs/aim.ts'
 import type { ProbedRun } from './jobs/calendar-walk.ts'
 import type { Job } from './jobs/job.ts'
@@ -40,10 +45,12 @@ import { JobTracker } from './jobs/job-tracker.ts'
 import { isSeedOfLateWork, LateWorkSearch } from './jobs/late-work.ts'
 import { followingRounds, PROBE_START, probeJobs, type StartRun } from './jobs/probe.ts'
 import { timerResults } from './jobs/reached.ts'
+import { addLongOutage } from './long-outages.ts'
 import { Machines } from './machines.ts'
 import { Outages } from './outages.ts'
 import type {
   CapacityTrial,
+  CaughtError,
   ScenarioFailure,
   ScenarioOutput,
   ScenarioPlan,
@@ -56,8 +63,9 @@ import { describeRealIo, watchRealIo } from './real-io-detector.ts'
 import { Reporter } from './reporter.ts'
 import type { Scenario, ScenarioOptions } from './scenario.ts'
 import { ScenarioDefinition } from './scenario-definition.ts'
-import { ServerWarnings } from './server-warnings.ts'
-import { SimulatedFetch } from './simulated-fetch.ts'
+import { ChosenFaults } from './script/chosen-faults.ts'
+import { Operator } from './script/operator.ts'
+import { Script } from './script/script.ts'
 import { describeError, userSite, userStack } from './stack-traces.ts'
 import { isRandomTime, planTime, readTime, spareMoment } from './time/start.ts'
 import type { TimeZone } from './time/zone.ts'
@@ -192,6 +200,7 @@ export function planScenario(
     calmMs: true,
     wifi: true,
     strict: true,
+    failOnErrors: true,
     capacity: true,
   })
 
@@ -203,6 +212,11 @@ export function planScenario(
     )
   }
   const strict = checkType('strict', options.strict ?? scenario.options.strict, 'boolean')
+  const failOnErrors = checkType(
+    'failOnErrors',
+    options.failOnErrors ?? scenario.options.failOnErrors,
+    'boolean',
+  )
   const { stormMs, calmMs } = durationsOf(scenario, options)
   const plan = {
     seed,
@@ -212,6 +226,7 @@ export function planScenario(
     schedule: [],
     ...planWifi(options.wifi ?? scenario.options.wifi),
     ...(strict === true && { strict }),
+    ...(failOnErrors === true && { failOnErrors }),
   }
 
   if (capacity !== undefined) {
@@ -221,13 +236,19 @@ export function planScenario(
 
   const { machines } = outside(() => new ScenarioRun(scenario, plan, {}))
   const random = new Random(seed).fork('plan')
-  const timed = drawSchedule(readFaults(faults, random.fork('faults')), {
+  const kinds = readFaults(faults, random.fork('faults'))
+  const timed = drawSchedule(kinds, {
     machines: machines.names,
     random: random.fork('schedule'),
     ms: stormMs,
   })
 
-  const drawn = addDiskTriggeredCrashes(timed, machines.names, random.fork('ambushes'))
+  const brief = addDiskTriggeredCrashes(timed, machines.names, random.fork('ambushes'))
+  const drawn = addLongOutage(brief, seed, {
+    machines: kinds.crashes?.includes('power') ? machines.withoutSparedPower : [],
+    random: random.fork('outage'),
+    ms: stormMs,
+  })
 
   const aim = drawAim(probed, { seed, time: plan.time, busyMs: stormMs || calmMs })
   const schedule = aim
@@ -278,6 +299,8 @@ class ScenarioRun {
   readonly #simulatedFetch: SimulatedFetch
   readonly #shared: SharedByCopies
   readonly #definition: ScenarioDefinition
+  readonly #script: Script
+  readonly #operator: Operator
   #calmAt: number
   #crashTriggers: CrashTriggers | undefined
   /** The start time of each copy in a capacity trial. */
@@ -287,7 +310,10 @@ class ScenarioRun {
   readonly #realRandomness = new Map<string, string>()
   readonly #crashLosses = new CrashLosses()
   readonly #jobs = new JobTracker()
-  /** How often programs have printed, sent a request or called a mock. */
+  readonly #caughtErrors = new CaughtErrors({
+    copyOf: (name) => this.#definition?.copies.get(name),
+    onFound: (found, error) => this.#failOnError(found, error),
+  })
   /** Only a probe has one. */
   #onEffect: EffectListener | undefined
   /** Takes the failures of a probe, which go unreported and do not end it. */
@@ -327,35 +353,12 @@ class ScenarioRun {
     const clock = trueClock(simulation, startMs)
     this.#executionContext = new ExecutionContext({ name: 'scenario', clock, random }, handlers)
 
-    const warn = (text: string): void => {
-      // Code still unwinds after a failure such as process.exit(1), unlike in a real process.
-      if (this.#failure === undefined) this.#warnings.set(text, text)
-    }
-    // A sweep hides what programs print.
-    simulation.react((_, event) => event.type === 'warning' && isMistake(event) && warn(event.text))
-    const serverWarnings = new ServerWarnings({ warn, programOf: this.#programOf })
+    this.#script = new Script(this.#executionContext)
     this.#simulatedFetch = new SimulatedFetch({
-      serverWarnings,
       executionContext: this.#executionContext,
       pendingCallsOf: (name) => this.#crashLosses.pendingCallsOf(name),
     })
-
-    const calm = () => simulation.now >= this.#calmAt
-    const isUndisturbed = () => this.#played.length === 0 || calm()
-    const blocked = () => outside(() => this.#crashTriggers?.fireNow())
-    const deviceList = new ScenarioDeviceList(simulation)
-    const outages = new Outages()
-    this.#shared = {
-      simulation,
-      deviceList,
-      handlers,
-      outages,
-      serverWarnings,
-      warn,
-      calm,
-      isUndisturbed,
-      blocked,
-    }
+    this.#shared = this.#share(handlers)
 
     this.#definition = new ScenarioDefinition(
       scenario,
@@ -364,6 +367,8 @@ class ScenarioRun {
       plan.capacity,
     )
     this.machines = new Machines(this.copies)
+    this.#operator = new Operator(this.#shared, this.#executionContext, this.machines.names)
+    if (this.#definition.script) this.#operator.admit()
 
     this.#startsAt = drawStarts(
       plan.capacity ? this.#definition.copies.size : 0,
@@ -371,6 +376,44 @@ class ScenarioRun {
     )
     const stormAt = plan.capacity ? (this.#startsAt.at(-1) as number) + SETTLE_MS : 0
     this.#calmAt = Math.max(stormAt + plan.stormMs, endOf(plan.schedule))
+  }
+
+  #share(handlers: ExecutionHandlers): SharedByCopies {
+    const simulation = this.#simulation
+    const warn = (text: string): void => {
+      // Code still unwinds after a failure such as process.exit(1), unlike in a real process.
+      if (this.#failure === undefined) this.#warnings.set(text, text)
+    }
+    // A sweep hides what programs print. The error of a feed's handler is named by its line.
+    simulation.react(
+      (_, event) =>
+        event.type === 'warning' &&
+        isMistake(event) &&
+        event.code !== 'entry-failed' &&
+        warn(event.text),
+    )
+
+    const http = new SimulatedHttp({
+      simulation,
+      simulatedFetch: this.#simulatedFetch,
+      servers: new ProgramServers({ warn, programOf: this.#programOf }),
+      handlersOf: (name) => this.#definition?.copies.get(name)?.settings.servers,
+      operatorHost: () => this.#operator.host,
+    })
+    const calm = (): boolean => simulation.now >= this.#calmAt && !this.#script.isRunning
+    return {
+      simulation,
+      deviceList: new ScenarioDeviceList(simulation),
+      handlers,
+      outages: new Outages(),
+      http,
+      caughtErrors: this.#caughtErrors,
+      hasWifi: this.#plan.wifi !== undefined,
+      warn,
+      calm,
+      isUndisturbed: () => this.#played.length === 0 || calm(),
+      blocked: () => outside(() => this.#crashTriggers?.fireNow()),
+    }
   }
 
   get copies(): AnyCopy[] {
@@ -385,9 +428,11 @@ class ScenarioRun {
     return this.#withPrograms(async () => {
       if (!this.#isOver) this.#beginFaults()
       begin?.(this.#simulation)
+      await this.#playScript(untilMs)
       const endAt = this.#calmAt + this.#plan.calmMs
       await this.#pass(Math.min(endAt, untilMs))
       if (untilMs >= endAt) await this.#finish(endAt + GRACE_MS)
+      if (untilMs >= endAt && !this.#isOver) this.#caughtErrors.checkEnd()
       if (this.#refusal !== undefined) throw this.#refusal
       return this.#verdict(untilMs < endAt, probed)
     })
@@ -455,7 +500,26 @@ class ScenarioRun {
       this.#reporter.end(this.#failure)
       this.#executionContext.isOver = true
       for (const copy of this.copies) copy.end()
+      forgetStandstill()
     }
+  }
+
+  async #playScript(untilMs: number): Promise<void> {
+    const { script } = this.#definition
+    if (script === undefined) return
+    this.#script.start(script, new ChosenFaults(this.#shared, this.copies), this.#operator)
+    await this.#pass(untilMs, () => {
+      this.#evaluate(() => void this.#script.poll())
+      return !this.#script.isRunning
+    })
+    this.#calmAt = Math.max(this.#calmAt, this.#simulation.now)
+  }
+
+  #failOnError({ name, text }: CaughtError, error: Error): void {
+    if (!this.#plan.failOnErrors) return
+    const stack = userStack(error)
+    const check = `${this.#programOf(name)} has no unexpected error`
+    this.#fail({ kind: 'error', check, text, program: name, ...(stack !== undefined && { stack }) })
   }
 
   #beginFaults(): void {
@@ -558,7 +622,9 @@ class ScenarioRun {
       cancel()
       if (this.#held.length > 0) await this.#awaitHeld()
       else isEnded ||= simulation.now >= endAt - 0.0005
-      this.#reporter.progress(this.#calmAt + this.#plan.calmMs)
+      this.#reporter.progress(
+        Math.max(this.#calmAt, this.#script.isRunning ? simulation.now : 0) + this.#plan.calmMs,
+      )
     }
   }
 
@@ -625,6 +691,7 @@ class ScenarioRun {
     return {
       zone,
       jobs: this.#jobs,
+      errors: this.#caughtErrors,
       threw: ({ name }, error) => {
         const program = this.#definition.copies.get(name)?.settings.program
         const stack = userStack(error)
@@ -636,11 +703,16 @@ class ScenarioRun {
           ...(stack !== undefined && { stack }),
         })
       },
-      roundFailed: (_, { error }) => this.#onEffect?.(String(Object(error).stack)),
+      handlerFailed: (executionContext, failure) => {
+        if (!this.#isOver) this.#caughtErrors.handleFailure(executionContext, failure)
+        if (failure.roundText) this.#onEffect?.(String(Object(failure.error).stack))
+      },
       refuse: (error) => {
         if (!this.#isOver) this.#refusal = error
       },
-      print: ({ name }, text) => {
+      print: (executionContext, text) => {
+        const { name } = executionContext
+        if (!this.#isOver) this.#caughtErrors.handleOutput(executionContext, text)
         // Report misspelt options as warnings of the run, because a sweep hides what programs
         // print.
         if (isOptionWarning(text)) this.#warnings.set(text, text.trimEnd())
@@ -666,10 +738,7 @@ class ScenarioRun {
         if (hasTime || executionContext === this.#executionContext) return
         this.#hint ??= `${programOf(executionContext.name)} reads the date, but each run begins on 1 January at 00:00 UTC. Give scenario() the option time: 'random'`
       },
-      fetch: (executionContext, ...call) => {
-        const servers = this.#definition?.copies.get(executionContext.name)?.settings.servers
-        return servers && this.#simulatedFetch.fetch(executionContext, servers, ...call)
-      },
+      fetch: (...call) => this.#shared.http.fetch(...call),
       begin: ({ name }, ...work) => this.#crashLosses.pendingCallsOf(name).add(...work),
       act: ({ name }, action) => {
         this.#onEffect?.()
@@ -704,6 +773,7 @@ class ScenarioRun {
     const simulation = this.#simulation
     const { checks, copies } = this.#definition
     const failure = this.#failure
+    const errors = this.#caughtErrors.found
     const realRandomness = [...this.#realRandomness.values()]
     const isPassed = failure === undefined && !isStopped && this.#plan.capacity === undefined
     return {
@@ -717,11 +787,18 @@ class ScenarioRun {
       ...(this.#plan.wifi !== undefined && { airtime: simulation.airtime() }),
       checks: checks.names,
       sometimes: checks.hits,
-      warnings: [...this.#warnings.values(), ...(isPassed ? this.#definition.failingLoops() : [])],
+      warnings: [
+        ...this.#warnings.values(),
+        ...errors.map(({ text }) => text),
+        ...(isPassed ? this.#definition.failingLoops() : []),
+      ],
+      ...(errors.length > 0 && { errors }),
       ...(this.#hint !== undefined && { hint: this.#hint }),
       ...(this.#definition.hasFiles && { hasFiles: true }),
       ...(realRandomness.length > 0 && { realRandomness }),
-      ...(isPassed && { timers: this.#timerResults(probed) }),
+      ...(isPassed && {
+        timers: [...this.#timerResults(probed), ...this.#shared.http.servers.results],
+      }),
       played: this.#played,
       plan: this.#plan,
     }

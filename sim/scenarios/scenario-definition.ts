@@ -3,10 +3,10 @@
 import { checkInteger } from '../../src/base/argument-checks.ts'
 import { refuseUnknownOptions } from '../../src/base/unknown-options.ts'
 import { UsageError } from '../../src/errors.ts'
-import { CaughtErrors } from './caught-errors.ts'
 import { type Broken, Checks } from './checks.ts'
 import { type AnyCopy, type CopyRequest, createCopy } from './create-copy.ts'
 import type { ExecutionContext } from './execution-context.ts'
+import { loadEntries } from './files/lyre-entry-points.ts'
 import { FILE_OPTIONS, fileOf } from './files/options.ts'
 import { FileCopy } from './files/program-file-instance.ts'
 import type { ProgramFileOptions } from './files/types.ts'
@@ -16,6 +16,7 @@ import type { ProgramOptions, Programs } from './program-types.ts'
 import { addProject } from './project/add-project.ts'
 import type { ProjectOptions, SimulatedProject } from './project/types.ts'
 import type { ProgramProblem, Scenario, ScenarioTools } from './scenario.ts'
+import type { ScriptTools } from './script/types.ts'
 import { describeError, userSite } from './stack-traces.ts'
 
 /** The most copies of one program. */
@@ -26,13 +27,13 @@ export class ScenarioDefinition {
   readonly checks = new Checks()
   /** By their names, in the order in which they start. */
   readonly copies = new Map<string, AnyCopy>()
+  script: ((tools: ScriptTools) => unknown) | undefined
   /**
    * The programs whose `running` was read. If such a program never returns, `running` is empty and
    * a check may pass vacuously.
    */
   readonly #watched = new Set<string>()
   readonly #shared: SharedByCopies
-  readonly #caughtErrors: CaughtErrors
   readonly #trial: CapacityTrial | undefined
   #isComplete = false
 
@@ -44,8 +45,7 @@ export class ScenarioDefinition {
     trial?: CapacityTrial,
   ) {
     this.#trial = trial
-    this.#caughtErrors = new CaughtErrors(shared)
-    this.#shared = { ...shared, handlers: this.#caughtErrors.handlers }
+    this.#shared = shared
 
     let result: unknown
     try {
@@ -64,7 +64,7 @@ export class ScenarioDefinition {
     if (result instanceof Promise) {
       result.catch(() => {})
       throw new UsageError(
-        'the function of the scenario is async: await at the top of the file, or in a program',
+        'the function of the scenario is async: put its steps into script(async ({ off, on, sleep }) => { ... })',
       )
     }
     if (this.copies.size === 0) {
@@ -77,7 +77,7 @@ export class ScenarioDefinition {
         `the scenario has no program ${trial.program} for --capacity; it has ${[...programs].join(', ')}`,
       )
     }
-    if (trial === undefined && this.checks.count === 0) {
+    if (trial === undefined && this.checks.count === 0 && this.script === undefined) {
       throw new UsageError(
         "the scenario has no check: add always('name', () => ...) or eventually('name', () => ...)",
       )
@@ -93,8 +93,10 @@ export class ScenarioDefinition {
    * Loads the programs that are files.
    * @throws UsageError if one cannot be loaded.
    */
-  load(): Promise<void> {
-    return FileCopy.load([...this.copies.values()].filter((copy) => copy instanceof FileCopy))
+  async load(): Promise<void> {
+    // The updaters of a project need it.
+    if (this.#shared.hasWifi) await loadEntries(['lyre/files'])
+    await FileCopy.load([...this.copies.values()].filter((copy) => copy instanceof FileCopy))
   }
 
   /**
@@ -104,6 +106,7 @@ export class ScenarioDefinition {
   checkEnd(): Broken | undefined {
     const broken = this.checks.checkEnd()
     for (const copy of this.copies.values()) {
+      if (this.#shared.outages.has(copy.settings)) continue
       if (copy instanceof FileCopy) {
         const startFailure = copy.checkEnd()
         if (startFailure !== undefined) return startFailure
@@ -153,7 +156,7 @@ export class ScenarioDefinition {
       .filter(({ code }) => code === 'round-failed')
       .map(({ name, code, text }) => {
         const { program } = (this.copies.get(name) as AnyCopy).settings
-        const origin = this.#caughtErrors.originOfRound(text)
+        const origin = this.#shared.caughtErrors.originOfRound(text)
         return `${program} still had the problem ${code} after the recovery period: ${origin}${text}`
       })
     return [...new Set(warnings)]
@@ -175,6 +178,8 @@ export class ScenarioDefinition {
     return {
       program: early('program', this.#add.bind(this)) as ScenarioTools['program'],
       project: early('project', this.#addProject.bind(this)),
+      script: early('script', this.#addScript.bind(this)),
+      tolerate: (error) => this.#shared.caughtErrors.tolerate(error),
       allow: early('allow', deviceList.change.bind(deviceList, 'allow')),
       disallow: early('disallow', deviceList.change.bind(deviceList, 'disallow')),
       always: check('always'),
@@ -212,15 +217,20 @@ export class ScenarioDefinition {
     return this.#handleOf(program)
   }
 
+  #addScript(play: (tools: ScriptTools) => unknown): void {
+    if (typeof play !== 'function' || this.script !== undefined)
+      throw new UsageError('a scenario has one script(async ({ off, on, sleep }) => { ... })')
+    if (this.#trial === undefined) this.script = play
+  }
+
   #addProject(options?: ProjectOptions): SimulatedProject {
-    const addCopy = (request: CopyRequest): FileCopy => {
-      if (request.program !== this.#trial?.program) return this.#addCopy(request) as FileCopy
-      throw new UsageError(
-        `the project file fixes the machines of ${request.program}: for --capacity, add a program with program()`,
-      )
-    }
+    const { warn, hasWifi } = this.#shared
+    const addCopy = this.#addCopy.bind(this)
     const handleOf = this.#handleOf.bind(this)
-    return addProject({ tools: this.#tools(), addCopy, handleOf, warn: this.#shared.warn }, options)
+    return addProject(
+      { tools: this.#tools(), addCopy, handleOf, warn, hasWifi, trial: this.#trial },
+      options,
+    )
   }
 
   #addCopy(request: CopyRequest): AnyCopy {

@@ -11,6 +11,7 @@ import type { RunWifi } from '../runs/wifi.ts'
 import type { ProgramFileOptions, ProgramFiles } from './files/types.ts'
 import type { ProgramContext, ProgramOptions, Programs } from './program-types.ts'
 import type { ProjectOptions, SimulatedProject } from './project/types.ts'
+import type { ScriptTools } from './script/types.ts'
 import type { ScenarioTime } from './time/start.ts'
 
 /**
@@ -40,6 +41,11 @@ export interface ScenarioOptions<List extends string = string> {
    * warning. Default: false.
    */
   readonly strict?: boolean | undefined
+  /**
+   * Whether a run fails if a program prints an error, or a handler throws one, that no fault or mock
+   * explains. Otherwise that is a warning. Default: false.
+   */
+  readonly failOnErrors?: boolean | undefined
   /**
    * With `'random'`, the seed picks the date and the time of day, mostly just before a full hour or
    * a scheduled job. An object can fix the start or the time zone. Default: each run begins on 1
@@ -85,6 +91,13 @@ export interface ScenarioTools {
    * The run fails if one of these programs crashes, lacks a right, or has not recovered at the end.
    */
   project(options?: ProjectOptions): SimulatedProject
+  /**
+   * Adds chosen faults and steps, as an async function that begins with the programs. The recovery
+   * period begins when it has ended. An error that it throws fails the run.
+   */
+  script(play: (tools: ScriptTools) => unknown): void
+  /** Accepts the caught errors whose name or message has this text, or matches this pattern. */
+  tolerate(error: string | RegExp): void
   /**
    * Gives a role of devices a right, as `lyre allow` does.
    * @param pattern names, in which `*` stands for any text. `join` needs none.
@@ -149,6 +162,7 @@ export function scenario<List extends string = string>(
     calmMs: true,
     wifi: true,
     strict: true,
+    failOnErrors: true,
     time: true,
   })
   return Object.assign({ define, options }, { [BRAND]: true })

@@ -91,7 +91,7 @@ export function describeError(error: unknown): string {
 /**
  * What an error wraps as its `cause` or as the `errors` of an AggregateError, the nearest first.
  */
-function causesOf(error: unknown): unknown[] {
+export function causesOf(error: unknown): unknown[] {
   const found = new Set([error])
   for (const outer of found) {
     if (!isError(outer)) continue

@@ -13,11 +13,12 @@ import promises from 'node:timers/promises'
 import zlib from 'node:zlib'
 import { findCallersWith } from '../../src/base/socket-node.ts'
 import { watchWorkWith } from '../../src/base/work-observer.ts'
+import { installErrorHooks } from './errors/error-hooks.ts'
 import { currentExecutionContext, type ExecutionContext, outside } from './execution-context.ts'
+import type { FetchArguments } from './http/simulated-fetch.ts'
 import { trackNodeTimers } from './jobs/node-timers.ts'
 import { replaceRareClocks } from './other-time-apis.ts'
 import { replaceKeys } from './seeded-crypto-keys.ts'
-import type { FetchArguments } from './simulated-fetch.ts'
 import { noteDate, noteReading, replaceLocalTime, withoutLocalTime } from './time/local-time.ts'
 import { Timeout, ticks, wait } from './timers.ts'
 import { replaceCompilers } from './web-assembly.ts'
@@ -51,6 +52,7 @@ export function installVirtualGlobals(): void {
   replaceCompilers(replace)
   replaceKeys(replace)
   replaceProcess()
+  installErrorHooks()
   replace(
     globalThis,
     'fetch',
@@ -423,9 +425,9 @@ function replaceProcess(): void {
 
   // Intercepts emit() instead of adding a listener, because the test runner's listeners would also
   // get the rejection and fail the test.
-  replace(process, 'emit', (executionContext, [event, error], real) => {
-    if (event === 'unhandledRejection') executionContext.fail(error)
-    else if (event !== 'rejectionHandled') return real()
+  replace(process, 'emit', (executionContext, [event, error, promise], real) => {
+    if (event !== 'unhandledRejection') return event === 'rejectionHandled' || real()
+    if (!executionContext.handlers.rejected?.(error, promise)) executionContext.fail(error)
     return true
   })
 

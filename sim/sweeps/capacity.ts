@@ -114,7 +114,7 @@ export function assumptionsOf({ plan, nodes }: ScenarioVerdict): string[] {
     `one access point with 802.11${standard}; all stations are awake, and send at ${STANDARDS[standard].rateMbps} Mb/s`,
     `broadcasts go at ${basicRateMbps} Mb/s, and ${lostPercent} % of them are lost`,
     ...(isolation ? ['client isolation, so the nodes do not reach each other'] : []),
-    `${others} in the scenario, and a machine for each node`,
+    `${others} in the scenario, including a project's updaters, and a machine for each copy`,
     `nodes start one after the other; then ${plan.stormMs / 1_000} s without faults are measured`,
     'no other traffic, neighbours or weak signals: this is a model, and real WiFi carries less',
   ]

@@ -38,7 +38,15 @@ export async function checkFile(file: unknown, options: CheckOptions): Promise<C
     wifi: planWifi(options.wifi).wifi ?? ('none' as const),
   }
   const strict = options.strict !== undefined && { strict: options.strict }
-  const settingsOf = (seed: number) => ({ seed, faults, stormMs, calmMs, ...wifi, ...strict })
+  const settingsOf = (seed: number) => ({
+    seed,
+    faults,
+    stormMs,
+    calmMs,
+    ...wifi,
+    ...strict,
+    failOnErrors: options.failOnErrors,
+  })
 
   const report = new ScenarioReport({
     scenario,
@@ -100,6 +108,7 @@ function checkOptions(options: CheckOptions): void {
     ...TEXTS,
     wifi: true,
     strict: true,
+    failOnErrors: true,
     signal: true,
   })
   checkType('strict', options.strict, 'boolean')

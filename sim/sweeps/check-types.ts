@@ -24,6 +24,8 @@ export interface CheckOptions {
   readonly wifi?: RunWifi | undefined
   /** Overrides the scenario's option `strict`. */
   readonly strict?: boolean | undefined
+  /** Overrides the scenario's option `failOnErrors`. */
+  readonly failOnErrors?: boolean | undefined
   /** The folder for repro files. Default: the working folder. */
   readonly repro?: string | undefined
   /** A file for a JUnit report. Default: none. */

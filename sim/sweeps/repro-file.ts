@@ -130,6 +130,7 @@ export function readRun(
       ...(time !== undefined && { time }),
       ...wifi,
       ...(repro.strict === true && { strict: true }),
+      ...(repro.failOnErrors === true && { failOnErrors: true }),
     },
     recorded: { check, digest, version },
   }

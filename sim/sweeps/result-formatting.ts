@@ -154,7 +154,13 @@ export function describeCounts(totals: Totals, isInterrupted: boolean): string {
   }
   const word = WORDS[isInterrupted ? 'interrupted' : totals.ending]
   const missed = totals.missed.length > 0 ? ', but a situation was never reached' : ''
-  return `${word}  ${figure(ran)} of ${figure(of)} seeds ran: ${counts.join(', ')}${missed}`
+  return `${word}  ${figure(ran)} of ${figure(of)} seeds ran: ${counts.join(', ')}${missed}${describeThrown(totals)}`
+}
+
+/** The end of the verdict's line. */
+export function describeThrown({ warnings }: Totals): string {
+  const { length } = warnings.errors
+  return length === 0 ? '' : `; ${counted(length, 'line')} of your code threw`
 }
 
 /** The results of the checks of a scenario, and its warnings. */
@@ -170,6 +176,11 @@ export function checkLines(totals: Totals): string[] {
     ),
     ...unreachedLines(totals.unreached),
     ...[...totals.warnings].map((warning) => `warning: ${warning}`),
+    ...(totals.warnings.errors.length === 0
+      ? []
+      : [
+          'hint: --fail-on-errors fails on such errors, except those whose text is in "tolerate" of the project file, or in tolerate() of a scenario',
+        ]),
     ...(totals.hint === undefined ? [] : [`hint: ${totals.hint}`]),
   ])
 }

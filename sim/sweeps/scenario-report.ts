@@ -82,7 +82,15 @@ export function commandLine(command: string, words: readonly (string | number)[]
 /** The arguments of `lyre sim` that play one seed of a scenario. */
 export function seedArguments(
   scenario: string,
-  { seed, faults, stormMs, calmMs, wifi, strict }: ScenarioSettings & { readonly seed: number },
+  {
+    seed,
+    faults,
+    stormMs,
+    calmMs,
+    wifi,
+    strict,
+    failOnErrors,
+  }: ScenarioSettings & { readonly seed: number },
   project?: string,
 ): (string | number)[] {
   return [
@@ -94,5 +102,6 @@ export function seedArguments(
     ...(calmMs === undefined ? [] : ['--calm', `${calmMs}ms`]),
     ...(wifi === undefined ? [] : ['--wifi', wifiLine(wifi)]),
     ...(strict ? ['--strict'] : []),
+    ...(failOnErrors ? ['--fail-on-errors'] : []),
   ]
 }

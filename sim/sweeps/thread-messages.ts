@@ -51,6 +51,7 @@ export interface ScenarioSettings {
   readonly wifi?: RunWifi
   /** Left out if it is not given, because earlier copies of Lyre refuse the key. */
   readonly strict?: boolean
+  readonly failOnErrors?: boolean | undefined
   readonly capacity?: CapacityTrial
 }
 

@@ -87,7 +87,7 @@ export class Totals {
       for (const [name, wasTrue] of Object.entries(verdict.sometimes)) {
         this.sometimes.set(name, (this.sometimes.get(name) ?? 0) + Number(wasTrue))
       }
-      for (const warning of verdict.warnings) this.warnings.add(seed, warning)
+      this.warnings.add(seed, verdict)
     } else this.events += verdict.events
 
     const failure = failureOf(verdict)

@@ -5,7 +5,7 @@ import type { TimerResult, UnreachedTimer } from '../scenarios/plan-and-result-t
 
 /** How many timers the text names. JSON has all of them. */
 const SHOWN_MAX = 5
-const KINDS = ['waiting', 'counting', 'polling'] as const
+const KINDS = ['listening', 'waiting', 'counting', 'polling'] as const
 
 /** The timers of many runs. The result does not depend on the order of the runs. */
 export class TimerTotals {
@@ -57,6 +57,8 @@ function describeTimer({ program, sites, kind, delayMs }: UnreachedTimer): strin
   const place = sites.join(', from ')
   const length = describeLength(delayMs)
   switch (kind) {
+    case 'listening':
+      return `never ran: the HTTP server of ${program} at ${place} got no request`
     case 'waiting':
       return `never ran: a timer of ${length} that ${program} sets at ${place}`
     case 'counting':

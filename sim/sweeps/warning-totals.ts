@@ -1,33 +1,46 @@
 // Collects the warnings of many runs.
 
-import { throwSiteOf } from '../scenarios/caught-errors.ts'
+import { throwSiteOf } from '../scenarios/errors/caught-errors.ts'
+import type { ScenarioVerdict } from '../scenarios/plan-and-result-types.ts'
 
 /** Limit on distinct warnings, because a program may put different text into each one. */
 const WARNINGS_MAX = 20
-const ERRORS_SHOWN_MAX = 4
 
-/** The warnings of a sweep. A line that threw appears once, with its lowest seed. */
+/** A line that threw, with the warning of its lowest seed, and its count in all runs. */
+interface ErrorTotal {
+  readonly site: string
+  seed: number
+  text: string
+  count: number
+}
+
+/** The warnings of a sweep. A line that threw appears once. */
 export class WarningTotals {
-  readonly #errors = new Map<string, { readonly seed: number; readonly warning: string }>()
+  readonly #errors = new Map<string, ErrorTotal>()
   readonly #others = new Set<string>()
 
-  add(seed: number, warning: string): void {
-    const site = throwSiteOf(warning)
-    if (site !== undefined) {
-      const known = this.#errors.get(site)
-      if (known === undefined || seed < known.seed) this.#errors.set(site, { seed, warning })
-    } else if (this.#others.size < WARNINGS_MAX) this.#others.add(warning)
+  get errors(): ErrorTotal[] {
+    return [...this.#errors.values()].sort((one, other) => one.seed - other.seed)
+  }
+
+  add(seed: number, { warnings, errors = [] }: Pick<ScenarioVerdict, 'warnings' | 'errors'>): void {
+    const sites = new Set<string>()
+    for (const text of warnings) {
+      const site = throwSiteOf(text)
+      if (site === undefined && this.#others.size < WARNINGS_MAX) this.#others.add(text)
+      if (site === undefined || sites.has(site)) continue
+
+      sites.add(site)
+      const total = this.#errors.get(site) ?? { site, seed, text, count: 0 }
+      this.#errors.set(site, total)
+      if (seed < total.seed) Object.assign(total, { seed, text })
+      total.count += errors.find((one) => one.site === site)?.count ?? 1
+    }
   }
 
   *[Symbol.iterator](): Iterator<string> {
     yield* this.#others
-
-    const errors = [...this.#errors.values()].sort((one, other) => one.seed - other.seed)
-    for (const { seed, warning } of errors.slice(0, ERRORS_SHOWN_MAX)) {
-      yield `${warning} (seed ${seed})`
-    }
-    if (errors.length > ERRORS_SHOWN_MAX) {
-      yield `these are ${ERRORS_SHOWN_MAX} of ${errors.length} lines that threw`
-    }
+    for (const { seed, text, count } of this.errors)
+      yield `${text} (${count === 1 ? 'once' : `${count} times`}, seed ${seed})`
   }
 }

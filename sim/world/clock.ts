@@ -46,6 +46,11 @@ export class VirtualClock {
     return this.nowUs / 1_000
   }
 
+  /** It changes when something is scheduled. */
+  get plannedCount(): number {
+    return this.#order + this.#deferred.length
+  }
+
   /**
    * Schedules or reschedules an entry. A postponed entry keeps its old place in the heap, which
    * saves work, because timers are postponed often and rarely fire.

@@ -2,9 +2,9 @@
 
 import { onAbort, pause } from '../base/abort-signals.ts'
 import { checkSignal, checkType } from '../base/argument-checks.ts'
+import { noteHandlerFailure } from '../base/failure-observer.ts'
 import type { NodeClock } from '../base/node-clock.ts'
 import { ResettableTimer } from '../base/resettable-timer.ts'
-import { noteFailedRound } from '../base/round-observer.ts'
 import { hideSecrets } from '../base/secret-redaction.ts'
 import { watchedTimers } from '../base/timer-observer.ts'
 import { UsageError } from '../errors.ts'
@@ -124,7 +124,7 @@ async function run(
       if (!signal.aborted) {
         const text = textOf(error, subject)
         warnings.raise('round-failed', text, options)
-        noteFailedRound({ error, text, hasSucceeded })
+        noteHandlerFailure({ error, roundText: text })
       }
     }
 

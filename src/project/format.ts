@@ -139,6 +139,10 @@ export const FORMAT = object(
       'the files of "app" that replace a package or a ./file in dev and sim',
       map(checked(parseInnerPath), path),
     ),
+    tolerate: described(
+      'parts of error messages, and codes of problems, that lyre sim accepts',
+      list(line),
+    ),
     programs: described('the programs, by name', map(plainName, PROGRAM)),
     machines: described('the machines, by name', map(parsed(plainName, checkDeviceName), MACHINE)),
     roles: described('the rights of other roles, such as everyone and tab', map(plainName, grants)),

@@ -34,6 +34,8 @@ export interface Project {
   /** The absolute path of the network key on this computer, if the file names one. */
   readonly keyFile: string | undefined
   readonly mocks: readonly Mock[]
+  /** Parts of error messages, and codes of problems, that fail no simulated run. */
+  readonly tolerate: readonly string[]
   readonly programs: readonly ProjectProgram[]
   readonly machines: readonly ProjectMachine[]
   /** The rights of roles that are no programs, such as `everyone` and `tab`. */

@@ -66,6 +66,7 @@ function modelOf(file: string, settings: FileSettings): Project {
     network: variablesOf(network),
     keyFile,
     mocks,
+    tolerate: settings.tolerate ?? [],
     programs,
     machines: machinesOf(settings, programs),
     roles: settings.roles ?? new Map(),

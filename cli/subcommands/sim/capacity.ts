@@ -8,7 +8,7 @@ import {
   PLAYED_MAX,
 } from '../../../sim/sweeps/capacity.ts'
 import type { Outcome } from '../../../sim/sweeps/outcome.ts'
-import { indent, WORDS } from '../../../sim/sweeps/result-formatting.ts'
+import { counted, indent, WORDS } from '../../../sim/sweeps/result-formatting.ts'
 import { SeedRunner } from '../../../sim/sweeps/seed-runner.ts'
 import type { AnyProgress, ScenarioVerdict } from '../../../sim/sweeps/thread-messages.ts'
 import { WorkerPool } from '../../../sim/sweeps/worker-pool.ts'
@@ -17,7 +17,7 @@ import { formatLine, type JsonLine } from '../../../src/json-lines/event-lines.t
 import type { ProcessIo } from '../../shared/process-io.ts'
 import { Output } from '../../terminal/output.ts'
 import { SimProgress } from './progress.ts'
-import { buildForSimulation, chosenProject } from './project.ts'
+import { buildForSimulation } from './project.ts'
 import { describeAirtime, instant, percent } from './result-format.ts'
 import { exitCodeOf } from './runner.ts'
 import { firstFlag, type SimSettings, scenarioSettingsOf } from './settings.ts'
@@ -53,6 +53,7 @@ interface Measured {
 /** One search for the capacity of an access point. */
 export class CapacityRunner {
   readonly #scenario: string
+  readonly #project: string | undefined
   readonly #program: string
   readonly #settings: SimSettings
   readonly #io: ProcessIo
@@ -63,10 +64,15 @@ export class CapacityRunner {
   readonly #runs: Measured[] = []
 
   /** @throws UsageError if a flag does not fit. */
-  constructor(scenario: string, settings: SimSettings, io: ProcessIo) {
+  constructor(
+    { scenario, project }: { readonly scenario: string; readonly project: string | undefined },
+    settings: SimSettings,
+    io: ProcessIo,
+  ) {
     const flag = firstFlag(settings, OTHER_FLAGS)
     if (flag !== undefined) throw new UsageError(`--capacity cannot be used with ${flag}`)
     this.#scenario = scenario
+    this.#project = project
     this.#program = settings.capacity as string
     this.#settings = settings
     this.#io = io
@@ -83,7 +89,7 @@ export class CapacityRunner {
     const pool = new WorkerPool({
       entry,
       scenario: this.#scenario,
-      project: chosenProject(this.#settings, this.#io, true),
+      project: this.#project,
       build: (file) => buildForSimulation(file, this.#io),
       count: 1,
       hangMs: this.#settings.hang,
@@ -188,6 +194,8 @@ export class CapacityRunner {
   }
 
   #copies(count: number): string {
+    if (this.#project === this.#scenario)
+      return `${counted(count, 'machine')} with ${this.#program}`
     return `${count} ${count === 1 ? 'copy' : 'copies'} of ${this.#program}`
   }
 

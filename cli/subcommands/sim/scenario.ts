@@ -3,7 +3,7 @@
 import manifest from '../../../package.json' with { type: 'json' }
 import { endingOf, type Outcome } from '../../../sim/sweeps/outcome.ts'
 import type { SavedRun } from '../../../sim/sweeps/repro-file.ts'
-import { checkLines, startLines } from '../../../sim/sweeps/result-formatting.ts'
+import { checkLines, describeThrown, startLines } from '../../../sim/sweeps/result-formatting.ts'
 import {
   ScenarioReport,
   type SeedStory,
@@ -64,7 +64,10 @@ export class ScenarioSubject implements Subject {
   reportAlone(seed: number, outcome: Outcome<ScenarioVerdict>, totals: Totals): SeedReport {
     const isFailed = outcome.type === 'ended' && outcome.verdict.failure !== undefined
     const story = this.#report.add(seed, isFailed ? { ...outcome, isExamined: true } : outcome)
-    const lines = [story?.text ?? describeGood(outcome), ...checkLines(totals)]
+    const lines = [
+      story?.text ?? describeGood(outcome) + describeThrown(totals),
+      ...checkLines(totals),
+    ]
     const json = { ...this.#jsonOf(seed, outcome, story), unreached: totals.unreached }
     if (outcome.type !== 'ended') return { text: lines.join('\n'), json }
     const { verdict, twin, shrunk } = outcome
@@ -108,6 +111,7 @@ export class ScenarioSubject implements Subject {
       digest,
       sometimes,
       warnings,
+      errors: verdict.errors ?? [],
       ...(verdict.plan.time !== undefined && { time: verdict.plan.time }),
       ...(airtime !== undefined && { airtime }),
       ...(twin !== undefined && { digests: [digest, twin.digest] }),

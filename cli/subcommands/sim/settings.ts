@@ -69,6 +69,7 @@ export interface SimSettings extends ProjectSettings {
   /** A file for a JUnit report. */
   readonly junit?: string
   readonly strict?: true
+  readonly failOnErrors?: true
   /** Milliseconds of CPU time after which a callback counts as an endless loop. */
   readonly hang?: number
   /** For a replay: overrides the scenario named in the repro file. */
@@ -170,6 +171,7 @@ export function withPlan(command: Command): Command {
     )
     .option('--junit <file>', 'write a JUnit report, with a test for each check')
     .option('--strict', 'with a file: end with 2 if a program uses real files or sockets')
+    .option('--fail-on-errors', 'with a file: fail on a caught error that no fault explains')
 }
 
 /** Adds the flags that a run from a seed and a repeated run have in common. */
@@ -216,9 +218,15 @@ export function firstFlag(
 
 /** The scenario options that the flags override. */
 export function scenarioSettingsOf(settings: SimSettings): ScenarioSettings {
-  const { faults, calm, wifi, strict } = settings
+  const { faults, calm, wifi, strict, failOnErrors } = settings
   const times = { stormMs: timeOf(settings).ms, calmMs: calm && Math.round(calm) }
-  return { faults, ...times, ...(wifi !== undefined && { wifi }), ...(strict && { strict }) }
+  return {
+    faults,
+    ...times,
+    ...(wifi !== undefined && { wifi }),
+    ...(strict && { strict }),
+    ...(failOnErrors && { failOnErrors }),
+  }
 }
 
 /**
@@ -275,8 +283,7 @@ export function readReproFile(file: string): unknown {
 }
 
 /**
- * Reads the run from a workload's repro file. If the log level is overridden, the recorded result
- * no longer applies.
+ * Reads the run from a workload's repro file.
  * @throws UsageError if the file is not a repro file.
  */
 export function runOfFile(
@@ -288,19 +295,22 @@ export function runOfFile(
   if (json === undefined) throw new UsageError(`${file} has no shrunk run; leave out --shrunk`)
   const saved = readingRepro(file, () => readRepro(json))
   const log = settings.logLevel ?? saved.log ?? levelOf(settings)
-  const plan = log === undefined ? saved : { ...saved, log }
+  if (log !== saved.log) {
+    const had = saved.log === undefined ? 'had no logs' : `logged at the level ${saved.log}`
+    throw new UsageError(
+      `the run of ${file} ${had}, and logs are messages too, so this would be another run: use --trace or --web, or search again with --log-level ${log}`,
+    )
+  }
   const { invariant, digest } = json as Record<string, unknown>
-  const isOther = log !== saved.log
   const replay = commandLine(ownCommand(), [
     'replay',
     file,
     ...(settings.shrunk ? ['--shrunk'] : []),
-    ...(isOther ? ['--log-level', String(log)] : []),
   ])
-  if (isOther || typeof invariant !== 'string' || typeof digest !== 'string') {
-    return { plan, replay }
+  if (typeof invariant !== 'string' || typeof digest !== 'string') {
+    return { plan: saved, replay }
   }
-  return { plan, replay, recorded: { invariant, digest } }
+  return { plan: saved, replay, recorded: { invariant, digest } }
 }
 
 /**

@@ -90,20 +90,21 @@ function simulate(
   given: string | undefined,
 ): Promise<number> {
   const { repro } = settings
+  const project = chosenProject(settings, io, given !== undefined)
+  const file = given ?? project
   if (settings.capacity !== undefined) {
-    if (given === undefined) {
+    if (file === undefined) {
       throw new UsageError(
-        '--capacity needs a scenario: lyre sim shop.mjs --wifi n --capacity till',
+        '--capacity needs a scenario or a project: lyre sim shop.mjs --wifi n --capacity till',
       )
     }
     refuseWorkloadFlags(settings)
-    return new CapacityRunner(given, settings, io).search()
+    return new CapacityRunner({ scenario: file, project }, settings, io).search()
   }
 
-  const project = chosenProject(settings, io, given !== undefined)
-  const file = given ?? project
-  if (settings.strict && file === undefined) {
-    throw new UsageError('--strict needs a scenario: lyre sim shop.mjs --strict')
+  const flag = settings.strict ? '--strict' : settings.failOnErrors && '--fail-on-errors'
+  if (flag && file === undefined) {
+    throw new UsageError(`${flag} needs a scenario: lyre sim shop.mjs ${flag}`)
   }
   const alone = firstFlag(settings, SINGLE_RUN_FLAGS)
   if (settings.seeds !== undefined && alone !== undefined) {

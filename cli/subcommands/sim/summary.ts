@@ -114,6 +114,7 @@ export function totalsJson(totals: Totals, { subject, isInterrupted, wallSeconds
       sometimes: Object.fromEntries(totals.sometimes),
       missed,
       unreached: totals.unreached,
+      errors: totals.warnings.errors,
       warnings: [...totals.warnings],
       ...(totals.hint !== undefined && { hint: totals.hint }),
     }),

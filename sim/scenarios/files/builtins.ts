@@ -9,7 +9,8 @@ import util from 'node:util'
 import { readVariable } from '../../../src/node/flag-options.ts'
 import { outside } from '../execution-context.ts'
 import { dnsSettingsOf, lookupOf, promisedLookupOf } from './dns.ts'
-import { idleServersOf } from './http-server.ts'
+import { clientOf } from './http-client.ts'
+import { serversOf } from './http-server.ts'
 import { type Machine, refusing, refusingMembers, withMembers } from './process-interface.ts'
 import { USER } from './process-object.ts'
 import { urlOf } from './project-paths.ts'
@@ -33,8 +34,8 @@ const HARMLESS: ReadonlySet<string> = new Set([
 const REFUSED: ReadonlyMap<string, RegExp> = new Map([
   ['node:net', RegExp(`^(${SERVERS}|connect|createConnection|Socket|Stream)$`)],
   ['node:tls', RegExp(`^(${SERVERS}|connect|TLSSocket)$`)],
-  ['node:http', /^(request|get|ClientRequest)$/],
-  ['node:https', RegExp(`^(${SERVERS}|request|get)$`)],
+  ['node:http', /^ClientRequest$/],
+  ['node:https', RegExp(`^(${SERVERS})$`)],
   ['node:http2', RegExp(`^(${SERVERS}|connect)$`)],
   ['node:dns', /^(lookup|resolve|reverse|Resolver)/],
   ['node:dns/promises', /^(lookup|resolve|reverse|Resolver)/],
@@ -74,7 +75,7 @@ export function createBuiltin(name: string, machine: Machine, parts: BuiltinPart
   const members = {
     ...(!isHarmless && refusingMembers(machine, name, real, (key) => refused.test(key))),
     ...membersOf(name, machine, parts),
-    ...(name === 'node:http' && idleServersOf(machine, real as typeof import('node:http'))),
+    ...(/^node:https?$/.test(name) && clientOf(machine, real as typeof import('node:http'))),
   }
   const isCalled = isHarmless && typeof real === 'function'
   return isCalled ? copyOfFunction(name, real as AnyFunction) : withMembers(real, members)
@@ -114,7 +115,7 @@ function membersOf(name: string, machine: Machine, parts: BuiltinParts): object 
     case 'node:dns/promises':
       return { ...dnsSettingsOf(machine), lookup: promisedLookupOf(machine) }
     case 'node:http':
-      return { WebSocket: refusing(machine, 'WebSocket') }
+      return { ...serversOf(machine), WebSocket: refusing(machine, 'WebSocket') }
 
     case 'node:url':
       return {

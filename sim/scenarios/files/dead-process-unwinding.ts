@@ -18,14 +18,19 @@ let isCatchReplaced = false
 /**
  * Begins each catch block of a bundle with a statement. Lines and columns stay where they are.
  * @param map distinguishes code from the text of a template literal, whose braces have no mappings.
+ * @param statementOf gets the name of the error, or an empty string.
  */
-export function guardCatchBlocks(code: string, map: SourceMap, statement: string): string {
+export function guardCatchBlocks(
+  code: string,
+  map: SourceMap,
+  statementOf: (error: string) => string,
+): string {
   const guard = (text: string, line: number) => {
     if (!CATCH.test(text)) return text
     const column = text.length - 1
     const entry: Partial<SourceMapping> = map.findEntry(line, column)
     return entry.generatedLine === line && entry.generatedColumn === column
-      ? text + statement
+      ? text + statementOf(/catch \(([\w$]+)\)/.exec(text)?.[1] ?? '')
       : text
   }
   return code.split('\n').map(guard).join('\n')

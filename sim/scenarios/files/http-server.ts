@@ -1,8 +1,9 @@
-// The servers of node:http in a program file, such as a health endpoint. They start and stop, but
-// no request ever comes.
+// The servers of node:http in a program file. They listen on the simulated network.
 
-import type { RequestListener, Server } from 'node:http'
+import { Server as RealServer, type RequestListener, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
+import type { Stream, StreamHandlers, StreamServer } from '../../../src/host/host.ts'
+import { SimulatedSocket } from '../http/socket.ts'
 import { isLocalhost } from './dns.ts'
 import type { Machine } from './process-interface.ts'
 
@@ -20,48 +21,99 @@ interface ListenOptions {
 const ANY_PORT = 49_152
 
 /** The members that replace those of the real module. */
-export function idleServersOf(machine: Machine, real: typeof import('node:http')): object {
-  const { executionContext: owner, serverWarnings } = machine
-
-  class IdleServer extends real.Server {
-    #address: AddressInfo | string | null = null
-
+export function serversOf(machine: Machine): object {
+  class Server extends SimulatedServer {
     constructor(...args: ServerArguments) {
-      super(...args)
-      // The built-in 'listening' listener would start a real timer.
-      this.removeAllListeners('listening')
-      Object.defineProperty(this, 'listening', { get: () => this.#address !== null })
-    }
-
-    override listen(...args: unknown[]): this {
-      const options = optionsOf(args)
-      this.#address = options.path ?? addressOf(options)
-      if (typeof this.#address !== 'string') {
-        serverWarnings.noteListen(this, { ...this.#address, owner, givenPort: options.port })
-      }
-      return this.#announce('listening', args.at(-1))
-    }
-
-    override address(): AddressInfo | string | null {
-      return this.#address
-    }
-
-    override close(callback?: unknown): this {
-      this.#address = null
-      serverWarnings.noteClose(this)
-      return this.#announce('close', callback)
-    }
-
-    #announce(event: string, callback: unknown): this {
-      if (typeof callback === 'function') this.once(event, callback as () => void)
-      setTimeout(() => this.emit(event))
-      return this
+      super(machine, args)
     }
   }
-  const createServer = (...args: ServerArguments): Server => new IdleServer(...args)
+  const createServer = (...args: ServerArguments): RealServer => new Server(...args)
   // Some packages call the class without `new`.
-  const apply = (_: unknown, __: unknown, args: []): Server => createServer(...args)
-  return { Server: new Proxy(IdleServer, { apply }), createServer }
+  const apply = (_: unknown, __: unknown, args: []): RealServer => createServer(...args)
+  return { Server: new Proxy(Server, { apply }), createServer }
+}
+
+class SimulatedServer extends RealServer {
+  readonly #machine: Machine
+  readonly #sockets = new Set<SimulatedSocket>()
+  #address: AddressInfo | string | null = null
+  #listener: Promise<StreamServer | undefined> | undefined
+
+  constructor(machine: Machine, args: ServerArguments) {
+    super(...args)
+    this.#machine = machine
+    // The built-in 'listening' listener would start a real timer.
+    this.removeAllListeners('listening')
+    Object.defineProperty(this, 'listening', { get: () => this.#address !== null })
+  }
+
+  override listen(...args: unknown[]): this {
+    const { executionContext: owner, http, host } = this.#machine
+    const options = optionsOf(args)
+    this.#address = options.path ?? addressOf(options)
+    if (typeof this.#address !== 'string') {
+      http.servers.noteListen(this, { ...this.#address, owner, givenPort: options.port })
+      const { address, port } = this.#address
+      const at = { address: /^(127\.|::1$)/.test(address) ? '127.0.0.1' : '0.0.0.0', port }
+      // noteListen() has warned of a port that is taken.
+      const listen = () => host.streams.listen(at, (stream) => this.#accept(stream))
+      this.#listener = Promise.resolve(this.#listener)
+        .then(listen)
+        .catch(() => undefined)
+    }
+    return this.#announce('listening', args.at(-1))
+  }
+
+  override emit(event: string, ...args: unknown[]): boolean {
+    if (event === 'request') this.#watch(args[1] as ServerResponse)
+    return super.emit(event, ...args)
+  }
+
+  override address(): AddressInfo | string | null {
+    return this.#address
+  }
+
+  override close(callback?: unknown): this {
+    this.#address = null
+    this.#machine.http.servers.noteClose(this)
+    this.#listener = this.#listener?.then((listener) => void listener?.close())
+    const closings = [...this.#sockets].map(
+      (socket) => new Promise((resolve) => socket.once('close', resolve)),
+    )
+    void Promise.all(closings).then(() => this.#announce('close', callback))
+    return this
+  }
+
+  override closeAllConnections(): void {
+    for (const socket of this.#sockets) socket.destroy()
+  }
+
+  #accept(stream: Stream): StreamHandlers {
+    const socket = new SimulatedSocket(this.#machine.executionContext)
+    this.#sockets.add(socket)
+    socket.once('close', () => this.#sockets.delete(socket))
+    socket.once('connect', () => this.emit('connection', socket))
+    socket.attach(stream)
+    socket.handlers.open()
+    return socket.handlers
+  }
+
+  #watch(response: ServerResponse): void {
+    const { executionContext, http } = this.#machine
+    http.servers.noteRequest(this)
+    // Node.js takes this header from the real clock.
+    response.sendDate = false
+    response.once('finish', () => {
+      if (response.statusCode >= 500)
+        executionContext.handlers.errors.handleServerError(executionContext)
+    })
+  }
+
+  #announce(event: string, callback: unknown): this {
+    if (typeof callback === 'function') this.once(event, callback as () => void)
+    setTimeout(() => this.emit(event))
+    return this
+  }
 }
 
 /** @param args those of listen(). */

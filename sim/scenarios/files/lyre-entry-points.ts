@@ -5,6 +5,7 @@
 import type { Disk } from '../../../src/host/host.ts'
 import { startAsProgram } from '../../../src/host/system/signal-handling.ts'
 import type * as Main from '../../../src/index.ts'
+import type * as Files from '../../../src/libraries/files/index.ts'
 import { withVariables } from '../../../src/node/environment-options.ts'
 import { readVariable } from '../../../src/node/flag-options.ts'
 import { listen } from '../../../src/node/reporting/library-listeners.ts'
@@ -48,6 +49,12 @@ export async function loadEntries(names: Iterable<string>): Promise<void> {
   for (const [name, load] of Object.entries(ENTRIES)) {
     if (wanted.has(name) && !loaded.has(name)) loaded.set(name, { ...(await load()) })
   }
+}
+
+/** Calls updates() of `lyre/files`, which has to be loaded. */
+export function followUpdates(...args: Parameters<typeof Files.updates>): void {
+  const { updates } = loaded.get('lyre/files') as typeof Files
+  updates(...args)
 }
 
 /**

@@ -3,6 +3,7 @@
 // the mocks, and the mocks cannot call its callbacks.
 
 import { types } from 'node:util'
+import { noteMockError } from '../errors/expected-errors.ts'
 import { currentExecutionContext } from '../execution-context.ts'
 import { MockRecorder } from './mock-recorder.ts'
 import type { Machine } from './process-interface.ts'
@@ -54,7 +55,8 @@ export class Membrane {
   }
 
   #inward(value: unknown): unknown {
-    if (types.isPromise(value)) return value.then((result) => this.#inward(result))
+    noteMockError(value)
+    if (types.isPromise(value)) return value.then((result) => this.#inward(result), throwOfMock)
     return this.#inner.get(value as object) ?? (hasBehaviour(value) ? this.#wrap(value) : value)
   }
 
@@ -116,14 +118,17 @@ export class Membrane {
       apply: (target, self, args) => {
         machine.checkAlive()
         const own = typeof self === 'function' ? self : selfOf(self)
-        const act = (): unknown => Reflect.apply(target as AnyFunction, own, out(args))
+        const act = (): unknown =>
+          inMock(() => Reflect.apply(target as AnyFunction, own, out(args)))
         return this.#inward(recorder.call(traps.apply, { mock: object, self: own, args }, act))
       },
       construct: (target, args, newTarget) => {
         machine.checkAlive()
         recorder.constructing(traps.construct, object, args)
         const made = selfOf(newTarget) as AnyFunction
-        const instance: object = Reflect.construct(target as AnyFunction, out(args), made)
+        const instance: object = inMock(() =>
+          Reflect.construct(target as AnyFunction, out(args), made),
+        )
         recorder.constructed(instance, object, args)
         if (made === target) return this.#wrap(instance) as object
         this.#derived.add(instance)
@@ -133,6 +138,19 @@ export class Membrane {
     }
     return new Proxy(thawed(object), traps)
   }
+}
+
+function inMock<Result>(act: () => Result): Result {
+  try {
+    return act()
+  } catch (error) {
+    return throwOfMock(error)
+  }
+}
+
+function throwOfMock(error: unknown): never {
+  noteMockError(error)
+  throw error
 }
 
 /**

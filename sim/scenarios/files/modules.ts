@@ -6,7 +6,8 @@ import { posix } from 'node:path'
 import util from 'node:util'
 import { createDisk } from '../../../src/host/disk/disk.ts'
 import type { FileSystem } from '../../../src/host/disk/file-system.ts'
-import { type FetchArguments, lacksServer } from '../simulated-fetch.ts'
+import { watchConsole } from '../errors/error-hooks.ts'
+import { type FetchArguments, lacksServer } from '../http/simulated-fetch.ts'
 import { createBuiltin } from './builtins.ts'
 import type { Loader, OwnGlobals } from './bundle/bundle.ts'
 import { IMPORT_JSON, isPath, META_RESOLVE, nameOf } from './bundle/module-names.ts'
@@ -65,7 +66,9 @@ export class Modules implements Omit<Loader, 'expose' | 'checkAlive' | 'refuseIm
     const { stdout, stderr } = process
     this.process = process
     machine.executionContext.variables = process.env
-    this.#console = Object.assign(new Console({ stdout, stderr, colorMode: false }), { Console })
+    this.#console = Object.assign(watchConsole(new Console({ stdout, stderr, colorMode: false })), {
+      Console,
+    })
 
     const fetch = (...args: FetchArguments): Promise<Response> => {
       const { executionContext } = machine

@@ -6,7 +6,7 @@ import type { LyreOptions } from '../../../src/node/options.ts'
 import type { NetworkKey } from '../../../src/node/security/network-key.ts'
 import type { Sandbox } from '../../world/disk/sandbox.ts'
 import type { ExecutionContext } from '../execution-context.ts'
-import type { ServerWarnings } from '../server-warnings.ts'
+import type { SimulatedHttp } from '../http/simulated-http.ts'
 import { calledPackage } from '../stack-traces.ts'
 
 /** One process of a program file, as its modules see it. */
@@ -15,7 +15,7 @@ export interface Machine {
   readonly host: Host
   readonly workingFolder: string
   readonly sandbox: Sandbox | undefined
-  readonly serverWarnings: ServerWarnings
+  readonly http: SimulatedHttp
   /**
    * Fails the run because the process does something that cannot be simulated.
    * @param what such as `uses fetch()`.
@@ -52,9 +52,6 @@ export interface Machine {
 /** The advice in most errors about things that cannot be simulated. */
 export const REPLACE = 'Replace the module that does this with the option `modules` of program()'
 
-const HTTP_CLIENT = /^(request|get)\(\) of node:https?$/
-const USE_FETCH = `${REPLACE}. Or let it use fetch(), as axios does with adapter: 'fetch', and give program() the option \`fetch\``
-
 /**
  * Rewrites the advice of an error to name the package that the program has imported or called, if
  * one is on the stack.
@@ -77,7 +74,7 @@ export const COMPILED_IMPORT = [
  */
 export function refusing(machine: Machine, name: string, prototype: unknown = {}): () => never {
   function refused(): never {
-    return machine.refuse(`uses ${name}`, HTTP_CLIENT.test(name) ? USE_FETCH : REPLACE)
+    return machine.refuse(`uses ${name}`, REPLACE)
   }
   return Object.assign(refused, { prototype })
 }

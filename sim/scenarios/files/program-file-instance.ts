@@ -32,6 +32,7 @@ export class FileCopy implements ProgramFileCopy<unknown> {
   readonly name: string
   readonly index: number
   readonly output: string[] = []
+  readonly errorOutput: string[] = []
   restarts = -1
   readonly #progress: StartCheck
   readonly #shared: SharedByCopies
@@ -50,6 +51,7 @@ export class FileCopy implements ProgramFileCopy<unknown> {
     for (const [index, copy] of copies.entries()) {
       const bundle = bundles[index] as Bundle
       const paths = settled.get(copy.settings.machine) as Set<string>
+      if (bundle.mayListen) copy.#shared.http.servers.expect(copy.settings)
       copy.#code = { bundle, projectFiles: new ProjectFiles(bundle, () => copy.disk, paths) }
     }
   }
@@ -70,6 +72,10 @@ export class FileCopy implements ProgramFileCopy<unknown> {
 
   get state(): RunningFile<unknown> | undefined {
     return this.#current?.state
+  }
+
+  get mockFiles(): readonly string[] {
+    return this.#code?.bundle.mockFiles ?? []
   }
 
   get disk(): SimulatedDisk {
@@ -135,6 +141,7 @@ export class FileCopy implements ProgramFileCopy<unknown> {
         ...this.#code,
         restarts: ++this.restarts,
         output: this.output,
+        errorOutput: this.errorOutput,
         progress: this.#progress,
         anchor: last
           ? simulation.restart(last.anchor)
@@ -165,7 +172,7 @@ export class FileCopy implements ProgramFileCopy<unknown> {
     const { simulation, outages } = this.#shared
     simulation.crash(this.lyre as Lyre, { by })
     this.end()
-    const start = (): void => outages.whenUp(this.settings.machine, () => this.start(kept))
+    const start = (): void => outages.whenUp(this.settings, () => this.start(kept))
     return () => void simulation.schedule(0, start)
   }
 

@@ -13,8 +13,8 @@ import { volumeOf } from '../../world/disk/file-system.ts'
 import type { Sandbox } from '../../world/disk/sandbox.ts'
 import type { SimulatedNodeRecord } from '../../world/simulated-node.ts'
 import { ExecutionContext, type ExecutionHandlers, outside } from '../execution-context.ts'
+import type { SimulatedHttp } from '../http/simulated-http.ts'
 import type { SharedByCopies } from '../program-instance.ts'
-import type { ServerWarnings } from '../server-warnings.ts'
 import { userSite } from '../stack-traces.ts'
 import { viewOf } from '../state-proxy.ts'
 import type { Bundle } from './bundle/bundle.ts'
@@ -37,6 +37,9 @@ const LATE_MS = 1
 /** Without a listener, these signals do not end a process of Node.js. */
 const HARMLESS = /^SIG(CHLD|CONT|PIPE|URG|USR1|WINCH)$/
 
+const UNCAUGHT_NOTE =
+  'the simulator calls no handler of uncaughtException, because a program cannot safely go on after one'
+
 /** The error code of an import() that esbuild has not seen, such as one in eval(). */
 const IMPORT_ERROR = 'ERR_VM_DYNAMIC_IMPORT_CALLBACK_MISSING'
 
@@ -54,6 +57,8 @@ export interface ProcessSettings {
   readonly progress: StartCheck
   /** The list to which the process appends its lines of standard output. */
   readonly output: string[]
+  /** The same for standard error. */
+  readonly errorOutput: string[]
   /**
    * A placeholder node that never starts. Faults reach the process through it, even before the
    * program has created a node.
@@ -74,7 +79,7 @@ export class ProgramProcess implements Machine {
   readonly host: Host
   readonly workingFolder: string
   readonly sandbox: Sandbox | undefined
-  readonly serverWarnings: ServerWarnings
+  readonly http: SimulatedHttp
   readonly anchor: Lyre
   readonly nodes: Lyre[] = []
   readonly context: FileContext
@@ -96,7 +101,7 @@ export class ProgramProcess implements Machine {
   #hasTimer = false
   #hasSockets = false
   #isExiting = false
-  #openLine = ''
+  readonly #openLines = { output: '', errorOutput: '' }
 
   constructor(settings: ProcessSettings, shared: SharedByCopies) {
     const { simulation, calm } = shared
@@ -107,7 +112,7 @@ export class ProgramProcess implements Machine {
     this.#record = simulation.node(anchor) as SimulatedNodeRecord
     this.anchor = anchor
     this.host = anchor.host
-    this.serverWarnings = shared.serverWarnings
+    this.http = shared.http
     this.executionContext = new ExecutionContext(
       { name, clock: anchor.clock, random, lyre: anchor },
       this.#handlers(),
@@ -177,7 +182,8 @@ export class ProgramProcess implements Machine {
 
   /** Stops all further callbacks of the process, and aborts its signal. */
   end(): void {
-    if (this.#openLine !== '') this.print('\n', true)
+    if (this.#openLines.output !== '') this.print('\n', true)
+    if (this.#openLines.errorOutput !== '') this.print('\n', false)
     this.executionContext.isOver = true
     this.executionContext.run(() => this.#aborter.abort())
   }
@@ -248,10 +254,10 @@ export class ProgramProcess implements Machine {
   print(text: string, isOutput: boolean): void {
     if (this.executionContext.isOver) return
     this.executionContext.handlers.print(this.executionContext, text)
-    if (!isOutput) return
-    const lines = `${this.#openLine}${text}`.split(/\r?\n/)
-    this.#openLine = lines.pop() ?? ''
-    for (const line of lines) this.#settings.output.push(line)
+    const stream = isOutput ? 'output' : 'errorOutput'
+    const lines = `${this.#openLines[stream]}${text}`.split(/\r?\n/)
+    this.#openLines[stream] = lines.pop() ?? ''
+    for (const line of lines) this.#settings[stream].push(line)
   }
 
   createLyre(given: LyreOptions, complete = (options: LyreOptions) => options): Lyre {
@@ -445,7 +451,20 @@ export class ProgramProcess implements Machine {
           this.#die(startError)
         else if (Object(error).code === IMPORT_ERROR)
           this.#refusal(...COMPILED_IMPORT, userSite(error))
-        else handlers.threw(executionContext, error)
+        else {
+          if (this.#modules?.process.listenerCount('uncaughtException'))
+            this.#shared.warn(UNCAUGHT_NOTE)
+          handlers.threw(executionContext, error)
+        }
+      },
+      rejected: (error, promise) => {
+        const process = this.#modules?.process
+        if (!process?.listenerCount('unhandledRejection')) return false
+        this.executionContext.enter(() => {
+          handlers.handlerFailed(this.executionContext, { error })
+          process.emit('unhandledRejection', error, promise as Promise<unknown>)
+        })
+        return true
       },
       note: (executionContext, text) => {
         this.#hasTimer = true

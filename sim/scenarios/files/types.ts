@@ -63,6 +63,8 @@ export interface ProgramFileCopy<Exports> extends ProgramCopy<RunningFile<Export
   readonly disk: SimulatedDisk
   /** The lines of its standard output, over all starts. */
   readonly output: readonly string[]
+  /** The lines of its standard error, such as those of console.error(). */
+  readonly errorOutput: readonly string[]
   /**
    * Sends a signal to its process. If the process ends, the program starts again a second later.
    * @param signal default: `SIGTERM`.

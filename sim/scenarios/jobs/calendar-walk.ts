@@ -10,7 +10,6 @@ import { cycleMsOf, hasMinutes } from './clock-readings.ts'
 import type { Job, JobTimer } from './job.ts'
 import { isPlainLoop, type JobHistory, type Tick } from './job-times.ts'
 import type { JobTracker } from './job-tracker.ts'
-import { measureProcessorTime } from './processor-time.ts'
 
 /** Timers fire a little late, so that a delay which is computed from the clock is never round. */
 const LATE_MS = 7
@@ -20,10 +19,6 @@ const BUDGET = 48_000
 const COSTS = { idlePackage: 1, idle: 2, busyByDay: 4, busy: 16 }
 /** The cost of each step of the simulation while the walk waits for a round. */
 const STEP_COST = 0.5
-/** No count shows how much a callback computes, so processor time has a limit too. */
-const PROCESSOR_MS = { atFirst: 3_000, forBudget: 27_000 }
-/** A job always gets these ticks, and keeps only them if it exceeds that limit. */
-const FIRST_TICKS = 4
 /** After this many ticks, a plain loop is left alone. */
 const SAMPLE_TICKS = 40
 /** Time moves on after this many ticks, because the run would take them for an endless loop. */
@@ -102,7 +97,6 @@ export class CalendarWalk {
     let awaitedAt: number | undefined
 
     while (job.pending !== undefined && !job.context.isOver) {
-      const usedMs = measureProcessorTime()
       const earlierDates = this.#dates
       this.#dates = []
       const tick = await this.#fire(job.pending, awaitedAt ?? this.#nextTickAt(job.pending))
@@ -117,7 +111,7 @@ export class CalendarWalk {
       this.#record(tick)
       this.#run.progress()
       if (this.#history.ticks.length % INSTANT_TICKS === 1) await this.#run.pass(1, () => false)
-      if (this.#givesUp(usedMs()) || this.#isEnough(tick)) return true
+      if (this.#isEnough(tick)) return true
     }
     return false
   }
@@ -207,19 +201,6 @@ export class CalendarWalk {
     sum.effects += now.effects - before.effects
     sum.timers += now.timers - before.timers
     sum.promises += now.promises - before.promises
-  }
-
-  /** Charges processor time. What remains of a costly job is the same wherever it was stopped. */
-  #givesUp(usedMs: number): boolean {
-    const history = this.#history
-    history.usedMs += usedMs
-    const limitMs = PROCESSOR_MS.atFirst + (PROCESSOR_MS.forBudget * history.cost) / BUDGET
-    if (history.usedMs <= limitMs || history.ticks.length < FIRST_TICKS) return false
-
-    history.isCostly = true
-    history.ticks.length = FIRST_TICKS
-    history.readings = new Set(history.ticks.flatMap(({ readings }) => readings))
-    return true
   }
 
   #record(tick: Tick): void {

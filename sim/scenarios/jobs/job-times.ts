@@ -36,10 +36,6 @@ export interface JobHistory {
   readings: Set<ClockReading>
   /** How much of its budget the job has used. */
   cost: number
-  /** The processor time of its walks. */
-  usedMs: number
-  /** Whether it took too much processor time. Only its first ticks are kept then. */
-  isCostly: boolean
 }
 
 /** Work that is due at certain times. One timer may serve several tasks. */
@@ -63,8 +59,6 @@ export interface JobTimes {
   readonly isInterval: boolean
   /** Whether it may have work that no start before one of `tasks` reaches. */
   readonly isUncertain: boolean
-  /** Whether the probe gave up because of processor time. */
-  readonly isCostly: boolean
 }
 
 /** Whether a delay looks like the time until a moment, and not like a constant. */
@@ -103,15 +97,13 @@ export function timesOf(history: JobHistory): JobTimes {
   const looksForTime = isMostlyBusy(ticks) ? readings.includes('minute') : hasMinutes(readings)
   const [first] = working
   const isUnknown = first ? !isWaiting && countsFromStart(history, first) : looksForTime
-  const isCostly = history.isCostly && !isPlainLoop(history)
   return {
     key,
     setAfterMs: job.setAfterMs,
     tasks: groupTasks(job, working).map((group) => taskOf(group, job.setAt, endAt)),
     delayMs,
     isInterval: !isWaiting && (delayMs > MINUTE_MS || !job.isOfPackage),
-    isUncertain: isCut || isUnknown || isCostly,
-    isCostly,
+    isUncertain: isCut || isUnknown,
   }
 }
 

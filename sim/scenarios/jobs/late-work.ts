@@ -12,7 +12,6 @@ import { deepenStacks, ownSites } from '../stack-traces.ts'
 import { type ProbedRun, WAIT_MS_MAX } from './calendar-walk.ts'
 import { type Job, type JobTimer, jobKey } from './job.ts'
 import { finishRounds } from './probe.ts'
-import { measureProcessorTime } from './processor-time.ts'
 import { flagsToReach } from './reached.ts'
 
 /** The search is the same for all seeds, so one seed of each hundred makes it. */
@@ -21,8 +20,8 @@ const SEEDS = { first: 50, period: 100 }
 const SITES_MAX = 2
 /** An hour for a loop of each second. */
 const ROUNDS_MAX = 3_600
-/** The processor time for each loop. */
-const PROCESSOR_MS_MAX = 2_000
+/** The steps of the simulation for each loop. */
+const STEPS_MAX = 200_000
 /** How long the asynchronous round of an interval gets, because nothing shows its end. */
 const OPEN_ROUND_MS = 1_000
 
@@ -85,9 +84,9 @@ export class LateWorkSearch {
     job.pending?.hold()
 
     const stillAt = context.clock.wall()
-    const usedMs = measureProcessorTime()
+    const lastStep = run.simulation.statistics.steps + STEPS_MAX
     while (job.pending !== undefined && !context.isOver) {
-      if (hurriedCount() >= ROUNDS_MAX || usedMs() > PROCESSOR_MS_MAX) break
+      if (hurriedCount() >= ROUNDS_MAX || run.simulation.statistics.steps > lastStep) break
       run.simulation.setWallClock(copy.machine, stillAt - context.clock.wall())
       await playRound(run, job, job.pending)
       run.progress()

@@ -51,14 +51,11 @@ export async function probeJobs(start: StartRun, startAt: number, ms: number): P
     const jobs = [...holdJobs(run)].sort(
       ([, one], [, other]) => Number(one.job.isDeadline) - Number(other.job.isDeadline),
     )
-    let isRepeatable = true
     for (const [id, { key, job }] of jobs) {
       const history = newHistory(key, job)
       histories.set(id, history)
-      const isDone = isRepeatable && (await new CalendarWalk(run, job, history).walk())
+      const isDone = await new CalendarWalk(run, job, history).walk()
       if (!isDone) ended.set(id, history)
-      // The state that such a job leaves behind depends on the speed of the machine.
-      if (history.isCostly) isRepeatable = false
     }
   })
 
@@ -85,7 +82,7 @@ export async function probeJobs(start: StartRun, startAt: number, ms: number): P
 }
 
 function newHistory(key: string, job: Job): JobHistory {
-  return { key, job, ticks: [], readings: new Set(), cost: 0, usedMs: 0, isCostly: false }
+  return { key, job, ticks: [], readings: new Set(), cost: 0 }
 }
 
 /** A loop has no timer while its round runs, so this waits for loops that have just fired. */

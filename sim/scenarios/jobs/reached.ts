@@ -11,7 +11,6 @@ import type { JobTimes } from './job-times.ts'
 const DELAY_MS_MIN = 30_000
 
 const START_ADVICE = 'Set time.start to just before the work is due'
-const COSTLY_ADVICE = `Its rounds take too much processor time to try all times. ${START_ADVICE}`
 
 /** What a run knows at its end. */
 interface RunEnd {
@@ -81,7 +80,6 @@ function adviceFor(job: Job, times: JobTimes | undefined, end: RunEnd): string {
       : `Run with ${longer}`
     if (times.isInterval && job.firedCount === 0) return forInterval
     if (isLongInterval(times) && dueMs > end.busyMs) return forInterval
-    if (times.isCostly) return COSTLY_ADVICE
     return times.isUncertain ? START_ADVICE : 'Run more seeds, beginning with seed 1'
   }
 

@@ -7,11 +7,13 @@ import { UsageError } from '../../../src/errors.ts'
 import { nodeNameOf, type Project } from '../../../src/project/model.ts'
 import { describeInProject } from '../../../src/project/program-description.ts'
 import { deviceOf, rulesOf, withdrawnRightsOf } from '../../../src/project/rights.ts'
-import type { CopyRequest } from '../create-copy.ts'
+import type { AnyCopy, CopyRequest } from '../create-copy.ts'
 import { FILE_OPTIONS } from '../files/options.ts'
 import type { FileCopy } from '../files/program-file-instance.ts'
+import type { CapacityTrial } from '../plan-and-result-types.ts'
 import type { Programs } from '../program-types.ts'
 import type { ScenarioTools } from '../scenario.ts'
+import { updaterOf, withCopies } from './airtime.ts'
 import { addHealthChecks } from './health-checks.ts'
 import { loadProject } from './lookup.ts'
 import { installedAppOf, mainFileOf, optionsOf } from './programs.ts'
@@ -23,7 +25,9 @@ const PROGRAM_OPTIONS = { ...FILE_OPTIONS, node: true, spare: true, fetch: true 
 /** The parts of a scenario's definition that project() uses. */
 export interface ProjectTarget {
   readonly tools: ScenarioTools
-  addCopy(request: CopyRequest): FileCopy
+  readonly hasWifi: boolean
+  readonly trial: CapacityTrial | undefined
+  addCopy(request: CopyRequest): AnyCopy
   handleOf(program: string): Programs<unknown>
   warn(text: string): void
 }
@@ -32,10 +36,14 @@ export interface ProjectTarget {
 export function addProject(target: ProjectTarget, options: ProjectOptions = {}): SimulatedProject {
   refuseUnknownOptions('project()', options, { file: true, programs: true, tolerate: true })
   const { tools, warn } = target
-  const { tolerate = [] } = options
-  if (!Array.isArray(tolerate)) throw new UsageError("tolerate has to be like ['round-failed']")
+  if (!Array.isArray(options.tolerate ?? []))
+    throw new UsageError("tolerate has to be like ['round-failed']")
 
-  const project = loadProject(options.file)
+  const stated = loadProject(options.file)
+  const project = target.trial ? withCopies(stated, target.trial) : stated
+  const tolerate = [...project.tolerate, ...(options.tolerate ?? [])]
+  for (const text of tolerate) tools.tolerate(text)
+
   const used = [...new Set(project.machines.flatMap(({ programs }) => programs))]
   const leftOut = used.filter(({ kind }) => kind === 'lyre')
   const names = used.filter(({ kind }) => kind === 'run').map(({ name }) => name)
@@ -62,7 +70,7 @@ export function addProject(target: ProjectTarget, options: ProjectOptions = {}):
 
 /** @returns the copies of each program, by its name. */
 function addMachines(
-  { addCopy, warn }: ProjectTarget,
+  { addCopy, warn, hasWifi }: ProjectTarget,
   project: Project,
   added: ReadonlyMap<string, ProjectProgramOptions>,
 ): Map<string, FileCopy[]> {
@@ -88,8 +96,11 @@ function addMachines(
         app,
         sandbox: sandboxOf(program.name, description, warn),
       })
-      copies.set(program.name, [...earlier, copy])
+      copies.set(program.name, [...earlier, copy as FileCopy])
     }
+
+    const updater = updaterOf(project, machine)
+    if (hasWifi) addCopy({ ...updater, options: { ...updater.options, ...device } })
   }
   return copies
 }

@@ -10,6 +10,7 @@ import { variablesOffSite } from '../../../src/project/program-description.ts'
 import type { InstalledApp } from '../files/installed-app.ts'
 import { envOf, filesOf } from '../files/options.ts'
 import type { ProgramFileOptions } from '../files/types.ts'
+import { asFallback } from '../http/simulated-http.ts'
 import type { FetchHandler } from '../program-types.ts'
 import type { ProjectProgramOptions } from './types.ts'
 
@@ -56,7 +57,7 @@ export function optionsOf(
     env: (copy) => ({ ...variablesOffSite(description), ...secrets, ...envOf(added, copy) }),
     files: (copy) =>
       Object.fromEntries([...folders.map((path) => [`${path}/`, '']), ...filesOf(added, copy)]),
-    fetch: added.fetch ?? acceptingServer(program, warn),
+    fetch: added.fetch ?? asFallback(acceptingServer(program, warn)),
   }
 }
 

@@ -17,7 +17,7 @@ export interface ProjectOptions {
   readonly file?: string | { readonly href: string } | undefined
   /** Further options for programs, by their names in the project file. */
   readonly programs?: Readonly<Record<string, ProjectProgramOptions>> | undefined
-  /** The codes of problems that the scenario causes on purpose, so that they fail no run. */
+  /** The codes of problems, and parts of the messages of caught errors, that fail no run. */
   readonly tolerate?: readonly string[] | undefined
 }
 

@@ -10,6 +10,7 @@ import {
   ClosableEmitter,
   captureSite,
   checkObject,
+  noteHandlerFailure,
   noteWork,
   onAbort,
   ResettableTimer,
@@ -222,6 +223,9 @@ export class OpenFeed extends ClosableEmitter<FeedEvents> implements Feed {
     try {
       await readLoop.run()
       return isRenamed
+    } catch (error) {
+      noteHandlerFailure({ error, hasEndedRead: true })
+      throw error
     } finally {
       unwatch()
       stopListening()

@@ -4,7 +4,15 @@ import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import { groupOfOffer, isNewer, type OfferValue } from '../../../protocol/files/files.ts'
 import { FLEET_SUBSCRIPTION } from '../../../protocol/files/fleet.ts'
 import { pairOf } from '../../../protocol/values/private-groups.ts'
-import { type Closable, closable, type Lyre, perNode, Scope, TimeoutError } from '../kit.ts'
+import {
+  type Closable,
+  closable,
+  type Lyre,
+  noteHandlerFailure,
+  perNode,
+  Scope,
+  TimeoutError,
+} from '../kit.ts'
 import { OfferEndedError } from './errors.ts'
 import type { FileStore } from './file-store.ts'
 import { fleetOf } from './fleet-status-publisher.ts'
@@ -103,6 +111,7 @@ export function watchOffers(
         return
       }
 
+      noteHandlerFailure({ error })
       const text = `${offer.name}: ${error instanceof Error ? error.message : String(error)}`
       // If nobody listens for warnings, rethrow, so that the program ends as with any unhandled
       // error.

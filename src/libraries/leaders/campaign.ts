@@ -7,7 +7,14 @@ import { LEASE_SHARE, type LeaderMessage } from '../../../protocol/leaders/leade
 import { MajorityContender } from '../../../protocol/leaders/majority-contender.ts'
 import type { Sender } from '../../../protocol/leaders/members.ts'
 import { VoterlessContender } from '../../../protocol/leaders/voterless-contender.ts'
-import { type NodeClock, onAbort, perNode, type ResettableTimer, type Scope } from '../kit.ts'
+import {
+  type NodeClock,
+  noteHandlerFailure,
+  onAbort,
+  perNode,
+  type ResettableTimer,
+  type Scope,
+} from '../kit.ts'
 import type { Role, RoleContender } from './role.ts'
 import type { Leadership, Lease } from './types.ts'
 
@@ -172,6 +179,7 @@ export class Campaign implements RoleContender {
       if (!isCutShort()) throw error
       const { name, message = String(error) } = Object(error)
       if (error !== signal.reason && name !== 'AbortError') {
+        noteHandlerFailure({ error })
         const text = `the work of ${this.#role.name} failed at the end of its term: ${message}`
         this.#scope.warn('work-failed', text, { subject: this.#role.name, quietMs: 0 })
       }

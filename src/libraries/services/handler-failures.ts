@@ -2,7 +2,7 @@
 
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import type { IncomingCall } from '../../../protocol/services/callee.ts'
-import type { Scope } from '../kit.ts'
+import { noteHandlerFailure, type Scope } from '../kit.ts'
 import { describeError } from './errors.ts'
 import type { ServedService } from './handlers.ts'
 
@@ -21,6 +21,7 @@ export class HandlerFailures {
   }
 
   report(error: unknown, { service, onError }: ServedService, method: string, peer: Peer): void {
+    noteHandlerFailure({ error })
     if (onError !== undefined) {
       this.#scope.defer(() => onError(error, { service: service.name, method, peer }))
       return

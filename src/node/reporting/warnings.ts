@@ -3,6 +3,7 @@
 
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import { NEVER } from '../../../protocol/base/time.ts'
+import { noteHandlerFailure } from '../../base/failure-observer.ts'
 import type { NodeClock } from '../../base/node-clock.ts'
 import type { WarningCode } from './codes.ts'
 import { type ProblemOptions, Problems } from './problems.ts'
@@ -106,6 +107,7 @@ export class Warnings {
    * interrupt the caller.
    */
   emit(code: WarningCode, text: string, options: WarningOptions = {}): void {
+    if ('error' in options) noteHandlerFailure({ error: options.error })
     if (!this.#admit(code, options.topic ?? text, options)) return
     const error = 'error' in options ? { error: options.error } : undefined
     const warning: WarningEvent = { type: 'warning', code, text, causes: [], ...error }

@@ -1,6 +1,8 @@
 /** The warnings about errors that a scheduler or a program has caught. */
 
 import t from 'tap'
+import { planScenario, runScenario } from '../../../sim/scenarios/run.ts'
+import { scenario } from '../../../sim/scenarios/scenario.ts'
 import { play } from '../../support/scenarios.ts'
 import { playFile, writeProject } from './files/without-node.ts'
 
@@ -23,14 +25,10 @@ t.test('a job that throws is a warning, unless a fault can explain its error', a
     schedule(500, () => { throw new Error('no report') })
     schedule(600, async () => { await null; missing() })
     schedule(700, async () => { await fetch('https://cloud.example') })`
-  const pausedAt = (at: number): Promise<string[]> =>
-    warningsOf(t, main, {
-      schedule: [{ kind: 'pause', at, ms: 50, machines: ['ada'] }],
-      fetch: () => Response.error(),
-    })
-  const bug = '3 ReferenceError: missing is not defined'
-  t.same(await pausedAt(2_000), ['2 Error: no report', bug])
-  t.same(await pausedAt(100), [bug])
+  t.same(await warningsOf(t, main, { fetch: () => Response.error() }), [
+    '2 Error: no report',
+    '3 ReferenceError: missing is not defined',
+  ])
 })
 
 t.test('every() names the line of a bug in one round, and of a lasting error', async (t) => {
@@ -39,18 +37,22 @@ t.test('every() names the line of a bug in one round, and of a lasting error', a
     lyre.every(900, () => { if (count === 3) throw new Error('try again') })
     lyre.every(800, () => { throw new Error('no probe') })`
   t.same(await warningsOf(t, main, { env: { LYRE_INTERFACE: 'eth0' } }), [
+    '4 Error: no probe',
     '2 ReferenceError: missing is not defined',
+    '3 Error: try again',
     '4 a round of every(800) failed, and the loop goes on: no probe',
   ])
 })
 
-t.test('a printed bug is a warning, also in JSON, but other printed errors are not', async (t) => {
+t.test('a printed error is a warning, also in JSON, unless it is that of a fault', async (t) => {
   const { warnings } = await play(({ program, always }) => {
     always('nothing', () => true)
     program('ada', () => {
       console.error('job failed', new TypeError('one'))
       console.log(JSON.stringify({ stack: new RangeError('two').stack }))
-      console.error(new Error('status 503'))
+      console.error(
+        new Error('not saved', { cause: Object.assign(new Error('full'), { code: 'ENOSPC' }) }),
+      )
       console.error(new TypeError('fetch failed'))
     })
   })
@@ -67,4 +69,59 @@ t.test('a job that ends the process is a failure, and no warning too', async (t)
   const { failure, warnings } = await playFile(writeProject(t, files), { schedule })
   t.match(failure.text, 'exit code 9')
   t.same(warnings, [])
+})
+
+t.test('a printed message counts, but not a silent catch, a mock or a status', async (t) => {
+  const main = `import { read } from 'probe'; const log = (error) => console.log('failed:', error.message)
+    setInterval(() => { try { JSON.parse('') } catch (error) { log(error) } }, 1_000)
+    setInterval(() => { try { JSON.parse('') } catch {} }, 1_300)
+    setInterval(() => read().catch((cause) => console.error(new Error('no reading', { cause }))), 1_700)
+    fetch('https://cloud.example').then(({ status }) => { throw new Error('status ' + status) }).catch(log)`
+  const { errors, copy } = await playFile(writeProject(t, main), {
+    modules: { probe: { read: () => Promise.reject(new Error('CRC')) } },
+    fetch: () => new Response('', { status: 503 }),
+  })
+  t.match(errors, { length: 1, 0: { site: /main.mjs:2:/, count: 6 } })
+  t.match(copy.errorOutput[0], 'no reading')
+})
+
+t.test('an expected error counts if the work of its program ends with it', async (t) => {
+  const head = `import { startLyre } from 'lyre'; import { setTimeout as sleep } from 'timers/promises'
+    const post = () => fetch('https://cloud.example')
+    const loop = async () => { for (let count = 0; ; count++) { await sleep(500); if (count > 3) await post() } };`
+  const hasEnded = async (code) =>
+    (await warningsOf(t, head + code, { fetch: () => Response.error() })).length === 1
+  t.ok(
+    await hasEnded(
+      'async function main() { await startLyre(); await post() }; main().catch(console.error)',
+    ),
+  )
+  t.ok(await hasEnded('await startLyre(); setInterval(() => {}, 900); loop().catch(console.error)'))
+  t.ok(await hasEnded('try { await loop() } catch (error) { console.error(error) }'))
+  t.notOk(await hasEnded('await startLyre(); post().catch(console.error)'))
+})
+
+t.test('a handler of unhandledRejection is called, and the error is named', async (t) => {
+  const main = `process.on('unhandledRejection', () => console.log('seen')); setTimeout(async () => missing(), 5)`
+  t.match(await playFile(writeProject(t, main)), {
+    verdict: 'passed',
+    output: ['seen'],
+    warnings: [/missing/],
+  })
+})
+
+t.test('failOnErrors fails a run, unless the scenario tolerates the error', async (t) => {
+  const verdicts = []
+  for (const text of ['other', /empty/]) {
+    const played = scenario(
+      ({ program, always, tolerate }) => {
+        always('nothing', () => true)
+        tolerate(text)
+        program('ada', () => console.error(new Error('the tank is empty')))
+      },
+      { failOnErrors: true, stormMs: 0, calmMs: 100 },
+    )
+    verdicts.push((await runScenario(played, planScenario(played, { seed: 1 }))).verdict)
+  }
+  t.same(verdicts, ['failed', 'passed'])
 })

@@ -290,31 +290,6 @@ t.test('the probe limits the rounds of a poll, shows progress, and names the pol
   t.match((await totalsOf(played, 32, 33)).unreached, [{ delayMs: 60_000, advice: /time.start/ }])
 })
 
-t.test(
-  'the probe gives up a costly job in the same way on each machine, and says so',
-  async (t) => {
-    let usedUs = 0
-    t.intercept(process, 'threadCpuUsage', { value: () => ({ user: usedUs, system: 0 }) })
-    const costing = (ms: number) =>
-      scenarioOf(
-        () => {
-          setInterval(() => {
-            usedUs += ms * 1_000
-            if (isNow(0, 10, 0)) console.log('due')
-          }, 60_000)
-          daily(3, 17, () => {})
-        },
-        { faults: 'none' },
-      )
-
-    const played = costing(20)
-    const probed = await probeScenario(played, { seed: 33 })
-    t.ok(usedUs < 4e6)
-    t.same(await probeScenario(costing(500), { seed: 33 }), probed)
-    t.match((await totalsOf(played, 33)).unreached, [{ advice: /processor time/ }])
-  },
-)
-
 t.test('a job that has run is not named because another caller schedules it again', async (t) => {
   const played = scenarioOf(() => {
     let timer: NodeJS.Timeout | undefined

@@ -216,3 +216,17 @@ t.test('the timeline shows each program, on the side of its machine', async (t) 
     sides: [['pi/one', 'pi/two']],
   })
 })
+
+t.test('on a WiFi each machine has its updater, also those that a trial adds', async (t) => {
+  const file = write(t, `${START} setTimeout(() => console.log(lyre.peers().length), 9_000)`)
+  let site: SimulatedProject
+  const made = scenario(({ project }) => {
+    site = project({ file })
+  })
+  const capacity = { program: 'one', count: 3 }
+  await runScenario(made, planScenario(made, { seed: 1, wifi: 'n', stormMs: 1_000, capacity }))
+  t.same(
+    site.program('one').copies.flatMap(({ output }) => output),
+    ['5', '5', '5'],
+  )
+})

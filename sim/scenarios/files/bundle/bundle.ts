@@ -7,13 +7,21 @@ import { Script } from 'node:vm'
 import type * as Esbuild from 'esbuild'
 import { UsageError } from '../../../../src/errors.ts'
 import { isDebugged } from '../../debugger.ts'
+import { noteCaught } from '../../errors/error-hooks.ts'
 import { guardCatchBlocks } from '../dead-process-unwinding.ts'
 import { builtInGlobalsIn, linkGlobals, share } from '../global-object.ts'
 import { Project } from '../project-paths.ts'
 import { askForModuleObjects, prepareModuleObjects } from './common-js.ts'
 import { sourceMapComment } from './debug-source-map.ts'
+import { replaceGlobalIdioms } from './global-idioms.ts'
 import { findUndeclared } from './implicit-globals.ts'
-import { createNoteCall, findMockLines, instrumentMocks, type NoteCall } from './mock-calls.ts'
+import {
+  createNoteCall,
+  findMockLines,
+  instrumentMocks,
+  type NoteCall,
+  sourcesOf,
+} from './mock-calls.ts'
 import { LOADER, quote } from './module-names.ts'
 import type { BundleRequest } from './plugin.ts'
 import { resolveIn } from './require-resolve.ts'
@@ -70,6 +78,10 @@ export interface Bundle extends Pick<BundleRequest, 'app'> {
   /** The modules of Node.js and of Lyre that it may load. */
   readonly modules: readonly string[]
   readonly isCommonJs: boolean
+  /** The real paths of the sources of its project's mocks. */
+  readonly mockFiles: readonly string[]
+  /** Whether it has the code of an HTTP server. */
+  readonly mayListen: boolean
   /** Runs the top level of the program. */
   start(loader: Loader, globals: OwnGlobals): Promise<void>
 }
@@ -78,22 +90,16 @@ export interface Bundle extends Pick<BundleRequest, 'app'> {
  * The compiled bundle. It returns accessors for the variables that shadow globals, and the
  * program's top level as a function.
  */
-type Compiled = (
-  lateScope: object,
-) => (
-  loader: Loader & { readonly noteCall: NoteCall; readonly noteCatch: typeof noteCatch },
+type Compiled = (lateScope: object) => (
+  loader: Loader & {
+    readonly noteCall: NoteCall
+    readonly noteCatch: typeof noteCatch
+    readonly noteCaught: typeof noteCaught
+  },
   require: unknown,
   global: unknown,
   createModule: (path: string) => object,
 ) => [globals: object, run: () => Promise<void>]
-
-/**
- * Matches the idioms with which packages get the global object, such as
- * `Function("return this")()`, in esbuild's output.
- */
-const FINDS_GLOBAL = /(?<![\w$.])(new )?Function\("return this;?"\)\(\)|\(0, eval\)\("this"\)/g
-/** Matches the idiom with which packages hide an import() from compilers, in esbuild's output. */
-const HIDES_IMPORT = /(?<![\w$.])(new )?Function\("\w+", "return import\(\w+\);?"\)/g
 
 const bundles = new Map<string, Bundle>()
 
@@ -150,13 +156,17 @@ async function bundle(esbuild: typeof Esbuild, request: BundleRequest): Promise<
   const isStrict = files.every(
     (path) => inputs[path]?.format === 'esm' || path.endsWith('.json') || hasUseStrict(text, path),
   )
-  const guarded = guardCatchBlocks(text, map, `${LOADER}.checkAlive();`)
+  const guarded = guardCatchBlocks(
+    text,
+    map,
+    (error) => `${LOADER}.checkAlive();${LOADER}.noteCaught(${error});`,
+  )
   const { code, late } = restoreDeclarations(guarded, map, folder)
   const mockLines = findMockLines(built, request, folder)
   const watched = instrumentSchedulers(instrumentMocks(code, map, mockLines), built)
-  const body = askForModuleObjects(awaitImportsTogether(watched, files, main), '__lyreModule')
-    .replace(FINDS_GLOBAL, (found) => '__lyreGlobal'.padEnd(found.length))
-    .replace(HIDES_IMPORT, (found) => `${LOADER}.refuseImport`.padEnd(found.length))
+  const body = replaceGlobalIdioms(
+    askForModuleObjects(awaitImportsTogether(watched, files, main), '__lyreModule'),
+  )
 
   const globals = [...new Set([...OWN_GLOBALS, ...builtInGlobalsIn(text)])].filter(
     (name) => name !== 'require',
@@ -182,6 +192,8 @@ async function bundle(esbuild: typeof Esbuild, request: BundleRequest): Promise<
     ]),
     modules: [...imported.modules],
     isCommonJs: inputs[main]?.format === 'cjs',
+    mockFiles: sourcesOf(mockLines, map, folder),
+    mayListen: imported.modules.has('node:http') && text.includes('.listen('),
     start(loader, { require, global }) {
       resolveIn(project)
       const { main, create } = createModuleObjects((file) =>
@@ -191,7 +203,7 @@ async function bundle(esbuild: typeof Esbuild, request: BundleRequest): Promise<
 
       const expose: Loader['expose'] = (read) => loader.expose(withEarlyReads(read))
       const [accessors, run] = compiled(createLateScope(late))(
-        { ...loader, expose, noteCall: createNoteCall(mockLines), noteCatch },
+        { ...loader, expose, noteCall: createNoteCall(mockLines), noteCatch, noteCaught },
         require,
         global,
         create,

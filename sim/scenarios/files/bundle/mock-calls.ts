@@ -2,7 +2,7 @@
 // each of their functions gets a first statement. A proxy would change identities and bindings.
 
 import type { SourceMap, SourceMapping } from 'node:module'
-import { join } from 'node:path'
+import { join, resolve } from 'node:path'
 import { describeInstance, memberOf, snapshotArguments } from '../../actions/descriptions.ts'
 import { currentExecutionContext } from '../../execution-context.ts'
 import type { Built } from './build.ts'
@@ -52,6 +52,17 @@ export function findMockLines(built: Built, { app }: BundleRequest, folder: stri
     if (line.startsWith('// ') && Object.hasOwn(inputs, line.slice(3))) file = line.slice(3)
     return ofMocks.has(file) && !ofProgram.has(file) ? index : []
   })
+}
+
+/** The real paths of the sources that these lines come from. */
+export function sourcesOf(lines: readonly number[], map: SourceMap, folder: string): string[] {
+  const paths = lines.flatMap((line) => {
+    const { generatedLine, originalSource }: Partial<SourceMapping> = map.findEntry(line, 2 ** 20)
+    return generatedLine === line && originalSource
+      ? resolve(folder, decodeURI(originalSource))
+      : []
+  })
+  return [...new Set(paths)]
 }
 
 /**

@@ -1,7 +1,7 @@
 // Reports the errors that schedulers catch from their jobs, because some of them print nothing.
 // Other packages are left alone: they usually hand an error back to the program.
 
-import { currentExecutionContext } from '../../execution-context.ts'
+import { noteFailure } from '../../errors/error-hooks.ts'
 import { ownSites } from '../../stack-traces.ts'
 import type { Built } from './build.ts'
 import { LOADER } from './module-names.ts'
@@ -30,8 +30,5 @@ export function instrumentSchedulers(code: string, { files }: Built): string {
 export function noteCatch(error: unknown): void {
   if (!(error instanceof Error)) return
   const [aboveScheduler] = String(error.stack).split(SCHEDULER)
-  if (ownSites({ stack: aboveScheduler }).length === 0) return
-
-  const executionContext = currentExecutionContext()
-  executionContext?.handlers.jobThrew?.(executionContext, error)
+  if (ownSites({ stack: aboveScheduler }).length > 0) noteFailure({ error })
 }

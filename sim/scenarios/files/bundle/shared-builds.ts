@@ -6,6 +6,7 @@ import type * as Esbuild from 'esbuild'
 import type { Project } from '../project-paths.ts'
 import { type Built, build } from './build.ts'
 import type { BundleRequest } from './plugin.ts'
+import { testRewrites } from './self-test.ts'
 
 /** A build in a form that threads can send. */
 export interface SharedBuild extends Omit<Built, 'map'> {
@@ -44,6 +45,7 @@ export async function buildOrReuse(
     return { ...shared, map: new SourceMap(JSON.parse(shared.mapText)) }
   }
 
+  await testRewrites(esbuild)
   const { map, ...rest } = await build(esbuild, request, project)
   publish?.({ ...rest, key, outsideFiles: [...project.outsideFiles] })
   return { ...rest, map }

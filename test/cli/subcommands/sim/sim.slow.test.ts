@@ -175,9 +175,8 @@ t.test('a repro file is replayed with or without logs, as it was run', async (t)
     sim(t, 'replay', other, '--json', '--log', newFolder(t)),
   ])
   t.equal(same.json.digest, same.json.recorded.digest)
-  t.equal(more.json.recorded, undefined, 'what the file says is of another run')
-  t.not(more.json.digest, same.json.digest)
-  t.equal(readdirSync(logs).length, 1)
+  t.match(more, { code: 2, errors: /would be another run/ })
+  t.same(readdirSync(logs), [])
   t.equal(kept.json.digest, kept.json.recorded.digest, 'a plan that has a level keeps it')
 })
 

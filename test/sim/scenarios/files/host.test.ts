@@ -94,19 +94,3 @@ t.test('a port is free after a close or an exit, and at another address', async 
     setTimeout(() => process.exit(75), 1_500)`
   t.same((await playFile(writeProject(t, main), { restartOn: [75] })).warnings, [])
 })
-
-t.test("a request to a program's server is a warning, unless fetch names it", async (t) => {
-  const main = `import http from 'http'; http.createServer().listen(3000)
-    for (const host of ['localhost:3000', 'localhost:8086', 'cloud.example:3000'].slice(0, process.argv[2]))
-      await fetch('http://' + host)`
-  const file = writeProject(t, main)
-  const answer = () => new Response()
-  const { warnings } = await playFile(file, { fetch: answer })
-  t.match(
-    warnings.join('\n'),
-    /^ada uses .*localhost:3000, but the server of ada gets no request.*$/,
-  )
-
-  const named = { args: ['1'], fetch: { 'http://localhost:3000': answer } }
-  t.same((await playFile(file, named)).warnings, [])
-})

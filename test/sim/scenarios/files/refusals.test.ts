@@ -13,8 +13,8 @@ const CASES = [
   ["await globalThis.fetch('http://127.0.0.1:1')", 'uses fetch()', 'option fetch:'],
   [
     "process.getBuiltinModule('http').get('http://127.0.0.1:1')",
-    'uses get() of node:http',
-    'adapter:',
+    'sends a request to http://127.0.0.1:1',
+    'option fetch:',
   ],
   ["await promisify(execFile)('absent')", 'uses execFile() of node:child_process'],
   ["new Worker('./absent.js')", 'uses Worker() of node:worker_threads'],

@@ -2,17 +2,16 @@
 // is no HTTP on the wire.
 
 import { inspect } from 'node:util'
-import { withSite } from '../../src/base/call-site.ts'
-import { UsageError } from '../../src/errors.ts'
-import type { Repair } from '../runs/fault-target.ts'
-import type { FaultOf } from '../runs/faults/scheduled-fault.ts'
-import { withoutSecrets } from './actions/descriptions.ts'
-import { type ExecutionContext, outside } from './execution-context.ts'
-import type { PendingCalls, TrackedCall } from './pending-calls.ts'
-import type { HitRequest } from './plan-and-result-types.ts'
-import type { FetchHandler, ProgramOptions } from './program-types.ts'
-import type { ServerWarnings } from './server-warnings.ts'
-import { ownSites, userSite } from './stack-traces.ts'
+import { withSite } from '../../../src/base/call-site.ts'
+import { UsageError } from '../../../src/errors.ts'
+import type { Repair } from '../../runs/fault-target.ts'
+import type { FaultOf } from '../../runs/faults/scheduled-fault.ts'
+import { withoutSecrets } from '../actions/descriptions.ts'
+import { type ExecutionContext, outside } from '../execution-context.ts'
+import type { PendingCalls, TrackedCall } from '../pending-calls.ts'
+import type { HitRequest } from '../plan-and-result-types.ts'
+import type { FetchHandler, ProgramOptions } from '../program-types.ts'
+import { ownSites, userSite } from '../stack-traces.ts'
 
 export type FetchArguments = Parameters<typeof fetch>
 
@@ -23,7 +22,6 @@ export type Servers = readonly (readonly [address: string, handler: FetchHandler
 interface RunContext {
   /** The execution context of the scenario, in which the servers run. */
   readonly executionContext: ExecutionContext
-  readonly serverWarnings: ServerWarnings
   pendingCallsOf(name: string): PendingCalls
 }
 
@@ -126,12 +124,11 @@ export class SimulatedFetch {
       return Promise.reject(error)
     }
 
-    const [prefix, handler] = servers.find(([address]) => isBelow(request.url, address)) ?? []
+    const handler = handlerFor(servers, request.url)
     if (handler === undefined) {
       const [what, advice] = lacksServer(args)
       return this.#refuse(`${name} cannot be simulated: it ${what} at ${userSite()}. ${advice}`)
     }
-    if (prefix === '') this.#context.serverWarnings.noteRequest(executionContext, request.url)
 
     const fault = this.#faults.findLast(({ machines }) => machines.includes(name))
     const answer = new Promise<Response>((resolve, reject) => {
@@ -143,6 +140,7 @@ export class SimulatedFetch {
 
       const arrive = (response: Response): void => {
         signal.removeEventListener('abort', abort)
+        if (response.status >= 400) executionContext.handlers.errors.handleRefusal(executionContext)
         if (response.type === 'error') reject(withSite(networkError(fault), work.caller))
         else resolve(receivedOf(response, request.url, signal))
       }
@@ -153,13 +151,7 @@ export class SimulatedFetch {
     const work = this.#context
       .pendingCallsOf(name)
       .watch(answer, method, () => `fetch() of ${describe()}`)
-    executionContext.handlers.act(executionContext, {
-      kind: 'request',
-      method,
-      id: request.method,
-      first: request.url,
-      prepare: () => describe,
-    })
+    noteRequest(executionContext, method, request.method, request.url)
     if (fault !== undefined) {
       const hit = { at: this.#now, name, text: describe(), how: fault.how, work }
       // Keep one hit per fault type and stack, so that retries do not evict the first attempt,
@@ -228,6 +220,10 @@ function receivedOf(response: Response, url: string, signal: AbortSignal): Respo
   return Object.defineProperty(new Response(body, response), 'url', { value: url })
 }
 
+export function handlerFor(servers: Servers | undefined, url: string): FetchHandler | undefined {
+  return servers?.find(([address]) => isBelow(url, address))?.[1]
+}
+
 function isBelow(url: string, address: string): boolean {
   return address === '' || (url.startsWith(address) && /^([/?#]|$)/.test(url.slice(address.length)))
 }
@@ -239,4 +235,21 @@ function networkError(fault: FaultOf<'fetch'> | undefined): TypeError {
   const [call, code] = fault?.how === 'lost' ? ['read', 'ECONNRESET'] : ['connect', 'ECONNREFUSED']
   const cause = Object.assign(new Error(`${call} ${code}`), { code })
   return new TypeError('fetch failed', { cause })
+}
+
+/** Lists a request among the last actions of a failure. */
+export function noteRequest(
+  context: ExecutionContext,
+  called: unknown,
+  method: string,
+  url: string,
+): void {
+  const describe = (): string => `${method} ${withoutSecrets(url, context.variables)}`
+  context.handlers.act(context, {
+    kind: 'request',
+    method: called,
+    id: method,
+    first: url,
+    prepare: () => describe,
+  })
 }

@@ -1,0 +1,208 @@
+// Collects the errors that fail no run by themselves, because a program has printed them, or Lyre or
+// a package has caught them from a handler. Those that a fault or a mock explains are left out.
+
+import { captureSite } from '../../../src/base/call-site.ts'
+import type { HandlerFailure } from '../../../src/base/failure-observer.ts'
+import { UsageError } from '../../../src/errors.ts'
+import type { Lyre } from '../../../src/node/lyre.ts'
+import { withoutSecrets } from '../actions/descriptions.ts'
+import type { ErrorObserver, ExecutionContext } from '../execution-context.ts'
+import type { CaughtError } from '../plan-and-result-types.ts'
+import { beginsAtUser, describeError, ownSites } from '../stack-traces.ts'
+import { type CatchPlace, hasEndedWork } from './ended-work.ts'
+import { isExpected } from './expected-errors.ts'
+import { errorIn } from './printed-errors.ts'
+
+const TEXT_LENGTH_MAX = 200
+const THROWN_AT = 'thrown at '
+/** A program prints an error, or throws for a status, within this time after it has got it. */
+const RECENT_MS = 100
+const RECENT_MAX = 16
+/** How long the start of a process lasts. */
+const START_MS = 1_000
+
+/** What the errors need of their run. */
+interface RunContext {
+  /** Undefined for the scenario itself. Only files have `mockFiles`. */
+  copyOf(
+    name: string,
+  ): { readonly nodes: readonly Lyre[]; readonly mockFiles?: readonly string[] } | undefined
+  onFound(found: CaughtError, error: Error): void
+}
+
+/** An error that a program or a package has caught. */
+interface Seen {
+  readonly error: Error
+  readonly at: number
+  place: CatchPlace | undefined
+  hasEndedRead: boolean
+  isJudged: boolean
+}
+
+interface ProcessErrors {
+  recent: Seen[]
+  /** The expected errors with which its work may have ended. */
+  expected: Seen[]
+  /** When a server last answered it with a status of 400 or more. */
+  refusedAt: number
+}
+
+/** The caught errors of one run. */
+export class CaughtErrors implements ErrorObserver {
+  readonly #run: RunContext
+  readonly #processes = new Map<ExecutionContext, ProcessErrors>()
+  readonly #found = new Map<string, CaughtError>()
+  readonly #tolerated: (string | RegExp)[] = []
+  /** The line that threw, by the text of each `round-failed`. */
+  readonly #roundSites = new Map<string, string>()
+
+  constructor(run: RunContext) {
+    this.#run = run
+  }
+
+  /** One for each line that threw. */
+  get found(): CaughtError[] {
+    return [...this.#found.values()]
+  }
+
+  tolerate(pattern: string | RegExp): void {
+    if (pattern instanceof RegExp || (typeof pattern === 'string' && pattern !== ''))
+      this.#tolerated.push(pattern)
+    else throw new UsageError("tolerate() needs a part of an error's message, or a RegExp")
+  }
+
+  /** The words that name the line of a `round-failed` with this text. Empty if it is unknown. */
+  originOfRound(text: string): string {
+    const site = this.#roundSites.get(text)
+    return site === undefined ? '' : `${THROWN_AT}${site}: `
+  }
+
+  watchCatch(context: ExecutionContext, method: unknown): (error: unknown) => void {
+    const isStarting = context.clock.now() < context.beganAt + START_MS
+    const site = isStarting ? captureSite(method) : {}
+    const hasNode =
+      isStarting && this.#run.copyOf(context.name)?.nodes.some(({ state }) => state === 'started')
+    return (error) => {
+      const seen = this.#see(context, error)
+      if (seen && beginsAtUser(site) && ownSites(site).length === 1)
+        seen.place = hasNode ? 'start' : 'main'
+    }
+  }
+
+  handleCaught(context: ExecutionContext, error: unknown): void {
+    this.#see(context, error)
+  }
+
+  handleFailure(
+    context: ExecutionContext,
+    { error, roundText, hasEndedRead = false }: HandlerFailure,
+  ): void {
+    const seen = this.#see(context, error)
+    if (seen === undefined) return
+    seen.hasEndedRead ||= hasEndedRead
+    const [site] = roundText ? ownSites(seen.error) : []
+    if (roundText && site) this.#roundSites.set(roundText, site)
+    this.#judge(context, seen)
+  }
+
+  handleOutput(context: ExecutionContext, text: string): void {
+    const isPrinted = ({ error: { message } }: Seen): boolean =>
+      message !== '' && (text.includes(message) || text.includes(JSON.stringify(message)))
+    const seen = this.#recentOf(context).findLast(isPrinted) ?? this.#see(context, errorIn(text))
+    if (seen) this.#judge(context, seen)
+  }
+
+  handleServerError(context: ExecutionContext): void {
+    const seen = this.#recentOf(context).at(-1)
+    if (seen) this.#judge(context, seen)
+  }
+
+  handleRefusal(context: ExecutionContext): void {
+    this.#processOf(context).refusedAt = context.clock.now()
+  }
+
+  /** Adds the expected errors after which a program has not worked again. */
+  checkEnd(): void {
+    for (const [context, { expected }] of this.#processes) {
+      const copy = this.#run.copyOf(context.name)
+      // A function of a scenario ends its loops on purpose, when the recovery period begins.
+      if (context.isOver || copy?.mockFiles === undefined) continue
+      const jobs = [...context.handlers.jobs.jobs].filter(
+        (job) => job.context === context && job.sites.length > 0,
+      )
+      for (const seen of expected) {
+        if (hasEndedWork(seen, jobs, copy.nodes.length > 0)) this.#add(context, seen.error, true)
+      }
+    }
+  }
+
+  #see(context: ExecutionContext, error: unknown): Seen | undefined {
+    if (context.isOver || !(error instanceof Error)) return undefined
+    const recent = this.#recentOf(context)
+    const seen = recent.find((one) => one.error === error) ?? {
+      error,
+      at: context.clock.now(),
+      place: undefined,
+      hasEndedRead: false,
+      isJudged: false,
+    }
+    this.#processOf(context).recent = [
+      ...recent.filter((one) => one !== seen).slice(-RECENT_MAX),
+      seen,
+    ]
+    return seen
+  }
+
+  #judge(context: ExecutionContext, seen: Seen): void {
+    const copy = this.#run.copyOf(context.name)
+    if (seen.isJudged || copy === undefined) return
+    seen.isJudged = true
+
+    const { error, at } = seen
+    const process = this.#processOf(context)
+    // Programs often quote an error in a new one, and throw for a status that is not ok.
+    const quoted = process.recent.filter(
+      (one) =>
+        one === seen || (one.error.message && String(error.message).includes(one.error.message)),
+    )
+    const isForStatus =
+      at <= process.refusedAt + RECENT_MS && !/^(Type|Reference)Error$/.test(error.name)
+    if (isForStatus || quoted.some((one) => isExpected(one.error, copy.mockFiles ?? []))) {
+      process.expected = [...process.expected.filter(({ place }) => place), seen]
+    } else this.#add(context, error, false)
+  }
+
+  #add({ name, variables }: ExecutionContext, error: Error, hasEndedWork: boolean): void {
+    const [site = hasEndedWork ? 'a line of a package' : undefined] = ownSites(error)
+    const whole = describeError(error)
+    const isTolerated = (pattern: string | RegExp): boolean =>
+      typeof pattern === 'string' ? whole.includes(pattern) : whole.search(pattern) >= 0
+    if (site === undefined || this.#tolerated.some(isTolerated)) return
+
+    const shown = withoutSecrets(whole, variables).replace(/\s+/g, ' ').slice(0, TEXT_LENGTH_MAX)
+    const text = `${name} ${hasEndedWork ? 'stopped its work' : 'went on'} after an error, ${THROWN_AT}${site}: ${shown}`
+    const found = this.#found.get(site) ?? { name, site, text, count: 0 }
+    this.#found.set(site, { ...found, count: found.count + 1 })
+    this.#run.onFound(found, error)
+  }
+
+  #recentOf(context: ExecutionContext): Seen[] {
+    const since = context.clock.now() - RECENT_MS
+    return this.#processes.get(context)?.recent.filter(({ at }) => at >= since) ?? []
+  }
+
+  #processOf(context: ExecutionContext): ProcessErrors {
+    const process = this.#processes.get(context) ?? {
+      recent: [],
+      expected: [],
+      refusedAt: Number.NEGATIVE_INFINITY,
+    }
+    this.#processes.set(context, process)
+    return process
+  }
+}
+
+/** The line that threw, if a warning of a run is about a caught error. */
+export function throwSiteOf(warning: string): string | undefined {
+  return warning.split(THROWN_AT)[1]?.split(': ')[0]
+}

@@ -1,0 +1,44 @@
+// request() and get() of node:http and node:https in a program file. Each request gets its own
+// simulated socket, without an agent and without TLS.
+
+import type { ClientRequest, IncomingMessage, RequestOptions } from 'node:http'
+import { lacksServer } from '../http/simulated-fetch.ts'
+import { SimulatedSocket } from '../http/socket.ts'
+import type { Machine } from './process-interface.ts'
+
+type Client = Pick<typeof import('node:http'), 'request' | 'globalAgent'>
+
+/** The members that replace those of the real module. */
+export function clientOf(machine: Machine, real: Client): object {
+  const { executionContext: context, http } = machine
+
+  function request(...args: unknown[]): ClientRequest {
+    machine.checkAlive()
+    const callback = typeof args.at(-1) === 'function' ? args.splice(-1) : []
+    const target = typeof args[0] === 'string' || args[0] instanceof URL ? args.splice(0, 1) : []
+    const socket = new SimulatedSocket(context)
+    let port: unknown
+    const createConnection = (options: RequestOptions): SimulatedSocket => {
+      port = options.port
+      return socket.setTimeout(options.timeout ?? 0)
+    }
+
+    const { defaultPort } = Object(real.globalAgent)
+    const options = { defaultPort, ...Object(args[0]), agent: undefined, createConnection }
+    const sent: ClientRequest = Reflect.apply(real.request, real, [...target, options, ...callback])
+    // A listener would change what Node.js does with a response that the program ignores.
+    const { emit } = sent
+    sent.emit = (event: string, ...rest: unknown[]) => {
+      if (event === 'response' && Number((rest[0] as IncomingMessage).statusCode) >= 400)
+        context.handlers.errors.handleRefusal(context)
+      return Reflect.apply(emit, sent, [event, ...rest])
+    }
+
+    const host = sent.host.includes(':') ? `[${sent.host}]` : sent.host
+    const { href } = new URL(`${sent.protocol}//${host}:${port}${sent.path}`)
+    if (!http.connect(context, href, socket))
+      machine.refuse(`sends a request to ${new URL(href).origin}`, lacksServer([href])[1])
+    return sent
+  }
+  return { request, get: (...args: unknown[]) => request(...args).end() }
+}

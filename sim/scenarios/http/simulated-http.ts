@@ -1,0 +1,131 @@
+// Decides where a request goes: to the option `fetch`, or over the simulated network to the server
+// of a program.
+
+import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
+import type { Host } from '../../../src/host/host.ts'
+import type { Lyre } from '../../../src/node/lyre.ts'
+import type { Simulation } from '../../simulation.ts'
+import type { SimulatedNodeRecord } from '../../world/simulated-node.ts'
+import { type ExecutionContext, outside } from '../execution-context.ts'
+import type { FetchHandler } from '../program-types.ts'
+import { fetchOverSocket, headersOf } from './fetch-over-socket.ts'
+import type { ProgramServers } from './program-servers.ts'
+import {
+  type FetchArguments,
+  handlerFor,
+  type Servers,
+  type SimulatedFetch,
+} from './simulated-fetch.ts'
+import { type SimulatedSocket, socketError } from './socket.ts'
+
+const HTTP_PORT = 80
+const OWN_MACHINE = /^(localhost|127\.[\d.]+|0\.0\.0\.0|\[::1?\])$/
+
+const fallbacks = new WeakSet<FetchHandler>()
+
+/** Marks a handler that answers only where no program does. */
+export function asFallback(handler: FetchHandler): FetchHandler {
+  fallbacks.add(handler)
+  return handler
+}
+
+/** The parts of a run that its requests use. */
+interface RunContext {
+  readonly simulation: Simulation
+  readonly simulatedFetch: SimulatedFetch
+  readonly servers: ProgramServers
+  /** The option `fetch` of a copy. */
+  handlersOf(name: string): Servers | undefined
+  /** The machine from which the scenario itself sends requests. */
+  operatorHost(): Host
+}
+
+export class SimulatedHttp {
+  readonly servers: ProgramServers
+  readonly #run: RunContext
+
+  constructor(run: RunContext) {
+    this.#run = run
+    this.servers = run.servers
+  }
+
+  /** See `ExecutionHandlers.fetch()`. */
+  fetch(
+    context: ExecutionContext,
+    method: unknown,
+    args: FetchArguments,
+  ): Promise<Response> | undefined {
+    const dial = this.#dialerOf(context, String(Object(args[0]).url ?? args[0]))
+    if (dial) return fetchOverSocket(context, method, args, dial)
+    const handlers = this.#run.handlersOf(context.name)
+    return handlers && this.#run.simulatedFetch.fetch(context, handlers, method, args)
+  }
+
+  /**
+   * Connects the socket of a request of node:http.
+   * @returns false if nothing answers that URL.
+   */
+  connect(context: ExecutionContext, url: string, socket: SimulatedSocket): boolean {
+    const dial = this.#dialerOf(context, url)
+    if (dial) dial(socket)
+    else if (!handlerFor(this.#run.handlersOf(context.name), url)) return false
+    else {
+      const bridge = createServer((request, response) => {
+        const fail = ({ cause }: Error): unknown =>
+          socket.destroy((cause as Error) ?? socketError('read', 'ECONNRESET'))
+        this.#passToFetch(context, url, request, response).catch(fail)
+      })
+      bridge.emit('connection', socket.createPeer())
+    }
+    return true
+  }
+
+  async #passToFetch(
+    context: ExecutionContext,
+    url: string,
+    request: IncomingMessage,
+    response: ServerResponse,
+  ): Promise<void> {
+    const { method = 'GET' } = request
+    const bytes = Buffer.concat(await request.toArray())
+    const body = bytes.length === 0 || method === 'GET' ? null : bytes
+    const answer = (await this.fetch(context, this.fetch, [
+      url,
+      { method, body, headers: headersOf(request) },
+    ])) as Response
+
+    response.sendDate = false
+    response.writeHead(answer.status, [...answer.headers].flat())
+    for await (const chunk of answer.body ?? []) response.write(chunk)
+    response.end()
+  }
+
+  /** @returns undefined unless the URL leads to a program. */
+  #dialerOf(
+    context: ExecutionContext,
+    url: string,
+  ): ((socket: SimulatedSocket) => void) | undefined {
+    if (!/^http:/i.test(url) || !URL.canParse(url)) return undefined
+    const { hostname, port: digits, href } = new URL(url)
+    const handler = handlerFor(this.#run.handlersOf(context.name), href)
+    if (handler && !fallbacks.has(handler)) return undefined
+
+    const port = Number(digits || HTTP_PORT)
+    const isOwn = OWN_MACHINE.test(hostname)
+    const wanted = isOwn ? context.hostname.toLowerCase() : hostname.replace(/\.local$/, '')
+    const [any] = this.#run.simulation.nodes as SimulatedNodeRecord[]
+    const machine = any?.process.network.machines.find(
+      (one) => one.name.toLowerCase() === wanted || one.has(wanted),
+    )
+    // A scenario has no other servers, so a wrong port is refused as on a real machine.
+    if (machine === undefined || (context.lyre && !this.servers.has(machine.name, port)))
+      return undefined
+
+    const host = (context.lyre as Lyre | undefined)?.host ?? outside(() => this.#run.operatorHost())
+    const address = isOwn ? '127.0.0.1' : machine.address
+    return (socket) => {
+      if (address === undefined) socket.handlers.close('the machine has no address')
+      else socket.attach(host.streams.connect({ address, port }, socket.handlers))
+    }
+  }
+}

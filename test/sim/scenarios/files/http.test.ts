@@ -1,0 +1,66 @@
+/** HTTP between simulated programs. */
+
+import t from 'tap'
+import { playFile, printedBy, writeProject } from './without-node.ts'
+
+const SERVER = `import http from 'http'; import https from 'https'; import { text } from 'stream/consumers'
+  const server = http.createServer(async (request, response) => {
+    try {
+      if (request.url === '/bug') missing()
+      if (request.url === '/old') return response.writeHead(303, { location: '/' }).end()
+      response.end(request.method + ' ' + (await text(request)).length)
+    } catch (error) { response.writeHead(500).end() }
+  })
+  await new Promise((resolve) => server.listen(8080, resolve))
+  const post = (client, url) => new Promise((resolve) =>
+    client.request(url, { method: 'POST' }, (answer) => resolve(text(answer)))
+      .on('error', ({ code }) => resolve(code)).end('abc'));`
+
+const playScript = (t, script) =>
+  playFile(writeProject(t, SERVER), { more: (tools) => tools.script(script) })
+
+t.test('a program reaches a server with fetch() and node:http', async (t) => {
+  const main = `${SERVER}
+    console.log(await post(http, 'http://localhost:8080'))
+    for (const path of ['/', '/old'])
+      console.log(await (await fetch('http://ada.local:8080' + path, { method: 'PUT', body: 'x'.repeat(1e6) })).text())`
+  t.same(await printedBy(t, main), ['POST 3', 'PUT 1000000', 'GET 0'])
+})
+
+t.test("the option fetch answers node:https, and wins over a program's server", async (t) => {
+  const main = `${SERVER}
+    for (const path of ['/', '/down']) console.log(await post(https, 'https://cloud.example' + path))
+    console.log(await post(http, 'http://localhost:8080'))`
+  const fetch = async (request) =>
+    request.url.endsWith('down')
+      ? Response.error()
+      : new Response(request.url + (await request.text()))
+  t.same(await printedBy(t, main, { fetch }), [
+    'https://cloud.example/abc',
+    'ECONNREFUSED',
+    'http://localhost:8080/abc',
+  ])
+})
+
+t.test("a scenario's requests meet the faults, and a route that throws is named", async (t) => {
+  const seen = []
+  const get = (path) =>
+    fetch(`http://ada:8080${path}`, { signal: AbortSignal.timeout(2_000) }).then(
+      ({ status }) => seen.push(status),
+      ({ name }) => seen.push(name),
+    )
+  const { warnings, timers } = await playScript(t, async ({ sleep, partition, heal }) => {
+    await sleep(1_000)
+    await get('/bug')
+    partition([['ada']])
+    await get('/')
+    heal()
+    await get('/')
+  })
+  t.same(seen, [500, 'TimeoutError', 200])
+  t.match([warnings, timers], [[/main.mjs:4:.*missing/], [{ kind: 'listening', hasRun: true }]])
+})
+
+t.test('a server without a request is named', async (t) => {
+  t.match((await playScript(t, () => {})).timers, [{ sites: ['port 8080'], hasRun: false }])
+})

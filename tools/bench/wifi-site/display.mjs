@@ -1,0 +1,4 @@
+import { startLyre } from 'lyre'
+
+const lyre = await startLyre()
+lyre.on('value', () => {})
