@@ -42,8 +42,8 @@ export interface ScenarioOptions<List extends string = string> {
    */
   readonly strict?: boolean | undefined
   /**
-   * Whether a run fails if a program prints an error, or a handler throws one, that no fault or mock
-   * explains. Otherwise that is a warning. Default: false.
+   * Whether a run fails if a program prints an error, or a handler throws one, that no fault or
+   * mock explains. Otherwise that is a warning. Default: false.
    */
   readonly failOnErrors?: boolean | undefined
   /**

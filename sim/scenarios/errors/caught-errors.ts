@@ -1,5 +1,5 @@
-// Collects the errors that fail no run by themselves, because a program has printed them, or Lyre or
-// a package has caught them from a handler. Those that a fault or a mock explains are left out.
+// Collects the errors that fail no run by themselves, because a program has printed them, or Lyre
+// or a package has caught them from a handler. Those that a fault or a mock explains are left out.
 
 import { captureSite } from '../../../src/base/call-site.ts'
 import type { HandlerFailure } from '../../../src/base/failure-observer.ts'

@@ -11,7 +11,9 @@ export interface ScriptTools {
   /** Pulls the network cable of a machine. */
   unplug(machine: string): void
   plug(machine: string): void
-  /** Splits the network into sides: `partition([['pi-1']])` cuts that machine off from all others. */
+  /**
+   * Splits the network into sides: `partition([['pi-1']])` cuts that machine off from all others.
+   */
   partition(sides: readonly (readonly string[])[], options?: { readonly oneWay?: boolean }): void
   /** Ends the partitions of the script, and plugs its cables in again. */
   heal(): void

@@ -1,5 +1,5 @@
-// Proves that each rewrite still matches what this version of esbuild prints. A rewrite that matches
-// nothing would let runs pass that should fail.
+// Proves that each rewrite still matches what this version of esbuild prints. A rewrite that
+// matches nothing would let runs pass that should fail.
 
 import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'

@@ -192,7 +192,9 @@ export class FeedArchive {
     await this.#saveLimit()
   }
 
-  /** Each finished file pays for one old file, so neither restarts nor other programs delete more. */
+  /**
+   * Each finished file pays for one old file, so neither restarts nor other programs delete more.
+   */
   async #keepReserve(finished: readonly LineFile[]): Promise<void> {
     const now = this.#lyre.clock.now()
     if (finished.length === 0 && now < this.#measureAt) return
