@@ -29,7 +29,7 @@ export interface ErrorObserver {
   handleCaught(context: ExecutionContext, error: unknown): void
   /** Its HTTP server answers with a status of 500 or more. */
   handleServerError(context: ExecutionContext): void
-  /** It gets an answer with a status of 400 or more. */
+  /** It gets a status of 400 or more from a mock, or of 500 or more from a program. */
   handleRefusal(context: ExecutionContext): void
 }
 

@@ -179,7 +179,7 @@ export function checkLines(totals: Totals): string[] {
     ...(totals.warnings.errors.length === 0
       ? []
       : [
-          'hint: --fail-on-errors fails on such errors, except those whose text is in "tolerate" of the project file, or in tolerate() of a scenario',
+          'hint: --fail-on-errors fails on such errors, unless their cause is that of a fault, or their text is in "tolerate" of the project file, or in tolerate() of a scenario',
         ]),
     ...(totals.hint === undefined ? [] : [`hint: ${totals.hint}`]),
   ])

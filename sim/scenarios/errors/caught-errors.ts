@@ -8,7 +8,7 @@ import type { Lyre } from '../../../src/node/lyre.ts'
 import { withoutSecrets } from '../actions/descriptions.ts'
 import type { ErrorObserver, ExecutionContext } from '../execution-context.ts'
 import type { CaughtError } from '../plan-and-result-types.ts'
-import { beginsAtUser, describeError, ownSites } from '../stack-traces.ts'
+import { beginsAtUser, deepenStacks, describeError, ownSites } from '../stack-traces.ts'
 import { type CatchPlace, hasEndedWork } from './ended-work.ts'
 import { isExpected } from './expected-errors.ts'
 import { errorIn } from './printed-errors.ts'
@@ -160,20 +160,23 @@ export class CaughtErrors implements ErrorObserver {
 
     const { error, at } = seen
     const process = this.#processOf(context)
-    // Programs often quote an error in a new one, and throw for a status that is not ok.
-    const quoted = process.recent.filter(
+    // Programs often throw an error of their own for a status, or in place of one that they caught.
+    const isOwn = !/^(Type|Reference|Range)Error$/.test(error.name) && !('syscall' in error)
+    const origins = process.recent.filter(
       (one) =>
-        one === seen || (one.error.message && String(error.message).includes(one.error.message)),
+        one === seen ||
+        (isOwn && !one.isJudged && one.at === at) ||
+        (one.error.message && String(error.message).includes(one.error.message)),
     )
-    const isForStatus =
-      at <= process.refusedAt + RECENT_MS && !/^(Type|Reference)Error$/.test(error.name)
-    if (isForStatus || quoted.some((one) => isExpected(one.error, copy.mockFiles ?? []))) {
+    const isForStatus = isOwn && at <= process.refusedAt + RECENT_MS
+    if (isForStatus || origins.some((one) => isExpected(one.error, copy.mockFiles ?? []))) {
       process.expected = [...process.expected.filter(({ place }) => place), seen]
     } else this.#add(context, error, false)
   }
 
   #add({ name, variables }: ExecutionContext, error: Error, hasEndedWork: boolean): void {
-    const [site = hasEndedWork ? 'a line of a package' : undefined] = ownSites(error)
+    // An error of a package may lack the user's frames, so the line that prints it stands in.
+    const [site = hasEndedWork ? 'a line of a package' : currentSite()] = ownSites(error)
     const whole = describeError(error)
     const isTolerated = (pattern: string | RegExp): boolean =>
       typeof pattern === 'string' ? whole.includes(pattern) : whole.search(pattern) >= 0
@@ -200,6 +203,13 @@ export class CaughtErrors implements ErrorObserver {
     this.#processes.set(context, process)
     return process
   }
+}
+
+function currentSite(): string | undefined {
+  const restore = deepenStacks()
+  const site = captureSite()
+  restore()
+  return ownSites(site)[0]
 }
 
 /** The line that threw, if a warning of a run is about a caught error. */

@@ -7,6 +7,8 @@ import { causesOf, ownSites } from '../stack-traces.ts'
 const FAULT_CODE = /^(ENOSPC|EROFS|EIO|ECONN[A-Z]+|ETIMEDOUT|EPIPE|E[A-Z]+UNREACH|ERR_CANCELED)$/
 /** The name also counts, because a printed error has no class. */
 const FAULT_NAME = /^(Abort|Timeout|Call|Network|Delivery|Term)Error$/
+/** Programs write their own timeouts with Promise.race(). */
+const OWN_TIMEOUT = /\btimed? ?out\b/i
 /** No fault makes a call fail with these. */
 const WRONG_CALL: readonly unknown[] = ['method', 'arguments', 'result']
 
@@ -29,6 +31,7 @@ function isOfFault(error: Error & { readonly code?: unknown }): boolean {
   return (
     error instanceof LyreError ||
     error.message === 'fetch failed' ||
+    (error.name === 'Error' && OWN_TIMEOUT.test(error.message)) ||
     FAULT_NAME.test(error.name) ||
     FAULT_CODE.test(String(error.code))
   )

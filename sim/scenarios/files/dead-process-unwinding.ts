@@ -4,8 +4,11 @@
 import type { SourceMap, SourceMapping } from 'node:module'
 import { currentExecutionContext, type ExecutionContext } from '../execution-context.ts'
 
-/** esbuild prints the head of each catch block on a line of its own. */
-const CATCH = /^\s*\} catch\b.*\{$/
+/**
+ * esbuild prints the head of each catch block on a line of its own. The second form is how Express
+ * catches the error of an async route.
+ */
+const CATCH = /^\s*\} catch\b.*\{$|\.then\(null, function\([\w$]+\) \{$/
 /**
  * A dead process that has been thrown more errors than this is in a retry loop. Ordinary `finally`
  * blocks cause fewer.
@@ -30,7 +33,7 @@ export function guardCatchBlocks(
     const column = text.length - 1
     const entry: Partial<SourceMapping> = map.findEntry(line, column)
     return entry.generatedLine === line && entry.generatedColumn === column
-      ? text + statementOf(/catch \(([\w$]+)\)/.exec(text)?.[1] ?? '')
+      ? text + statementOf(/(?:catch |function)\(([\w$]+)\)/.exec(text)?.[1] ?? '')
       : text
   }
   return code.split('\n').map(guard).join('\n')

@@ -29,7 +29,7 @@ export function clientOf(machine: Machine, real: Client): object {
     // A listener would change what Node.js does with a response that the program ignores.
     const { emit } = sent
     sent.emit = (event: string, ...rest: unknown[]) => {
-      if (event === 'response' && Number((rest[0] as IncomingMessage).statusCode) >= 400)
+      if (event === 'response' && Number((rest[0] as IncomingMessage).statusCode) >= 500)
         context.handlers.errors.handleRefusal(context)
       return Reflect.apply(emit, sent, [event, ...rest])
     }

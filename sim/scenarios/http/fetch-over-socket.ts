@@ -31,8 +31,9 @@ export async function fetchOverSocket(
   dial: (socket: SimulatedSocket) => void,
 ): Promise<Response> {
   const site = captureSite(called)
-  // Node.js loads this class at its first use, which must not happen in a simulated process.
-  const request = new (outside(() => Request))(...args)
+  // Node.js loads these classes at their first use, which must not happen in a simulated process.
+  outside(() => [Request, TransformStream])
+  const request = new Request(...args)
   const { url, method } = request
   const signal = args[1]?.signal ?? request.signal
   noteRequest(context, called, method, url)
@@ -44,7 +45,7 @@ export async function fetchOverSocket(
       const answer = await exchange(context, next, dial)
       const redirected =
         request.redirect === 'follow' && count < REDIRECTS_MAX && redirectOf(next, answer)
-      if (!redirected) return responseOf(answer, next.url)
+      if (!redirected) return responseOf(answer, next)
       answer.resume()
       next = redirected
     }
@@ -80,7 +81,7 @@ function exchange(
       ...(body && { 'content-length': body.length }),
     }
     const request = send(url, { ...options, headers, createConnection: () => socket }, (answer) => {
-      if (Number(answer.statusCode) >= 400) context.handlers.errors.handleRefusal(context)
+      if (Number(answer.statusCode) >= 500) context.handlers.errors.handleRefusal(context)
       resolve(answer)
     })
     request.on('error', reject).end(body)
@@ -98,9 +99,9 @@ function redirectOf(
   return statusCode >= 307 ? { ...sent, url } : { ...sent, url, method: 'GET', body: undefined }
 }
 
-function responseOf(answer: IncomingMessage, url: string): Response {
+function responseOf(answer: IncomingMessage, { url, signal }: Exchange): Response {
   const { statusCode: status = 0, statusMessage: statusText = '' } = answer
-  const body = Readable.toWeb(answer)
+  const body = Readable.toWeb(answer).pipeThrough(new TransformStream(), { signal })
   const response = new Response(WITHOUT_BODY.includes(status) ? null : body, {
     status,
     statusText,

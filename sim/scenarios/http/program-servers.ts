@@ -83,6 +83,14 @@ export class ProgramServers {
     if (result) result.hasRun = true
   }
 
+  /** A request to the local network gets a stand-in's answer, which can hide a wrong address. */
+  noteStray({ name }: ExecutionContext, address: string): void {
+    if (this.#ports.size === 0) return
+    this.#run.warn(
+      `${this.#run.programOf(name)} sends a request to ${address}, but the project's servers are at ${[...this.#ports].sort().join(', ')}`,
+    )
+  }
+
   /** Whether a request goes to a program, and not to a server that the project does not have. */
   has(machine: string, port: number): boolean {
     return this.#ports.has(`${machine}:${port}`) || [...this.#expected.values()].includes(machine)

@@ -4,6 +4,7 @@
 import { inspect } from 'node:util'
 import { withSite } from '../../../src/base/call-site.ts'
 import { UsageError } from '../../../src/errors.ts'
+import type { Lyre } from '../../../src/node/lyre.ts'
 import type { Repair } from '../../runs/fault-target.ts'
 import type { FaultOf } from '../../runs/faults/scheduled-fault.ts'
 import { withoutSecrets } from '../actions/descriptions.ts'
@@ -33,6 +34,7 @@ interface Call {
   readonly fault: FaultOf<'fetch'> | undefined
 }
 
+export const OWN_MACHINE = /^(localhost|127\.[\d.]+|0\.0\.0\.0|\[::1?\])$/
 /** The one-way latency without a fault. */
 const LATENCY_MS = 50
 /**
@@ -180,13 +182,14 @@ export class SimulatedFetch {
     const { url, method, headers, signal } = request
     const body = request.body && (await request.arrayBuffer())
     await travel()
-    if (fault?.how === 'outage' || signal.aborted) return Response.error()
+    if (fault?.how === 'outage' || signal.aborted || isCutOff(executionContext, url))
+      return Response.error()
     const response =
       fault?.how === '503'
         ? new Response('Service Unavailable', { status: 503, statusText: 'Service Unavailable' })
         : await this.#serve(handler, new Request(url, { method, headers, body }))
     await travel()
-    return fault?.how === 'lost' ? Response.error() : response
+    return fault?.how === 'lost' || isCutOff(executionContext, url) ? Response.error() : response
   }
 
   /**
@@ -212,6 +215,14 @@ export class SimulatedFetch {
     this.#context.executionContext.handlers.refuse(new UsageError(text))
     return new Promise(() => {})
   }
+}
+
+/** Whether the request has to leave a machine whose cable is pulled. */
+function isCutOff({ lyre }: ExecutionContext, url: string): boolean {
+  const cards = (lyre as Lyre | undefined)?.host.interfaces()
+  return (
+    cards?.every(({ loopback }) => loopback) === true && !OWN_MACHINE.test(new URL(url).hostname)
+  )
 }
 
 /** A response as the program gets it. An abort also ends the reading of its body. */

@@ -13,13 +13,13 @@ import type { ProgramServers } from './program-servers.ts'
 import {
   type FetchArguments,
   handlerFor,
+  OWN_MACHINE,
   type Servers,
   type SimulatedFetch,
 } from './simulated-fetch.ts'
 import { type SimulatedSocket, socketError } from './socket.ts'
 
 const HTTP_PORT = 80
-const OWN_MACHINE = /^(localhost|127\.[\d.]+|0\.0\.0\.0|\[::1?\])$/
 
 const fallbacks = new WeakSet<FetchHandler>()
 
@@ -113,15 +113,19 @@ export class SimulatedHttp {
     const port = Number(digits || HTTP_PORT)
     const isOwn = OWN_MACHINE.test(hostname)
     const wanted = isOwn ? context.hostname.toLowerCase() : hostname.replace(/\.local$/, '')
+    // This comes first, because the operator's may be the only node that runs.
+    const host = (context.lyre as Lyre | undefined)?.host ?? outside(() => this.#run.operatorHost())
     const [any] = this.#run.simulation.nodes as SimulatedNodeRecord[]
     const machine = any?.process.network.machines.find(
       (one) => one.name.toLowerCase() === wanted || one.has(wanted),
     )
     // A scenario has no other servers, so a wrong port is refused as on a real machine.
-    if (machine === undefined || (context.lyre && !this.servers.has(machine.name, port)))
+    if (machine === undefined || (context.lyre && !this.servers.has(machine.name, port))) {
+      if (handler && (machine || !wanted.includes('.')))
+        this.servers.noteStray(context, `${hostname}:${port}`)
       return undefined
+    }
 
-    const host = (context.lyre as Lyre | undefined)?.host ?? outside(() => this.#run.operatorHost())
     const address = isOwn ? '127.0.0.1' : machine.address
     return (socket) => {
       if (address === undefined) socket.handlers.close('the machine has no address')

@@ -22,6 +22,8 @@ const SITES_MAX = 2
 const ROUNDS_MAX = 3_600
 /** The steps of the simulation for each loop. */
 const STEPS_MAX = 200_000
+/** An HTTP request takes as long as about this many steps. */
+const CONNECTION_STEPS = 400
 /** How long the asynchronous round of an interval gets, because nothing shows its end. */
 const OPEN_ROUND_MS = 1_000
 
@@ -84,15 +86,19 @@ export class LateWorkSearch {
     job.pending?.hold()
 
     const stillAt = context.clock.wall()
-    const lastStep = run.simulation.statistics.steps + STEPS_MAX
+    const lastStep = stepsOf(run) + STEPS_MAX
     while (job.pending !== undefined && !context.isOver) {
-      if (hurriedCount() >= ROUNDS_MAX || run.simulation.statistics.steps > lastStep) break
+      if (hurriedCount() >= ROUNDS_MAX || stepsOf(run) > lastStep) break
       run.simulation.setWallClock(copy.machine, stillAt - context.clock.wall())
       await playRound(run, job, job.pending)
       run.progress()
     }
     this.#onNewSites = undefined
   }
+}
+
+function stepsOf({ simulation: { statistics } }: ProbedRun): number {
+  return statistics.steps + CONNECTION_STEPS * statistics.connections
 }
 
 /** Schedulers in packages go by the clock, so firing them does nothing. */

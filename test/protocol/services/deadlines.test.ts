@@ -189,3 +189,11 @@ t.test('a limit on the start cuts off no call at an earlier Lyre (calls.md 7.5)'
   caller.handleTimeout(60_000)
   t.equal(caller.openCount, 1)
 })
+
+t.test('a caller announces receipts, and sends one for each echo (calls.md 9.1)', async (t) => {
+  const { caller, call, up } = connect()
+  call('move', 0)
+  t.match(up.splice(0), [{ type: 'deadline', sendsReceipts: true }])
+  caller.handleMessage(BOB, { type: 'echo', id: 0 }, 1)
+  t.same(up, [{ type: 'receipt', id: 0 }])
+})

@@ -1,5 +1,5 @@
 import t from 'tap'
-import { readFacts, readInstallation } from '../../../protocol/updates/facts.ts'
+import { areInterchangeable, readFacts, readInstallation } from '../../../protocol/updates/facts.ts'
 import { missedSettings } from '../../../protocol/updates/settings-differences.ts'
 
 const pump = { name: 'pump', command: 'c1', variables: { LIMIT: 'd1', PIN: '' } }
@@ -41,4 +41,9 @@ t.test('facts.md 1.3: malformed needs and origins are ignored', async (t) => {
   const kept = { id: '1', content: 'c', lacks: [], differences: [] }
   t.ok(readInstallation({ name: 'app', versions: [kept] }).versions)
   t.notOk(readInstallation({ name: 'app', versions: [{ ...kept, origin: 1 }] }).versions)
+})
+
+t.test('facts.md 4.3: versions that differ only in their needs stand for each other', async (t) => {
+  t.ok(areInterchangeable({ needs: { pi: wanted } }, { needs: {} }))
+  t.notOk(areInterchangeable({ needs: { pi: wanted } }, {}))
 })

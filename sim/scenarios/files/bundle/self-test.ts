@@ -23,7 +23,7 @@ const SAMPLE = {
     export function plain() { return Function('return this')() ?? Function('a', 'return import(a)') }`,
   'late.mjs': 'await 1; export const late = 1',
   'node_modules/cron/index.js':
-    'try { exports.run().catch((lost) => lost) } catch (error) { error() }',
+    'try { exports.run().catch((lost) => lost) } catch (error) { error() }; exports.run().then(null, function (route) { route() })',
 }
 
 const proven = new WeakSet<object>()
@@ -58,7 +58,11 @@ function brokenIn(built: Built, folder: string): string[] {
   const declarations = restoreDeclarations(text, map, folder)
   const allLines = text.split('\n').map((_, line) => line)
   const results: [name: string, rewritten: string, wanted: RegExp][] = [
-    ['catch blocks', guardCatchBlocks(text, map, (error) => `guard(${error})`), /guard\(error\)/],
+    [
+      'catch blocks',
+      guardCatchBlocks(text, map, (error) => `guard(${error})`),
+      /guard\(error\).*guard\(route\)/s,
+    ],
     ['declarations', withoutLate(declarations), /__lyreUnused.*let early/s],
     ['functions', instrumentMocks(text, map, allLines), /\[one\].*plain\(\) \{\S+noteCall/s],
     ['error handlers', instrumentSchedulers(text, built), /noteCatch\(lost\).*noteCatch\(error\)/s],

@@ -64,3 +64,36 @@ t.test("a scenario's requests meet the faults, and a route that throws is named"
 t.test('a server without a request is named', async (t) => {
   t.match((await playScript(t, () => {})).timers, [{ sites: ['port 8080'], hasRun: false }])
 })
+
+t.test('a machine whose cable is pulled reaches no cloud', async (t) => {
+  const main = `for (const ms of [500, 1_500, 2_500])
+    setTimeout(() => fetch('https://cloud.example').then(() => console.log('sent'), () => console.log('failed')), ms)`
+  const steps = async ({ unplug, plug, sleep }) => {
+    await sleep(1_000)
+    unplug('ada')
+    await sleep(1_000)
+    plug('ada')
+  }
+  const options = { fetch: () => new Response(), more: ({ script }) => script(steps) }
+  t.same(await printedBy(t, main, options), ['sent', 'failed', 'sent'])
+})
+
+t.test('a request stays in the simulation while all machines are off', async (t) => {
+  const { warnings } = await playScript(t, async ({ off }) => {
+    off('ada')
+    await fetch('http://ada:8080', { signal: AbortSignal.abort() }).catch(() => {})
+  })
+  t.same(warnings, [])
+})
+
+t.test('a wrong route and a wrong answer are named, but no timeout of its own', async (t) => {
+  const main = `import http from 'http'; http.createServer((_, response) => response.writeHead(404).end('<p>')).listen(80)
+    setTimeout(() => fetch('http://ada').then(({ status }) => console.error(new Error('HTTP ' + status))), 500)
+    setTimeout(() => fetch('http://ada').then((answer) => answer.json()).catch((error) => console.error(error)), 900)
+    setTimeout(() => console.error(new Error('the upload timed out')), 1_500)`
+  t.match((await playFile(writeProject(t, main))).warnings, {
+    length: 2,
+    0: /HTTP 404/,
+    1: /main.mjs:3.*JSON/,
+  })
+})

@@ -10,7 +10,8 @@ const FIRST = '/log/00000001.ndjson'
 
 async function begin(values, options = { serve: true }, clockMs = 0) {
   const farm = new Farm()
-  const [bed, logger] = [await farm.open('bed'), await farm.open('logger')]
+  const bed = await farm.open('bed')
+  const logger = await farm.open('logger')
   farm.simulation.setWallClock(bed.lyre, clockMs)
   const saving = saveFeed(logger.lyre, logger.feed, { to: '/log', ...options }).catch(
     (error) => error,
