@@ -1,7 +1,7 @@
 // Starts watering when the moisture is below `dry`, and stops at `wet`. Two controllers run, and
 // only the leader acts.
 import { startLyre, typedValues } from 'lyre'
-import { type Leadership, whileLeader } from 'lyre/leaders'
+import { type VotedLeadership, whileLeader } from 'lyre/leaders'
 import { openMap } from 'lyre/maps'
 import { use } from 'lyre/services'
 import { limitKeys, pumpService, valueKeys, voters } from './shared.ts'
@@ -18,7 +18,7 @@ function moisture() {
   return sorted[Math.floor(sorted.length / 2)]
 }
 
-function lead({ term, signal, isLeader }: Leadership) {
+function lead({ term, signal, isLeader }: VotedLeadership) {
   console.log(`${lyre.name} leads in term ${term}`)
   let isDry = false
   async function decide() {
@@ -26,7 +26,7 @@ function lead({ term, signal, isLeader }: Leadership) {
     const dry = limits.get('dry')
     const wet = limits.get('wet')
     isDry = percent !== undefined && percent < (isDry ? Math.max(dry, wet) : dry)
-    if (isDry && isLeader()) await pump.water(term)
+    if (isDry && isLeader()) await pump.waterAsLeader(term)
   }
   return lyre.every(1_000, decide, { signal })
 }

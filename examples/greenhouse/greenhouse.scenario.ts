@@ -48,14 +48,14 @@ function testWatering({ program, allow, always, eventually, sometimes, now }: Sc
 
   // Once both controllers have watered, term 1 is over.
   const answers = new Set<unknown>()
-  allow('deposed', 'call', 'pump.water')
+  allow('deposed', 'call', 'pump.waterAsLeader')
   allow('deposed', 'lead', 'gardener')
   program(
     'deposed',
     ({ lyre }) =>
       lyre.every(5_000, async () => {
         if (truth.callers.size < 2) return
-        const call = use(lyre, pumpService).water(1)
+        const call = use(lyre, pumpService).waterAsLeader(1)
         answers.add(await call.catch((error: CallError) => error.code))
       }),
     { roles: ['deposed'], spare: true },

@@ -10,7 +10,7 @@ export interface Hardware {
 }
 
 export function connectHardware(lyre: Lyre): Hardware {
-  // The soil gets wetter while the pump's value `watering` is 1. It dries in half a minute.
+  // The soil gets wetter while the pump's value `watering` is true. It dries in half a minute.
   const live = typedValues(lyre, valueKeys)
   live.want(['watering', 'flow'])
   const dryingMs = 40_000 + 20_000 * lyre.random()
@@ -19,7 +19,7 @@ export function connectHardware(lyre: Lyre): Hardware {
   let wasOn = false
   return {
     async readMoisture() {
-      const isWatered = live.values('watering').some(({ value }) => value === 1)
+      const isWatered = live.values('watering').some(({ value }) => value)
       const flow = live.values('flow')[0]?.value ?? 100
       const [target, ms] = isWatered ? [100, (dryingMs / 3) * (100 / flow)] : [0, dryingMs]
       percent = target + (percent - target) * Math.exp((readAt - lyre.clock.now()) / ms)

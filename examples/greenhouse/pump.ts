@@ -14,7 +14,7 @@ let cancelTimer = () => {}
 function turnOff() {
   cancelTimer()
   switchPump(false)
-  live.set('watering', 0)
+  live.set('watering', false)
 }
 turnOff() // a crash may have left it on
 lyre.on('stop', turnOff)
@@ -27,15 +27,19 @@ const save = () => saveFile(lyre.disk, file, JSON.stringify({ isEnabled, flow })
 live.set('enabled', isEnabled)
 live.set('flow', flow)
 
+function water() {
+  if (!isEnabled) return
+  cancelTimer()
+  cancelTimer = lyre.clock.schedule(3_000, turnOff)
+  switchPump(true, flow)
+  live.set('watering', true)
+}
+
 serve(lyre, pumpService, {
-  async water(term) {
-    // Controllers send their term, and fence() refuses a former leader. People call without a term.
-    if (term !== undefined) await fence(lyre, 'gardener', term, { ifUnsaved: 'warn' })
-    if (!isEnabled) return
-    cancelTimer()
-    cancelTimer = lyre.clock.schedule(3_000, turnOff)
-    switchPump(true, flow)
-    live.set('watering', 1)
+  water,
+  async waterAsLeader(term) {
+    await fence(lyre, 'gardener', term, { ifUnsaved: 'warn' }) // refuses a former leader
+    water()
   },
   enable(isOn) {
     isEnabled = isOn

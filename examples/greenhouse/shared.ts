@@ -8,7 +8,7 @@ const flow = z.int().min(10).max(100).meta({ title: 'Flow', unit: '%' })
 /** The live values. With `call`, the dashboard shows a switch or a slider. */
 export const valueKeys = {
   moisture: percentage.meta({ title: 'Moisture' }),
-  watering: z.literal([0, 1]).meta({ title: 'Watering' }),
+  watering: z.boolean().meta({ title: 'Watering' }),
   enabled: z.boolean().meta({ title: 'Enabled', call: 'pump.enable' }),
   flow: flow.meta({ call: 'pump.setFlow' }),
 }
@@ -23,7 +23,8 @@ export const limitKeys = {
 export type Reading = { moisture: number }
 
 export const pumpService = inferService('pump', {
-  water: { arguments: z.tuple([z.int().meta({ title: 'Term of the leader' }).optional()]) },
+  water: { arguments: z.tuple([]) },
+  waterAsLeader: { arguments: z.tuple([z.int()]) },
   enable: { arguments: z.tuple([z.boolean()]) },
   setFlow: { arguments: z.tuple([flow]) },
 })

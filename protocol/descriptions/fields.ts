@@ -62,6 +62,8 @@ export interface ObjectField extends FieldNotes {
 /** Any JSON. */
 export interface OtherField extends FieldNotes {
   readonly kind: 'other'
+  /** For a list that can have any of these. */
+  readonly options?: readonly Choice[] | undefined
 }
 
 export type Field = ScalarField | ObjectField | OtherField
@@ -81,6 +83,8 @@ const KEYWORDS = [
   'description',
   'unit',
   'call',
+  'x-unit',
+  'x-call',
   'default',
   'type',
   'enum',
@@ -141,6 +145,10 @@ class FieldReader {
     if (type === 'boolean') return { ...notes, kind: 'boolean' }
     if (type === 'number' || type === 'integer') return { ...notes, ...numberFieldOf(schema) }
     if (type === 'string') return { ...notes, ...stringFieldOf(schema) }
+    if (type === 'array' && schema.prefixItems === undefined) {
+      const options = this.#choices(this.resolve(schema.items))
+      if (options?.length) return { ...notes, kind: 'other', options }
+    }
     const properties = type === 'object' && !isNested ? this.#properties(schema) : undefined
     return properties ? { ...notes, kind: 'object', properties } : { ...notes, kind: 'other' }
   }
@@ -212,8 +220,8 @@ function notesOf(schema: Schema): FieldNotes {
   return withoutUndefined({
     title: textOf(schema.title),
     description: textOf(schema.description),
-    unit: textOf(schema.unit),
-    call: textOf(schema.call),
+    unit: textOf(schema.unit ?? schema['x-unit']),
+    call: textOf(schema.call ?? schema['x-call']),
     default: isScalar(schema.default) ? schema.default : undefined,
     isNullable: schema.isNullable === true || undefined,
   })

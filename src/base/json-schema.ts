@@ -7,12 +7,18 @@ interface Convertible {
   readonly jsonSchema?: { input(options: object): unknown }
 }
 
+/** Without these, one date, trim() or check of its own would cost a validator its whole schema. */
+const LENIENT = new Map<unknown, object>([
+  ['zod', { unrepresentable: 'any' }],
+  ['valibot', { errorMode: 'ignore' }],
+  ['arktype', { fallback: ({ base }: { base: unknown }): unknown => base }],
+])
+
 /** The schema of what a validator takes. Undefined if the validator cannot be converted. */
 export function jsonSchemaOf(validator: StandardSchema | undefined): unknown {
   try {
     const standard: Convertible | undefined = validator?.['~standard']
-    // Otherwise one z.date() would cost a method the schemas of its other arguments.
-    const libraryOptions = standard?.vendor === 'zod' ? { unrepresentable: 'any' } : undefined
+    const libraryOptions = LENIENT.get(standard?.vendor)
     const schema = standard?.jsonSchema?.input({ target: 'draft-2020-12', libraryOptions })
     if (!isPromise(schema)) return schema
     schema.then(undefined, () => {})

@@ -28,7 +28,7 @@ const Speaker = defineService('speaker', {
 })
 
 t.test('staff operate a room without typing JSON', async (t) => {
-  const { server, open, beaconPort } = await openSite(t)
+  const { server, open, beaconPort, ada } = await openSite(t)
   const [{ lyre }] = await createNodes(t, ['room'], { beaconPort, state: newFolder(t) })
   const map = await openMap(lyre, 'game', { keys, defaults: true, findMs: 0 })
   const calls = []
@@ -53,7 +53,7 @@ t.test('staff operate a room without typing JSON', async (t) => {
     t.strictSame(calls, [['thunder', { volume: 7, loop: true }]])
   })
 
-  await t.test('a value that the holder would ignore needs a confirmation', async (t) => {
+  await t.test('a value that the holder refuses is not saved', async (t) => {
     await button(/^Maps/).click()
     await page.locator('summary', { hasText: 'game on' }).click()
     await shows(page, 'Maps', /Playing time 60 min.*default applies/)
@@ -63,12 +63,10 @@ t.test('staff operate a room without typing JSON', async (t) => {
     await shows(page, 'Maps', 'Playing time is saved on room.')
     await field('Playing time').fill('450')
     await page.keyboard.press('Enter')
-    await shows(page, 'Maps', /Enter 1 to 120 min.*room would ignore this/)
-    t.equal(map.get('minutes'), 45)
+    await shows(page, 'Maps', /Enter 1 to 120 min.*refused by room/)
     t.same(await barriersOf(page), [])
-    await button('Save anyway').click()
-    await shows(page, 'Maps', /is stored on room. room would ignore this/)
-    t.equal(map.get('minutes'), 60)
+    t.equal(await button('Save anyway').count(), 0)
+    t.equal(map.get('minutes'), 45)
     await button(/^Close$/).click()
   })
 
@@ -77,9 +75,9 @@ t.test('staff operate a room without typing JSON', async (t) => {
     await field('Value').fill('Bye')
     t.equal(await page.locator('.entry-form textarea').count(), 1, 'it still takes line breaks')
     await button('Save').click()
-    await shows(page, 'Maps', /the right format.*not the previous value/)
-    await button('Save anyway').click()
-    await shows(page, 'Maps', /Bye\s*A program does not allow this value.*welcome is stored/)
+    await shows(page, 'Maps', /the right format.*refused by room/)
+    await (await openMap(ada.lyre, 'game', { memory: true })).set('welcome', 'Bye')
+    await shows(page, 'Maps', /Bye\s*A program does not allow this value/)
     t.notMatch(await page.locator('summary', { hasText: 'game on' }).innerText(), 'page')
     await button(/^Close$/).click()
   })

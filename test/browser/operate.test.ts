@@ -35,6 +35,7 @@ t.test('a person operates the network', async (t) => {
   const button = (name) => page.getByRole('button', { name })
 
   await t.test('the details of a node lead to a call, which a double tap makes once', async (t) => {
+    await button(/^More$/).click()
     await button('Nodes').click()
     await button(/^ada/).click()
     await button(`Call ${MARKUP}`).click()

@@ -67,8 +67,10 @@ t.test('a person uses the page on a phone', async (t) => {
 
   await t.test('the events and the nodes of one group lead back to all', async (t) => {
     for (const [pane, all] of Object.entries({ Events: 'What happens', Nodes: 'Who is here' })) {
+      await button('More').click()
       await button('Graph').click()
       await button('HALL 1').click()
+      await button('More').click()
       await button(pane).click()
       await button(`Show all ${pane.toLowerCase()}`).click()
       await t.resolves(shows(page, pane, all))

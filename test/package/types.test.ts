@@ -168,6 +168,24 @@ t.test('types follow from validators, and each mistake has a message that names 
   }
 })
 
+t.test('a page with typed stores compiles, also with the TypeScript of Vite', async (t) => {
+  write(project, {
+    'stores.mts': `import { join, mapStore, openMap, typedValues, valueStore } from 'lyre/browser'
+      import * as z from 'zod'
+      const lyre = await join({ reload: true })
+      const keys = { target: z.number().default(20) }
+      const plain = mapStore(await openMap(lyre, 'one', { keys }), 'target')
+      const filled = mapStore(await openMap(lyre, 'two', { keys, defaults: true }), 'target')
+      const live = valueStore(typedValues(lyre, keys), 'target')
+      export const all: number[] = [plain, filled, live].map((one) => one.getSnapshot()[0].value)
+      // @ts-expect-error
+      export const wrong: string = filled.getSnapshot()[0].value`,
+  })
+  const options = { module: 'esnext', moduleResolution: 'bundler', types: [], skipLibCheck: true }
+  for (const { name, path } of COMPILERS.slice(0, 3))
+    t.same(await compile(path, options, ['stores.mts']), { code: 0, stdout: '' }, name)
+})
+
 t.test('import and require give the same types', async (t) => {
   write(project, { 'meeting.mts': MEETING })
   t.same(await compile(TYPESCRIPT, { ...BARE, module: 'node16' }, ['meeting.mts']), {

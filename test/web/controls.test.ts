@@ -9,8 +9,10 @@ import { ControlCalls } from '../../web/page/controls/control-calls.ts'
 import { RecentControls } from '../../web/page/controls/recent-controls.ts'
 import { isOverdue, START_MS, startDeadline } from '../../web/page/operations/start-deadline.ts'
 import { cardsOf } from '../../web/page/overview/cards.ts'
+import { adviceOn } from '../../web/server/form-advice.ts'
 import { OwnCaller, PageCalls } from '../../web/server/operations/page-calls.ts'
 import { LiveView } from '../../web/server/view-models/live-view.ts'
+import { wordingOf } from '../../web/server/view-models/value-fields.ts'
 import { TABLE_START } from '../../web/shared/values.ts'
 import { simulatedDevices } from '../support/devices.ts'
 import { startNodes } from '../support/simulation.ts'
@@ -230,4 +232,35 @@ t.test('a card keeps its key and its controls, disabled, while its program resta
   t.equal(after.key, before.key)
   t.strictSame(after.controls, [{ node: 'second', key: 'lock', target: undefined }])
   t.same(look(9_000, 'second', []).controls, [])
+})
+
+t.test('the last position of a drag waits for a slow device', async (t) => {
+  catchWarnings(t)
+  mock.timers.enable({ apis: ['setTimeout'] })
+  const sent = []
+  const calls = new ControlCalls(
+    async ({ invoke }) => ({ step: 'result', count: sent.push(invoke) }),
+    () => {},
+  )
+  const moves = [1, 2].map((value) => calls.send({ startBy: 1 }, [value], () => 9))
+  mock.timers.tick(3 * START_MS)
+  mock.timers.reset()
+  await Promise.all(moves)
+  t.match(sent[1], { args: ['2'], startBy: 9 })
+})
+
+t.test('a reading has the words of its options', async (t) => {
+  const fan = { kind: 'choice', choices: [{ value: 2, title: 'Fast' }] }
+  t.same(
+    [wordingOf(fan, '2'), wordingOf(fan, '3'), wordingOf(undefined, 'false')],
+    ['Fast', undefined, 'Off'],
+  )
+})
+
+t.test('a validator without a form or a control gets advice', async (t) => {
+  const values = [{ key: 'light' }, { key: 'route', schema: { type: 'array', call: 'cart.go' } }]
+  t.match(adviceOn({ values, settings: [], methods: [] }), [
+    /^light: .*zod\/mini/,
+    /^route: call needs/,
+  ])
 })

@@ -99,14 +99,13 @@ t.test(
   },
 )
 
-t.test('wrong commands and one tab too many get an error', async (t) => {
+t.test('wrong commands get an error, and one tab too many waits', async (t) => {
   const { simulation, tab, post } = await start(t)
   post({ first: 3, commands: [null, { call: null }, { serve: 1 }, { stop: true }] })
   await simulation.run(1)
-  post({ tab: 'b', isNew: true, first: 1, commands: [{ start: {} }] })
+  t.equal(post({ tab: 'b', isNew: true, first: 1, commands: [{ start: {} }] }), 0)
   const errors = tab.lines.flatMap(({ error }) => error?.text ?? [])
-  t.equal(errors.length, 5)
-  t.match(errors.at(-1), '--peers-max')
+  t.equal(errors.length, 4)
 })
 
 t.test('a tab learns of a message that is too large for it', async (t) => {

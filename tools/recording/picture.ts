@@ -37,7 +37,7 @@ async function showOverview(page: Page, demo: Writable): Promise<void> {
   // A click on the background takes the focus and the pointer away.
   await page.mouse.click(0, 0)
   await page.getByText('leads gardener').waitFor()
-  await page.getByRole('slider').waitFor()
+  await page.getByRole('slider', { name: 'Flow' }).waitFor()
   await page.waitForTimeout(SPAN_MS)
   demo.write(`off ${VICTIM}\n`)
   await page.getByText(/lost \d\d s ago/).waitFor()

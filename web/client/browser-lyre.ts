@@ -37,6 +37,8 @@ export interface JoinOptions {
   readonly name?: string | undefined
   readonly headers?: Readonly<Record<string, string>> | undefined
   readonly groups?: readonly string[] | undefined
+  /** Reloads the page when the server has a new version of it, and nobody is editing. */
+  readonly reload?: boolean | undefined
 }
 
 /** Whether a tab reaches its server. */
@@ -46,7 +48,7 @@ export interface ConnectionState {
   readonly refusal: string | undefined
 }
 
-/** The events of a node, plus `overrun` and `connection`. */
+/** The events of a node, plus `overrun`, `connection` and `outdated`. */
 export type BrowserEvents = Omit<LyreEvents, 'start'> & {
   /** A message was too large for a tab. */
   overrun: (event: OverrunEvent) => void
@@ -55,6 +57,8 @@ export type BrowserEvents = Omit<LyreEvents, 'start'> & {
    * stops.
    */
   connection: (event: ConnectionState) => void
+  /** The server has a new version of this page. */
+  outdated: () => void
 }
 
 /** The result of join(), also out of Vue's `ref()`, whose type drops the private members. */
@@ -102,6 +106,8 @@ export class BrowserLyre extends EventEmitter<BrowserEvents> {
   #state: ConnectionState = { isConnected: true, refusal: undefined }
   /** Resolves when the server has started the current node of this tab. */
   #started: Promise<unknown> = Promise.resolve()
+  /** Present while the server has no node for this tab, after it has dropped one. */
+  #rejoining: Promise<void> | undefined
   #stopped: Promise<void> | undefined
 
   private constructor(options: JoinOptions) {
@@ -117,7 +123,7 @@ export class BrowserLyre extends EventEmitter<BrowserEvents> {
     this.#connection = new Connection({
       line: (line) => this.#early?.push(line) ?? this.#read(line),
       forgotten: (error) => this.#rejoin(error),
-      status: (isConnected, refusal) => this.#setStatus(isConnected, refusal),
+      status: (isConnected, refusal) => this.#setStatus(isConnected && !this.#rejoining, refusal),
     })
   }
 
@@ -136,12 +142,12 @@ export class BrowserLyre extends EventEmitter<BrowserEvents> {
     }
     const lyre = new BrowserLyre(options)
     try {
-      await lyre.#start()
+      await lyre.#start().catch((error) => lyre.#awaitRejoin(error))
     } catch (error) {
       await lyre.stop()
       throw error
     }
-    warnInTab(lyre, 'join()', options, { name: true, headers: true, groups: true })
+    warnInTab(lyre, 'join()', options, { name: true, headers: true, groups: true, reload: true })
     setTimeout(() => lyre.#readEarly())
     return lyre
   }
@@ -310,10 +316,22 @@ export class BrowserLyre extends EventEmitter<BrowserEvents> {
     if (this.#stopped) return
     this.#readEarly()
     this.#calls.bridge.reset(error)
-    this.#start().catch(
+    this.#rejoining = this.#start().then(() => {
+      this.#rejoining = undefined
+      this.#setStatus(true, undefined)
+    })
+    this.#rejoining.catch(
       ({ message }: Error) => message === error.message || this.#setStatus(false, message),
     )
     for (const line of this.#peerTable.exitLines('link')) this.#read(line)
+  }
+
+  /** The server may restart while join() waits for it. */
+  async #awaitRejoin(error: unknown, failed?: Promise<void>): Promise<void> {
+    const next = this.#rejoining
+    if (next === failed) throw error
+    this.#early ??= []
+    await next?.catch((later) => this.#awaitRejoin(later, next))
   }
 
   #setStatus(isConnected: boolean, refusal: string | undefined): void {

@@ -232,7 +232,7 @@ export class Connection {
     else if (response.status === 413) this.#dropLongest(batch)
     else if (versions === null) this.#break(undefined)
     else if (response.status === 410) this.#beginAgain()
-    else if (!response.ok) this.#break(response.status < 500 ? text : undefined)
+    else if (!response.ok) this.#break([401, 403].includes(response.status) ? text : undefined)
     else {
       const { length } = session.commands.splice(0, Number(text) + 1 - session.first)
       session.first += length

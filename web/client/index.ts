@@ -22,6 +22,7 @@ import type {
 import { READ_ONLY } from '../shared/tab-protocol.ts'
 import { BrowserLyre, type JoinedTab, type JoinOptions, warnInTab } from './browser-lyre.ts'
 import { trackHotUpdates } from './hot-reload.ts'
+import { followUpdates } from './page-updates.ts'
 import { ROOT } from './server-url-and-token.ts'
 import { callsOf, type TabCalls } from './tab-calls.ts'
 
@@ -52,14 +53,15 @@ const ALL_OPTIONS = { timeoutMs: true, findMs: true, signal: true }
 
 /**
  * Makes this tab a peer of all nodes. Handlers that you add before the next `await` get all events.
- * @throws UsageError if an option is wrong, or if the server refuses.
+ * It waits while the server is away or full.
+ * @throws UsageError if an option, the token or the version is wrong.
  */
 export function join(options?: JoinOptions): Promise<BrowserLyre> {
-  const warning = `join() still waits for ${ROOT}lyre/: start or upgrade Lyre's server, or forward that path to it`
+  const warning = `join() still waits for ${ROOT}lyre/: start or upgrade Lyre's server, or forward that path to it. It may also lack its network, or be full (--peers-max)`
   const timer = setTimeout(() => console.warn(warning), JOIN_WARNING_MS)
-  return BrowserLyre.join(options)
-    .then(trackHotUpdates)
-    .finally(() => clearTimeout(timer))
+  const joining = BrowserLyre.join(options)
+  followUpdates(joining, options)
+  return joining.then(trackHotUpdates).finally(() => clearTimeout(timer))
 }
 
 /**

@@ -56,10 +56,11 @@ export function valueStore(
 
 /** The entries of a map: that of a key, those of a pattern such as `card/*`, or all. */
 export function mapStore<Keys extends KeySchemas, Pattern extends PatternOf<Keys> = '*'>(
-  map: BrowserMap<Keys>,
+  map: BrowserMap<Keys> | BrowserMap<Keys, true>,
   pattern?: Pattern,
 ): Store<readonly TypedMapEntry<Keys, Pattern>[]>
-export function mapStore(map: BrowserMap, pattern = '*'): Store<readonly unknown[]> {
+export function mapStore(given: object, pattern = '*'): Store<readonly unknown[]> {
+  const map = given as BrowserMap
   if (typeof map?.watch !== 'function') {
     throw new UsageError('mapStore() takes the result of await openMap(), and a key')
   }

@@ -51,14 +51,17 @@ export class ChatSession {
   async join(name: string, room: string): Promise<void> {
     if (this.isJoining) return
     this.#change({ isJoining: true, room, error: '' })
+    const error = 'Still waiting: the server may be full (--peers-max), or lack its network'
+    const timer = setTimeout(() => this.#change({ error }), MEETING_MS)
     try {
       const { join } = await importScript<typeof client>('lyre.js')
-      const lyre = await join({ name, groups: [room] })
+      const lyre = await join({ name, groups: [room], reload: false })
       this.#follow(lyre)
-      this.#change({ lyre, isJoining: false })
+      this.#change({ lyre, isJoining: false, error: '' })
     } catch (error) {
       this.#change({ error: (error as Error).message, isJoining: false })
     }
+    clearTimeout(timer)
   }
 
   async enter(room: string): Promise<void> {

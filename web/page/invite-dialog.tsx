@@ -3,7 +3,7 @@
 import type { VNode } from 'preact'
 import { useRef } from 'preact/hooks'
 import { ROOT } from '../client/server-url-and-token.ts'
-import type { Invitation } from '../shared/view-model.ts'
+import type { PageFacts } from '../shared/view-model.ts'
 import { Icon, IconButton } from './shared-components.tsx'
 
 /**
@@ -12,7 +12,7 @@ import { Icon, IconButton } from './shared-components.tsx'
  */
 const IS_LOCAL = /^(localhost|127\.[\d.]+|\[::1\])$/.test(ROOT.hostname)
 
-export function Invite({ invitation }: { readonly invitation: Invitation | null }): VNode {
+export function Invite({ invitation, isSealed, isDev }: PageFacts): VNode {
   const dialog = useRef<HTMLDialogElement>(null)
   return (
     <>
@@ -34,14 +34,29 @@ export function Invite({ invitation }: { readonly invitation: Invitation | null 
             <code>{invitation.url}</code>
           </>
         ) : (
-          <>
-            <p>To get a code for phones, start it like this:</p>
-            <code>lyre web {IS_LOCAL ? '--lan' : `--alias ${ROOT}`}</code>
-            <p>In a program:</p>
-            <code>{`serveWeb(lyre, { ${IS_LOCAL ? "host: '0.0.0.0'" : `aliases: ['${ROOT}']`} })`}</code>
-          </>
+          <Advice isSealed={isSealed} isDev={isDev} />
         )}
       </dialog>
+    </>
+  )
+}
+
+function Advice({ isSealed, isDev }: Pick<PageFacts, 'isSealed' | 'isDev'>): VNode {
+  const isClear = isSealed && (IS_LOCAL || ROOT.protocol === 'http:')
+  const flags = `${IS_LOCAL ? '--lan' : `--alias ${ROOT}`}${isClear ? ' --in-the-clear' : ''}`
+  const options = `${IS_LOCAL ? "host: '0.0.0.0'" : `aliases: ['${ROOT}']`}${isClear ? ', inTheClear: true' : ''}`
+  return (
+    <>
+      <p>
+        To get a code for phones,{' '}
+        {isDev ? "also run this in the project's folder" : 'start it like this'}:
+      </p>
+      <code>
+        {isDev ? 'npx lyre web --dev' : 'lyre web'} {flags}
+      </code>
+      {!isDev && <p>In a program:</p>}
+      {!isDev && <code>{`serveWeb(lyre, { ${options} })`}</code>}
+      {isClear && <p>Without HTTPS, others in the WiFi can read that link.</p>}
     </>
   )
 }

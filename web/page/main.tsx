@@ -1,6 +1,9 @@
 // Starts the page.
 
 import { render } from 'preact'
+import { idleReload } from '../client/idle-reload.ts'
+import { watchVersion } from '../client/version-watch.ts'
+import { VERSION_PATH } from '../shared/tab-protocol.ts'
 import { ChatSession } from './chat-session.ts'
 import { Page } from './page.tsx'
 import { PageState } from './page-state.ts'
@@ -26,5 +29,9 @@ addEventListener(
   'keydown',
   ({ key }) =>
     key === 'Escape' && !document.querySelector('dialog[open]') && pageState.choose(undefined),
+)
+watchVersion(
+  VERSION_PATH,
+  idleReload(() => pageState.openCallCount > 0),
 )
 update()

@@ -33,6 +33,8 @@ export class PageState {
   clockOffsetMs = 0
   isConnected = true
   refusal: string | undefined
+  /** A reload would cancel these. */
+  openCallCount = 0
   pane: Pane = 'overview'
   /** The most recently chosen main view, which a large screen keeps showing in its middle. */
   middle: View = 'overview'
@@ -105,7 +107,10 @@ export class PageState {
 
   /** Sends a command of a tab to the server. */
   request<Result>(command: TabLine): Promise<Result> {
-    return this.#connection.request(command)
+    const reply = this.#connection.request<Result>(command)
+    if (!('invoke' in command || 'nextOf' in command)) return reply
+    this.openCallCount++
+    return reply.finally(() => this.openCallCount--)
   }
 
   change(changes: Partial<PageState>): void {

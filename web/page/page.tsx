@@ -1,6 +1,8 @@
 // The frame of the page: its head, the panes, and the bar that chooses a pane on a small screen.
 
 import type { VNode } from 'preact'
+import { useState } from 'preact/hooks'
+import { StatusLine } from './status-line.tsx'
 import { ChatPane } from './chat-pane.tsx'
 import { EventsPane } from './events-pane.tsx'
 import { MapPane } from './graph-pane.tsx'
@@ -9,10 +11,9 @@ import { LogPane } from './log/log-view-loader.tsx'
 import { NodesPane } from './nodes-pane.tsx'
 import { OperationsPane } from './operations/operations-pane.tsx'
 import { OverviewPane } from './overview/overview-pane.tsx'
-import { reportedTroubles } from './overview/problems.ts'
 import { type Pane, SIDES, type Side, VIEWS } from './page-state.ts'
 import { Icon, type PaneProps } from './shared-components.tsx'
-import { CONDITIONS, counted, label } from './text-formatting.ts'
+import { counted } from './text-formatting.ts'
 import { TimePane } from './timeline-pane.tsx'
 import { ValuesPane } from './values/values-pane.tsx'
 
@@ -26,6 +27,10 @@ const TITLES: Readonly<Record<Pane, string>> = {
   events: 'Events',
   chat: 'Chat',
 }
+
+/** A bar with more entries has only those for staff, and the others behind *More*. */
+const ENTRIES_MAX = 5
+const FOR_STAFF: readonly Pane[] = ['overview', 'values', 'operate', 'chat']
 
 export function Page({ pageState, chat }: Omit<PaneProps, 'viewModel'>): VNode {
   const { viewModel, refusal, isConnected } = pageState
@@ -80,20 +85,35 @@ interface SwitchProps extends PaneProps {
 }
 
 function Switch({ pageState, chat, panes, current, place }: SwitchProps): VNode {
+  const [isOpen, setIsOpen] = useState(false)
+  const rest = panes.length > ENTRIES_MAX ? panes.filter((each) => !FOR_STAFF.includes(each)) : []
+  const choose = (pane: Pane): void => {
+    setIsOpen(false)
+    pageState.change({ pane })
+  }
+  const entryOf = (each: Pane): VNode => (
+    <button key={each} type="button" aria-current={each === current} onClick={() => choose(each)}>
+      <Icon name={each} />
+      {TITLES[each]}
+      {each === 'chat' && <Unread chat={chat} />}
+    </button>
+  )
+
   return (
     <nav class={place} aria-label="Views">
-      {panes.map((each) => (
+      {panes.filter((each) => !rest.includes(each)).map(entryOf)}
+      {rest.length > 0 && (
         <button
-          key={each}
           type="button"
-          aria-current={each === current}
-          onClick={() => pageState.change({ pane: each })}
+          aria-expanded={isOpen}
+          aria-current={rest.some((each) => each === current)}
+          onClick={() => setIsOpen(!isOpen)}
         >
-          <Icon name={each} />
-          {TITLES[each]}
-          {each === 'chat' && <Unread chat={chat} />}
+          <Icon name="more" />
+          More
         </button>
-      ))}
+      )}
+      {isOpen && <div class="rest">{rest.map(entryOf)}</div>}
     </nav>
   )
 }
@@ -127,22 +147,9 @@ function Folds({ pageState, chat, sides }: SidesProps): VNode {
 
 function Head(props: SidesProps): VNode {
   const { pageState } = props
-  const { nodes, run, invitation, isSealed, canAct } = props.viewModel
+  const { nodes, run, isSealed } = props.viewModel
 
-  const count = (wanted: string): number =>
-    nodes.filter(({ condition }) => condition === wanted).length
-  const problems = (['evasive', 'silent', 'asleep', 'crashed'] as const)
-    .filter((condition) => count(condition) > 0)
-    .map((condition) => `${count(condition)} ${CONDITIONS[condition]}`)
-  const dead = nodes.filter(({ death }) => death !== undefined)
-  if (dead.length > 0) problems.unshift(goneText(dead.map(({ name }) => label(name, 20))))
-  const reportedCount = reportedTroubles(props.viewModel).length
-  if (reportedCount > 0) problems.push(counted(reportedCount, 'problem'))
-
-  const status = pageState.isConnected
-    ? problems.join(', ')
-    : 'No connection to the server. Trying again…'
-  const present = counted(nodes.length - count('gone'), 'node')
+  const present = counted(nodes.filter(({ condition }) => condition !== 'gone').length, 'node')
 
   return (
     <header>
@@ -152,33 +159,14 @@ function Head(props: SidesProps): VNode {
           {run ? `Simulation of ${counted(nodes.length, 'node')}` : present}
           {!run && <span> on this network</span>}
         </h1>
-        <div class="status">
-          <p role="status" aria-live={run ? 'off' : 'polite'} class={status && 'warn'}>
-            {status ||
-              (run?.title ?? <span class="motto">Nearby programs that talk directly</span>)}
-          </p>
-          {dead.length > 0 && canAct && pageState.isConnected && (
-            <button
-              type="button"
-              aria-label="Dismiss all nodes that are gone"
-              onClick={() => pageState.dismiss('*')}
-            >
-              Dismiss
-            </button>
-          )}
-        </div>
+        <StatusLine {...props} />
       </div>
       {!run && <Switch {...props} place="switch" panes={VIEWS} current={pageState.view} />}
       <Folds {...props} />
       {!run && <Seal isSealed={isSealed} />}
-      {!run && <Invite invitation={invitation} />}
+      {!run && <Invite {...props.viewModel} />}
     </header>
   )
-}
-
-function goneText(names: readonly string[]): string {
-  if (names.length > 2) return `${names.length} nodes are gone`
-  return `${names.join(' and ')} ${names.length === 1 ? 'is' : 'are'} gone`
 }
 
 function Seal({ isSealed }: { readonly isSealed: boolean }): VNode {

@@ -15,6 +15,7 @@ export interface PaneProps {
 
 const ICONS = {
   overview: 'M4 4h7v7H4zM13 4h7v7h-7zM4 13h7v7H4zM13 13h7v7h-7z',
+  more: 'M4 12h2M11 12h2M18 12h2',
   good: 'M12 3a9 9 0 1 0 .01 0M8 12.5l3 3 5-6',
   alert: 'M12 4l9 16H3zM12 10v4M12 17v.01',
   download: 'M12 4v11M7 10l5 5 5-5M5 20h14',

@@ -6,6 +6,7 @@ import { type Lyre, UsageError } from '../../src/index.ts'
 import { type DescriptionWatch, describerOf, watchDescriptions } from '../../src/libraries/kit.ts'
 import { listMaps } from '../../src/libraries/maps/index.ts'
 import type { DescriptionRow } from '../shared/operations.ts'
+import { adviceOn } from './form-advice.ts'
 
 /** The most characters of JSON that a page gets. Further nodes keep their fields for JSON. */
 const ROWS_LENGTH_MAX = 800_000
@@ -13,6 +14,7 @@ const ROWS_LENGTH_MAX = 800_000
 export class NodeDescriptions {
   readonly #lyre: Lyre
   readonly #texts = new WeakMap<Description, string>()
+  readonly #advice = new WeakMap<Description, string[]>()
   #rows: DescriptionRow[] = []
   #watch: DescriptionWatch | undefined
   #own: { readonly message: Uint8Array; readonly description: Description } | undefined
@@ -58,6 +60,19 @@ export class NodeDescriptions {
     const isListed = absent.settings.length > 0 && JSON.stringify(absent).length <= room
     this.#rows = isListed ? [...present, absent] : present
     return this.#rows
+  }
+
+  /** See `Overview.formless`. */
+  formless(): Record<string, string[]> {
+    const byNode: Record<string, string[]> = {}
+    for (const { uuid } of [this.#lyre, ...this.#lyre.peers()]) {
+      const description = this.get(uuid)
+      if (description === undefined) continue
+      const advice = this.#advice.get(description) ?? adviceOn(description)
+      this.#advice.set(description, advice)
+      if (advice.length > 0) byNode[uuid] = advice
+    }
+    return byNode
   }
 
   /** The last known settings of the maps that a keeper holds while their programs are off. */

@@ -3,6 +3,7 @@
 import { randomBytes } from 'node:crypto'
 import type { AddressInfo } from 'node:net'
 import { encode as encodeQr } from 'uqr'
+import { DEV_HEADER } from '../../protocol/zre/zre.ts'
 import { lendClock } from '../../src/base/node-clock.ts'
 import { systemHost } from '../../src/host/system/index.ts'
 import { hideSecrets, type Lyre, UsageError } from '../../src/index.ts'
@@ -12,6 +13,7 @@ import { Addresses, isLoopback } from './http/addresses.ts'
 import { APP_PATH, findApp } from './http/app-files.ts'
 import { Certificate } from './http/certificate.ts'
 import { listen } from './http/listener.ts'
+import { PageVersions } from './http/page-versions.ts'
 import { PostReader } from './http/post-reader.ts'
 import { answer } from './http/requests.ts'
 import { checkOptions, type WebOptions, type WebServer } from './options.ts'
@@ -75,12 +77,14 @@ export async function openServer(subject: PageSubject, options: WebOptions): Pro
       invitation: invite(),
       room: canAct ? room : null,
       isSealed,
+      isDev: lyre !== undefined && DEV_HEADER in lyre.headers,
       canAct,
     }),
   })
 
   const frameOrigins = (options.frameOrigins ?? []).map((url) => new URL(url).origin)
-  const site = { tabs, posts: new PostReader(), token, app, addresses, frameOrigins }
+  const versions = new PageVersions(app)
+  const site = { tabs, versions, posts: new PostReader(), token, app, addresses, frameOrigins }
   listener.server.on('request', (request, response) => void answer(site, request, response))
 
   let closed: Promise<void> | undefined

@@ -1,7 +1,7 @@
 // The controls on the cards, as the server describes them to the page.
 
 /** What a control can pass to its method. */
-export type ControlValue = boolean | number | string | null
+export type ControlValue = boolean | number | string | null | readonly ControlValue[]
 
 export interface ControlOption {
   readonly value: ControlValue
@@ -19,7 +19,7 @@ export interface NumberInput {
 /** How the user chooses the argument. A button calls its method without one. */
 export type ControlInput =
   | { readonly kind: 'switch' | 'button' | 'text' }
-  | { readonly kind: 'choice'; readonly options: readonly ControlOption[] }
+  | { readonly kind: 'choice' | 'checks'; readonly options: readonly ControlOption[] }
   | NumberInput
 
 /** A value with the method of its node that changes it. */
@@ -31,6 +31,8 @@ export interface Control {
   readonly description?: string | undefined
   readonly unit?: string | undefined
   readonly input: ControlInput
+  /** The whole of a text or a list, of which a row may have only a part. */
+  readonly value?: unknown
   /** `SERVICE.METHOD`. */
   readonly call: string
   /** Missing while the node does not serve the method. */

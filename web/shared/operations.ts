@@ -84,6 +84,12 @@ export interface Overview {
   readonly feeds: readonly FeedRow[] | string
   readonly maps: readonly PeerMap[]
   readonly descriptions: readonly DescriptionRow[]
+  /** The declared keys that a tab may write, each once, and without patterns. */
+  readonly writable: readonly { readonly map: string; readonly key: string }[]
+  /** The methods that a tab may not call, as `SERVICE.METHOD`. */
+  readonly forbidden: readonly string[]
+  /** By uuid: why validators of a node give no form or control, and what to do. */
+  readonly formless: Readonly<Record<string, readonly string[]>>
   /** Whether the server has just begun to look, so that an empty list means nothing yet. */
   readonly isEarly: boolean
 }

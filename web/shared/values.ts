@@ -31,6 +31,8 @@ export interface ValueRow extends Format {
   /** The title in the metadata of its validator. */
   readonly title?: string | undefined
   readonly text: string
+  /** What staff call the value, such as `Off` or the title of its option. */
+  readonly wording?: string | undefined
   /** Missing if the present value is no number. */
   readonly number?: number | undefined
   /**

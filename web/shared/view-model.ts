@@ -222,6 +222,8 @@ export interface PageFacts {
   /** The group in which the chat begins. Null if tabs cannot be peers. */
   readonly room: string | null
   readonly isSealed: boolean
+  /** Whether this is the dashboard of `lyre dev`, which has a network of its own. */
+  readonly isDev: boolean
   /** False for a read-only page, and for a run. */
   readonly canAct: boolean
 }

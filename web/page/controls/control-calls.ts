@@ -11,6 +11,8 @@ type Arguments = readonly ControlValue[]
 interface Input {
   readonly target: Target
   readonly args: Arguments
+  /** For a drag, whose last position waits as long as this gives a new deadline. */
+  readonly renew: (() => number | undefined) | undefined
 }
 
 /** Controls share the ids of a tab's calls with the Operate view, which counts from 1. */
@@ -37,15 +39,18 @@ export class ControlCalls {
   }
 
   /** Repeating the input of the open call, as a double tap does, makes no second call. */
-  async send(target: Target, args: Arguments): Promise<void> {
+  async send(target: Target, args: Arguments, renew?: Input['renew']): Promise<void> {
     this.#dropWaiting()
     this.failure = undefined
-    if (this.sent === undefined || this.sent.args[0] !== args[0]) this.#wait({ target, args })
+    if (this.sent === undefined || this.sent.args[0] !== args[0])
+      this.#wait({ target, args, renew })
     this.#update()
     if (this.sent !== undefined) return
 
     while (this.#waiting !== undefined) {
-      this.sent = this.#waiting
+      const next = this.#waiting
+      const startBy = next.renew?.()
+      this.sent = startBy === undefined ? next : { ...next, target: { ...next.target, startBy } }
       this.#dropWaiting()
       this.failure = undefined
       const stopTimer = redrawWhenOverdue(this.#update)
@@ -71,6 +76,7 @@ export class ControlCalls {
   #wait(input: Input): void {
     this.#waiting = input
     this.#dropTimer = setTimeout(() => {
+      if (input.renew?.() !== undefined) return this.#wait(input)
       this.#dropWaiting()
       this.failure = DROPPED
       this.#update()

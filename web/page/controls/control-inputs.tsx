@@ -2,6 +2,7 @@
 
 import type { VNode } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
+import { Checkboxes } from '../fields/checkboxes.tsx'
 import type { Control, ControlOption, ControlValue, NumberInput } from '../../shared/controls.ts'
 import type { ValueRow } from '../../shared/values.ts'
 import { readNumber } from '../fields/field-texts.ts'
@@ -18,9 +19,9 @@ const OFF_AND_ON: readonly ControlOption[] = [
 ]
 
 export interface InputProps {
-  readonly control: Control
+  readonly control: Pick<Control, 'title' | 'unit' | 'input' | 'value'>
   /** The real state. Undefined if the node has not set the value. */
-  readonly row: ValueRow | undefined
+  readonly row: Pick<ValueRow, 'text' | 'number' | 'unit' | 'decimals'> | undefined
   readonly isBusy: boolean
   readonly send: (...args: ControlValue[]) => void
 }
@@ -34,6 +35,8 @@ export function Input(props: InputProps): VNode {
       return <Switch {...props} />
     case 'choice':
       return <Choice {...props} options={input.options} />
+    case 'checks':
+      return <Checks {...props} options={input.options} />
     case 'slider':
       return <Slider {...props} range={input} />
     case 'number':
@@ -49,7 +52,10 @@ export function Input(props: InputProps): VNode {
   }
 }
 
-function Caption({ control, state }: { readonly control: Control; readonly state: string }): VNode {
+function Caption({
+  control,
+  state,
+}: Pick<InputProps, 'control'> & { readonly state: string }): VNode {
   return (
     <span class="caption">
       <bdi>{label(control.title)}</bdi> <b>{state}</b>
@@ -127,10 +133,31 @@ function Choice(props: InputProps & { readonly options: readonly ControlOption[]
   )
 }
 
+function Checks(props: InputProps & { readonly options: readonly ControlOption[] }): VNode {
+  const { control, options, send } = props
+  const real = Array.isArray(control.value) ? control.value : undefined
+  const [shown, setDraft] = useDraft<readonly ControlValue[]>(real ?? [], props.isBusy)
+  const choose = (list: readonly ControlValue[]): void => {
+    setDraft(list)
+    send(list)
+  }
+  return (
+    <>
+      <Caption control={control} state={real ? '' : 'unknown'} />
+      <Checkboxes options={options} chosen={shown} onChange={choose} />
+    </>
+  )
+}
+
 function Slider(props: InputProps & { readonly range: NumberInput }): VNode {
   const { control, row, range, send } = props
   const [shown, setDraft] = useDraft(row?.number ?? range.min ?? 0, props.isBusy)
   const [touch] = useState(() => new SliderTouch())
+
+  // A browser stops at the last whole step, so the track may end one step beyond the maximum.
+  const { min = 0, max = 0, step = 1 } = range
+  const stepCount = Math.ceil(Number(((max - min) / step).toPrecision(12)))
+  const end = Number((min + stepCount * step).toPrecision(14))
 
   return (
     <>
@@ -142,12 +169,13 @@ function Slider(props: InputProps & { readonly range: NumberInput }): VNode {
           aria-label={label(control.title)}
           aria-valuetext={formatted(String(shown), control).join(' ')}
           min={range.min}
-          max={range.max}
+          max={end}
           step={range.step}
-          value={shown}
+          value={shown >= max ? end : shown}
           onInput={({ currentTarget: { valueAsNumber } }) => {
-            setDraft(valueAsNumber)
-            touch.input(() => send(valueAsNumber))
+            const position = Math.min(valueAsNumber, max)
+            setDraft(position)
+            touch.input(() => send(position))
           }}
           onPointerDown={(event) => touch.start(event)}
           onPointerMove={(event) => touch.move(event)}
@@ -166,11 +194,23 @@ function Slider(props: InputProps & { readonly range: NumberInput }): VNode {
 /** A field for a string, or for a number if it has a range. `type=number` reads 21,5 as 215. */
 function Entry(props: InputProps & { readonly range?: NumberInput }): VNode {
   const { control, range, send } = props
+  const present = wholeTextOf(props)
+  const [typed, setTyped] = useState<string>()
+  // What was sent stays in the field until the device has it, so that a typo can be corrected.
+  const [sent, setSent] = useState<string>()
+  useEffect(() => {
+    if (typed !== present && typed !== sent) return
+    setTyped(undefined)
+    setSent(undefined)
+  }, [present])
+
   const submit = (event: Event): void => {
     event.preventDefault()
     const field = (event.currentTarget as HTMLFormElement).elements[0] as HTMLInputElement
+    setSent(typed)
     if (range === undefined) {
-      send(field.value)
+      const text = typed ?? present
+      if (text !== undefined) send(text)
       return
     }
 
@@ -185,16 +225,21 @@ function Entry(props: InputProps & { readonly range?: NumberInput }): VNode {
   }
 
   const { min, max } = range ?? {}
+  const Field = (present?.includes('\n') ? 'textarea' : 'input') as 'input'
   const limits = [min !== undefined && `from ${min}`, max !== undefined && `up to ${max}`]
   return (
     <>
       <Caption control={control} state={stateOf(props)} />
       <form class="beside" onSubmit={submit}>
-        <input
+        <Field
           aria-label={label(control.title)}
+          value={typed ?? present ?? ''}
           placeholder={limits.filter(Boolean).join(' ')}
           inputMode={(min ?? -1) >= 0 ? 'decimal' : 'text'}
-          onInput={({ currentTarget }) => currentTarget.setCustomValidity('')}
+          onInput={({ currentTarget }) => {
+            currentTarget.setCustomValidity('')
+            setTyped(currentTarget.value === present ? undefined : currentTarget.value)
+          }}
         />
         <button type="submit">Set</button>
       </form>
@@ -202,9 +247,18 @@ function Entry(props: InputProps & { readonly range?: NumberInput }): VNode {
   )
 }
 
+/** Undefined if there is no text, or the row has only its beginning. */
+function wholeTextOf({ control: { value }, row }: InputProps): string | undefined {
+  if (typeof value === 'string') return value
+  return row === undefined || /^null$|…$/.test(row.text) ? undefined : row.text
+}
+
 /** The position that the user has chosen while its call is under way, and else the real one. */
-function useDraft(real: number, isBusy: boolean): [number, (draft: number | undefined) => void] {
-  const [draft, setDraft] = useState<number>()
+function useDraft<Value>(
+  real: Value,
+  isBusy: boolean,
+): [Value, (draft: Value | undefined) => void] {
+  const [draft, setDraft] = useState<Value>()
   useEffect(() => {
     const timer = isBusy ? undefined : setTimeout(() => setDraft(undefined), SETTLING_MS)
     return () => clearTimeout(timer)

@@ -1,7 +1,8 @@
-// The place for the controls of a card. It lazy-loads their script and styles.
+// The places for controls and settings. It lazy-loads their script and styles.
 
-import type { VNode } from 'preact'
+import type { Ref, VNode } from 'preact'
 import { useLayoutEffect, useRef } from 'preact/hooks'
+import type { SettingsProps } from './settings-view.tsx'
 import type { ViewModel } from '../../shared/view-model.ts'
 import { load, loadStyles } from '../lazy-scripts.ts'
 import type * as script from './controls-view.tsx'
@@ -27,12 +28,29 @@ export function withRecentControls(viewModel: ViewModel): ViewModel {
 }
 
 export function Controls(props: script.ControlsProps): VNode {
+  return (
+    <div ref={usePlace((place, isShown) => view?.draw(place, isShown ? props : undefined), true)} />
+  )
+}
+
+export function Settings(props: SettingsProps): VNode {
+  const draw = (place: Element, isShown: boolean): void =>
+    view?.drawSettings(place, isShown ? props : undefined)
+  return <div class="settings" ref={usePlace(draw, props.overview.writable.length > 0)} />
+}
+
+function usePlace(
+  draw: (place: Element, isShown: boolean) => void,
+  isNeeded: boolean,
+): Ref<HTMLDivElement> {
   const place = useRef<HTMLDivElement>(null)
-  useLayoutEffect(() => view?.draw(place.current!, props))
   useLayoutEffect(() => {
-    if (!isRequested) void loadView()
+    if (isNeeded && !isRequested) void loadView()
+    draw(place.current!, true)
+  })
+  useLayoutEffect(() => {
     const element = place.current!
-    return () => view?.draw(element, undefined)
+    return () => draw(element, false)
   }, [])
-  return <div ref={place} />
+  return place
 }

@@ -12,6 +12,8 @@ import { ControlCalls } from './control-calls.ts'
 import { Input } from './control-inputs.tsx'
 import { RecentControls } from './recent-controls.ts'
 
+export { drawSettings } from './settings-view.tsx'
+
 /** After this time, the user is offered to cancel a call. */
 const PATIENCE_MS = 3_000
 
@@ -61,6 +63,9 @@ function ControlRow(props: ControlProps): VNode {
   const failure =
     startBy !== undefined && isOverdue(pageState, startBy) ? UNREACHABLE : calls.failure
 
+  const renew = (): number | undefined =>
+    control.input.kind === 'slider' && pageState.isConnected ? startDeadline(pageState) : undefined
+
   // A door must not open minutes after the tap, when its node returns.
   const isGone = card.node.condition === 'gone'
   useEffect(() => {
@@ -75,7 +80,8 @@ function ControlRow(props: ControlProps): VNode {
           row={card.rows.find((row) => row.key === key)}
           isBusy={isBusy}
           send={(...args) =>
-            target && void calls.send({ node, ...target, startBy: startDeadline(pageState) }, args)
+            target &&
+            void calls.send({ node, ...target, startBy: startDeadline(pageState) }, args, renew)
           }
         />
       </fieldset>

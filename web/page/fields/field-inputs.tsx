@@ -1,6 +1,7 @@
 // The inputs for one argument or setting, with their titles, limits and mistakes.
 
 import type { VNode } from 'preact'
+import { Checkboxes } from './checkboxes.tsx'
 import { label, plain } from '../text-formatting.ts'
 import { choicesOf, type Filled, type Input, isCheckbox, rangeOf } from './field-texts.ts'
 
@@ -23,6 +24,19 @@ export function FieldInputs({
   ...props
 }: CommonProps & { readonly filled: Filled }): VNode {
   const { field, inputs } = filled
+  if (field.kind === 'other' && field.options) {
+    const chosen = [JSON.parse(inputs[0]?.text || '[]')].flat()
+    return (
+      <fieldset class="form-field">
+        <legend>{label(field.title ?? props.name)}</legend>
+        <Checkboxes
+          options={field.options}
+          chosen={chosen}
+          onChange={(list) => props.onEdit('', JSON.stringify(list))}
+        />
+      </fieldset>
+    )
+  }
   if (field.kind !== 'object') return <LabelledInput {...props} input={inputs[0]!} />
   return (
     <fieldset class="form-field">

@@ -122,6 +122,8 @@ function inputOf(name: string, field: Field, edits: Edits, present: unknown): In
 }
 
 function textOf(field: Field, value: unknown): string {
+  if (field.kind === 'other' && field.options && !field.isOptional)
+    return JSON.stringify(value ?? [])
   if (value === undefined || (value === null && field.isNullable)) return ''
   return field.kind === 'string' && typeof value === 'string' ? value : JSON.stringify(value)
 }

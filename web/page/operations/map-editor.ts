@@ -9,7 +9,7 @@ import { type Edits, type Filled, fill, hasMistake } from '../fields/field-texts
 import type { PageState } from '../page-state.ts'
 import { label, plain } from '../text-formatting.ts'
 import { type KeyChange, KeyChanges } from './map-changes.ts'
-import { doubtsOf, listNodes, type Outcome, objectionsOf, write } from './map-saving.ts'
+import { doubtsOf, listNodes, type Outcome, objectionsOf, refusalOf, write } from './map-saving.ts'
 import type { DeclaredSettings } from './map-settings.ts'
 
 /** A stored entry, or a setting that is not set. */
@@ -120,7 +120,8 @@ function changeOf({ copy, stranded, settings }: EditedMap, draft: Draft): Change
 
   const setting = settings.get(key)
   const present = previous === undefined ? setting?.default : previous.value
-  const hasInputs = setting !== undefined && setting.field.kind !== 'other'
+  const hasInputs =
+    setting !== undefined && (setting.field.kind !== 'other' || setting.field.options)
   return {
     draft,
     key,
@@ -156,8 +157,11 @@ async function saveChange(
     { mapCheck: copy.name, entries: [entry], withKeys: true },
     false,
   )
+  const refusal = refusalOf(check)
+  if (refusal !== undefined) return refusal
+
   const isExplained = filled !== undefined && hasMistake(filled)
-  const objections = objectionsOf(check, isExplained && !isConfirmed)
+  const objections = objectionsOf(check)
   const doubts = doubtsOf(typed, previous, filled !== undefined).map((text) => `The value ${text}.`)
   const isInDoubt = objections.length + doubts.length > 0 || isExplained
   if (isInDoubt && !isConfirmed) {

@@ -19,26 +19,22 @@ export interface Outcome {
   readonly text: string
 }
 
-/**
- * Why programs would ignore a value, as sentences.
- * @param isExplained by the form itself.
- */
-export function objectionsOf({ refusals, unused }: KeysCheck, isExplained: boolean): string[] {
-  const sentences = unused.map(
-    (text) => `${text.replace(/^no/, 'No')}${text.endsWith('?') ? '' : '.'}`,
-  )
+/** Why present programs refuse a value. Stored, it would put their defaults into effect. */
+export function refusalOf({ refusals }: KeysCheck): Outcome | undefined {
   const [first] = refusals
-  if (first === undefined) return sentences
+  if (first === undefined) return undefined
 
   const reason = first.reason
     .replace(`the value of ${first.key} is invalid: `, '')
     .replace(/Invalid string: must match pattern .*/, 'it does not have the right format')
     .replace(/\.$/, '')
-  return [
-    `${listNodes(refusals.map(({ node }) => node))} would ignore this${isExplained ? '' : `: ${reason}`}.`,
-    'With this value stored, a program uses its default or nothing, and not the previous value.',
-    ...sentences,
-  ]
+  const names = listNodes(refusals.map(({ node }) => node))
+  return { kind: 'failed', text: `Not saved: ${reason} (refused by ${names}).` }
+}
+
+/** The sentences about keys that no program uses. */
+export function objectionsOf({ unused }: KeysCheck): string[] {
+  return unused.map((text) => `${text.replace(/^no/, 'No')}${text.endsWith('?') ? '' : '.'}`)
 }
 
 export function listNodes(names: readonly string[]): string {

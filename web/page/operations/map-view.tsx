@@ -2,16 +2,16 @@
 // does not need it.
 
 import { render, type VNode } from 'preact'
-import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
+import { useEffect, useMemo, useState } from 'preact/hooks'
 import type { MapEntry } from '../../../src/libraries/maps/types.ts'
-import { MapCopy } from '../../client/map-replica.ts'
-import type { KeysCheck } from '../../shared/maps.ts'
+import type { MapCopy } from '../../client/map-replica.ts'
 import type { DescriptionRow } from '../../shared/operations.ts'
 import type { PageState } from '../page-state.ts'
 import { counted, inOrder, plain } from '../text-formatting.ts'
 import { numberOf, Search } from './list-components.tsx'
 import { type Row, textOf, useEditor } from './map-editor.ts'
 import { EntryForm } from './map-form.tsx'
+import { useCopy, useRefused } from './map-hooks.ts'
 import { MapRow } from './map-row.tsx'
 import { DeclaredSettings } from './map-settings.ts'
 
@@ -29,29 +29,6 @@ interface ViewProps {
 /** Draws the view into an element, or removes it if there are no props. */
 export function draw(element: Element, props: ViewProps | undefined): void {
   render(props && <OpenMap {...props} />, element)
-}
-
-/** Follows a map while the component is there. `version` grows with each change. */
-function useCopy(
-  pageState: PageState,
-  name: string,
-): { copy: MapCopy; version: number; error: Error | undefined } {
-  const changeCount = useRef(0)
-  const [state, setState] = useState({ version: 0, error: undefined as Error | undefined })
-  const copy = useMemo(
-    () =>
-      new MapCopy(name, {
-        request: (command) => pageState.request(command),
-        change: () => changeCount.current++,
-        answered: (error) => setState({ version: changeCount.current, error }),
-      }),
-    [pageState, name],
-  )
-  useEffect(() => {
-    void copy.follow()
-    return () => copy.close()
-  }, [copy])
-  return { copy, ...state }
 }
 
 /**
@@ -74,39 +51,13 @@ function useStranded(copy: MapCopy): readonly MapEntry[] {
   return entries
 }
 
-/** The single settings that a holder ignores. Only holders can check patterns and refinements. */
-function useRefused(copy: MapCopy, settings: DeclaredSettings): readonly string[] {
-  const [refused, setRefused] = useState<readonly string[]>([])
-  const stored = settings.keys
-    .map((key) => ({ key, value: copy.get(key)?.value, isBytes: false }))
-    .filter(({ value }) => value !== undefined && !(value instanceof Uint8Array))
-
-  useEffect(() => {
-    let isCurrent = true
-    const ask = async (entries: typeof stored): Promise<string[]> => {
-      if (entries.length === 0 || !isCurrent) return []
-      const { refusals } = await copy.ask<KeysCheck>({ mapCheck: copy.name, entries }, false)
-      // Each holder names only its first refusal.
-      const keys = refusals.map(({ key }) => key)
-      const rest = entries.filter(({ key }) => !keys.includes(key))
-      return rest.length === entries.length ? [] : [...keys, ...(await ask(rest))]
-    }
-    const show = (keys: readonly string[]) => isCurrent && setRefused(keys)
-    ask(stored).then(show, () => show([]))
-    return () => {
-      isCurrent = false
-    }
-  }, [copy, JSON.stringify(stored), copy.status?.holders.join()])
-  return refused
-}
-
 function OpenMap({ name, pageState, canAct, descriptions }: ViewProps): VNode {
   const { copy, version, error } = useCopy(pageState, name)
   const [search, setSearch] = useState('')
   const [countMax, setCountMax] = useState(SHORT_LIST)
   const stranded = useStranded(copy)
   const settings = useMemo(() => new DeclaredSettings(name, descriptions), [name, descriptions])
-  const refused = useRefused(copy, settings)
+  const refused = useRefused(copy, settings.keys)
   const editor = useEditor({ pageState, copy, stranded, settings })
 
   const keys = useMemo(

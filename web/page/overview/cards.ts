@@ -1,5 +1,6 @@
 // Gathers what the card of each node shows.
 
+import { ARCHIVE_SERVICE } from '../../../protocol/feeds/archive-lines.ts'
 import type { Control } from '../../shared/controls.ts'
 import type { Overview } from '../../shared/operations.ts'
 import type { ValueRow } from '../../shared/values.ts'
@@ -30,8 +31,17 @@ export interface Card {
   /** The rows that no control shows. */
   readonly readings: readonly ValueRow[]
   readonly duties: Duty[]
+  /** Why validators of the node give no form. */
+  readonly advice: readonly string[]
   /** The methods without a control. A service that lists none has one entry without `method`. */
   readonly methods: { readonly service: string; readonly method?: string }[]
+}
+
+/** Whether a node is healthy, and has nothing to show or to operate. */
+export function isPlain({ node, troubles, controls, rows, methods, advice }: Card): boolean {
+  return (
+    !node.death && [troubles, controls, rows, methods, advice].every(({ length }) => length === 0)
+  )
 }
 
 /** Groups value rows by node, and sorts each group by key. */
@@ -74,6 +84,7 @@ export function cardsOf(viewModel: ViewModel, sources: Sources): Card[] {
         rows,
         readings: rows.filter((row) => !controls.some(({ key }) => key === row.key)),
         duties: [],
+        advice: sources.overview?.formless?.[node.id] ?? [],
         methods: [],
       }
     })
@@ -96,10 +107,13 @@ function addWork(cards: readonly Card[], overview: Overview | undefined): void {
     card?.duties.push({ text, isLeading })
 
   for (const { name: service, nodes } of rowsOf(overview?.services)) {
+    // The view of its feed has a form for an archive.
+    if (service.startsWith(ARCHIVE_SERVICE)) continue
     for (const { uuid, methods } of nodes) {
       const card = byId.get(uuid)
       const listed = methods
         .filter((method) => !card?.controls.some(({ call }) => call === `${service}.${method}`))
+        .filter((method) => !overview?.forbidden?.includes(`${service}.${method}`))
         .map((method) => ({ service, method }))
       card?.methods.push(...(methods.length > 0 ? listed : [{ service }]))
     }

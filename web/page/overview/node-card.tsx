@@ -57,6 +57,9 @@ export function NodeCard(props: CardProps): VNode {
         </button>
       )}
       <Chips {...props} />
+      {card.advice.map((text) => (
+        <small key={text}>No form or control for {plain(text)}</small>
+      ))}
       <small class="facts">
         {node.device && (
           <span class="device" title={`This device has ${rolesOf(node.device.roles)}`}>
@@ -73,17 +76,15 @@ export function NodeCard(props: CardProps): VNode {
 function Reading({ pageState, viewModel, row }: PaneProps & { readonly row: ValueRow }): VNode {
   const { plots, sparklines } = pageState
   const ageMs = viewModel.now - row.setAt
+  const text = row.wording ?? row.text
   const content = (
     <>
       <small class="key" title={label(row.key, 700)}>
         <Clipped text={label(row.title ?? row.key, 700)} />
         {ageMs > FRESH_MS && <span>{age(ageMs)} ago</span>}
       </small>{' '}
-      <b
-        class={formatted(row.text, row)[0].length > SHORT_VALUE ? 'long' : ''}
-        title={plain(row.text)}
-      >
-        <Quantity text={row.text} format={row} />
+      <b class={formatted(text, row)[0].length > SHORT_VALUE ? 'long' : ''} title={plain(row.text)}>
+        <Quantity text={text} format={row} />
       </b>
     </>
   )

@@ -1,12 +1,13 @@
-// The Overview view: what is wrong, and below it a card for each node.
+// The Overview view: what is wrong, the settings, and a card for each node.
 
 import type { VNode } from 'preact'
 import { useMemo, useState } from 'preact/hooks'
-import { withRecentControls } from '../controls/controls-loader.tsx'
+import { PlainNodes } from './plain-nodes.tsx'
+import { Settings, withRecentControls } from '../controls/controls-loader.tsx'
 import { Search } from '../operations/list-components.tsx'
 import { useOperator } from '../operations/operations-state.ts'
 import type { PaneProps } from '../shared-components.tsx'
-import { cardsOf, READINGS_MAX, readingsByNode } from './cards.ts'
+import { cardsOf, isPlain, READINGS_MAX, readingsByNode } from './cards.ts'
 import { NodeCard } from './node-card.tsx'
 import { TroubleList } from './problem-list.tsx'
 import { troublesOf } from './problems.ts'
@@ -19,7 +20,8 @@ const CARDS_MAX = 60
 export function OverviewPane(props: PaneProps): VNode {
   const { pageState, viewModel } = props
   const { table, sparklines } = pageState
-  const { overview } = useOperator(pageState)
+  const operator = useOperator(pageState)
+  const { overview } = operator
   const [search, setSearch] = useState('')
   const [countMax, setCountMax] = useState(CARDS_MAX)
 
@@ -33,7 +35,8 @@ export function OverviewPane(props: PaneProps): VNode {
     ),
   )
 
-  const cards = found.slice(0, countMax)
+  const full = found.filter((card) => !isPlain(card))
+  const cards = full.slice(0, countMax)
   sparklines.wanted = cards
     .flatMap((card) => card.readings.slice(0, READINGS_MAX))
     .flatMap(({ id, number }) => (number === undefined ? [] : id))
@@ -44,15 +47,24 @@ export function OverviewPane(props: PaneProps): VNode {
       {(viewModel.nodes.length > FEW_NODES || search !== '') && (
         <Search name="Find a card" value={search} onInput={setSearch} />
       )}
+      {overview?.writable && viewModel.canAct && (
+        <Settings
+          {...props}
+          overview={overview}
+          wanted={wanted}
+          openMaps={() => operator.open('maps')}
+        />
+      )}
       <ul class="node-cards" aria-label="Cards">
         {cards.map((card) => (
           <NodeCard key={card.key} {...props} card={card} />
         ))}
+        <PlainNodes {...props} cards={found.filter(isPlain)} />
       </ul>
       {found.length === 0 && <p class="empty">No node has such a name.</p>}
-      {found.length > countMax && (
+      {full.length > countMax && (
         <button type="button" onClick={() => setCountMax(countMax + CARDS_MAX)}>
-          Show more ({found.length - countMax})
+          Show more ({full.length - countMax})
         </button>
       )}
       {viewModel.nodes.length === 1 && (

@@ -19,7 +19,7 @@ export function TroubleList(props: PaneProps & { readonly troubles: readonly Tro
     props.viewModel.statuses?.filter(({ state }) => state === 'unknown').length ?? 0
 
   return (
-    <section class={`verdict is-${kind}`} aria-label="What is wrong">
+    <section class={`verdict is-${kind}`} aria-label="What is wrong" tabIndex={-1}>
       <div class="heading">
         <Icon name={kind === 'good' ? 'good' : kind === 'open' ? 'events' : 'alert'} />
         <h2>{heading}</h2>
@@ -49,7 +49,7 @@ export function TroubleList(props: PaneProps & { readonly troubles: readonly Tro
  * The heading above the list of problems, and its severity. It reports that all is well only when
  * that is certain.
  */
-function verdictOf({
+export function verdictOf({
   pageState,
   viewModel,
   troubles: all,

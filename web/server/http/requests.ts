@@ -4,12 +4,14 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 import { TLSSocket } from 'node:tls'
 import { DOWNLOAD_PATH } from '../../shared/operations.ts'
 import {
+  APP_VERSION_PATH,
   EVENTS_PATH,
   GOODBYE_PATH,
   POST_PATH,
   SERVED_VERSIONS,
   SERVER_HEADER,
   type TabPost,
+  VERSION_PATH,
 } from '../../shared/tab-protocol.ts'
 import { HttpError } from '../http-error.ts'
 import type { EncodedEvent } from '../tabs/tab-send-queue.ts'
@@ -18,6 +20,7 @@ import { checkDirect, checkHost, checkOrigin, checkToken, tokenOf } from './acce
 import type { Addresses } from './addresses.ts'
 import { APP_PATH, serveAppFile, UNKNOWN_PATH } from './app-files.ts'
 import { builtFile, type Headers } from './page-files-and-headers.ts'
+import type { PageVersions } from './page-versions.ts'
 import { type PostReader, SHORT_POST_BYTES } from './post-reader.ts'
 
 /**
@@ -49,6 +52,7 @@ const HEADERS: Headers = {
 export interface Site {
   readonly tabs: Tabs
   readonly posts: PostReader
+  readonly versions: PageVersions
   readonly token: string | undefined
   readonly addresses: Addresses
   readonly app: string | undefined
@@ -116,13 +120,15 @@ async function answerTab(
 }
 
 async function answerFile(
-  { tabs, app, frameOrigins }: Site,
+  { tabs, app, frameOrigins, versions }: Site,
   path: string,
   request: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
   const built = builtFile(path, frameOrigins)
   if (built !== undefined) response.writeHead(200, built.headers).end(built.body)
+  else if (path === VERSION_PATH) response.end(versions.ofDashboard())
+  else if (path === APP_VERSION_PATH) response.end(await versions.ofApp())
   else if (path.startsWith(`/${DOWNLOAD_PATH}`))
     await tabs.downloads.answer(path.slice(DOWNLOAD_PATH.length + 1), request, response)
   else if (app !== undefined) await serveAppFile({ app, frameOrigins }, path, request, response)

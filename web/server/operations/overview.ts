@@ -21,6 +21,7 @@ import type {
   ServiceRow,
 } from '../../shared/operations.ts'
 import type { NodeDescriptions } from '../node-descriptions.ts'
+import { forbiddenOf, writableOf } from '../tab-rights.ts'
 import { TAIL_READER } from './feed-tails.ts'
 import { fitsArchive } from './zip-archive.ts'
 
@@ -53,15 +54,21 @@ export class Overviews {
     const lyre = this.#lyre
     const at = lyre.clock.now()
     if (this.#last !== undefined && at - this.#last.at < FRESH_MS) return this.#last.overview
+
+    const descriptions = this.#descriptions.rows()
+    const services = listsOf(lyre).peek(() => orWhyNot(() => servicesOf(lyre)))
     // Uses peek(), because the node may belong to a user's program, which must not get warnings
     // about the page's queries.
     const overview = listsOf(lyre).peek(() => ({
-      services: orWhyNot(() => servicesOf(lyre)),
+      services,
       offers: orWhyNot(() => listOffers(lyre).map(rowOf)),
       roles: orWhyNot(() => listRoles(lyre)),
       feeds: orWhyNot(() => feedsOf(lyre)),
       maps: listMaps(lyre),
-      descriptions: this.#descriptions.rows(),
+      descriptions,
+      writable: writableOf(lyre, descriptions),
+      forbidden: typeof services === 'string' ? [] : forbiddenOf(lyre, services),
+      formless: this.#descriptions.formless(),
       isEarly: this.#search !== 'ended',
     }))
     if (this.#search === 'due' && lyre.state === 'started') this.#awaitAnswers()

@@ -7,6 +7,7 @@ import {
   type Lyre,
   type LyreEvent,
   type LyreOptions,
+  NetworkError,
   UsageError,
 } from '../../../src/index.ts'
 import type { Command } from '../../../src/json-lines/command-schemas.ts'
@@ -14,9 +15,10 @@ import { type CommandReply, runCommand } from '../../../src/json-lines/commands.
 import { bytesToJson } from '../../../src/json-lines/data.ts'
 import { bytesOfContent, eventToJson, identityOf } from '../../../src/json-lines/event-lines.ts'
 import { longText } from '../../../src/json-lines/json-writer.ts'
+import { pause } from '../../../src/libraries/kit.ts'
 import { EVENT_TYPES } from '../../../src/node/reporting/events.ts'
 import type { CallStep } from '../../shared/call-bridge.ts'
-import { READ_ONLY, type TabLine } from '../../shared/tab-protocol.ts'
+import { BEAT_MS, READ_ONLY, type TabLine } from '../../shared/tab-protocol.ts'
 import { SleepingHost } from './pausable-host.ts'
 import { TabNodeCalls } from './tab-node-calls.ts'
 import { ValueAges } from './value-ages.ts'
@@ -80,10 +82,24 @@ export class TabNode {
   }
 
   async start(): Promise<TabLine> {
-    await this.#lyre.start({ signal: this.#leaving.signal })
+    await this.#startPatiently()
     const { endpoint, headers } = this.#lyre
     const now = this.#parent.clock.uptime()
     return { ...identityOf(this.#lyre), endpoint, headers, now, isReadOnly: this.#isReadOnly }
+  }
+
+  /** The server's WiFi may be down, and a tab on a wall has nobody who would try again. */
+  async #startPatiently(): Promise<void> {
+    const { signal } = this.#leaving
+    for (;;) {
+      try {
+        await this.#lyre.start({ signal })
+        return
+      } catch (error) {
+        if (!(error instanceof NetworkError) || signal.aborted) throw error
+      }
+      await pause(this.#parent.clock, BEAT_MS, signal)
+    }
   }
 
   /**

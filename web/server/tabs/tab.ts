@@ -34,8 +34,8 @@ export interface TabServices {
   now(): number
   viewModel(query: ViewQuery): ViewModel & PageFacts
   readLog(query: LogQuery): LogPage
-  /** Whether the node of the server does not run yet, so that no tab can join now. */
-  isEarly(): boolean
+  /** Whether the node of the server does not run yet, or all places for tabs are taken. */
+  mustWait(): boolean
   createTabNode(options: LyreOptions, lines: TabNodeLines): TabNode
   /** Undefined for a simulated run. */
   readonly createOperations: (() => TabOperations) | undefined
@@ -78,7 +78,12 @@ export class Tab {
     // send queue and starve them.
     for (let index = this.#commandCount + 1 - first; index in commands; index++) {
       if (!isLast && (this.#lines.isBehind || this.#openCount >= OPEN_COMMANDS_MAX)) break
-      if (Object.hasOwn(Object(commands[index]), 'start') && this.#services.isEarly()) break
+      if (
+        Object.hasOwn(Object(commands[index]), 'start') &&
+        !this.hasNode &&
+        this.#services.mustWait()
+      )
+        break
       this.#run(commands[index], ++this.#commandCount)
       if (now() > endAt) break
     }

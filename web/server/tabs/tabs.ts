@@ -99,17 +99,16 @@ export class Tabs {
           dismiss,
           points,
         }),
-      isEarly: () => lyre !== undefined && lyre.state !== 'started',
+      mustWait: () => {
+        if (lyre === undefined || peersMax === 0) return false
+        const { length } = [...this.#tabs.values()].filter(({ hasNode }) => hasNode)
+        return lyre.state !== 'started' || length >= peersMax
+      },
       createTabNode: (options, lines) => {
         if (lyre === undefined) throw new UsageError('a browser cannot join a simulation')
         if (peersMax === 0) {
           throw new UsageError(
             'no tab can join, because peersMax (--peers-max) is 0. For a page that reads and cannot act, use readOnly (--read-only) instead',
-          )
-        }
-        if ([...this.#tabs.values()].filter(({ hasNode }) => hasNode).length >= peersMax) {
-          throw new UsageError(
-            `only ${peersMax} tabs can join: close one, or raise peersMax (--peers-max)`,
           )
         }
         return new TabNode(lyre, { ...options, isReadOnly }, lines)

@@ -2,11 +2,11 @@
 
 import type { Lyre } from '../../../src/index.ts'
 import { listsOf } from '../../../src/libraries/kit.ts'
-import { Rights } from '../../../src/node/devices/rights.ts'
 import type { Control } from '../../shared/controls.ts'
 import type { ServiceRow } from '../../shared/operations.ts'
 import { NodeDescriptions } from '../node-descriptions.ts'
 import { servicesOf } from '../operations/overview.ts'
+import { mayTab } from '../tab-rights.ts'
 import { controlOfField, type DeclaredControl } from './control-reading.ts'
 import type { Declarations, ValueTable } from './value-table.ts'
 
@@ -16,6 +16,7 @@ const FRESH_MS = 300
 const NODE_CONTROLS_MAX = 64
 /** A pattern repeats its options for each key, so the characters of JSON are counted too. */
 const NODE_LENGTH_MAX = 65_536
+const VALUE_LENGTH_MAX = 4_096
 
 export class CardControls {
   readonly #lyre: Lyre
@@ -48,20 +49,42 @@ export class CardControls {
   }
 
   #controlsOf(node: string, services: readonly ServiceRow[]): Control[] {
-    const rights = Rights.of(this.#lyre)
-    const tab = { device: rights.holder && { ...rights.holder, via: 'tab' as const } }
     const find = (call: string): Method | undefined => findMethod(services, node, call)
     const declared = declaredControls(this.#table.declarationsOf(node), find)
 
     const controls: Control[] = []
     let length = 0
     for (const [key, { title = key, ...rest }] of declared) {
-      const isAllowed = rights.allows(tab, 'call', rest.call)
-      const control: Control = { ...rest, node, key, title, isAllowed, target: find(rest.call) }
+      const isAllowed = mayTab(this.#lyre, 'call', rest.call)
+      const value = ['text', 'checks'].includes(rest.input.kind)
+        ? this.#valueOf(node, key)
+        : undefined
+      const control: Control = {
+        ...rest,
+        node,
+        key,
+        title,
+        value,
+        isAllowed,
+        target: find(rest.call),
+      }
       length += JSON.stringify(control).length
       if (length > NODE_LENGTH_MAX || controls.push(control) === NODE_CONTROLS_MAX) break
     }
     return controls
+  }
+
+  #valueOf(node: string, key: string): unknown {
+    const lyre = this.#lyre
+    const found =
+      node === lyre.uuid
+        ? lyre.ownValues().find((one) => one.key === key)
+        : listsOf(lyre)
+            .peek(() => lyre.values(key))
+            .find(({ peer }) => peer.uuid === node)
+    return JSON.stringify(found?.value ?? null).length <= VALUE_LENGTH_MAX
+      ? found?.value
+      : undefined
   }
 }
 

@@ -32,3 +32,12 @@ export class ValueFields {
     return field.properties.find(({ name }) => `/${name}` === hintPath)?.field
   }
 }
+
+/** See `ValueRow.wording`. */
+export function wordingOf(field: Field | undefined, text: string): string | undefined {
+  const choices = field?.kind === 'choice' ? field.choices : []
+  const title = choices.find(({ value }) => String(value) === text)?.title ?? text
+  if (title !== text) return title
+  if (text === 'true') return 'On'
+  return text === 'false' ? 'Off' : undefined
+}

@@ -16,7 +16,7 @@ import {
 } from '../../shared/values.ts'
 import { controlOfHint, type DeclaredControl } from './control-reading.ts'
 import { type Latest, losesHint, takesHint } from './unit-hints.ts'
-import { ValueFields } from './value-fields.ts'
+import { ValueFields, wordingOf } from './value-fields.ts'
 import { fillUnit, pointsIn, type Series, sample, ValueHistory } from './value-history.ts'
 import { formatOf, type Reading, readingsOf } from './value-readings.ts'
 
@@ -472,5 +472,15 @@ function rowOf(entry: Entry): ValueRow {
   const { text, number } = reading
   const line = points.length > 0 || number !== undefined ? revision : undefined
   const names = { node: owner.node, key: key + path, keyLength: key.length }
-  return { id, ...names, text, number, line, ...formatFor(entry), setAt }
+  const wording = wordingOf(owner.fields?.get(key, reading.hintPath), text)
+  return {
+    id,
+    ...names,
+    text,
+    ...(wording && { wording }),
+    number,
+    line,
+    ...formatFor(entry),
+    setAt,
+  }
 }

@@ -1,0 +1,90 @@
+/** The first screen of a phone, and pages that stay open. */
+
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import t from 'tap'
+import { z } from 'zod'
+import { typedValues } from '../../src/index.ts'
+import { openMap } from '../../src/libraries/maps/index.ts'
+import { defineService, serve } from '../../src/libraries/services/index.ts'
+import { barriersOf } from '../support/barriers.ts'
+import { openSite, shows, type } from '../support/browser.ts'
+import { newFolder } from '../support/folders.ts'
+import { createNodes } from '../support/nodes.ts'
+
+const keys = {
+  code: z
+    .string()
+    .regex(/^\d{4}$/, 'enter four digits')
+    .default('8351'),
+  days: z.array(z.enum(['Mon', 'Tue'])).default([]),
+  fan: z
+    .object({ speed: z.number().min(1).max(2_500), isOn: z.boolean() })
+    .default({ speed: 5, isOn: true }),
+  'card/*': z.string(),
+}
+
+t.test('staff change settings on the overview', async (t) => {
+  const { server, open, beaconPort } = await openSite(t)
+  const [{ lyre }] = await createNodes(t, ['door'], { beaconPort, state: newFolder(t) })
+  const map = await openMap(lyre, 'settings', { keys, defaults: true, findMs: 0 })
+  const stored = (key) =>
+    new Promise((resolve) => map.watch(key, ({ value, isDefault }) => isDefault || resolve(value)))
+  const page = await open(server.url)
+  await page.setViewportSize({ width: 390, height: 700 })
+
+  await t.test('a refused value stays in its field, and the setting as it was', async (t) => {
+    await type(page, 'code', '835')
+    await shows(page, 'Settings', /code 8351.*Not saved: enter four digits/)
+    await page.keyboard.type('2\n')
+    t.equal(await stored('code'), '8352')
+  })
+
+  await t.test('a list has checkboxes, and a slider reaches its maximum', async (t) => {
+    await page.getByRole('checkbox', { name: 'Tue' }).click()
+    t.same(await stored('days'), ['Tue'])
+    await page.getByRole('slider').press('End')
+    t.same(await stored('fan'), { speed: 2_500, isOn: true })
+    t.same(await barriersOf(page), [])
+  })
+
+  await t.test('a text control starts with all of its text', async (t) => {
+    const text = 'Open until six. '.repeat(20)
+    typedValues(lyre, { sign: z.string().meta({ 'x-call': 'sign.show' }) }).set('sign', text)
+    serve(lyre, defineService('sign'), { show: () => Promise.reject(new Error('jammed')) })
+    t.equal(await page.getByRole('textbox', { name: 'sign' }).inputValue(), text)
+  })
+
+  await t.test('a problem moves nothing, and its line opens the list', async (t) => {
+    lyre.on('warning', () => {})
+    const banner = page.getByRole('banner')
+    const before = await banner.boundingBox()
+    await type(page, 'sign', 'Closed')
+    await banner.getByRole('button', { name: /1 problem.*jammed/ }).click()
+    await page.locator('.verdict:focus').waitFor()
+    t.same(await banner.boundingBox(), before)
+    t.equal(await page.locator('.bar button').count(), 5)
+  })
+})
+
+t.test('a tablet waits for a free place, and loads each new version', async (t) => {
+  const app = newFolder(t)
+  const deploy = (version) =>
+    writeFileSync(
+      join(app, 'index.html'),
+      `<body><script type="module">import { join } from '../lyre.js'
+        window.tab = await join({ reload: true }); document.body.append('version ${version}')</script>`,
+    )
+  deploy(1)
+  const { server, open } = await openSite(t, { app, peersMax: 1 })
+  const visitor = await open(server.joinUrl)
+  await visitor.getByText('version 1').waitFor()
+  const tablet = await open(server.joinUrl)
+  await tablet.waitForResponse(/app-version/)
+  t.notOk(await tablet.evaluate('window.tab'))
+
+  await visitor.evaluate('tab.stop()')
+  await tablet.getByText('version 1').waitFor()
+  deploy(2)
+  await t.resolves(tablet.getByText('version 2').waitFor())
+})

@@ -1,0 +1,66 @@
+// The changes of one setting. They are saved one at a time, and only the latest of a control waits.
+
+import type { MapCopy } from '../../client/map-replica.ts'
+import type { ControlValue } from '../../shared/controls.ts'
+import type { KeysCheck } from '../../shared/maps.ts'
+import { failureOf, listNodes, type Outcome, refusalOf, write } from '../operations/map-saving.ts'
+import type { Setting } from '../operations/map-settings.ts'
+
+export class SettingSaves {
+  /** By the property that a control changes, or undefined for the whole value. */
+  readonly outcomes = new Map<string | undefined, Outcome>()
+  readonly #waiting = new Map<string | undefined, () => Promise<Outcome>>()
+  readonly #update: () => void
+  #isSaving = false
+
+  constructor(update: () => void) {
+    this.#update = update
+  }
+
+  async send(
+    copy: MapCopy,
+    setting: Setting,
+    property: string | undefined,
+    value: ControlValue,
+  ): Promise<void> {
+    this.#waiting.set(property, () => {
+      const others = Object(valueIn(copy, setting))
+      return save(
+        copy,
+        setting.key,
+        property === undefined ? value : { ...others, [property]: value },
+      )
+    })
+    this.outcomes.set(property, { kind: 'waiting', text: 'Saving…' })
+    this.#update()
+    if (this.#isSaving) return
+
+    this.#isSaving = true
+    for (const [name, next] of this.#waiting) {
+      this.#waiting.delete(name)
+      const outcome = await next().catch(failureOf)
+      if (!this.#waiting.has(name)) this.outcomes.set(name, outcome)
+      this.#update()
+    }
+    this.#isSaving = false
+  }
+}
+
+/** Until the copy has caught up, a missing key may well be set, so it has no default. */
+export function valueIn(copy: MapCopy, setting: Setting): unknown {
+  const entry = copy.get(setting.key)
+  return entry === undefined && copy.status?.isCaughtUp ? setting.default : entry?.value
+}
+
+async function save(copy: MapCopy, key: string, value: unknown): Promise<Outcome> {
+  const { writtenAt: replaces = 0, expiresInMs: expiresMs } = copy.get(key) ?? {}
+  const entry = { key, value, isBytes: false }
+  const check = await copy.ask<KeysCheck>({ mapCheck: copy.name, entries: [entry] }, false)
+  const refusal = refusalOf(check)
+  if (refusal !== undefined) return refusal
+  if (check.unknown.length > 0) {
+    const text = `Not saved: ${listNodes(check.unknown)} could not check it. Try again, or use Maps in Operate.`
+    return { kind: 'failed', text }
+  }
+  return await write(copy, { mapSet: copy.name, ...entry, expiresMs, replaces }, 'Saved')
+}

@@ -1,0 +1,170 @@
+// The settings on the overview: a card for each map, with the same controls as values have.
+
+import { render, type VNode } from 'preact'
+import { useMemo, useState } from 'preact/hooks'
+import type { Field } from '../../../protocol/descriptions/fields.ts'
+import type { MapCopy } from '../../client/map-replica.ts'
+import { inputOf } from '../../shared/control-kinds.ts'
+import type { Overview } from '../../shared/operations.ts'
+import { groupBy } from '../group-by.ts'
+import { useCopy, useRefused } from '../operations/map-hooks.ts'
+import type { PaneProps } from '../shared-components.tsx'
+import { label, plain } from '../text-formatting.ts'
+import { Input } from './control-inputs.tsx'
+import { presentSettings, RecentSettings, type ShownSetting } from './recent-settings.ts'
+import { SettingSaves, valueIn } from './setting-saves.ts'
+
+/** How many settings are shown at first. More would push all readings far down. */
+const SHORT_LIST = 12
+
+export interface SettingsProps extends PaneProps {
+  readonly overview: Overview
+  /** What the user searches for, in lower case. */
+  readonly wanted: string
+  readonly openMaps: () => void
+}
+
+interface RowProps extends SettingsProps {
+  readonly copy: MapCopy
+  readonly setting: ShownSetting
+  readonly isRefused: boolean
+}
+
+/** What one control changes. */
+interface Part {
+  readonly property?: string
+  readonly title: string
+  readonly field: Field
+  readonly value: unknown
+}
+
+const recent = new RecentSettings()
+/** They outlive their cards, so that a look at another view loses no failure. */
+const allSaves = new Map<string, SettingSaves>()
+
+/** Draws the cards, or removes them if `props` is undefined. */
+export function drawSettings(place: Element, props: SettingsProps | undefined): void {
+  render(props && <Settings {...props} />, place)
+}
+
+function Settings(props: SettingsProps): VNode {
+  const { overview, viewModel, wanted } = props
+  const [isLong, setIsLong] = useState(false)
+  const present = useMemo(
+    () => presentSettings(overview),
+    [overview.writable, overview.descriptions],
+  )
+  const found = recent
+    .update(present, viewModel)
+    .filter(({ map, key, field }) => `${map} ${field.title ?? key}`.toLowerCase().includes(wanted))
+  const shown = isLong ? found : found.slice(0, SHORT_LIST)
+
+  return (
+    <>
+      {Array.from(
+        groupBy(shown, ({ map }) => map),
+        ([map, settings]) => (
+          <MapCard key={map} {...props} map={map} settings={settings} />
+        ),
+      )}
+      {shown.length < found.length && (
+        <button type="button" onClick={() => setIsLong(true)}>
+          All {found.length} settings
+        </button>
+      )}
+    </>
+  )
+}
+
+function MapCard(
+  props: SettingsProps & { readonly map: string; readonly settings: readonly ShownSetting[] },
+): VNode {
+  const { pageState, map, settings } = props
+  const { copy, error } = useCopy(pageState, map)
+  const refused = useRefused(
+    copy,
+    settings.map(({ key }) => key),
+  )
+  const title = map === 'settings' ? 'Settings' : `Settings: ${label(map)}`
+
+  return (
+    <section class="card" aria-label={title}>
+      <h2>{title}</h2>
+      <div>
+        {settings.flatMap((setting) =>
+          partsOf(setting, valueIn(copy, setting)).map((part) => (
+            <Row
+              key={`${setting.key}*${part.property}`}
+              {...props}
+              copy={copy}
+              setting={setting}
+              part={part}
+              isRefused={refused.includes(setting.key)}
+            />
+          )),
+        )}
+      </div>
+      {error && <p role="alert">{plain(error.message)}</p>}
+    </section>
+  )
+}
+
+/** An object gets a control for each property, once it has a value to begin with. */
+function partsOf({ key, field }: ShownSetting, value: unknown): Part[] {
+  const { title = key } = field
+  if (field.kind !== 'object' || typeof value !== 'object' || value === null)
+    return [{ title, field, value }]
+  return field.properties.map(({ name, field }) => ({
+    property: name,
+    title: `${title}: ${field.title ?? name}`,
+    field,
+    value: name in value ? Reflect.get(value, name) : field.default,
+  }))
+}
+
+function Row(props: RowProps & { readonly part: Part }): VNode {
+  const { pageState, copy, setting, isRefused } = props
+  const { property, title, field, value } = props.part
+  const id = `${setting.map}*${setting.key}`
+  const saves = allSaves.get(id) ?? new SettingSaves(() => pageState.change({}))
+  allSaves.set(id, saves)
+
+  const outcome = saves.outcomes.get(property)
+  const isBusy = outcome?.kind === 'waiting'
+  const obstacle = obstacleOf(props)
+  const input = inputOf(field)
+  const { unit, description } = field
+  const number = ['number', 'boolean'].includes(typeof value) ? Number(value) : undefined
+
+  return (
+    <div class={isBusy ? 'control busy' : 'control'}>
+      <fieldset aria-label={label(title)} disabled={obstacle !== undefined}>
+        {input ? (
+          <Input
+            control={{ title, unit, input, value }}
+            row={value === undefined ? undefined : { text: String(value), number, unit }}
+            isBusy={isBusy}
+            send={(next) => void saves.send(copy, setting, property, next)}
+          />
+        ) : (
+          <button type="button" onClick={props.openMaps}>
+            {label(title)}: edit in Maps
+          </button>
+        )}
+      </fieldset>
+      {description && <small>{plain(description, 255)}</small>}
+      <small class="progress">
+        <span aria-live="polite">{obstacle ?? (isBusy && outcome.text)}</span>
+      </small>
+      {outcome?.kind === 'failed' && <p role="alert">{plain(outcome.text, 500)}</p>}
+      {isRefused && <p role="alert">A program does not allow this value, and ignores it.</p>}
+    </div>
+  )
+}
+
+/** Why the control is disabled. */
+function obstacleOf({ pageState, copy, setting }: RowProps): string | undefined {
+  if (!pageState.isConnected) return 'No connection to the server.'
+  if (!setting.hasProgram) return 'Its program is away.'
+  return copy.status?.isCaughtUp ? undefined : 'Looking…'
+}

@@ -1,0 +1,55 @@
+// Follows a map for a component of the page.
+
+import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
+import { MapCopy } from '../../client/map-replica.ts'
+import type { KeysCheck } from '../../shared/maps.ts'
+import type { PageState } from '../page-state.ts'
+
+/** Follows a map while the component is there. `version` grows with each change. */
+export function useCopy(
+  pageState: PageState,
+  name: string,
+): { copy: MapCopy; version: number; error: Error | undefined } {
+  const changeCount = useRef(0)
+  const [state, setState] = useState({ version: 0, error: undefined as Error | undefined })
+  const copy = useMemo(
+    () =>
+      new MapCopy(name, {
+        request: (command) => pageState.request(command),
+        change: () => changeCount.current++,
+        answered: (error) => setState({ version: changeCount.current, error }),
+      }),
+    [pageState, name],
+  )
+  useEffect(() => {
+    void copy.follow()
+    return () => copy.close()
+  }, [copy])
+  return { copy, ...state }
+}
+
+/** The single settings that a holder ignores. Only holders can check patterns and refinements. */
+export function useRefused(copy: MapCopy, declared: readonly string[]): readonly string[] {
+  const [refused, setRefused] = useState<readonly string[]>([])
+  const stored = declared
+    .map((key) => ({ key, value: copy.get(key)?.value, isBytes: false }))
+    .filter(({ value }) => value !== undefined && !(value instanceof Uint8Array))
+
+  useEffect(() => {
+    let isCurrent = true
+    const ask = async (entries: typeof stored): Promise<string[]> => {
+      if (entries.length === 0 || !isCurrent) return []
+      const { refusals } = await copy.ask<KeysCheck>({ mapCheck: copy.name, entries }, false)
+      // Each holder names only its first refusal.
+      const keys = refusals.map(({ key }) => key)
+      const rest = entries.filter(({ key }) => !keys.includes(key))
+      return rest.length === entries.length ? [] : [...keys, ...(await ask(rest))]
+    }
+    const show = (keys: readonly string[]) => isCurrent && setRefused(keys)
+    ask(stored).then(show, () => show([]))
+    return () => {
+      isCurrent = false
+    }
+  }, [copy, JSON.stringify(stored), copy.status?.holders.join()])
+  return refused
+}

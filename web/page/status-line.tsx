@@ -1,0 +1,80 @@
+// The line in the head that names the worst problem. Its height is constant, so no control moves.
+
+import type { VNode } from 'preact'
+import type { ViewModel } from '../shared/view-model.ts'
+import { operatorOf } from './operations/operations-state.ts'
+import { verdictOf } from './overview/problem-list.tsx'
+import { troublesOf } from './overview/problems.ts'
+import type { PaneProps } from './shared-components.tsx'
+import { CONDITIONS, counted, label, plain } from './text-formatting.ts'
+
+export function StatusLine(props: PaneProps): VNode {
+  const { pageState, viewModel } = props
+  const { nodes, run, canAct } = viewModel
+  const [kind, text] = statusOf(props)
+  const openList = (): void => {
+    pageState.change({ pane: 'overview' })
+    requestAnimationFrame(() => {
+      const list = document.querySelector<HTMLElement>('.verdict')
+      list?.focus({ preventScroll: true })
+      list?.scrollIntoView()
+    })
+  }
+
+  return (
+    <div class={`status is-${kind}`}>
+      <p role="status" aria-live={run ? 'off' : 'polite'}>
+        {run || kind === 'good' ? (
+          text
+        ) : (
+          <button type="button" onClick={openList}>
+            {text}
+          </button>
+        )}
+      </p>
+      {nodes.some(({ death }) => death) && canAct && pageState.isConnected && (
+        <button
+          type="button"
+          aria-label="Dismiss all nodes that are gone"
+          onClick={() => pageState.dismiss('*')}
+        >
+          Dismiss
+        </button>
+      )}
+    </div>
+  )
+}
+
+function statusOf(props: PaneProps): [kind: string, text: string] {
+  const { pageState, viewModel } = props
+  if (!pageState.isConnected) return ['warn', 'No connection. Trying again…']
+
+  const all = viewModel.run ? [] : troublesOf(viewModel, operatorOf(pageState).overview)
+  const troubles = all.filter(({ kind }) => kind !== 'note')
+  const [worst] = troubles
+  if (worst !== undefined) {
+    const sentence = `${label(worst.who)}${worst.isQuote ? ':' : ''} ${plain(worst.text, 200)}`
+    return [worst.kind, `${counted(troubles.length, 'problem')} · ${sentence}`]
+  }
+
+  const absences = absencesIn(viewModel)
+  if (absences !== '') return ['warn', absences]
+  if (viewModel.run) return ['good', viewModel.run.title]
+  return ['good', verdictOf({ ...props, troubles })[0] === 'good' ? 'All is well' : '']
+}
+
+function absencesIn({ nodes }: ViewModel): string {
+  const texts = (['evasive', 'silent', 'asleep', 'crashed'] as const).flatMap((wanted) => {
+    const { length } = nodes.filter(
+      ({ condition, kind }) => condition === wanted && kind !== 'browser',
+    )
+    return length > 0 ? `${length} ${CONDITIONS[wanted]}` : []
+  })
+  const dead = nodes.flatMap(({ name, death }) => (death ? label(name, 20) : []))
+  return (dead.length > 0 ? [goneText(dead), ...texts] : texts).join(', ')
+}
+
+function goneText(names: readonly string[]): string {
+  if (names.length > 2) return `${names.length} nodes are gone`
+  return `${names.join(' and ')} ${names.length === 1 ? 'is' : 'are'} gone`
+}
