@@ -73,6 +73,7 @@ function buildPage() {
     '/lyre/worker.js': bundle({ entryPoints: ['web/client/worker.ts'] }),
     '/lyre/page.js': bundle({ entryPoints: ['web/page/main.tsx'], format: 'esm' }),
     '/lyre/plot.js': bundle({ entryPoints: ['web/page/values/chart.ts'], format: 'esm' }),
+    '/lyre/graph.js': bundle({ entryPoints: ['web/page/graph/graph.ts'], format: 'esm' }),
     '/lyre/log.js': bundle({ entryPoints: ['web/page/log/log-view.tsx'], format: 'esm' }),
     '/lyre/calls.js': bundle({ entryPoints: ['web/page/operations/services.tsx'], format: 'esm' }),
     '/lyre/maps.js': bundle({ entryPoints: ['web/page/operations/map-view.tsx'], format: 'esm' }),

@@ -1,8 +1,9 @@
 // The graph of the network, with its filters and its legend.
 
 import type { VNode } from 'preact'
-import { useEffect, useRef } from 'preact/hooks'
-import { Graph } from './graph/graph.ts'
+import { useEffect, useRef, useState } from 'preact/hooks'
+import type { Graph } from './graph/graph.ts'
+import { load } from './lazy-scripts.ts'
 import { Dot, type PaneProps } from './shared-components.tsx'
 import { CONDITIONS, groupsOf, label } from './text-formatting.ts'
 
@@ -13,13 +14,21 @@ export function MapPane(props: PaneProps): VNode {
   const canvas = useRef<HTMLCanvasElement>(null)
   const graph = useRef<Graph | null>(null)
 
+  const [script, setScript] = useState<{ readonly Graph: typeof Graph }>()
+  const isWanted = pageState.view === 'map' && pageState.isConnected
+  useEffect(() => {
+    // The head shows a lost connection, and its return brings another attempt.
+    if (isWanted) load('lyre/graph.js').then(setScript, () => {})
+  }, [isWanted])
+
   const { node, group } = pageState
   const own = chat.lyre?.uuid
   const sides = JSON.stringify(viewModel.run?.sides)
   useEffect(() => {
-    graph.current ??= new Graph(canvas.current!, (id) => pageState.choose(id))
+    if (script === undefined) return
+    graph.current ??= new script.Graph(canvas.current!, (id) => pageState.choose(id))
     graph.current.show(viewModel, { node, group, own })
-  }, [viewModel.nodes, viewModel.links, viewModel.events, sides, node, group, own])
+  }, [script, viewModel.nodes, viewModel.links, viewModel.events, sides, node, group, own])
 
   const groups = groupsOf(viewModel.nodes, FILTERS_MAX)
   if (group !== undefined && !groups.some(([name]) => name === group)) groups.push([group, 0])

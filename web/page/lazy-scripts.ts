@@ -2,6 +2,7 @@
 
 import { ROOT } from '../client/server-url-and-token.ts'
 import type * as controls from './controls/controls-view.tsx'
+import type * as graph from './graph/graph.ts'
 import { importScript } from './import-script.ts'
 import type * as log from './log/log-view.tsx'
 import type * as maps from './operations/map-view.tsx'
@@ -11,6 +12,7 @@ import type * as chart from './values/chart.ts'
 interface Scripts {
   'lyre/calls.js': typeof calls
   'lyre/controls.js': typeof controls
+  'lyre/graph.js': typeof graph
   'lyre/log.js': typeof log
   'lyre/maps.js': typeof maps
   'lyre/plot.js': typeof chart

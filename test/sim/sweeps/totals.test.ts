@@ -46,15 +46,17 @@ t.test('many failing seeds take one line', async (t) => {
   t.equal(line, '  "kept" failed with 500 seeds: 1 2 3 4 5 6 7 8 9 10 11 12 and 488 more')
 })
 
-t.test('a few lines that threw are named, each once and with its lowest seed', async (t) => {
+t.test('each line that threw is named once, with its count and lowest seed', async (t) => {
   const totals = totalsOf(7, [7, 6, 5, 4, 3, 2, 1], (seed) => ({
     warnings: [`error, thrown at a.js:${seed % 6}:1: no ${seed}`],
   }))
   t.same(
     [...totals.warnings],
     [
-      ...[1, 2, 3, 4].map((seed) => `error, thrown at a.js:${seed}:1: no ${seed} (seed ${seed})`),
-      'these are 4 of 6 lines that threw',
+      'error, thrown at a.js:1:1: no 1 (2 times, seed 1)',
+      ...[2, 3, 4, 5, 6].map(
+        (seed) => `error, thrown at a.js:${seed % 6}:1: no ${seed} (once, seed ${seed})`,
+      ),
     ],
   )
 })

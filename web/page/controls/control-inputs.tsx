@@ -2,9 +2,9 @@
 
 import type { VNode } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
-import { Checkboxes } from '../fields/checkboxes.tsx'
 import type { Control, ControlOption, ControlValue, NumberInput } from '../../shared/controls.ts'
 import type { ValueRow } from '../../shared/values.ts'
+import { Checkboxes } from '../fields/checkboxes.tsx'
 import { readNumber } from '../fields/field-texts.ts'
 import { formatted, label } from '../text-formatting.ts'
 import { SliderTouch } from './slider-touch.ts'

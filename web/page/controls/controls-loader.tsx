@@ -2,10 +2,10 @@
 
 import type { Ref, VNode } from 'preact'
 import { useLayoutEffect, useRef } from 'preact/hooks'
-import type { SettingsProps } from './settings-view.tsx'
 import type { ViewModel } from '../../shared/view-model.ts'
 import { load, loadStyles } from '../lazy-scripts.ts'
 import type * as script from './controls-view.tsx'
+import type { SettingsProps } from './settings-view.tsx'
 
 const RETRY_MS = 2_000
 

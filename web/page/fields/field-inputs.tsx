@@ -1,8 +1,8 @@
 // The inputs for one argument or setting, with their titles, limits and mistakes.
 
 import type { VNode } from 'preact'
-import { Checkboxes } from './checkboxes.tsx'
 import { label, plain } from '../text-formatting.ts'
+import { Checkboxes } from './checkboxes.tsx'
 import { choicesOf, type Filled, type Input, isCheckbox, rangeOf } from './field-texts.ts'
 
 interface CommonProps {

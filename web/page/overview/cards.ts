@@ -71,7 +71,7 @@ export function cardsOf(viewModel: ViewModel, sources: Sources): Card[] {
   const cards = nodes
     .filter(({ condition, death }) => condition !== 'gone' || death)
     // The server acts for the page through nodes of this name, which are no devices.
-    .filter(({ name, kind }) => name !== 'page' || kind === 'program')
+    .filter(({ name, kind }) => !/(^|\/tab\/)page$/.test(name) || kind === 'program')
     .map((node): Card => {
       const controls = controlsOf.get(node.id) ?? []
       const rows = sources.readings.get(node.id) ?? []

@@ -2,13 +2,13 @@
 
 import type { VNode } from 'preact'
 import { useMemo, useState } from 'preact/hooks'
-import { PlainNodes } from './plain-nodes.tsx'
 import { Settings, withRecentControls } from '../controls/controls-loader.tsx'
 import { Search } from '../operations/list-components.tsx'
 import { useOperator } from '../operations/operations-state.ts'
 import type { PaneProps } from '../shared-components.tsx'
 import { cardsOf, isPlain, READINGS_MAX, readingsByNode } from './cards.ts'
 import { NodeCard } from './node-card.tsx'
+import { PlainNodes } from './plain-nodes.tsx'
 import { TroubleList } from './problem-list.tsx'
 import { troublesOf } from './problems.ts'
 

@@ -12,9 +12,14 @@ t.test('a loop whose rounds still fail after the calm is a warning', async (t) =
   const { verdict, warnings } = await playFile(file, { env, args: ['Infinity'] })
   t.equal(verdict, 'passed')
   t.match(warnings, [
+    /^ada went on after an error/,
     /^ada still had the problem round-failed after the recovery period: .*no probe$/,
   ])
-  t.same((await playFile(file, { env, args: ['55'] })).warnings, [], 'the loop has recovered')
+  t.same(
+    (await playFile(file, { env, args: ['55'] })).warnings,
+    warnings.slice(0, 1),
+    'the loop has recovered',
+  )
 })
 
 t.test('a failure names the class of an error and its causes', async (t) => {
