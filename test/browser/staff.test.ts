@@ -17,7 +17,7 @@ const keys = {
     .string()
     .regex(/^\d{4}$/, 'enter four digits')
     .default('8351'),
-  days: z.array(z.enum(['Mon', 'Tue'])).default([]),
+  days: z.array(z.enum(['Mon', 'Tue'])).default(['Mon', 'Mon']),
   fan: z
     .object({ speed: z.number().min(1).max(2_500), isOn: z.boolean() })
     .default({ speed: 5, isOn: true }),
@@ -42,7 +42,7 @@ t.test('staff change settings on the overview', async (t) => {
 
   await t.test('a list has checkboxes, and a slider reaches its maximum', async (t) => {
     await page.getByRole('checkbox', { name: 'Tue' }).click()
-    t.same(await stored('days'), ['Tue'])
+    t.same(await stored('days'), ['Mon', 'Mon', 'Tue'])
     await page.getByRole('slider').press('End')
     t.same(await stored('fan'), { speed: 2_500, isOn: true })
     t.same(await barriersOf(page), [])

@@ -8,9 +8,14 @@ import { Building } from '../src/libraries/maps/building.ts'
 
 t.test('the page gets the latest entries of all writers, and delivers none', async (t) => {
   const building = new Building(t)
-  const host = building.node('host')
+  const host = building.node('host').on('warning', () => {})
   const own = await building.until(openFeed(host, 'games'))
-  const room = await building.until(openFeed(building.node('room'), 'games'))
+  const room = await building.until(
+    openFeed(
+      building.node('room').on('warning', () => {}),
+      'games',
+    ),
+  )
   await building.until(Promise.all(Array.from({ length: 100 }, (_, count) => room.append(count))))
   await building.run(1_000)
   await building.until(own.append('open', { to: 'door' }))
@@ -29,7 +34,12 @@ t.test('the page gets the latest entries of all writers, and delivers none', asy
 
 t.test('the older entries of a log are not read', async (t) => {
   const building = new Building(t)
-  const room = await building.until(openFeed(building.node('room'), 'games'))
+  const room = await building.until(
+    openFeed(
+      building.node('room').on('warning', () => {}),
+      'games',
+    ),
+  )
   for (const count of [1, 2, 3, 4]) await building.until(room.append(count))
   const feed = await building.until(openFeed(building.node('host'), 'games', { memory: true }))
   const values = []
@@ -41,8 +51,13 @@ t.test('the older entries of a log are not read', async (t) => {
 
 t.test('a writer that has just stopped answering is named', async (t) => {
   const building = new Building(t)
-  const host = building.node('host')
-  const room = await building.until(openFeed(building.node('room'), 'games'))
+  const host = building.node('host').on('warning', () => {})
+  const room = await building.until(
+    openFeed(
+      building.node('room').on('warning', () => {}),
+      'games',
+    ),
+  )
   await building.until(room.append(1))
   await building.until(host.start())
   await building.until(findFeeds(host))

@@ -134,6 +134,7 @@ t.test('a page that only shows lists everything, and refuses each action', async
   const { id } = await simulation.runUntil(publish(ada, 'G', ['/plan.txt']))
   for (const node of [host, ada]) {
     const feed = await simulation.runUntil(openFeed(node, 'climate', { memory: true }))
+    node.on('warning', () => {})
     await simulation.runUntil(feed.append(21))
   }
   const voter = simulation.createLyre({ name: 'voter', state: '/state' })

@@ -181,6 +181,8 @@ export interface ViewModel {
   readonly now: number
   readonly table?: TableChanges
   readonly lines?: readonly LinePart[]
+  /** Whether any node has set a value. */
+  readonly hasValues?: boolean
   /** The controls of all nodes. They come with the table. */
   readonly controls?: readonly Control[]
   /** The problems that each node reports. Undefined for a simulated run. */

@@ -35,6 +35,7 @@ function simulate(t, seed = 1) {
 
   async function open(name, options = {}, values = []) {
     const node = on(name).createLyre({ name, state: '/state' })
+    node.on('warning', () => {})
     await node.start()
     const opened = await simulation.runUntil(openFeed(node, 'farm', options))
     for (const value of values) await simulation.runUntil(opened.append(value))

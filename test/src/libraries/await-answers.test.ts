@@ -30,7 +30,13 @@ async function arrive(t, prepare, links = {}) {
   return { simulation, prepared, warnings, ask, freeze: () => simulation.crash(door) }
 }
 
-const append = async (door) => (await openFeed(door, 'farm')).append(21.5)
+const append = async (door) =>
+  (
+    await openFeed(
+      door.on('warning', () => {}),
+      'farm',
+    )
+  ).append(21.5)
 const write = async (door) => (await openMap(door, 'doors')).set('card', 'Ada')
 const view = async (lyre) => (await openMap(lyre, 'doors', { memory: true })).get('card')
 const settle = (lyre) => updates(lyre, 'G', { to: '/opt' }).settled()

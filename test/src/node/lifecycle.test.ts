@@ -173,6 +173,7 @@ t.test('openFeed() during stop() throws, and does not start the node again', asy
 t.test('a feed opens again at once after a stop that did not wait for it', async (t) => {
   const { simulation, nodes } = await startNodes(t, { state: '/state' })
   const [lyre] = nodes
+  lyre.on('warning', () => {})
   const reopened = (async () => {
     await (await openFeed(lyre, 'farm', { syncMs: 30_000 })).append('rain')
     await lyre.stop({ lingerMs: 0 })

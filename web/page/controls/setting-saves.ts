@@ -1,10 +1,13 @@
 // The changes of one setting. They are saved one at a time, and only the latest of a control waits.
 
 import type { MapCopy } from '../../client/map-replica.ts'
+import { replyWithin } from '../../client/reply-timeouts.ts'
 import type { ControlValue } from '../../shared/controls.ts'
 import type { KeysCheck } from '../../shared/maps.ts'
+import { BEAT_MS } from '../../shared/tab-protocol.ts'
 import { failureOf, listNodes, type Outcome, refusalOf, write } from '../operations/map-saving.ts'
 import type { Setting } from '../operations/map-settings.ts'
+import { START_MS } from '../operations/start-deadline.ts'
 
 export class SettingSaves {
   /** By the property that a control changes, or undefined for the whole value. */
@@ -55,7 +58,13 @@ export function valueIn(copy: MapCopy, setting: Setting): unknown {
 async function save(copy: MapCopy, key: string, value: unknown): Promise<Outcome> {
   const { writtenAt: replaces = 0, expiresInMs: expiresMs } = copy.get(key) ?? {}
   const entry = { key, value, isBytes: false }
-  const check = await copy.ask<KeysCheck>({ mapCheck: copy.name, entries: [entry] }, false)
+
+  const command = { mapCheck: copy.name, entries: [entry], timeoutMs: START_MS }
+  const asked = copy.ask<KeysCheck>(command, false)
+  // Nothing is written yet, so a timeout leaves no doubt, and a late answer changes nothing.
+  const check = await replyWithin(asked, START_MS + BEAT_MS, (text) => new Error(text)).catch(
+    ({ message }: Error) => Promise.reject(new Error(message)),
+  )
   const refusal = refusalOf(check)
   if (refusal !== undefined) return refusal
   if (check.unknown.length > 0) {

@@ -6,14 +6,14 @@ import { label } from '../text-formatting.ts'
 
 interface CheckboxesProps {
   readonly options: readonly ControlOption[]
-  readonly chosen: readonly unknown[]
+  readonly chosen: readonly ControlValue[]
   readonly onChange: (chosen: readonly ControlValue[]) => void
 }
 
 export function Checkboxes({ options, chosen, onChange }: CheckboxesProps): VNode {
-  const values = options.map(({ value }) => value)
-  const toggle = (toggled: ControlValue): void =>
-    onChange(values.filter((value) => chosen.includes(value) !== (value === toggled)))
+  // The other items stay as they are, because a list may be a sequence.
+  const toggle = (value: ControlValue): void =>
+    onChange(chosen.includes(value) ? chosen.filter((one) => one !== value) : [...chosen, value])
   return (
     <div class="checks">
       {options.map(({ value, title }, index) => (

@@ -1,6 +1,7 @@
 // The inputs for one argument or setting, with their titles, limits and mistakes.
 
 import type { VNode } from 'preact'
+import type { ControlValue } from '../../shared/controls.ts'
 import { label, plain } from '../text-formatting.ts'
 import { Checkboxes } from './checkboxes.tsx'
 import { choicesOf, type Filled, type Input, isCheckbox, rangeOf } from './field-texts.ts'
@@ -25,7 +26,7 @@ export function FieldInputs({
 }: CommonProps & { readonly filled: Filled }): VNode {
   const { field, inputs } = filled
   if (field.kind === 'other' && field.options) {
-    const chosen = [JSON.parse(inputs[0]?.text || '[]')].flat()
+    const chosen = listIn(inputs[0]!.text)
     return (
       <fieldset class="form-field">
         <legend>{label(field.title ?? props.name)}</legend>
@@ -34,6 +35,10 @@ export function FieldInputs({
           chosen={chosen}
           onChange={(list) => props.onEdit('', JSON.stringify(list))}
         />
+        <details>
+          <summary>Order and repeats</summary>
+          <LabelledInput {...props} input={inputs[0]!} />
+        </details>
       </fieldset>
     )
   }
@@ -53,6 +58,14 @@ export function FieldInputs({
       ))}
     </fieldset>
   )
+}
+
+function listIn(text: string): ControlValue[] {
+  try {
+    return [JSON.parse(text)].flat()
+  } catch {
+    return []
+  }
 }
 
 function LabelledInput(props: InputProps): VNode {

@@ -38,7 +38,9 @@ export interface Trouble {
 
 /** The worst come first. */
 export function troublesOf(viewModel: ViewModel, overview: Overview | undefined): Trouble[] {
-  const rank = ({ kind }: Trouble): number => ['bad', 'warn', 'note'].indexOf(kind)
+  // Only what is dead or missing has a dismissal.
+  const rank = ({ kind, dismissal }: Trouble): number =>
+    2 * ['bad', 'warn', 'note'].indexOf(kind) + Number(dismissal === undefined)
   return [
     ...viewModel.nodes.filter((node) => !isGoneWithDevice(viewModel, node)).flatMap(absenceOf),
     ...reportedTroubles(viewModel),

@@ -189,6 +189,7 @@ export class LiveView {
 
     return {
       now,
+      hasValues: this.#table.nodes().length > 0,
       ...(query.table && {
         controls: this.#controls.get(now),
         table: this.#table.changes(query.table),

@@ -102,7 +102,7 @@ t.test(
       { event: 'unwritten', entries: [{ name: 'app/new' }] },
     ])
     rmSync(at('to/app/new'))
-    t.match(await fetch('--delete'), { code: 0, errors: /has left out app\/outside: / })
+    t.match(await fetch('--delete'), { code: 1, errors: /has left out app\/outside: / })
     t.same(readdirSync(at('to/app')), ['main', 'new'])
   },
 )

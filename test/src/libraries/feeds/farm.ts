@@ -69,6 +69,7 @@ export class Farm {
    */
   async cron(machine, values, options = {}) {
     const lyre = this.simulation.createLyre({ name: machine, state: '/state' }, { machine })
+    lyre.on('warning', () => {})
     this.simulation.unplug(machine)
     const job = async () => {
       for (const value of values) {

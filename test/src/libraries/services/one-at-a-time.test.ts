@@ -71,13 +71,16 @@ t.test('an iterator is ended once, and the next call waits for that', async (t) 
 })
 
 t.test('a cancelled stream does not wait for a caller that reads slowly', async (t) => {
+  let count = 0
   const { simulation, hall, ada, bob, first } = await start(t, async function* () {
-    while (callContext().peer.name === 'ada') yield new Uint8Array(500_000)
+    while (callContext().peer.name === 'ada') yield new Uint8Array(500_000).fill(++count)
     yield 'closed'
   })
   simulation.setLink(hall, ada, { bandwidthBytes: 50_000 }, { oneWay: true })
   const stream = await simulation.runUntil(use(ada, DOOR).watch())
-  t.ok(hall.congested({ peer: ada }))
+  const heldAt = count
+  await simulation.run(1_000)
+  t.ok(count <= heldAt + 1, 'the stream waits for its caller')
   await stream.return()
   t.equal(await simulation.runUntil(first(bob), { timeoutMs: 5_000 }), 'closed')
 })

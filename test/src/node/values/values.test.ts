@@ -206,6 +206,7 @@ for (const fidelity of FIDELITIES) {
 t.test('a value is what its toJSON() shows, or is refused by name', async (t) => {
   const { nodes } = await startNodes(t, { name: 'ada' })
   const [ada] = nodes
+  ada.on('warning', () => {})
   ada.set('user', { salt: Buffer.of(1), toJSON: () => ({ since: new Date(0) }) })
   t.same(ada.ownValues()[0].value, { since: '1970-01-01T00:00:00.000Z' })
   t.throws(() => ada.set('sound', { samples: new Int16Array(2) }), {
