@@ -56,11 +56,8 @@ t.test('a page that takes no peers offers no chat', async (t) => {
   await page.locator('.bar [aria-current=true]', { hasText: 'Overview' }).waitFor()
   t.same(await page.locator('nav button:visible').allTextContents(), [
     'Overview',
-    'Graph',
     'Values',
     'Operate',
-    'Log',
-    'Nodes',
-    'Events',
+    'More',
   ])
 })

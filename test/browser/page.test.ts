@@ -91,6 +91,7 @@ t.test('markup of a peer stays text, and each view is accessible', async (t) => 
   await page.emulateMedia({ colorScheme: 'light' })
   await page.setViewportSize(PHONE)
   for (const name of ['Graph', 'Nodes', 'Events', 'Chat']) {
+    await page.getByRole('navigation').getByRole('button', { name: 'More' }).click()
     await page.getByRole('navigation').getByRole('button', { name }).click()
     await shows(page, name, '<img')
     t.same(await barriersOf(page), [], `${name} on a phone`)

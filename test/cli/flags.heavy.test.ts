@@ -142,7 +142,7 @@ t.test('a variable may have a comma too many, unless a machine would be missing'
 
 t.test('a carriage return at the end of a value or a variable is left out', async (t) => {
   // Their values depend on the clock.
-  const times = ['LYRE_LOG_SINCE', 'LYRE_LOG_UNTIL']
+  const times = ['LYRE_LOG_SINCE', 'LYRE_LOG_UNTIL', 'LYRE_EXPORT_SINCE', 'LYRE_EXPORT_UNTIL']
   for (const flag of FLAGS.filter(({ variable }) => !times.includes(variable))) {
     if (flag.option.isBoolean()) {
       t.equal(await set(flag, '1\r'), true, flag.variable)

@@ -6,7 +6,9 @@ export const EVENTS_PATH = '/lyre/events'
 export const POST_PATH = '/lyre/post'
 /** A tab that closes posts here, with `token` in the body, because sendBeacon() sets no headers. */
 export const GOODBYE_PATH = '/lyre/goodbye'
-/** These have a hash of the files of the dashboard, and of the user's page. Empty if it has none. */
+/**
+ * These have a hash of the files of the dashboard, and of the user's page. Empty if it has none.
+ */
 export const VERSION_PATH = '/lyre/version'
 export const APP_VERSION_PATH = '/lyre/app-version'
 /** The header with the token. `Authorization` may belong to a proxy that asks for a password. */
