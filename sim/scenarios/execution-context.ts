@@ -26,10 +26,11 @@ export interface ErrorObserver {
    * @returns the function that gets the error.
    */
   watchCatch(context: ExecutionContext, method: unknown): (error: unknown) => void
-  handleCaught(context: ExecutionContext, error: unknown): void
+  /** @param isAroundLoop whether the error has left an endless loop to get to this catch block. */
+  handleCaught(context: ExecutionContext, error: unknown, isAroundLoop: boolean): void
   /** Its HTTP server answers with a status of 500 or more. */
   handleServerError(context: ExecutionContext): void
-  /** It gets a status of 400 or more from a mock, or of 500 or more from a program. */
+  /** Its request meets a fault, a mock's status from 400 on, or a program's from 500 on. */
   handleRefusal(context: ExecutionContext): void
 }
 

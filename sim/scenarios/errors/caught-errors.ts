@@ -17,6 +17,8 @@ const TEXT_LENGTH_MAX = 200
 const THROWN_AT = 'thrown at '
 /** A program prints an error, or throws for a status, within this time after it has got it. */
 const RECENT_MS = 100
+/** A program gives up a request within this time after its last attempt. */
+const RETRY_MS = 10_000
 const RECENT_MAX = 16
 /** How long the start of a process lasts. */
 const START_MS = 1_000
@@ -43,7 +45,7 @@ interface ProcessErrors {
   recent: Seen[]
   /** The expected errors with which its work may have ended. */
   expected: Seen[]
-  /** When a server last answered it with a status of 400 or more. */
+  /** When a request of it last failed. */
   refusedAt: number
 }
 
@@ -89,8 +91,9 @@ export class CaughtErrors implements ErrorObserver {
     }
   }
 
-  handleCaught(context: ExecutionContext, error: unknown): void {
-    this.#see(context, error)
+  handleCaught(context: ExecutionContext, error: unknown, isAroundLoop: boolean): void {
+    const seen = this.#see(context, error)
+    if (seen && isAroundLoop) seen.place ??= 'start'
   }
 
   handleFailure(
@@ -168,7 +171,8 @@ export class CaughtErrors implements ErrorObserver {
         (isOwn && !one.isJudged && one.at === at) ||
         (one.error.message && String(error.message).includes(one.error.message)),
     )
-    const isForStatus = isOwn && at <= process.refusedAt + RECENT_MS
+    const isForStatus =
+      isOwn && at <= process.refusedAt + (error.name === 'Error' ? RETRY_MS : RECENT_MS)
     if (isForStatus || origins.some((one) => isExpected(one.error, copy.mockFiles ?? []))) {
       process.expected = [...process.expected.filter(({ place }) => place), seen]
     } else this.#add(context, error, false)

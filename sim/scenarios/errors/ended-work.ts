@@ -10,7 +10,7 @@ const LOOP_ROUNDS_MIN = 3
 
 /**
  * The catch() that has got an error. `main`: that of the function which starts the node. `start`:
- * another one that the program has added at its start, so nothing repeats its work.
+ * another one that the program has added at its start, or a block around an endless loop.
  */
 export type CatchPlace = 'main' | 'start'
 

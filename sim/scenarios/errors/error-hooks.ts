@@ -1,16 +1,12 @@
 // Shows a run the errors that its programs catch, before they turn into text.
 
-import { subscribe } from 'node:diagnostics_channel'
 import { type HandlerFailure, watchFailuresWith } from '../../../src/base/failure-observer.ts'
 import { currentExecutionContext } from '../execution-context.ts'
-
-/** Fastify takes the error of an async route with then(), and prints nothing by default. */
-const FASTIFY_ERRORS = 'tracing:fastify.request.handler:error'
 
 /** Call it once in each thread. Outside of runs, the hooks do nothing. */
 export function installErrorHooks(): void {
   watchFailuresWith(noteFailure)
-  subscribe(FASTIFY_ERRORS, (message) => noteCaught(Object(message).error))
+  watchThen()
 
   const real = Promise.prototype.catch
   Promise.prototype.catch = function (this: Promise<never>, handler) {
@@ -27,10 +23,25 @@ export function installErrorHooks(): void {
   }
 }
 
+/** Express, Fastify and Promise.allSettled() take errors with the second argument of then(). */
+function watchThen(): void {
+  const real: (...handlers: never[]) => Promise<never> = Promise.prototype.then
+  // biome-ignore lint/suspicious/noThenProperty: this is the then() of promises.
+  Promise.prototype.then = function (this: Promise<never>, onValue, onError) {
+    if (typeof onError !== 'function' || currentExecutionContext() === undefined)
+      return Reflect.apply(real, this, [onValue, onError])
+    const noting = (error: unknown): unknown => {
+      noteCaught(error)
+      return onError(error)
+    }
+    return Reflect.apply(real, this, [onValue, noting])
+  }
+}
+
 /** An error that was caught counts only if it is then printed, or fails a request. */
-export function noteCaught(error: unknown): void {
+export function noteCaught(error: unknown, isAroundLoop = false): void {
   const context = currentExecutionContext()
-  context?.handlers.errors.handleCaught(context, error)
+  context?.handlers.errors.handleCaught(context, error, isAroundLoop)
 }
 
 export function noteFailure(failure: HandlerFailure): void {
@@ -43,7 +54,7 @@ export function watchConsole(console: Console): Console {
   for (const key of ['error', 'warn', 'log', 'info'] as const) {
     const print = console[key]
     console[key] = (...args: unknown[]) => {
-      args.forEach(noteCaught)
+      for (const one of args) noteCaught(one)
       print(...args)
     }
   }

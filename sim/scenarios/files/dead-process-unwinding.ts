@@ -4,11 +4,9 @@
 import type { SourceMap, SourceMapping } from 'node:module'
 import { currentExecutionContext, type ExecutionContext } from '../execution-context.ts'
 
-/**
- * esbuild prints the head of each catch block on a line of its own. The second form is how Express
- * catches the error of an async route.
- */
-const CATCH = /^\s*\} catch\b.*\{$|\.then\(null, function\([\w$]+\) \{$/
+/** esbuild prints the head of each catch block on a line of its own. */
+const CATCH = /^\s*\} catch\b.*\{$/
+const ENDLESS_LOOP = /^(while \(!?[\w.]+\)|for \(; ; \)|for await )/
 /**
  * A dead process that has been thrown more errors than this is in a retry loop. Ordinary `finally`
  * blocks cause fewer.
@@ -26,17 +24,25 @@ let isCatchReplaced = false
 export function guardCatchBlocks(
   code: string,
   map: SourceMap,
-  statementOf: (error: string) => string,
+  statementOf: (error: string, isAroundLoop: boolean) => string,
 ): string {
-  const guard = (text: string, line: number) => {
+  const guard = (text: string, line: number, lines: readonly string[]) => {
     if (!CATCH.test(text)) return text
     const column = text.length - 1
     const entry: Partial<SourceMapping> = map.findEntry(line, column)
     return entry.generatedLine === line && entry.generatedColumn === column
-      ? text + statementOf(/(?:catch |function)\(([\w$]+)\)/.exec(text)?.[1] ?? '')
+      ? text + statementOf(/catch \(([\w$]+)\)/.exec(text)?.[1] ?? '', isAroundLoop(lines, line))
       : text
   }
   return code.split('\n').map(guard).join('\n')
+}
+
+/** Whether the try block that ends at this line has an endless loop among its own statements. */
+function isAroundLoop(lines: readonly string[], end: number): boolean {
+  const indent = ' '.repeat(String(lines[end]).indexOf('}') + 2)
+  for (let line = end - 1; lines[line]?.startsWith(indent); line--)
+    if (ENDLESS_LOOP.test(String(lines[line]).slice(indent.length))) return true
+  return false
 }
 
 /**

@@ -142,7 +142,8 @@ export class SimulatedFetch {
 
       const arrive = (response: Response): void => {
         signal.removeEventListener('abort', abort)
-        if (response.status >= 400) executionContext.handlers.errors.handleRefusal(executionContext)
+        if (response.status >= 400 || response.type === 'error')
+          executionContext.handlers.errors.handleRefusal(executionContext)
         if (response.type === 'error') reject(withSite(networkError(fault), work.caller))
         else resolve(receivedOf(response, request.url, signal))
       }
@@ -155,6 +156,7 @@ export class SimulatedFetch {
       .watch(answer, method, () => `fetch() of ${describe()}`)
     noteRequest(executionContext, method, request.method, request.url)
     if (fault !== undefined) {
+      executionContext.handlers.errors.handleRefusal(executionContext)
       const hit = { at: this.#now, name, text: describe(), how: fault.how, work }
       // Keep one hit per fault type and stack, so that retries do not evict the first attempt,
       // whose stack shows the original caller.

@@ -110,6 +110,7 @@ export class SimulatedSocket extends Duplex {
 
   override _destroy(error: Error | null, done: (error: Error | null) => void): void {
     this.#cancelTimeout()
+    if (error && this.connecting) this.#context.handlers.errors.handleRefusal(this.#context)
     if (!this.writableFinished && !this.#context.isOver) this.#transport?.destroy()
     done(error)
   }

@@ -98,6 +98,12 @@ t.test('an expected error counts if the work of its program ends with it', async
   )
   t.ok(await hasEnded('await startLyre(); setInterval(() => {}, 900); loop().catch(console.error)'))
   t.ok(await hasEnded('try { await loop() } catch (error) { console.error(error) }'))
+  const endless = 'while (true) { await sleep(500); if (count++ > 3) await post() }'
+  t.ok(
+    await hasEnded(
+      `let count = 0; setInterval(() => {}, 900); try { ${endless} } catch (error) { console.error(error) }`,
+    ),
+  )
   t.notOk(await hasEnded('await startLyre(); post().catch(console.error)'))
 })
 
@@ -124,4 +130,12 @@ t.test('failOnErrors fails a run, unless the scenario tolerates the error', asyn
     verdicts.push((await runScenario(played, planScenario(played, { seed: 1 }))).verdict)
   }
   t.same(verdicts, ['failed', 'passed'])
+})
+
+t.test('an error that then() takes counts, but not giving up after a retry', async (t) => {
+  const main = `Promise.resolve().then(() => missing()).then(undefined, ({ message }) => console.log(message))
+    fetch('https://cloud.example').catch(() => setTimeout(() => console.error(new Error('gave up')), 500))`
+  t.same(await warningsOf(t, main, { fetch: () => Response.error() }), [
+    '1 ReferenceError: missing is not defined',
+  ])
 })

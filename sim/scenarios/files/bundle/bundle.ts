@@ -159,7 +159,8 @@ async function bundle(esbuild: typeof Esbuild, request: BundleRequest): Promise<
   const guarded = guardCatchBlocks(
     text,
     map,
-    (error) => `${LOADER}.checkAlive();${LOADER}.noteCaught(${error});`,
+    (error, isAroundLoop) =>
+      `${LOADER}.checkAlive();${LOADER}.noteCaught(${error || 0},${isAroundLoop});`,
   )
   const { code, late } = restoreDeclarations(guarded, map, folder)
   const mockLines = findMockLines(built, request, folder)

@@ -23,7 +23,7 @@ const SAMPLE = {
     export function plain() { return Function('return this')() ?? Function('a', 'return import(a)') }`,
   'late.mjs': 'await 1; export const late = 1',
   'node_modules/cron/index.js':
-    'try { exports.run().catch((lost) => lost) } catch (error) { error() }; exports.run().then(null, function (route) { route() })',
+    'try { for (;;) exports.run().catch((lost) => lost) } catch (error) { error() }',
 }
 
 const proven = new WeakSet<object>()
@@ -60,8 +60,8 @@ function brokenIn(built: Built, folder: string): string[] {
   const results: [name: string, rewritten: string, wanted: RegExp][] = [
     [
       'catch blocks',
-      guardCatchBlocks(text, map, (error) => `guard(${error})`),
-      /guard\(error\).*guard\(route\)/s,
+      guardCatchBlocks(text, map, (...args) => `guard(${args})`),
+      /guard\(error,true\)/,
     ],
     ['declarations', withoutLate(declarations), /__lyreUnused.*let early/s],
     ['functions', instrumentMocks(text, map, allLines), /\[one\].*plain\(\) \{\S+noteCall/s],
