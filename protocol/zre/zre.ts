@@ -28,8 +28,6 @@ export const VISITOR_HEADER = 'lyre-visitor'
  * the page.
  */
 export const BROWSER_HEADER = 'lyre-browser'
-/** The header of the node that serves the dashboard of `lyre dev`. */
-export const DEV_HEADER = 'lyre-dev'
 /** The header with the public key of a node that only speaks CURVE, in Z85. C Zyre has the same. */
 export const PUBLIC_KEY_HEADER = 'X-PUBLICKEY'
 /** The header that counts how often a node started (harmony.md 9.1). */

@@ -3,7 +3,6 @@
 import { randomBytes } from 'node:crypto'
 import type { AddressInfo } from 'node:net'
 import { encode as encodeQr } from 'uqr'
-import { DEV_HEADER } from '../../protocol/zre/zre.ts'
 import { lendClock } from '../../src/base/node-clock.ts'
 import { systemHost } from '../../src/host/system/index.ts'
 import { hideSecrets, type Lyre, UsageError } from '../../src/index.ts'
@@ -18,6 +17,9 @@ import { PostReader } from './http/post-reader.ts'
 import { answer } from './http/requests.ts'
 import { checkOptions, type WebOptions, type WebServer } from './options.ts'
 import { Tabs } from './tabs/tabs.ts'
+
+/** The node of `lyre dev` has the name of its owner. */
+const DEV_NAME = 'lyre-dev'
 
 /** What a page shows. */
 export interface PageSubject {
@@ -77,7 +79,7 @@ export async function openServer(subject: PageSubject, options: WebOptions): Pro
       invitation: invite(),
       room: canAct ? room : null,
       isSealed,
-      isDev: lyre !== undefined && DEV_HEADER in lyre.headers,
+      isDev: lyre?.name === DEV_NAME,
       canAct,
     }),
   })

@@ -3,7 +3,6 @@
 import { randomBytes } from 'node:crypto'
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { DEV_HEADER } from '../../../protocol/zre/zre.ts'
 import { asVisitor } from '../../../src/fleet/common/visitor-headers.ts'
 import { createLyre, type Lyre, NetworkError } from '../../../src/index.ts'
 import type { Project } from '../../../src/project/model.ts'
@@ -37,8 +36,7 @@ export class Dashboard {
     const port = this.#server?.port ?? this.#port ?? dashboardPortOf(project)
     await this.close()
 
-    const headers = { [DEV_HEADER]: 'yes' }
-    const lyre = createLyre(asVisitor({ ...devNetworkOf(project), name: DEV_OWNER, headers }, true))
+    const lyre = createLyre(asVisitor({ ...devNetworkOf(project), name: DEV_OWNER }, true))
     lyre.on('join', ({ peer, group }) => joinOrEvict(lyre, peer, group))
     this.#lyre = lyre
     this.#page = app

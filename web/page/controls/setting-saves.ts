@@ -11,13 +11,19 @@ import { START_MS } from '../operations/start-deadline.ts'
 
 export class SettingSaves {
   /** By the property that a control changes, or undefined for the whole value. */
-  readonly outcomes = new Map<string | undefined, Outcome>()
+  readonly #outcomes = new Map<string | undefined, Outcome & { readonly version?: unknown }>()
   readonly #waiting = new Map<string | undefined, () => Promise<Outcome>>()
   readonly #update: () => void
   #isSaving = false
 
   constructor(update: () => void) {
     this.#update = update
+  }
+
+  /** A result ends when somebody else changes the setting. */
+  outcomeOf(property: string | undefined, version: number | undefined): Outcome | undefined {
+    const outcome = this.#outcomes.get(property)
+    return outcome?.kind === 'waiting' || outcome?.version === version ? outcome : undefined
   }
 
   async send(
@@ -34,7 +40,7 @@ export class SettingSaves {
         property === undefined ? value : { ...others, [property]: value },
       )
     })
-    this.outcomes.set(property, { kind: 'waiting', text: 'Saving…' })
+    this.#outcomes.set(property, { kind: 'waiting', text: 'Saving…' })
     this.#update()
     if (this.#isSaving) return
 
@@ -42,7 +48,8 @@ export class SettingSaves {
     for (const [name, next] of this.#waiting) {
       this.#waiting.delete(name)
       const outcome = await next().catch(failureOf)
-      if (!this.#waiting.has(name)) this.outcomes.set(name, outcome)
+      const version = copy.get(setting.key)?.writtenAt
+      if (!this.#waiting.has(name)) this.#outcomes.set(name, { ...outcome, version })
       this.#update()
     }
     this.#isSaving = false

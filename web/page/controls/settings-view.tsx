@@ -129,7 +129,7 @@ function Row(props: RowProps & { readonly part: Part }): VNode {
   const saves = allSaves.get(id) ?? new SettingSaves(() => pageState.change({}))
   allSaves.set(id, saves)
 
-  const outcome = saves.outcomes.get(property)
+  const outcome = saves.outcomeOf(property, copy.get(setting.key)?.writtenAt)
   const isBusy = outcome?.kind === 'waiting'
   const obstacle = obstacleOf(props)
   const input = inputOf(field)
@@ -157,7 +157,14 @@ function Row(props: RowProps & { readonly part: Part }): VNode {
         <span aria-live="polite">{obstacle ?? (isBusy && outcome.text)}</span>
       </small>
       {outcome?.kind === 'failed' && <p role="alert">{plain(outcome.text, 500)}</p>}
-      {isRefused && <p role="alert">A program does not allow this value, and ignores it.</p>}
+      {isRefused && (
+        <p role="alert">
+          A program does not allow this value, and ignores it.{' '}
+          <button type="button" class="link" onClick={props.openMaps}>
+            Edit in Maps
+          </button>
+        </p>
+      )}
     </div>
   )
 }

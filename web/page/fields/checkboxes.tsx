@@ -11,9 +11,11 @@ interface CheckboxesProps {
 }
 
 export function Checkboxes({ options, chosen, onChange }: CheckboxesProps): VNode {
+  // An item that is no option any more has no box with which to remove it.
+  const known = chosen.filter((one) => options.some(({ value }) => value === one))
   // The other items stay as they are, because a list may be a sequence.
   const toggle = (value: ControlValue): void =>
-    onChange(chosen.includes(value) ? chosen.filter((one) => one !== value) : [...chosen, value])
+    onChange(known.includes(value) ? known.filter((one) => one !== value) : [...known, value])
   return (
     <div class="checks">
       {options.map(({ value, title }, index) => (
