@@ -6,5 +6,5 @@ import { chooseSeeds } from '../../../support/seeds.ts'
 import pump from './pump.scenario.ts'
 
 t.test('under faults, at most one node leads, terms rise, and a leader returns', async (t) => {
-  await playInField(t, chooseSeeds(12), (seed, field) => failureInField(pump, { seed, field }))
+  await playInField(t, chooseSeeds(20), (seed, field) => failureInField(pump, { seed, field }))
 })

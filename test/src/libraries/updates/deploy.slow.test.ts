@@ -7,7 +7,7 @@ import { failureOf } from '../../../support/scenarios.ts'
 import { chooseSeeds } from '../../../support/seeds.ts'
 
 t.test('no data is lost, and no machine goes back unless somebody asks for it', async (t) => {
-  await playInField(t, chooseSeeds(4), (seed, field) => failureInField(deploys, { seed, field }))
+  await playInField(t, chooseSeeds(6), (seed, field) => failureInField(deploys, { seed, field }))
 })
 
 t.test(
