@@ -5,8 +5,7 @@ import type { BrowserLyre, JoinOptions } from './browser-lyre.ts'
 import { idleReload } from './idle-reload.ts'
 import { watchVersion } from './version-watch.ts'
 
-const WARNING =
-  "the server has a new version of this page: pass reload: true to join(), or listen to the event 'outdated'"
+const WARNING = 'this page is outdated: pass reload: true to join()'
 
 export function followUpdates(
   joining: Promise<BrowserLyre>,
