@@ -9,7 +9,7 @@ import { COLUMNS, type Column } from './values/table.ts'
 
 /** The defaults of a new tab, which the URL omits. */
 const START = {
-  view: 'overview',
+  view: location.search === '?chat' ? 'chat' : 'overview',
   middle: 'overview',
   open: '',
   topic: 'services',
@@ -22,7 +22,6 @@ const START = {
  * events.
  */
 const RUN_START = { ...START, view: 'map', middle: 'map', open: 'nodes events' } as const
-const CHAT_START = { ...START, view: 'chat' } as const
 
 export class UrlState {
   readonly #pageState: PageState
@@ -64,8 +63,8 @@ export class UrlState {
     }
   }
 
-  get #start(): typeof RUN_START | ReturnType<typeof liveStartOf> {
-    return this.#pageState.viewModel?.run ? RUN_START : liveStartOf(this.#pageState)
+  get #start(): typeof START | typeof RUN_START {
+    return this.#pageState.viewModel?.run ? RUN_START : START
   }
 
   #readPlace(fields: URLSearchParams): void {
@@ -144,9 +143,4 @@ function placeOf(fields: URLSearchParams): string {
 
 function oneOf<Word>(words: readonly Word[], given: unknown): Word | undefined {
   return words.find((word) => word === given)
-}
-
-/** The QR code leads to the chat, unless the network is an installation with something to show. */
-function liveStartOf({ viewModel }: PageState): typeof START | typeof CHAT_START {
-  return location.search === '?chat' && !viewModel?.hasValues ? CHAT_START : START
 }

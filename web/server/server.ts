@@ -58,8 +58,8 @@ export async function openServer(subject: PageSubject, options: WebOptions): Pro
 
   const joinPath = app === undefined ? '/?chat' : APP_PATH
   let invitation: Invitation | null = null
-  const invite = (): Invitation | null => {
-    const url = linkTo(joinPath)
+  const invite = (path = joinPath): Invitation | null => {
+    const url = linkTo(path)
     if (addresses.isPublic && invitation?.url !== url) invitation = { url, code: codeOf(url) }
     return invitation
   }
@@ -74,14 +74,18 @@ export async function openServer(subject: PageSubject, options: WebOptions): Pro
     isReadOnly,
     dismiss: subject.dismiss,
     points: subject.points,
-    viewModel: (query) => ({
-      ...subject.viewModel(query),
-      invitation: invite(),
-      room: canAct ? room : null,
-      isSealed,
-      isDev: lyre?.name === DEV_NAME,
-      canAct,
-    }),
+    viewModel(query) {
+      const viewModel = subject.viewModel(query)
+      return {
+        ...viewModel,
+        // The staff of an installation want its overview, and not the chat.
+        invitation: invite(app === undefined && viewModel.hasValues ? '/' : joinPath),
+        room: canAct ? room : null,
+        isSealed,
+        isDev: lyre?.name === DEV_NAME,
+        canAct,
+      }
+    },
   })
 
   const frameOrigins = (options.frameOrigins ?? []).map((url) => new URL(url).origin)
