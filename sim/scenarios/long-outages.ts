@@ -11,7 +11,7 @@ const OUTAGE_MS_MIN = 33_000
  * The outage follows the full hour or the job that a run is aimed at, so only the seeds in which
  * that comes within this share of the storm have one.
  */
-const LEAD_SHARE_MAX = 0
+const LEAD_SHARE_MAX = 0.42
 
 /** @param span its `machines` are those whose power may fail. */
 export function addLongOutage(
