@@ -7,7 +7,9 @@ import { failureOf } from '../../../support/scenarios.ts'
 import { chooseSeeds } from '../../../support/seeds.ts'
 
 t.test('no data is lost, and no machine goes back unless somebody asks for it', async (t) => {
-  await playInField(t, chooseSeeds(6), (seed, field) => failureInField(deploys, { seed, field }))
+  // Few seeds let a visitor finish its fetch during the faults, and 13 is one.
+  const seeds = [...chooseSeeds(4), 13]
+  await playInField(t, seeds, (seed, field) => failureInField(deploys, { seed, field }))
 })
 
 t.test(
