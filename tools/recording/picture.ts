@@ -1,10 +1,10 @@
 /**
  * Takes the picture of the README: `npm run picture` writes docs/page.png. It runs the greenhouse
  * for a minute, and opens its real page in Chromium. Arguments go to `lyre dev`.
- * `LYRE_CHROMIUM` names a browser other than Debian's.
+ * `LYRE_CHROMIUM` names a browser other than Debian's. It also needs `pngquant`.
  */
 
-import { spawn } from 'node:child_process'
+import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { writeFileSync } from 'node:fs'
 import { homedir, hostname, tmpdir } from 'node:os'
@@ -73,7 +73,8 @@ try {
   await page.goto(url)
   await showOverview(page, demo.stdin)
   await checkAnonymous(page)
-  const png = await page.screenshot()
+  // The picture is part of the package, whose size has a limit.
+  const png = execFileSync('pngquant', ['-'], { input: await page.screenshot() })
   writeFileSync(FILE, png)
   console.log(`docs/page.png: ${png.length} bytes`)
 } finally {
