@@ -9,7 +9,7 @@ import { createProject, pack, ROOT, runProgram, TIMEOUT_MS, tool } from './proje
 
 /** Lyre with its dependencies, as README.md states it. */
 const PACKAGES_COUNT = 7
-const PROMISE = 'seven packages'
+const PROMISE = /seven\spackages/
 const ALLOWED = [
   /^(package\.json|lyre\.schema\.json|README\.md|CHANGELOG\.md|SECURITY\.md|LICENSE)$/,
   /^docs\/(recording\.svg|page\.png)$/,

@@ -60,7 +60,7 @@ t.test('the code, the changelog and the commands that install Lyre name its vers
 
 t.test('each figure of the README stands on the page that it links to', async (t) => {
   const numbersIn = (text: string): string[] => text.match(/\d+(?:[.,]\d+)*/g) ?? []
-  const lines = sectionOf(read('README.md'), 'Figures').match(/^- .*$/gm) ?? []
+  const lines = sectionOf(read('README.md'), 'Figures').match(/^- .*(?:\n {2}.*)*/gm) ?? []
   t.ok(lines.length > 0)
   for (const line of lines) {
     const [, path = ''] = /\]\(([^)#]+)/.exec(line) ?? []

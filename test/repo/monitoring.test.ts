@@ -84,7 +84,9 @@ t.test('the guide has a line for each metric, with its type, labels and meaning'
     const told = labels.map((label) => `\`${label}\``).join(', ')
     return `| \`${name}\` | ${type} | ${told} | ${help} |`
   })
-  t.same([...guide.matchAll(/^\| `lyre_.*$/gm)].flat(), rows)
+  // The formatter writes an empty cell with one space.
+  const formatted = rows.map((row) => row.replace('|  |', '| |'))
+  t.same([...guide.matchAll(/^\| `lyre_.*$/gm)].flat(), formatted)
 })
 
 const hasPromtool = spawnSync('promtool', ['--version']).status === 0

@@ -39,7 +39,7 @@ t.test('the same command finishes the one, and installs over the other', async (
 })
 
 t.test('the user can run lyre status on each machine', async (t) => {
-  const status = fromGuide(/(?<=On the Pi, `)lyre status/)
+  const status = fromGuide(/(?<=On\sthe\sPi,\s`)lyre status/)
   for (const pi of pis) {
     const output = await endsWith(t, laptop.type(`ssh ${pi.name}.local ${status}`), 0)
     t.match(output, nodeOf(pi))

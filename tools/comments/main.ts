@@ -1,18 +1,8 @@
 // Checks that the comments of the project fit the width of its code. With --write, it wraps them.
 
-import { execFileSync } from 'node:child_process'
-import { readFileSync, statSync, writeFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
+import { projectFiles } from './project-files.ts'
 import { WIDTH, wrapComments } from './wrap.ts'
-
-/** These are copies of what releases and other programs wrote. */
-const RECORDED = /^test\/fixtures\/(?:samples|vectors)\//
-
-function projectFiles(): string[] {
-  const args = ['ls-files', '-z', '--cached', '--others', '--exclude-standard']
-  return execFileSync('git', args, { encoding: 'utf8' })
-    .split('\0')
-    .filter((path) => !RECORDED.test(path) && statSync(path, { throwIfNoEntry: false })?.isFile())
-}
 
 function complain(message: string): void {
   console.error(message)

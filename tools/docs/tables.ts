@@ -10,6 +10,7 @@ import type { Command, Option } from 'commander'
 import { createProgram } from '../../cli/program.ts'
 import type { Call, Subcommand } from '../../cli/shared/subcommand.ts'
 import { jsonSchema } from '../../src/project/format.ts'
+import { formatMarkdown } from './markdown.ts'
 
 const NOTICE = 'This page is generated from the code by `npm run tables`.'
 const NETWORK = 'Network:'
@@ -23,8 +24,8 @@ const PLACES = new Map([
 /** The text of each page, by its path. */
 export async function generatedPages(): Promise<Map<string, string>> {
   return new Map([
-    ['docs/reference/flags.md', await flagsPage()],
-    ['docs/reference/codes.md', codesPage()],
+    ['docs/reference/flags.md', formatMarkdown(await flagsPage())],
+    ['docs/reference/codes.md', formatMarkdown(codesPage())],
     ['lyre.schema.json', `${JSON.stringify(jsonSchema(), undefined, 2)}\n`],
   ])
 }

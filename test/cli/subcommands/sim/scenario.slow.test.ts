@@ -40,7 +40,7 @@ t.test(
     writeFileSync(file, heater)
     t.match(await play(), { code: 1, text: /heater threw SyntaxError.*\n +at .*heater\.ts:41:/ })
 
-    const [, fix] = /With `(saveFile.*?)` in place/.exec(guide)
+    const [, fix] = /With\s`(saveFile.*?)`\sin\splace/.exec(guide)
     const fixed = heater.replace(/writeFileSync\(.*?\)\)/, fix)
     writeFileSync(file, fixed)
     t.match(await play(), { code: 0 })
@@ -49,7 +49,7 @@ t.test(
 
 t.test('the shop of the reference has its bug, and passes with the fix', async (t) => {
   const shop = blockOf(reference, '// shop.mjs')
-  const [, fix] = /With ``(.*?)`` all seeds pass/.exec(reference)
+  const [, fix] = /With\s``(.*?)``\sall\sseeds\spass/.exec(reference)
   const folder = newProject(t)
   const file = join(folder, 'shop.mjs')
   const play = () => sim(file, '--seeds', '1..10', '--repro', folder)
