@@ -43,11 +43,7 @@ interface SubcommandEntry {
 /** All subcommands, grouped by their headings in `lyre --help`, and in that order. */
 const SUBCOMMANDS_BY_HEADING: Readonly<Record<string, Readonly<Record<string, SubcommandEntry>>>> =
   {
-    'Try it, and talk:': {
-      demo: {
-        what: 'try Lyre on this machine alone',
-        load: () => import('./subcommands/demo/demo.ts'),
-      },
+    'Build and run a project:': {
       init: {
         what: 'begin a project, or write lyre.jsonc for your programs',
         load: () => import('./subcommands/init/init.ts'),
@@ -56,6 +52,20 @@ const SUBCOMMANDS_BY_HEADING: Readonly<Record<string, Readonly<Record<string, Su
         what: 'run all machines of a project on this computer',
         load: () => import('./subcommands/dev/dev.ts'),
       },
+      sim: {
+        what: 'test programs under simulated power cuts and network faults',
+        load: () => import('./subcommands/sim/sim.ts'),
+      },
+      install: {
+        what: 'put a project on real machines, with keys and updates',
+        load: () => import('./subcommands/install/install.ts'),
+      },
+      deploy: {
+        what: 'send a new version to the machines, one machine first',
+        load: () => import('./subcommands/deploy/deploy.ts'),
+      },
+    },
+    'Talk, and try it:': {
       chat: {
         what: 'talk with others in groups',
         load: () => import('./subcommands/chat/options.ts'),
@@ -63,6 +73,10 @@ const SUBCOMMANDS_BY_HEADING: Readonly<Record<string, Readonly<Record<string, Su
       send: {
         what: 'send one message, and wait until it was read',
         load: () => import('./subcommands/send.ts'),
+      },
+      demo: {
+        what: 'try Lyre on this machine alone',
+        load: () => import('./subcommands/demo/demo.ts'),
       },
       // Internal: `lyre demo` runs this subcommand in child processes.
       companion: {
@@ -114,10 +128,6 @@ const SUBCOMMANDS_BY_HEADING: Readonly<Record<string, Readonly<Record<string, Su
         what: 'offer files to a group, and each change of them',
         load: () => import('./subcommands/files/share.ts'),
       },
-      deploy: {
-        what: 'update an application on many machines, one machine first',
-        load: () => import('./subcommands/deploy/deploy.ts'),
-      },
       fetch: {
         what: 'get the files that are offered to a group',
         load: () => import('./subcommands/files/fetch.ts'),
@@ -141,10 +151,6 @@ const SUBCOMMANDS_BY_HEADING: Readonly<Record<string, Readonly<Record<string, Su
       secure: {
         what: 'seal the network, so that only members can read and talk',
         load: () => import('./subcommands/secure.ts'),
-      },
-      install: {
-        what: 'put an application on machines, with keys and updates',
-        load: () => import('./subcommands/install/install.ts'),
       },
       // Internal: `lyre install` runs this subcommand on the target machine.
       installer: {
@@ -198,10 +204,6 @@ const SUBCOMMANDS_BY_HEADING: Readonly<Record<string, Readonly<Record<string, Su
         what: 'measure the speed of the network',
         load: () => import('./subcommands/bench.ts'),
       },
-      sim: {
-        what: 'test your program, or Lyre, in a simulated network with faults',
-        load: () => import('./subcommands/sim/sim.ts'),
-      },
     },
   }
 
@@ -213,15 +215,14 @@ const SUBCOMMANDS = new Map(
 
 const EXAMPLES = `
 Examples:
-  lyre demo
-  lyre web
-  lyre set temperature 21.5 --name bed-1
-  lyre values temperature --peer bed-1
-  lyre call pump.run 30 --peer pump-1
-  lyre feed read readings --memory
-  lyre deploy app --group FLEET --expect bed-1,bed-2
-  lyre send --peer ada "the tomatoes are ripe"
-  lyre doctor
+  lyre init cold-store
+  lyre dev
+  lyre sim --seeds 1..10
+  lyre install
+  lyre deploy
+  lyre chat --name ada
+  lyre status
+  lyre values temperature
 
 Each command has its own --help: lyre values --help.
 NO_COLOR turns colours off.

@@ -32,6 +32,13 @@ t.test('lyre --help lists the subcommands', async (t) => {
   t.notMatch(text, /Commands:|.{81}/)
 })
 
+t.test('lyre --help begins with the five commands of a project, and then the chat', async (t) => {
+  const { text } = await lyre(['--help'])
+  const first = ['init', 'dev', 'sim', 'install', 'deploy', 'chat']
+  t.same(text.match(/(?<=^ {2})[a-z]+/gm)?.slice(0, 6), first)
+  t.same(text.match(/(?<=^ {2}lyre )[a-z]+/gm)?.slice(0, 6), first, 'and so do its examples')
+})
+
 t.test('the --help of a subcommand has its flags and examples', async (t) => {
   for (const subcommand of SUBCOMMANDS) {
     const { code, lines, text, errors } = await lyre([subcommand, '--help'])
