@@ -4,14 +4,14 @@ jobs:
   simulate:
     runs-on: ubuntu-latest
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-node@v4
+      - uses: actions/checkout@v7
+      - uses: actions/setup-node@v7
         with:
           node-version: 22
       - run: npm ci
-      - run: npx lyre sim test/heating.scenario.ts --seeds 1..500 --budget 5m --strict --fail-on-errors --junit report.xml
+      - run: npx --no -- lyre sim test/heating.scenario.ts --seeds 1..500 --budget 5m --strict --fail-on-errors --junit report.xml
       - if: failure()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
           path: |
             report.xml

@@ -140,6 +140,9 @@ function describePrograms(target: Target, survey: Survey): void {
   if (survey.programs.some((file) => file.endsWith('ts'))) {
     print('Node.js runs TypeScript only from 22.18 on. For older ones, set "build" and "app".')
   }
+  if (!rangeOf(manifest, 'lyre')) {
+    print(`package.json lacks Lyre, so first run: ${manager.name} add PATH/lyre-VERSION.tgz`)
+  }
   if (!rangeOf(manifest, 'esbuild')) print(`lyre sim needs esbuild: ${manager.name} add -D esbuild`)
 }
 

@@ -7,6 +7,8 @@ import type { PackageManager } from './package-manager.ts'
 import { pathFrom, repositoryOf } from './workspace.ts'
 
 const SOURCES = ['src/shared.ts', 'src/sensor.ts', 'src/heater.ts', SCENARIO]
+/** In CI, npx does not ask before it downloads a missing package. `--no` makes it fail instead. */
+const NPX_IN_CI = 'npx --no -- lyre'
 
 export interface Starter {
   /** The command that compiles it. */
@@ -55,7 +57,7 @@ export function withSchemaPath(text: string, root: string, { name, top }: Packag
 function adaptWorkflow(template: string, manager: PackageManager, folder: string): string {
   const text = template
     .replace('npm ci', manager.installInCi.join('\n      - run: '))
-    .replace('npx lyre', manager.lyre)
+    .replace(NPX_IN_CI, manager.name === 'npm' ? NPX_IN_CI : manager.lyre)
   if (folder === '.') return text
 
   const defaults = `defaults:\n  run:\n    working-directory: ${JSON.stringify(folder)}\n`

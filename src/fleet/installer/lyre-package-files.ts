@@ -18,7 +18,7 @@ export function packageOf(file: string): string {
   const suffix = sep + join('dist', 'src', 'cli', 'main.js')
   if (real.endsWith(suffix)) return real.slice(0, -suffix.length)
   throw new UsageError(
-    'lyre install copies its own package, so it does not run from a bundle: use npx lyre install',
+    'lyre install copies its own package, so it does not run from a bundle: run it in a project that has Lyre installed',
   )
 }
 

@@ -97,6 +97,20 @@ for (const [command, files, agent] of [
   })
 }
 
+t.test('the workflow of a project with npm does not let npx download Lyre', async (t) => {
+  const { read } = await init(t, {})
+  t.match(read('.github/workflows/simulate.yml'), 'run: npx --no -- lyre sim')
+})
+
+t.test(
+  'a project with programs is told to install Lyre before it is told to use npx',
+  async (t) => {
+    const { text } = await init(t, { 'door.js': NODE, 'package.json': { name: 'door' } })
+    t.match(text, /npm add PATH\/lyre-VERSION\.tgz.*npx lyre dev/s)
+    t.notMatch((await init(t, { 'door.js': NODE })).text, 'PATH')
+  },
+)
+
 t.test('only a member of a workspace uses its package manager and its workflows', async (t) => {
   const yaml = "packages:\n- 'apps/*' # ours\n- '!apps/old'\nallowBuilds:\n    sharp: true\n"
   const initIn = (folder: string) =>
