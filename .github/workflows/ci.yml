@@ -24,7 +24,7 @@ jobs:
     outputs:
       stages: ${{ steps.list.outputs.stages }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - id: list
@@ -46,7 +46,7 @@ jobs:
       image: node:20-bookworm
       options: --init --privileged
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           # The whole history: test/interop builds the released commits, and the budgets read the
           # commit messages.
@@ -55,7 +55,7 @@ jobs:
       # git refuses a checkout that belongs to another user.
       - run: chown -R root .
       - if: matrix.stage == 'check' || startsWith(matrix.stage, 'bench')
-        uses: mamba-org/setup-micromamba@v2
+        uses: mamba-org/setup-micromamba@v3
       - run: .ci/run "$STAGE"
         env:
           STAGE: ${{ matrix.stage }}
@@ -64,10 +64,10 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 10
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v7
         with:
           node-version: 24
       # This also builds the package, which lists what it has inlined.
@@ -87,10 +87,10 @@ jobs:
       matrix:
         runner: [macos-latest, windows-latest, ubuntu-24.04-arm]
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v7
         with:
           node-version: 24
       - run: npm ci

@@ -1,10 +1,11 @@
-# Publishes the site on GitHub Pages, for each release or by hand. Pages has to be set to the source
-# "GitHub Actions".
+# Publishes the site on GitHub Pages, for each push to main or by hand. Pages has to be set to the
+# source "GitHub Actions". A tag cannot start this, because the environment github-pages by default
+# accepts only the default branch.
 name: Site
 
 on:
   push:
-    tags: ['v*']
+    branches: [main]
   workflow_dispatch:
 
 permissions:
@@ -22,20 +23,20 @@ jobs:
       name: github-pages
       url: ${{ steps.deploy.outputs.page_url }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v7
         with:
           node-version: 24
       - id: pages
-        uses: actions/configure-pages@v5
+        uses: actions/configure-pages@v6
       - run: npm ci
       - run: npm run docs
         env:
           LYRE_SITE_BASE: ${{ steps.pages.outputs.base_path }}/
-      - uses: actions/upload-pages-artifact@v3
+      - uses: actions/upload-pages-artifact@v5
         with:
           path: dist-site/pages
       - id: deploy
-        uses: actions/deploy-pages@v4
+        uses: actions/deploy-pages@v5
