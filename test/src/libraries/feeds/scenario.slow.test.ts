@@ -11,14 +11,9 @@ t.test('each synced entry arrives in order or is reported, and delivered() is tr
   await playInField(t, chooseSeeds(8), (seed, field) => failureInField(feeds, { seed, field }))
 })
 
-for (const [seed, sentence] of [
-  [1217, 'delivered() ends for a deleted order whose reader has lost its position'],
-  [1666, 'a renamed reader reports a deleted order for its new name'],
-]) {
-  t.test(sentence, async (t) => {
-    t.equal(await failureOf(feeds, seed), undefined)
-  })
-}
+t.test('delivered() ends for a deleted order whose reader has lost its position', async (t) => {
+  t.equal(await failureOf(feeds, 1217), undefined)
+})
 
 t.test('a renamed reader reports several deleted orders for its new name', async (t) => {
   const seed = 359725184134

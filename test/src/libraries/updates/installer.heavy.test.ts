@@ -223,6 +223,20 @@ t.test('a version that cannot become visible is not condemned', async (t) => {
   t.has(await machine.install(offer), { state: 'done' })
 })
 
+t.test('a power cut while a switch is taken back fails no version', async (t) => {
+  const machine = await withFirst()
+  machine.write('app/a/file', 'app/b/file')
+  refuseRenames(machine, /app\/b$/, 'EIO')
+  const offer = await machine.publish({ main: 'two' })
+  void machine.begin(offer)
+  await machine.run(() => machine.state.pending?.isUntried === true)
+
+  machine.crash()
+  await t.resolves(machine.resume())
+  t.same(['app/main', 'app/a/file'].map(machine.read), ['one', 'app/a/file'])
+  t.has(await machine.install(offer), { state: 'done' })
+})
+
 t.test('a tree stays until its program has ended, and then forwards', async (t) => {
   const machine = await withFirst()
   const first = await machine.resolve('app')

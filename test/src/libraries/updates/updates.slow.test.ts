@@ -16,12 +16,6 @@ t.test('a machine always has one whole version', async (t) => {
   )
 })
 
-t.test('a power cut while a switch is taken back fails no version', async (t) => {
-  await playInField(t, [1_464], (seed, field) =>
-    failureInField(updates, { seed, field, calmMs: 50_000 }),
-  )
-})
-
 t.test('the scenario fails if folders are not synced', async (t) => {
   const unsynced = scenario((tools) => {
     const program = (name, main, options) => {
