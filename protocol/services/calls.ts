@@ -171,7 +171,8 @@ const TYPES: ReadonlyMap<number, CallMessage['type']> = new Map([
 const EXACT = 1
 const NO_JSON: JsonSize = { bytes: 0, values: 0, depth: 0 }
 
-const writer = new Writer()
+// The annotation keeps it out of the bundles of pages.
+const writer = /* @__PURE__ */ new Writer()
 
 /** The error answer that ends a call because a right is missing (calls.md 6). */
 export function forbiddenOf(

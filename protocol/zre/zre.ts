@@ -92,10 +92,13 @@ const NO_CONTENT: Frames = []
  * hundred bytes.
  */
 export const NO_HEADERS: Headers = Object.freeze(Object.create(null))
-/** Shared by all messages, so that a small message allocates nothing else. */
-const writer = new Writer()
+/**
+ * Shared by all messages, so that a small message allocates nothing else. The annotations keep the
+ * writers out of the bundles of pages.
+ */
+const writer = /* @__PURE__ */ new Writer()
 /** The header of a WHISPER, in which only the sequence changes. Most messages are whispers. */
-const whisperWriter = new Writer().u16(SIGNATURE).u8(IDS.whisper).u8(VERSION).u16(0)
+const whisperWriter = /* @__PURE__ */ whisperHeader()
 const GROUP_LIMIT = { bytesMax: TEXT_BYTES_MAX, rule: 'zre.md 2.6' }
 const VALUE_LIMIT = { bytesMax: HEADER_VALUE_BYTES_MAX, rule: 'zre.md 2.6' }
 
@@ -325,4 +328,8 @@ function decodeHello(reader: Reader): Hello {
 function limit(count: number, { max, what }: { max: number; what: string }): number {
   if (count > max) throw new WireError('zre.md 2.6', `a HELLO with ${count} ${what}, limit ${max}`)
   return count
+}
+
+function whisperHeader(): Writer {
+  return new Writer().u16(SIGNATURE).u8(IDS.whisper).u8(VERSION).u16(0)
 }

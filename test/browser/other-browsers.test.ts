@@ -7,6 +7,7 @@ import t from 'tap'
 import { text } from '../../src/index.ts'
 import { defineService, serve, use } from '../../src/libraries/services/index.ts'
 import { serveWeb } from '../../web/server/index.ts'
+import { serveOverWeakLink } from '../support/cut-reload.ts'
 import { driveBrowser, ENTER } from '../support/driven-tab.ts'
 import { createNodes } from '../support/nodes.ts'
 import { OTHER_BROWSERS } from '../support/other-browsers.ts'
@@ -103,5 +104,14 @@ for (const [name, browser] of Object.entries(OTHER_BROWSERS)) {
         await takesPart('after a restart')
       },
     )
+
+    await t.test('a page finishes a reload that is cut off', async (t) => {
+      const { url, deployAndCut } = await serveOverWeakLink(t)
+      const tablet = await open(url)
+      await tablet.find('output', 'version 1')
+      // WebKit has only private windows while a driver controls it.
+      deployAndCut({ hasCache: name !== 'WebKit' })
+      await t.resolves(tablet.find('output', 'version 2 at ?room=1 is styled'))
+    })
   })
 }

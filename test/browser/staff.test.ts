@@ -8,7 +8,8 @@ import { typedValues } from '../../src/index.ts'
 import { openMap } from '../../src/libraries/maps/index.ts'
 import { defineService, serve } from '../../src/libraries/services/index.ts'
 import { barriersOf } from '../support/barriers.ts'
-import { openSite, shows, type } from '../support/browser.ts'
+import { openBrowser, openSite, shows, type } from '../support/browser.ts'
+import { serveOverWeakLink } from '../support/cut-reload.ts'
 import { newFolder } from '../support/folders.ts'
 import { createNodes } from '../support/nodes.ts'
 
@@ -87,4 +88,12 @@ t.test('a tablet waits for a free place, and loads each new version', async (t) 
   await tablet.getByText('version 1').waitFor()
   deploy(2)
   await t.resolves(tablet.getByText('version 2').waitFor())
+})
+
+t.test('a tablet finishes a reload that is cut off', async (t) => {
+  const { url, deployAndCut } = await serveOverWeakLink(t)
+  const tablet = await (await openBrowser(t)).open(url)
+  await tablet.getByText('version 1').waitFor()
+  deployAndCut()
+  await t.resolves(tablet.getByText('version 2 at ?room=1 is styled').waitFor())
 })

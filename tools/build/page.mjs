@@ -86,6 +86,7 @@ function buildPage() {
     '/lyre/page.css': bundle({ entryPoints: ['web/page/styles/index.css'] }),
     '/lyre/icon.svg': readFileSync('web/page/icon.svg', 'utf8'),
   }
+  const guard = bundle({ entryPoints: ['web/client/reload-guard.ts'] })
   files['/lyre/licences.txt'] = licencesOf(inlinedPaths)
 
   const scripts = DEV_SCRIPTS.map((name) => [
@@ -93,6 +94,7 @@ function buildPage() {
     readFileSync(`cli/subcommands/dev/injected/${name}`, 'utf8'),
   ])
   const code = `export const FILES = ${JSON.stringify(files, null, 2)}
+export const RELOAD_GUARD = ${JSON.stringify(guard)}
 export const DEV_SCRIPTS = ${JSON.stringify(Object.fromEntries(scripts), null, 2)}`
   return { code, map: { mappings: '' }, meta: { inlinedPaths } }
 }

@@ -1,5 +1,7 @@
 // Reloads a page at a moment when that takes nothing from its user.
 
+import { reloadFromCache } from './cached-reload.ts'
+
 const IDLE_MS = 10_000
 /** Unfinished work gets this long. Without a limit, a stray letter would keep a wall tablet old. */
 const ABANDONED_MS = 600_000
@@ -25,6 +27,7 @@ export function idleReload(hasWork = (): boolean => false): () => void {
   return () => {
     const isUnfinished =
       hasWork() || edited.some(({ isConnected, value }) => isConnected && value !== '')
-    if (performance.now() - touchedAt > (isUnfinished ? ABANDONED_MS : IDLE_MS)) location.reload()
+    if (performance.now() - touchedAt > (isUnfinished ? ABANDONED_MS : IDLE_MS))
+      void reloadFromCache()
   }
 }

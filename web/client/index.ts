@@ -57,7 +57,7 @@ const ALL_OPTIONS = { timeoutMs: true, findMs: true, signal: true }
  * @throws UsageError if an option, the token or the version is wrong.
  */
 export function join(options?: JoinOptions): Promise<BrowserLyre> {
-  const warning = `join() still waits for ${ROOT}lyre/: start or upgrade Lyre's server, or forward that path to it. It may be full`
+  const warning = `join() still waits for ${ROOT}lyre/: start or upgrade Lyre's server, or forward that path to it. It may also lack its network, or be full (--peers-max)`
   const timer = setTimeout(() => console.warn(warning), JOIN_WARNING_MS)
   const joining = BrowserLyre.join(options)
   followUpdates(joining, options)

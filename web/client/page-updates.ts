@@ -5,7 +5,8 @@ import type { BrowserLyre, JoinOptions } from './browser-lyre.ts'
 import { idleReload } from './idle-reload.ts'
 import { watchVersion } from './version-watch.ts'
 
-const WARNING = 'this page is outdated: pass reload: true to join()'
+const WARNING =
+  "the server has a new version of this page: pass reload: true to join(), or listen to the event 'outdated'"
 
 export function followUpdates(
   joining: Promise<BrowserLyre>,

@@ -1,10 +1,9 @@
 // Notices that the server has another version of this page.
 
-import { SERVER_HEADER } from '../shared/tab-protocol.ts'
+import { ANSWER_MS, SERVER_HEADER, WATCHING_EVENT } from '../shared/tab-protocol.ts'
 import { ROOT } from './server-url-and-token.ts'
 
 const POLL_MS = 2_500
-const ANSWER_MS = 30_000
 
 /**
  * @param onOutdated is called after each answer that shows it, so the server is there for a reload.
@@ -27,6 +26,7 @@ export function watchVersion(path: string, onOutdated: (version: string) => void
     if (hasLasted && version !== own) onOutdated(version)
   }
 
+  dispatchEvent(new Event(WATCHING_EVENT))
   void poll()
   return () => {
     isEnded = true

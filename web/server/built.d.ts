@@ -4,6 +4,8 @@
 declare module '#built' {
   /** The files of the page, by path. */
   export const FILES: Readonly<Record<string, string>>
+  /** The code of web/client/reload-guard.ts. */
+  export const RELOAD_GUARD: string
   /** The files of cli/subcommands/dev/injected/, by path. */
   export const DEV_SCRIPTS: Readonly<Record<string, string>>
 }

@@ -11,6 +11,12 @@ export const GOODBYE_PATH = '/lyre/goodbye'
  */
 export const VERSION_PATH = '/lyre/version'
 export const APP_VERSION_PATH = '/lyre/app-version'
+/** How long a page waits for its version or its document, before it asks again. */
+export const ANSWER_MS = 30_000
+/** A page that reloads itself adds this to its query. */
+export const RELOAD_PARAMETER = 'lyre-reload'
+/** A page dispatches this on its window when it begins to watch its version. */
+export const WATCHING_EVENT = 'lyre-watching'
 /** The header with the token. `Authorization` may belong to a proxy that asks for a password. */
 export const TOKEN_HEADER = 'lyre-token'
 /**

@@ -9,7 +9,7 @@ import { UsageError } from '../../../src/index.ts'
 import { HttpError } from '../http-error.ts'
 import { writeRangeHead } from '../range-requests.ts'
 import { toUtf8 } from './charsets.ts'
-import { headersOf, isHtml, isSource } from './page-files-and-headers.ts'
+import { headersOf, htmlAnswer, isHtml, isSource } from './page-files-and-headers.ts'
 import { rebase } from './rebase.ts'
 
 /** Where the pages of the user are. */
@@ -72,7 +72,8 @@ export async function serveAppFile(
   try {
     if (!isHtml(found.name)) return await streamFile(found, frameOrigins, request, response)
     const html = rebase(toUtf8(await found.handle.readFile()), found.depth)
-    response.writeHead(200, headersOf('app', found.name, frameOrigins, String(html))).end(html)
+    const { headers, body } = htmlAnswer('app', html, frameOrigins, request.url)
+    response.writeHead(200, headers).end(body)
   } finally {
     await found.handle.close()
   }

@@ -3,7 +3,8 @@
 import { createHash } from 'node:crypto'
 import { extname } from 'node:path'
 import { lookup } from 'mrmime'
-import { FILES } from '#built'
+import { FILES, RELOAD_GUARD } from '#built'
+import { RELOAD_PARAMETER } from '../../shared/tab-protocol.ts'
 
 /** The MIME types that the package mrmime lacks, as it omits all with `x-` or `vnd.`. */
 const MORE_TYPES: ReadonlyMap<string, string> = new Map([
@@ -35,21 +36,51 @@ const POLICIES = {
     ].join('; '),
 } as const
 
+/** What has to stay in front of a script, or the browser would change to its quirks mode. */
+const PROLOG = /^(?:\s|<!--.*?-->|<\?xml[^>]*>|<!doctype[^>]*>)*/is
+const RELOAD_CACHING = { 'cache-control': 'private, max-age=60' }
+
 /** The headers of a response. */
 export type Headers = Readonly<Record<string, string>>
 
-/** A file of Lyre's page with its headers, if there is one at this path. */
+/** The whole content of a response. */
+export interface Answer {
+  readonly headers: Headers
+  readonly body: Uint8Array | string
+}
+
+/** A file of Lyre's page, if there is one at this path. */
 export function builtFile(
   path: string,
   frameOrigins: readonly string[],
-): { headers: Headers; body: string } | undefined {
+  url: string | undefined,
+): Answer | undefined {
   const name = path === '/' ? '/index.html' : path
   if (!Object.hasOwn(FILES, name)) return undefined
   const body = FILES[name] as string
-  return { headers: headersOf('lyre', name, frameOrigins, isHtml(name) ? body : ''), body }
+  if (isHtml(name)) return htmlAnswer('lyre', body, frameOrigins, url)
+  return { headers: headersOf('lyre', name, frameOrigins), body }
 }
 
-/** Whether headersOf() needs the text of a file. */
+/**
+ * A page that reloads itself fetches its document, and then opens it from the cache. That document
+ * also gets the script that repeats a failed reload.
+ * @param url is that of the request.
+ */
+export function htmlAnswer(
+  owner: keyof typeof POLICIES,
+  html: Uint8Array | string,
+  frameOrigins: readonly string[],
+  url = '',
+): Answer {
+  const isReload = new URLSearchParams(/\?.*/.exec(url)?.[0]).has(RELOAD_PARAMETER)
+  const guard = (prolog: string): string => `${prolog}<script>${RELOAD_GUARD}</script>`
+  const body = isReload ? String(html).replace(PROLOG, guard) : html
+  const headers = headersOf(owner, 'index.html', frameOrigins, String(body))
+  return { headers: { ...headers, ...(isReload && RELOAD_CACHING) }, body }
+}
+
+/** Whether a file needs htmlAnswer(). */
 export function isHtml(name: string): boolean {
   return typeOf(name).startsWith('text/html')
 }

@@ -125,7 +125,7 @@ async function answerFile(
   request: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
-  const built = builtFile(path, frameOrigins)
+  const built = builtFile(path, frameOrigins, request.url)
   if (built !== undefined) response.writeHead(200, built.headers).end(built.body)
   else if (path === VERSION_PATH) response.end(versions.ofDashboard())
   else if (path === APP_VERSION_PATH) response.end(await versions.ofApp())
