@@ -1,10 +1,18 @@
-/** The chat program of the guide is examples/minimal.ts, which is compiled and can be run. */
+/** The smallest example, to which Getting started links. */
 
-import { readFileSync } from 'node:fs'
 import t from 'tap'
+import { play } from '../support/scenarios.ts'
 
-t.test('getting-started.md shows examples/minimal.ts as it is', async (t) => {
-  const read = (path: string) => readFileSync(new URL(`../../${path}`, import.meta.url), 'utf8')
-  const program = read('examples/minimal.ts').replace(/^(\/\/.*\n)+\n/, '')
-  t.ok(read('docs/guide/getting-started.md').includes(`\`\`\`ts\n${program}\`\`\``))
+t.test('two copies of examples/minimal.ts welcome each other', async (t) => {
+  const file = new URL('../../examples/minimal.ts', import.meta.url)
+  let copies = []
+  const { failure } = await play(({ program, always }) => {
+    copies = program('minimal', file, { count: 2, args: ['eth0'] }).copies
+    always('nothing', () => true)
+  })
+  t.equal(failure, undefined)
+  t.same(
+    copies.map(({ output }) => output.some((line) => line.includes('welcome to CHAT'))),
+    [true, true],
+  )
 })

@@ -1,10 +1,10 @@
-/** The first programs and commands that a reader copies work together, each in its own process. */
+/** The first programs that a reader copies work together, each in its own process. */
 
 import { readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import t, { type Test } from 'tap'
 import { type Child, startProgram } from '../support/child.ts'
-import { type Command, startCommand } from '../support/command.ts'
+import { startCommand } from '../support/command.ts'
 import { freePort } from '../support/nodes.ts'
 
 // From here, the programs find this checkout by the name `lyre`.
@@ -26,10 +26,7 @@ async function follow(t: Test, path: string) {
       if (own === source) throw new Error(`${name} does not stay on this machine`)
       return startProgram(t, process.execPath, ['--input-type=module', '--eval', own])
     },
-    command(subcommand: string): Command {
-      const line = find(`^npx lyre (${subcommand} .*?--interface 127\\.0\\.0\\.1)`, 'm')
-      return startCommand(t, [...line.split(' '), '--port', String(port)])
-    },
+    port,
   }
 }
 
@@ -37,20 +34,14 @@ function prints(child: Child, part: string): Promise<unknown> {
   return child.heard.next(part, ({ text }) => text?.includes(part))
 }
 
-t.test('two copies of the first program of the README greet each other', async (t) => {
-  const { program } = await follow(t, 'README.md')
-  for (const copy of [program('meet.mjs'), program('meet.mjs')]) {
-    await prints(copy, 'says hello')
-    t.equal(copy.errors, '')
-  }
-})
-
-t.test('the pump of the guide waters for its sensor, and for a caller', async (t) => {
-  const { program, command } = await follow(t, 'docs/guide/getting-started.md')
+t.test('the pump of the README waters for its sensor, and for a caller', async (t) => {
+  const { program, port } = await follow(t, 'README.md')
   const sensor = program('sensor.mjs')
   const pump = program('pump.mjs')
   await prints(pump, 'watering')
   sensor.kill('SIGINT')
   t.equal(await sensor.exited, 0)
-  t.equal(await command('call').exited, 0)
+
+  const call = ['call', 'pump.water', '--interface', '127.0.0.1', '--port', String(port)]
+  t.equal(await startCommand(t, call).exited, 0)
 })

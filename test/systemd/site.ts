@@ -1,6 +1,6 @@
 /**
  * A laptop with the project of `lyre init`, two machines with real systemd, ssh and sudo, and the
- * commands of docs/guide/raspberry-pi.md. A boot takes a minute, so each test of a file goes on
+ * commands of the guide for Raspberry Pis. A boot takes a minute, so each test of a file goes on
  * where the one before has ended.
  */
 
@@ -15,7 +15,10 @@ import { createLan } from './lan.ts'
 import { Laptop, type Typed } from './laptop.ts'
 import { Pi } from './pi.ts'
 
-const GUIDE = readFileSync(join(ROOT, 'docs/guide/raspberry-pi.md'), 'utf8')
+const GUIDE = ['getting-started', 'raspberry-pi']
+  .map((name) => readFileSync(join(ROOT, `docs/guide/${name}.md`), 'utf8'))
+  .join('\n')
+  .replace(/.*^## Put it on Raspberry Pis$/ms, '')
 export const SECURE = fromGuide(/npx lyre secure(?=`)/)
 export const INSTALL = fromGuide(/^npx lyre install.*/m)
 export const DEPLOY = fromGuide(/^npx lyre deploy.*/m)
