@@ -16,7 +16,7 @@ const PURE =
 
 /** The files from which the build starts. */
 const ENTRY =
-  /^((protocol|sim|src|src\/libraries\/zeromq\/v5-compat|src\/libraries\/[^/]+|web\/(server|server\/vite|client))\/index|(cli|web\/page)\/main|web\/client\/(worker|services)|sim\/sweeps\/thread-main|src\/libraries\/documents\/(yjs|automerge))\.tsx?$/
+  /^((protocol|sim|src|src\/libraries\/zeromq\/v5-compat|src\/libraries\/[^/]+|web\/(server|server\/vite|client))\/index|(cli|web\/page)\/main|web\/client\/(worker|services|reload-guard)|sim\/sweeps\/thread-main|src\/libraries\/documents\/(yjs|automerge))\.tsx?$/
 
 /** Biome denies whole globals only, and the other members of these are harmless. */
 const BANNED: Readonly<Record<string, string>> = {
