@@ -65,8 +65,9 @@ async function flagsPage(): Promise<string> {
   const isOfNetwork = (flag: Option) => network.some((other) => keyOf(other) === keyOf(flag))
   const ownFlagsOf = (command: Command) => {
     const flags = flagsOf(command).filter(({ long }) => long !== '--json')
-    const hasNetwork = network.every(({ long }) => flags.some((flag) => flag.long === long))
-    return { hasNetwork, flags: flags.filter((flag) => !hasNetwork || !isOfNetwork(flag)) }
+    const lacking = network.filter(({ long }) => !flags.some((flag) => flag.long === long))
+    const hasNetwork = lacking.length < network.length / 2
+    return { hasNetwork, lacking, flags: flags.filter((flag) => !hasNetwork || !isOfNetwork(flag)) }
   }
 
   // A row that several commands have stands once, under the first of them.
@@ -74,7 +75,7 @@ async function flagsPage(): Promise<string> {
   const sections = commands.flatMap(([name, command]) => {
     if (flagsOf(command).length === 0) return []
 
-    const { hasNetwork, flags } = ownFlagsOf(command)
+    const { hasNetwork, lacking, flags } = ownFlagsOf(command)
     const own = flags.filter((flag) => !firstWith.has(keyOf(flag)))
     const origins = new Set(flags.flatMap((flag) => firstWith.get(keyOf(flag)) ?? []))
     const repeats = Array.from(origins, (origin) => {
@@ -88,6 +89,7 @@ async function flagsPage(): Promise<string> {
     const sentences = [
       `\`${[name, ...terms].join(' ')}\`: ${command.description()}.`,
       ...(repeats.length === 0 ? [] : [`It takes ${repeats.join('; ')}.`]),
+      ...(hasNetwork ? lacking.map(({ long }) => `It has no \`${long}\`.`) : []),
       ...(hasNetwork ? [] : ['It has no other network flags.']),
     ]
     const table = own.length === 0 ? [] : [tableOf(['Flag', 'Meaning'], own.map(rowOf))]
