@@ -214,8 +214,10 @@ t.test('a package that waits in capped steps is named by the line of the user', 
     setTimeout(() => wait(date, work), Math.min(ms, 30_000), new Date().getMinutes())
   })`
   const wait = runInThisContext(source, { filename: '/app/node_modules/scheduler/index.js' })
-  const played = scenarioOf((work) =>
-    wait(new Date(nextAt(4, 41, (date) => date.getDate() === 20)), work),
+  // A long outage would leave the first step no time.
+  const played = scenarioOf(
+    (work) => wait(new Date(nextAt(4, 41, (date) => date.getDate() === 20)), work),
+    { faults: 'none' },
   )
   t.match((await totalsOf(played, 1)).unreached, [
     { kind: 'polling', sites: [/jobs.slow.test.ts/] },
