@@ -1,7 +1,7 @@
 // `lyre fetch --atomic` and `--then`: runs atomic updates, and prints their progress.
 
 import { sanitize } from '../../../src/base/wording.ts'
-import { programGidOf } from '../../../src/fleet/systemd/program-user.ts'
+import { canWriteAnyFile, programGidOf } from '../../../src/fleet/systemd/program-user.ts'
 import type { DeployTrials } from '../../../src/fleet/updater/deploy-trials.ts'
 import { type InstalledApp, installationFactsOf } from '../../../src/fleet/updater/installed-app.ts'
 import {
@@ -74,6 +74,7 @@ export class AtomicUpdates {
       packages: settings.packages && (names.length === 0 || names),
       programGid:
         options.installed && programGidOf(options.installed.machine, options.installed.app),
+      sharePackages: options.installed && !canWriteAnyFile(options.installed.settings),
       installation: options.installed && installationFactsOf(options.installed),
       onUpdate: (update) => {
         if (update.state === 'trying' || update.state === 'returning') this.#onTrial.add(update.id)

@@ -33,7 +33,12 @@ import { findUnits, refuseForeign, settingsOf } from '../systemd/existing-units.
 import { readHeartbeats, readUntrusted } from '../systemd/heartbeats.ts'
 import { saveKeptNodes } from '../systemd/kept-nodes.ts'
 import { Machine, runCommand } from '../systemd/machine.ts'
-import { addUser, programGidOf, unwritableWarnings } from '../systemd/program-user.ts'
+import {
+  addUser,
+  canWriteAnyFile,
+  programGidOf,
+  unwritableWarnings,
+} from '../systemd/program-user.ts'
 import type { Services } from '../systemd/service-monitor.ts'
 import { linkFileOf, unitsOf } from '../systemd/systemd-units.ts'
 import { removeUnits, type UnitSite } from '../systemd/unit-switch.ts'
@@ -204,6 +209,7 @@ export class Installer {
           to: machine.at(APPS),
           group: settings.group,
           programGid: programGidOf(machine, app),
+          sharePackages: !canWriteAnyFile(settings),
           trial,
         })
         warnings.push(...version.warnings, ...describePutAside(version.putAside))

@@ -34,6 +34,12 @@ export function programGidOf(machine: Machine, app: string): number | undefined 
   return machine.groups().get(userOf(app))
 }
 
+/** Whether the programs can write to the files of root, such as their own code. */
+export function canWriteAnyFile(settings: Settings): boolean {
+  const { isRoot, capabilities } = effectiveSettingsOf(settings)
+  return isRoot || capabilities.includes('CAP_DAC_OVERRIDE')
+}
+
 export function hasUser(machine: Machine, app: string): boolean {
   return `\n${machine.read('/etc/passwd')}`.includes(`\n${userOf(app)}:`)
 }
@@ -89,8 +95,8 @@ export async function unwritableWarnings(
   app: string,
   settings: Settings,
 ): Promise<string[]> {
-  const { writable, isRoot, capabilities } = effectiveSettingsOf(settings)
-  const user = isRoot || capabilities.includes('CAP_DAC_OVERRIDE') ? 'root' : userOf(app)
+  const { writable } = effectiveSettingsOf(settings)
+  const user = canWriteAnyFile(settings) ? 'root' : userOf(app)
   const ids = machine.groups()
   const groups = furtherGroupsOf([...ids.keys()]).map((name) => ids.get(name))
   const asProgram = [`--reuid=${user}`, `--regid=${userOf(app)}`, `--groups=${groups.join()}`]

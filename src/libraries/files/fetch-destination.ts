@@ -37,6 +37,8 @@ export interface DestinationOptions {
   readonly folder: string
   /** A folder with an earlier version, whose content is reused. That folder is not changed. */
   readonly like: string | undefined
+  /** Whether the files keep whatever dates they get, in place of the published ones. */
+  readonly omitsDates?: boolean | undefined
   readonly series: SeriesId
   readonly id: OfferId
   /** When the version was published. */
@@ -288,7 +290,9 @@ export class Destination {
       ...files.map((file, index) => {
         const [first, end] = this.pieces.rangeOf(index)
         const own = hashes.subarray(HASH_BYTES * first, HASH_BYTES * end)
-        return withMode(fileStateOf(store, file, own, (like ?? inspector).record))
+        const { modifiedAt: _, ...undated } = file
+        const entry = this.#options.omitsDates ? undated : file
+        return withMode(fileStateOf(store, entry, own, (like ?? inspector).record))
       }),
       ...folders.map((folder) => withMode({ ...folder, kind: 'folder' })),
       ...links.map(

@@ -109,6 +109,8 @@ export interface VersionOptions extends FetchOptions {
    * the offer's series.
    */
   readonly series?: string | undefined
+  /** Whether the files keep whatever dates they get, in place of the published ones. */
+  readonly omitsDates?: boolean | undefined
 }
 
 /** The internal interface of an offer, for the other modules of `lyre/files`. */
@@ -381,6 +383,7 @@ export class Offer {
     const where = {
       folder,
       like: options.like,
+      omitsDates: options.omitsDates,
       series: options.series ?? seriesOf(this.#key),
       // Prefer the plain id, because an earlier Lyre knows only that id, and the plain and full
       // versions number their pieces alike.

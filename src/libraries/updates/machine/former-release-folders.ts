@@ -16,6 +16,7 @@ import { CURRENT, DATA, type InstallRoot, OWN_PREFIX } from './install-root.ts'
 import { leadsInto, listPrograms, type Program } from './process-list.ts'
 import type { Contents, ReleaseFolder } from './release-folder.ts'
 import type { DataPaths } from './shared-data.ts'
+import { isSharedWith } from './shared-packages.ts'
 
 /**
  * Matches the name of a release folder. One with a numeric suffix was renamed to make way for a
@@ -96,7 +97,9 @@ export class FormerReleaseFolders {
     const copies = await releaseFolder.readCopies()
     const names = removes ? [...strays] : []
     for (const { name, hasSidecars } of locals) {
-      const isCopy = copies.has(name) && copies.get(name) === (await releaseFolder.contentOf(name))
+      const isCopy =
+        (copies.has(name) && copies.get(name) === (await releaseFolder.contentOf(name))) ||
+        (visible !== undefined && (await isSharedWith(visible, releaseFolder, name)))
       if (!anchored.includes(name) && (hasSidecars || !isCopy)) names.push(name)
     }
 

@@ -412,7 +412,8 @@ export class VersionInstaller {
       () => pristineCopies.begin(version, manifest, releaseFolders),
       confirm,
     )
-    const place = { to: pristineCopies.folderOf(version), like, series: root.seriesPrefix }
+    const to = pristineCopies.folderOf(version)
+    const place = { to, like, series: root.seriesPrefix, omitsDates: true } as const
     const encoded = await source.fill(place, confirm)
     await this.#retryWhileFull(() => pristineCopies.saveManifest(version, encoded), confirm)
   }

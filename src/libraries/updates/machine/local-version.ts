@@ -29,7 +29,7 @@ import type { Schedule } from '../../files/receiving/file-placer.ts'
 import { seriesFor } from '../../files/series-id.ts'
 import { type Snapshot, SourceReader } from '../../files/source-reader.ts'
 import { SourceTree } from '../../files/source-tree.ts'
-import { type Host, type OptionNames, UsageError } from '../../kit.ts'
+import { checkType, type Host, type OptionNames, UsageError } from '../../kit.ts'
 import { contentDigest } from '../content-digest.ts'
 import { dataPathOf } from '../deploy/snapshot.ts'
 import { VersionInstaller } from './installer.ts'
@@ -67,6 +67,8 @@ export interface InstallVersionOptions {
   readonly trial?: (() => Promise<void>) | undefined
   /** As in updates(). */
   readonly programGid?: number | undefined
+  /** As in updates(). */
+  readonly sharePackages?: boolean | undefined
 }
 
 /** The names of all options. */
@@ -79,6 +81,7 @@ export const INSTALL_OPTIONS: OptionNames<InstallVersionOptions> = {
   replaces: true,
   trial: true,
   programGid: true,
+  sharePackages: true,
 }
 
 /** The active version after installVersion(). */
@@ -121,9 +124,10 @@ export async function installFolder(
     return () => timer.set(Number.POSITIVE_INFINITY)
   }
 
+  const { programGid, sharePackages } = options
   const putAside: PutAside[] = []
   const context = {
-    options: { to, overwrite: true, programGid: options.programGid },
+    options: { to, overwrite: true, programGid, sharePackages },
     signal: new AbortController().signal,
     pause: (ms: number) => new Promise<void>((resolve) => schedule(ms, resolve)),
     report(state: Update['state'], _?: Error, entries: readonly PutAside[] = []): void {
@@ -267,6 +271,7 @@ function check(folder: string, options: InstallVersionOptions): void {
       throw new UsageError(`installVersion() needs ${what}`)
   }
   checkGroup(group)
+  checkType('sharePackages', options.sharePackages, 'boolean')
   if (typeof name !== 'string' || name === '' || name.length > TITLE_LENGTH_MAX) {
     throw new UsageError(`name has to be a string of 1 to ${TITLE_LENGTH_MAX} characters`)
   }

@@ -48,6 +48,11 @@ export interface UpdateOptions extends Pick<FetchOptions, 'to' | 'overwrite' | '
    * Default: the files get their published modes.
    */
   readonly programGid?: number | undefined
+  /**
+   * Lets versions share the unchanged files below `node_modules`, so that an update does not write
+   * them again. Set it only if the programs cannot write to this user's files. Default: false.
+   */
+  readonly sharePackages?: boolean | undefined
   /** Called at each step. Without it, a failure is the `warning` `offer-failed`. */
   readonly onUpdate?: ((update: Update) => void) | undefined
   readonly onProgress?: ((progress: FetchProgress, offer: Offer) => void) | undefined
@@ -66,6 +71,7 @@ export const UPDATE_OPTIONS: OptionNames<UpdateOptions> = {
   packages: true,
   installation: true,
   programGid: true,
+  sharePackages: true,
   onUpdate: true,
   onProgress: true,
 }

@@ -1,5 +1,5 @@
 // Builds the release folder of a version: a copy of its originals, without hard links to them, plus
-// the operator's changes.
+// the operator's changes. It may share packages with the outgoing release folder.
 
 import { parentOf } from '../../../../protocol/files/file-names.ts'
 import { AttributeWriter } from '../../files/receiving/attribute-writer.ts'
@@ -20,6 +20,7 @@ import {
 } from './fs-helpers.ts'
 import type { InstallRoot } from './install-root.ts'
 import { type Ownership, ReleaseFolder } from './release-folder.ts'
+import { PackageLinks } from './shared-packages.ts'
 import type { Plan } from './update-plan.ts'
 
 const OWNER_READS = 0o400
@@ -33,6 +34,7 @@ export interface BuildInput {
   readonly outgoing: ReleaseFolder
   /** The entries that the publisher could not offer. The switch moves them here from `outgoing`. */
   readonly leftOut: ReadonlySet<string>
+  readonly sharePackages?: boolean | undefined
 }
 
 /**
@@ -42,7 +44,7 @@ export interface BuildInput {
 export async function buildReleaseFolder(
   root: InstallRoot,
   folder: string,
-  { plan, originals, outgoing, leftOut }: BuildInput,
+  { plan, originals, outgoing, leftOut, sharePackages }: BuildInput,
 ): Promise<Map<string, unknown>> {
   const { store, disk, seriesPrefix } = root
   // Create the folder owner-only, so that other users cannot get in while its entries change
@@ -51,6 +53,7 @@ export async function buildReleaseFolder(
   const releaseFolder = await ReleaseFolder.of(store, folder, seriesPrefix)
   const attributes = new AttributeWriter(store, folder, seriesPrefix)
   const own = await disk.lstat(folder)
+  const links = new PackageLinks(disk, outgoing, plan.locals, own)
 
   const unsynced: string[] = []
   /**
@@ -82,13 +85,17 @@ export async function buildReleaseFolder(
       return await attributes.dateLink(path, state.modifiedAt)
     }
 
+    const ownership = plan.former.get(name)
+    const former = ownership?.kind === kind ? ownership : undefined
+    const finalMode = modeOf(state, former, outgoing)
+    if (sharePackages && former && (await links.add(state, finalMode, former, path)))
+      return void unsynced.push(name)
+
     const { mode = OWNER } = state
     const readable = kind === 'folder' ? 0o500 : OWNER_READS
     if ((mode & readable) !== readable) await disk.chmod(original, mode | readable)
     await (kind === 'folder' ? disk.mkdir(path) : copyFile(store, original, path))
-    const ownership = plan.former.get(name)
-    const former = ownership?.kind === kind ? ownership : undefined
-    await finish(state, former, modeOf(state, former, outgoing))
+    await finish(state, former, finalMode)
   }
 
   const folders = plan.written.filter(({ kind }) => kind === 'folder')
@@ -120,7 +127,7 @@ export async function buildReleaseFolder(
   await forEachAtOnce(folders, ({ name, modifiedAt }) =>
     attributes.set(releaseFolder.pathOf(name), { modifiedAt }),
   )
-  await saveRecord(releaseFolder, { plan, outgoing, leftOut })
+  await saveRecord(releaseFolder, { plan, outgoing, leftOut }, links)
   await plan.privateFiles.protect(disk, releaseFolder, plan.shipped)
   await ReleaseFolder.writeCopies(store, folder, copies)
 
@@ -206,8 +213,10 @@ function modeOf(
 async function saveRecord(
   releaseFolder: ReleaseFolder,
   { plan, outgoing, leftOut }: Omit<BuildInput, 'originals'>,
+  links: PackageLinks,
 ): Promise<void> {
-  for (const state of plan.shipped) {
+  for (const shipped of plan.shipped) {
+    const state = links.stateOf(shipped)
     const mode = state.mode ?? outgoing.record.modeOf(state.name, state.kind)
     releaseFolder.record.settle(mode === state.mode ? state : { ...state, mode })
   }

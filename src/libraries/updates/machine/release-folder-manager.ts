@@ -37,6 +37,7 @@ import { listPrograms, type Program } from './process-list.ts'
 import { ReleaseFolder } from './release-folder.ts'
 import { buildReleaseFolder, restoreReleaseFolder } from './release-folder-builder.ts'
 import { DataPaths, SharedData } from './shared-data.ts'
+import { undoSharedChanges } from './shared-packages.ts'
 import { findStaleProgram } from './stale-processes.ts'
 import { type Plan, planReleaseFolder } from './update-plan.ts'
 import type { VersionStore } from './version-store.ts'
@@ -262,6 +263,7 @@ export class ReleaseFolders {
         originals,
         outgoing,
         leftOut,
+        sharePackages: this.#options.sharePackages,
       })
       await this.#sharedData(plan.data).prepareInitialData(
         outgoing,
@@ -319,8 +321,11 @@ export class ReleaseFolders {
         ? await this.#releaseFolderOf(nameOf(outgoing))
         : undefined
 
-    // In a rollback, the steps are best-effort, so that nothing the failed version did keeps the
-    // previous one from starting.
+    if (isRollback && visible !== undefined && to !== undefined && from !== undefined)
+      await undoSharedChanges(this.#root, to, from, versions.pristineCopies.folderOf(visible))
+
+    // In a rollback, the next steps are best-effort, so that nothing the failed version did keeps
+    // the previous one from starting.
     const attempt = (task: string, act: Promise<unknown>): Promise<unknown> =>
       isRollback ? bestEffort.attempt(task, act) : act
     await attempt('move the data', this.#shareData(state, from, to))

@@ -489,6 +489,7 @@ function check(lyre: Lyre, options: UpdateOptions | undefined): void {
   if (options?.installation !== undefined && !readInstallation(options.installation)) {
     throw new UsageError('installation needs the name of the application')
   }
+  checkType('sharePackages', options?.sharePackages, 'boolean')
   checkInteger('programGid', options?.programGid ?? 0, { min: 0, max: 2 ** 32 - 2 })
   checkNumber('trialMs', trialMs, { min: 1, max: TRIAL_MS_MAX })
   checkNumber('probationMs', probationMs, { min: 0, max: PROBATION_MS_MAX })

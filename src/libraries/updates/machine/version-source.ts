@@ -20,6 +20,8 @@ export interface Place {
   readonly like: string | undefined
   /** The series id that is used in the names of Lyre's own files, in `to` and in `like`. */
   readonly series: string
+  /** Originals need no dates, so versions share a file even if `npm ci` has renewed its date. */
+  readonly omitsDates: true
 }
 
 /** A version, and the methods that get its files. */

@@ -35,6 +35,72 @@ t.test('what a failed version rewrites reaches neither the previous one nor peer
   t.equal(new TextDecoder().decode(await machine.run(served.read(0))), 'one')
 })
 
+const CODE = 'node_modules/lib/code'
+const PACKAGES = { [CODE]: 'code', 'node_modules/lib/news': 'old' }
+const inodesOf = ({ run, calls }, ...paths) =>
+  run(Promise.all(paths.map(async (path) => (await calls.lstat(path)).ino)))
+
+t.test('versions share unchanged originals, and packages if asked to', async (t) => {
+  for (const sharePackages of [true, false]) {
+    const machine = await withFirst({ ...PACKAGES, settings: 'same' }, undefined, { sharePackages })
+    const { versions } = machine
+    const inodes = () => {
+      const original = `${versions.pristineCopies.folderOf(machine.state.current)}/app/${CODE}`
+      return inodesOf(machine, original, `/opt/app/${CODE}`, '/opt/app/settings')
+    }
+    const before = await inodes()
+    // Each publication has new dates.
+    await machine.simulation.run(5_000)
+    await machine.update({
+      ...PACKAGES,
+      settings: 'same',
+      main: 'two',
+      'node_modules/lib/news': 'new',
+    })
+    const after = await inodes()
+    t.same(
+      after.map((inode, index) => inode === before[index]),
+      [true, sharePackages, false],
+    )
+    t.not(after[0], after[1], 'no program runs from an original')
+    t.equal(machine.read('app/node_modules/lib/news'), 'new')
+  }
+})
+
+t.test('a package file is not shared if others may write it', async (t) => {
+  const machine = await withFirst(PACKAGES, undefined, { sharePackages: true })
+  await machine.run(machine.calls.chmod(`/opt/app/${CODE}`, 0o666))
+  const before = await inodesOf(machine, `/opt/app/${CODE}`)
+  await machine.update({ ...PACKAGES, main: 'two' })
+  t.notSame(await inodesOf(machine, `/opt/app/${CODE}`), before)
+})
+
+t.test('a rollback runs no shared file that was changed during the trial', async (t) => {
+  const machine = await withFirst(PACKAGES, undefined, { sharePackages: true })
+  const seen = []
+  machine.options.trial = async ({ isReturn }) => {
+    const path = `/opt/app/${CODE}`
+    const seconds = (await machine.calls.lstat(path)).mtimeMs / 1_000
+    if (isReturn) return seen.push(machine.read(path))
+    await machine.calls.writeFile(path, 'edit')
+    await machine.calls.utimes(path, seconds, seconds)
+    return false
+  }
+  const step = await machine.update({ ...PACKAGES, main: 'two' })
+  t.same(seen, ['code'])
+  t.same(machine.asideOf(step), { [`app/${CODE}`]: 'edit' })
+})
+
+t.test('a change of a shared file stays through later versions, without a backup', async (t) => {
+  const machine = await withFirst(PACKAGES, undefined, { sharePackages: true })
+  await machine.update({ ...PACKAGES, main: 'two' })
+  await machine.run(machine.calls.writeFile(`/opt/app/${CODE}`, 'patched'))
+  for (const main of ['broken', 'three', 'four', 'five']) {
+    t.same((await machine.update({ ...PACKAGES, main })).putAside, [], main)
+    t.equal(machine.read(`app/${CODE}`), 'patched')
+  }
+})
+
 t.test('a damaged original is not served', async (t) => {
   const machine = await withFirst()
   const { current } = machine.state

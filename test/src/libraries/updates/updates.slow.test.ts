@@ -70,6 +70,44 @@ for (const [text, last] of [
   })
 }
 
+t.test(
+  'the power may fail after each step of a rollback that restores a shared file',
+  async (t) => {
+    const code = 'app/node_modules/lib/code'
+    const filesOf = (main) => ({ main, 'node_modules/lib/code': 'code' })
+    const wrong = []
+    let steps = 0
+    for (let isCut = true; isCut; steps++) {
+      const machine = await createMachine({ seed: steps + 1, sharePackages: true })
+      const look = () => String(['app/main', code].map(machine.read))
+      await machine.open()
+      await machine.update(filesOf('one'))
+      const offer = await machine.publish(filesOf('two'))
+      machine.options.trial = async ({ isReturn }) => {
+        if (!isReturn) await machine.calls.writeFile(`/opt/${code}`, 'edit', { flush: true })
+        return isReturn
+      }
+
+      let count = 0
+      machine.simulation.observe({
+        disk: ({ call }) => machine.state.pending && CHANGES.includes(call) && count++,
+      })
+      machine.begin(offer).then(() => {
+        isCut = false
+      }, assert.fail)
+      await machine.run(() => count > steps || !isCut)
+
+      machine.crash()
+      if (!/^(one,code|two,)/.test(look())) wrong.push(`${look()} after step ${steps}`)
+      await machine.resume()
+      if (look() !== 'one,code') wrong.push(`${look()} at the end, after step ${steps}`)
+    }
+
+    t.same(wrong, [])
+    t.ok(steps > 10, `${steps} steps`)
+  },
+)
+
 t.test('the power may fail after each step in which local files become data', async (t) => {
   const wrong = []
   let steps = 0
