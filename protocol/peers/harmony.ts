@@ -7,6 +7,7 @@
 import { isAddress } from '../base/addresses.ts'
 import type { Uuid } from '../base/bytes.ts'
 import { type OwnEndpoint, parseEndpoint } from '../base/endpoints.ts'
+import { isAlmostDue } from '../base/time.ts'
 import type { Claim } from '../devices/device.ts'
 import type { Roll, RollCall } from '../zmtp/indirect-heartbeat-commands.ts'
 import type { KnownContact } from '../zmtp/session-mechanism.ts'
@@ -437,6 +438,13 @@ export class Harmony {
     if (peer === undefined || state.endpoint === undefined) return
     if (connection !== peer.outbound || peer.mailbox.settled) return
     state.confirmations.add(peer, state.now)
+  }
+
+  /** The node is awake anyway. A check of the peers that is almost due becomes due now. */
+  handleTick(now: number): void {
+    const state = this.#begin(now)
+    if (isAlmostDue(state.now, state.sweepAt, sweepIntervalMs(state.options)))
+      state.sweepAt = Math.min(state.sweepAt, state.now)
   }
 
   /** Does everything that is due. Calling it too early is harmless. */

@@ -63,9 +63,14 @@ export interface Host {
   /**
    * Keeps telling the machine's updater that a node's event loop runs. Only the programs of
    * `lyre install` have it.
+   * @param timers fire together with the node's own, which saves wake-ups.
    * @returns a function that ends the heartbeat.
    */
-  startHeartbeat?(uuid: string, name: string): () => void
+  startHeartbeat?(
+    uuid: string,
+    name: string,
+    timers?: { schedule(ms: number, callback: () => void): () => void },
+  ): () => void
 }
 
 /** Either an uncaught exception, which usually ends the process, or the exit of the process. */

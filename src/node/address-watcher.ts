@@ -10,6 +10,7 @@ import {
   parseEndpoint,
   publicEndpoint,
 } from '../../protocol/base/endpoints.ts'
+import { isAlmostDue } from '../../protocol/base/time.ts'
 import { NetworkError, UsageError } from '../errors.ts'
 import type { Host, NetworkInterface } from '../host/host.ts'
 import { failureCodeOf } from './discovery/failure-codes.ts'
@@ -210,12 +211,12 @@ export class AddressWatcher {
   }
 
   /**
-   * Compares the addresses of the machine with those at the last check. Does nothing before
-   * pollTimeout().
+   * Compares the addresses of the machine with those at the last check. Does nothing until
+   * shortly before pollTimeout().
    * @param heard see {@link InterfaceChoice}.
    */
   check(now: number, heard: readonly string[] = []): AddressCheck | undefined {
-    if (now < this.pollTimeout()) return undefined
+    if (!isAlmostDue(now, this.pollTimeout(), CHECK_INTERVAL_MS)) return undefined
     const elapsedMs = now - this.#checkedAt
     // While a machine sleeps, only the wall clock goes on. While a process is paused, both do.
     const lateMs = elapsedMs - CHECK_INTERVAL_MS

@@ -11,6 +11,7 @@ import { captureSite } from '../base/call-site.ts'
 import { setInternals } from '../base/internals.ts'
 import { framesOf } from '../base/message-content.ts'
 import type { SocketNode, WithSocketNode } from '../base/socket-node.ts'
+import type { WithTick } from '../base/tick-loops.ts'
 import { warnOfUnknownOptions } from '../base/unknown-options.ts'
 import { checkTimeout, Waiters } from '../base/waiters.ts'
 import type { Host } from '../host/host.ts'
@@ -36,6 +37,7 @@ import { ChangedBuffers } from './mistakes/changed-buffers.ts'
 import { EarlyShouts } from './mistakes/early-shouts.ts'
 import { Mistakes, type WithMistakes } from './mistakes/mistakes.ts'
 import { UnreadValues } from './mistakes/unread-values.ts'
+import { repeat } from './periodic-loop.ts'
 import type { PublicNode } from './public-node.ts'
 import type { WithListeners } from './reporting/library-listeners.ts'
 import { LibraryListeners } from './reporting/library-listeners.ts'
@@ -43,6 +45,7 @@ import type { WithProblems } from './reporting/problems.ts'
 import { Problems } from './reporting/problems.ts'
 import type { Membership } from './security/membership.ts'
 import type { Settings } from './settings.ts'
+import { SharedTick } from './shared-tick.ts'
 import type { Siblings } from './sibling-nodes.ts'
 import type { SimulationHooks } from './simulation-hooks.ts'
 import { createSocketNode } from './socket-node.ts'
@@ -75,6 +78,7 @@ export class NodeAssembly
     WithRights,
     WithShutdown,
     WithSocketNode,
+    WithTick,
     WithValues
 {
   readonly host: Host
@@ -130,6 +134,7 @@ export class NodeAssembly
   #lists: Lists | undefined
 
   readonly #lyre: PublicNode
+  readonly #tick: SharedTick
   /** Tells a simulation that a promise may have been settled. */
   readonly #woke: () => void
 
@@ -146,6 +151,7 @@ export class NodeAssembly
     setInternals(lyre, this)
     this.#lyre = lyre
     this.#woke = () => hooks?.handleWake()
+    this.#tick = new SharedTick(lyre.clock)
     this.host = host
     this.hooks = hooks
     this.settings = settings
@@ -189,7 +195,8 @@ export class NodeAssembly
     this.harmony = harmony
 
     const name = gate?.ownName(givenName) ?? givenName
-    const context = { host, settings, uuid, name, identity, membership, harmony, problems }
+    const tick = this.#tick
+    const context = { host, settings, uuid, name, identity, membership, harmony, problems, tick }
     this.rights = new Rights(lyre, gate, this.#woke)
     this.device = gate && this.#createDevice(gate)
     this.volatile = identity && VolatileFolders.of(lyre, context)
@@ -208,6 +215,10 @@ export class NodeAssembly
     this.commands = new Commands(this)
     this.metricSources.add(this.driver.status.samples)
     this.statusReporter = this.#createStatusReporter()
+  }
+
+  everyTick(ms: number, round: () => unknown, name: string): Promise<void> {
+    return repeat(this.#lyre, ms, round, { name }, this.#tick)
   }
 
   openChannels(): Channels {

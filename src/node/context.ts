@@ -7,6 +7,7 @@ import type { NodePart } from './lifecycle/node-part.ts'
 import type { Problems } from './reporting/problems.ts'
 import type { Membership } from './security/membership.ts'
 import type { Settings } from './settings.ts'
+import type { SharedTick } from './shared-tick.ts'
 import type { State } from './state-folder.ts'
 
 /** A node, as its parts see it. */
@@ -23,6 +24,7 @@ export interface NodeContext {
   readonly harmony: Harmony
   /** What is wrong right now. */
   readonly problems: Problems
+  readonly tick: SharedTick
   /**
    * Checks whether a reboot would lose the state folder. Undefined if there is nothing to report.
    */

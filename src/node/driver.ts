@@ -535,6 +535,7 @@ export class Driver {
     for (const part of list) part.handleDelay?.({ lateMs, sleptMs })
     for (const part of list) part.handleTimeout?.(now)
     session.mesh.handleTimeout(now)
+    harmony.handleTick(now)
     harmony.handleTimeout(now)
     if (sleptMs > 0) {
       for (const part of list) part.handleWake?.(now)
@@ -544,6 +545,7 @@ export class Driver {
     for (const part of list) part.report?.(now)
     this.#partsAt = this.#parts.pollTimeout()
     this.run()
+    this.#node.tick.handleTick(now)
     this.#checked()
   }
 

@@ -73,7 +73,7 @@ export class NodeParts {
     const list = [
       // Membership comes first, because the other parts use it.
       membership,
-      host.startHeartbeat && createHeartbeat(host, uuid, node.name),
+      host.startHeartbeat && createHeartbeat(node),
       this.discoveries,
       identity,
       this.meter,

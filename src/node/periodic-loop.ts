@@ -17,6 +17,8 @@ export type Round = (context: { readonly signal: AbortSignal }) => unknown
 /** What the loop needs of its node. */
 type LoopNode = RunningNode & WarningNode & { readonly clock: NodeClock }
 
+type Timers = Pick<NodeClock, 'schedule'>
+
 /**
  * A round counts as stuck once it exceeds both this time and this multiple of the interval or of
  * the longest round so far.
@@ -26,12 +28,16 @@ const STUCK_FACTOR = 3
 /** A failed round raises no problem if the next one succeeds within this time. */
 const FAILING_MS = 5_000
 
-/** See `Lyre.every()`. */
+/**
+ * See `Lyre.every()`.
+ * @param timers end the pauses between rounds.
+ */
 export function repeat(
   node: LoopNode,
   ms: number,
   round: Round,
   options: { readonly signal?: AbortSignal | undefined; readonly name?: string | undefined },
+  timers: Timers = node.clock,
 ): Promise<void> {
   const { signal, name = `every(${ms})` } = options ?? {}
   checkType('name', name, 'string')
@@ -64,23 +70,26 @@ export function repeat(
     end,
   })
 
-  const running: Promise<void> = run(node, { ms, subject: name }, watched, ending.signal).finally(
-    () => {
-      unlisten()
-      leave()
-    },
-  )
+  const loop = { ms, subject: name, timers }
+  const running: Promise<void> = run(node, loop, watched, ending.signal).finally(() => {
+    unlisten()
+    leave()
+  })
   return running
 }
 
 async function run(
   node: LoopNode,
-  { ms, subject }: { readonly ms: number; readonly subject: string },
+  {
+    ms,
+    subject,
+    timers,
+  }: { readonly ms: number; readonly subject: string; readonly timers: Timers },
   round: Round,
   signal: AbortSignal,
 ): Promise<void> {
   const { clock } = node
-  const rounds = { schedule: watchedTimers((delayMs, next) => clock.schedule(delayMs, next), ms) }
+  const rounds = { schedule: watchedTimers((delayMs, next) => timers.schedule(delayMs, next), ms) }
   const warnings = new Warnings(node)
 
   let longestMs = ms

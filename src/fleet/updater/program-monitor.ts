@@ -1,6 +1,7 @@
 // Watches the programs between updates. One that crashes, hangs or is blocked cannot report that,
 // so the updater does. It also restarts a program that exceeds a limit of the settings.
 
+import { tickOf } from '../../base/tick-loops.ts'
 import type { Lyre } from '../../index.ts'
 import { unitOf } from '../../project/machine-paths.ts'
 import { ownLocationIn } from '../common/output-tail.ts'
@@ -37,7 +38,7 @@ const RESTART_SHOWN_MS = 3_600_000
 const FAULT_ROUNDS = 3
 const EXHAUSTION: Fault = { kind: 'memory', text: "was about to use up the machine's memory" }
 
-type Reporter = Pick<Lyre, 'report' | 'every'>
+type Reporter = Pick<Lyre, 'report' | 'clock'>
 type Report = Parameters<Lyre['report']>
 
 /**
@@ -71,7 +72,7 @@ export function monitorPrograms(
     )
     for (const [key, end] of former) if (!endings.has(key)) end()
   }
-  void lyre.every(ROUND_MS, round, { name: 'the monitor of the programs' })
+  void tickOf(lyre).everyTick(ROUND_MS, round, 'the monitor of the programs')
 }
 
 /** A report that lasts for some time after its event. */

@@ -6,23 +6,37 @@ import os from 'node:os'
 
 const INTERVAL_MS = 1_000
 
+const OWN_TIMERS = {
+  schedule(ms: number, callback: () => void): () => void {
+    const timer = setTimeout(callback, ms).unref()
+    return () => clearTimeout(timer)
+  },
+}
+
 /**
  * See `Host.startHeartbeat()`.
  * @param folder a folder in memory, which the updater reads.
  */
-export function startHeartbeat(folder: string, uuid: string, name: string): () => void {
+export function startHeartbeat(
+  folder: string,
+  uuid: string,
+  name: string,
+  timers = OWN_TIMERS,
+): () => void {
   const path = `${folder}/${uuid}.heartbeat`
   const node = { name, thread: threadId(), startedAt: os.uptime() * 1_000 }
-  const beat = (): void =>
+  let cancel: () => void
+  const beat = (): void => {
+    cancel = timers.schedule(INTERVAL_MS, beat)
     attempt(() => {
       fs.writeFileSync(`${path}.draft`, JSON.stringify({ ...node, at: os.uptime() * 1_000 }))
       fs.renameSync(`${path}.draft`, path)
     })
+  }
 
   beat()
-  const timer = setInterval(beat, INTERVAL_MS).unref()
   return () => {
-    clearInterval(timer)
+    cancel()
     attempt(() => fs.renameSync(path, `${folder}/heartbeat.ended`))
   }
 }

@@ -6,6 +6,7 @@ import { formatNetwork, isLinkLocal, isLoopback } from '../../../protocol/base/a
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { formatEndpoint } from '../../../protocol/base/endpoints.ts'
 import { WireError } from '../../../protocol/base/errors.ts'
+import { EARLY_SHARE } from '../../../protocol/base/time.ts'
 import {
   BEACON_MULTICAST,
   type Beacon,
@@ -172,6 +173,7 @@ export class BeaconDiscovery implements Discovery {
   readonly #heardElsewhereAt = new Map<string, number>()
   #senders: readonly BeaconSender[] = []
   #beaconAt = Number.POSITIVE_INFINITY
+  #prunedAt = 0
   #answeredAt = Number.NEGATIVE_INFINITY
   #sentCount = 0
   #errorCount = 0
@@ -373,6 +375,7 @@ export class BeaconDiscovery implements Discovery {
 
   handleTimeout(now: number): void {
     if (now >= this.#beaconAt) this.#send()
+    if (now - this.#prunedAt >= HEARD_MS) this.#forgetSilent(now)
     for (const source of this.#replies.takeDue(now)) this.#reply(source, now)
   }
 
@@ -439,7 +442,7 @@ export class BeaconDiscovery implements Discovery {
     for (const sender of this.#senders) this.#transmit(sender)
     // A random part of the interval is left out, so that nodes that started together do not always
     // send together.
-    const jitter = ((this.#host.random(1)[0] ?? 0) / 0xff) * 0.1
+    const jitter = ((this.#host.random(1)[0] ?? 0) / 0xff) * EARLY_SHARE
     this.#beaconAt = this.#host.clock.now() + this.#options.intervalMs * (1 - jitter)
   }
 
@@ -658,6 +661,15 @@ export class BeaconDiscovery implements Discovery {
     if (this.#verdicts.size >= VERDICTS_MAX) this.#verdicts.clear()
     this.#verdicts.set(keyOf(bytes, verdict.address), verdict)
     return verdict
+  }
+
+  /** Keeps the cache from growing with each visitor. A goodbye would not do, as it can be lost. */
+  #forgetSilent(now: number): void {
+    this.#prunedAt = now
+    for (const [key, { heardAt, gapMs }] of this.#verdicts) {
+      const silentMs = (now - heardAt) & 0x7fffffff
+      if (silentMs > Math.max(HEARD_MS, GAPS_MAX * gapMs)) this.#verdicts.delete(key)
+    }
   }
 
   /** Remembers a beacon for diagnostics(). This runs for each beacon, so it has to be cheap. */

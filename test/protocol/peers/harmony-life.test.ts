@@ -406,6 +406,19 @@ t.test('a refusal ends the dials to a node that gossip has given up (gossip.md 5
   t.ok(isKnownAfter('beacon', {}), 'beacons may be rare')
 })
 
+t.test('a node that is awake anyway sweeps up to a tenth early (harmony.md 4.6)', async (t) => {
+  const machine = new Machine()
+  machine.enter(1)
+  machine.at(2_000)
+  const { harmony } = machine
+  const dueAt = harmony.pollTimeout()
+  harmony.handleTick(dueAt - 101)
+  t.equal(harmony.pollTimeout(), dueAt)
+  harmony.handleTick(dueAt - 100)
+  harmony.handleTimeout(dueAt - 100)
+  t.equal(harmony.pollTimeout(), dueAt + 900)
+})
+
 t.test('sweeps are more frequent if the evasive timeout is short (harmony.md 4.6)', async (t) => {
   const timeouts = { evasiveTimeoutMs: 100, silentTimeoutMs: 101, expiredTimeoutMs: 170 }
   const machine = new Machine(timeouts)

@@ -1,6 +1,7 @@
 /** How the installed updater watches the programs between updates. */
 
 import t from 'tap'
+import { setInternals } from '../../../src/base/internals.ts'
 import { monitorPrograms } from '../../../src/fleet/updater/program-monitor.ts'
 import { parseMemoryMax, parseRestartBlocked } from '../../../src/project/setting-parsers.ts'
 import { createPi } from '../../support/installed-programs.ts'
@@ -11,14 +12,17 @@ function watch(pi, isOnTrial = false): (seconds: number) => Promise<string> {
   const problems = new Map<string, string>()
   let round: () => Promise<void>
   const lyre = {
-    every(_, given) {
-      round = given
-    },
+    clock: {},
     report(code, text, { subject }) {
       problems.set(code, `${code} ${subject}: ${text}`)
       return () => problems.delete(code)
     },
   }
+  setInternals(lyre, {
+    everyTick(_, given) {
+      round = given
+    },
+  })
   monitorPrograms(lyre as never, pi.installed, () => {}, { isOnTrial })
   return async (seconds) => {
     for (let count = 0; count < seconds; count++) await pi.pause(1_000).then(round)

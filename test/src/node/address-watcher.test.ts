@@ -73,9 +73,9 @@ t.test('the interfaces are read every two seconds, and no change has no effect',
   const tested = await opened(LO, ETH)
   t.equal(tested.watcher.pollTimeout(), 2_000)
   const quiet = { sleptMs: 0, mustFollow: false, told: [], endpoint: 'tcp://10.0.0.1:7000' }
-  t.match(await tested.after(1_999, LO), { mustFollow: undefined }, 'it does not look before')
+  t.match(await tested.after(1_799, LO), { mustFollow: undefined }, 'at most a tenth early')
   t.same(await tested.after(1, LO, ETH), quiet)
-  t.equal(tested.watcher.pollTimeout(), 4_000)
+  t.equal(tested.watcher.pollTimeout(), 3_800)
 })
 
 t.test('a sleep is noticed by the wall clock', async (t) => {

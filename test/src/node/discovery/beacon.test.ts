@@ -45,6 +45,22 @@ t.test('the first beacon is sent at once, others after an interval or less', asy
   t.equal(beacon.diagnostics().sent, 50)
 })
 
+t.test('the cache of beacons forgets a node that is no longer heard', async (t) => {
+  const world = new World()
+  const { beacon } = tested(world)
+  await beacon.start(whereabouts(world, 49_152))
+  // The membership is asked only about an open beacon that is not in the cache.
+  const decodings = t.capture(OPEN.membership, 'accepts', OPEN.membership.accepts)
+  const isDecodedAfter = (ms) => {
+    world.now += ms
+    beacon.handleTimeout(world.now)
+    decodings()
+    beacon.receive(encodeBeacon({ uuid: BOB, port: 7_000 }), FROM)
+    return decodings().length > 0
+  }
+  t.same([0, 20_000, 20_000, 61_000].map(isDecodedAfter), [true, false, false, true])
+})
+
 t.test('on a loopback without broadcast, beacons use multicast', async (t) => {
   const world = new World()
   const [lo] = world.interfaces

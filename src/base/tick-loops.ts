@@ -1,0 +1,14 @@
+// Loops for Lyre's own programs that add no wake-up to an idle machine.
+
+import { internalsOf } from './internals.ts'
+
+/** What a node offers for such loops. */
+export interface WithTick {
+  /** Like every(), but a round may come up to a tenth early, when the node is awake anyway. */
+  everyTick(ms: number, round: () => unknown, name: string): Promise<void>
+}
+
+/** @param node a node of this copy of Lyre. */
+export function tickOf(node: object): WithTick {
+  return internalsOf<WithTick>(node) as WithTick
+}
