@@ -2,7 +2,7 @@
 // package prom-client is loaded only if the flag is given, so it need not be installed.
 
 import { once } from 'node:events'
-import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
+import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import type { Writable } from 'node:stream'
 import { type Lyre, NetworkError, registerMetrics, UsageError } from '../../src/index.ts'
@@ -48,6 +48,8 @@ export async function serveMetrics(
   }
 
   const promClient = await loadPromClient()
+  // Loaded only now, because it would cost each updater memory.
+  const { createServer } = await import('node:http')
   const server = createServer((request, response) => {
     answer(request, response, { promClient, lyre: node() }).catch((error: unknown) => {
       response.destroy(error as Error)

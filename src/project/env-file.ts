@@ -4,8 +4,8 @@ import { readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { parse } from 'dotenv'
 import type { Environment } from '../node/flag-options.ts'
+import { encodingOf } from './encoding.ts'
 import type { Project } from './model.ts'
-import { encodingOf } from './syntax.ts'
 
 /** One variable. Its messages never quote the value. */
 export interface EnvValue {

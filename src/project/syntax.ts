@@ -12,6 +12,7 @@ import {
   visit,
 } from 'jsonc-parser'
 import { UsageError } from '../errors.ts'
+import { encodingOf } from './encoding.ts'
 import { Mistake } from './shapes.ts'
 
 const FILE_KIB_MAX = 256
@@ -136,10 +137,4 @@ function readBytes(file: string): Uint8Array {
 function withPlainSpaces(text: string): string {
   const tokens = /"(?:\\.|[^"\\\n])*"|\/\/.*|\/\*[\s\S]*?\*\/|\u00a0/g
   return text.replaceAll(tokens, (token) => (token === '\u00a0' ? ' ' : token))
-}
-
-/** PowerShell writes UTF-16. */
-export function encodingOf([first, second]: Uint8Array): string {
-  if (first === 0xff || second === 0) return 'utf-16le'
-  return first === 0xfe || first === 0 ? 'utf-16be' : 'utf-8'
 }

@@ -185,11 +185,13 @@ t.test('the main entry is small, because a long scan for its exports costs memor
   t.ok(read('dist/src/index.js').length < 8000)
 })
 
-t.test('the code of a node is Latin-1, because V8 would keep it in twice the memory', async (t) => {
-  const chunks = packed.filter((path) => /^dist\/src\/[^/]*\.js$/.test(path))
+t.test('the code of a node is ASCII, because V8 would keep it in twice the memory', async (t) => {
+  const chunks = packed.filter((path) =>
+    /^dist\/(src\/|chunks\/src-libraries-)[^/]*\.js$/.test(path),
+  )
   t.ok(chunks.includes('dist/src/src-node.js'))
   t.same(
-    chunks.filter((path) => /[\u0100-\uffff]/.test(read(path))),
+    chunks.filter((path) => /[\u0080-\uffff]/.test(read(path))),
     [],
   )
 })

@@ -71,7 +71,8 @@ export function nodeChunks() {
       this.emitFile({ type: 'asset', fileName: 'src/index.bundler.mjs', source })
     },
     renderChunk(code, chunk, _, { chunks }) {
-      if (!isOfNode(chunk) && chunk.facadeModuleId !== resolve(ENTRY)) return null
+      const isEntry = chunk.facadeModuleId === resolve(ENTRY)
+      if (!isOfNode(chunk) && !isEntry) return null
 
       const defer = (line, name, call, path) => {
         const file = posix.join(chunk.fileName, '..', path)
@@ -89,9 +90,24 @@ export function nodeChunks() {
       }
 
       const requires = /^const ([\w$]+) = (require\('(\.[^']+)'\));$/gm
-      return code.replaceAll(requires, defer)
+      const deferred = code.replaceAll(requires, defer)
+      return isEntry ? deferred : withExportsAtOnce(deferred)
     },
   }
+}
+
+/**
+ * Exports one object, because V8 copies the list of an object's properties again and again while
+ * hundreds are added. No other chunk sees the former object, because a node loads its parts later.
+ */
+function withExportsAtOnce(code) {
+  const assignments = /^exports\.([\w$]+) = ([\w$]+);$\n?/gm
+  const properties = [...code.matchAll(assignments)].map(([, name, local]) =>
+    name === local ? name : `${name}: ${local}`,
+  )
+  // The exports of variables that change stay, and are used through `exports`.
+  const all = `Object.assign({\n  ${properties.join(',\n  ')}\n}, exports)`
+  return `${code.replaceAll(assignments, '')}exports = module.exports = ${all};`
 }
 
 /**

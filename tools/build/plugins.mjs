@@ -16,7 +16,7 @@ export function typeScript({ version }) {
 }
 
 /**
- * V8 keeps the source of each file, comments included, and with one character beyond Latin-1, that
+ * V8 keeps the source of each file, comments included, and with one character beyond ASCII, that
  * takes twice the memory. esbuild drops the comments in classes only together with the white space,
  * so a second pass lays the code out again.
  */
@@ -24,7 +24,12 @@ async function compile(source) {
   const options = { target: 'node20.19', charset: 'ascii' }
   const dense = { ...options, loader: 'ts', minifyWhitespace: true }
   const { code } = await transform(source, dense)
-  return (await transform(code, options)).code
+  // esbuild leaves the characters of regular expressions as they are.
+  return (await transform(code, options)).code.replaceAll(/[\u0080-\uffff]/g, escapeOf)
+}
+
+function escapeOf(character) {
+  return `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`
 }
 
 /**

@@ -97,6 +97,8 @@ function updatesUnit({ app, settings: { name, group }, isInvited }: UnitInputs):
   return unit(app, updatesUnitOf(app), `Lyre updates of ${app}`, [
     `ExecStart=${isInvited ? `/bin/sh ${current}/join.sh ` : ''}${current}/node ${current}/${MAIN} fetch ${app} ${flags.join(' \\\n  ')}`,
     'OOMScoreAdjust=-900',
+    '# With one pool of memory for all threads, the updater keeps less of what it has freed.',
+    'Environment=MALLOC_ARENA_MAX=1',
     '# These options are for the programs, and may load a package that the updater lacks.',
     'UnsetEnvironment=NODE_OPTIONS',
     '# Only lyre fetch gets SIGTERM, so it can tell a shutdown from a failed trial.',

@@ -1,6 +1,6 @@
 /**
  * Installations leave the units, settings and lines that a3073eac has left. Only PYTHONUNBUFFERED
- * is added. A recording that is missing is written, and its test fails.
+ * and MALLOC_ARENA_MAX are added. A recording that is missing is written, and its test fails.
  */
 
 import * as fs from 'node:fs'
@@ -54,6 +54,7 @@ async function createSite(t: Test) {
     const seen = JSON.stringify({ code, lines, machines: roots.map(filesOf) }, undefined, 2)
       .replaceAll(top, 'TOP')
       .replaceAll(' PYTHONUNBUFFERED=1', '')
+      .replaceAll(/# With one pool of memory.*?MALLOC_ARENA_MAX=1\\n/g, '')
       .replaceAll(RegExp(`\\b${env.LYRE_PORT}\\b`, 'g'), 'PORT')
       .replaceAll(/node \S+cli\/main\.js/g, 'lyre')
 
