@@ -35,6 +35,11 @@ const BENCHMARKS = new Map<string, Benchmark>(
       command: [join(ROOT, 'test/network/run'), process.execPath],
     },
     loss: { about: 'how lost packets delay whispers in the simulator' },
+    machine: {
+      about: 'an installed machine at rest, and what a deploy writes; needs Linux and root',
+      takes: OPTIONS,
+      command: ['unshare', '--net', '--pid', '--kill-child', '--mount-proc', process.execPath],
+    },
     maps: { about: 'a full map, with and without signatures' },
     mqtt: { about: 'the bridge, with mosquitto', takes: OPTIONS, program: 'bridge' },
     web: { about: 'the frames of the dashboard with 200 nodes', takes: '[PATH OF CHROMIUM]' },
