@@ -346,8 +346,11 @@ function read(reader: Reader, content: Frames): CallMessage | undefined {
     case 'receipt':
       return { type, id: 0 }
     case 'deadline': {
-      const deadline = { type, id: 0, startBy: reader.u64(), timeoutMs: reader.u64() } as const
-      return reader.rest().length > 0 ? { ...deadline, sendsReceipts: true } : deadline
+      // A spread would give each deadline a shape of its own, and V8 would compile the callee again.
+      const startBy = reader.u64()
+      const timeoutMs = reader.u64()
+      if (reader.rest().length === 0) return { type, id: 0, startBy, timeoutMs }
+      return { type, id: 0, startBy, timeoutMs, sendsReceipts: true }
     }
     case 'confirm':
       return { type, id, startBy: reader.u64() }
