@@ -102,12 +102,15 @@ export function nodeChunks() {
  */
 function withExportsAtOnce(code) {
   const assignments = /^exports\.([\w$]+) = ([\w$]+);$\n?/gm
-  const properties = [...code.matchAll(assignments)].map(([, name, local]) =>
+  const constants = [...code.matchAll(assignments)].map(([, name, local]) =>
     name === local ? name : `${name}: ${local}`,
   )
-  // The exports of variables that change stay, and are used through `exports`.
-  const all = `Object.assign({\n  ${properties.join(',\n  ')}\n}, exports)`
-  return `${code.replaceAll(assignments, '')}exports = module.exports = ${all};`
+  const rest = code.replaceAll(assignments, '')
+  // The code uses variables that change through `exports`.
+  const variables = [...rest.matchAll(/^exports\.([\w$]+) = /gm)].map(
+    ([, name]) => `${name}: exports.${name}`,
+  )
+  return `${rest}exports = module.exports = {\n  ${[...constants, ...variables].join(',\n  ')}\n};`
 }
 
 /**
