@@ -217,7 +217,9 @@ export class AddressBook {
   /** We have closed both connections of a peer that does not answer. */
   handleSilence(now: number): void {
     this.#absentCount = 0
-    this.#leaveIfQuiet(now)
+    // A peer that has continued its session from another address needs no time to prove its move.
+    if (this.#reached === '' && !this.isOnReporterHost(this.#endpoint)) this.#rotate()
+    else this.#leaveIfQuiet(now)
   }
 
   /**

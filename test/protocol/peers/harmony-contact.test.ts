@@ -203,6 +203,14 @@ t.test('a peer that moved and speaks to us is dialled where it is (harmony.md 5.
   t.same(machine.at(2_600), ['close 1', `dial 2 ${endpointOf(9)} again`])
 })
 
+t.test('a peer that came from a new address is dialled there first (harmony.md 5.5)', async (t) => {
+  const machine = met()
+  machine.discover(1)
+  machine.discover(1, endpointOf(9))
+  machine.continue(-2, 1, { address: '10.0.0.9' })
+  t.same(machine.at(2_500), ['close 1', 'close -2', `dial 2 ${endpointOf(9)} again`])
+})
+
 t.test('another node at the endpoint of a peer gets no message (harmony.md 5.10)', async (t) => {
   const machine = met()
   machine.lost(1)
