@@ -78,6 +78,8 @@ t.test(
       for (const flags of [[], ['--peer', 'pi-2']]) {
         const { text, errors } = await run([...subcommand, ...flags])
         t.same([pisIn(text).includes('pi-2'), errors], [true, ''])
+        // A command that leaves while its links are renewed looks crashed, so the next names it.
+        await simulation.run(60_000)
       }
     }
   },
