@@ -346,7 +346,7 @@ function read(reader: Reader, content: Frames): CallMessage | undefined {
     case 'receipt':
       return { type, id: 0 }
     case 'deadline': {
-      // A spread would give each deadline a shape of its own, and V8 would compile the callee again.
+      // A spread would give each deadline its own shape, so V8 would compile the callee again.
       const startBy = reader.u64()
       const timeoutMs = reader.u64()
       if (reader.rest().length === 0) return { type, id: 0, startBy, timeoutMs }
