@@ -86,6 +86,8 @@ export class Observer {
       return
     }
     if (event.type === 'warning') {
+      // The nodes shout at random moments on purpose, also while they still search for peers.
+      if (event.code === 'shout-early') return
       if (this.contacts.size > 0) this.#fault(`${event.code}, and ${this.contacts.size} are here`)
       return
     }
