@@ -177,7 +177,7 @@ async function playTab(
   lyre: Lyre,
 ): Promise<void> {
   const view = new LiveView(lyre)
-  const facts = { invitation: null, room: null, isSealed: false, canAct: true }
+  const facts = { invitation: null, room: null, isSealed: false, isDev: false, canAct: true }
   const tabs = new Tabs({
     ...{ clock: lyre.clock, lyre, peersMax: 1 },
     viewModel: (query) => ({ ...view.viewModel(query), ...facts }),
