@@ -50,6 +50,7 @@ import { buildPackages, nativeTargetOf } from './package-builds.ts'
 import { clearDates, type Piece, writePieces } from './received-files.ts'
 import {
   needsCopyOfNode,
+  nodesByAppOf,
   packageNamesOf,
   packagesByAppOf,
   readSettings,
@@ -139,6 +140,7 @@ export class Installer {
       isRunning: (await findPrograms(site)).running.length > 0,
       packageNames: packageNamesOf(machine, app, settings.packageName),
       packagesByApp: packagesByAppOf(machine),
+      nodesByApp: nodesByAppOf(machine),
     }
   }
 

@@ -18,6 +18,7 @@ import {
 } from '../../project/machine-paths.ts'
 import { readPackageJson } from '../../project/package-json.ts'
 import { describeProgram } from '../../project/program-description.ts'
+import { type AppNodes, appNodesOf } from '../plan/other-apps.ts'
 import { defaultsOf } from '../systemd/existing-units.ts'
 import type { Machine } from '../systemd/machine.ts'
 import {
@@ -128,14 +129,26 @@ export function packageNamesOf(machine: Machine, app: string, saved: string | un
 
 /** The package names of each installed application. */
 export function packagesByAppOf(machine: Machine): Record<string, string[]> {
-  const packages: Record<string, string[]> = {}
+  return byApp(machine, (app, { packageName }) => packageNamesOf(machine, app, packageName))
+}
+
+/** The nodes of each installed application. */
+export function nodesByAppOf(machine: Machine): Record<string, AppNodes> {
+  return byApp(machine, (_, settings) => appNodesOf(settings))
+}
+
+function byApp<Fact>(
+  machine: Machine,
+  factOf: (app: string, settings: Settings) => Fact,
+): Record<string, Fact> {
+  const facts: Record<string, Fact> = {}
   for (const app of machine.list(INSTALLATIONS)) {
     try {
       const settings = readSettings(machine, app)
-      if (settings) packages[app] = packageNamesOf(machine, app, settings.packageName)
+      if (settings) facts[app] = factOf(app, settings)
     } catch {
       // A damaged application must not prevent the installation of another.
     }
   }
-  return packages
+  return facts
 }

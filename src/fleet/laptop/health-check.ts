@@ -124,7 +124,13 @@ export function describeSplit(
   names: ReadonlySet<string>,
   installations: readonly Pick<Installation, 'peer' | 'content'>[] = [],
 ): string | undefined {
-  const known = all.filter(({ peer, version }) => names.has(peer.name) && version)
+  // The updater of another application on the same machine has the same name.
+  const isOfOtherApp = ({ name, uuid }: Peer): boolean =>
+    installations.some(({ peer }) => peer.name === name) &&
+    !installations.some(({ peer }) => peer.uuid === uuid)
+  const known = all.filter(
+    ({ peer, version }) => names.has(peer.name) && version && !isOfOtherApp(peer),
+  )
   if (new Set(known.map(({ version }) => version)).size < 2) return undefined
 
   // Versions whose files differ only in their dates have different ids, but the same content.

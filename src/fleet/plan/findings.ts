@@ -2,6 +2,7 @@
 
 import type { NativeTarget } from '../../libraries/files/index.ts'
 import type { Changes } from '../../project/installed-settings.ts'
+import type { AppNodes } from './other-apps.ts'
 
 /** What the installer finds before it changes anything. */
 export interface Findings {
@@ -28,6 +29,8 @@ export interface Findings {
   readonly packageNames: readonly string[]
   /** The package names of all installed applications, by application. */
   readonly packagesByApp: Readonly<Record<string, readonly string[]>>
+  /** The nodes of all installed applications, by application. */
+  readonly nodesByApp: Readonly<Record<string, AppNodes>>
 }
 
 /** The public halves of the keys of a machine. */

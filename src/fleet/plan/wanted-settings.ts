@@ -3,6 +3,7 @@
 import type { Changes, Program, Settings } from '../../project/installed-settings.ts'
 import { commandOf, merge } from '../../project/installed-settings.ts'
 import { stateFolderOf, unitOf } from '../../project/machine-paths.ts'
+import { checkOtherApps } from './other-apps.ts'
 import { inheritSettings, refuseSecondCopy, secondCopyWarnings } from './project-check.ts'
 import { applyRenames } from './renames.ts'
 import type { Seen, SeenMachine } from './seen.ts'
@@ -46,6 +47,7 @@ export function planWantedSettings(wanted: Wanted, seen: Seen, one: SeenMachine)
   const settings = { ...plan.settings, exclude: paths.exclude }
   const { name = findings.hostName } = saved
   warnings.push(...paths.warnings, ...secondCopyWarnings(application, findings.packagesByApp))
+  if (described) warnings.push(...checkOtherApps(app, settings, findings.nodesByApp))
   if (described && findings.units.length > 0 && name !== settings.name)
     warn(`it was called ${name}, and becomes ${settings.name}`)
   warnings.push(...plan.warnings)

@@ -59,6 +59,12 @@ t.test('installed machines with different versions get a warning', async (t) => 
   t.equal(describeSplit(all, new Set(['a', 'b', 'program'])), undefined)
 })
 
+t.test('the version of another application on the same machine gets no warning', async (t) => {
+  const own = ['a', 'b'].map((name) => ({ peer: { name, uuid: name }, version: 'new' }))
+  const other = { peer: { name: 'a', uuid: 'other' }, version: 'old' }
+  t.equal(describeSplit([...own, other], new Set('ab'), own), undefined)
+})
+
 t.test('versions with the same content get no warning', async (t) => {
   const all = ['a', 'b'].map((name) => ({ peer: { name, uuid: name }, version: name }))
   const split = (...contents) =>
