@@ -138,8 +138,8 @@ async function callMethod(
     const { timeout: timeoutMs = TIMEOUT_MS } = settings
     const findMs = settings.scan ? SCAN_WAIT_MS : FIND_MS
     const request = { service, method, args, options: { timeoutMs, findMs, signal } }
-    const { errors } = io
-    const printResult = printer(visit, settings, 'isTTY' in errors && errors.isTTY === true)
+    const isTerminal = 'isTTY' in io.errors && io.errors.isTTY === true
+    const printResult = printer(visit, settings, isTerminal)
 
     // The first call of servers() makes the node track the services of its peers.
     servers(lyre)
@@ -147,8 +147,12 @@ async function callMethod(
 
     try {
       if (settings.all) return await callAll(visit, settings, request, printResult)
-      if (settings.peer === undefined) await callAny(visit, request, printResult)
-      else await callOne(visit, request, await findPeer(visit, settings.peer, findMs), printResult)
+      if (settings.peer !== undefined) {
+        await callOne(visit, request, await findPeer(visit, settings.peer, findMs), printResult)
+        return 0
+      }
+      const called = await callAny(visit, request, printResult)
+      if (isTerminal && called !== undefined) await warnOfOtherServers(visit, request, called)
       return 0
     } catch (error) {
       if (!(error instanceof CallError || error instanceof TimeoutError)) throw error
@@ -161,8 +165,13 @@ async function callMethod(
 /**
  * Tries the servers in turn until one accepts the call. The command picks the peer itself, because
  * a result does not name its sender.
+ * @returns the peer that has run the call.
  */
-async function callAny(visit: Visit, request: Request, printResult: Print): Promise<void> {
+async function callAny(
+  visit: Visit,
+  request: Request,
+  printResult: Print,
+): Promise<Peer | undefined> {
   const { network } = visit
   const { findMs, timeoutMs } = request.options
   const endAt = network.now + Math.min(findMs, timeoutMs)
@@ -175,12 +184,28 @@ async function callAny(visit: Visit, request: Request, printResult: Print): Prom
     try {
       // If no peer was found, call anyway, so that the library reports the reason.
       const options = { ...request.options, findMs: 0 }
-      return await callOne(visit, { ...request, options }, peer, printResult)
+      await callOne(visit, { ...request, options }, peer, printResult)
+      return peer
     } catch (error) {
       if (peer === undefined || !isRefusal(error, peer)) throw error
       refusals.set(peer.uuid, error)
     }
   }
+}
+
+/** A person may have meant all servers, or another one. */
+async function warnOfOtherServers(
+  { lyre, signal, warn }: Visit,
+  { service, options }: Request,
+  called: Peer,
+): Promise<void> {
+  await lyre.synced({ signal, timeoutMs: options.findMs })
+  const others = servers(lyre)
+    .filter(({ peer, services }) => services.includes(service) && peer.uuid !== called.uuid)
+    .map(({ peer }) => peer.name)
+  if (others.length === 0) return
+  const text = `the call went only to ${called.name}, and not to ${listNames(others)}`
+  warn(sanitize(`${text}: choose with --peer NAME, or add --all`))
 }
 
 /**

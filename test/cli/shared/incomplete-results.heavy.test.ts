@@ -120,6 +120,19 @@ t.test('call --all ends with 1 if a call fails, or a node cannot be reached', as
   })
 })
 
+t.test('call tells a person that it has left out other servers', async (t) => {
+  const { simulation, doors, run } = await start(t)
+  const called = []
+  for (const door of doors.slice(0, 2))
+    serve(door, defineService('valve'), { flush: () => void called.push(door.name) })
+
+  const { code, errors } = await lyre(['call', 'valve.flush'], { simulation, isWatched: true })
+  const other = called[0] === 'door-1' ? 'door-2' : 'door-1'
+  t.equal(code, 0)
+  t.match(errors, `only to ${called[0]}, and not to ${other}: choose with --peer NAME`)
+  t.has(await run('call valve.flush'), { code: 0, errors: '' }, 'a script may want any server')
+})
+
 t.test('call names the peer that answered, also after another one has refused', async (t) => {
   const { simulation, doors, run } = await start(t)
   const [first, second] = doors
