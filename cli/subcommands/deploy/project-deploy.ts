@@ -3,10 +3,11 @@
 
 import { existsSync } from 'node:fs'
 import { basename, join } from 'node:path'
-import { sanitize } from '../../../src/base/wording.ts'
+import { listNames, sanitize } from '../../../src/base/wording.ts'
 import { commandFor } from '../../../src/fleet/common/typed-commands.ts'
 import { confirmCheckout, projectFactsOf } from '../../../src/fleet/laptop/checkout.ts'
 import { listingOf, readList } from '../../../src/fleet/laptop/device-list.ts'
+import { FailingLoops } from '../../../src/fleet/laptop/failing-loops.ts'
 import { findMachines, findManualChanges } from '../../../src/fleet/laptop/installed-machines.ts'
 import type { Operator } from '../../../src/fleet/laptop/operator.ts'
 import { askAboutSecrets } from '../../../src/fleet/laptop/questions.ts'
@@ -71,6 +72,7 @@ export class ProjectDeploy {
   readonly #io: ProcessIo
   readonly #operator: Operator
   readonly #record: SecretRecord
+  readonly #loops: FailingLoops
   #installations: readonly Installation[] = []
 
   constructor(visit: Visit, project: Project, flags: ProjectFlags, io: ProcessIo) {
@@ -86,6 +88,7 @@ export class ProjectDeploy {
     this.#io = io
     this.#operator = createOperator(installFlagsOf(flags), io, visit)
     this.#record = new SecretRecord(project, this.#operator)
+    this.#loops = new FailingLoops(visit, project)
   }
 
   /**
@@ -117,6 +120,7 @@ export class ProjectDeploy {
       this.facts.origin?.sender,
     )
 
+    await this.#loops.noteFormer()
     this.#reviewUnchanged(machines.filter((one) => codeOnly || !needsSettings(one)))
     if (!codeOnly) await this.#bringSettings(machines)
     await addRulesForDeploy(this.#visit, project, this.#flags, this.#io)
@@ -136,7 +140,9 @@ export class ProjectDeploy {
       throw new RolloutError(describeAbsent(project, missing), { ...rollout, missing })
     const edits = await findManualChanges(this.#visit, project)
     if (edits.length > 0) throw new RolloutError(edits.join('; '), rollout)
-    if (back || codeOnly) return
+    if (back) return
+    await this.#verifyLoops(rollout)
+    if (codeOnly) return
 
     // A machine may have come back during the rollout.
     const left = [
@@ -148,6 +154,16 @@ export class ProjectDeploy {
     ]
     if (left.length > 0)
       throw new RolloutError(`the code is deployed, but ${left.join('; ')}: deploy again`, rollout)
+  }
+
+  async #verifyLoops(rollout: Rollout): Promise<void> {
+    const broken = await this.#loops.findBroken()
+    if (broken.length === 0) return
+    const back = commandFor(this.#project, 'deploy', '--back')
+    throw new RolloutError(
+      `the code is deployed, but since then a loop fails in ${listNames(broken)}. To return to the previous version, run: ${back}`,
+      rollout,
+    )
   }
 
   async #compare(waitMs = 0): Promise<MachineComparison[]> {

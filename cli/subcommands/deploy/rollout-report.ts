@@ -6,6 +6,7 @@ import { pluralize, sanitize } from '../../../src/base/wording.ts'
 import { missingNames } from '../../../src/fleet/common/incomplete-results.ts'
 import { splitReason } from '../../../src/fleet/common/output-tail.ts'
 import { addressOf, vanishedBeside } from '../../../src/fleet/common/program-nodes.ts'
+import { LOOP_CODES } from '../../../src/fleet/laptop/failing-loops.ts'
 import type { Peer, StatusWatch } from '../../../src/index.ts'
 import type { JsonLine } from '../../../src/json-lines/event-lines.ts'
 import type { Rollout, RolloutMachine } from '../../../src/libraries/files/index.ts'
@@ -15,8 +16,6 @@ import { listOf, shortOf, tableOfMachines } from '../files/formatting.ts'
 import { isOnMachine, machineOf } from '../programs/targets.ts'
 import { describeFailure } from './rollout-failure.ts'
 import { VolatileMachines } from './volatile-machines.ts'
-
-const LOOP_CODES = ['round-failed', 'round-stuck']
 
 /** Prints each change once. */
 export class RolloutReport {
@@ -173,7 +172,7 @@ export class RolloutReport {
     )
   }
 
-  /** A failing loop fails no version, because it may only miss a peer that is away. */
+  /** A failing loop causes no rollback, because it may only miss a peer that is away. */
   #warnOfLoops(machines: readonly RolloutMachine[]): void {
     const { warn, printJson } = this.#visit
     const passed = machines.filter(({ state }) => state === 'done')
