@@ -38,8 +38,8 @@ export class LogChecks {
   readonly #conditions: Conditions
   readonly #report: Report
   readonly #runs = new Map<Uuid, Run[]>()
-  /** How many records each node had made at the calm. */
-  readonly #counts = new Map<CheckedNode, number>()
+  /** How many records each node had made at the calm, and how many of them were reported. */
+  readonly #counts = new Map<CheckedNode, { readonly made: number; readonly reported: number }>()
   /** The wall clock of the collector minus the virtual time, now and before it was last set. */
   #offsets: readonly number[] = []
 
@@ -112,24 +112,31 @@ export class LogChecks {
     this.#counts.clear()
     for (const node of this.#nodes) {
       const log = node.isAwake ? node.simulated.lyre?.diagnostics().log : undefined
-      if (log !== undefined && log.records > 0) this.#counts.set(node, log.records)
+      if (log !== undefined && log.records > 0)
+        this.#counts.set(node, { made: log.records, reported: this.#reportedOf(node) })
     }
   }
 
   /**
    * Checks that the collector has emitted, or counted as lost, all records that its peers had
-   * logged before checkCalm().
+   * logged before checkCalm(). Over a slow connection, it is enough that they keep arriving.
    */
   checkSettled(): void {
     if (this.#nodes.isHostile) return
-    for (const [node, count] of this.#counts) {
+    for (const [node, atCalm] of this.#counts) {
       if (!node.isAwake || !this.#collector?.sessions.has(node.uuid)) continue
-      const lasts = this.#runs.get(node.uuid)?.at(-1)?.lasts.values() ?? []
-      const reportedCount = [...lasts].reduce((sum, last) => sum + last, 0)
-      if (reportedCount >= count) continue
-      const expected = `${count} records that are collected or counted as lost`
-      this.#report('I24', { node, expected, seen: `${reportedCount}` })
+      const reported = this.#reportedOf(node)
+      const isArriving = this.#conditions.isSlow && reported > atCalm.reported
+      if (reported >= atCalm.made || isArriving) continue
+      const expected = `${atCalm.made} records that are collected or counted as lost`
+      this.#report('I24', { node, expected, seen: `${reported}` })
     }
+  }
+
+  /** How many records of its last run the collector has emitted, or counted as lost. */
+  #reportedOf({ uuid }: CheckedNode): number {
+    const lasts = this.#runs.get(uuid)?.at(-1)?.lasts.values() ?? []
+    return [...lasts].reduce((sum, last) => sum + last, 0)
   }
 
   #checkTime(node: CheckedNode, offsetMs: number, ageMs: number): void {

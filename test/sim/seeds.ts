@@ -305,4 +305,13 @@ export const SEEDS: readonly KeptSeed[] = [
     ms: 120_000,
     found: 'checker: it expected nodes to detect a stalled session while they could not connect',
   },
+  {
+    seed: 359_760_252_522,
+    workload: 'logs',
+    faults: 'swarm',
+    fidelity: 'wire',
+    nodes: 6,
+    ms: 120_000,
+    found: 'checker: it expected a backlog of logs to cross a link of 1 kB/s within the calm',
+  },
 ]
