@@ -114,7 +114,8 @@ async function play(seed: number, field: Field): Promise<string[]> {
   field.calm()
   await revoke()
   await fleet.wait(() => !isBusy)
-  await simulation.run(10_000)
+  // A publisher that was cut off from the other one sees its deploy until that peer has expired.
+  await simulation.run(35_000)
   // With its replays, the reader may look like a further machine that lacks the version.
   const end = await fleet.wait(deployNext()).catch(({ message }) => message)
   if (machines.some(({ name }) => fleet.read(name) !== `honest ${count}`)) wrong.push(end)
