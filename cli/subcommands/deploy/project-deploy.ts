@@ -88,7 +88,7 @@ export class ProjectDeploy {
     this.#io = io
     this.#operator = createOperator(installFlagsOf(flags), io, visit)
     this.#record = new SecretRecord(project, this.#operator)
-    this.#loops = new FailingLoops(visit, project)
+    this.#loops = new FailingLoops(visit)
   }
 
   /**
@@ -157,13 +157,19 @@ export class ProjectDeploy {
   }
 
   async #verifyLoops(rollout: Rollout): Promise<void> {
-    const broken = await this.#loops.findBroken()
-    if (broken.length === 0) return
+    const { broken, silent } = await this.#loops.check(rollout.machines.map(({ peer }) => peer))
+    const status = commandFor(this.#project, 'status')
     const back = commandFor(this.#project, 'deploy', '--back')
-    throw new RolloutError(
-      `the code is deployed, but since then a loop fails in ${listNames(broken)}. To return to the previous version, run: ${back}`,
-      rollout,
-    )
+    if (broken.length > 0)
+      throw new RolloutError(
+        `the code is deployed, but since then a loop fails in ${listNames(broken)}, and has not recovered within a minute. To return to the previous version, run: ${back}`,
+        rollout,
+      )
+    if (silent.length > 0)
+      throw new RolloutError(
+        `the code is deployed, but ${listNames(silent)} did not answer within a minute. To see whether it works, run: ${status}`,
+        rollout,
+      )
   }
 
   async #compare(waitMs = 0): Promise<MachineComparison[]> {

@@ -97,6 +97,19 @@ t.test('a failed deploy prints the crash once, and names the way back', POSIX, a
   t.same(site.texts(), ['one', 'one'])
 })
 
+t.test('a deploy fails if a loop begins to fail, and --back mends it', POSIX, async (t) => {
+  const { site, command } = await begin(t)
+  void site.nodes.b.every(1_000, () => {
+    if (site.read('b') === 'typo') throw new Error('fann is not defined')
+  })
+  t.has(await command('deploy'), { code: 0 })
+  t.match(await command('deploy --probation 10s', 'typo'), {
+    code: 1,
+    errors: /fann is not defined.*a loop fails in b, .* deploy --back/s,
+  })
+  t.has(await command('deploy --back'), { code: 0 })
+})
+
 t.test('a deploy sends no local data, and a machine keeps what it has', POSIX, async (t) => {
   const { site, describe, command } = await begin(t)
   describe({ data: ['db', 'a.db'], exclude: ['!db'] })
