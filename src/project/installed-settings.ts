@@ -1,5 +1,6 @@
 // The saved settings of an installation, and how the flags of a later run are merged into them.
 
+import { BEACON_PORT } from '../../protocol/discovery/beacon.ts'
 import type { InstallationFacts } from '../../protocol/updates/facts.ts'
 import type { MachineSettings } from './machine-settings.ts'
 import { DEFAULT_GROUP } from './setting-parsers.ts'
@@ -107,4 +108,8 @@ export function programFactsOf(
   const { main, defaultMain = main[0] } = settings
   const usesMain = settings.programs.some(({ command }) => command === undefined)
   return { programs: [...new Set(filesOf(settings))], ...(usesMain && { defaultMain }) }
+}
+
+export function beaconPortOf({ variables }: Changes): number {
+  return Number(new Map(variables).get('LYRE_PORT') || BEACON_PORT)
 }

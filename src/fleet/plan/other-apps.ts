@@ -1,22 +1,22 @@
 // Compares a project with the other applications on its machine. They share a network unless their
 // ports differ, so a forgotten one would feed its values and settings into the new one.
 
-import type { Changes } from '../../project/installed-settings.ts'
+import { beaconPortOf, type Changes } from '../../project/installed-settings.ts'
 
 /** The nodes of an application on one machine. */
 export interface AppNodes {
   /** Only those that the settings name. */
   readonly names: readonly string[]
-  /** Undefined for the default port. */
-  readonly port: string | undefined
+  readonly port: number
 }
 
-export function appNodesOf({ programs = [], variables }: Changes): AppNodes {
+export function appNodesOf(settings: Changes): AppNodes {
+  const { programs = [] } = settings
   const names = programs.flatMap((program) => {
     const own = new Map(program.variables)
     return own.get('LYRE_NAME') ?? own.get('LYRE_DEFAULT_NAME') ?? []
   })
-  return { names, port: new Map(variables).get('LYRE_PORT') }
+  return { names, port: beaconPortOf(settings) }
 }
 
 /**

@@ -32,6 +32,11 @@ t.test('the first installation names the other application, and later ones do no
   t.same(checkOtherApps('cold', running(['sensor']), { ...found, cold: found.heat }), [])
 })
 
+t.test('the default port is the same whether it is written out or not', async (t) => {
+  const found = await machineWith(t, { heat: running(['sensor'], [['LYRE_PORT', '5670']]) })
+  t.throws(() => checkOtherApps('cold', running(['sensor']), found), /heat already runs/)
+})
+
 t.test('an application on another port does not matter', async (t) => {
   const found = await machineWith(t, { heat: running(['sensor'], [['LYRE_PORT', '5700']]) })
   t.same(checkOtherApps('cold', running(['sensor']), found), [])

@@ -121,6 +121,22 @@ t.test('a machine says what it lacks', NEEDS_MOUNTS, async (t) => {
   t.same(fs.readdirSync(`${top}/pi/opt`), [])
 })
 
+t.test('a second project may not take the names of the first', NEEDS_MOUNTS, async (t) => {
+  const { project, env, addMachine, lyre } = await begin(t)
+  const root = addMachine('pi.local', 'pi')
+  delete env.LYRE_INSTALL_ENV
+  const install = (name) => {
+    const programs = { sensor: { run: 'main.mjs' } }
+    const machines = { pi: { programs: ['sensor'], env: { LYRE_INTERFACE: '127.0.0.1' } } }
+    write(`${project}/lyre.jsonc`, JSON.stringify({ name, app: 'app', programs, machines }))
+    return lyre('install --yes')
+  }
+
+  t.match(await install('heat'), { code: 0 })
+  t.match(await install('cold'), { code: 1, errors: /heat already runs pi\/sensor/ })
+  t.notOk(fs.existsSync(`${root}/opt/lyre/cold`))
+})
+
 t.test(
   'a writable folder that is missing or closed is named, and stays',
   NEEDS_MOUNTS,
