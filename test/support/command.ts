@@ -153,6 +153,8 @@ export interface Given {
   /** Another clock for the real network. */
   readonly network?: Network
   readonly input?: string | Uint8Array
+  /** Whether a person types the input on a terminal. */
+  readonly isTyped?: boolean
   /** Whether standard error is a terminal. */
   readonly isWatched?: boolean
   /** The only variables of the command. It does not inherit others. */
@@ -172,6 +174,7 @@ class CalledProcess extends EventEmitter {
   constructor(args: readonly string[], given: Given) {
     super()
     if (given.input !== undefined) this.stdin.end(given.input)
+    if (given.isTyped) Object.assign(this.stdin, { isTTY: true })
     if (given.isWatched) Object.assign(this.stderr, { isTTY: true })
     void this.#run(args, given)
   }

@@ -14,6 +14,7 @@ import type { ProcessIo } from '../../shared/process-io.ts'
 import { createFlag, type Subcommand } from '../../shared/subcommand.ts'
 import type { Visit } from '../../shared/subcommand-runner.ts'
 import { formatAge } from '../../terminal/durations.ts'
+import { askYesOrNo } from '../../terminal/prompts.ts'
 import { backupOf } from './backup.ts'
 import { PREFIX, reachMap } from './shared.ts'
 import {
@@ -112,13 +113,13 @@ function set(
     if (warning !== undefined) context.warn(`the value ${warning}`)
     const printed = backupOf(value)?.entries
     if (printed === undefined)
-      return change(context, settings, { map, key, value: valueFromJson(value) })
+      return change(context, settings, io, { map, key, value: valueFromJson(value) })
     const [copied, other] = printed
     if (copied === undefined || other !== undefined) {
       throw new UsageError('this output of lyre map get is not one key: use lyre map import')
     }
     const expires = settings.expires ?? copied.expiresInMs
-    return change(context, { ...settings, expires }, { map, key, value: copied.value })
+    return change(context, { ...settings, expires }, io, { map, key, value: copied.value })
   })
 }
 
@@ -129,13 +130,14 @@ function remove(
   key: string,
 ): Promise<number> {
   return visitAsWriter(settings, io, (context) =>
-    change(context, settings, { map, key, value: undefined }),
+    change(context, settings, io, { map, key, value: undefined }),
   )
 }
 
 async function change(
   context: Visit,
   settings: ChangeSettings,
+  io: ProcessIo,
   { map: name, key, value }: Change,
 ): Promise<number> {
   const { signal, print, warn, printError } = context
@@ -156,7 +158,9 @@ async function change(
   }
 
   const writes = [{ key, value, ...(expiresMs !== undefined && { expiresInMs: expiresMs }) }]
-  if (!(await isAccepted(context, map, writes, settings))) return 1
+  const allowsUnused = async (): Promise<boolean> =>
+    entry !== undefined || settings.json || (await allowsNewKey(context, io, key))
+  if (!(await isAccepted(context, map, writes, settings, allowsUnused))) return 1
   await writeAll(map, writes, signal)
 
   print(sentenceOf({ map: name, key, value }, previous, expiresMs))
@@ -167,6 +171,19 @@ async function change(
   const values = { value: valueToJson(value), previous: valueToJson(previous) }
   const reply = value === undefined ? 'delete' : 'set'
   return confirm(context, reached, settings, { reply, map: name, key, ...values })
+}
+
+/** Asks only a person, because a script may set a key before its program is deployed. */
+async function allowsNewKey(
+  { output, signal, printError }: Visit,
+  io: ProcessIo,
+  key: string,
+): Promise<boolean> {
+  await output.ready()
+  const question = `Do you want to write ${sanitize(key)} all the same?`
+  const isAllowed = (await askYesOrNo(io, question, signal, false)) ?? true
+  if (!isAllowed) printError('nothing was written: correct the key, or add --force')
+  return isAllowed
 }
 
 function sentenceOf(

@@ -39,7 +39,7 @@ that --confirm names. The others get it from the first holder that they meet.`
 /** Adds --force. */
 export function withForce(subcommand: Command): Command {
   return subcommand.addOption(
-    createFlag('--force', 'write also a value that the program of a holder refuses', ['map']),
+    createFlag('--force', 'write also what the programs would refuse or ignore', ['map']),
   )
 }
 
@@ -93,6 +93,7 @@ export async function readText(
 
 /**
  * Asks the holders to validate the values, and prints any refusal.
+ * @param allowsUnused decides about keys that no program uses.
  * @returns whether to write them.
  */
 export async function isAccepted(
@@ -100,6 +101,7 @@ export async function isAccepted(
   map: SharedMap,
   writes: readonly Write[],
   { force }: WriteSettings,
+  allowsUnused: () => Promise<boolean> = async () => true,
 ): Promise<boolean> {
   const values = writes.filter(({ value }) => value !== undefined)
   const { refusals, unknown, unused } = await checkWrites(lyre, map, values, signal)
@@ -110,7 +112,7 @@ export async function isAccepted(
   }
 
   const [first] = refusals
-  if (first === undefined) return true
+  if (first === undefined) return force || unused.length === 0 || (await allowsUnused())
   const nodes = refusals.map(({ node }) => node)
   const text = sanitize(`${listNames(nodes)} would ignore this, because ${first.reason}`)
   const hints = [

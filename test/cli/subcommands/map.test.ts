@@ -123,6 +123,22 @@ t.test('a key that no program uses is written with a warning and a suggestion', 
   t.match(await map('set game minuts 5'), typo)
 })
 
+t.test('a person is asked before a new key that no program uses is written', async (t) => {
+  const { simulation, hold, map } = await simulate(t)
+  await hold('room', { keys: { minutes: z.number() } }, 'game')
+  const set = (words, input) =>
+    lyre(['map', 'set', 'game', ...words.split(' ')], { simulation, input, isTyped: true })
+
+  t.match(await set('minuts 5', '\n'), {
+    code: 1,
+    errors: /the only key is minutes.*write minuts all the same.*nothing was written/s,
+  })
+  t.match(await map('get game minuts'), { code: 1 })
+  t.match(await set('minuts 5', 'y\n'), { code: 0 })
+  for (const words of ['minutes 5', 'minuts 6', 'fog 1 --force', 'rain 1 --json'])
+    t.match(await set(words, 'n\n'), { code: 0 }, words)
+})
+
 t.test('get names the defaults of unset keys, and set says how to write a type', async (t) => {
   const { hold, map } = await simulate(t)
   const keys = { pin: z.string().default('0042'), clues: z.boolean() }
