@@ -1,5 +1,7 @@
 import { planScenario, runScenario } from '../../sim/scenarios/run.ts'
 import { scenario } from '../../sim/scenarios/scenario.ts'
+// saveFeed() loads this on demand. From source, that would start a compiler in a simulated program.
+import '../../src/libraries/services/index.ts'
 
 /** Runs a scenario for ten virtual seconds under these faults. */
 export function play(define, schedule = [], { watch = {}, seed = 1, calmMs = 10_000 } = {}) {
