@@ -1,6 +1,7 @@
 // `lyre map set` and `lyre map delete`: change a key, and report which holders (nodes that store
 // the map) have saved the change.
 
+import type { WriteStream } from 'node:tty'
 import type { Command } from 'commander'
 import { sanitize } from '../../../src/base/wording.ts'
 import { UsageError } from '../../../src/index.ts'
@@ -179,6 +180,9 @@ async function allowsNewKey(
   io: ProcessIo,
   key: string,
 ): Promise<boolean> {
+  // A script may inherit the terminal's input, and redirect the question.
+  if (!(io.errors as Partial<WriteStream>).isTTY) return true
+
   await output.ready()
   const question = `Do you want to write ${sanitize(key)} all the same?`
   const isAllowed = (await askYesOrNo(io, question, signal, false)) ?? true

@@ -126,8 +126,13 @@ t.test('a key that no program uses is written with a warning and a suggestion', 
 t.test('a person is asked before a new key that no program uses is written', async (t) => {
   const { simulation, hold, map } = await simulate(t)
   await hold('room', { keys: { minutes: z.number() } }, 'game')
-  const set = (words, input) =>
-    lyre(['map', 'set', 'game', ...words.split(' ')], { simulation, input, isTyped: true })
+  const set = (words, input, isWatched = true) =>
+    lyre(['map', 'set', 'game', ...words.split(' ')], {
+      simulation,
+      input,
+      isTyped: true,
+      isWatched,
+    })
 
   t.match(await set('minuts 5', '\n'), {
     code: 1,
@@ -137,6 +142,7 @@ t.test('a person is asked before a new key that no program uses is written', asy
   t.match(await set('minuts 5', 'y\n'), { code: 0 })
   for (const words of ['minutes 5', 'minuts 6', 'fog 1 --force', 'rain 1 --json'])
     t.match(await set(words, 'n\n'), { code: 0 }, words)
+  t.match(await set('snow 1', 'n\n', false), { code: 0 }, 'a script hides the question')
 })
 
 t.test('get names the defaults of unset keys, and set says how to write a type', async (t) => {
