@@ -12,6 +12,7 @@ import { readHistory } from '../../cli/subcommands/log/history-reader.ts'
 import { runOfFile } from '../../cli/subcommands/sim/settings.ts'
 import { type Captured, readCapture } from '../../cli/subcommands/trace/capture.ts'
 import { ProgressLine } from '../../cli/terminal/progress-line.ts'
+import { readRun } from '../../sim/sweeps/repro-file.ts'
 import { systemStorage } from '../../src/host/system/disk.ts'
 import { createLyre, type LogLine, NetworkKey } from '../../src/index.ts'
 import { openMap } from '../../src/libraries/maps/index.ts'
@@ -82,6 +83,13 @@ t.test('the repro file of a project is played', async (t) => {
   const check = 'pump does not throw'
   t.equal(code, 1)
   t.match(JSON.parse(text), { check, recorded: { check } })
+})
+
+t.test('a repro file keeps the choice to fail on caught errors', async (t) => {
+  // It names ../fixtures/scenarios/crash/lyre.jsonc.
+  const file = join(SAMPLES, 'repro-errors')
+  const saved = readRun(file, JSON.parse(readFileSync(file, 'utf8')), undefined)
+  t.hasStrict(saved?.plan, { seed: 1, failOnErrors: true })
 })
 
 t.test('the backup of a map is imported', async (t) => {

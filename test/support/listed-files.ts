@@ -7,10 +7,11 @@ import { dirname } from 'node:path'
 export function unpackSample(name: string, root: string): void {
   const list = fs.readFileSync(new URL(`../fixtures/samples/${name}`, import.meta.url), 'utf8')
   for (const line of list.trim().split('\n')) {
-    const { path, target, text, base64, mode, modifiedAt } = JSON.parse(line)
+    const { path, target, sameAs, text, base64, mode, modifiedAt } = JSON.parse(line)
     fs.mkdirSync(dirname(root + path), { recursive: true })
 
     if (target !== undefined) fs.symlinkSync(target, root + path)
+    else if (sameAs !== undefined) fs.linkSync(root + sameAs, root + path)
     else if (text === undefined && base64 === undefined) fs.mkdirSync(root + path, { mode })
     else {
       fs.writeFileSync(root + path, text ?? Buffer.from(base64, 'base64'), { mode })

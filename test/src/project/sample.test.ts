@@ -103,6 +103,15 @@ t.test('one machine has its own settings, and the other has the defaults', async
   ])
 })
 
+t.test('the writable folders and the tolerated errors are read', async (t) => {
+  const { machines, tolerate } = readProject(join(ROOT, '../project-writable/lyre.jsonc'))
+  t.same(tolerate, ['card unreadable', 'feed-behind'])
+  t.same(
+    machines.map(({ writable }) => writable),
+    [['/mnt/usb', '/srv/pictures'], ['/mnt/backup']],
+  )
+})
+
 t.test('a recorded copy is deleted when the project no longer includes it', async (t) => {
   const root = newFolder(t)
   unpackSample('project-folder.ndjson', root)
