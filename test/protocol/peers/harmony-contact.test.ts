@@ -30,6 +30,39 @@ t.test('after our connection broke, the contact continues (harmony.md 5.7)', asy
   t.same(exitsOf(machine.at(1_500)), [])
 })
 
+t.test('a connection is asked for a confirmation once it is up (harmony.md 5.8)', async (t) => {
+  const machine = met()
+  machine.whisper(1, 'unconfirmed')
+  machine.settle()
+  machine.lost(1)
+  // The greeting of ZMTP is written while the dial is in progress.
+  machine.harmony.handleWritten(2, machine.now)
+  machine.at(1_200)
+  machine.continue(2, 1)
+
+  machine.now += 100
+  machine.harmony.handleTimeout(machine.now)
+  t.same(machine.effects(), [{ type: 'measure', connection: 2 }])
+})
+
+t.test('dials back off if a greeted peer continues and then closes (harmony.md 2.8)', async (t) => {
+  const machine = new Machine()
+  const contact = { continues: false, told: 0, read: 0, token: 'token' }
+  machine.tokens.set(1, 'token')
+  machine.discover(1)
+  machine.up(1, uuidOf(1), { contact })
+  machine.lost(1)
+
+  let connection = 1
+  for (let at = 0; at < 10_000; at += 50) {
+    if (machine.at(at).length === 0) continue
+    machine.continue(++connection, 1)
+    machine.lost(connection)
+  }
+  t.equal(machine.count('continued'), connection - 1)
+  t.ok(connection >= 5 && connection <= 15, `${connection} dials in 10 s`)
+})
+
 t.test('a peer that continues its contact is alive (harmony.md 4.5)', async (t) => {
   const machine = met()
   machine.lost(-1)
@@ -557,6 +590,29 @@ t.test('a peer that is followed elsewhere frees its endpoint (harmony.md 5.5)', 
   machine.say(-1, WHISPER)
   t.same(machine.at(2_500), ['close 1', 'dial 2 tcp://10.0.9.1:1 again'])
   t.same(machine.discover(2, endpointOf(1)), [`dial 3 ${endpointOf(1)}`])
+})
+
+t.test('a peer that sends over our connection keeps its endpoint (harmony.md 5.11)', async (t) => {
+  const machine = met()
+  machine.continue(-2, 1, { address: '10.0.9.1' })
+  machine.say(1, helloOf(1))
+  machine.discover(1, 'tcp://10.0.9.1:1')
+  t.equal(machine.harmony.peer(uuidOf(1))?.endpoint, endpointOf(1))
+
+  t.same(exitsOf(machine.say(1, { type: 'goodbye' })), ['exit p1 goodbye'])
+  t.same(machine.discover(2, endpointOf(1)), [`dial 2 ${endpointOf(1)}`], 'and then frees it')
+})
+
+t.test('a present peer is not unreachable while its endpoint is taken', async (t) => {
+  const machine = met()
+  machine.lost(-1)
+  machine.lost(1)
+  machine.lost(2)
+  machine.discover(2, endpointOf(1))
+  machine.up(3)
+  machine.at(1_500)
+  t.ok(machine.count('endpoint-taken') > 0)
+  t.has(machine.diagnostics().peers[0], { uuid: uuidOf(1), unreachable: null })
 })
 
 t.test('a peer behind a forwarded port ends once it is evasive (harmony.md 5.7)', async (t) => {

@@ -173,7 +173,8 @@ t.test(
     machine.at(30_050)
     t.match(machine.diagnostics(), { peers: [{ uuid: uuidOf(1), failureCount: 1 }], dials: 1 })
     t.same(machine.lost(2), [])
-    t.match(machine.diagnostics(), { peers: [], dials: 0 })
+    t.same(machine.diagnostics().peers, [])
+    t.equal(machine.diagnostics().dials, 0)
   },
 )
 

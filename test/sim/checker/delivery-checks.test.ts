@@ -14,7 +14,7 @@ const CONDITIONS = {
 
 /**
  * Checks what alice whispers to bob, and returns the findings. Each step is one millisecond after
- * the last, and is one of `NODE enter`, `NODE exit LOST`, `alice sends TEXT` and
+ * the last, and is one of `NODE enter`, `NODE exit LOST`, `NODE restarts`, `alice sends TEXT` and
  * `bob receives TEXT`.
  */
 function checker(steps: readonly string[]): string[] {
@@ -26,10 +26,12 @@ function checker(steps: readonly string[]): string[] {
     findings.push(`${invariant}: ${expected}`)
   })
 
-  for (const uuid of ['alice', 'bob']) {
+  const start = (uuid: string) => {
     nodes.fault({ type: 'create', node: { uuid, lyre: { diagnostics: () => ({}) } } })
     nodes.action(nodes.withUuid(uuid), { type: 'start' })
   }
+  start('alice')
+  start('bob')
 
   for (const step of steps) {
     clock.now++
@@ -37,7 +39,8 @@ function checker(steps: readonly string[]): string[] {
     const node = nodes.withUuid(name)
     const uuid = name === 'alice' ? 'bob' : 'alice'
     const content = [new TextEncoder().encode(word)]
-    if (verb === 'sends') checks.action(node, { type: 'whisper', uuid, content, count: 1 })
+    if (verb === 'restarts') start(name)
+    else if (verb === 'sends') checks.action(node, { type: 'whisper', uuid, content, count: 1 })
     else {
       const type = verb === 'receives' ? 'whisper' : verb
       const event = { type, peer: { uuid }, content, lost: Number(word) }
@@ -72,6 +75,13 @@ t.test('a message that equals a lost one of an earlier contact is not missed', a
 t.test('equal messages of two contacts may both arrive', async (t) => {
   const late = ['bob receives open', 'bob receives old', 'bob exit 0', 'bob enter']
   t.same(checker([...REPEATED, ...late, 'bob receives open']), [])
+})
+
+t.test('a message is not taken for an equal one to an earlier process', async (t) => {
+  const restarted = REPEATED.toSpliced(5, 0, 'bob restarts', 'bob enter')
+  t.same(checker([...restarted, 'bob receives open']), [])
+  const [first] = checker([...restarted, 'bob receives open', 'bob receives old'])
+  t.equal(first, 'I4: each message of the peer once, in order', 'so an older one is out of order')
 })
 
 t.test('a gap after a repeated message is found', async (t) => {

@@ -185,6 +185,24 @@ t.test('a reset loses data on its way', async (t) => {
   t.match(accepted.told, [/^close reset/])
 })
 
+t.test('a reset also loses the data that a side sent before it closed', async (t) => {
+  const { simulation, dialled, accepted } = await connect({ latencyMs: 100 })
+  await simulation.run(1_000)
+  accepted.stream?.pause()
+  dialled.stream.write(pattern(10))
+  await simulation.run(150)
+
+  // The reset drops the unread bytes, so later ones would arrive behind a gap.
+  dialled.stream.write(pattern(20))
+  dialled.stream.destroy()
+  simulation.reset('other', 'one')
+  await simulation.run(1_000)
+  accepted.stream?.resume()
+  await simulation.run(1_000)
+  t.equal(accepted.bytes.length, 0)
+  t.match(accepted.told, [/^close reset/])
+})
+
 t.test(
   'a port without a server refuses at once, and a missing machine takes minutes',
   async (t) => {
@@ -289,6 +307,22 @@ t.test('a machine answers data for a process that has ended', async (t) => {
   t.same(dialled.told, ['open'])
   simulation.createLyre({}, { machine: 'other' })
   await simulation.run(10_000)
+  t.match(dialled.told, ['open', /^close ECONNRESET/])
+})
+
+t.test('a node that stops resets the connections that it has not accepted', async (t) => {
+  const simulation = new Simulation({ seed: 1 })
+  const lyre = simulation.createLyre({ mailboxPort: 99 }, { machine: 'other' })
+  const one = simulation.createHost({ machine: 'one' })
+  await lyre.start()
+  simulation.pause(lyre)
+  const dialled = new Side(simulation)
+  one.streams.connect({ address: '10.0.0.1', port: 99 }, dialled)
+  await simulation.run(100)
+  t.same(dialled.told, ['open'])
+
+  simulation.resume(lyre)
+  await Promise.all([lyre.stop(), simulation.run(2_000)])
   t.match(dialled.told, ['open', /^close ECONNRESET/])
 })
 

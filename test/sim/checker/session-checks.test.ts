@@ -1,0 +1,49 @@
+/** The checker of sessions, with histories that are written by hand. */
+
+import t from 'tap'
+import { CheckedNodes } from '../../../sim/checker/checked-nodes.ts'
+import { MessageChecks } from '../../../sim/checker/delivery-checks.ts'
+import { RecentFaults } from '../../../sim/checker/recent-faults.ts'
+import { SessionChecks } from '../../../sim/checker/session-checks.ts'
+
+/** Whether the checker objects if alice stops, and bob lets her expire without a goodbye. */
+function missesGoodbye({ isSlow = false, hasWifi = false, whispers = false, powerSaveMs = 0 }) {
+  const clock = { now: 0 }
+  const nodes = new CheckedNodes(clock)
+  const recentFaults = new RecentFaults(clock, { hasWifi })
+  const conditions = { travelMs: 1, isSlow }
+  const findings: string[] = []
+  const report = (invariant: string) => findings.push(invariant)
+  const messages = new MessageChecks({ clock, nodes, recentFaults }, conditions, report)
+  const checks = new SessionChecks({ clock, nodes, recentFaults, messages }, conditions, report)
+
+  const [alice, bob] = ['alice', 'bob'].map((uuid) => {
+    nodes.fault({ type: 'create', node: { uuid, machine: uuid, lyre: {} } })
+    nodes.action(nodes.withUuid(uuid), { type: 'start' })
+    return nodes.withUuid(uuid)
+  })
+  nodes.event(bob, { type: 'enter', peer: { uuid: 'alice' } }, false)
+  recentFaults.fault({ type: 'machine', machine: 'bob', settings: { powerSaveMs } })
+
+  clock.now = 10_000
+  const whisper = { type: 'whisper', uuid: 'bob', content: [new Uint8Array(100)], count: 1 }
+  if (whispers) messages.action(alice, whisper)
+  nodes.action(alice, { type: 'stop' })
+  nodes.event(alice, { type: 'stop' }, false)
+
+  clock.now = 40_000
+  checks.event(bob, { type: 'exit', peer: { uuid: 'alice' }, cause: 'expired', lost: 0 })
+  return findings.includes('I17')
+}
+
+t.test('a goodbye may get lost behind a message on a slow connection', async (t) => {
+  t.equal(missesGoodbye({ isSlow: true, whispers: true }), false)
+  t.equal(missesGoodbye({ isSlow: true }), true, 'but not without a message')
+  t.equal(missesGoodbye({ whispers: true }), true, 'and not on a fast connection')
+})
+
+t.test('a goodbye may get lost on WiFi while a radio saves power', async (t) => {
+  t.equal(missesGoodbye({ hasWifi: true, powerSaveMs: 3_000 }), false)
+  t.equal(missesGoodbye({ hasWifi: true }), true, 'but not if the radio stays awake')
+  t.equal(missesGoodbye({ powerSaveMs: 3_000 }), true, 'and not on cables')
+})
