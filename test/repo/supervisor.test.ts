@@ -45,11 +45,18 @@ t.test('a file with tests that end badly', async (t) => {
   t.test('a test that leaves something running fails by its name, and no other does', async (t) => {
     const leaks = ['server', 'socket', 'child', 'thread', 'watcher', 'timer']
     const failed = [...leaks.map((leak) => `leaves a ${leak}`), 'in parallel', 'has bad teardowns']
-    t.same(results('not ok'), failed)
+    t.same(results('not ok').slice(0, failed.length), failed)
     t.match(
       said,
       /leaves a child: it left something running\n +a child process\n +at .*endings\.ts/,
     )
+  })
+
+  t.test('an uncaught error fails the test that has caused it, and no other', async (t) => {
+    const failed = ['has bad teardowns', 'throws', 'rejects', 'beside each other']
+    t.same(results('not ok').slice(-failed.length), failed)
+    t.match(said, /throws: .*thrown/)
+    t.match(said, /rejects: .*rejected/)
   })
 
   t.test('a teardown that throws or hangs stops neither the others nor later tests', async (t) => {

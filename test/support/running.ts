@@ -38,8 +38,10 @@ interface Resource {
    * Calls of the file system have none. It is false after `unref()`, and undefined after the close.
    */
   hasRef?(): boolean | undefined
-  /** The length of a timer. It is -1 after `clearTimeout()`. */
+  /** The length of a timer. */
   _idleTimeout?: number
+  /** Whether a timer or an immediate has run for the last time, or was cleared. */
+  _destroyed?: boolean
 }
 
 interface Thing {
@@ -55,12 +57,14 @@ let waitingCount = 0
 // Node.js creates these streams at their first use, and they would belong to that test.
 void [process.stdout, process.stderr]
 
-/** Once enabled, it follows each new thing. That slows down all promises. */
+/**
+ * Once enabled, it follows each new thing. It has no callback `destroy`, because with one, Node.js
+ * follows each promise until it is collected.
+ */
 export const tracking = createHook({
   init(id, type, triggerId, resource: Resource) {
-    const context: Resource = executionAsyncResource()
     // A connection that a server accepts has no context.
-    resource[OWNER] = context[OWNER] ?? things.get(triggerId)?.resource[OWNER]
+    resource[OWNER] = presentOwner() ?? things.get(triggerId)?.resource[OWNER]
     const kind = KINDS.get(type)
     // The virtual timers of scenarios have the same type as real ones.
     if (kind === undefined || resource instanceof AsyncResource) return
@@ -69,10 +73,17 @@ export const tracking = createHook({
     const hasOrigin = type !== 'Immediate' || waitingCount > 0
     things.set(id, { kind, resource, origin: hasOrigin ? captureOrigin() : {} })
   },
-  destroy(id) {
-    things.delete(id)
+  after(id) {
+    const { resource } = things.get(id) ?? {}
+    // A call of the file system has ended with its only callback.
+    if (resource && (resource.hasRef === undefined || resource._destroyed)) things.delete(id)
   },
 })
+
+/** The owner of the present asynchronous context. */
+export function presentOwner(): object | undefined {
+  return (executionAsyncResource() as Resource)[OWNER]
+}
 
 /** All that is started in this asynchronous context belongs to `owner`. */
 export function assign(context: object, owner: object): void {
@@ -91,9 +102,9 @@ export async function leftRunning(
   const deadline = performance.now() + boundMs
   waitingCount++
   for (;;) {
-    // The callbacks of promises may start more, and Node.js reports the end of a thing before the
-    // next immediate.
+    // The callbacks of promises may start more.
     await setImmediate()
+    for (const [id, { resource }] of things) if (hasEnded(resource)) things.delete(id)
     const left = [...things.values()].filter(
       ({ resource }) => isWanted(resource[OWNER]) && isAlive(resource),
     )
@@ -105,8 +116,11 @@ export async function leftRunning(
   }
 }
 
+function hasEnded(resource: Resource): boolean {
+  return resource._destroyed || (resource.hasRef !== undefined && resource.hasRef() === undefined)
+}
+
 function isAlive(resource: Resource): boolean {
-  if (resource._idleTimeout === -1) return false
   return resource.hasRef === undefined || resource.hasRef() === true
 }
 

@@ -3,21 +3,19 @@
 import { readdirSync } from 'node:fs'
 import { sep } from 'node:path'
 
-/**
- * A file belongs to the first folder that contains it. The suite of `cli/subcommands` is
- * `cli-subcommands.test.ts`.
- */
-const FOLDERS = [
-  'cli/subcommands',
-  'cli',
-  'end-to-end',
-  'examples',
-  'protocol',
-  'sim',
-  'src/libraries',
-  'src',
-  'web',
-]
+/** The folders of each suite. A file belongs to the first one that contains it. */
+const SUITES = {
+  'cli-subcommands': ['test/cli/subcommands'],
+  cli: ['test/cli'],
+  'end-to-end': ['test/end-to-end'],
+  examples: ['test/examples'],
+  protocol: ['test/protocol'],
+  repo: ['test/repo', 'tools/budgets', 'tools/comments', 'tools/docs', 'tools/recording'],
+  sim: ['test/sim'],
+  'src-libraries': ['test/src/libraries'],
+  src: ['test/src'],
+  web: ['test/web'],
+}
 
 /** All files of tests in a folder of the project, as paths from the project's root. */
 export function testsIn(folder: string): string[] {
@@ -33,14 +31,14 @@ export function testsIn(folder: string): string[] {
 export function filesOfSuite(suite: string): string[] {
   const path = suite.replaceAll(sep, '/')
   if (!path.startsWith('test/suites/')) return []
-  return testsIn('test')
-    .filter((file) => suiteOf(file) === path)
-    .sort()
+  return [...testsIn('test'), ...testsIn('tools')].filter((file) => suiteOf(file) === path).sort()
 }
 
 function suiteOf(file: string): string | undefined {
-  const folder = FOLDERS.find((folder) => file.startsWith(`test/${folder}/`))
-  if (folder === undefined || file.endsWith('.slow.test.ts')) return undefined
+  const name = Object.keys(SUITES).find((name) =>
+    SUITES[name].some((folder) => file.startsWith(`${folder}/`)),
+  )
+  if (name === undefined || file.endsWith('.slow.test.ts')) return undefined
   const place = file.endsWith('.heavy.test.ts') ? 'test/suites/heavy' : 'test/suites'
-  return `${place}/${folder.replace('/', '-')}.test.ts`
+  return `${place}/${name}.test.ts`
 }

@@ -6,6 +6,7 @@
  *   its folders.
  * - A test fails if a teardown throws or hangs. A quick test also fails if it leaves something
  *   running.
+ * - An uncaught error fails the quick test that has caused it.
  * - A failure is printed at once. tap prints it only after all earlier files have ended.
  * - The process ends after its last test or at its time limit, and its children end with it.
  */
@@ -13,11 +14,12 @@
 import { AsyncResource } from 'node:async_hooks'
 import { ChildProcess, spawn } from 'node:child_process'
 import type { Socket } from 'node:net'
-import { relative } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import root, { type Test } from 'tap'
+import { blame } from './fast-promises.mjs'
 import { removeAfter, removeFolders } from './folders.ts'
-import { assign, leftRunning, tracking } from './running.ts'
+import { IS_QUICK } from './kinds.mjs'
+import { assign, leftRunning, presentOwner, tracking } from './running.ts'
 
 /**
  * How long a teardown may take, and then what is still closing. It is long enough for a busy
@@ -26,16 +28,11 @@ import { assign, leftRunning, tracking } from './running.ts'
 const PATIENCE_MS = 30_000
 
 const [, FILE = ''] = process.argv
-const PROJECT = fileURLToPath(new URL('../..', import.meta.url))
 
-/**
- * Other tests may share browsers, brokers and nodes, which outlive the test that first uses them.
- */
-const IS_QUICK = !/^test.(browser|interop|mqtt|network|package|systemd)\b|\.slow\.test\.ts$/.test(
-  relative(PROJECT, FILE),
-)
-
-if (IS_QUICK) tracking.enable()
+if (IS_QUICK) {
+  tracking.enable()
+  process.prependListener('uncaughtExceptionMonitor', () => blame(culprit()))
+}
 
 // A test may replace the global timers.
 const { setTimeout, clearTimeout, setImmediate } = globalThis
@@ -65,6 +62,13 @@ function supervise(test: Test): void {
   test.saveFixture = true
   if (!saveFixture) test.testdir = (content) => removeAfter(test, testdir(content))
   test.onEOF = () => outside.runInAsyncScope(finish, undefined, test, teardowns)
+}
+
+/** The test whose code runs now. If it has ended, that is the nearest one above it. */
+function culprit(): Test {
+  let test = presentOwner() as Test | undefined
+  while (test?.hookDomain?.destroyed) test = test.parent
+  return test?.hookDomain ? test : root
 }
 
 async function finish(test: Test, teardowns: (() => unknown)[]): Promise<void> {
