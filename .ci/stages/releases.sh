@@ -1,6 +1,7 @@
 # shellcheck shell=bash disable=SC2154
-# The libraries beside those of the releases that the stage `interop` has no time to build.
+# Lyre beside its older releases. The stage `interop` has the newest one.
 
-for commit in 4158f23f 54404f15 a3073eac; do
+tests no-skips 900 "${tap[@]}" test/interop/older/*.test.ts
+for commit in 689a6d5 4158f23f 54404f15 a3073eac; do
   tests no-skips 600 env LYRE_RELEASE=$commit "${tap[@]}" test/interop/libraries.test.ts
 done

@@ -1,6 +1,6 @@
 /**
  * The libraries beside those of a release, in one process on loopback. `LYRE_RELEASE` names its
- * commit. The default is 689a6d5, the first one with feeds and leaders.
+ * commit. The default is the newest release, and 689a6d5 is the first one with feeds and leaders.
  */
 
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
@@ -15,10 +15,10 @@ import { vote, whileLeader } from '../../src/libraries/leaders/index.ts'
 import { defineService, serve, use } from '../../src/libraries/services/index.ts'
 import { eventually } from '../support/heard.ts'
 import { freePort } from '../support/nodes.ts'
-import { buildRelease } from './release.ts'
+import { buildRelease, NEWEST_RELEASE } from './release.ts'
 
-const { LYRE_RELEASE: RELEASE = '689a6d5' } = process.env
-const load = createRequire(`${buildRelease(t, RELEASE)}/`)
+const { LYRE_RELEASE: RELEASE = NEWEST_RELEASE } = process.env
+const load = createRequire(`${buildRelease(RELEASE)}/`)
 const current = {
   ...{ createLyre, defineService, serve, use },
   ...{ offers, publish, updates, openFeed, vote, whileLeader },
@@ -65,6 +65,26 @@ for (const [first, second] of [
   ['former', 'current'],
   ['current', 'former'],
 ] as const) {
+  t.test(`a ${second} node sees a ${first} one join, talk and leave`, async (t) => {
+    const { one, other } = await startBoth(t, first, second)
+    const story: string[] = []
+    other.lyre.on('join', ({ group }) => group === 'ALL' && story.push('join'))
+    other.lyre.on('whisper', ({ content }) => story.push(`whisper ${Buffer.from(content[0])}`))
+    other.lyre.on('shout', ({ content }) => story.push(`shout ${Buffer.from(content[0])}`))
+    other.lyre.on('leave', ({ group }) => group === 'ALL' && story.push('leave'))
+    other.lyre.on('exit', ({ cause }) => story.push(`exit ${cause}`))
+    other.lyre.join('ALL')
+    await eventually('the member', () => one.lyre.peersInGroup('ALL').length === 1)
+
+    one.lyre.join('ALL')
+    one.lyre.whisper(other.lyre.uuid, 'hello')
+    one.lyre.shout('ALL', 'news')
+    one.lyre.leave('ALL')
+    await one.lyre.stop()
+    await eventually('the exit', () => story.at(-1)?.startsWith('exit'))
+    t.same(story, ['join', 'whisper hello', 'shout news', 'leave', 'exit goodbye'])
+  })
+
   t.test(`a ${second} node gets the values and answers of a ${first} one`, async (t) => {
     const { one, other } = await startBoth(t, first, second)
     one.lyre.set('door', 'open')

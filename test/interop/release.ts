@@ -1,19 +1,36 @@
 /** Earlier versions of Lyre, built from the history of this clone. */
 
 import { execFileSync } from 'node:child_process'
-import { mkdtempSync, rmSync, symlinkSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import type { Test } from 'tap'
 
 const ROOT = fileURLToPath(new URL('../../', import.meta.url))
+/** A commit never changes, so its build serves all later tests and runs. */
+const BUILDS = join(ROOT, 'dist-releases')
 
-/** @returns the folder of the built checkout, which ends with the test. */
-export function buildRelease(t: Pick<Test, 'teardown'>, commit: string): string {
-  const folder = mkdtempSync(join(tmpdir(), 'lyre-former-'))
-  t.teardown(() => rmSync(folder, { recursive: true }))
-  const run = (command: string, cwd: string) =>
+/** Users upgrade from this release, so each change is tested beside it. */
+export const NEWEST_RELEASE = 'b544494c'
+
+/** @returns the folder of the built checkout. */
+export function buildRelease(commit: string): string {
+  const folder = join(BUILDS, commit)
+  if (existsSync(folder)) return folder
+
+  mkdirSync(BUILDS, { recursive: true })
+  const draft = mkdtempSync(`${folder}-`)
+  try {
+    build(commit, draft)
+    // The tests of another process may have built it meanwhile.
+    if (!existsSync(folder)) renameSync(draft, folder)
+  } finally {
+    rmSync(draft, { recursive: true, force: true })
+  }
+  return folder
+}
+
+function build(commit: string, folder: string): void {
+  const run = (command: string, cwd = folder) =>
     execFileSync('sh', ['-c', command], { cwd, stdio: 'pipe' })
   try {
     run(`git cat-file -e ${commit}^{commit}`, ROOT)
@@ -22,13 +39,18 @@ export function buildRelease(t: Pick<Test, 'teardown'>, commit: string): string 
       `commit ${commit} is missing in this clone: run git fetch --unshallow, then test again`,
     )
   }
-  run(`git archive ${commit} | tar -x -C ${folder}`, ROOT)
+
+  run(`git archive ${commit} | tar -x -C '${folder}'`, ROOT)
   // Only their builds need terser and range-parser, which are among our development dependencies
   // for this reason. They also inline tweetnacl.
-  symlinkSync(join(ROOT, 'node_modules'), join(folder, 'node_modules'))
-  // Their types were checked when they were released.
-  run("sed -i 's/tsc -p/tsc --noCheck -p/g' package.json && npm run build", folder)
+  symlinkSync('../../node_modules', join(folder, 'node_modules'))
+
+  // The tests need only the JavaScript, which Rollup writes without tsc.
+  if (existsSync(join(folder, 'rollup.config.mjs'))) {
+    run("sed -i '/^export default/s/declarations, //' rollup.config.mjs")
+    run('node_modules/.bin/rollup --config --silent')
+  } else run("sed -i 's/tsc -p/tsc --noCheck -p/g' package.json && npm run build")
+
   // Fails if a package is missing that only the former version needs.
-  run('node dist/src/cli/main.js --version', folder)
-  return folder
+  run('node dist/src/cli/main.js --version')
 }

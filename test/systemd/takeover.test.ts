@@ -30,7 +30,7 @@ function noting(version: string): string {
 }
 
 t.test('0.5.0 installs a machine, as its guide says', async (t) => {
-  const release = buildRelease(t, '54404f15')
+  const release = buildRelease('54404f15')
   const former = join(laptop.home, 'former')
   for (const [name, path] of ownFiles(release))
     cpSync(path, join(former, 'node_modules/lyre', name))

@@ -3,5 +3,5 @@
  * once.
  */
 
-import './former/calls.ts'
-import './former/files.ts'
+import './calls.ts'
+import './files.ts'

@@ -5,16 +5,16 @@
  */
 
 import t, { type Test } from 'tap'
-import { type Child, type Line, startChild } from '../support/child.ts'
-import { MAIN } from '../support/command.ts'
-import { freePort, portOf } from '../support/nodes.ts'
-import { openRelay } from '../support/relay.ts'
-import { buildRelease } from './release.ts'
+import { type Child, type Line, startChild } from '../../support/child.ts'
+import { MAIN } from '../../support/command.ts'
+import { freePort, portOf } from '../../support/nodes.ts'
+import { openRelay } from '../../support/relay.ts'
+import { buildRelease } from '../release.ts'
 
 const VERSIONS = ['former', 'current'] as const
 type Version = (typeof VERSIONS)[number]
 
-const MAINS = { former: `${buildRelease(t, 'd7816da')}/dist/src/cli/main.js`, current: MAIN }
+const MAINS = { former: `${buildRelease('d7816da')}/dist/src/cli/main.js`, current: MAIN }
 
 interface NodeOptions {
   readonly beaconPort: number
