@@ -16,7 +16,7 @@ npm_packages() {
   plain 600 npm ci --prefix "$1"
 }
 
-# apt_get PACKAGE...: installs those that are missing, if we are root.
+# apt_get PACKAGE...: installs those that are missing, if we are root. Otherwise says so and fails.
 apt_get() {
   local package missing=()
   for package; do
@@ -26,8 +26,11 @@ apt_get() {
   # With RUNLEVEL, a service that comes with a package is not started.
   local install=(env RUNLEVEL=1 DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends
     -o Dpkg::Options::=--force-unsafe-io "${missing[@]}")
-  [ "$(id -u)" -eq 0 ] && { step 600 "${install[@]}" || { step 300 apt-get update && step 600 "${install[@]}"; }; } >/dev/null ||
-    echo "== not installed: ${missing[*]}. On Debian, install them as root with apt-get." >&2
+  if [ "$(id -u)" -eq 0 ] && { step 600 "${install[@]}" || { step 300 apt-get update && step 600 "${install[@]}"; }; } >/dev/null; then
+    return
+  fi
+  echo "not installed: ${missing[*]}. On Debian, install them as root with apt-get"
+  return 1
 }
 
 # debian_early STAGE...: begins to install what the lines `debian PACKAGE...` of these stages name,
@@ -40,13 +43,12 @@ debian_early() {
   in_turn debian apt_get "${packages[@]}"
 }
 
-# debian PACKAGE...: installs them, unless debian_early could. If that fails, the tests that need
-# them fail or skip.
+# debian PACKAGE...: installs them, unless debian_early could.
 debian() {
-  local begun=$SECONDS
+  local begun=$SECONDS missing
   flock "$temporary/debian.lock" true
   if [ $((SECONDS - begun)) -gt 1 ]; then note_time "$begun" "waiting for the packages of Debian"; fi
-  apt_get "$@"
+  missing=$(apt_get "$@") || skipped "the tests that need programs ($missing)"
 }
 
 # npm_binary PACKAGE VERSION NAME: prints the path of an executable from an npm package, or nothing
@@ -79,7 +81,7 @@ runtime() {
   if [ -n "$command" ] && ${command/ run */} --version </dev/null >/dev/null 2>&1; then
     echo "$command"
   else
-    skipped "$name is not available or does not run here"
+    skipped "$name, because it is not available or does not run here"
   fi
 }
 
@@ -148,10 +150,15 @@ as_user_on_oldest() {
   if [[ $stage != *@20 ]] || [ "$(id -u)" -ne 0 ]; then return; fi
   if [ ! -d "$home" ]; then
     mkdir -p "$home/lyre"
-    tar --create --exclude=./.git --exclude=./.tap . | tar --extract --directory "$home/lyre"
+    tar --create --exclude=./.git --exclude=./.tap --exclude=./dist-releases . | tar --extract --directory "$home/lyre"
     chown -R nobody: "$home"
   fi
   as_user=(setpriv --reuid=nobody --regid="$(id -g nobody)" --clear-groups env --chdir="$home/lyre" HOME="$home")
+}
+
+# Tests that install stand-ins for machines skip themselves if they cannot mount.
+use_mounts() {
+  succeeds unshare --mount --uts true || skipped "the tests that install machines, because only root can mount"
 }
 
 # Packs the build once for all tests, and gives them the path in LYRE_TARBALL.

@@ -13,20 +13,34 @@ change_run=(seeds check protocol test@20 contents heavy@26 budgets simulations@2
 
 # These have no version of their own: they name the versions that they need, or their result is the
 # same on all.
-release_run=(check protocol budgets instructions contents seeds versions releases package windows systemd{,-install,-reinstall,-takeover})
+release_run=(check protocol budgets instructions contents seeds versions package windows systemd{,-install,-reinstall,-takeover})
 # These use the sockets, processes, files and memory of Node.js, which differ between its versions.
-release_run+=({test,slow,docs,network}@{20,22,24,26})
-# These mostly test logic, but also ciphers, threads and the simulator's copy of Node.js.
-release_run+=({heavy,simulator,operator,interop}@{20,26})
+release_run+=({test,slow}@{20,22,24,26})
+# These mostly test logic, or use what those above have proved for each version.
+release_run+=({heavy,simulator,operator,interop,releases,docs,network}@{20,26})
 # These test logic or another program. The stage `versions` proves that a seed is the same on all.
 release_run+=({simulations,browser,mqtt,fuzz}@26)
 for file in .ci/stages/{scenarios,swarm}*.sh; do release_run+=("$(basename "$file" .sh)"); done
 release_run+=(bench)
 
-# choose_stages [release] [STAGE[@VERSION]...]: sets `stages`, or says what is wrong and fails.
+# matches_any WORD PATTERN...
+matches_any() {
+  local pattern
+  for pattern in "${@:2}"; do
+    # shellcheck disable=SC2053
+    if [[ $1 = $pattern ]]; then return 0; fi
+  done
+  return 1
+}
+
+# choose_stages [release] [STAGE[@VERSION]...], or choose_stages changed COMMIT: sets `stages`, or
+# says what is wrong and fails.
 choose_stages() {
   local name other is_release=false
-  if [ "${1-}" = release ]; then
+  if [ "${1-}" = changed ]; then
+    choose_changed "${@:2}"
+    return
+  elif [ "${1-}" = release ]; then
     is_release=true
     shift
   fi

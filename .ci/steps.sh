@@ -143,9 +143,17 @@ tap=(npx tap --disable-coverage --reporter=tap)
 # shellcheck disable=SC2034
 one_file=(env TAP_TYPE_STRIP_ONLY=1 node --import=tsx)
 
-# skipped TEXT: says what was not checked, now and in the summary.
+# skipped TEXT: says what was not checked, now and in the summary. That is a failure, unless
+# LYRE_MAY_SKIP names the stage.
 skipped() {
-  echo "== skipped in $stage: $1" | tee -a "$failures" >&2
+  local name=${stage%@*} allowed
+  read -ra allowed <<<"${LYRE_MAY_SKIP-}"
+  if matches_any "$name" "${allowed[@]}" || matches_any "$stage" "${allowed[@]}"; then
+    echo "== skipped in $stage: $1"
+  else
+    echo 1 >>"$failed"
+    echo "== FAILED in $stage: it skipped $1. To accept that, set LYRE_MAY_SKIP=$name"
+  fi | tee -a "$failures" >&2
 }
 
 # sum FILE: adds up its lines.

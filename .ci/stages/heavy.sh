@@ -1,7 +1,11 @@
 # shellcheck shell=bash disable=SC2154
 # The files that are written as quick tests, but take too long for `npm test`.
 
-on_newest plain 300 npm run pretest
+chosen=()
+for suite in test/suites/heavy/*.test.ts; do
+  # The stage `protocol` runs that suite on the newest Node.js.
+  if [[ $stage != *@26 || $suite != */protocol.test.ts ]]; then chosen+=("$suite"); fi
+done
 as_user_on_oldest
-with_compile_cache tests may-skip 1200 "${as_user[@]}" "${tap[@]}" test/suites/heavy/*.test.ts
+with_compile_cache tests may-skip 1200 "${as_user[@]}" "${tap[@]}" "${chosen[@]}"
 only_results

@@ -1,6 +1,5 @@
 # shellcheck shell=bash disable=SC2154
-# Twenty edits of a project, each deployed to stand-ins for machines.
+# Twenty edits of a project in the order of a fresh seed, each deployed to stand-ins for machines.
 
-on_newest plain 300 npm run pretest:slow
 mapfile -t chosen < <(slow_tests operator)
-tests may-skip 1600 "${tap[@]}" --timeout=1500 "${chosen[@]}"
+tests no-skips 1600 env "LYRE_SEEDS=${fresh_seeds%..*}" "${tap[@]}" --timeout=1500 "${chosen[@]}"

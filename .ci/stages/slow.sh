@@ -2,6 +2,7 @@
 # The slow tests with real sockets, processes and memory: churn, floods and leaks.
 
 on_newest plain 300 npm run pretest:slow
+use_mounts
 mapfile -t chosen < <(slow_tests slow)
 # Some of these compute for minutes. With the usual six jobs, two slow cores would not finish them
 # within their time limit.

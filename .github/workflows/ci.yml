@@ -59,6 +59,8 @@ jobs:
       - run: .ci/run "$STAGE"
         env:
           STAGE: ${{ matrix.stage }}
+          # The budgets of instructions hold for one kind of processor, and runners differ.
+          LYRE_MAY_SKIP: instructions
 
   audit:
     runs-on: ubuntu-latest

@@ -1,15 +1,18 @@
 /**
  * An operator makes twenty edits, and only types `lyre deploy` with the flags that it asks for.
- * After each success, the programs have what the project says. SEED chooses other edits.
+ * After each success, the programs have what the project says. LYRE_SEEDS chooses other edits.
  */
 
 import * as fs from 'node:fs'
 import t, { type Test } from 'tap'
+import { chooseSeeds } from '../../../support/seeds.ts'
 import { begin, NEEDS_MOUNTS, write } from '../../../support/stand-ins.ts'
 
-const SEED = Number(process.env.SEED ?? 1)
 const LONG = { ...NEEDS_MOUNTS, timeout: 1_500_000 }
-t.setTimeout(LONG.timeout)
+const SEEDS = chooseSeeds(1)
+t.setTimeout(LONG.timeout * SEEDS.length)
+
+const MODULUS = 2_147_483_647
 
 /** A program prints what it has got, and the name with which it has created its state. */
 const sourceOf = (code) => `import fs from 'node:fs'
@@ -72,7 +75,7 @@ function compare(t: Test, top, machine, { PIN, pump, fan }) {
   t.strictSame(Object.fromEntries(got), Object.fromEntries(wanted), `${machine} runs the project`)
 }
 
-t.test(`after each success, the machines run the project (seed ${SEED})`, LONG, async (t) => {
+async function operate(t: Test, seed: number) {
   const { top, project, env, addMachine, lyre, on } = await begin(t)
   delete env.LYRE_INSTALL_ENV
   const program = (name, more) => ({
@@ -101,8 +104,8 @@ t.test(`after each success, the machines run the project (seed ${SEED})`, LONG, 
   const switchB = (action) => on('b', `cd /etc/systemd/system; systemctl ${action} *.service`)
 
   const edits = [...Object.entries(EDITS), ...Object.entries(EDITS)]
-  for (let step = 1, random = SEED; edits.length > 0; step++) {
-    random = (random * 48_271) % 2_147_483_647
+  for (let step = 1, random = seed % MODULUS; edits.length > 0; step++) {
+    random = (random * 48_271) % MODULUS
     const [[what, edit]] = edits.splice(random % edits.length, 1)
     const isOff = step % 5 === 3
     edit(site, step)
@@ -133,4 +136,10 @@ t.test(`after each success, the machines run the project (seed ${SEED})`, LONG, 
     code: 2,
     errors: /fan21.mjs, which the previous version lacks/,
   })
-})
+}
+
+for (const seed of SEEDS) {
+  t.test(`after each success, the machines run the project (LYRE_SEEDS=${seed})`, LONG, (t) =>
+    operate(t, seed),
+  )
+}
