@@ -45,11 +45,14 @@ function build(commit: string, folder: string): void {
   // for this reason. They also inline tweetnacl.
   symlinkSync('../../node_modules', join(folder, 'node_modules'))
 
-  // The tests need only the JavaScript, which Rollup writes without tsc.
-  if (existsSync(join(folder, 'rollup.config.mjs'))) {
-    run("sed -i '/^export default/s/declarations, //' rollup.config.mjs")
-    run('node_modules/.bin/rollup --config --silent')
-  } else run("sed -i 's/tsc -p/tsc --noCheck -p/g' package.json && npm run build")
+  // The tests need only the JavaScript. The builds before 0.6.0 cannot write that without tsc.
+  const isSeparable = "grep -qs '^export default .*declarations, ' rollup.config.mjs"
+  run(`if ${isSeparable}; then
+    sed -i '/^export default/s/declarations, //' rollup.config.mjs
+    node_modules/.bin/rollup --config --silent
+  else
+    sed -i 's/tsc -p/tsc --noCheck -p/g' package.json && npm run build
+  fi`)
 
   // Fails if a package is missing that only the former version needs.
   run('node dist/src/cli/main.js --version')
