@@ -10,7 +10,7 @@ const ORDER = {
     'base < zre < zmtp, channels, descriptions, feeds, files, leaders, log, services, status < devices, updates < mqtt, security, peers, sockets < discovery, values < maps < former-names.ts < index.ts',
   'src/':
     'errors.ts + base + host < node < libraries < create.ts < index.ts < json-lines, project < fleet',
-  'src/fleet/': 'common < plan < systemd < installer < laptop, updater',
+  'src/fleet/': 'common < plan < survey < verdict < systemd < installer < laptop, updater < deploy',
   'src/host/': 'host.ts + socket-host.ts < saving < disk < system',
   'src/node/':
     'reporting < lifecycle < mistakes, security < transport < discovery < channels < descriptions, log, values < status < *.ts + devices < collector, pairing, prometheus',

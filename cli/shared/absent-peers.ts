@@ -1,6 +1,7 @@
 // Remembers which peers are quiet, have left or are ignored, and recognizes a person who comes back
 // under another name.
 
+import { stableIdOf } from '../../src/fleet/common/peer-names.ts'
 import type { ExitCause, Lyre, LyreEvent, OverrunEvent, Peer } from '../../src/index.ts'
 import { dropOldest } from './bounded-cache.ts'
 
@@ -16,7 +17,6 @@ const IGNORED_MAX = 1_000
  * peer left its groups first, as a chat does when it really ends.
  */
 const RETURN_MS = 2_000
-const STABLE_ID = /^[0-9a-f]{32}$/
 
 /** When a peer left, and why. */
 export interface Gone {
@@ -43,12 +43,6 @@ interface Departure extends Gone {
  */
 export function personOf({ uuid, headers }: Pick<Peer, 'uuid' | 'headers'>): string {
   return stableIdOf(headers) ?? uuid
-}
-
-/** The stable id in the headers of a peer, if it has one. */
-export function stableIdOf(headers: Peer['headers']): string | undefined {
-  const id = headers['X-LYRE-ID']
-  return id !== undefined && STABLE_ID.test(id) ? id : undefined
 }
 
 export class AbsentPeers {

@@ -7,8 +7,6 @@ import type { Project } from '../../src/project/model.ts'
 
 /** The device that owns the list. The dashboard and commands with --dev use its key. */
 export const DEV_OWNER = 'lyre-dev'
-/** Marks the device of a machine that has left the file. */
-export const FORMER_ROLE = 'lyre-dev-former'
 
 /** The options of a node in the network of `lyre dev`. */
 export interface DevNetwork {

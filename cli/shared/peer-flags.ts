@@ -4,10 +4,10 @@ import type { Command } from 'commander'
 import { comparePeers, sorted } from '../../src/base/sort-order.ts'
 import { listNames, sanitize } from '../../src/base/wording.ts'
 import { describeMissing } from '../../src/fleet/common/incomplete-results.ts'
+import { type KnownPeer, matchesPeer, SHORT_UUID } from '../../src/fleet/common/peer-names.ts'
 import { isTab } from '../../src/fleet/common/visitor-headers.ts'
 import { type Lyre, type Peer, TimeoutError, UsageError } from '../../src/index.ts'
 import { peersOf } from '../../src/json-lines/commands.ts'
-import { stableIdOf } from './absent-peers.ts'
 import { hintsOf } from './event-formatter.ts'
 import { parseText } from './flags.ts'
 import { createFlag, repeated } from './subcommand.ts'
@@ -25,8 +25,6 @@ interface PeerFlagOptions {
   readonly prefix?: readonly string[]
 }
 
-/** The first digits of a uuid, alone or as chat and watch show them: `bob#4f1c2a`. */
-const SHORT_UUID = /^(?:(.*)#)?([0-9a-f]{6,32})$/s
 const UNPROVED = 'is a stable id, which any device can claim: use the name of the peer'
 
 /** Adds --peer, for one peer. */
@@ -76,22 +74,6 @@ function withAlias(
     if (source === 'cli') subcommand.setOptionValue(key, undefined)
     else if (peer === undefined || otherSource === 'cli') subcommand.setOptionValue('peer', other)
   })
-}
-
-/** What is known of a peer. Saved logs may lack its uuid. */
-type KnownPeer = Pick<Peer, 'name'> & {
-  readonly uuid?: string | undefined
-  readonly headers?: Peer['headers']
-}
-
-/**
- * Whether `word` is the peer's name, its stable id, its uuid, or a prefix of the uuid with at least
- * six digits.
- */
-export function matchesPeer({ name, uuid = '', headers = {} }: KnownPeer, word: string): boolean {
-  if (word === name || word === stableIdOf(headers)) return true
-  const [, before = name, digits] = SHORT_UUID.exec(word) ?? []
-  return digits !== undefined && before === name && uuid.startsWith(digits)
 }
 
 /** Whether a peer passes the --peer filter. */

@@ -2,6 +2,7 @@
 
 import { cpSync, existsSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
+import { FORMER_ROLE } from '../../../src/fleet/common/device-listing.ts'
 import { asVisitor } from '../../../src/fleet/common/visitor-headers.ts'
 import { createLyre, openPairing, pairWith, TimeoutError } from '../../../src/index.ts'
 import { type Devices, devices, initDevices } from '../../../src/libraries/devices/index.ts'
@@ -13,7 +14,7 @@ import {
   rulesOf,
   withdrawnRightsOf,
 } from '../../../src/project/rights.ts'
-import { DEV_OWNER, devNetworkOf, FORMER_ROLE } from '../../shared/dev-folder.ts'
+import { DEV_OWNER, devNetworkOf } from '../../shared/dev-folder.ts'
 import { devHomeOf } from './environment.ts'
 
 const NO_WAIT = { timeoutMs: 0 }

@@ -1,11 +1,11 @@
 // Brings the rules of a project file into the list of devices, and describes how the two differ.
 
+import { listingOf } from '../../../src/fleet/common/device-listing.ts'
 import { isRefused } from '../../../src/fleet/common/refusal.ts'
 import { commandFor } from '../../../src/fleet/common/typed-commands.ts'
 import {
   describeRefusal,
   isOwner,
-  listingOf,
   saveRules,
   showChanges,
   unenforcedNotes,

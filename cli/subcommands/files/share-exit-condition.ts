@@ -1,8 +1,8 @@
 // Decides when `lyre share` ends, and with which code.
 
 import { sorted } from '../../../src/base/sort-order.ts'
+import { matchesPeer } from '../../../src/fleet/common/peer-names.ts'
 import type { FleetMember } from '../../../src/libraries/files/index.ts'
-import { matchesPeer } from '../../shared/peer-flags.ts'
 
 /** The flags that say when to end. */
 export interface Goal {

@@ -1,6 +1,7 @@
 // The flags that the subcommands of `lyre log` share, and the records that they choose.
 
 import { type Command, InvalidArgumentError } from 'commander'
+import { matchesPeer } from '../../../src/fleet/common/peer-names.ts'
 import {
   LOG_EVENTS,
   LOG_LEVELS,
@@ -10,7 +11,7 @@ import {
 } from '../../../src/index.ts'
 import { uncoloured } from '../../../src/json-lines/strip-ansi.ts'
 import { parseDuration, parseText, parseTime } from '../../shared/flags.ts'
-import { matchesPeer, withPeerFilter } from '../../shared/peer-flags.ts'
+import { withPeerFilter } from '../../shared/peer-flags.ts'
 import { repeated, SharedFlag } from '../../shared/subcommand.ts'
 
 /** The flags that select which lines to show. */

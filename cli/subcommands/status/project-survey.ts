@@ -1,9 +1,9 @@
 // Adds to the status what only the project file shows: missing machines, and other settings.
 
 import { basename } from 'node:path'
+import { listingOf } from '../../../src/fleet/common/device-listing.ts'
 import { commandFor } from '../../../src/fleet/common/typed-commands.ts'
 import { isPassiveVisitor, isVisitor } from '../../../src/fleet/common/visitor-headers.ts'
-import { listingOf } from '../../../src/fleet/laptop/device-list.ts'
 import {
   adviseInstall,
   compareMachines,
@@ -19,11 +19,11 @@ import {
   hasDifferentCode,
   runningCodeOf,
 } from '../../../src/fleet/plan/running-code.ts'
+import type { Survey } from '../../../src/fleet/survey/node-summary.ts'
 import type { Lyre } from '../../../src/index.ts'
 import type { Installation } from '../../../src/libraries/files/index.ts'
 import type { Project } from '../../../src/project/model.ts'
 import { lackingRulesOf } from '../devices/project-rules.ts'
-import type { Survey } from './node-summary.ts'
 
 export interface ProjectSurvey extends Survey {
   /** Only with a project file. */

@@ -2,9 +2,20 @@
 
 import { withMore } from '../../../protocol/base/short-lists.ts'
 import { listNames, sanitize } from '../../../src/base/wording.ts'
+import { listingOf } from '../../../src/fleet/common/device-listing.ts'
 import { FIREWALL_ADVICE } from '../../../src/fleet/common/incomplete-results.ts'
-import { listingOf } from '../../../src/fleet/laptop/device-list.ts'
 import { findMachines } from '../../../src/fleet/laptop/installed-machines.ts'
+import type { DeviceRow } from '../../../src/fleet/survey/device-presence.ts'
+import {
+  findDuplicateServers,
+  withDuplicateServers,
+} from '../../../src/fleet/survey/duplicate-servers.ts'
+import {
+  isUnconnected,
+  type NodeSearch,
+  searchNodes,
+} from '../../../src/fleet/survey/node-search.ts'
+import { type Row, type Survey, surveyOf } from '../../../src/fleet/survey/node-summary.ts'
 import {
   describeNoticers,
   findingsOf,
@@ -34,10 +45,6 @@ import { formatCompactAge } from '../../terminal/durations.ts'
 import { tableOf } from '../../terminal/table.ts'
 import { describeMissingKey } from '../devices/joining.ts'
 import { describeRights } from '../devices/project-rules.ts'
-import type { DeviceRow } from './device-presence.ts'
-import { findDuplicateServers, withDuplicateServers } from './duplicate-servers.ts'
-import { isUnconnected, type NodeSearch, searchNodes } from './node-search.ts'
-import { type Row, type Survey, surveyOf } from './node-summary.ts'
 import {
   absenceWarnings,
   describeMachines,

@@ -2,8 +2,8 @@
 // line for each message. Messages of nodes for which there is no column are described in words.
 
 import { sanitize } from '../../../src/base/wording.ts'
+import { matchesPeer } from '../../../src/fleet/common/peer-names.ts'
 import { BoundedCache } from '../../shared/bounded-cache.ts'
-import { matchesPeer } from '../../shared/peer-flags.ts'
 import { fill } from '../../terminal/table.ts'
 import { textWidth } from '../../terminal/text-width.ts'
 import type { Captured } from './capture.ts'

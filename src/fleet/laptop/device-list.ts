@@ -105,8 +105,3 @@ export function describeRefusal(lyre: Lyre, project: Project): string {
 export function ignoreTimeout(error: unknown): void {
   if (!(error instanceof TimeoutError)) throw error
 }
-
-/** The device list, or undefined if the node has no device key. */
-export function listingOf(lyre: Lyre): DeviceListing | undefined {
-  return hasDevices(lyre) ? devices(lyre).list() : undefined
-}

@@ -1,8 +1,8 @@
 /** `lyre status`. */
 
 import t from 'tap'
-import { surveyOf } from '../../../cli/subcommands/status/node-summary.ts'
 import manifest from '../../../package.json' with { type: 'json' }
+import { surveyOf } from '../../../src/fleet/survey/node-summary.ts'
 import { vote } from '../../../src/libraries/leaders/index.ts'
 import { defineService, serve } from '../../../src/libraries/services/index.ts'
 import { Problems } from '../../../src/node/reporting/problems.ts'

@@ -1,7 +1,7 @@
 // The search of `lyre status`. Two laptops with firewalls cannot connect, and a command that runs
 // on the other one says nothing about the health of the installation.
 
-import type { FindOptions, Lyre, Peer, Synced } from '../../../src/index.ts'
+import type { FindOptions, Lyre, Peer, Synced } from '../../index.ts'
 
 /** The result of a search. */
 export interface NodeSearch extends Synced {

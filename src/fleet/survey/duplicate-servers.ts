@@ -1,11 +1,11 @@
 // The warning `server-duplicate`. A spare on the bench that has the name and the service of an
 // installed node takes some of its calls, and neither node notices.
 
-import { listNames } from '../../../src/base/wording.ts'
-import { addressOf } from '../../../src/fleet/common/program-nodes.ts'
-import type { FindOptions, Lyre, Peer, PeerStatus, Problem } from '../../../src/index.ts'
-import { findServers, servers } from '../../../src/libraries/services/index.ts'
-import { stableIdOf } from '../../shared/absent-peers.ts'
+import { listNames } from '../../base/wording.ts'
+import type { FindOptions, Lyre, Peer, PeerStatus, Problem } from '../../index.ts'
+import { findServers, servers } from '../../libraries/services/index.ts'
+import { stableIdOf } from '../common/peer-names.ts'
+import { addressOf } from '../common/program-nodes.ts'
 
 /** Waits for the services of the peers, but only if some of them share a name. */
 export async function findDuplicateServers(lyre: Lyre, options: FindOptions): Promise<void> {

@@ -2,13 +2,13 @@
 // whether the result is complete.
 
 import { listFirst } from '../../../protocol/base/short-lists.ts'
-import { compareTexts, sorted } from '../../../src/base/sort-order.ts'
-import { pluralize } from '../../../src/base/wording.ts'
-import { isNameless, isTab, isVisitor } from '../../../src/fleet/common/visitor-headers.ts'
-import { listingOf } from '../../../src/fleet/laptop/device-list.ts'
-import type { Device, Lyre, Peer, PeerStatus, Problem } from '../../../src/index.ts'
-import { type SharedCause, sharedCausesOf } from '../../../src/index.ts'
-import { matchesPeer } from '../../shared/peer-flags.ts'
+import { compareTexts, sorted } from '../../base/sort-order.ts'
+import { pluralize } from '../../base/wording.ts'
+import type { Device, Lyre, Peer, PeerStatus, Problem } from '../../index.ts'
+import { type SharedCause, sharedCausesOf } from '../../index.ts'
+import { listingOf } from '../common/device-listing.ts'
+import { matchesPeer } from '../common/peer-names.ts'
+import { isNameless, isTab, isVisitor } from '../common/visitor-headers.ts'
 import { type DeviceRow, deviceOfName, deviceRowsOf } from './device-presence.ts'
 import type { NodeSearch } from './node-search.ts'
 

@@ -1,8 +1,8 @@
 // Determines which listed devices have a node online.
 
-import type { Device, Lyre } from '../../../src/index.ts'
-import type { DeviceListing } from '../../../src/libraries/devices/index.ts'
-import { FORMER_ROLE } from '../../shared/dev-folder.ts'
+import type { Device, Lyre } from '../../index.ts'
+import type { DeviceListing } from '../../libraries/devices/index.ts'
+import { FORMER_ROLE } from '../common/device-listing.ts'
 
 /** One listed device. */
 export interface DeviceRow extends Omit<Device, 'via'> {
