@@ -5,7 +5,7 @@ import { join, posix, resolve, sep } from 'node:path'
 import ignore from 'ignore'
 import { isFolder, refuse, SCRIPT } from './app-folder.ts'
 import { readCompilerOptions } from './compiler-options.ts'
-import { readEnvFile } from './env-file.ts'
+import { readEnvFile, unreadValueWarnings } from './env-file.ts'
 import { isDataFolder, type Project } from './model.ts'
 import { listFiles } from './own-files.ts'
 import { readPackageJson } from './package-json.ts'
@@ -93,7 +93,7 @@ export function leftBehindWarnings(project: Project): string[] {
       `no program gets ${unused.join(', ')} from .env, which stays on this computer: add what a program needs to its "secrets" or "env"`,
     )
   }
-  return warnings
+  return [...warnings, ...unreadValueWarnings(project, '.env')]
 }
 
 function describeLocalData({ app }: Project, path: string): string {

@@ -4,6 +4,7 @@ import { mkdirSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { UsageError } from '../../../src/index.ts'
 import type { Environment } from '../../../src/node/flag-options.ts'
+import { unreadValueWarnings } from '../../../src/project/env-file.ts'
 import { nodeNameOf, type Project } from '../../../src/project/model.ts'
 import type { ProgramDescription } from '../../../src/project/program-description.ts'
 import { describeInProject } from '../../../src/project/program-description.ts'
@@ -50,7 +51,7 @@ export function prepareLaunches(
 ): LaunchPlan {
   const preload = writePreload(project)
   const launches: Launch[] = []
-  const notes = new Set<string>()
+  const notes = new Set(unreadValueWarnings(project, DEV_ENV_FILE))
 
   for (const machine of project.machines) {
     for (const program of machine.programs) {

@@ -30,3 +30,21 @@ t.test('a value that is cut at # or keeps a backslash gets a warning', async (t)
   t.match([A.warning, B.warning], [/:1: .* cut at #/, /:2: .* keeps the backslash/])
   t.same(C, { value: 'one#two' })
 })
+
+t.test('a line in another encoding than its file is refused, not skipped', async (t) => {
+  const wide = (text) => Buffer.from(text, 'utf16le')
+  for (const parts of [
+    [Buffer.from('A=1\nB=old\n'), wide('B=new\r\n')],
+    [Buffer.from('A=1\nB=old\n'), wide('\ufeffB=new\r\n')],
+    [wide('\ufeffA=1\r\nB=old\r\n'), Buffer.from('B=new\n')],
+  ]) {
+    const { A, B } = read(t, Buffer.concat(parts))
+    t.same(A, { value: '1' })
+    t.match(B.refusal, /\.env:3: the value of B cannot be decoded/)
+  }
+})
+
+t.test('a value in UTF-32 is refused', async (t) => {
+  const bytes = Buffer.from(Uint32Array.from('\ufeffA=1\n', (one) => one.charCodeAt(0)).buffer)
+  t.match(read(t, bytes).A.refusal, /UTF-32/)
+})

@@ -45,3 +45,9 @@ t.test('what tsc leaves behind is refused, and what it does not copy is named', 
   t.throws(() => checkSourcesExist(running('old/new.js')), /new.js is left from an earlier build/)
   t.match(leftBehindWarnings(running('new.js')), [/^public\/ stays/])
 })
+
+t.test('a secret that cannot be decoded is named, even if no machine needs a value', async (t) => {
+  const programs = { sensor: { run: 'a.js', secrets: ['TOKEN'] } }
+  const { project } = createProject(t, { programs }, { '.env': Buffer.from('TOKEN=ü', 'latin1') })
+  t.match(leftBehindWarnings(project), [/the value of TOKEN cannot be decoded/])
+})
