@@ -12,6 +12,8 @@ export interface PackageJson {
   /** The wanted range of each production package. */
   readonly dependencies: ReadonlyMap<string, unknown>
   readonly devDependencies: readonly string[]
+  /** The packages whose ranges npm, pnpm or Yarn is told to replace. */
+  readonly overridden: readonly string[]
   readonly scripts: Readonly<Record<string, unknown>>
 }
 
@@ -19,15 +21,19 @@ export interface PackageJson {
 export function readPackageJson(folder: string): PackageJson | undefined {
   try {
     const text = readFileSync(join(folder, 'package.json'), 'utf8')
-    const { name, main, version, dependencies, devDependencies, scripts } = JSON.parse(
-      text.replace(/^\uFEFF/, ''),
-    )
+    const fields = JSON.parse(text.replace(/^\uFEFF/, ''))
+    const { name, main, version, dependencies, devDependencies, scripts } = fields
     return {
       folder,
       name: typeof name === 'string' ? name : undefined,
       main: typeof main === 'string' ? main : undefined,
       version: typeof version === 'string' ? version : undefined,
       dependencies: new Map(Object.entries(Object(dependencies))),
+      overridden: Object.keys({
+        ...fields.overrides,
+        ...fields.resolutions,
+        ...fields.pnpm?.overrides,
+      }),
       scripts: Object(scripts),
       devDependencies: Object.keys(Object(devDependencies)),
     }
@@ -42,18 +48,4 @@ export function findPackageJson(folder: string): PackageJson | undefined {
   const found = readPackageJson(path)
   if (found?.name || found?.main || found?.devDependencies.length) return found
   return dirname(path) === path ? undefined : findPackageJson(dirname(path))
-}
-
-/** Warns of packages that are older than package.json allows, as after a `git pull`. */
-export function stalePackageWarnings(folder: string): string[] {
-  const project = findPackageJson(folder)
-  if (project === undefined) return []
-
-  return [...project.dependencies].flatMap(([name, range]) => {
-    const [, least] = /^(?:[~^]|>=)?(\d[\d.]*)$/.exec(String(range)) ?? []
-    const version = readPackageJson(join(project.folder, 'node_modules', name))?.version
-    if (least === undefined || version === undefined) return []
-    if (version.localeCompare(least, 'en', { numeric: true }) >= 0) return []
-    return `this computer has ${name} ${version}, but package.json asks for ${range}: run npm install, and then this command again`
-  })
 }

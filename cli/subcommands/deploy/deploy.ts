@@ -2,6 +2,7 @@
 
 import { basename } from 'node:path'
 import { sanitize } from '../../../src/base/wording.ts'
+import { checkPackages } from '../../../src/fleet/common/stale-packages.ts'
 import { commandFor, ownCommand, typedWord } from '../../../src/fleet/common/typed-commands.ts'
 import { PUBLISHER_HEADERS } from '../../../src/fleet/common/visitor-headers.ts'
 import { refuseOtherPackage } from '../../../src/fleet/laptop/installed-project.ts'
@@ -22,7 +23,6 @@ import {
   keylessWarnings,
 } from '../../../src/project/app-programs.ts'
 import type { Project } from '../../../src/project/model.ts'
-import { stalePackageWarnings } from '../../../src/project/package-json.ts'
 import { DEFAULT_GROUP } from '../../../src/project/setting-parsers.ts'
 import {
   integer,
@@ -181,10 +181,11 @@ async function deployProject(
   )
 }
 
-function rollOut(source: Source, settings: DeploySettings, io: ProcessIo): Promise<number> {
+async function rollOut(source: Source, settings: DeploySettings, io: ProcessIo): Promise<number> {
   const { folder, group, project, leftBehind = [] } = source
   const { name = defaultName(), back } = settings
-  const warnings = folder === undefined || back ? [] : projectWarnings(folder, settings, project)
+  const warnings =
+    folder === undefined || back ? [] : await projectWarnings(folder, settings, project)
   const options = { headers: PUBLISHER_HEADERS }
 
   return visit({ ...settings, name, options }, io, async (visit) => {
@@ -331,12 +332,20 @@ function checkFileFlags(settings: DeploySettings): void {
   if (back && flag !== undefined) throw new UsageError(`--back sends no files: leave out ${flag}`)
 }
 
-/** Names what may go wrong on the machines, as far as the files on this computer show it. */
-function projectWarnings(
+/**
+ * Names what may go wrong on the machines, as far as the files on this computer show it.
+ * @throws UsageError if stale packages would travel.
+ */
+async function projectWarnings(
   folder: string,
-  { withoutPackages }: DeploySettings,
+  { withoutPackages, packages, exclude = [], yes, codeOnly }: DeploySettings,
   project?: Project,
-): string[] {
+): Promise<string[]> {
+  const check = {
+    exclude: [...(project?.exclude ?? []), ...exclude],
+    // The packages of a mere folder stay here, unless a machine asks for them.
+    isAccepted: yes || codeOnly || !(project || packages),
+  }
   const programs =
     project?.programs.flatMap(({ kind, command }) => (kind === 'run' ? command.slice(0, 1) : [])) ??
     guessPrograms(folder)
@@ -346,6 +355,6 @@ function projectWarnings(
       (file) =>
         `${file} has interface: '127.0.0.1', so other machines will not see it unless LYRE_INTERFACE is set: remove that option`,
     ),
-    ...(withoutPackages ? [] : stalePackageWarnings(folder)),
+    ...(withoutPackages ? [] : await checkPackages(folder, check)),
   ]
 }

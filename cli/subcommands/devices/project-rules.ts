@@ -33,7 +33,7 @@ export interface ConsentFlags {
   readonly dryRun?: true
 }
 
-export const YES_HELP = 'with a project file: change the list of devices without asking'
+export const YES_HELP = 'change the list of devices or a group, and send stale packages'
 
 /** Adds the rules that a deploy needs. A machine that is no owner only warns of them. */
 export async function addRulesForDeploy(

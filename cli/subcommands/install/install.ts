@@ -1,10 +1,12 @@
 // `lyre install`: sets up machines with an application, its keys, its services and its updates.
 
 import { sanitize } from '../../../src/base/wording.ts'
+import { checkPackages } from '../../../src/fleet/common/stale-packages.ts'
 import { commandFor, ownCommand, typedWord } from '../../../src/fleet/common/typed-commands.ts'
 import type { Result } from '../../../src/fleet/laptop/run.ts'
 import type { Wanted } from '../../../src/fleet/plan/wanted.ts'
 import { UsageError } from '../../../src/index.ts'
+import { unreadValueWarnings } from '../../../src/project/env-file.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import { projectOf } from '../../shared/project.ts'
 import { buildForMachines } from '../../shared/project-build.ts'
@@ -45,8 +47,7 @@ async function run(flags: InstallFlags, io: ProcessIo, given: readonly string[])
   if (flags.open) throw new UsageError('updates need a sealed network: leave out --open')
   const project = flags.app === undefined ? projectOf(flags, io) : undefined
   const wanted = project ? wantedByProject(project, flags, given) : wantedByFlags(flags, given)
-  const isBuilt = project && !flags.remove && !flags.settingsOnly
-  const warnings = isBuilt ? await buildForMachines(project, io) : []
+  const warnings = flags.remove ? [] : await prepare(wanted, flags, io)
 
   return await perform(flags, io, async (hooks) => {
     for (const warning of warnings) hooks.warn(sanitize(warning))
@@ -57,6 +58,21 @@ async function run(flags: InstallFlags, io: ProcessIo, given: readonly string[])
       hooks.print(`Send the next version with: ${deployCommandOf(wanted, flags, first)}`)
     return exitCode
   })
+}
+
+/**
+ * Builds and checks what the machines get, before the command connects to any.
+ * @returns warnings.
+ */
+async function prepare(
+  { project, folder }: Wanted,
+  { settingsOnly, exclude, yes, dryRun }: InstallFlags,
+  io: ProcessIo,
+): Promise<string[]> {
+  if (settingsOnly) return project ? unreadValueWarnings(project, '.env') : []
+  const leftBehind = project ? await buildForMachines(project, io) : []
+  const check = { exclude: project?.exclude ?? exclude, isAccepted: yes ?? dryRun }
+  return [...leftBehind, ...(await checkPackages(folder, check))]
 }
 
 function deployCommandOf(

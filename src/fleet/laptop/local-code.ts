@@ -13,7 +13,7 @@ import {
 } from '../../project/app-programs.ts'
 import { filesOf, merge } from '../../project/installed-settings.ts'
 import { APPS } from '../../project/machine-paths.ts'
-import { findPackageJson, stalePackageWarnings } from '../../project/package-json.ts'
+import { findPackageJson } from '../../project/package-json.ts'
 import { typeScriptNeedOf } from '../../project/typescript-needs.ts'
 import { localStore } from '../common/versions.ts'
 import type { Findings } from '../plan/findings.ts'
@@ -96,10 +96,7 @@ export class LocalCode {
       ...listing,
       filesWithoutLyre: needsLyre ? filesWithoutLyre(folder, listing.entries) : [],
       texts: new Map(files.map((file) => [file, readProgramText(folder, file)])),
-      warnings: [
-        ...stalePackageWarnings(folder),
-        ...(isFirstByFlags ? envFileWarnings(this.#wanted) : []),
-      ],
+      warnings: isFirstByFlags ? envFileWarnings(this.#wanted) : [],
     }
   }
 

@@ -1,0 +1,99 @@
+/** Packages that differ from package.json or from the lock file do not travel. */
+
+import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import t from 'tap'
+import { checkPackages } from '../../../src/fleet/common/stale-packages.ts'
+import { newFolder } from '../../support/folders.ts'
+import { NEEDS_LINKS } from '../../support/platform.ts'
+
+const ONE = { version: '1.0.0' }
+const NEXT = { version: '1.0.1' }
+
+/** The project needs dates, which needs zones. Only its tests need tester. */
+function createSite(t, files = {}) {
+  const root = newFolder(t)
+  for (const [path, content] of Object.entries({
+    'package.json': { dependencies: { dates: '^1' }, devDependencies: { tester: '^2' } },
+    'node_modules/dates/package.json': { ...ONE, dependencies: { zones: '^1' } },
+    'node_modules/zones/package.json': ONE,
+    'node_modules/tester/package.json': ONE,
+    'dist/main.js': '',
+    ...files,
+  })) {
+    const text = typeof content === 'string' ? content : JSON.stringify(content)
+    mkdirSync(dirname(join(root, path)), { recursive: true })
+    writeFileSync(join(root, path), text)
+  }
+  return root
+}
+
+const check = (t, files, options = {}) => checkPackages(join(createSite(t, files), 'dist'), options)
+const lockWith = (packages) => ({ packages: { 'node_modules/dates': ONE, ...packages } })
+const STALE_ZONES = { 'package-lock.json': lockWith({ 'node_modules/zones': NEXT }) }
+
+t.test('a package outside its range is refused, with the command of its manager', async (t) => {
+  const files = { 'package.json': { dependencies: { dates: '0.9.0' } } }
+  await t.rejects(check(t, files), {
+    name: 'UsageError',
+    message: /dates 1.0.0, .* 0.9.0: run npm/,
+  })
+  await t.rejects(check(t, { ...files, 'pnpm-lock.yaml': '' }), /run pnpm install/)
+})
+
+t.test('an indirect package is compared with each form of the lock file', async (t) => {
+  const first = { dependencies: { dates: { ...ONE, dependencies: { zones: NEXT } } } }
+  for (const files of [
+    STALE_ZONES,
+    { 'npm-shrinkwrap.json': lockWith({ 'node_modules/dates/node_modules/zones': NEXT }) },
+    { 'package-lock.json': first },
+  ])
+    await t.rejects(check(t, files), /zones 1.0.0, but \S+json has 1.0.1/)
+})
+
+t.test('a member of a workspace is compared with the lock file at the top', async (t) => {
+  const root = createSite(t, {
+    'apps/shed/package.json': { dependencies: { dates: '^1' } },
+    'package-lock.json': lockWith({ 'apps/shed': {}, 'node_modules/dates': NEXT }),
+  })
+  await t.rejects(checkPackages(join(root, 'apps/shed')), /dates 1.0.0, but package-lock/)
+})
+
+t.test('another commit or packed file of the same version is refused', async (t) => {
+  for (const sourceOf of [
+    (id) => ({ resolved: `git+ssh://git@example.org/dates#${id}` }),
+    (id) => ({ resolved: 'file:dates.tgz', integrity: `sha512-${id}` }),
+  ]) {
+    const lockOf = (id) => lockWith({ 'node_modules/dates': { ...ONE, ...sourceOf(id) } })
+    const files = { 'node_modules/.package-lock.json': lockOf('a') }
+    t.same(await check(t, { ...files, 'package-lock.json': lockOf('a') }), [])
+    await t.rejects(check(t, { ...files, 'package-lock.json': lockOf('b') }), /has another/)
+  }
+})
+
+t.test('an accepted package and a damaged lock file give warnings', async (t) => {
+  t.match(await check(t, STALE_ZONES, { isAccepted: true }), [/^this computer has zones/])
+  t.match(await check(t, { 'package-lock.json': '<<<<<<<' }), [/not compared .* is damaged/])
+})
+
+t.test('packages that stay behind do not count', async (t) => {
+  t.same(await check(t, { 'package-lock.json': lockWith({ 'node_modules/tester': NEXT }) }), [])
+  t.same(await check(t, STALE_ZONES, { exclude: ['node_modules/dates'] }), [])
+  t.same(await check(t, { ...STALE_ZONES, 'dist/node_modules/own/index.js': '' }), [])
+})
+
+t.test('an overridden range and the lock file of a former manager do not count', async (t) => {
+  const manifest = { dependencies: { dates: '^2' }, resolutions: { dates: '1.0.0' } }
+  t.same(await check(t, { 'package.json': manifest }), [])
+  t.same(await check(t, { ...STALE_ZONES, 'node_modules/.yarn-integrity': '' }), [])
+})
+
+t.test('a linked package does not count', NEEDS_LINKS, async (t) => {
+  const root = createSite(t, {
+    'package.json': { dependencies: { own: '^2' } },
+    'package-lock.json': lockWith({ 'node_modules/own': { version: '2.0.0' } }),
+    'own/package.json': ONE,
+  })
+  symlinkSync(join(root, 'own'), join(root, 'node_modules/own'))
+  t.same(await checkPackages(root), [])
+})
