@@ -8,6 +8,7 @@ import { findPossibleRenames } from '../plan/possible-renames.ts'
 import { entriesOf, machineSecretsOf } from '../plan/wanted.ts'
 import { confirmCheckout } from './checkout.ts'
 import { introduceList } from './first-keys.ts'
+import { confirmGroupChanges } from './group-changes.ts'
 import { describeSplit } from './health-check.ts'
 import { lookAround } from './look.ts'
 import { withMapsHeld } from './moved-maps.ts'
@@ -33,6 +34,7 @@ async function withAnswers(run: Run, look: Look): Promise<Run> {
   const { project } = wanted
   let { order } = wanted
   const { secretRecord: record } = look
+  await confirmGroupChanges(operator, wanted, look.machines)
   if (project === undefined || record === undefined) return run
 
   const { jobs, moves } = planChanges(wanted, look)
