@@ -15,11 +15,13 @@ import {
   unitOf,
   updatesUnitOf,
 } from '../../project/machine-paths.ts'
+import { effectiveSettingsOf } from '../../project/machine-settings.ts'
 import { describeProgram } from '../../project/program-description.ts'
 import { shellWord } from '../common/typed-commands.ts'
 import { HEARTBEAT_VARIABLE } from './first-command.ts'
 import { heartbeatFolderOf } from './heartbeats.ts'
 import { KEY_GROUP } from './machine.ts'
+import { mountWaitScript } from './mount-wait.ts'
 import { privilegeLines } from './program-user.ts'
 
 /** The inputs for generating the units and scripts. */
@@ -55,8 +57,10 @@ function programUnit({ app, settings, groups }: UnitInputs, program: Program): s
   // matches the program's real path.
   const start = isCommand ? [`${currentOf(app)}/${MAIN}`, file] : [`./${file}`]
   const words = [...start, ...args].map(unitWord)
+  const { writable: outer } = effectiveSettingsOf(settings)
   return unit(app, unitOf(app, program), `Lyre program ${state}`, [
-    `ExecStartPre=+/bin/sh ${currentOf(app)}/data.sh`,
+    [`ExecStartPre=+/bin/sh ${currentOf(app)}/data.sh`, ...outer.map(unitWord)].join(' '),
+    ...(outer.length > 0 ? ['TimeoutStartSec=10min'] : []),
     `ExecStart=${currentOf(app)}/node --max-semi-space-size=2 ${words.join(' ')}`,
     `WorkingDirectory=${folder}`,
     ...privilegeLines(app, description, groups),
@@ -129,9 +133,12 @@ WantedBy=multi-user.target
 `
 }
 
-/** A script that gives the data paths to the user of the program that starts. */
+/**
+ * A script that waits for the disks of the folders that are its arguments, and gives the data paths
+ * to the user of the program that starts.
+ */
 export function dataScript(app: string): string {
-  return `home=$(readlink ${APPS}/${app})
+  return `${mountWaitScript(app)}home=$(readlink ${APPS}/${app})
 data=${APPS}/\${home%%/*}/data
 [ ! -d "$data" ] || chown --recursive --no-dereference --reference="$RUNTIME_DIRECTORY" "$data" || true
 `

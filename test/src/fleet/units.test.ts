@@ -63,3 +63,10 @@ t.test('systemd accepts the units', { skip }, async (t) => {
     'it would have said so',
   )
 })
+
+t.test('a program waits for the disks of writable, and requires none', async (t) => {
+  const settings = merge({ main: ['main.js'], writable: ['/mnt/my 100% disk'] })
+  const unit = unitsOf({ ...INSTALLATION, settings }).get('app.service')
+  t.match(unit, 'data.sh "/mnt/my 100%% disk"\nTimeoutStartSec=10min\n')
+  t.notMatch(unit, /^(Requires|After)/m)
+})
