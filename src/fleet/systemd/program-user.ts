@@ -1,6 +1,7 @@
 // The system user of an application's programs, and what its units allow it.
 
-import { existsSync } from 'node:fs'
+import { existsSync, realpathSync } from 'node:fs'
+import { dirname, relative } from 'node:path'
 import type { Settings } from '../../project/installed-settings.ts'
 import { APPS, STATES } from '../../project/machine-paths.ts'
 import { effectiveSettingsOf } from '../../project/machine-settings.ts'
@@ -101,24 +102,31 @@ export async function unwritableWarnings(
   const groups = furtherGroupsOf([...ids.keys()]).map((name) => ids.get(name))
   const asProgram = [`--reuid=${user}`, `--regid=${userOf(app)}`, `--groups=${groups.join()}`]
 
+  const may = async (right: '-w' | '-x', folder: string): Promise<boolean> =>
+    (await machine.attempt('setpriv', ...asProgram, 'test', right, machine.at(folder))).isOk
+
+  async function describeCause(folder: string): Promise<string> {
+    if (!existsSync(machine.at(folder)))
+      return 'which is missing: mount or create it, and then run lyre restart'
+    for (const above of foldersAbove(machine, folder)) {
+      if (await may('-x', above)) continue
+      return `because the user ${user} may not enter ${above}: choose a folder outside it, or run sudo chmod o+x ${typedWord(above)} there and install again`
+    }
+    return `as the user ${user}: run sudo chown ${user} ${typedWord(folder)} there, or mount a FAT disk with uid=${user}. The disk must not be read-only`
+  }
+
   const warnings: string[] = []
   for (const folder of writable) {
-    const path = machine.at(folder)
-    const { isOk } = await machine.attempt(
-      'setpriv',
-      ...asProgram,
-      'test',
-      '-w',
-      path,
-      '-a',
-      '-x',
-      path,
-    )
-    if (isOk) continue
-    const cause = existsSync(path)
-      ? `as the user ${user}: run sudo chown ${user} ${typedWord(folder)} there, or mount a FAT disk with uid=${user}. The disk must not be read-only`
-      : 'which is missing: mount or create it, and then run lyre restart'
-    warnings.push(`its programs cannot write in ${folder}, ${cause}`)
+    if ((await may('-w', folder)) && (await may('-x', folder))) continue
+    warnings.push(`its programs cannot write in ${folder}, ${await describeCause(folder)}`)
   }
   return warnings
+}
+
+/** The folders on the way to a folder, and to its target if it is a link. The outer come first. */
+function foldersAbove(machine: Machine, folder: string): string[] {
+  const target = `/${relative(realpathSync(machine.at('/')), realpathSync(machine.at(folder)))}`
+  const above = (path: string): string[] =>
+    dirname(path) === '/' ? [] : [...above(dirname(path)), dirname(path)]
+  return [...above(folder), ...above(target)]
 }

@@ -1,8 +1,11 @@
+import { symlinkSync } from 'node:fs'
 import t from 'tap'
-import { privilegeLines } from '../../../src/fleet/systemd/program-user.ts'
+import { Machine } from '../../../src/fleet/systemd/machine.ts'
+import { privilegeLines, unwritableWarnings } from '../../../src/fleet/systemd/program-user.ts'
 import { type Changes, merge } from '../../../src/project/installed-settings.ts'
 import { describeProgram } from '../../../src/project/program-description.ts'
 import { parseCapability } from '../../../src/project/setting-parsers.ts'
+import { NEEDS_PROC } from '../../support/platform.ts'
 
 const linesOf = (...layers: Changes[]): string =>
   privilegeLines('my.app', describeProgram('my.app', merge(...layers), { name: '' }), [
@@ -23,4 +26,18 @@ t.test('root and capabilities last until they are taken back', async (t) => {
 
 t.test('a misspelled capability is refused', async (t) => {
   t.throws(() => parseCapability('CAP_NETRAW'), /such as CAP_NET_RAW/)
+})
+
+t.test('the advice for a folder names what is in the way', NEEDS_PROC, async (t) => {
+  const root = t.testdir({ home: { ada: { readings: {} } }, srv: {} })
+  symlinkSync('../home/ada/readings', `${root}/srv/link`)
+  const warningsOf = (folder: string, denied: RegExp): Promise<string[]> => {
+    const run = async (_, words) => ({ isOk: !denied.test(words.slice(-2).join(' ')) })
+    return unwritableWarnings(new Machine({ root, run }), 'app', merge({ writable: [folder] }))
+  }
+
+  for (const folder of ['/home/ada/readings', '/srv/link'])
+    t.match(await warningsOf(folder, /home\/ada|link$/), [/sudo chmod o\+x \/home\/ada there/])
+  t.match(await warningsOf('/home/ada/readings', /^-w/), [/sudo chown lyre-app/])
+  t.match(await warningsOf('/home/ada/absent', /absent$/), [/is missing/])
 })
