@@ -2,6 +2,7 @@
 // replace owners.
 
 import { ownCommand } from '../../../src/fleet/common/typed-commands.ts'
+import { renameAdvice } from '../../../src/fleet/plan/renamed-machines.ts'
 import { UsageError } from '../../../src/index.ts'
 import {
   createInvitation,
@@ -48,7 +49,7 @@ interface InviteSettings extends FileSettings, DescriptionSettings {
   readonly as?: string
 }
 
-interface SetSettings extends ListSettings, DescriptionSettings, DecisionSettings {
+interface SetSettings extends ListSettings, ProjectSettings, DescriptionSettings, DecisionSettings {
   readonly rename?: string
   readonly remove?: true
 }
@@ -120,7 +121,8 @@ Examples:
   )
 }
 
-function show(settings: ListSettings, io: ProcessIo): Promise<number> {
+function show(settings: ListSettings & ProjectSettings, io: ProcessIo): Promise<number> {
+  const project = projectOf(settings, io)
   return visitDevices(settings, io, async ({ list, lyre, waiting, print, printJson }) => {
     const spread = await list.spread(waiting)
     const listing = list.list()
@@ -138,7 +140,11 @@ function show(settings: ListSettings, io: ProcessIo): Promise<number> {
     ])
     print(tableOf(['DEVICE', 'ID', 'ROLES', 'NODES', 'LIST'], rows).trimEnd())
     print(`\n${tableOf(['ROLE', 'RIGHT', 'PATTERN'], rulesOf(listing)).trimEnd()}`)
-    const notes = notesOf(listing, keyOnly)
+    const renames = project?.machines.flatMap(({ name }) => {
+      const advice = renameAdvice(project, name, listing)
+      return advice === undefined ? [] : `The list lacks a machine: ${advice}`
+    })
+    const notes = [...notesOf(listing, keyOnly), ...(renames ?? [])]
     if (notes.length > 0) print(`\n${notes.join('\n')}`)
     return lyre.device === undefined || spread.behind.length > 0 ? 1 : 0
   })
@@ -219,8 +225,11 @@ function change(settings: SetSettings, io: ProcessIo, word: string): Promise<num
     throw new UsageError('say what to change, with --role, --node or --rename')
   }
 
+  const project = projectOf(settings, io)
   return visitDevices(settings, io, async (context) => {
     const { list, waiting } = context
+    const advice = project && renameAdvice(project, word, list.list())
+    if (advice) throw new UsageError(`no device is called ${word}: ${advice}`)
     const before = list.device(word)
 
     const edit = (present: readonly string[], given: readonly string[] = []): string[] => {

@@ -7,6 +7,7 @@ import type { MachinePlan, RemovalPlan } from './machine-plan.ts'
 import { planMachine } from './machine-plan.ts'
 import type { Move } from './moves.ts'
 import { findMoves, findWaiting, reviewMove, unseenMoveWarnings } from './moves.ts'
+import { renameAdvice } from './renamed-machines.ts'
 import type { Seen, SeenMachine } from './seen.ts'
 import type { Step } from './steps.ts'
 import { planSteps } from './steps.ts'
@@ -58,15 +59,24 @@ export function planChanges(wanted: Wanted, seen: Seen): Plan {
   if (mistakes.size > 0) return { ...NOTHING, refused: mistakes }
 
   const { refused, ready, moves, warnings } = planMoves(project, order, seen)
-  if (ready.length === 0) return { ...NOTHING, refused }
+  const renames = renameWarnings(project, wanted, seen)
+  if (ready.length === 0) return { ...NOTHING, refused, warnings: renames }
   return {
     refused,
-    warnings,
+    warnings: [...warnings, ...renames],
     list: planList({ project, order, machines: entriesOf(wanted.machines) }, seen.membership),
     maps: findStoredMaps(ready, order.renamed),
     moves,
     jobs: planJobs(wanted, seen, ready, moves),
   }
+}
+
+/** A new name also changes the default address. A machine that answers is known by its key. */
+function renameWarnings(project: Project, wanted: Wanted, seen: Seen): string[] {
+  const { devices = [] } = seen.membership
+  return wanted.machines
+    .filter((one) => !seen.machines.some(({ machine }) => machine === one))
+    .flatMap(({ name }) => renameAdvice(project, name, { devices }) ?? [])
 }
 
 /** The machine as it should be while it keeps programs that are about to leave. */
