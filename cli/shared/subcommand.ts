@@ -262,6 +262,13 @@ export class Subcommand extends Command {
     switch (options?.code) {
       case 'commander.excessArguments':
         return super.error(`${this.#explainExcess()}\n${help}`, options)
+      case 'commander.unknownCommand':
+        // Docker and kubectl have this name for what programs print.
+        if (this.parent !== null || this.args[0] !== 'logs') break
+        return super.error(
+          `error: unknown command 'logs'\n(Did you mean output, for what programs print, or log?)\n${help}`,
+          options,
+        )
       case 'commander.unknownOption':
         if (!this.#takesText) break
         return super.error(

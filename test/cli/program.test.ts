@@ -67,6 +67,7 @@ t.test('a mistake on the command line ends with 2 and advice', async (t) => {
     [['sim', '--seed', '1', 'replay', 'x'], /lyre sim replay has no --seed/],
     [['help', 'foo'], /unknown command 'foo'/],
     [['frobnicate'], /unknown command 'frobnicate'/],
+    [['logs', 'pump'], /Did you mean output, .* or log/],
     [['pers'], /Did you mean peers/],
     [[], /Usage: lyre/],
     [['pipe', '--port', 'x'], /'x' is invalid. A port is an integer from 1 to 65535/],
