@@ -2,7 +2,7 @@
 
 import { readdirSync, readFileSync } from 'node:fs'
 import { join, posix } from 'node:path'
-import { readCompilerOptions } from './compiler-options.ts'
+import { listInputs, readCompilerOptions, rootDirOf } from './compiler-options.ts'
 
 const SOURCE = /\.([cm]?[jt]s|py)$/
 const TYPESCRIPT = /\.([cm]?)ts$/
@@ -57,12 +57,18 @@ export function surveyProject(root: string, build = ''): Survey | undefined {
   }
 
   const { outDir, noEmit } = options
-  const rootDir = options.rootDir ?? commonFolder(sources.filter((file) => TYPESCRIPT.test(file)))
+  const inputs = listInputs(root, options)
+  const selected = typed.filter((file) => inputs.includes(file))
+  const programs = selected.length > 0 ? selected : typed
+  // Without output of its own, the project gets a command that names this folder.
+  const stated = noEmit ? options.rootDir : rootDirOf(root, options)
+  const rootDir = stated ?? commonFolder([...withImports(root, [...programs, ...inputs], sources)])
+
   const app = outDir ?? (noEmit ? 'dist' : '.')
   const emitting = `--noEmit false --rewriteRelativeImportExtensions --rootDir ${rootDir} --outDir ${app}`
   const outputOf = (file: string): string =>
     posix.relative(app === '.' ? '.' : rootDir, file).replace(TYPESCRIPT, '.$1js')
-  return { compile: noEmit ? `tsc ${emitting}` : 'tsc', app, programs: typed.map(outputOf) }
+  return { compile: noEmit ? `tsc ${emitting}` : 'tsc', app, programs: programs.map(outputOf) }
 }
 
 function sourcesIn(root: string, folder: string): string[] {
@@ -92,6 +98,17 @@ function findEntries(root: string, sources: readonly string[]): readonly string[
   const imported = new Set([...imports.values()].flat())
   const entries = files.filter((file) => !imported.has(file) && !file.endsWith('__init__.py'))
   return [entries.filter(leadsToNode), entries].find(({ length }) => length > 0) ?? sources
+}
+
+/** The files, and those in TypeScript that they import, also through others. */
+function withImports(root: string, files: readonly string[], all: readonly string[]): Set<string> {
+  const typed = all.filter((file) => TYPESCRIPT.test(file))
+  const reached = new Set(files)
+  for (const file of reached) {
+    const text = readFileSync(join(root, file), 'utf8')
+    for (const next of importsOf(file, text, typed)) reached.add(next)
+  }
+  return reached
 }
 
 /** Endings are ignored, because TypeScript imports `a.ts` as `a.js`. */

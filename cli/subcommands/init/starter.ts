@@ -33,7 +33,7 @@ export function starterFor(
   const project = read('lyre.jsonc').replace('"tsc"', `"${build}"`).replace('my-project', name)
 
   // GitHub reads only the workflows at the top of a repository.
-  const top = manager.top === root ? root : repositoryOf(manager.top)
+  const top = repositoryOf(manager.top)
   const workflow = join(top, `.github/workflows/simulate${top === root ? '' : `-${name}`}.yml`)
 
   const files = new Map([

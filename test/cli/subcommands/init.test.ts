@@ -127,6 +127,12 @@ t.test('only a member of a workspace uses its package manager and its workflows'
     t.match((await initIn(folder)).text, 'with npm install')
 })
 
+t.test('a project in a subfolder gets its workflow at the top of the repository', async (t) => {
+  const files = { '.git/HEAD': '', 'heating/package.json': MANIFEST }
+  const { read } = await init(t, files, undefined, { folder: 'heating' })
+  t.match(read('.github/workflows/simulate-escape-room.yml'), 'working-directory: "heating"')
+})
+
 t.test('Yarn 1 installs from the top of a workspace', async (t) => {
   const files = {
     'package.json': { workspaces: ['*'] },
