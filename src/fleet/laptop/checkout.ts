@@ -1,6 +1,8 @@
 // Asks git where a version comes from, and whether this checkout has the code that runs.
 
 import { spawnSync } from 'node:child_process'
+import { existsSync } from 'node:fs'
+import { dirname, join } from 'node:path'
 import { sanitize } from '../../base/wording.ts'
 import { UsageError } from '../../index.ts'
 import type { Installation, VersionFacts } from '../../libraries/files/index.ts'
@@ -24,7 +26,8 @@ export function projectFactsOf(project: Project, sender: string): VersionFacts {
 }
 
 /**
- * Warns if this would undo a commit that runs. A user at a terminal has to agree.
+ * Warns if this would undo a commit that runs, or if git will not tell. A user at a terminal has to
+ * agree to the former.
  * @throws UsageError
  */
 export async function confirmCheckout(
@@ -34,6 +37,9 @@ export async function confirmCheckout(
   { yes, dryRun }: Pick<Order, 'yes' | 'dryRun'>,
   sender: string | undefined,
 ): Promise<void> {
+  const refusal = describeRefusalOfGit(project)
+  if (refusal !== undefined)
+    operator.warn(sanitize(`this version records no commit, and may undo one, because ${refusal}`))
   if (git(project, 'rev-parse', '--is-shallow-repository') !== 'false') return
   const running = runningCodeOf(installations)
   const lacking = running.filter(
@@ -54,6 +60,23 @@ export async function confirmCheckout(
 
   if ((await operator.ask('Do you want to replace it?', false)) === false)
     throw new UsageError('nothing has changed: pull that commit, and run this again')
+}
+
+/** @returns undefined if git tells the commit, or if there is no checkout or no commit yet. */
+function describeRefusalOfGit({ root }: Project): string | undefined {
+  if (!isInCheckout(root)) return undefined
+  const words = ['rev-parse', '--verify', '--quiet', 'HEAD']
+  const { status, error, stderr } = spawnSync('git', words, { cwd: root, encoding: 'utf8' })
+  if (error !== undefined) return 'git cannot be started: install it, or add it to PATH'
+
+  // The words of git name the remedy, such as safe.directory for the checkout of another user.
+  const reason = stderr.trim().replace(/\s+/g, ' ')
+  return status === 0 || reason === '' ? undefined : `git says: ${reason}`
+}
+
+function isInCheckout(folder: string): boolean {
+  if (existsSync(join(folder, '.git'))) return true
+  return dirname(folder) !== folder && isInCheckout(dirname(folder))
 }
 
 /** @returns undefined if git fails, or is not installed. */

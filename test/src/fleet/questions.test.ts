@@ -106,3 +106,17 @@ t.test('only a full checkout that lacks the running commit gets a question', asy
   writeFileSync(`${root}/.git/shallow`, `${origin.commit}\n`)
   await t.resolves(confirm(user(false), foreign))
 })
+
+t.test('a checkout that git refuses gets a warning with the reason', async (t) => {
+  const { root, project } = laptop(t)
+  const script = user()
+  const confirm = () => confirmCheckout(script, project, [], {}, 'me')
+  await confirm()
+  execFileSync('git', ['init', '-q'], { cwd: root })
+  await confirm()
+  t.same(script.warnings, [], 'there is no commit to tell')
+
+  writeFileSync(`${root}/.git/config`, '[broken')
+  await confirm()
+  t.match(script.warnings, [/records no commit.* git says: .*config/])
+})
