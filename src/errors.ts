@@ -10,10 +10,23 @@ import { hideSecrets } from './base/secret-redaction.ts'
 export abstract class LyreError extends Error {
   /** The kind of error, for programs. The message may change, but the code does not. */
   abstract readonly code: string
+  /**
+   * The thing that could not be used: the list of interfaces, a subnet that `scan` refuses, a port,
+   * or a folder that another process has locked. Later versions may add types.
+   */
+  declare readonly resource?:
+    | { readonly type: 'interfaces' | 'subnet' }
+    | { readonly type: 'udp-port' | 'tcp-port'; readonly address: string; readonly port: number }
+    | { readonly type: 'locked-folder'; readonly pid?: number }
 
-  constructor(message?: string, options?: { readonly cause?: unknown }) {
+  constructor(
+    message?: string,
+    options?: { readonly cause?: unknown; readonly resource?: LyreError['resource'] },
+  ) {
     super(message === undefined ? message : hideSecrets(String(message)), options)
+    if (options?.resource !== undefined) this.resource = options.resource
     hideSecretsIn(options?.cause)
+    hideSecretsIn(options?.resource)
   }
 }
 

@@ -439,5 +439,8 @@ class DatagramInFlight implements ClockEntry {
 
 function portError({ address, port }: Address, code: string): NetworkError {
   const cause = Object.assign(new Error(code), { code })
-  return new NetworkError(`cannot open UDP port ${port} at ${address}: ${code}`, { cause })
+  return new NetworkError(`cannot open UDP port ${port} at ${address}: ${code}`, {
+    cause,
+    resource: { type: 'udp-port', address, port },
+  })
 }

@@ -83,5 +83,8 @@ export function isBacklogFull({ servers }: SimulatedMachine, at: number): boolea
 
 function portError(address: string, port: number, code: string): NetworkError {
   const cause = Object.assign(new Error(code), { code })
-  return new NetworkError(`cannot listen at TCP port ${port} of ${address}: ${code}`, { cause })
+  return new NetworkError(`cannot listen at TCP port ${port} of ${address}: ${code}`, {
+    cause,
+    resource: { type: 'tcp-port', address, port },
+  })
 }

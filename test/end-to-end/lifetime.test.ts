@@ -66,6 +66,7 @@ t.test('a failed start leaves nothing behind, and can be repeated', async (t) =>
   t.type(error, NetworkError)
   t.match(error, {
     message: new RegExp(`cannot open UDP port ${beaconPort}`),
+    resource: { type: 'udp-port', port: beaconPort },
     cause: { code: PORT_NOT_SHARED },
   })
   t.match(lyre.diagnostics(), { state: 'stopped', endpoint: null, connections: 0 })

@@ -160,16 +160,21 @@ async function open(
   return { lyre: undefined, failures }
 }
 
-function failureOf(error: Error, { gossipBind }: LyreOptions, { platform }: Machine): StartFailure {
-  const { message, cause } = error
+function failureOf(
+  error: NetworkError | UsageError,
+  { gossipBind }: LyreOptions,
+  { platform }: Machine,
+): StartFailure {
+  const { message, cause, resource } = error
   const code = cause instanceof Error && 'code' in cause ? String(cause.code) : ''
   const about = { message, code }
-  if (/^scan refuses /.test(message)) return { what: 'scan', ...about }
+  if (resource?.type === 'subnet') return { what: 'scan', ...about }
   if (error instanceof UsageError) return { what: 'interface', ...about }
-  if (/^cannot list /.test(message)) return { what: 'interfaces', ...about }
-  if (/ UDP port /.test(message)) return { what: 'beacon-port', ...about }
-  const [, port, address = ''] = / TCP port (\d+) of ([^\s]+): /.exec(message) ?? []
-  if (port === undefined) return { what: 'other', ...about }
+  if (resource?.type === 'interfaces') return { what: 'interfaces', ...about }
+  if (resource?.type === 'udp-port') return { what: 'beacon-port', ...about }
+  if (resource?.type !== 'tcp-port') return { what: 'other', ...about }
+
+  const { address, port } = resource
   const isHub = gossipBind?.endsWith(`:${port}`) === true
   const host = ANY.get(address) ?? (address.includes(':') ? `[${address}]` : address)
   const isTaken = code === 'EADDRINUSE' || (code === 'EACCES' && platform === 'win32')

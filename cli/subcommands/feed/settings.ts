@@ -139,5 +139,5 @@ export function isForbidden(lyre: Lyre): boolean {
 
 /** Whether an error means that another process is using the state folder. */
 export function isFolderInUse(error: unknown): error is UsageError {
-  return error instanceof UsageError && error.message.includes(' is in use by ')
+  return error instanceof UsageError && error.resource?.type === 'locked-folder'
 }

@@ -66,6 +66,7 @@ export function claimFolder(fs: FileSystem, folder: string): Claim {
       const rest = 'give each node its own state folder, or wait until the other has stopped'
       throw new UsageError(
         `${folder} is in use by another process, perhaps in a container: ${rest}`,
+        { resource: { type: 'locked-folder' } },
       )
     }
     systemLock?.release()
@@ -132,7 +133,9 @@ function checkOwner(fs: FileSystem, folder: string, path: string): boolean {
   const owner = ownerOf(fs, path)
   if (!owner?.isRunning) return owner !== undefined
   const rest = `give each node its own state folder, or remove ${path} if the folder is a copy or that process is no node`
-  throw new UsageError(`${folder} is in use by process ${owner.pid}: ${rest}`)
+  throw new UsageError(`${folder} is in use by process ${owner.pid}: ${rest}`, {
+    resource: { type: 'locked-folder', pid: Number(owner.pid) },
+  })
 }
 
 function claimFile(fs: FileSystem, folder: string, path: string): void {

@@ -11,7 +11,10 @@ export function interfaces(): NetworkInterface[] {
   try {
     return listInterfaces()
   } catch (cause) {
-    throw new NetworkError(`cannot list the network interfaces: ${reasonOf(cause)}`, { cause })
+    throw new NetworkError(`cannot list the network interfaces: ${reasonOf(cause)}`, {
+      cause,
+      resource: { type: 'interfaces' },
+    })
   }
 }
 

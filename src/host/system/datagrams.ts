@@ -31,6 +31,7 @@ export const systemDatagrams: Datagrams = {
       socket.close()
       throw new NetworkError(`cannot open UDP port ${port} at ${address}: ${textOf(cause)}`, {
         cause,
+        resource: { type: 'udp-port', address, port },
       })
     }
     return new SystemDatagramSocket(socket, handlers)

@@ -35,6 +35,7 @@ export const systemStreams: Streams = {
       const reason = cause instanceof Error ? cause.message : String(cause)
       throw new NetworkError(`cannot listen at TCP port ${port} of ${address}: ${reason}`, {
         cause,
+        resource: { type: 'tcp-port', address, port },
       })
     }
     // If a connection breaks before it is accepted, its peer dials again.

@@ -96,7 +96,10 @@ export function listInterfaces(
     const given = wanted.map(interfaceAt).filter((found) => found !== undefined)
     if (given.length > 0) return given
     const advice = "name an address of this machine, such as interface: '192.168.1.7' (--interface)"
-    throw new NetworkError(`${(cause as Error).message}: ${advice}`, { cause })
+    throw new NetworkError(`${(cause as Error).message}: ${advice}`, {
+      cause,
+      resource: { type: 'interfaces' },
+    })
   }
 }
 

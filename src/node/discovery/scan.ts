@@ -81,7 +81,9 @@ export class ScanDiscovery implements Discovery {
     const places = all.filter(({ chosen }) => (hasIpv4 ? chosen.family === 'IPv4' : !chosen.quiet))
     const meant = places.find(({ chosen }) => !isFallback(chosen))
     if (this.#isNew && meant !== undefined && places.every(({ chosen }) => isTooLarge(chosen))) {
-      throw new UsageError(`${refusalOf(meant.chosen)}: ${SCAN_REMEDY}`)
+      throw new UsageError(`${refusalOf(meant.chosen)}: ${SCAN_REMEDY}`, {
+        resource: { type: 'subnet' },
+      })
     }
     this.#isNew = false
     const before = this.#scans

@@ -101,7 +101,7 @@ t.test('append waits while another job creates the identity of a new folder', as
   const { createLyre } = machine
   machine.createLyre = () => {
     machine.createLyre = createLyre
-    throw new UsageError('/state is in use by process 7: give each node its own state folder')
+    throw new UsageError('/state is taken', { resource: { type: 'locked-folder', pid: 7 } })
   }
   t.has(await lyre(['feed', 'append', 'farm', '1', ...STATE], { simulation: machine }), { code: 0 })
 })

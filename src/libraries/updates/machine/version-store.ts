@@ -107,7 +107,8 @@ export class VersionStore {
       // the disk can be rolled back.
       if (isDiskFull(error)) return
       if (!(error instanceof UsageError) || error.cause !== undefined) throw error
-      const [process = 'a process'] = /process \d+/.exec(error.message) ?? []
+      const pid = error.resource?.type === 'locked-folder' ? error.resource.pid : undefined
+      const process = pid === undefined ? 'a process' : `process ${pid}`
       throw new UsageError(`${process} updates ${this.#to}: end it, or choose another folder`)
     }
   }
