@@ -187,7 +187,7 @@ async function callAny(
       await callOne(visit, { ...request, options }, peer, printResult)
       return peer
     } catch (error) {
-      if (peer === undefined || !isRefusal(error, peer)) throw error
+      if (peer === undefined || !isRefusal(error)) throw error
       refusals.set(peer.uuid, error)
     }
   }
@@ -208,16 +208,9 @@ async function warnOfOtherServers(
   warn(sanitize(`${text}: choose with --peer NAME, or add --all`))
 }
 
-/**
- * Whether a peer has not run the call. The error of a handler may have the same code, but does not
- * begin with the peer's name.
- */
-function isRefusal(error: unknown, { name }: Peer): error is CallError {
-  return (
-    error instanceof CallError &&
-    REFUSALS.includes(error.code) &&
-    error.reason.startsWith(`${name} `)
-  )
+/** Whether a peer has not run the call. */
+function isRefusal(error: unknown): error is CallError {
+  return error instanceof CallError && REFUSALS.includes(error.code) && error.isRefusal === true
 }
 
 async function callOne(

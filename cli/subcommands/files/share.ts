@@ -93,12 +93,11 @@ function share(
     const { lyre, signal, printError } = visit
 
     let share: Share | undefined
-    lyre.on('warning', ({ code, text }) => {
+    lyre.on('warning', ({ code, text, peerUuid }) => {
       if (code !== 'offer-failed') return
       // The text report already names each failed machine, so skip the duplicate warning. JSON
       // output has both.
-      const isAbout = ({ peer, state }: FleetMember) =>
-        state === 'failed' && text.startsWith(`${peer.name} has not got `)
+      const isAbout = ({ peer, state }: FleetMember) => state === 'failed' && peer.uuid === peerUuid
       if (settings.json || !share?.fleet.some(isAbout)) printError(sanitize(text), [])
     })
 

@@ -78,7 +78,7 @@ export class PeerProblems {
     warnOfOffer(
       this.#scope,
       `${lyre.peer(uuid)?.name ?? uuid} has not got ${value.name}: ${reason}`,
-      { subject: value.name },
+      { subject: value.name, peerUuid: uuid },
     )
   }
 }

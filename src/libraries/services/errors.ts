@@ -35,6 +35,8 @@ export class CallError extends LyreError {
   readonly method: string | undefined
   /** The peer that the call was sent to. */
   readonly peer: Peer | undefined
+  /** Set if a peer has refused the call. The error of a handler may have the same `code`. */
+  declare readonly isRefusal?: true
 
   constructor(code: string, message: string, peer?: Peer) {
     super(message)
@@ -93,7 +95,8 @@ export function errorOf(
       }
       const text = peer === undefined ? `no peer serves ${what}` : `${name} does not serve ${what}`
       const cause = refusal === undefined ? '' : ` with the right to do so: ${refusal}`
-      return new CallError('unserved', text + cause)
+      const error = new CallError('unserved', text + cause)
+      return peer === undefined ? error : asRefusal(error)
     }
 
     case 'timeout':
@@ -107,10 +110,14 @@ export function errorOf(
     case 'stop':
       return new CallError('stop', `this node stopped before ${what} was answered`)
     case 'refusal':
-      return new CallError(failure.code, `${name} ${failure.text}`, peer)
+      return asRefusal(new CallError(failure.code, `${name} ${failure.text}`, peer))
     case 'error':
       return new CallError(failure.code, failure.text, peer)
   }
+}
+
+function asRefusal(error: CallError): CallError {
+  return Object.assign(error, { isRefusal: true })
 }
 
 /** A service has no handler for a method. */

@@ -14,6 +14,8 @@ export interface WarningEvent {
   readonly causes: readonly Finding[]
   /** Set if the last peer said goodbye: then probably nothing is wrong. */
   readonly afterGoodbye?: true
+  /** With `offer-failed`: the uuid of the peer that has failed to fetch. */
+  readonly peerUuid?: string
   /** With `round-failed`: what the round threw. */
   readonly error?: unknown
 }

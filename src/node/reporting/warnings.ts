@@ -33,6 +33,8 @@ export interface WarningOptions extends Omit<ProblemOptions, 'topic' | 'lastsMs'
   readonly perMinuteMax?: number | undefined
   /** The field `error` of the event. */
   readonly error?: unknown
+  /** The field `peerUuid` of the event. */
+  readonly peerUuid?: string
 }
 
 const MINUTE_MS = 60_000
@@ -110,7 +112,8 @@ export class Warnings {
     if ('error' in options) noteHandlerFailure({ error: options.error })
     if (!this.#admit(code, options.topic ?? text, options)) return
     const error = 'error' in options ? { error: options.error } : undefined
-    const warning: WarningEvent = { type: 'warning', code, text, causes: [], ...error }
+    const peer = options.peerUuid === undefined ? undefined : { peerUuid: options.peerUuid }
+    const warning: WarningEvent = { type: 'warning', code, text, causes: [], ...error, ...peer }
     this.#node.clock.defer(() => this.#node.emit('warning', warning))
   }
 
