@@ -224,11 +224,20 @@ export class ScenarioDefinition {
   }
 
   #addProject(options?: ProjectOptions): SimulatedProject {
-    const { warn, hasWifi } = this.#shared
+    const { warn, hasWifi, caughtErrors } = this.#shared
+    const unservedServiceIn = caughtErrors.unservedServiceIn.bind(caughtErrors)
     const addCopy = this.#addCopy.bind(this)
     const handleOf = this.#handleOf.bind(this)
     return addProject(
-      { tools: this.#tools(), addCopy, handleOf, warn, hasWifi, trial: this.#trial },
+      {
+        tools: this.#tools(),
+        addCopy,
+        handleOf,
+        warn,
+        unservedServiceIn,
+        hasWifi,
+        trial: this.#trial,
+      },
       options,
     )
   }

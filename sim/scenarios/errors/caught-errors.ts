@@ -4,6 +4,7 @@
 import { captureSite } from '../../../src/base/call-site.ts'
 import type { HandlerFailure } from '../../../src/base/failure-observer.ts'
 import { UsageError } from '../../../src/errors.ts'
+import { CallError } from '../../../src/libraries/services/errors.ts'
 import type { Lyre } from '../../../src/node/lyre.ts'
 import { withoutSecrets } from '../actions/descriptions.ts'
 import type { ErrorObserver, ExecutionContext } from '../execution-context.ts'
@@ -57,6 +58,8 @@ export class CaughtErrors implements ErrorObserver {
   readonly #tolerated: (string | RegExp)[] = []
   /** The line that threw, by the text of each `round-failed`. */
   readonly #roundSites = new Map<string, string>()
+  /** The service of each call that found no server, by the `reason` of its error. */
+  readonly #unserved = new Map<string, string>()
 
   constructor(run: RunContext) {
     this.#run = run
@@ -77,6 +80,11 @@ export class CaughtErrors implements ErrorObserver {
   originOfRound(text: string): string {
     const site = this.#roundSites.get(text)
     return site === undefined ? '' : `${THROWN_AT}${site}: `
+  }
+
+  /** The service that had no server, if `text` quotes the error of a call to it. */
+  unservedServiceIn(text: string): string | undefined {
+    return [...this.#unserved].find(([reason]) => text.includes(reason))?.[1]
   }
 
   watchCatch(context: ExecutionContext, method: unknown): (error: unknown) => void {
@@ -141,6 +149,9 @@ export class CaughtErrors implements ErrorObserver {
 
   #see(context: ExecutionContext, error: unknown): Seen | undefined {
     if (context.isOver || !(error instanceof Error)) return undefined
+    if (error instanceof CallError && error.code === 'unserved' && error.service && !error.peer)
+      this.#unserved.set(error.reason, error.service)
+
     const recent = this.#recentOf(context)
     const seen = recent.find((one) => one.error === error) ?? {
       error,

@@ -30,12 +30,13 @@ export interface ProjectTarget {
   addCopy(request: CopyRequest): AnyCopy
   handleOf(program: string): Programs<unknown>
   warn(text: string): void
+  unservedServiceIn(text: string): string | undefined
 }
 
 /** @throws UsageError if the project or an option is wrong. */
 export function addProject(target: ProjectTarget, options: ProjectOptions = {}): SimulatedProject {
   refuseUnknownOptions('project()', options, { file: true, programs: true, tolerate: true })
-  const { tools, warn } = target
+  const { tools, warn, unservedServiceIn } = target
   if (!Array.isArray(options.tolerate ?? []))
     throw new UsageError("tolerate has to be like ['round-failed']")
 
@@ -62,7 +63,13 @@ export function addProject(target: ProjectTarget, options: ProjectOptions = {}):
 
   for (const right of withdrawnRightsOf(project)) tools.disallow(EVERYONE, right, '*')
   for (const { role, right, pattern } of rulesOf(project)) tools.allow(role, right, pattern)
-  addHealthChecks(tools, { programs: addMachines(target, project, added), leftOut, tolerate, warn })
+  addHealthChecks(tools, {
+    programs: addMachines(target, project, added),
+    leftOut,
+    tolerate,
+    warn,
+    unservedServiceIn,
+  })
 
   const program = (name: string): Programs<unknown> => target.handleOf(checkName(name))
   return { program } as SimulatedProject

@@ -14,6 +14,8 @@ export interface HealthOptions {
   readonly leftOut: readonly ProjectProgram[]
   readonly tolerate: readonly string[]
   warn(text: string): void
+  /** The service that had no server, if `text` quotes the error of a call to it. */
+  unservedServiceIn(text: string): string | undefined
 }
 
 /** These problems report the injected crashes themselves, and stay long after them. */
@@ -21,7 +23,7 @@ const AFTERMATH: readonly string[] = ['peer-missing', 'peer-restarting', 'proble
 
 export function addHealthChecks(
   { always, eventually }: ScenarioTools,
-  { programs, leftOut, tolerate, warn }: HealthOptions,
+  { programs, leftOut, tolerate, warn, unservedServiceIn }: HealthOptions,
 ): void {
   const problemsOf = ({ nodes }: FileCopy): Problem[] =>
     nodes.flatMap((lyre) => lyre.problems()).filter(({ code }) => !tolerate.includes(code))
@@ -33,7 +35,8 @@ export function addHealthChecks(
   )
 
   const isExcused = (name: string, problem: Problem): boolean => {
-    const missed = leftOut.find((program) => mayCause(program, problem))
+    const service = unservedServiceIn(problem.text)
+    const missed = leftOut.find((program) => mayCause(program, problem, service))
     if (missed === undefined) return false
     warn(`${name} ends with ${problem.code}, which is tolerated because ${missed.name} is left out`)
     return true
@@ -56,16 +59,18 @@ function isLasting({ severity, count, code }: Problem): boolean {
 }
 
 /** Whether the absence of a program can explain a problem. */
-function mayCause({ name, may, nodes }: ProjectProgram, { code, subject, text }: Problem): boolean {
+function mayCause(
+  { name, may, nodes }: ProjectProgram,
+  { code, subject, text }: Problem,
+  unservedService: string | undefined,
+): boolean {
   const has = (right: Right, what: string): boolean =>
     may.get(right)?.some((pattern) => matches(pattern, what)) === true
 
   // A stuck loop does not say what it waits for.
   if (code === 'round-stuck') return [...may.keys()].some((right) => right !== 'call')
   if (code === 'no-majority') return has('lead', subject)
-
-  const [, service] = /no peer serves ([^\s,;:.]+)/.exec(text) ?? []
-  if (service !== undefined) return has('serve', service)
+  if (unservedService !== undefined) return has('serve', unservedService)
 
   return text.split(/[\s,;:]+/).some((word) => nodes.includes(word) || word.endsWith(`/${name}`))
 }
