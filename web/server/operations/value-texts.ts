@@ -12,10 +12,6 @@ const SHOWN_LENGTH_MAX = 10_000
 const SHOWN_BYTES_MAX = 64
 /** JSON longer than this is pretty-printed on several lines. */
 const LINE_LENGTH_MAX = 40
-/**
- * Matches the advice about shell quoting in a warning, which does not apply to input from the page.
- */
-const ABOUT_SHELLS = /, which a shell .*|; in cmd\.exe.*/
 
 /** Arguments, and what may be wrong with them. */
 export interface TypedArguments {
@@ -32,7 +28,7 @@ export function readArguments(words: readonly string[], bytesMax: number): Typed
   return {
     args: parseArguments(read.map(({ value }) => value)),
     doubts: read.flatMap(({ warning }, index) =>
-      warning === undefined ? [] : `argument ${index + 1} ${warning.replace(ABOUT_SHELLS, '')}`,
+      warning === undefined ? [] : `argument ${index + 1} ${warning}`,
     ),
   }
 }
@@ -45,7 +41,7 @@ export function readArguments(words: readonly string[], bytesMax: number): Typed
 export function readValue(word: string, expires: string, bytesMax: number): TypedValue {
   const { value, warning } = readWord(word, bytesMax)
   const expiresMs = expires === '' ? undefined : parseDuration(expires.replaceAll(' ', ''))
-  return { value, expiresMs, doubt: warning?.replace(ABOUT_SHELLS, '') }
+  return { value, expiresMs, doubt: warning }
 }
 
 /**
@@ -53,10 +49,10 @@ export function readValue(word: string, expires: string, bytesMax: number): Type
  * valid JSON.
  */
 function readWord(word: string, bytesMax: number): TypedData {
-  const typed = parseData(word, bytesMax)
+  const typed = parseData(word, bytesMax, false)
   if (typed.value !== word) return typed
   const straight = word.replace(/[“”„«»]/g, '"')
-  const mended = parseData(straight, bytesMax)
+  const mended = parseData(straight, bytesMax, false)
   return mended.value === straight ? typed : mended
 }
 
