@@ -2,6 +2,8 @@
 // its folders.
 // Spec: releases.md.
 
+import { earlierReasonParts } from '../base/earlier-texts.ts'
+import { type ReasonParts, readReasonParts } from '../base/trial-failure.ts'
 import { type Ancestry, readAncestry } from './ancestry.ts'
 import { type OfferId, type OfferValue, readOffer, type SeriesId } from './files.ts'
 import { isData, isDeployId, readReason, readStage, type Stage } from './releases.ts'
@@ -64,6 +66,7 @@ export interface Answer {
   /** The release stage that the machine has stored, if it runs the release. */
   readonly stage?: Stage | undefined
   readonly reason?: string | undefined
+  readonly reasonParts?: ReasonParts | undefined
   readonly aside?: AsideSummary | undefined
 }
 
@@ -187,15 +190,18 @@ function readKept(value: unknown): KeptVersion | undefined {
 }
 
 function readAnswer(value: unknown): Answer | undefined {
-  const { mark, state, stage, reason, aside }: Record<string, unknown> = Object(value)
+  const { mark, state, stage, reason, reasonParts, aside }: Record<string, unknown> = Object(value)
   const known = STATES.find((one) => one === state)
   if (!isDeployId(mark) || known === undefined) return undefined
   const { names, count, reason: why }: Record<string, unknown> = Object(aside)
   const hasAside = Array.isArray(names) && Number.isSafeInteger(count)
+  const text = readReason(reason, ANSWER_LENGTH_MAX)
+  const parts = readReasonParts(reasonParts) ?? earlierReasonParts(text ?? '')
   return {
     mark,
     state: known,
-    reason: readReason(reason, ANSWER_LENGTH_MAX),
+    reason: text,
+    ...(parts && { reasonParts: parts }),
     stage: readStage(stage),
     aside: hasAside
       ? {

@@ -2,6 +2,7 @@
 // update is stored before it is taken, so that it can be repeated after a crash.
 // Spec: updater.md.
 
+import { joinFailures, type TrialFailure } from '../base/trial-failure.ts'
 import { type Ancestry, supersede, type VersionMetadata } from '../files/ancestry.ts'
 import type { OfferId, OfferValue } from '../files/files.ts'
 import type { Release } from '../files/releases.ts'
@@ -135,7 +136,7 @@ export interface UpdateState {
   /** The highest proof of each device whose versions have run here. */
   readonly proofs?: readonly Proof[] | undefined
   /** The versions that have failed here, the oldest first. */
-  readonly failed: readonly (Version & { readonly reason: string })[]
+  readonly failed: readonly (Version & TrialFailure)[]
 }
 
 /** The active version, which the links in the folder point to. */
@@ -183,7 +184,10 @@ export function unlessEmpty<Item>(list: readonly Item[]): readonly Item[] | unde
  * The state after the pending trial has ended.
  * @param failure undefined if it has succeeded.
  */
-export function afterTrial(state: UpdateState, failure: string | undefined): UpdateState {
+export function afterTrial(
+  state: UpdateState,
+  failure: TrialFailure | string | undefined,
+): UpdateState {
   const { current, previous, pending, failed } = state
   if (pending === undefined) return state
 
@@ -192,7 +196,7 @@ export function afterTrial(state: UpdateState, failure: string | undefined): Upd
     const add = (one: UpdateState['failed'][number]) =>
       failure === undefined || one.id !== version.id
         ? one
-        : { ...one, reason: `${one.reason}; then the previous version failed, too: ${failure}` }
+        : { ...one, ...joinFailures(one, '; then the previous version failed, too: ', failure) }
     return { ...state, pending: undefined, failed: failed.map(add) }
   }
 
@@ -216,6 +220,6 @@ export function afterTrial(state: UpdateState, failure: string | undefined): Upd
       leftOut: pending.leftOut,
       needs: pending.needs,
     },
-    failed: [...failed, { ...version, reason: failure }].slice(-FAILED_MAX),
+    failed: [...failed, { ...version, ...joinFailures(failure) }].slice(-FAILED_MAX),
   }
 }

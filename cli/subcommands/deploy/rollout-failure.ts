@@ -1,7 +1,6 @@
 // Explains a failed deploy: what the programs printed, and how all machines get one version again.
 
 import { sanitize } from '../../../src/base/wording.ts'
-import { splitReason } from '../../../src/fleet/common/output-tail.ts'
 import type { Rollout } from '../../../src/libraries/files/index.ts'
 import { listOf } from '../files/formatting.ts'
 
@@ -15,8 +14,9 @@ export function describeFailure(
 } {
   let why = message
   const blocks = new Map<string, string[]>()
-  for (const { peer, reason = '' } of rollout.machines) {
-    const { summary, outputs } = splitReason(reason)
+  for (const { peer, reason, reasonParts } of rollout.machines) {
+    if (reasonParts === undefined) continue
+    const { summary, outputs } = reasonParts
     why = why.replace(`${peer.name}: ${reason}`, () => `${peer.name}: ${summary}`)
     for (const [index, output] of outputs.entries()) {
       const title = `${peer.name} printed${index > 0 ? ' after going back' : ''}:`

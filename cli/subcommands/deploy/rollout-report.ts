@@ -4,7 +4,6 @@ import { andMore } from '../../../protocol/base/short-lists.ts'
 import { formatSize } from '../../../src/base/sizes.ts'
 import { pluralize, sanitize } from '../../../src/base/wording.ts'
 import { missingNames } from '../../../src/fleet/common/incomplete-results.ts'
-import { splitReason } from '../../../src/fleet/common/output-tail.ts'
 import { addressOf, vanishedBeside } from '../../../src/fleet/common/program-nodes.ts'
 import { LOOP_CODES } from '../../../src/fleet/laptop/failing-loops.ts'
 import type { Peer, StatusWatch } from '../../../src/index.ts'
@@ -218,7 +217,7 @@ export class RolloutReport {
       )
     else if (reason !== undefined)
       print(
-        `${name}${state === 'failed' ? ' failed' : ''}: ${sanitize(splitReason(reason).summary)}`,
+        `${name}${state === 'failed' ? ' failed' : ''}: ${sanitize(machine.reasonParts?.summary ?? reason)}`,
       )
     else if (state === 'trying') {
       print(`${name} is trying the version`)
@@ -239,7 +238,14 @@ export class RolloutReport {
   }
 }
 
-function jsonOf({ peer, version, reason, putAside, ...rest }: RolloutMachine): JsonLine {
+function jsonOf({
+  peer,
+  version,
+  reason,
+  reasonParts,
+  putAside,
+  ...rest
+}: RolloutMachine): JsonLine {
   const { name, uuid, endpoint } = peer
   return {
     name,

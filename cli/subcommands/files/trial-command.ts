@@ -5,7 +5,7 @@ import { once } from 'node:events'
 import type { Readable, Writable } from 'node:stream'
 import { finished } from 'node:stream/promises'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { lastLinesOf } from '../../../src/fleet/common/output-tail.ts'
+import { errorWithOutput } from '../../../src/fleet/common/output-tail.ts'
 import type { Trial } from '../../../src/libraries/files/index.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 
@@ -112,8 +112,7 @@ export async function runTrial(
     const failure = isLate
       ? `its ${flag === '--check' ? 'check' : 'trial'} took longer than ${limitMs / 1_000} s`
       : `the command of ${flag} ended with ${code ?? cause}`
-    const lines = lastLinesOf(output)
-    throw new Error(lines === '' ? failure : `${failure}, and printed: ${lines}`)
+    throw errorWithOutput(failure, ', and printed: ', output)
   } finally {
     clearTimeout(timer)
     signal.removeEventListener('abort', end)

@@ -58,7 +58,7 @@ export class ProjectReport extends MachineLines implements Progress {
       machine,
       error instanceof LoginError && error.kind === 'unreachable'
         ? { state: 'unreachable', reason: `check its power and network, and ssh to ${host}` }
-        : { state: 'failed', reason: reason.replace(/\. The journal ends with:$/, '') },
+        : { state: 'failed', reason },
     )
   }
 

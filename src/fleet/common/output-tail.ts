@@ -1,6 +1,7 @@
 // Extracts the last lines of a failed command's output for the error message.
 
 import { stripVTControlCharacters } from 'node:util'
+import { OutputError } from '../../../protocol/base/trial-failure.ts'
 import { sanitize } from '../../base/wording.ts'
 import { hideSecrets } from '../../index.ts'
 
@@ -18,9 +19,6 @@ const NOISE = /^[\s^{}]*$|^\s+at |^Node\.js v\d/
 const STACK = /(?:^[ \t]*at .*\r?\n?)+/gm
 /** Matches the file and line of a frame. Those of Node.js have no absolute path. */
 const LOCATION = /(?<=at |async |\(|file:\/\/)(?:\/|[A-Z]:\\).*?:\d+(?=:\d+)/g
-/** Matches an extract in the reason of a failed update, up to what the updater has appended. */
-const EXTRACT =
-  /(?:\. It|, and) printed: (.*?)(?=; then the previous version failed|; going back$|$)/gs
 
 /** The innermost file and line of the program itself, in the last stack that has one. */
 export function ownLocationIn(output: string): string | undefined {
@@ -30,10 +28,13 @@ export function ownLocationIn(output: string): string | undefined {
     .find((location) => !location.includes('node_modules'))
 }
 
-/**
- * The last meaningful lines, joined into one. Secrets are masked, because peers receive the text.
- */
+/** The last meaningful lines, joined into one. */
 export function lastLinesOf(output: string): string {
+  return tailOf(output).join(SEPARATOR)
+}
+
+/** Secrets are masked, because peers receive these lines. */
+function tailOf(output: string): string[] {
   const lines = hideSecrets(stripVTControlCharacters(output))
     .split(/[\r\n]/)
     .filter((line) => !NOISE.test(line))
@@ -45,13 +46,15 @@ export function lastLinesOf(output: string): string {
   if (location !== undefined) lines.push(sanitize(`at ${hideSecrets(location)}`, LINE_LENGTH_MAX))
 
   while (lines.join(SEPARATOR).length > LENGTH_MAX) lines.shift()
-  return lines.join(SEPARATOR)
+  return lines
 }
 
-/** Separates the reason of a failed update from the results of lastLinesOf() in it. */
-export function splitReason(reason: string): { summary: string; outputs: string[][] } {
-  return {
-    summary: reason.replaceAll(EXTRACT, ''),
-    outputs: [...reason.matchAll(EXTRACT)].map(([, lines = '']) => lines.split(SEPARATOR)),
-  }
+/**
+ * The error of a trial whose program has printed something.
+ * @param lead the words between the summary and the output in the message.
+ */
+export function errorWithOutput(summary: string, lead: string, output: string): Error {
+  const lines = tailOf(output)
+  if (lines.length === 0) return new Error(summary)
+  return new OutputError(summary + lead + lines.join(SEPARATOR), { summary, outputs: [lines] })
 }

@@ -1,6 +1,6 @@
 // Restarts the services for `lyre install` and `lyre restart`, and shows the journal if one fails.
 
-import { adviceForCrash } from './crash-advice.ts'
+import { withCrashAdvice } from './crash-advice.ts'
 import type { KeptNodes } from './kept-nodes.ts'
 import type { Machine } from './machine.ts'
 import { ProgramError, StartTrial, type StartTrialOptions } from './start-trial.ts'
@@ -64,7 +64,7 @@ export class Services {
     } catch (error) {
       if (!(error instanceof ProgramError)) throw error
       const journal = await this.journal([error.run.unit])
-      throw new Error(`${error.message}. ${adviceForCrash(journal)}${journal}`)
+      throw new Error(`${withCrashAdvice(error.message, journal)}\n${journal}`)
     }
   }
 }

@@ -5,9 +5,9 @@ import type { Trial } from '../../libraries/files/index.ts'
 import { readEnvValues } from '../../project/env-file.ts'
 import type { Variable } from '../../project/installed-settings.ts'
 import { APPS, unitOf } from '../../project/machine-paths.ts'
-import { lastLinesOf } from '../common/output-tail.ts'
+import { errorWithOutput, lastLinesOf } from '../common/output-tail.ts'
 import { variablesOf } from '../installer/runtime-folder.ts'
-import { adviceForCrash } from '../systemd/crash-advice.ts'
+import { withCrashAdvice } from '../systemd/crash-advice.ts'
 import { hideValues, secretsOf } from '../systemd/hidden-values.ts'
 import { type KeptNodes, readKeptNodes } from '../systemd/kept-nodes.ts'
 import { ProgramError, StartTrial } from '../systemd/start-trial.ts'
@@ -94,10 +94,9 @@ export class DeployTrials {
       await this.#pause(SHUTDOWN_MS, signal)
       if (!(error instanceof ProgramError)) throw error
       await this.#installed.machine.attempt('journalctl', '--sync')
-      const lines = lastLinesOf(this.#hideVariables(await error.run.output()))
-      throw lines === ''
-        ? error
-        : new Error(`${error.message}. ${adviceForCrash(lines)}It printed: ${lines}`)
+      const output = this.#hideVariables(await error.run.output())
+      const summary = withCrashAdvice(error.message, lastLinesOf(output))
+      throw errorWithOutput(summary, '. It printed: ', output)
     }
   }
 

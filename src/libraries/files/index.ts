@@ -66,6 +66,7 @@ import type { Offer } from './offer.ts'
 import { knownOffers, PRIVATE, watchOffers } from './offer-watcher.ts'
 import { PUBLISH_OPTIONS, type PublishOptions, Share } from './share.ts'
 
+export type { ReasonParts } from '../../../protocol/base/trial-failure.ts'
 export type { Ancestry, VersionMetadata } from '../../../protocol/files/ancestry.ts'
 export type { Attributes, FileEntry, LeftOutEntry } from '../../../protocol/files/files.ts'
 export type { FailedEntry, FleetState } from '../../../protocol/files/fleet.ts'

@@ -1,5 +1,6 @@
 // The options and results of deploy() and deployBack().
 
+import type { ReasonParts } from '../../../../protocol/base/trial-failure.ts'
 import type { OfferId } from '../../../../protocol/files/files.ts'
 import { TITLE_LENGTH_MAX } from '../../../../protocol/files/files.ts'
 import type { AsideSummary, MachineState } from '../../../../protocol/files/machine-status.ts'
@@ -108,6 +109,8 @@ export interface RolloutMachine {
   readonly progress: number
   /** Why it has failed, refuses or cannot go on. The text comes from the peer. */
   readonly reason: string | undefined
+  /** Set if `reason` quotes the output of programs. */
+  readonly reasonParts?: ReasonParts | undefined
   /**
    * Whether it takes part in the staged rollout. With an earlier Lyre or without `--atomic`, it
    * gets the version in the last stage.

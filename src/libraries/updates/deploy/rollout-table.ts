@@ -153,6 +153,7 @@ export class RolloutTable {
         hasCheck: value.hasCheck,
         version: value.current?.id,
         reason: answer?.reason ?? (transfer?.isDiskFull ? DISK_FULL : undefined),
+        ...(answer?.reasonParts && { reasonParts: answer.reasonParts }),
         stage: answer?.stage,
         progress: isWhole ? 1 : (transfer?.progress ?? 0),
         putAside: answer?.aside ?? former?.putAside,

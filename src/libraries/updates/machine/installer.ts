@@ -1,6 +1,7 @@
 // Takes one version through fetch, switch and trial, and owns the stored state. The updater chooses
 // the version.
 
+import { joinFailures, type TrialFailure } from '../../../../protocol/base/trial-failure.ts'
 import type { Manifest } from '../../../../protocol/files/files.ts'
 import { ROLLBACK_PREFIX } from '../../../../protocol/files/releases.ts'
 import { shorten } from '../../../../protocol/files/shortened-text.ts'
@@ -376,7 +377,7 @@ export class VersionInstaller {
     const before = await listPrograms(this.#versions.root.disk)
     let failure: string | undefined
     for (const step of needsStart ? (['trial', 'check'] as const) : (['check'] as const)) {
-      failure ??= options[step] && (await tryOnce(trials, step, facts))
+      failure ??= options[step] && (await tryOnce(trials, step, facts))?.reason
     }
     failure ??= await this.#findStale(version, before)
     if (failure === undefined) return
@@ -475,7 +476,7 @@ export class VersionInstaller {
         throw new UsageError(`${name} cannot become visible: ${(error as Error).message}`)
       }
 
-      const failure = await this.#releaseFolders.followSaves(
+      const failure = await this.#releaseFolders.followSaves<TrialFailure | string | undefined>(
         this.#state,
         (pending.kind === 'trial' && localTrial) || this.#try.bind(this, pending),
       )
@@ -515,12 +516,13 @@ export class VersionInstaller {
    * Runs the trial and probation of the visible version.
    * @returns why it failed, or undefined if it passed.
    */
-  async #try({ kind, attempts }: Pending): Promise<string | undefined> {
+  async #try({ kind, attempts }: Pending): Promise<TrialFailure | undefined> {
     const { options, trials } = this.#context
     const { name, from } = this.#state
     const version = visibleIn(this.#state)
     if (trials === undefined || !triesVersions(options) || version === undefined) return undefined
-    if (attempts > ATTEMPTS_MAX) return `its trial was interrupted ${ATTEMPTS_MAX} times`
+    if (attempts > ATTEMPTS_MAX)
+      return { reason: `its trial was interrupted ${ATTEMPTS_MAX} times` }
     if (kind === 'trial') this.#context.report('trying')
     const facts = { id: idOf(version), name, from, folder: options.to }
     const trial = {
@@ -534,7 +536,10 @@ export class VersionInstaller {
     const failure =
       (await tryVersion(trials, trial, version.release?.probationMs)) ??
       (before && (await this.#findStale(version, before)))
-    return failure && shorten(failure, REASON_LENGTH_MAX)
+    if (failure === undefined) return undefined
+
+    const whole = joinFailures(failure)
+    return { ...whole, reason: shorten(whole.reason, REASON_LENGTH_MAX) }
   }
 
   /** An earlier Lyre does not mark its rollbacks, so the previous version counts too. */

@@ -2,6 +2,7 @@
 // offered it.
 // Spec: releases.md.
 
+import { joinFailures } from '../../../../protocol/base/trial-failure.ts'
 import type { Answer } from '../../../../protocol/files/machine-status.ts'
 import type { UpdateState, Version } from '../../../../protocol/updates/update-state.ts'
 import { MissedSettingsError } from './needed-settings.ts'
@@ -61,12 +62,12 @@ export class RolloutStatus {
     const last = this.#last
     if (last === undefined) return undefined
     const isIt = (version: Version | undefined): boolean => version?.release?.mark === last.mark
-    const reason = failed.find(isIt)?.reason
-    if (last.state === 'failed' && reason === undefined && pending !== undefined) return last
+    const failure = failed.find(isIt)
+    if (last.state === 'failed' && failure === undefined && pending !== undefined) return last
     if (isIt(pending?.version)) {
-      return { ...last, state: 'trying', reason: reason ? `${reason}; going back` : last.reason }
+      return { ...last, state: 'trying', ...(failure && joinFailures(failure, '; going back')) }
     }
-    if (reason !== undefined) return { ...last, state: 'failed', reason }
+    if (failure !== undefined) return { ...last, state: 'failed', ...joinFailures(failure) }
     if (!isIt(current)) return last
     return { ...last, state: 'done', reason: undefined, stage: current?.release?.stage }
   }

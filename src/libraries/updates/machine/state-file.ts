@@ -1,5 +1,6 @@
 // Encodes and decodes state.json, which holds the update state of an install root.
 
+import { readReasonParts } from '../../../../protocol/base/trial-failure.ts'
 import { readAncestry } from '../../../../protocol/files/ancestry.ts'
 import { groupOfOffer } from '../../../../protocol/files/files.ts'
 import { readRelease } from '../../../../protocol/files/releases.ts'
@@ -49,7 +50,8 @@ export function decodeState(text: string, path: string): UpdateState | undefined
     (pending === undefined || isPending(pending)) &&
     [data, retired, carried].every(isPathList) &&
     Array.isArray(failed) &&
-    failed.every((one) => isVersion(one) && isText(one.reason))
+    failed.every((one) => isVersion(one) && isText(one.reason)) &&
+    failed.every(({ reasonParts }) => reasonParts === undefined || readReasonParts(reasonParts))
 
   return isRight
     ? {

@@ -1,6 +1,11 @@
 // Tests the visible version: `trial` starts it, and `check` must then keep succeeding until the
 // probation is over.
 
+import {
+  joinFailures,
+  OutputError,
+  type TrialFailure,
+} from '../../../../protocol/base/trial-failure.ts'
 import { PROBATION_MS } from '../../../../protocol/files/releases.ts'
 import { onAbort, pause, type Scope, TimeoutError } from '../../kit.ts'
 import type { Trial, UpdateOptions } from './options.ts'
@@ -30,7 +35,7 @@ export async function tryVersion(
   context: TrialContext,
   facts: Omit<Trial, 'signal'>,
   probationMs: number = context.options.probationMs ?? PROBATION_MS,
-): Promise<string | undefined> {
+): Promise<TrialFailure | undefined> {
   const { options, scope } = context
   const { clock } = scope.lyre
   const failure = await tryOnce(context, 'trial', facts)
@@ -41,9 +46,9 @@ export async function tryVersion(
     // Pause before the first check too, because without a trial, another program needs a moment to
     // start the version.
     if (leftMs > 0) await pause(clock, Math.min(CHECK_INTERVAL_MS, leftMs), scope.signal)
-    const reason = await tryOnce(context, 'check', facts)
+    const failed = await tryOnce(context, 'check', facts)
     const seconds = Math.round((clock.now() - startedAt) / 1_000)
-    if (reason !== undefined) return `after ${seconds} s of probation: ${reason}`
+    if (failed !== undefined) return joinFailures(`after ${seconds} s of probation: `, failed)
     if (Math.round(leftMs) <= CHECK_INTERVAL_MS) return undefined
   }
 }
@@ -56,7 +61,7 @@ export async function tryOnce(
   { scope, options }: TrialContext,
   step: 'trial' | 'check',
   facts: Omit<Trial, 'signal'>,
-): Promise<string | undefined> {
+): Promise<TrialFailure | undefined> {
   const { [step]: act, trialMs = TRIAL_MS } = options
   const { signal } = scope
   signal.throwIfAborted()
@@ -74,10 +79,12 @@ export async function tryOnce(
       ending.signal.addEventListener('abort', () => reject(ending.signal.reason))
       Promise.resolve(act?.({ ...facts, signal: ending.signal })).then(resolve, reject)
     })
-    return result === false ? `its ${step} returned false` : undefined
+    return result === false ? { reason: `its ${step} returned false` } : undefined
   } catch (error) {
     signal.throwIfAborted()
-    return error instanceof Error ? error.message : String(error)
+    if (error instanceof OutputError)
+      return { reason: error.message, reasonParts: error.reasonParts }
+    return { reason: error instanceof Error ? error.message : String(error) }
   } finally {
     cancel()
     forget()

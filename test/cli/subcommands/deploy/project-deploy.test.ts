@@ -2,6 +2,7 @@
 
 import { mkdirSync, writeFileSync } from 'node:fs'
 import t from 'tap'
+import { errorWithOutput } from '../../../../src/fleet/common/output-tail.ts'
 import { settingsFactsOf } from '../../../../src/fleet/plan/settings-facts.ts'
 import { settingsOf } from '../../../../src/project/project-settings.ts'
 import { readProject } from '../../../../src/project/read.ts'
@@ -80,7 +81,7 @@ t.test('a failed deploy prints the crash once, and names the way back', POSIX, a
   const { site, command } = await begin(t, (name) => ({
     trial() {
       if (site.read(name) === `not ${name}`)
-        throw new Error('fan has ended. It printed: Error: no fan | at /fan.js:1')
+        throw errorWithOutput('fan has ended', ' and said ', 'Error: no fan\n    at /fan.js:1:1')
     },
   }))
   await command('deploy')

@@ -1,7 +1,7 @@
 /** What a failure repeats of the output of its command. */
 
 import t from 'tap'
-import { lastLinesOf, splitReason } from '../../../../src/fleet/common/output-tail.ts'
+import { errorWithOutput, lastLinesOf } from '../../../../src/fleet/common/output-tail.ts'
 
 t.test('colours, empty lines and the frames of a stack take no room', async (t) => {
   const frames = '    at load (node:internal/modules/loader:1:2)\n'.repeat(20)
@@ -32,10 +32,10 @@ t.test('secrets stay on the machine', async (t) => {
   t.notMatch(lastLinesOf('curl -H "Authorization: Bearer abc123"'), 'abc123')
 })
 
-t.test('the output in a reason is told from the words around it', async (t) => {
-  const then = '; then the previous version failed, too: '
-  t.same(splitReason(`one. It printed: a; b | c${then}two, and printed: d; going back`), {
-    summary: `one${then}two; going back`,
-    outputs: [['a; b', 'c'], ['d']],
+t.test('the error of a trial has its output in the message and as lines', async (t) => {
+  t.has(errorWithOutput('it ended', ', and said: ', 'a | b\nc\n'), {
+    message: 'it ended, and said: a | b | c',
+    reasonParts: { summary: 'it ended', outputs: [['a | b', 'c']] },
   })
+  t.equal(errorWithOutput('it ended', ', and said: ', '\n').message, 'it ended')
 })
