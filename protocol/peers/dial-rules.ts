@@ -10,6 +10,7 @@ import { DIAL, jitterOf } from './dial-scheduler.ts'
 import { isQuiet, sweepIntervalMs } from './liveness.ts'
 import { forget } from './peer-cleanup.ts'
 import type { PeerMachineState } from './peer-machine-state.ts'
+import type { UnreachableCode } from './peer-record.ts'
 import { PeerRecord, type Source } from './peer-record.ts'
 import { startProbe } from './probe-rules.ts'
 import { closeForRenewal } from './quiet-peer-pings.ts'
@@ -17,6 +18,7 @@ import { closeForRenewal } from './quiet-peer-pings.ts'
 /** Why a dial failed. */
 export interface DialFailure {
   readonly reason: string
+  readonly code?: UnreachableCode | undefined
   /** Whether the machine answers, but the peer does not listen there. */
   readonly nobodyListens?: boolean
   /**
@@ -97,7 +99,7 @@ export function dial(state: PeerMachineState, peer: PeerRecord): void {
   if (!peer.isSeed && !peer.present) {
     const until = dials.vacantUntil(peer)
     const refusal = refusals.at(peer.endpoint, now)
-    if (refusal !== undefined) markUnreachable(state, peer, refusal.reason)
+    if (refusal !== undefined) markUnreachable(state, peer, refusal)
     const dialAt = Math.max(until, refusal?.until ?? until)
     if (now < dialAt) {
       dials.waitUntil(peer, dialAt)
@@ -146,7 +148,7 @@ export function handleDialFailure(
     return
   }
 
-  markUnreachable(state, peer, reason)
+  markUnreachable(state, peer, failure)
   state.probes.withdraw(peer)
   state.change(peer, 'lose-ours')
 
@@ -274,8 +276,12 @@ export function connectsFromItsEndpoint({ inbound, addressBook, endpoint }: Peer
 }
 
 /** Records why a peer cannot enter. */
-export function markUnreachable(state: PeerMachineState, peer: PeerRecord, reason: string): void {
-  if (peer.present || !peer.handleUnreachable(reason)) return
+export function markUnreachable(
+  state: PeerMachineState,
+  peer: PeerRecord,
+  { reason, code, isEarly }: DialFailure,
+): void {
+  if (peer.present || !peer.handleUnreachable(reason, isEarly ? 'handshake-lost' : code)) return
   const { uuid, endpoint } = peer
   state.trace({ type: 'unreachable', uuid, endpoint, reason })
   state.evictionCandidates.handleUnreachable(peer)
@@ -336,7 +342,7 @@ function waitForEndpoint(state: PeerMachineState, peer: PeerRecord, owner: PeerR
     handleDialFailure(state, peer, { reason, nobodyListens: true })
     return
   }
-  markUnreachable(state, peer, reason)
+  markUnreachable(state, peer, { reason, code: 'endpoint-taken' })
   peer.addressBook.handleOutcome('taken', state.now)
   // Probe a present owner only if this peer was heard after the owner got the endpoint.
   const isNews =

@@ -43,6 +43,8 @@ export type LinkChange =
       readonly reason: string
       /** The rule that the other side broke. */
       readonly rule?: string
+      /** The `unreachableCode` that a peer gets if its dial ends this way. */
+      readonly code?: 'list-refused' | 'handshake-lost' | undefined
       /** The address of the other side. */
       readonly address?: string
     }

@@ -51,7 +51,7 @@ function handleOutboundLoss(
     state.end(peer, { cause: 'refused', reason: loss.reason })
   } else if (linkState === 'dialling' || !peer.present) {
     if (loss.type === 'refused' && !peer.present) {
-      state.refusals.add(endpoint, loss.reason, state.now)
+      state.refusals.add(endpoint, loss.reason, state.now, loss.code)
     }
     handleDialFailure(state, peer, loss)
     if (linkState === 'dialling') state.dials.markVacant(endpoint, peer)

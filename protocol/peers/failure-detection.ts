@@ -247,7 +247,7 @@ function watchAbsent(state: PeerMachineState, peer: PeerRecord): void {
   const ageMs = state.now - peer.sinceAt
   if (ageMs >= evasiveTimeoutMs && peer.unreachable === undefined) {
     const reason = peer.contact === 'greeted' ? NO_HELLO : 'no answer from its inbox'
-    markUnreachable(state, peer, reason)
+    markUnreachable(state, peer, { reason })
   }
   if (peer.contact === 'greeted') checkGreeted(state, peer)
   // Keep the peer while a dial is within its timeout, because the dial may still succeed, and the

@@ -131,6 +131,8 @@ export class PeerRecord {
   met = false
   /** Why it cannot be reached, if a reason is known. */
   unreachable: string | undefined = undefined
+  /** The code of `unreachable`, while that is set. */
+  unreachableCode: UnreachableCode = 'other'
 
   /**
    * The device key that the peer has proved. Its uuid is bound to that key, so all its connections
@@ -288,9 +290,10 @@ export class PeerRecord {
   }
 
   /** @returns false if the peer was already marked unreachable. */
-  handleUnreachable(reason: string): boolean {
+  handleUnreachable(reason: string, code: UnreachableCode = 'other'): boolean {
     const isNews = this.unreachable === undefined
     this.unreachable = reason
+    this.unreachableCode = code
     return isNews
   }
 
@@ -379,11 +382,19 @@ export class PeerRecord {
   }
 }
 
+export type UnreachableCode = NonNullable<PeerDiagnostics['unreachableCode']>
+
 /** A snapshot of one peer, with the state of its connections. */
 export interface PeerDiagnostics extends Peer {
   readonly source: Source
   /** Why this node cannot reach the peer, or null. */
   readonly unreachable: string | null
+  /**
+   * Set with `unreachable`. `list-refused`: the device list of either side refuses the connection.
+   * `endpoint-taken`: another peer is there. `handshake-lost`: the connection ended before both
+   * sides had agreed on the protocol. Later versions may add codes.
+   */
+  readonly unreachableCode?: 'list-refused' | 'endpoint-taken' | 'handshake-lost' | 'other'
   /** How many HELLO messages this node has sent to the peer. */
   readonly epoch: number
   readonly link: LinkState
@@ -417,6 +428,7 @@ export function diagnose(peer: PeerRecord, now: number): PeerDiagnostics {
     ...peer.view(),
     source: peer.source,
     unreachable: peer.unreachable ?? null,
+    ...(peer.unreachable !== undefined && { unreachableCode: peer.unreachableCode }),
     epoch: peer.epoch,
     link: state === 'own' || state === 'shared' ? 'up' : state,
     waiting: peer.mailbox.waiting.messages,

@@ -3,12 +3,16 @@
 // Spec: harmony.md 2.16, after 37/ZMTP "Error Handling".
 
 import { RecentMap } from '../base/recent-map.ts'
+import type { LinkChange } from './effects.ts'
 
 const WAIT_MIN_MS = 1_000
 const WAIT_MAX_MS = 60_000
 
+type RefusalCode = (LinkChange & { readonly type: 'refused' })['code']
+
 interface Refusal {
   readonly reason: string
+  readonly code: RefusalCode
   readonly waitMs: number
   until: number
 }
@@ -23,10 +27,10 @@ export class Refusals {
   }
 
   /** An inbox refused us. The pause before the next dial doubles each time. */
-  add(endpoint: string, reason: string, now: number): void {
+  add(endpoint: string, reason: string, now: number, code?: RefusalCode): void {
     const last = this.#refusals.get(endpoint)
     const waitMs = last === undefined ? WAIT_MIN_MS : Math.min(2 * last.waitMs, WAIT_MAX_MS)
-    this.#refusals.set(endpoint, { reason, waitMs, until: now + waitMs })
+    this.#refusals.set(endpoint, { reason, code, waitMs, until: now + waitMs })
   }
 
   /** The refusal that forbids dialling an endpoint now. Undefined if it may be dialled. */

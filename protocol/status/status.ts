@@ -2,6 +2,7 @@
 // Spec: status.md.
 
 import { cut, fromUtf8, utf8 } from '../base/bytes.ts'
+import { earlierProblemCause } from '../base/earlier-texts.ts'
 import { WireError } from '../base/errors.ts'
 import { jsonExcess, measureJson } from '../base/json-size.ts'
 
@@ -18,6 +19,8 @@ export const PROBLEM_TEXT_BYTES_MAX = 1_000
 export interface Problem {
   /** Its kind, such as `no-majority`. Later versions and programs add codes. */
   readonly code: string
+  /** Tells apart the cases of one code, such as `list-in-doubt`. Most problems have none. */
+  readonly cause?: string
   /**
    * The feed, role, peer, offer, method or site that it is about. Empty if it is about the node.
    */
@@ -126,11 +129,14 @@ export function decodeStatus(bytes: Uint8Array): NodeStatus {
  * @returns undefined if it is none.
  */
 export function readProblem(json: unknown): Problem | undefined {
-  const { code, subject, text, severity, ageMs, count } = Object(json)
+  const { code, cause, subject, text, severity, ageMs, count } = Object(json)
   const hasTexts = [code, subject, text].every((field) => typeof field === 'string')
   if (!hasTexts || !isCount(ageMs)) return undefined
+
+  const knownCause = typeof cause === 'string' ? cause : earlierProblemCause(code, text)
   return {
     code: cut(code, PROBLEM_WORD_BYTES_MAX),
+    ...(knownCause !== undefined && { cause: cut(knownCause, PROBLEM_WORD_BYTES_MAX) }),
     subject: cut(subject, PROBLEM_WORD_BYTES_MAX),
     text: cut(text, PROBLEM_TEXT_BYTES_MAX),
     severity: severity === 'warning' ? severity : 'problem',

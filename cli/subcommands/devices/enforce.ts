@@ -93,7 +93,7 @@ function linesOf({ peer, state, problems, omittedCount }: PeerStatus, mayJoin: b
     ]
   }
   const texts = problems
-    .filter(({ code, text }) => code === 'would-refuse' && !text.includes(' may not join.'))
+    .filter(({ code, cause }) => code === 'would-refuse' && cause !== 'no-device-key')
     .map(({ text }) => text.replace(/^after lyre devices enforce, /, ''))
   const isPartial = state === 'pending' || omittedCount > 0
   return isPartial ? [...texts, `${peer.name} has not told all its problems`] : texts

@@ -98,7 +98,7 @@ export function unenforcedNotes(project: Project, listing: DeviceListing | undef
 export function describeRefusal(lyre: Lyre, project: Project): string {
   // A list that is missing or damaged here says nothing about who is in it.
   const refusal = refusalOf(lyre)
-  if (refusal?.includes('until it has compared the list')) return refusal
+  if (refusal?.cause === 'list-in-doubt') return refusal.text
   return `this computer is not in the list of devices: run ${recoveryCommand(project)} with the recovery key, or let an owner run ${ownCommand()} pair --as NAME`
 }
 

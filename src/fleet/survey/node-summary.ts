@@ -43,11 +43,6 @@ export interface Survey {
 const ABSENT = { uuid: null, uptimeMs: null, version: null, lyreVersion: null, omittedCount: 0 }
 /** The states of a node that was discovered, but has not entered yet. */
 const APPROACHING: readonly string[] = ['discovered', 'dialling', 'greeted']
-/**
- * Marks the `unreachable` reason of a node that the device list refuses. That node is not a member,
- * so it does not count as missing.
- */
-const LOCKED_OUT = 'the list of devices refuses'
 const NAMES_MAX = 5
 
 /**
@@ -194,7 +189,8 @@ function doubtsOf(
     .diagnostics()
     .peers.filter(({ state, source }) => APPROACHING.includes(state) && source !== 'gossip')
     .filter(({ uuid }) => !explained.some((peer) => peer.uuid === uuid))
-    .filter(({ unreachable }) => !unreachable?.includes(LOCKED_OUT))
+    // A node that the device list refuses is not a member, so it does not count as missing.
+    .filter(({ unreachableCode }) => unreachableCode !== 'list-refused')
   if (unmet.length > 0)
     doubts.push(`no contact yet with ${listOf(unmet.map(({ endpoint }) => endpoint))}`)
 

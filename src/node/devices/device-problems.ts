@@ -66,14 +66,16 @@ export class DeviceProblems implements NodePart {
     const { givenName } = this.#context
     const own = effectiveRights.devices.get(holder.id)
     let refusal: string | undefined
+    let cause: string | undefined
     if (effectiveRights.isRevoked(holder)) {
       refusal = `this machine is revoked, so no device talks with it. An owner admits it again with lyre pair --as NAME`
     } else if (device.doubt !== undefined) {
       refusal = device.doubt
+      cause = 'list-in-doubt'
     } else if (!effectiveRights.admits(holder)) {
       refusal = `this machine is not in the list of devices, so no device talks with it. An owner admits it with lyre pair --as NAME`
     }
-    this.#set('device-refused', refusal)
+    this.#set('device-refused', refusal, cause)
 
     const name = this.#gate.ownName(givenName)
     const isRenamed = refusal === undefined && name !== this.#firstName
@@ -166,8 +168,8 @@ export class DeviceProblems implements NodePart {
     }
   }
 
-  #set(code: 'device-refused' | 'device-renamed', text: string | undefined): void {
+  #set(code: 'device-refused' | 'device-renamed', text: string | undefined, cause?: string): void {
     if (text === undefined) this.#warnings.clear(code, '')
-    else this.#warnings.raise(code, text, { topic: '', quietMs: DAY_MS })
+    else this.#warnings.raise(code, text, { cause, topic: '', quietMs: DAY_MS })
   }
 }

@@ -24,6 +24,8 @@ export interface ProblemEvent {
 /** The options of a problem, in addition to its code and its text. */
 export interface ProblemOptions {
   readonly subject?: string | undefined
+  /** The field `cause` of the problem. */
+  readonly cause?: string | undefined
   /** Tells apart several problems of one owner with the same code. Default: the subject. */
   readonly topic?: string | undefined
   /** Default: `problem`. */
@@ -222,6 +224,7 @@ export class Problems {
     owner: object,
     { code, text, count }: Pick<Problem, 'code' | 'text' | 'count'>,
     {
+      cause,
       subject = '',
       topic = subject,
       severity = 'problem',
@@ -252,7 +255,7 @@ export class Problems {
       subject: cut(hideSecrets(subject), PROBLEM_WORD_BYTES_MAX),
       text: cut(hideSecrets(text), PROBLEM_TEXT_BYTES_MAX),
     }
-    const fields = { code, ...shown, severity, count }
+    const fields = { code, ...(cause !== undefined && { cause }), ...shown, severity, count }
     const shownAt = now + afterMs
     const entry = known ?? { topic: key, beganAt: now - ageMs, shownAt, endsAt: now, fields }
 
@@ -318,10 +321,14 @@ function keyOf(topic: string): string {
 }
 
 function problemOf({ fields, beganAt }: Entry, now: number): Problem {
-  const { code, subject, text, severity, count } = fields
-  return { code, subject, text, severity, count, ageMs: Math.max(0, Math.round(now - beganAt)) }
+  return { ...fields, ageMs: Math.max(0, Math.round(now - beganAt)) }
 }
 
 function isSame(one: Entry['fields'], other: Entry['fields']): boolean {
-  return one.text === other.text && one.severity === other.severity && one.count === other.count
+  return (
+    one.text === other.text &&
+    one.cause === other.cause &&
+    one.severity === other.severity &&
+    one.count === other.count
+  )
 }

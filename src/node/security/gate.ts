@@ -66,7 +66,10 @@ export interface Terms {
   handleAccepted?(claim: Claim | undefined): void
 }
 
-/** The ERROR of a refusal is not encrypted, so this text contains no names. */
+/**
+ * The ERROR of a refusal. It is not encrypted, so it contains no names. ZMTP has no other field for
+ * a reason, so this text is a part of the protocol and must not change.
+ */
 export const LIST_REFUSAL = 'the list of devices refuses this connection'
 
 /** Whether a close reason says that the device list of either side refused the connection. */

@@ -12,6 +12,7 @@ import type { Mailbox } from '../../../protocol/peers/mailbox.ts'
 import type { Roll, RollCall } from '../../../protocol/zmtp/indirect-heartbeat-commands.ts'
 import type { ZreMessage } from '../../../protocol/zre/zre.ts'
 import type { Host, Stream, StreamHandlers, StreamServer } from '../../host/host.ts'
+import { isRefusalOfList } from '../security/gate.ts'
 import { ConfirmationRequests } from './confirmation-requests.ts'
 import { HandshakeFailures } from './handshake-failures.ts'
 import { InboxPorts, type PortRange } from './inbox-ports.ts'
@@ -440,10 +441,13 @@ export class Mesh {
     link.writeOutput()
     link.stream.end()
     this.#host.clock.defer(() => link.stream.destroy())
+
+    const earlyCode = link.up ? undefined : 'handshake-lost'
+    const code = isRefusalOfList(reason) ? 'list-refused' : earlyCode
     const change =
       error instanceof TamperError
         ? ({ type: 'lost', reason } as const)
-        : ({ type: 'refused', reason, rule, address } as const)
+        : ({ type: 'refused', reason, rule, code, address } as const)
     this.#handlers.link(link.connection, change)
   }
 

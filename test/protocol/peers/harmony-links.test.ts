@@ -298,7 +298,10 @@ t.test(
     const machine = new Machine()
     machine.enter(1)
     t.same(machine.discover(2, endpointOf(1)), ['send 1 ping 2'])
-    t.match(machine.diagnostics().peers[1], { unreachable: 'another peer is at its endpoint' })
+    t.match(machine.diagnostics().peers[1], {
+      unreachable: 'another peer is at its endpoint',
+      unreachableCode: 'endpoint-taken',
+    })
     machine.say(-1, PING_OK)
     t.same(machine.at(1_500), ['send 1 ping 3'], 'it answered, and is asked again')
     t.same(machine.at(2_999), [])

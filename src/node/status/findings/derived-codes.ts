@@ -1,8 +1,11 @@
-// Derives codes for reasons that have only a text, so that findings can compare codes. Diagnostics
-// that an older version saved as JSON have no codes, and neither have unreachable peers, for which
-// Harmony keeps only the text.
+// Gives findings a code for each reason, also in diagnostics that an earlier release saved as JSON.
 
-import type { PeerDiagnostics } from '../../../../protocol/peers/peer-record.ts'
+import {
+  earlierSkipCode,
+  earlierUnreachableCode,
+  isEarlierNamed,
+} from '../../../../protocol/base/earlier-texts.ts'
+import type { PeerDiagnostics, UnreachableCode } from '../../../../protocol/peers/peer-record.ts'
 import { type FailureCode, failureCodeOf } from '../../discovery/failure-codes.ts'
 import type { InterfaceChoice, SkipCode } from '../../discovery/interfaces.ts'
 import type { Evidence } from './evidence.ts'
@@ -24,11 +27,11 @@ function choiceWithCodes(choice: InterfaceChoice): InterfaceChoice {
   const { unlisted } = choice
   return {
     chosen: choice.chosen.map((chosen) =>
-      chosen.reason.startsWith('asked for as ') ? { ...chosen, named: true } : chosen,
+      isEarlierNamed(chosen.reason) ? { ...chosen, named: true } : chosen,
     ),
     skipped: choice.skipped.map((skipped) => {
       const code: SkipCode | undefined = skipped.code
-      return { ...skipped, code: code ?? skipCodeOf(skipped.reason) }
+      return { ...skipped, code: code ?? earlierSkipCode(skipped.reason) }
     }),
     ...(unlisted !== undefined && {
       unlisted: { ...unlisted, code: unlisted.code ?? failureCodeOf(unlisted.error) },
@@ -36,19 +39,13 @@ function choiceWithCodes(choice: InterfaceChoice): InterfaceChoice {
   }
 }
 
-/**
- * Findings only distinguish `cannot-listen` and `ipv6-off`, so all other reasons share one code.
- */
-function skipCodeOf(reason: string): SkipCode {
-  if (reason.startsWith('cannot listen')) return 'cannot-listen'
-  return reason === 'IPv6 is switched off' ? 'ipv6-off' : 'other-kind'
-}
-
-/** `handshake-lost`: the connection ended before both sides had agreed on the protocol. */
+/** Why a peer is unreachable. An error of the operating system gets the code of that error. */
 export function unreachableCodeOf({
   unreachable,
-}: PeerDiagnostics): FailureCode | 'handshake-lost' {
-  return unreachable?.includes('handshake') ? 'handshake-lost' : failureCodeOf(unreachable)
+  unreachableCode,
+}: PeerDiagnostics): FailureCode | UnreachableCode {
+  const code = unreachableCode ?? earlierUnreachableCode(unreachable ?? '')
+  return code === 'other' ? failureCodeOf(unreachable) : code
 }
 
 /**

@@ -2,7 +2,6 @@
 
 import type { PeerDiagnostics } from '../../../../protocol/peers/peer-record.ts'
 import type { Finding } from '../../reporting/finding.ts'
-import { isRefusalOfList } from '../../security/gate.ts'
 import { isMalformed, unreachableCodeOf } from './derived-codes.ts'
 import type { Evidence } from './evidence.ts'
 import { firewallRemedy } from './firewall.ts'
@@ -23,7 +22,7 @@ const ONLY_LOCAL: Finding = {
 /** Findings about peers that are here, and about those that cannot be reached. */
 export function ofPeers(evidence: Evidence): Finding[] {
   const { peers, endpoint, counters = {} } = evidence
-  const refusing = peers.filter(({ unreachable }) => isRefusalOfList(unreachable))
+  const refusing = peers.filter((peer) => unreachableCodeOf(peer) === 'list-refused')
   const there = peers.filter(isThere)
   const lost = peers.filter(
     (peer) => peer.unreachable !== null && !refusing.includes(peer) && !hasEnded(peer, there),
@@ -78,7 +77,7 @@ function hasEnded(peer: PeerDiagnostics, there: readonly PeerDiagnostics[]): boo
   const wasReached = peer.epoch > 0 && peer.name !== ''
   const isClosed =
     wasReached && unreachableCodeOf(peer) === 'refused' && peer.beaconMsAgo >= BEACON_MS_MAX
-  const isTaken = peer.unreachable === 'another peer is at its endpoint'
+  const isTaken = unreachableCodeOf(peer) === 'endpoint-taken'
   return isClosed || (isTaken && there.some(({ endpoint }) => endpoint === peer.endpoint))
 }
 

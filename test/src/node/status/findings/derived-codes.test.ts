@@ -67,6 +67,12 @@ t.test('missing codes are derived from the texts of older diagnostics', async (t
   t.same(older.peers.map(unreachableCodeOf), ['other', 'refused', 'handshake-lost'])
 })
 
+t.test('the code of an unreachable peer counts over its text', async (t) => {
+  const [, , peer] = (await evidenceOf()).peers
+  t.equal(unreachableCodeOf({ ...peer, unreachableCode: 'list-refused' }), 'list-refused')
+  t.equal(unreachableCodeOf({ ...peer, unreachableCode: 'other' }), 'other')
+})
+
 t.test('counters of malformed messages are recognised', async (t) => {
   const counters = ['refused: zre.md 2.3', 'hello-refused', 'refused: zmtp.md 1.1', 'dial-failed']
   t.same(counters.filter(isMalformed), ['refused: zre.md 2.3', 'hello-refused'])
