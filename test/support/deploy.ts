@@ -35,7 +35,9 @@ export async function createSite(names, { seed = 1 } = {}) {
     /** Starts a new machine, or one that is off. */
     async on(name, more = {}) {
       const former = site.nodes[name]
-      const lyre = former ? simulation.restart(former) : simulation.createLyre({ name, networkKey })
+      const lyre = former
+        ? simulation.restart(former)
+        : simulation.createLyre({ name, networkKey }, { machine: name })
       site.nodes[name] = lyre
 
       let startedAt = 0

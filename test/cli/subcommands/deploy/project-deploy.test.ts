@@ -1,69 +1,8 @@
 /** `lyre deploy` and `lyre status` with a project file, and simulated machines. */
 
-import { mkdirSync, writeFileSync } from 'node:fs'
 import t from 'tap'
 import { errorWithOutput } from '../../../../src/fleet/common/output-tail.ts'
-import { settingsFactsOf } from '../../../../src/fleet/plan/settings-facts.ts'
-import { settingsOf } from '../../../../src/project/project-settings.ts'
-import { readProject } from '../../../../src/project/read.ts'
-import { lyre } from '../../../support/command.ts'
-import { createSite } from '../../../support/deploy.ts'
-import { newFolder } from '../../../support/folders.ts'
-import { IS_WINDOWS } from '../../../support/platform.ts'
-
-const POSIX = { skip: IS_WINDOWS && 'a simulated disk cannot have the paths of Windows' }
-const FAN = { programs: ['fan'] }
-
-/** The machines `a` and `b` are installed with the program `fan`. */
-async function begin(t, options = (_name: string) => ({})) {
-  const root = newFolder(t)
-  const file = `${root}/lyre.jsonc`
-  const programs = { fan: { run: 'fan.js' }, pump: { run: 'fan.js' } }
-  const describe = (changes: object): void => {
-    const usual = { name: 'app', app: 'dist', group: 'G', probation: '1s', programs }
-    writeFileSync(file, JSON.stringify({ ...usual, machines: { a: FAN, b: FAN }, ...changes }))
-  }
-  mkdirSync(`${root}/dist`)
-  writeFileSync(`${root}/dist/fan.js`, '')
-  describe({})
-
-  const site = await createSite([])
-  const { simulation, networkKey } = site
-  writeFileSync(`${root}/key`, networkKey.format(), { mode: 0o600 })
-  const project = readProject(file)
-  /** Starts the updater of a machine with the settings of a project. */
-  const boot = (name: string, installed = readProject(file)) => {
-    const machine = installed.machines.find((one) => one.name === name)
-    const facts = settingsFactsOf(settingsOf(installed, machine))
-    return site.on(name, {
-      installation: { name: 'app', exclude: project.exclude, ...facts },
-      ...options(name),
-    })
-  }
-  for (const { name } of project.machines) await boot(name)
-
-  const command = (line: string, text = 'one', savedAt = 0) => {
-    const sealed = {
-      get now() {
-        return simulation.now
-      },
-      schedule: simulation.schedule.bind(simulation),
-      runUntil: simulation.runUntil.bind(simulation),
-      createLyre(options) {
-        const node = simulation.createLyre({ ...options, networkKey })
-        for (const name of ['main', '.env', 'db/log', 'a.db']) {
-          simulation.disk(node).writeFile(`${project.app}/${name}`, text)
-          if (savedAt) void node.disk.utimes(`${project.app}/${name}`, savedAt, savedAt)
-        }
-        return node
-      },
-    }
-    return lyre([...line.split(' '), '--project', file, '--key', `${root}/key`], {
-      simulation: sealed as never,
-    })
-  }
-  return { site, describe, command, boot, project }
-}
+import { begin, FAN, POSIX } from '../../../support/project-site.ts'
 
 t.test('a deploy needs no flag, and --back neither builds nor compares', POSIX, async (t) => {
   const { site, describe, command } = await begin(t)

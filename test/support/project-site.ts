@@ -1,0 +1,64 @@
+/** A project file on the real disk, and its machines in a simulated network. */
+
+import { mkdirSync, writeFileSync } from 'node:fs'
+import { settingsFactsOf } from '../../src/fleet/plan/settings-facts.ts'
+import { settingsOf } from '../../src/project/project-settings.ts'
+import { readProject } from '../../src/project/read.ts'
+import { lyre } from './command.ts'
+import { createSite } from './deploy.ts'
+import { newFolder } from './folders.ts'
+import { IS_WINDOWS } from './platform.ts'
+
+export const POSIX = { skip: IS_WINDOWS && 'a simulated disk cannot have the paths of Windows' }
+export const FAN = { programs: ['fan'] }
+
+/** The machines `a` and `b` are installed with the program `fan`. */
+export async function begin(t, options = (_name: string) => ({})) {
+  const root = newFolder(t)
+  const file = `${root}/lyre.jsonc`
+  const programs = { fan: { run: 'fan.js' }, pump: { run: 'fan.js' } }
+  const describe = (changes: object): void => {
+    const usual = { name: 'app', app: 'dist', group: 'G', probation: '1s', programs }
+    writeFileSync(file, JSON.stringify({ ...usual, machines: { a: FAN, b: FAN }, ...changes }))
+  }
+  mkdirSync(`${root}/dist`)
+  writeFileSync(`${root}/dist/fan.js`, '')
+  describe({})
+
+  const site = await createSite([])
+  const { simulation, networkKey } = site
+  writeFileSync(`${root}/key`, networkKey.format(), { mode: 0o600 })
+  const project = readProject(file)
+  /** Starts the updater of a machine with the settings of a project. */
+  const boot = (name: string, installed = readProject(file)) => {
+    const machine = installed.machines.find((one) => one.name === name)
+    const facts = settingsFactsOf(settingsOf(installed, machine))
+    return site.on(name, {
+      installation: { name: 'app', exclude: project.exclude, ...facts },
+      ...options(name),
+    })
+  }
+  for (const { name } of project.machines) await boot(name)
+
+  const command = (line: string, text = 'one', savedAt = 0) => {
+    const sealed = {
+      get now() {
+        return simulation.now
+      },
+      schedule: simulation.schedule.bind(simulation),
+      runUntil: simulation.runUntil.bind(simulation),
+      createLyre(options) {
+        const node = simulation.createLyre({ ...options, networkKey })
+        for (const name of ['main', '.env', 'db/log', 'a.db']) {
+          simulation.disk(node).writeFile(`${project.app}/${name}`, text)
+          if (savedAt) void node.disk.utimes(`${project.app}/${name}`, savedAt, savedAt)
+        }
+        return node
+      },
+    }
+    return lyre([...line.split(' '), '--project', file, '--key', `${root}/key`], {
+      simulation: sealed as never,
+    })
+  }
+  return { site, describe, command, boot, project }
+}
