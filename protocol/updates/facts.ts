@@ -53,6 +53,8 @@ export interface KeptVersionFacts {
   readonly id: string
   /** As in an installation. */
   readonly content: string
+  /** Equal for versions that can stand for each other. An updater of 0.7 leaves it out. */
+  readonly fingerprint?: string | undefined
   readonly origin?: VersionOrigin | undefined
   /** The names in its `needs`. */
   readonly machines?: readonly string[] | undefined
@@ -62,6 +64,26 @@ export interface KeptVersionFacts {
   readonly lacks: readonly string[]
   /** How the machine's settings differ from those that the version was deployed for. */
   readonly differences: readonly string[]
+}
+
+/** How an installed program has fared. */
+export interface RunFacts {
+  readonly program: string
+  /**
+   * `steady`: it has not ended since its version became active. `stopped`: somebody has stopped it.
+   */
+  readonly state: 'steady' | 'restarted' | 'stopped'
+  /** Its latest versions that have crashed. */
+  readonly crashes: readonly CrashFacts[]
+}
+
+/** The crashes of one program in one version. */
+export interface CrashFacts {
+  /** The first digits of the id of the version. */
+  readonly version: string
+  readonly count: number
+  /** The file and line of the last crash, if the program has printed them. */
+  readonly location?: string | undefined
 }
 
 /** What a machine tells each deploy about its installation. It must hold no secret. */
@@ -96,6 +118,10 @@ export interface InstallationFacts {
     | undefined
   /** The privileges and limits of the programs, by their names in the project file. */
   readonly settings?: Readonly<Record<string, string>> | undefined
+  /** How each program has fared. An updater of 0.7 leaves it out. */
+  readonly runs?: readonly RunFacts[] | undefined
+  /** By the name of a secret, the random id of its value. */
+  readonly secretIds?: Readonly<Record<string, string>> | undefined
 }
 
 /** For each fact, a test of its grammar. */
@@ -123,6 +149,8 @@ const INSTALLATION_GRAMMAR: Grammar<InstallationFacts> = {
   defaultMain: (value) => typeof value === 'string',
   services: (value) => Array.isArray(value) && value.every(isService),
   settings: isStringRecord,
+  runs: (value) => Array.isArray(value) && value.every(isRun),
+  secretIds: isStringRecord,
   versions: (value) => Array.isArray(value) && value.every(isKeptVersion),
 }
 
@@ -148,9 +176,24 @@ export function encodeFacts(facts: VersionFacts): string | undefined {
 /** Whether two versions with the same files can stand for each other (facts.md 4.3). */
 export function areInterchangeable(one: VersionFacts, other: VersionFacts): boolean {
   const [first, second] = [one, other].map(
-    ({ origin, needs, ...rest }) => `${needs === undefined} ${encodeFacts(rest)}`,
+    (facts) => `${facts.needs === undefined} ${encodeTerms(facts)}`,
   )
   return first === second
+}
+
+/** The facts that change how a version runs, as text. */
+export function encodeTerms({ origin, needs, ...rest }: VersionFacts): string {
+  return encodeFacts(rest) ?? ''
+}
+
+/** The crashes of each program of a machine in one version. */
+export function crashesIn(
+  { runs = [] }: Pick<InstallationFacts, 'runs'>,
+  versionId: string,
+): (CrashFacts & { readonly program: string })[] {
+  return runs.flatMap(({ program, crashes }) =>
+    crashes.flatMap((one) => (versionId.startsWith(one.version) ? { ...one, program } : [])),
+  )
 }
 
 /** Reads the file, and ignores what it does not understand (facts.md 1.3). */
@@ -217,6 +260,17 @@ function isSettings(value: unknown): boolean {
   return names.every((name) => INSTALLATION_GRAMMAR[name](Object(value)[name]))
 }
 
+function isRun(value: unknown): boolean {
+  const { program, state, crashes } = Object(value)
+  return isStringList([program, state]) && Array.isArray(crashes) && crashes.every(isCrash)
+}
+
+/** Whether a value has the grammar of the crashes in one version. */
+export function isCrash(value: unknown): boolean {
+  const { version, count, location = '' } = Object(value)
+  return isStringList([version, location]) && Number.isSafeInteger(count)
+}
+
 function isOrigin(value: unknown): boolean {
   const { sender, commit, hasChanges = false } = Object(value)
   const isCommit = commit === undefined || (typeof commit === 'string' && COMMIT.test(commit))
@@ -224,9 +278,18 @@ function isOrigin(value: unknown): boolean {
 }
 
 function isKeptVersion(value: unknown): boolean {
-  const { id, content, origin, lacks, differences, machines = [], needs } = Object(value)
+  const {
+    id,
+    content,
+    fingerprint = '',
+    origin,
+    lacks,
+    differences,
+    machines = [],
+    needs,
+  } = Object(value)
   return (
-    [[id, content], lacks, differences, machines].every(isStringList) &&
+    [[id, content, fingerprint], lacks, differences, machines].every(isStringList) &&
     (needs === undefined || isSettings(needs)) &&
     (origin === undefined || isOrigin(origin))
   )

@@ -1,6 +1,7 @@
 // Puts new code and settings into service. If that breaks programs that ran, it restores both.
 
 import { setTimeout as sleep } from 'node:timers/promises'
+import { runProbation } from '../../libraries/updates/machine/probation.ts'
 import type { Settings } from '../../project/installed-settings.ts'
 import { updatesUnitOf } from '../../project/machine-paths.ts'
 import { findUnits } from '../systemd/existing-units.ts'
@@ -10,7 +11,7 @@ import { Services } from '../systemd/service-monitor.ts'
 import { backUpUnits, restoreUnits, switchUnits, type UnitSite } from '../systemd/unit-switch.ts'
 import { removeUndoRecord, saveUndoRecord } from './undo-record.ts'
 
-const CHECK_MS = 1_000
+const WAITING = { now: () => performance.now(), pause: sleep }
 
 /** A generation that is on the disk, and the code that goes with it. */
 export interface Activation {
@@ -94,10 +95,7 @@ async function switchOnTrial(
       await switchUnits(site, generation, units)
       await programs.restart()
       await programs.settle()
-      for (let leftMs = probationMs; leftMs > 0; leftMs -= CHECK_MS) {
-        await sleep(Math.min(leftMs, CHECK_MS))
-        await programs.check()
-      }
+      await runProbation(probationMs, WAITING, () => programs.check().then(() => undefined))
     } catch (error) {
       await restoreUnits(site, backup)
       failure = error as Error

@@ -3,6 +3,7 @@
 import { utf8 } from '../../../protocol/base/bytes.ts'
 import { bytesToId, decodeManifest } from '../../../protocol/files/files.ts'
 import { PieceTable } from '../../../protocol/files/piece-table.ts'
+import { encodeTerms, FACTS_FILE, type VersionFacts } from '../../../protocol/updates/facts.ts'
 import { innerName } from '../../../protocol/updates/project-files.ts'
 import type { FileStore } from '../files/file-store.ts'
 
@@ -24,5 +25,11 @@ export function contentDigest(store: FileStore, encoded: Uint8Array, ignored?: s
   const text = JSON.stringify([files, manifest.folders, manifest.links], (key, value) =>
     key === 'modifiedAt' ? undefined : value,
   )
+  return bytesToId(store.hash(utf8(text)))
+}
+
+/** Equal for versions whose programs run in the same way (facts.md). */
+export function fingerprintOf(store: FileStore, encoded: Uint8Array, facts: VersionFacts): string {
+  const text = contentDigest(store, encoded, FACTS_FILE) + encodeTerms(facts)
   return bytesToId(store.hash(utf8(text)))
 }

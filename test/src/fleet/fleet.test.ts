@@ -41,7 +41,7 @@ async function schedule(jobs: object[]): Promise<string> {
   let activeCount = 0
   await runInBatches(
     jobs.map((job, index) => ({
-      machine: plain,
+      machine: { stated: {} },
       isRunning: false,
       moves: [],
       verdicts: [],
@@ -70,6 +70,11 @@ t.test('a bad version reaches only one machine whose programs run', async (t) =>
     await schedule([{}, { isRunning: true, verdicts: ['harmful'] }, { isRunning: true }]),
     '0 1',
   )
+})
+
+t.test('one copy of each running program is installed before its others', async (t) => {
+  const running = (name) => ({ isRunning: true, machine: { stated: { programs: [{ name }] } } })
+  t.equal(await schedule(['fan', 'fan', 'pump', 'pump', 'pump'].map(running)), '0 1 2+ 3 4+')
 })
 
 t.test('moved programs and services come first', async (t) => {

@@ -17,10 +17,11 @@ import { DeployHistory } from './deploy-history.ts'
 import { Deployment, WAIT_MS } from './deployment.ts'
 import { snapshotForFleet } from './fleet-snapshot.ts'
 import { checkRollback } from './installation-check.ts'
-import { installationsOf, trustedAmong } from './installations.ts'
+import { type Installation, installationsOf, trustedAmong } from './installations.ts'
 import { keptFileWarnings } from './machine-paths.ts'
 import { checkOptions, type DeployOptions, type Rollout } from './options.ts'
 import { type FolderSnapshot, takeSnapshot } from './snapshot.ts'
+import { isUpToDate, rolloutWithoutOffer } from './unchanged-code.ts'
 
 const POLL_MS = 100
 
@@ -29,6 +30,8 @@ export interface DeployOrder extends DeployOptions {
   readonly group: string
   /** The folder to deploy. Undefined for a rollback to the previous version. */
   readonly folder: string | undefined
+  /** Called with the machines that will restart their programs. It rejects to prevent that. */
+  readonly beforeOffer?: ((machines: readonly Installation[]) => Promise<void>) | undefined
 }
 
 /** Implements deploy() and deployBack() on the given `store`. */
@@ -61,13 +64,7 @@ export async function runDeploy(
       await awaitMembers(scope, order)
     }
 
-    const name =
-      order.name ??
-      (folder && store.nameOf(folder).slice(0, TITLE_LENGTH_MAX)) ??
-      DeployHistory.onlyNameIn(hub, group)
-    const refusal = hub.signatures.ownRefusal('update', name)
-    if (refusal !== undefined) throw new UsageError(`${name} cannot be deployed: ${refusal}`)
-
+    const name = chooseName(store, lyre, order)
     const snapshot =
       folder === undefined
         ? undefined
@@ -80,6 +77,19 @@ export async function runDeploy(
       keptFileWarnings(history.machines, snapshot, paths.data).forEach(warn)
 
     const version = snapshot?.version ?? chooseRollback(lyre, history, order)
+    const installations = installationsOf(lyre, group, name)
+    const others = installations.filter(({ versions }) => versions?.[0]?.id !== version.id)
+    const isUnchanged =
+      snapshot !== undefined && (await isUpToDate(store, scope, history, { ...order, snapshot }))
+    // After an install, no machine passes the version on until a deploy has opened it.
+    const isPassedOn = history.machines.some(({ value }) => value.current?.stage === 'open')
+    if (isUnchanged && (isPassedOn || others.length > 0)) {
+      const rollout = rolloutWithoutOffer(history, paths.data)
+      order.onRollout?.(rollout)
+      return rollout
+    }
+    await order.beforeOffer?.(others)
+
     const release = {
       mark: `${snapshot ? '' : ROLLBACK_PREFIX}${bytesToUuid(lyre.randomBytes(16))}`.slice(0, 16),
       ...paths,
@@ -105,6 +115,7 @@ export async function runDeploy(
       read: snapshot?.read,
       manifest: snapshot?.manifest ?? new Uint8Array(),
       release: store.release,
+      isUnchanged,
     }
 
     // Warnings are emitted in a later turn, and have to come before the rollout.
@@ -112,6 +123,22 @@ export async function runDeploy(
     signal.throwIfAborted()
     return await new Deployment(scope, hub, content, order).run()
   })
+}
+
+/** @throws UsageError if there is no single name, or this node may not update it. */
+function chooseName(
+  store: FileStore,
+  lyre: Lyre,
+  { name: given, folder, group }: DeployOrder,
+): string {
+  const hub = filesOf(lyre)
+  const name =
+    given ??
+    (folder && store.nameOf(folder).slice(0, TITLE_LENGTH_MAX)) ??
+    DeployHistory.onlyNameIn(hub, group)
+  const refusal = hub.signatures.ownRefusal('update', name)
+  if (refusal !== undefined) throw new UsageError(`${name} cannot be deployed: ${refusal}`)
+  return name
 }
 
 /** @throws UsageError if no machine has the previous version, or one could not run it. */

@@ -4,7 +4,12 @@
 import { groupOfChannel } from '../../../../protocol/channels/channels.ts'
 import { FILES_CHANNEL, type OfferValue } from '../../../../protocol/files/files.ts'
 import { PieceSet } from '../../../../protocol/files/piece-set.ts'
-import { type Release, readReason, type Stage } from '../../../../protocol/files/releases.ts'
+import {
+  type Release,
+  ROLLBACK_PREFIX,
+  readReason,
+  type Stage,
+} from '../../../../protocol/files/releases.ts'
 import type { Synced } from '../../../../protocol/peers/member-sync.ts'
 import type { Peer } from '../../../../protocol/peers/peer-record.ts'
 import { shortId } from '../../files/display-names.ts'
@@ -14,7 +19,9 @@ import type { Holding } from '../../files/served-version.ts'
 import { VersionOrder } from '../../files/version-order.ts'
 import { awaitAnswers, type Lyre, type ResettableTimer, type Scope } from '../../kit.ts'
 import { DeployHistory } from './deploy-history.ts'
+import { type Installation, installationsOf, trustedAmong } from './installations.ts'
 import { type Rollout, RolloutError, type RolloutMachine, type RolloutOptions } from './options.ts'
+import { RolloutCrashes } from './rollout-crashes.ts'
 import { isCalled, isOpen, RolloutTable } from './rollout-table.ts'
 
 const BATCH = 5
@@ -39,6 +46,7 @@ export interface Content extends Pick<Holding, 'key' | 'manifest' | 'release'> {
   readonly value: OfferValue & { readonly release: Release }
   /** Reads a piece. Undefined in a rollback, where only the machines have the files. */
   readonly read: Holding['read'] | undefined
+  readonly isUnchanged: boolean
 }
 
 interface Search {
@@ -54,6 +62,9 @@ export class Deployment {
   readonly #options: RolloutOptions
   readonly #group: string
   readonly #rolloutTable: RolloutTable
+  /** Undefined in a rollback, which nothing may hold up. */
+  readonly #crashes: RolloutCrashes | undefined
+  readonly #isUnchanged: boolean
   readonly #fleet: FleetView
   readonly #versionOrder: VersionOrder
   readonly #statuses: ReturnType<Lyre['watchStatus']>
@@ -89,6 +100,13 @@ export class Deployment {
     const { expect = [], batch = BATCH } = options
     const isExpected = (peer: Peer): boolean => expect.some((one) => this.#isCalled(peer, one))
     const isTrusted = isEnforced && expect.length > 0 ? isExpected : undefined
+    const isBack = value.release.mark.startsWith(ROLLBACK_PREFIX)
+    const programsOf = ({ uuid }: Peer): string[] =>
+      this.#installations(name)
+        .filter(({ peer }) => peer.uuid === uuid)
+        .flatMap(({ services = [] }) => services.map((service) => service.name))
+    this.#crashes = isBack ? undefined : new RolloutCrashes(id, this.#installations(name))
+    this.#isUnchanged = content.isUnchanged
     this.#rolloutTable = new RolloutTable({
       id,
       name,
@@ -96,6 +114,7 @@ export class Deployment {
       batch,
       isEnforced,
       isTrusted,
+      programsOf: isBack ? undefined : programsOf,
     })
 
     this.#versionOrder = new VersionOrder(hub)
@@ -158,7 +177,13 @@ export class Deployment {
         !expected.some((one) => this.#isCalled(member, one)),
     )
     const missing = [...new Set([...this.#absent, ...unanswered.map((member) => member.name)])]
-    return { id, name, files, bytes, data, stage, machines, missing }
+    const rollout = { id, name, files, bytes, data, stage, machines, missing }
+    return this.#isUnchanged ? { ...rollout, isUnchanged: true } : rollout
+  }
+
+  #installations(name: string): Installation[] {
+    const { lyre } = this.#scope
+    return trustedAmong(lyre, installationsOf(lyre, this.#group, name), this.#options.expect)
   }
 
   /** The names in `expect` that match no known machine. */
@@ -280,7 +305,9 @@ export class Deployment {
         (isStaged || release.stage === 'open') &&
         rolloutTable.canStopRollout(peer),
     )
-    const reason = failed && `it has failed on ${failed.peer.name}: ${failed.reason}`
+    const reason = failed
+      ? `it has failed on ${failed.peer.name}: ${failed.reason}`
+      : this.#crashes?.find(this.#installations(former.value.name))
 
     const enter = (stage: Stage, why?: string): void => {
       release = { ...release, stage, ...(why && { reason: readReason(why) }) }

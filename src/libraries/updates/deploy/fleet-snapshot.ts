@@ -22,7 +22,7 @@ import {
 import { checkNativePackages } from './native-check.ts'
 import type { DeployOptions } from './options.ts'
 import { preferRunning } from './running-version.ts'
-import { type FolderSnapshot, takeSnapshot } from './snapshot.ts'
+import { type FileDates, type FolderSnapshot, takeSnapshot } from './snapshot.ts'
 import { oldUpdaterWarnings } from './version-facts.ts'
 
 interface Order extends DeployOptions {
@@ -64,15 +64,16 @@ export async function snapshotForFleet(
   const native = packages && (await checkNativePackages(store, scope, { ...order, exclude }))
   const facts = { ...order.facts, ...native, exclude: machinePaths }
   const early = packages || machinePaths.length > 0 ? undefined : order.early
-  const take = (changes: VersionFacts): Promise<FolderSnapshot> =>
+  const take = (changes: VersionFacts, dates?: FileDates): Promise<FolderSnapshot> =>
     takeSnapshot(store, sourceReader, {
       ...order,
       exclude,
       packages,
       facts: { ...facts, ...changes },
+      dates,
       signal,
     })
-  const snapshot = await preferRunning(store, early ?? (await take({})), installations, take)
+  const snapshot = await preferRunning(store, scope, early ?? (await take({})), installations, take)
   checkPrograms(installations, snapshot)
 
   const { machines } = new DeployHistory(filesOf(lyre), group, name)

@@ -141,6 +141,8 @@ export interface Rollout {
    * answer.
    */
   readonly missing: readonly string[]
+  /** Set if all machines had this code already, so that no program has restarted. */
+  readonly isUnchanged?: true
 }
 
 /** A version has not reached all machines. */

@@ -10,6 +10,7 @@ import type { Peer } from '../../../../protocol/peers/peer-record.ts'
 import { ID_HEADER } from '../../../../protocol/zre/zre.ts'
 import type { FleetMember } from '../../files/fleet-view.ts'
 import type { MachineRecord } from '../../files/machine-registry.ts'
+import { awaitsCanary } from './canaries.ts'
 import type { RolloutMachine } from './options.ts'
 
 const MACHINES_MAX = 4_096
@@ -29,6 +30,8 @@ export interface RolloutTableSubject {
    * their updates.
    */
   readonly isTrusted?: ((peer: Peer) => boolean) | undefined
+  /** The names of the programs of a machine. One copy of each updates before the others. */
+  readonly programsOf?: ((peer: Peer) => readonly string[]) | undefined
 }
 
 interface Row extends RolloutMachine {
@@ -192,10 +195,25 @@ export class RolloutTable {
     // stronger tests, which find more faults.
     const rankOf = (row: Row): number => 4 * Number(row.hasFiles) + row.testStrength
     waiting.sort((one, other) => rankOf(other) - rankOf(one) || byName(one, other))
-    for (const row of waiting.slice(0, isProven ? this.#subject.batch : 1)) {
+    for (const row of this.#chooseBatch(waiting, isProven ? this.#subject.batch : 1)) {
       row.turn = 'given'
       row.countAtTurn = this.#count
     }
+  }
+
+  #chooseBatch(waiting: readonly Row[], size: number): Row[] {
+    if (waiting.length === 0) return []
+    const programsOf = ({ peer }: Row): readonly string[] => this.#subject.programsOf?.(peer) ?? []
+    const passed = this.#all
+      .filter(({ turn, state }) => turn === 'given' && state === 'done')
+      .flatMap(programsOf)
+
+    const batch: Row[] = []
+    for (const row of waiting) {
+      if (batch.length === size) break
+      if (!awaitsCanary(programsOf(row), passed, batch.flatMap(programsOf))) batch.push(row)
+    }
+    return batch
   }
 
   /** A broken machine may fail with any version, which would stop the rollout for all others. */

@@ -1,5 +1,5 @@
 // Recognizes that a folder is the version that runs, so that a deploy restarts no program for
-// another commit, another sender, or the settings of another machine. Spec: facts.md 4.3.
+// another commit, another sender, a new build, or the settings of another machine. Spec: facts.md 4.3.
 
 import {
   areInterchangeable,
@@ -9,16 +9,23 @@ import {
 } from '../../../../protocol/updates/facts.ts'
 import { missedSettings } from '../../../../protocol/updates/settings-differences.ts'
 import type { FileStore } from '../../files/file-store.ts'
+import { filesOf } from '../../files/hub.ts'
+import { internalsOf, Offer } from '../../files/offer.ts'
+import { Scope, TimeoutError } from '../../kit.ts'
 import { contentDigest } from '../content-digest.ts'
 import type { Installation } from './installations.ts'
-import type { FolderSnapshot } from './snapshot.ts'
+import type { FileDates, FolderSnapshot } from './snapshot.ts'
 
-/** @param take reads the folder again, with other facts. */
+/** Asking for dates only saves restarts, so it must not hold up a deploy. */
+const DATES_MS = 10_000
+
+/** @param take reads the folder again, with other facts and dates. */
 export async function preferRunning(
   store: FileStore,
+  scope: Scope,
   own: FolderSnapshot,
   installations: readonly Installation[],
-  take: (changes: VersionFacts) => Promise<FolderSnapshot>,
+  take: (changes: VersionFacts, dates?: FileDates) => Promise<FolderSnapshot>,
 ): Promise<FolderSnapshot> {
   if (own.facts.origin === undefined) return own
   const content = contentDigest(store, own.manifest, FACTS_FILE)
@@ -41,8 +48,30 @@ export async function preferRunning(
     !runners.includes(one) && missedSettings(facts, one.peer.name, one).length > 0
   if (!areInterchangeable(facts, own.facts) || installations.some(holdsBack)) return own
 
-  const again = await take(facts)
+  const again = await take(facts, await fetchDates(store, scope, running.id))
   return again.version.id === running.id ? again : own
+}
+
+/** @returns undefined if no machine offers the version, as after an install. */
+async function fetchDates(
+  store: FileStore,
+  { lyre, signal }: Scope,
+  id: string,
+): Promise<FileDates | undefined> {
+  const hub = filesOf(lyre)
+  const [offered] = hub
+    .keys()
+    .flatMap((key) => hub.versions(key).flatMap((value) => (value.id === id ? { key, value } : [])))
+  if (offered === undefined) return undefined
+
+  const scope = Scope.overRestarts(lyre, signal)
+  scope.after(DATES_MS, () => scope.end(new TimeoutError('no machine has sent its manifest')))
+  const listing = scope.run(() =>
+    internalsOf(new Offer(store, hub, offered)).manifest(scope.signal),
+  )
+  const manifest = await listing.catch(() => undefined)
+  signal.throwIfAborted()
+  return manifest && new Map(manifest.files.map(({ name, modifiedAt }) => [name, modifiedAt]))
 }
 
 /** Each machine tells only its own entry. The id shows whether the others are still the same. */

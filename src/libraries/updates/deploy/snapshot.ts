@@ -24,6 +24,9 @@ import { patternWarningsOf, shippingWarnings } from './version-review.ts'
 const KEPT_BYTES_MAX = 268_435_456
 const JOURNAL = /-(?:wal|shm|journal)$/
 
+/** By the name of a file, the date that it gets in place of its own. */
+export type FileDates = ReadonlyMap<string, number | undefined>
+
 /** A consistent snapshot of a folder. */
 export interface FolderSnapshot extends Pick<Snapshot, 'manifest' | 'version' | 'read'> {
   readonly name: string
@@ -44,7 +47,7 @@ export interface FolderSnapshot extends Pick<Snapshot, 'manifest' | 'version' | 
 export async function takeSnapshot(
   store: FileStore,
   sourceReader: SourceReader,
-  options: DeployOptions & { readonly folder: string },
+  options: DeployOptions & { readonly folder: string; readonly dates?: FileDates | undefined },
 ): Promise<FolderSnapshot> {
   const { folder, signal, packages, exclude = [] } = options
   const name = store.nameOf(folder)
@@ -72,7 +75,7 @@ export async function takeSnapshot(
   // A machine that has just got this version with its settings has to recognize it by its id.
   const isLikeInstalled = facts.needs !== undefined
   const reading = await sourceReader.read(
-    isLikeInstalled ? withInstalledDates([...whole.values()]) : whole,
+    isLikeInstalled ? withInstalledDates([...whole.values()], options.dates) : whole,
     options,
   )
 
@@ -173,8 +176,8 @@ export async function dataPathOf(store: FileStore, folder: string, typed: string
 }
 
 /** The dates that entries have after `lyre install` has copied them. */
-export function withInstalledDates(entries: readonly SourceEntry[]): Listing {
-  const dateOf = ({ kind, modifiedAt }: SourceEntry): number =>
-    kind === 'file' ? Math.floor(modifiedAt / 1_000) * 1_000 : 0
+export function withInstalledDates(entries: readonly SourceEntry[], dates?: FileDates): Listing {
+  const dateOf = ({ kind, name, modifiedAt }: SourceEntry): number =>
+    kind === 'file' ? (dates?.get(name) ?? Math.floor(modifiedAt / 1_000) * 1_000) : 0
   return new Map(entries.map((entry) => [entry.name, { ...entry, modifiedAt: dateOf(entry) }]))
 }

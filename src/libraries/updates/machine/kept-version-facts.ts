@@ -9,7 +9,7 @@ import {
 } from '../../../../protocol/updates/facts.ts'
 import { missedSettings } from '../../../../protocol/updates/settings-differences.ts'
 import type { UpdateState, Version } from '../../../../protocol/updates/update-state.ts'
-import { contentDigest } from '../content-digest.ts'
+import { contentDigest, fingerprintOf } from '../content-digest.ts'
 import { missingPrograms } from '../program-files.ts'
 import { factsIn } from './pristine-copies.ts'
 import type { VersionStore } from './version-store.ts'
@@ -38,6 +38,7 @@ export async function readKeptFacts(
     versions.push({
       id: version.id,
       content: contentDigest(store, encoded, FACTS_FILE),
+      fingerprint: fingerprintOf(store, encoded, facts),
       ...(facts.origin && { origin: facts.origin }),
       ...(facts.needs &&
         version === current && {

@@ -9,9 +9,9 @@ import {
 import { PROBATION_MS } from '../../../../protocol/files/releases.ts'
 import { onAbort, pause, type Scope, TimeoutError } from '../../kit.ts'
 import type { Trial, UpdateOptions } from './options.ts'
+import { runProbation } from './probation.ts'
 
 const TRIAL_MS = 60_000
-const CHECK_INTERVAL_MS = 2_000
 
 /** The dependencies of a trial. */
 export interface TrialContext {
@@ -41,16 +41,12 @@ export async function tryVersion(
   const failure = await tryOnce(context, 'trial', facts)
   if (failure !== undefined || options.check === undefined) return failure
   if (facts.isReturn) return await tryOnce(context, 'check', facts)
+
   const startedAt = clock.now()
-  for (let leftMs = probationMs; ; leftMs = startedAt + probationMs - clock.now()) {
-    // Pause before the first check too, because without a trial, another program needs a moment to
-    // start the version.
-    if (leftMs > 0) await pause(clock, Math.min(CHECK_INTERVAL_MS, leftMs), scope.signal)
-    const failed = await tryOnce(context, 'check', facts)
-    const seconds = Math.round((clock.now() - startedAt) / 1_000)
-    if (failed !== undefined) return joinFailures(`after ${seconds} s of probation: `, failed)
-    if (Math.round(leftMs) <= CHECK_INTERVAL_MS) return undefined
-  }
+  const waiting = { now: () => clock.now(), pause: (ms: number) => pause(clock, ms, scope.signal) }
+  const failed = await runProbation(probationMs, waiting, () => tryOnce(context, 'check', facts))
+  const seconds = Math.round((clock.now() - startedAt) / 1_000)
+  return failed && joinFailures(`after ${seconds} s of probation: `, failed)
 }
 
 /**

@@ -68,6 +68,13 @@ interface Run {
   readonly ready: Promise<void>
 }
 
+const announcers = new WeakMap<Updates, () => void>()
+
+/** Reads the option `installation` again, and tells the peers. */
+export function announceInstallation(updates: Updates): void {
+  announcers.get(updates)?.()
+}
+
 /** The updates of one folder. */
 export class Updates {
   readonly #scope: Scope
@@ -91,6 +98,7 @@ export class Updates {
     this.#options = { ...copyOptions(options, UPDATE_OPTIONS), to }
     this.#askForPackages()
     this.#announceInstallation(true)
+    announcers.set(this, () => this.#announceInstallation(!this.#scope.isClosed))
     this.#scope.own(() => this.#announceInstallation(false))
     this.#begin()
     this.#scope.on(lyre, 'start', () => this.#begin())

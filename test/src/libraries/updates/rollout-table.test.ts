@@ -13,3 +13,27 @@ t.test('a disk that fills during the fetch is named until it has room again', as
   })
   t.strictSame(reasons, ['its disk is full', undefined])
 })
+
+t.test('one copy of each program tries a version before its other copies', async (t) => {
+  const programs = { a: ['fan'], b: ['fan'], c: ['pump'], d: ['pump', 'fan'], e: ['door'] }
+  const programsOf = ({ name }) => programs[name]
+  const table = new RolloutTable({ id: 'new', mark: 'mark', name: 'app', batch: 5, programsOf })
+  const done: string[] = []
+  const nextBatch = () => {
+    const records = Object.keys(programs).map((name) => ({
+      peer: { uuid: name, name, endpoint: 'tcp://127.0.0.1:1' },
+      key: 'key',
+      value: {
+        name: 'app',
+        hasCheck: true,
+        hasTrial: true,
+        answer: { mark: 'mark', state: done.includes(name) ? 'done' : 'waiting' },
+      },
+    }))
+    table.update(records, [])
+    table.advance(new Set())
+    done.push(...table.turn)
+    return table.turn.join('')
+  }
+  t.same([nextBatch(), nextBatch(), nextBatch()], ['a', 'bce', 'd'])
+})
