@@ -42,6 +42,8 @@ export interface Settings extends MachineSettings {
   readonly publicVariables?: readonly Variable[] | undefined
   /** The variables that reach only the programs that name them. */
   readonly secrets?: readonly Variable[] | undefined
+  /** By the name of a secret, the random id of its value. Peers may know it. */
+  readonly secretIds?: Readonly<Record<string, string>> | undefined
   /** The paths that belong to the machine, as in .gitignore. */
   readonly exclude: readonly string[]
 }

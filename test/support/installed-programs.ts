@@ -16,6 +16,8 @@ export interface Behaviour {
   readonly childEndsAt?: number
   readonly blocked?: readonly [from: number, until: number]
   readonly crashesAt?: number
+  /** How it ends then, in the words of systemd. Default: with the exit code 1. */
+  readonly ending?: string
   /** How many MiB its child process gains each second. */
   readonly leak?: number
   readonly output?: string
@@ -57,7 +59,8 @@ export function createPi(t, first: Behaviour, changes: Changes = {}) {
     if (verb === 'kill' || verb === 'restart') pi.commands.push(verb)
     if (verb === 'restart') pi.start()
     const state = pi.seconds - startedAt >= running.crashesAt ? 'auto-restart' : 'running'
-    const shown = `MainPID=${pid}\nSubState=${pi.isStopped ? 'dead' : state}`
+    const ending = running.ending ?? 'ExecMainCode=1\nExecMainStatus=1'
+    const shown = `MainPID=${pid}\nInvocationID=${pid}\n${ending}\nSubState=${pi.isStopped ? 'dead' : state}`
     return { isOk: true, errors: '', output: verb === 'show' ? shown : (running.output ?? '') }
   }
 

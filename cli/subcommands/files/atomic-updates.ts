@@ -2,8 +2,10 @@
 
 import { sanitize } from '../../../src/base/wording.ts'
 import { canWriteAnyFile, programGidOf } from '../../../src/fleet/systemd/program-user.ts'
+import { AnnouncedFacts } from '../../../src/fleet/updater/announced-facts.ts'
 import type { DeployTrials } from '../../../src/fleet/updater/deploy-trials.ts'
-import { type InstalledApp, installationFactsOf } from '../../../src/fleet/updater/installed-app.ts'
+import type { InstalledApp } from '../../../src/fleet/updater/installed-app.ts'
+import type { WatchedUpdates } from '../../../src/fleet/updater/program-monitor.ts'
 import {
   type Offer,
   OfferEndedError,
@@ -36,10 +38,12 @@ interface AtomicOptions extends Pick<ProcessIo, 'variables'>, Pick<UpdateOptions
 }
 
 /** The updates of one command. */
-export class AtomicUpdates {
+export class AtomicUpdates implements WatchedUpdates {
   readonly #visit: Visit
   readonly #fetches: Fetches
   readonly #updates: Updates
+  readonly #trials: DeployTrials | undefined
+  readonly #announced: AnnouncedFacts | undefined
   readonly #fetching = new Set<Offer>()
   /** The offers whose last version has failed. */
   readonly #failed = new Set<string>()
@@ -61,6 +65,8 @@ export class AtomicUpdates {
         : (trial) => runTrial({ flag, command, limitMs }, trial, inherited)
     this.#visit = visit
     this.#fetches = fetches
+    this.#trials = trials
+    this.#announced = options.installed && new AnnouncedFacts(options.installed)
     this.#updates = updates(visit.lyre, group, {
       to,
       accept,
@@ -75,10 +81,12 @@ export class AtomicUpdates {
       programGid:
         options.installed && programGidOf(options.installed.machine, options.installed.app),
       sharePackages: options.installed && !canWriteAnyFile(options.installed.settings),
-      installation: options.installed && installationFactsOf(options.installed),
+      installation: this.#announced?.facts,
       onUpdate: (update) => {
-        if (update.state === 'trying' || update.state === 'returning') this.#onTrial.add(update.id)
-        else this.#onTrial.delete(update.id)
+        if (update.state === 'trying' || update.state === 'returning') {
+          this.#onTrial.add(update.id)
+          trials?.begin()
+        } else this.#onTrial.delete(update.id)
         if (update.state === 'done' || update.state === 'failed') trials?.end()
         this.#show(update)
       },
@@ -89,6 +97,14 @@ export class AtomicUpdates {
 
   get isOnTrial(): boolean {
     return this.#onTrial.size > 0
+  }
+
+  get isSwitching(): boolean {
+    return this.#trials?.isSwitching ?? false
+  }
+
+  handleRuns(runs: Parameters<WatchedUpdates['handleRuns']>[0]): void {
+    this.#announced?.renew(this.#updates, runs)
   }
 
   /** @returns whether the last version of each offer has succeeded. */

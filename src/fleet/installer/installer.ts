@@ -54,6 +54,7 @@ import {
   packageNamesOf,
   packagesByAppOf,
   readSettings,
+  saveSecretIds,
   variablesOf,
   writeGeneration,
 } from './runtime-folder.ts'
@@ -174,6 +175,19 @@ export class Installer {
 
   saveInvitation(text: string): Promise<void> {
     return this.#machine.write(INVITATION, text, 0o600)
+  }
+
+  /**
+   * @param secrets the values that the ids stand for.
+   * @throws Error if the machine has other ones by now.
+   */
+  saveSecretIds({ secrets, secretIds }: Pick<Settings, 'secrets' | 'secretIds'>): Promise<void> {
+    return this.#locked(async () => {
+      const saved = readSettings(this.#machine, this.#app)?.secrets
+      if (JSON.stringify(saved) !== JSON.stringify(secrets))
+        throw new Error(`another lyre install of ${this.#app} has changed its secrets meanwhile`)
+      await saveSecretIds(this.#machine, this.#app, secretIds)
+    })
   }
 
   join(code: PairingCode, settings: Settings): Promise<void> {

@@ -42,18 +42,36 @@ const SHARED_VARIABLES: readonly string[] = (
   ['interface', 'port', 'connect', 'gossipConnect', 'mdns', 'scan', 'ipv6'] as const
 ).map((key) => TEXT_OPTIONS[key].variable)
 
+export function settingsFileOf(app: string): string {
+  return `${currentOf(app)}/settings.json`
+}
+
 /**
  * @returns undefined if the application is not installed.
  * @throws Error if the file is damaged.
  */
 export function readSettings(machine: Machine, app: string): Settings | undefined {
-  const path = `${currentOf(app)}/settings.json`
+  const path = settingsFileOf(app)
   const text = machine.read(path)
   try {
     return text === undefined ? undefined : JSON.parse(text)
   } catch {
     throw new Error(`${path} is damaged: delete it, and run lyre install with all its flags`)
   }
+}
+
+/** Changes only the ids of secrets, so no program has to restart. */
+export async function saveSecretIds(
+  machine: Machine,
+  app: string,
+  secretIds: Settings['secretIds'],
+): Promise<void> {
+  const settings = readSettings(machine, app)
+  if (settings) await machine.write(settingsFileOf(app), textOf({ ...settings, secretIds }), 0o600)
+}
+
+function textOf(settings: Settings): string {
+  return `${JSON.stringify(settings, undefined, 2)}\n`
 }
 
 /** The variables that the user has given the services. Later ones win. */
@@ -106,7 +124,7 @@ export async function writeGeneration(
     await put(`units/${unitOf(app, program)}`, text, 0o600)
   }
 
-  await put('settings.json', `${JSON.stringify(settings, undefined, 2)}\n`, 0o600)
+  await put('settings.json', textOf(settings), 0o600)
   await put('variables', variablesFile(variables), 0o600)
   await put('data.sh', selectBuildsScript(app) + dataScript(app))
   await put('lyre.sh', commandScript(app, shared), 0o755)

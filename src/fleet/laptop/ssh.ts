@@ -117,6 +117,7 @@ function targetOf(exchange: (line: string) => Promise<unknown>, close: Target['c
     receive: remote('receive'),
     saveKey: remote('saveKey'),
     saveInvitation: remote('saveInvitation'),
+    saveSecretIds: remote('saveSecretIds'),
     join: remote('join'),
     install: remote('install'),
     settle: remote('settle'),

@@ -5,7 +5,10 @@ import type { Machine } from './machine.ts'
 import { memoryBytesOf, processesOf, startOf, uptimeMsOf } from './processes.ts'
 import type { Observation } from './rules.ts'
 
-const PROPERTIES = '--property=SubState,InvocationID,MainPID,ControlGroup'
+const PROPERTIES =
+  '--property=SubState,InvocationID,MainPID,ControlGroup,ExecMainCode,ExecMainStatus'
+/** The value of `ExecMainCode` for a process that has exited, and was not killed. */
+const EXITED = '1'
 const OUTPUT_LINES = 100
 
 /** Only find() asks systemd. Later observations read files in memory, so they can be frequent. */
@@ -15,7 +18,7 @@ export class ProgramRun {
   /** Whether the unit was stopped on purpose. */
   readonly isStopped: boolean
   /** Whether the program has ended by itself, and systemd waits to start it again. */
-  readonly hasCrashed: boolean
+  readonly awaitsRestart: boolean
   readonly #machine: Machine
   readonly #properties: ReadonlyMap<string, string>
   readonly #startedAt: number | undefined
@@ -32,10 +35,24 @@ export class ProgramRun {
     this.unit = unit
     this.pid = Number(properties.get('MainPID') ?? 0)
     this.isStopped = properties.get('SubState') === 'dead'
-    this.hasCrashed = properties.get('SubState') === 'auto-restart'
+    this.awaitsRestart = properties.get('SubState') === 'auto-restart'
     this.#machine = machine
     this.#properties = properties
     this.#startedAt = startOf(machine, this.pid)
+  }
+
+  /** Differs for each run of the unit. */
+  get id(): string {
+    return this.#properties.get('InvocationID') ?? ''
+  }
+
+  /** Whether it has ended with an exit code other than 0, or by a signal that no stop has sent. */
+  get hasCrashed(): boolean {
+    return this.awaitsRestart && (this.wasKilled || this.#properties.get('ExecMainStatus') !== '0')
+  }
+
+  get wasKilled(): boolean {
+    return (this.#properties.get('ExecMainCode') ?? EXITED) !== EXITED
   }
 
   get hasEnded(): boolean {
@@ -65,7 +82,7 @@ export class ProgramRun {
   /** The last lines that this run has printed. */
   async output(): Promise<string> {
     const flags = ['--quiet', '--no-pager', '--output=cat', `--lines=${OUTPUT_LINES}`]
-    const match = `_SYSTEMD_INVOCATION_ID=${this.#properties.get('InvocationID')}`
+    const match = `_SYSTEMD_INVOCATION_ID=${this.id}`
     return (await this.#machine.attempt('journalctl', ...flags, match)).output
   }
 }

@@ -27,10 +27,21 @@ export class DeployTrials {
   #signal: AbortSignal | undefined
   /** The nodes of the version that a rollback would restore. */
   #formerNodes: KeptNodes = new Map()
+  #isSwitching = false
 
   constructor(installed: InstalledApp, pause: Pause = (ms, signal) => sleep(ms, 0, { signal })) {
     this.#installed = installed
     this.#pause = pause
+  }
+
+  /** A version has become active. */
+  begin(): void {
+    this.#isSwitching = true
+  }
+
+  /** Whether the programs may still be those of the version that was active before. */
+  get isSwitching(): boolean {
+    return this.#isSwitching
   }
 
   /**
@@ -40,7 +51,7 @@ export class DeployTrials {
   async trial({ isReturn, isBack, attempt, signal }: Trial): Promise<void> {
     const { machine, app } = this.#installed
     const isExempt = isReturn || isBack || this.#isWithoutNode()
-    const trial = this.#begin(isExempt)
+    const trial = this.#create(isExempt)
 
     // In a repeated trial, the running programs may be those of the new version.
     if (!isReturn) {
@@ -49,6 +60,7 @@ export class DeployTrials {
     await trial.expect(isExempt && !isReturn ? new Map() : this.#formerNodes)
 
     await trial.restart()
+    this.#isSwitching = false
     await this.#explain(signal, () => trial.settle())
   }
 
@@ -57,7 +69,7 @@ export class DeployTrials {
     let trial = this.#current
     // A deploy of the same files checks without a trial.
     if (trial === undefined) {
-      trial = this.#begin(isBack || this.#isWithoutNode())
+      trial = this.#create(isBack || this.#isWithoutNode())
       await trial.expect(await trial.findKeptNodes())
     }
     await this.#explain(signal, () => trial.check())
@@ -66,9 +78,10 @@ export class DeployTrials {
   /** The update has passed or failed. */
   end(): void {
     this.#current = undefined
+    this.#isSwitching = false
   }
 
-  #begin(isExempt: boolean): StartTrial {
+  #create(isExempt: boolean): StartTrial {
     const { machine, app, settings } = this.#installed
     const units = settings.programs.map((program) => unitOf(app, program))
     const pause = (ms: number): Promise<unknown> => this.#pause(ms, this.#signal)

@@ -1,8 +1,10 @@
 // Watches the programs between updates. One that crashes, hangs or is blocked cannot report that,
 // so the updater does. It also restarts a program that exceeds a limit of the settings.
 
+import type { RunFacts } from '../../../protocol/updates/facts.ts'
 import { tickOf } from '../../base/tick-loops.ts'
 import type { Lyre } from '../../index.ts'
+import type { Program } from '../../project/installed-settings.ts'
 import { unitOf } from '../../project/machine-paths.ts'
 import { ownLocationIn } from '../common/output-tail.ts'
 import { readKeptNodes, saveKeptNodes } from '../systemd/kept-nodes.ts'
@@ -18,7 +20,8 @@ import {
   loadMsOf,
   type Observation,
 } from '../systemd/rules.ts'
-import type { InstalledApp } from './installed-app.ts'
+import { type Crashes, CrashLog } from './crash-log.ts'
+import { activeVersionOf, type InstalledApp } from './installed-app.ts'
 
 const ROUND_MS = 1_000
 /** How often systemd is asked for a program that does not run. */
@@ -34,12 +37,32 @@ const LOOP_CRASHES = 3
 const LOOP_MS = 600_000
 /** How long `lyre status` shows a restart. */
 const RESTART_SHOWN_MS = 3_600_000
+/** How long it shows a crash. */
+const CRASH_SHOWN_MS = 86_400_000
 /** After a pause of the whole machine, a program needs a moment for its next heartbeat. */
 const FAULT_ROUNDS = 3
 const EXHAUSTION: Fault = { kind: 'memory', text: "was about to use up the machine's memory" }
 
 type Reporter = Pick<Lyre, 'report' | 'clock'>
 type Report = Parameters<Lyre['report']>
+
+/** What the updates of the application are doing, and what they want to know. */
+export interface WatchedUpdates {
+  /** Whether a trial, a probation or a rollback is under way. */
+  readonly isOnTrial: boolean
+  /** Whether the active version has changed, and the programs may still be those of the former. */
+  readonly isSwitching: boolean
+  /** Called after each round. */
+  handleRuns(runs: readonly RunFacts[]): void
+}
+
+/** What the monitors of one application share. */
+interface Context {
+  readonly installed: InstalledApp
+  readonly updates: WatchedUpdates
+  readonly crashes: CrashLog
+  print(line: string): void
+}
 
 /**
  * Watches all programs until the node stops.
@@ -49,19 +72,18 @@ export function monitorPrograms(
   lyre: Reporter,
   installed: InstalledApp,
   print: (line: string) => void,
-  updates: { readonly isOnTrial: boolean },
+  updates: WatchedUpdates,
 ): void {
-  const { app, settings } = installed
-  const monitors = settings.programs.map(
-    (one) => new ProgramMonitor(installed, unitOf(app, one), print),
-  )
+  const context = { installed, updates, print, crashes: new CrashLog(installed, lyre.clock) }
+  const monitors = installed.settings.programs.map((one) => new ProgramMonitor(context, one))
+  updates.handleRuns(monitors.map(({ facts }) => facts))
   let endings = new Map<string, () => void>()
 
   const round = async (): Promise<void> => {
     const reports: Report[] = []
     const [largest] = monitors.toSorted((one, other) => other.memoryBytes - one.memoryBytes)
-    for (const monitor of monitors)
-      reports.push(...(await monitor.poll(updates.isOnTrial, monitor === largest)))
+    for (const monitor of monitors) reports.push(...(await monitor.poll(monitor === largest)))
+    updates.handleRuns(monitors.map(({ facts }) => facts))
 
     const former = endings
     endings = new Map(
@@ -86,42 +108,74 @@ class ProgramMonitor {
   /** The program's memory at the last poll. */
   memoryBytes = 0
   readonly #installed: InstalledApp
+  readonly #context: Context
+  readonly #program: Program
   readonly #unit: string
-  readonly #print: (line: string) => void
   #run: ProgramRun | undefined
   #searchAt = 0
   #faultCount = 0
   /** The last crashes since the program was deployed or restarted on purpose. */
   #crashTimes: readonly number[] = []
+  /** The last version in which the program has ended by itself or by a limit. */
+  #endedIn: string | undefined
   #crash: Event | undefined
   #restart: Event | undefined
 
-  constructor(installed: InstalledApp, unit: string, print: (line: string) => void) {
-    this.#installed = installed
-    this.#unit = unit
-    this.#print = print
+  constructor(context: Context, program: Program) {
+    this.#context = context
+    this.#installed = context.installed
+    this.#program = program
+    this.#unit = unitOf(context.installed.app, program)
+  }
+
+  get facts(): RunFacts {
+    const { name } = this.#program
+    const hasEnded =
+      this.#endedIn !== undefined && this.#endedIn === activeVersionOf(this.#installed)
+    const running = hasEnded ? 'restarted' : 'steady'
+    return {
+      program: name,
+      state: this.#run?.isStopped ? 'stopped' : running,
+      crashes: this.#context.crashes
+        .of(name)
+        .map(({ version, count, location }) => ({ version, count, location })),
+    }
   }
 
   /** @returns what is wrong now. */
-  async poll(isOnTrial: boolean, isLargest: boolean): Promise<Report[]> {
-    if (isOnTrial) this.#crashTimes = []
+  async poll(isLargest: boolean): Promise<Report[]> {
+    const { isOnTrial } = this.#context.updates
     const now = uptimeMsOf(this.#installed.machine)
     const run = await this.#follow(now)
+    // A new version begins without the loop of the former one.
+    if (isOnTrial) {
+      this.#crashTimes = []
+      this.#crash = undefined
+    }
+
     const seen = run.observe()
     this.memoryBytes = seen?.memoryBytes ?? 0
     const reports = seen === undefined ? [] : await this.#checkHealth(run, seen, isLargest)
-    if (!isOnTrial && (run.isStopped || run.hasCrashed)) reports.push(...this.#reportMissing())
+    if (!isOnTrial && (run.isStopped || run.awaitsRestart)) reports.push(...this.#reportMissing())
+    reports.push(...this.#reportCrashes())
     const events = [this.#crash, this.#restart]
     return [...reports, ...events.flatMap((one) => (one && now < one.endsAt ? [one.report] : []))]
   }
 
   /** The project file says that its programs run, so even a stop on purpose is a problem. */
   #reportMissing(): Report[] {
-    const { app, settings } = this.#installed
-    const program = settings.programs.find((one) => unitOf(app, one) === this.#unit)
-    if (program?.kind === undefined) return []
+    const program = this.#program
+    if (program.kind === undefined) return []
     const text = `the program ${program.name} does not run: see why with lyre output, or start it with lyre restart`
     return [['monitor-failed', text, { subject: program.name }]]
+  }
+
+  #reportCrashes(): Report[] {
+    const { crashes } = this.#context
+    const last = crashes.of(this.#program.name).at(-1)
+    if (last === undefined || crashes.ageMsOf(last) >= CRASH_SHOWN_MS) return []
+    const subject = this.#unit
+    return [['program-crashed', describeCrashes(subject, last), { subject, severity: 'warning' }]]
   }
 
   /** Finds the next run if the last one has ended. A stop on purpose is no fault. */
@@ -130,11 +184,17 @@ class ProgramMonitor {
     const former = this.#run
     if (former !== undefined && (!former.hasEnded || now < this.#searchAt)) return former
 
-    this.#searchAt = now + SEARCH_MS
+    const { updates } = this.#context
+    const wasSwitching = updates.isSwitching
     this.#faultCount = 0
     this.#run = await ProgramRun.find(this.#installed.machine, unit)
-    if (!former?.hasCrashed)
-      this.#crashTimes = this.#run.hasCrashed ? [...this.#crashTimes, now].slice(-LOOP_CRASHES) : []
+    // Ask at once when a program ends, because systemd forgets how it has ended at its next start.
+    this.#searchAt = this.#run.hasEnded ? now + SEARCH_MS : now
+    if (!wasSwitching && !updates.isSwitching) await this.#noteEnd(this.#run)
+    if (!former?.awaitsRestart)
+      this.#crashTimes = this.#run.awaitsRestart
+        ? [...this.#crashTimes, now].slice(-LOOP_CRASHES)
+        : []
 
     if (this.#run.isStopped) this.#crash = undefined
     else if (former !== undefined) {
@@ -150,6 +210,18 @@ class ProgramMonitor {
       this.#crash = { report, endsAt: now + Math.max(RECOVERED_MS, loopMs) }
     }
     return this.#run
+  }
+
+  async #noteEnd(run: ProgramRun): Promise<void> {
+    if (!run.awaitsRestart) return
+    const version = activeVersionOf(this.#installed)
+    this.#endedIn = version
+    if (!run.hasCrashed) return
+
+    // A signal leaves no stack, so the last one in the output would be that of another error.
+    const path = run.wasKilled ? undefined : ownLocationIn(await run.output())
+    const location = path?.split(`/${version}/${this.#installed.app}/`).at(-1)
+    await this.#context.crashes.add({ program: this.#program.name, version, run: run.id, location })
   }
 
   /** The time that the last crashes have taken, or 0 if they are no crash loop. */
@@ -213,9 +285,17 @@ class ProgramMonitor {
     const text = `${unit} was restarted, because it ${reason}`
     const report: Report = ['program-restarted', text, { subject: unit, severity: 'warning' }]
     this.#restart = { report, endsAt: now + RESTART_SHOWN_MS }
-    this.#print(text)
+    this.#endedIn = activeVersionOf(this.#installed)
+    this.#context.print(text)
 
     await run.kill()
     await this.#installed.machine.attempt('systemctl', 'restart', unit)
   }
+}
+
+function describeCrashes(unit: string, { count, version, wallMs, location }: Crashes): string {
+  const time = `${new Date(wallMs).toISOString().slice(0, 16).replace('T', ' ')} UTC`
+  const times = count === 1 ? 'once' : `${count} times`
+  const when = `${count === 1 ? 'at' : 'last at'} ${time}${location ? ` in ${location}` : ''}`
+  return `${unit} has crashed ${times} in version ${version.slice(0, 8)}, ${when}: see why with lyre output`
 }

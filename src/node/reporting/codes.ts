@@ -295,6 +295,11 @@ interface Codes {
    * @see docs/reference/raspberry-pi.md#when-a-program-is-healthy
    */
   'program-blocked': Code<'status', 'problem'>
+  /**
+   * An installed program has crashed within the last day.
+   * @see docs/reference/raspberry-pi.md#when-a-program-is-healthy
+   */
+  'program-crashed': Code<'status', 'warning'>
   /** `--memory-max` or `--restart-blocked` has restarted a program within the last hour. */
   'program-restarted': Code<'status', 'warning'>
   /**

@@ -1,5 +1,6 @@
 /** How the installed updater watches the programs between updates. */
 
+import { mkdirSync, rmSync, symlinkSync } from 'node:fs'
 import t from 'tap'
 import { setInternals } from '../../../src/base/internals.ts'
 import { monitorPrograms } from '../../../src/fleet/updater/program-monitor.ts'
@@ -8,11 +9,15 @@ import { createPi } from '../../support/installed-programs.ts'
 import { NEEDS_PROC } from '../../support/platform.ts'
 
 /** @returns a function that lets seconds pass, and returns the problems then. */
-function watch(pi, isOnTrial = false): (seconds: number) => Promise<string> {
+function watch(pi, isOnTrial = false, updates = {}) {
   const problems = new Map<string, string>()
   let round: () => Promise<void>
   const lyre = {
-    clock: {},
+    clock: {
+      bootId: () => pi.bootId ?? 'first',
+      uptime: () => pi.seconds * 1_000,
+      wall: () => pi.seconds * 1_000,
+    },
     report(code, text, { subject }) {
       problems.set(code, `${code} ${subject}: ${text}`)
       return () => problems.delete(code)
@@ -23,10 +28,15 @@ function watch(pi, isOnTrial = false): (seconds: number) => Promise<string> {
       round = given
     },
   })
-  monitorPrograms(lyre as never, pi.installed, () => {}, { isOnTrial })
-  return async (seconds) => {
+  monitorPrograms(
+    lyre as never,
+    pi.installed,
+    () => {},
+    Object.assign(updates, { isOnTrial, handleRuns: (runs) => Object.assign(pi, { runs }) }),
+  )
+  return async (seconds, code = /^(?!program-crashed)/) => {
     for (let count = 0; count < seconds; count++) await pi.pause(1_000).then(round)
-    return [...problems.values()].join('\n')
+    return [...problems.values()].filter((text) => code.test(text)).join('\n')
   }
 }
 
@@ -45,6 +55,100 @@ t.test('a program that crashes is a problem, and a stopped one is none', NEEDS_P
   pi.isStopped = true
   t.equal(await after(6), '')
 })
+
+const CRASHED = /^program-crashed/
+
+/** Makes a version the active one, as an update does. */
+function activate(pi, version: string): void {
+  const at = (path) => pi.installed.machine.at(`/opt/lyre/${path}`)
+  mkdirSync(at('.root'), { recursive: true })
+  for (const [path, target] of [
+    ['app', '.root/current/app'],
+    ['.root/current', version],
+  ]) {
+    rmSync(at(path), { force: true })
+    symlinkSync(target, at(path))
+  }
+}
+
+t.test(
+  'each crash is counted for its version, with its place and no output',
+  NEEDS_PROC,
+  async (t) => {
+    const output = 'Error: secret\n    at /opt/lyre/.root/one/app/lib/a.js:7:1\n'
+    const pi = createPi(t, { crashesAt: 3, output })
+    activate(pi, 'one')
+    const after = watch(pi)
+    await after(12).then(pi.start)
+    t.match(
+      await after(12, CRASHED),
+      /crashed 2 times in version one, last at 1970-01-01 00:00 UTC in lib\/a.js:7: see/,
+    )
+
+    activate(pi, 'two')
+    pi.start()
+    await after(12)
+    t.match(pi.runs, [
+      {
+        state: 'restarted',
+        crashes: [
+          { version: 'one', count: 2 },
+          { version: 'two', count: 1 },
+        ],
+      },
+    ])
+    t.notMatch(pi.installed.machine.read('/opt/lyre/.install/app/crashes.json'), 'secret')
+  },
+)
+
+t.test('an exit with 0 and a stop are no crashes, unlike a signal', NEEDS_PROC, async (t) => {
+  const endOf = async (ending, change = {}) => {
+    const pi = createPi(t, { crashesAt: 3, ending })
+    await watch(Object.assign(pi, change))(8)
+    return `${pi.runs[0].state} ${pi.runs[0].crashes.length}`
+  }
+  t.equal(await endOf('ExecMainCode=1\nExecMainStatus=0'), 'restarted 0')
+  t.equal(await endOf('ExecMainCode=2\nExecMainStatus=15'), 'restarted 1')
+  t.equal(await endOf('ExecMainCode=2\nExecMainStatus=15', { isStopped: true }), 'stopped 0')
+})
+
+t.test('a crash is shown for a day, also after a power cut', NEEDS_PROC, async (t) => {
+  const pi = createPi(t, { crashesAt: 3 })
+  await watch(pi)(5)
+  Object.assign(pi, { version: {}, bootId: 'second' }).start()
+  const after = watch(pi)
+  t.match(await after(1, CRASHED), /crashed once/)
+  pi.seconds += 86_400
+  t.equal(await after(1, CRASHED), '')
+})
+
+t.test(
+  'a version that mends a loop ends it, and gets none of its crashes',
+  NEEDS_PROC,
+  async (t) => {
+    const pi = createPi(t, { crashesAt: 3 })
+    const updates = {}
+    activate(pi, 'one')
+    const after = watch(pi, false, updates)
+    for (let count = 0; count < 3; count++) await after(9).then(pi.start)
+
+    activate(pi, 'two')
+    Object.assign(updates, { isOnTrial: true, isSwitching: true })
+    await after(6)
+    Object.assign(pi, { version: {} }).start()
+    updates.isSwitching = false
+    await after(6)
+    updates.isOnTrial = false
+    t.equal(await after(1), '')
+    t.same(pi.runs, [
+      {
+        program: '',
+        state: 'steady',
+        crashes: [{ version: 'one', count: 3, location: undefined }],
+      },
+    ])
+  },
+)
 
 t.test('a stopped program of a project file is a problem', NEEDS_PROC, async (t) => {
   const pi = createPi(t, {}, { programs: [{ name: 'fan', kind: 'run', wasUnnamed: true }] })
