@@ -18,6 +18,7 @@ export async function createSite(names, { seed = 1 } = {}) {
     /** `NAME text` for each trial. */
     tried: [],
     nodes: {},
+    updates: {},
     async node(name) {
       const lyre = simulation.createLyre({ name, networkKey })
       await lyre.start()
@@ -41,7 +42,7 @@ export async function createSite(names, { seed = 1 } = {}) {
       site.nodes[name] = lyre
 
       let startedAt = 0
-      updates(lyre, 'G', {
+      site.updates[name] = updates(lyre, 'G', {
         to: '/opt',
         trial() {
           const text = site.read(name)

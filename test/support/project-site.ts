@@ -2,6 +2,7 @@
 
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { settingsFactsOf } from '../../src/fleet/plan/settings-facts.ts'
+import { announceInstallation } from '../../src/libraries/updates/machine/updates.ts'
 import { settingsOf } from '../../src/project/project-settings.ts'
 import { readProject } from '../../src/project/read.ts'
 import { lyre } from './command.ts'
@@ -29,12 +30,19 @@ export async function begin(t, options = (_name: string) => ({})) {
   const { simulation, networkKey } = site
   writeFileSync(`${root}/key`, networkKey.format(), { mode: 0o600 })
   const project = readProject(file)
+  const installations = {}
+  /** Lets the updater of a machine say how the program `fan` has fared. */
+  const announce = (name: string, run: object): void => {
+    installations[name].runs = [{ program: 'fan', state: 'steady', crashes: [], ...run }]
+    announceInstallation(site.updates[name])
+  }
   /** Starts the updater of a machine with the settings of a project. */
   const boot = (name: string, installed = readProject(file)) => {
     const machine = installed.machines.find((one) => one.name === name)
     const facts = settingsFactsOf(settingsOf(installed, machine))
+    installations[name] = { name: 'app', exclude: project.exclude, runs: [], ...facts }
     return site.on(name, {
-      installation: { name: 'app', exclude: project.exclude, ...facts },
+      installation: installations[name],
       ...options(name),
     })
   }
@@ -60,5 +68,5 @@ export async function begin(t, options = (_name: string) => ({})) {
       simulation: sealed as never,
     })
   }
-  return { site, describe, command, boot, project }
+  return { site, describe, command, boot, announce, project }
 }

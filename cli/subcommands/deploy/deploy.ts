@@ -5,6 +5,7 @@ import { sanitize } from '../../../src/base/wording.ts'
 import { checkPackages } from '../../../src/fleet/common/stale-packages.ts'
 import { commandFor, ownCommand, typedWord } from '../../../src/fleet/common/typed-commands.ts'
 import { PUBLISHER_HEADERS } from '../../../src/fleet/common/visitor-headers.ts'
+import { SettingsError } from '../../../src/fleet/deploy/project-deploy.ts'
 import { refuseOtherPackage } from '../../../src/fleet/laptop/installed-project.ts'
 import { checkAnswers } from '../../../src/fleet/laptop/questions.ts'
 import { mainWarnings } from '../../../src/fleet/plan/project-check.ts'
@@ -46,7 +47,7 @@ import { YES_HELP } from '../devices/project-rules.ts'
 import { showReading } from '../files/read-progress.ts'
 import { answerFlagsOf, withAnswerFlags } from '../install/flags.ts'
 import type { ProjectFlags } from './project-deploy.ts'
-import { ProjectDeploy, SettingsError } from './project-deploy.ts'
+import { createProjectDeploy } from './project-deploy.ts'
 import { describeFailure, describeSplit } from './rollout-failure.ts'
 import { RolloutReport } from './rollout-report.ts'
 
@@ -196,7 +197,7 @@ async function rollOut(source: Source, settings: DeploySettings, io: ProcessIo):
       ({ code, text }) => code === 'offer-failed' && !report.hasBegun && warn(sanitize(text)),
     )
 
-    const report = new RolloutReport(visit, settings.withoutNode)
+    const report = new RolloutReport(visit, settings.withoutNode, back)
     const reading = showReading(visit)
     const stages = {
       signal,
@@ -214,31 +215,32 @@ async function rollOut(source: Source, settings: DeploySettings, io: ProcessIo):
 
     try {
       await lyre.start({ signal })
-      const ofProject = project && new ProjectDeploy(visit, project, settings, io)
-      const expect = (await ofProject?.prepare()) ?? settings.expect
+      const { expect, withoutNode } = settings
+      const version = {
+        ...(folder !== undefined && versionOptions(visit, folder, settings, project)),
+        onProgress: reading.onProgress,
+      }
+
+      if (project !== undefined) {
+        const ofProject = createProjectDeploy(visit, project, settings, io)
+        const rollout = await ofProject.run(stages, version)
+        report.endWatch()
+        await ofProject.verify(rollout)
+        report.end(rollout, true)
+        return 0
+      }
+
+      const { path } = lyre.disk
+      const name = settings.as ?? (folder && path.basename(path.resolve(folder)))
       const rollout =
         folder === undefined || back
-          ? await deployBack(lyre, group, {
-              ...stages,
-              expect,
-              name:
-                project?.name ??
-                settings.as ??
-                (folder && lyre.disk.path.basename(lyre.disk.path.resolve(folder))),
-            })
+          ? await deployBack(lyre, group, { ...stages, expect, name })
           : await deploy(lyre, group, folder, {
               ...stages,
-              ...versionOptions(visit, folder, settings, project),
+              ...version,
               expect,
-              facts: {
-                ...ofProject?.facts,
-                withoutNode: settings.withoutNode,
-                exclude: project?.exclude,
-              },
-              onProgress: reading.onProgress,
+              facts: { withoutNode },
             })
-
-      await ofProject?.verify(rollout)
       report.end(rollout, true)
       if (expect === undefined) report.warnOfAbsent(rollout)
       return 0

@@ -5,7 +5,6 @@ import { formatSize } from '../../../src/base/sizes.ts'
 import { pluralize, sanitize } from '../../../src/base/wording.ts'
 import { missingNames } from '../../../src/fleet/common/incomplete-results.ts'
 import { addressOf, vanishedBeside } from '../../../src/fleet/common/program-nodes.ts'
-import { LOOP_CODES } from '../../../src/fleet/laptop/failing-loops.ts'
 import type { Peer, StatusWatch } from '../../../src/index.ts'
 import type { JsonLine } from '../../../src/json-lines/event-lines.ts'
 import type { Rollout, RolloutMachine } from '../../../src/libraries/files/index.ts'
@@ -16,11 +15,15 @@ import { isOnMachine, machineOf } from '../programs/targets.ts'
 import { describeFailure } from './rollout-failure.ts'
 import { VolatileMachines } from './volatile-machines.ts'
 
+const LOOP_CODES: readonly string[] = ['round-failed', 'round-stuck']
+
 /** Prints each change once. */
 export class RolloutReport {
   readonly #visit: Visit
   readonly #progress: ProgressBar
   readonly #isWithoutNode: boolean
+  /** A further rollback would return to the version that this one leaves. */
+  readonly #isBack: boolean
   readonly #watch: StatusWatch
   readonly #volatile: VolatileMachines
   /** The uuids of the machines on which a program was down when their trial began. */
@@ -31,7 +34,8 @@ export class RolloutReport {
   /** The last printed state of each machine, by uuid. */
   #reported = new Map<string, string>()
 
-  constructor(visit: Visit, isWithoutNode = false) {
+  constructor(visit: Visit, isWithoutNode = false, isBack = false) {
+    this.#isBack = isBack
     this.#isWithoutNode = isWithoutNode
     this.#visit = visit
     this.#progress = new ProgressBar(visit.network)
@@ -58,7 +62,8 @@ export class RolloutReport {
       print(
         `version ${shortOf(id)} of ${sanitize(name)}: ${pluralize(files, 'file')}, ${formatSize(bytes)}`,
       )
-      if (data.length > 0) print(`data that all versions share: ${sanitize(data.join(', '))}`)
+      if (rollout.isUnchanged) print('all machines have this code already')
+      else if (data.length > 0) print(`data that all versions share: ${sanitize(data.join(', '))}`)
       printJson({ event: 'deploy', time: Date.now(), id, name, files, bytes, data })
     }
 
@@ -67,7 +72,7 @@ export class RolloutReport {
     )
     if (stage !== this.#last?.stage) {
       printJson({ event: 'stage', time: Date.now(), id, stage })
-      if (stage === 'open') this.#printOpening(rollout)
+      if (stage === 'open' && !rollout.isUnchanged) this.#printOpening(rollout)
     }
     this.#last = rollout
 
@@ -75,6 +80,11 @@ export class RolloutReport {
     const sent = busy.reduce((sum, { progress }) => sum + progress * bytes, 0)
     if (busy.length === 0) this.#progress.restart()
     else this.#progress.draw({ bytes: sent, total: busy.length * bytes }, [`to ${namesOf(busy)}`])
+  }
+
+  /** Leaves the problems of the nodes to a verdict, whose looks then get new answers from all. */
+  endWatch(): void {
+    this.#watch.close()
   }
 
   /** Prints the final table of machines. */
@@ -123,7 +133,7 @@ export class RolloutReport {
     for (const line of describeFailure(this.#last).lines) this.#visit.print(line)
     if (this.#last.stage === 'staged')
       this.#visit.warn(
-        'no further machine gets this version: deploy again, or roll back with --back',
+        `no further machine gets this version: ${this.#isBack ? 'deploy the code that you want' : 'deploy again, or roll back with --back'}`,
       )
   }
 
@@ -167,7 +177,7 @@ export class RolloutReport {
     const names = [...new Set(vanished.map(({ name }) => name))]
     if (names.length === 0) return
     warn(
-      `${listOf(names)} ${names.length === 1 ? 'has' : 'have'} not come back after the update: if the program hangs, roll back with --back`,
+      `${listOf(names)} ${names.length === 1 ? 'has' : 'have'} not come back after the update: ${this.#isBack ? 'see why with lyre output' : 'if the program hangs, roll back with --back'}`,
     )
   }
 
@@ -195,7 +205,7 @@ export class RolloutReport {
       print(`waiting for ${listOf(missing)}. After Ctrl-C, the other machines pass the version on`)
   }
 
-  #report(machine: RolloutMachine, { id, data, machines, missing }: Rollout): string {
+  #report(machine: RolloutMachine, { id, data, machines, missing, isUnchanged }: Rollout): string {
     const { peer, state, isHere, reason, isStaged, putAside } = machine
     const { print, printJson } = this.#visit
     const former = this.#reported.get(peer.uuid)
@@ -222,7 +232,7 @@ export class RolloutReport {
     else if (state === 'trying') {
       print(`${name} is trying the version`)
       if (this.#hasProgramDown(peer)) this.#downBefore.add(peer.uuid)
-    } else if (state === 'done' && !former?.startsWith('["done"'))
+    } else if (state === 'done' && !isUnchanged && !former?.startsWith('["done"'))
       print(
         `${name} has passed (${machines.filter((one) => one.state === 'done').length} of ${total})`,
       )

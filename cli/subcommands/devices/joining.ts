@@ -1,7 +1,7 @@
 // Notices a computer that has the project, but not the keys of its machines.
 
 import { commandFor } from '../../../src/fleet/common/typed-commands.ts'
-import { readKey } from '../../../src/fleet/laptop/network-look.ts'
+import { readKey } from '../../../src/fleet/laptop/key-file.ts'
 import { joiningAdvice } from '../../../src/fleet/plan/key-advice.ts'
 import type { Project } from '../../../src/project/model.ts'
 import type { KeySettings } from '../../shared/key-flags.ts'

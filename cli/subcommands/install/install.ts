@@ -3,6 +3,7 @@
 import { sanitize } from '../../../src/base/wording.ts'
 import { checkPackages } from '../../../src/fleet/common/stale-packages.ts'
 import { commandFor, ownCommand, typedWord } from '../../../src/fleet/common/typed-commands.ts'
+import { changeMachines } from '../../../src/fleet/laptop/change-machines.ts'
 import type { Result } from '../../../src/fleet/laptop/run.ts'
 import type { Wanted } from '../../../src/fleet/plan/wanted.ts'
 import { UsageError } from '../../../src/index.ts'
@@ -51,10 +52,10 @@ async function run(flags: InstallFlags, io: ProcessIo, given: readonly string[])
 
   return await perform(flags, io, async (hooks) => {
     for (const warning of warnings) hooks.warn(sanitize(warning))
-    const { results, exitCode } = await runOverSsh(wanted, flags, io, hooks)
+    const { results, exitCode } = await runOverSsh(wanted, flags, io, hooks, changeMachines)
 
     const [first] = results.values()
-    if (results.size === wanted.machines.length && first?.state === 'ok' && !flags.local)
+    if (exitCode === 0 && first?.state === 'ok' && !flags.local)
       hooks.print(`Send the next version with: ${deployCommandOf(wanted, flags, first)}`)
     return exitCode
   })

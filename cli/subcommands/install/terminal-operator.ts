@@ -4,10 +4,9 @@ import { sanitize } from '../../../src/base/wording.ts'
 import { createInstaller, type Installer } from '../../../src/fleet/installer/installer.ts'
 import { packageOf } from '../../../src/fleet/installer/lyre-package-files.ts'
 import { packLyre } from '../../../src/fleet/laptop/bootstrap.ts'
-import { changeMachines } from '../../../src/fleet/laptop/change-machines.ts'
 import { SshConnections } from '../../../src/fleet/laptop/connections.ts'
 import type { Operator } from '../../../src/fleet/laptop/operator.ts'
-import type { Outcome } from '../../../src/fleet/laptop/run.ts'
+import type { Run } from '../../../src/fleet/laptop/run.ts'
 import type { Target } from '../../../src/fleet/laptop/ssh.ts'
 import type { Wanted } from '../../../src/fleet/plan/wanted.ts'
 import { keyFileOf } from '../../shared/key-advice.ts'
@@ -29,13 +28,14 @@ import { flagsToRepeat } from './usage.ts'
 
 const REPLACEMENT_MS = 5_000
 
-/** @throws UsageError before any machine is changed. */
-export async function runOverSsh(
+/** Gives `act` the connections to the wanted machines, and closes them afterwards. */
+export async function runOverSsh<Result>(
   wanted: Wanted,
   flags: InstallFlags,
   io: ProcessIo,
   hooks: VisitHooks,
-): Promise<Outcome> {
+  act: (run: Run) => Promise<Result>,
+): Promise<Result> {
   const { app, project, machines } = wanted
   // A project creates its key if there is none.
   const keys = project && !flags.local && { key: flags.key ?? keyFileOf(flags, io) }
@@ -61,7 +61,7 @@ export async function runOverSsh(
   }
 
   try {
-    return await changeMachines({ wanted, operator, progress, open })
+    return await act({ wanted, operator, progress, open })
   } finally {
     await (here ?? connections)?.close()
   }

@@ -1,31 +1,27 @@
-// Adds to the status what only the project file shows: missing machines, and other settings.
+// Adds to the status its verdict, and what only the project file shows.
 
 import { basename } from 'node:path'
-import { listingOf } from '../../../src/fleet/common/device-listing.ts'
 import { commandFor } from '../../../src/fleet/common/typed-commands.ts'
-import { isPassiveVisitor, isVisitor } from '../../../src/fleet/common/visitor-headers.ts'
 import {
   adviseInstall,
   compareMachines,
   describeDifferences,
-  describeUnlisted,
   type MachineComparison,
   namesWith,
-  needsSettings,
 } from '../../../src/fleet/plan/comparison.ts'
 import type { RunningCode } from '../../../src/fleet/plan/running-code.ts'
-import {
-  describeRunningCode,
-  hasDifferentCode,
-  runningCodeOf,
-} from '../../../src/fleet/plan/running-code.ts'
+import { describeRunningCode, runningCodeOf } from '../../../src/fleet/plan/running-code.ts'
 import type { Survey } from '../../../src/fleet/survey/node-summary.ts'
-import type { Lyre } from '../../../src/index.ts'
-import type { Installation } from '../../../src/libraries/files/index.ts'
+import { assess } from '../../../src/fleet/verdict/assess.ts'
+import type { Finding } from '../../../src/fleet/verdict/findings.ts'
+import { describeFinding } from '../../../src/fleet/verdict/sentences.ts'
+import type { Sight } from '../../../src/fleet/verdict/sight.ts'
+import { judge } from '../../../src/fleet/verdict/table.ts'
+import { isProjectDevice } from '../../../src/project/list-differences.ts'
 import type { Project } from '../../../src/project/model.ts'
-import { lackingRulesOf } from '../devices/project-rules.ts'
 
 export interface ProjectSurvey extends Survey {
+  readonly isWell: boolean
   /** Only with a project file. */
   readonly machines?: readonly MachineComparison[]
   /** Only with a project file: sentences about keys, and about missing or surplus rights. */
@@ -34,85 +30,64 @@ export interface ProjectSurvey extends Survey {
   readonly code?: readonly RunningCode[]
   /** Only with a project file: whether its machines run different files outside a rollout. */
   readonly hasDifferentCode?: boolean
+  /** Only with a project file: sentences about what fails nothing, and has no row in the table. */
+  readonly warnings?: readonly string[]
 }
 
-export function withMachines(
-  lyre: Lyre,
-  survey: Survey,
-  project: Project,
-  installations: readonly Installation[],
-): ProjectSurvey {
-  const machines = compareMachines(project, installations, listingOf(lyre))
-  const mayBeAway = (name: string): boolean =>
-    survey.devices?.some((device) => device.name === name && device.state === 'away') ?? false
-  const isLacking = (machine: MachineComparison): boolean =>
-    (machine.state === 'missing' && !mayBeAway(machine.name)) || needsSettings(machine)
+export function judgeStatus(project: Project | undefined, sight: Sight): ProjectSurvey {
+  const { survey, installations, listing } = sight
+  const findings = assess({ project }, sight)
+  const { failures, warnings } = judge(findings, 'status')
+  const judged = { isWell: failures.length === 0, ...survey }
+  if (project === undefined) return judged
 
-  const isRollingOut = lyre
-    .peersInGroup(project.group)
-    .some((peer) => isVisitor(peer) && !isPassiveVisitor(peer))
-  const listed = installations.filter(({ peer }) => isInFile(project, peer))
-  const isSplit = !isRollingOut && hasDifferentCode(listed)
-
-  const isWell =
-    survey.isWell &&
-    !machines.some(isLacking) &&
-    !isSplit &&
-    lackingRulesOf(lyre, project).length === 0
   return {
-    ...survey,
-    isWell,
-    machines,
+    ...judged,
+    machines: compareMachines(project, installations, listing),
     code: runningCodeOf(installations),
-    hasDifferentCode: isSplit,
+    hasDifferentCode: findings.some(({ kind }) => kind === 'code-differs'),
+    warnings: warnings.filter(lacksPlace).map((one) => describeFinding(one, project)),
   }
 }
 
-/** The names of the listed devices that the project does not need, such as a CI runner. */
-export function otherDevicesOf(lyre: Lyre, project: Project | undefined): string[] {
-  const all = listingOf(lyre)?.devices ?? []
-  return all.flatMap((device) =>
-    project === undefined || isInFile(project, device) ? [] : device.name,
-  )
+/** Reports and crashes stand in the table, and settings and rights have their lines below it. */
+function lacksPlace(finding: Finding): boolean {
+  return !['problem', 'count', 'comparison', 'rights'].some((fact) => fact in finding)
 }
 
-/** Names those of them that are away, unless the user expects that. */
+/** Names the listed devices outside the project file that are away, unless the user expects that. */
 export function absenceWarnings(
   project: Project,
   { devices = [] }: Survey,
   optional: readonly string[],
 ): string[] {
+  const mayBeAway = (word: string): boolean => word === 'owner' || optional.includes(word)
   return devices
-    .filter((device) => device.state === 'away' && !isInFile(project, device))
     .filter(
-      ({ name, roles }) =>
-        ![name, ...roles].some((word) => word === 'owner' || optional.includes(word)),
+      ({ name, state }) => state === 'away' && !project.machines.some((one) => one.name === name),
     )
-    .map(
-      ({ name }) =>
-        `the device ${name} is not here, and not in ${basename(project.file)}. If it is gone for good, run: lyre revoke ${name}`,
-    )
-}
-
-function isInFile({ machines }: Project, { name }: { readonly name: string }): boolean {
-  return machines.some((machine) => machine.name === name)
+    .filter(({ name, roles }) => ![name, ...roles].some(mayBeAway))
+    .map(({ name, roles }) => {
+      // A CI runner or a tablet is away most of the time, unlike a machine that has run programs.
+      const advice = isProjectDevice(project, { name, roles, nodes: [] })
+        ? `If it is gone for good, run: lyre revoke ${name}`
+        : `If that is usual, add --optional ${name}`
+      return `the device ${name} is not here, and not in ${basename(project.file)}. ${advice}`
+    })
 }
 
 /** The lines below the table. */
 export function describeMachines(project: Project, survey: ProjectSurvey): string[] {
-  const { machines = [], code = [] } = survey
-  const file = basename(project.file)
-  const lines = project.machines.flatMap(({ name, programs }) => {
-    if (!namesWith(machines, 'missing').includes(name)) return []
-    const names = programs.map((program) => program.name).join(', ') || 'no program'
-    return `${name} is missing (${names}): check its power and network. If it is new, run ${commandFor(project, 'install', name)}, with --replace for a new SD card`
-  })
+  const { machines = [], code = [], warnings = [] } = survey
+  const lines = namesWith(machines, 'missing').map((machine) =>
+    describeFinding({ kind: 'machine-absent', machine }, project),
+  )
 
   const differing = machines.filter(({ state }) => state === 'differs')
   if (differing.length > 0) {
     lines.push(...differing.map(describeDifferences), adviseInstall(project, machines))
   }
-  if (lines.length === 0) lines.push(`All machines have the settings of ${file}.`)
+  if (lines.length === 0) lines.push(`All machines have the settings of ${basename(project.file)}.`)
   if (survey.hasDifferentCode)
     lines.push(
       `The machines run different code. To send one version to all, run: ${commandFor(project, 'deploy')}`,
@@ -120,6 +95,6 @@ export function describeMachines(project: Project, survey: ProjectSurvey): strin
   return [
     ...code.map((one) => `${describeRunningCode(one)}.`),
     ...lines,
-    ...namesWith(machines, 'unlisted').map((name) => describeUnlisted(project, name)),
+    ...warnings.map((text) => `warning: ${text}`),
   ]
 }

@@ -4,7 +4,10 @@ import { withMore } from '../../../protocol/base/short-lists.ts'
 import { listNames, sanitize } from '../../../src/base/wording.ts'
 import { listingOf } from '../../../src/fleet/common/device-listing.ts'
 import { FIREWALL_ADVICE } from '../../../src/fleet/common/incomplete-results.ts'
+import { addressOf } from '../../../src/fleet/common/program-nodes.ts'
+import { sightOf, subjectOf } from '../../../src/fleet/laptop/fleet-look.ts'
 import { findMachines } from '../../../src/fleet/laptop/installed-machines.ts'
+import { SecretRecord } from '../../../src/fleet/laptop/secret-record.ts'
 import type { DeviceRow } from '../../../src/fleet/survey/device-presence.ts'
 import {
   findDuplicateServers,
@@ -15,11 +18,12 @@ import {
   type NodeSearch,
   searchNodes,
 } from '../../../src/fleet/survey/node-search.ts'
-import { type Row, type Survey, surveyOf } from '../../../src/fleet/survey/node-summary.ts'
+import type { Row, Survey } from '../../../src/fleet/survey/node-summary.ts'
 import {
   describeNoticers,
   findingsOf,
   isSharedProblem,
+  type Peer,
   type Problem,
   type SharedCause,
   type StatusWatch,
@@ -48,9 +52,8 @@ import { describeRights } from '../devices/project-rules.ts'
 import {
   absenceWarnings,
   describeMachines,
-  otherDevicesOf,
+  judgeStatus,
   type ProjectSurvey,
-  withMachines,
 } from './project-survey.ts'
 
 /** The flags of `lyre status`. */
@@ -70,6 +73,8 @@ interface StatusSettings extends NodeSettings, WaitSettings {
   readonly searchMs?: number
 }
 
+const ENDED_ADVICE =
+  'other nodes of its machine answer, so its program has probably ended: see why with lyre output'
 const WAIT_MS = 4_000
 const POLL_MS = 100
 const WATCH_MS = 1_000
@@ -152,18 +157,15 @@ function showStatus(settings: StatusSettings, io: ProcessIo): Promise<number> {
       project ? await findMachines(visit, project, endAt - network.now, timeoutMs) : []
     let installations = await findInstalled()
 
+    const { variables } = io
+    const record =
+      compared && new SecretRecord(compared, { ...visit, variables, key: settings.key })
+    const subject = project ? subjectOf(project, record) : {}
     const takeSurvey = (): ProjectSurvey => {
-      const all = withDuplicateServers(lyre, watch.list())
-      const survey = surveyOf(
-        lyre,
-        all,
-        expect,
-        [...optional, ...otherDevicesOf(lyre, project)],
-        synced,
-      )
-      if (project === undefined) return survey
-      const rights = describeRights(lyre, project, settings)
-      return { ...withMachines(lyre, survey, project, installations), rights }
+      const statuses = withDuplicateServers(lyre, watch.list())
+      const answers = { statuses, search: synced, installations }
+      const survey = judgeStatus(project, sightOf(lyre, subject, answers, { expect, optional }))
+      return project ? { ...survey, rights: describeRights(lyre, project, settings) } : survey
     }
 
     while (!isFinal(takeSurvey()) && network.now < endAt) await pause(POLL_MS)
@@ -270,8 +272,12 @@ function showDoubts(
   waitMs: number,
 ): void {
   const isAbsent = ({ uuid }: { readonly uuid: string }): boolean => lyre.peer(uuid) === undefined
-  const names = leftOut.filter(isAbsent).map(({ name, endpoint }) => sanitize(name || endpoint))
-  if (names.length > 0) warn(`left out ${listNames(names)}: ${FIREWALL_ADVICE}`)
+  const addresses = lyre.peers().map(addressOf)
+  const adviceFor = (nodes: readonly Pick<Peer, 'endpoint'>[]): string =>
+    nodes.every((node) => addresses.includes(addressOf(node))) ? ENDED_ADVICE : FIREWALL_ADVICE
+  const unconnected = leftOut.filter(isAbsent)
+  const names = unconnected.map(({ name, endpoint }) => sanitize(name || endpoint))
+  if (names.length > 0) warn(`left out ${listNames(names)}: ${adviceFor(unconnected)}`)
   if (doubts.length === 0) return
 
   // A blocked program accepts no connection, and the table already says what to do about it.
@@ -284,7 +290,7 @@ function showDoubts(
     .filter(({ uuid }) => !blocked.some((peer) => peer.uuid === uuid))
   const hints: string[] = []
   if (lyre.peers().length === 0) hints.push(...hintsOfSearch(lyre))
-  else if (unmet.some(isUnconnected)) hints.push(FIREWALL_ADVICE)
+  else if (unmet.some(isUnconnected)) hints.push(adviceFor(unmet.filter(isUnconnected)))
   else if (waitMs < 30_000 && blocked.length === 0) hints.push('give it more time: --wait 30s')
   warn([`this may be incomplete: ${sanitize(doubts.join('; '))}`, ...hints].join('\n  '))
 }
@@ -297,11 +303,13 @@ function fingerprintOf({
   rights,
   code,
   hasDifferentCode,
+  warnings,
 }: ProjectSurvey): string {
   return JSON.stringify([
     rights,
     code,
     hasDifferentCode,
+    warnings,
     machines,
     devices?.filter(isMissing),
     nodes.map(({ name, uuid, device, state, version, problems }) => [

@@ -5,7 +5,7 @@ import type { Peer } from '../../index.ts'
 import { isTab, isVisitor } from './visitor-headers.ts'
 
 /** The IP address of a peer, without brackets, zone and port. */
-export function addressOf({ endpoint }: Peer): string {
+export function addressOf({ endpoint }: Pick<Peer, 'endpoint'>): string {
   return endpoint.replace(/^tcp:\/\/\[?|(%.*)?\]?:\d+$/g, '')
 }
 

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs'
 import { type NetworkKey, openPairing } from '../../index.ts'
 import { PAIRING_MS } from '../installer/keys.ts'
 import type { MachinePlan } from '../plan/machine-plan.ts'
-import { readKey } from './network-look.ts'
+import { readKey } from './key-file.ts'
 import type { Operator } from './operator.ts'
 import type { Target } from './ssh.ts'
 

@@ -1,7 +1,6 @@
 // The one way to change machines over ssh.
 
 import { sanitize } from '../../base/wording.ts'
-import { findInstallations } from '../../libraries/files/index.ts'
 import type { Plan } from '../plan/plan.ts'
 import { planChanges } from '../plan/plan.ts'
 import { findPossibleRenames } from '../plan/possible-renames.ts'
@@ -9,14 +8,15 @@ import { entriesOf, machineSecretsOf } from '../plan/wanted.ts'
 import { confirmCheckout } from './checkout.ts'
 import { introduceList } from './first-keys.ts'
 import { confirmGroupChanges } from './group-changes.ts'
-import { describeSplit } from './health-check.ts'
+import { HealthCheck } from './health-check.ts'
 import { lookAround } from './look.ts'
 import { withMapsHeld } from './moved-maps.ts'
-import type { Mesh } from './operator.ts'
 import { beginList, finishList, showList } from './project-list.ts'
-import { askAboutRenames, askAboutSecrets } from './questions.ts'
-import type { Look, Outcome, Result, Run } from './run.ts'
+import { askAboutRenames, askAboutSecrets, askAboutUnconfirmed } from './questions.ts'
+import type { Look, Outcome, Run } from './run.ts'
 import { Turns } from './turns.ts'
+
+type Results = Omit<Outcome, 'installed'>
 
 /** @throws UsageError before any machine is changed. */
 export async function changeMachines(given: Run): Promise<Outcome> {
@@ -24,8 +24,9 @@ export async function changeMachines(given: Run): Promise<Outcome> {
   const run = await withAnswers(given, look)
   const plan = planChanges(run.wanted, look)
   await showPlan(run, look, plan)
-  const outcome = await applyPlan(run, look, plan)
-  return await verify(run, outcome)
+  const health = new HealthCheck(run, look)
+  const outcome = await applyPlan(run, look, plan, health)
+  return { ...(await verify(run, outcome, health)), installed: health.installed }
 }
 
 /** Asks the questions that a first plan raises. */
@@ -55,7 +56,9 @@ async function withAnswers(run: Run, look: Look): Promise<Run> {
       ({ name }) => values.get(name) !== record.local.get(name)?.value,
     )
   })
-  order = await askAboutSecrets(operator, record.compare(differing).changed, order)
+  const { changed, unconfirmed } = record.compare(differing, look.installations)
+  order = await askAboutSecrets(operator, changed, order)
+  order = await askAboutUnconfirmed(operator, unconfirmed, order)
   order = await askAboutRenames(operator, findPossibleRenames(look.machines, jobs, moves), order)
   return { ...run, wanted: { ...wanted, order } }
 }
@@ -71,9 +74,9 @@ async function showPlan({ operator, progress }: Run, { unasked }: Look, plan: Pl
 }
 
 /** Rights are added before the first machine, and taken away after the last. */
-async function applyPlan(run: Run, look: Look, plan: Plan): Promise<Outcome> {
+async function applyPlan(run: Run, look: Look, plan: Plan, health: HealthCheck): Promise<Results> {
   const { wanted, operator } = run
-  const turns = new Turns(run, look, plan)
+  const turns = new Turns(run, look, plan, health)
   const { results } = turns
   const list = wanted.order.dryRun ? undefined : plan.list
 
@@ -90,29 +93,25 @@ async function applyPlan(run: Run, look: Look, plan: Plan): Promise<Outcome> {
   return { results, exitCode: listCode || mapsCode }
 }
 
-/** Each machine has had its own check. This one asks whether all have passed, and agree. */
-async function verify({ wanted, operator, progress }: Run, outcome: Outcome): Promise<Outcome> {
-  const { app, project, machines, order, waitMs: timeoutMs } = wanted
-  const results = [...outcome.results.values()]
+/** Each machine has had its own check. This one asks whether all have passed, and work together. */
+async function verify(
+  { wanted, operator, progress }: Run,
+  outcome: Results,
+  health: HealthCheck,
+): Promise<Results> {
   operator.signal.throwIfAborted()
-  progress.end()
-  if (results.length < machines.length) return { ...outcome, exitCode: 1 }
+  const haveAllPassed = outcome.results.size === wanted.machines.length
+  const faults = haveAllPassed ? await health.checkAll() : undefined
 
-  const [{ state, group = '' }] = results as [Result]
-  const names = new Set((project?.machines ?? results).map(({ name = '' }) => name))
-  if (state !== 'ok' || order.local || order.isPartOfDeploy || names.size < 2) return outcome
-
-  const compare = async ({ lyre, signal, warn }: Mesh): Promise<void> => {
-    const watch = lyre.watchStatus()
-    await lyre.start({ signal })
-    const limits = { signal, timeoutMs }
-    const [{ items }] = await Promise.all([
-      findInstallations(lyre, group, app, limits),
-      lyre.synced(limits),
-    ])
-    const split = describeSplit(watch.list(), names, items)
-    if (split) warn(sanitize(split))
+  const results = new Map(outcome.results)
+  for (const [machine, lines] of faults ?? []) {
+    if (machine === undefined)
+      for (const line of lines) operator.warn(sanitize(`since this install, ${line}`))
+    else {
+      progress.fail(machine, new Error(['it is installed, but not ok', ...lines].join('\n')))
+      results.delete(machine)
+    }
   }
-  await operator.visit(compare, { isObserver: true })
-  return outcome
+  progress.end()
+  return { results, exitCode: faults?.size === 0 ? outcome.exitCode : 1 }
 }

@@ -1,148 +1,134 @@
-// Checks the health of a machine over the network, as `lyre status` does.
+// Judges the machines of an install over the network: each in its turn, and all at the end.
 
-import type { Peer, PeerStatus, Problem } from '../../index.ts'
-import type { Installation } from '../../libraries/files/index.ts'
-import { addressOf, programsAt } from '../common/program-nodes.ts'
-import { isNameless, isVisitor } from '../common/visitor-headers.ts'
-import type { OperatorMesh } from './operator.ts'
+import { sanitize } from '../../base/wording.ts'
+import type { Settings } from '../../project/installed-settings.ts'
+import { NETWORK_KEY } from '../../project/machine-paths.ts'
+import type { Wanted, WantedMachine } from '../plan/wanted.ts'
+import type { Finding } from '../verdict/findings.ts'
+import { describeFinding } from '../verdict/sentences.ts'
+import type { Installed } from '../verdict/sight.ts'
+import type { Verdict } from '../verdict/table.ts'
+import { awaitVerdict, type Subject } from './fleet-look.ts'
+import type { MeshOptions, Operator, OperatorMesh } from './operator.ts'
+import type { Look, Run } from './run.ts'
 
-/** A machine that has just been installed. */
-export interface Installed {
-  readonly name: string
-  readonly addresses: readonly string[]
-  /** The other machines of its project. As containers do, they may share an address with it. */
-  readonly neighbours?: readonly string[]
-  /** The result of programProblemsOf() before the run. They are no fault of this installation. */
-  readonly formerProblems?: readonly string[]
-  /** How many of its programs are known to start a node. */
-  readonly programCount: number
-  /** What may hide those nodes. It becomes a fault if one of them is not found. */
-  readonly causes: readonly string[]
-}
-
-/** How the network sees a machine. */
+/** The sentences of a verdict. */
 export interface Health {
-  /** The reasons why the machine is unhealthy. */
   readonly faults: readonly string[]
   readonly warnings: readonly string[]
 }
 
-/**
- * The problems that even a healthy program reports while its peers on other machines are not
- * installed yet.
- */
-const ABOUT_OTHERS = [
-  'no-majority',
-  'no-leader',
-  'round-failed',
-  'feed-waiting',
-  'map-behind',
-  'peer-missing',
-  'peer-restarting',
-]
-const POLL_MS = 200
+export type Arrival = Omit<Installed, 'isFirst'>
 
-/** What programs report, such as an unplugged sensor. The reports of updaters are left out. */
-export function programProblemsOf(
-  all: readonly PeerStatus[],
-  updaters: readonly Pick<Installation, 'peer'>[],
-): string[] {
-  return all
-    .filter(({ peer }) => !updaters.some((one) => one.peer.uuid === peer.uuid))
-    .flatMap(({ peer, problems }) => problems.map(({ code }) => keyOf(peer, code)))
-}
+export class HealthCheck {
+  readonly #wanted: Wanted
+  readonly #operator: Operator
+  readonly #look: Look
+  readonly #installed = new Map<WantedMachine, Installed>()
+  #group = ''
 
-function keyOf({ name }: Peer, code: string): string {
-  return `${code} ${name}`
-}
-
-/** Waits until the updater and all other nodes of a machine have answered, and have no problem. */
-export async function awaitHealth(
-  { lyre, network, signal, pause, hints }: OperatorMesh,
-  { name, addresses, neighbours = [], formerProblems = [], programCount, causes }: Installed,
-  waitMs: number,
-): Promise<Health> {
-  const watch = lyre.watchStatus()
-  const isThere = (peer: Peer): boolean =>
-    addresses.includes(addressOf(peer)) && !neighbours.includes(peer.name)
-  const lacksProgram = (): boolean => programsAt(lyre.peers(), addresses).length < programCount
-
-  const check = (): Health => {
-    const all = watch.list()
-    const own = all.filter(({ peer }) => isThere(peer) && !(isVisitor(peer) && isNameless(peer)))
-    const twin = all.find(({ peer }) => peer.name === name && !isThere(peer))
-    const isFault = ({ severity, code }: Problem, peer: Peer): boolean =>
-      severity === 'problem' &&
-      !ABOUT_OTHERS.includes(code) &&
-      !formerProblems.includes(keyOf(peer, code))
-    const describe = (isChosen: typeof isFault): string[] =>
-      own.flatMap(({ peer, problems }) =>
-        problems
-          .filter((one) => isChosen(one, peer))
-          .map(({ text, code }) => `${peer.name}: ${text} [${code}]`),
-      )
-
-    const faults = [
-      ...own
-        .filter(({ state }) => state === 'pending')
-        .map(({ peer }) => `${peer.name} does not answer`),
-      ...describe(isFault),
-    ]
-    if (twin !== undefined) {
-      faults.push(
-        `the machine at ${addressOf(twin.peer)} is also called ${name}: choose another name with --as`,
-      )
-    }
-    if (!own.some(({ peer }) => peer.name === name)) {
-      faults.push(`this computer does not find ${name} in the network`, ...hints())
-    }
-
-    const warnings = describe((problem, peer) => !isFault(problem, peer))
-    if (lacksProgram()) faults.push(...causes)
-    // Without a cause it is no fault, because a program may start its node only now and then.
-    if (lacksProgram() && causes.length === 0) {
-      warnings.push(
-        `a program runs, but this computer does not find its node: see with lyre output ${name} whether it hangs before startLyre()`,
-      )
-    }
-    return { faults, warnings }
+  constructor({ wanted, operator }: Pick<Run, 'wanted' | 'operator'>, look: Look) {
+    this.#wanted = wanted
+    this.#operator = operator
+    this.#look = look
   }
 
-  await lyre.start({ signal })
-  const endAt = network.now + waitMs
-  await lyre.synced({ signal, timeoutMs: waitMs })
-  while ((check().faults.length > 0 || lacksProgram()) && network.now < endAt) await pause(POLL_MS)
-  return check()
+  /** The machines that this run has switched. */
+  get installed(): Installed[] {
+    return [...this.#installed.values()]
+  }
+
+  /**
+   * Waits until one machine is in order. The problems of a project's programs are left for the end,
+   * because a new client may need the new server.
+   */
+  async checkTurn(machine: WantedMachine, arrival: Arrival, settings: Settings): Promise<Health> {
+    const { app, project, order, waitMs } = this.#wanted
+    const { group } = settings
+    // A second attempt finds the programs of the first one, which are no proven version.
+    const isFirst = !this.#look.machines.some(
+      (one) => one.machine === machine && one.findings.isRunning,
+    )
+    const installed = { ...arrival, isFirst }
+    this.#installed.set(machine, installed)
+    this.#group = group
+
+    const isAlone = project === undefined || order.local
+    const subject: Subject = isAlone
+      ? { app, group, installed: [installed] }
+      : { app, group, project, installed: this.installed }
+    // Without a project there was no first look, so a crash may be an old one.
+    const concerns = (finding: Finding): boolean =>
+      finding.kind === 'crashed' ? project !== undefined : machineOf(finding) === installed.name
+
+    return await this.#visit(order.local ? localOptionsOf(settings) : {}, async (mesh) => {
+      const command = isAlone ? 'install' : 'turn'
+      const wait = { command, before: this.#look.before, longMs: waitMs, concerns } as const
+      return this.#describe(await awaitVerdict(mesh, subject, wait), mesh)
+    })
+  }
+
+  /**
+   * Judges all machines together, after the last turn.
+   * @returns the faults of each machine that has some. Undefined stands for those outside this run.
+   */
+  async checkAll(): Promise<Map<WantedMachine | undefined, readonly string[]>> {
+    const { app, project, order, waitMs } = this.#wanted
+    const { installed } = this
+    const faults = new Map<WantedMachine | undefined, readonly string[]>()
+    if (order.local || order.isPartOfDeploy || installed.length < (project ? 1 : 2)) return faults
+
+    // The turns have waited for the nodes, and without a project, they have judged each machine.
+    const concerns = (finding: Finding): boolean =>
+      project ? finding.kind !== 'node-unseen' : machineOf(finding) === undefined
+    const subject = { app, group: this.#group, project, installed, record: this.#look.secretRecord }
+    await this.#visit({}, async (mesh) => {
+      const onWait = (): void => mesh.print('something is wrong: waiting for it to clear')
+      const { before } = this.#look
+      const wait = { command: 'install', before, longMs: waitMs, concerns, onWait } as const
+      const verdict = await awaitVerdict(mesh, subject, wait)
+
+      for (const warning of this.#describe(verdict, mesh).warnings) mesh.warn(sanitize(warning))
+      for (const failure of verdict.failures) {
+        const [machine] =
+          [...this.#installed].find(([, one]) => one.name === machineOf(failure)) ?? []
+        faults.set(machine, [...(faults.get(machine) ?? []), describeFinding(failure, project)])
+      }
+    })
+    return faults
+  }
+
+  #visit<Result>(
+    options: MeshOptions,
+    act: (mesh: OperatorMesh) => Promise<Result>,
+  ): Promise<Result> {
+    const started = async (mesh: OperatorMesh): Promise<Result> => {
+      await mesh.lyre.start({ signal: mesh.signal })
+      return await act(mesh)
+    }
+    return this.#operator.visit(started, { ...options, isObserver: true })
+  }
+
+  #describe({ failures, former, warnings }: Verdict, { hints }: OperatorMesh): Health {
+    const describe = (finding: Finding): string => describeFinding(finding, this.#wanted.project)
+    const isUnfound = failures.some(({ kind }) => kind === 'machine-unfound')
+    return {
+      faults: [...failures.map(describe), ...(isUnfound ? hints() : [])],
+      warnings: [...former.map((one) => `as before, ${describe(one)}`), ...warnings.map(describe)],
+    }
+  }
 }
 
-/**
- * A warning if the named machines run different versions. A new machine may fetch the last deploy
- * from machines not yet installed.
- */
-export function describeSplit(
-  all: readonly Pick<PeerStatus, 'peer' | 'version'>[],
-  names: ReadonlySet<string>,
-  installations: readonly Pick<Installation, 'peer' | 'content'>[] = [],
-): string | undefined {
-  // The updater of another application on the same machine has the same name.
-  const isOfOtherApp = ({ name, uuid }: Peer): boolean =>
-    installations.some(({ peer }) => peer.name === name) &&
-    !installations.some(({ peer }) => peer.uuid === uuid)
-  const known = all.filter(
-    ({ peer, version }) => names.has(peer.name) && version && !isOfOtherApp(peer),
-  )
-  if (new Set(known.map(({ version }) => version)).size < 2) return undefined
+function machineOf(finding: Finding): string | undefined {
+  return 'machine' in finding ? finding.machine : undefined
+}
 
-  // Versions whose files differ only in their dates have different ids, but the same content.
-  const contents = new Set(
-    known.map(({ peer }) => installations.find((one) => one.peer.uuid === peer.uuid)?.content),
-  )
-  const isCertain = !contents.has(undefined)
-  if (isCertain && contents.size === 1) return undefined
-
-  const doubt = isCertain
-    ? ''
-    : '. Their code may be the same, because the dates of files are part of a version'
-  const listed = known.map(({ peer, version }) => `${peer.name} ${version}`).sort()
-  return `the machines run different versions (${listed.join(', ')}): send the same one to all with lyre deploy${doubt}`
+/** With --local, our node takes the key, port and interface of the services, to find them. */
+function localOptionsOf({ variables }: Settings): MeshOptions {
+  const { LYRE_PORT: port, LYRE_INTERFACE: interfaces } = Object.fromEntries(variables)
+  return {
+    key: NETWORK_KEY,
+    ...(port && { port: Number(port) }),
+    ...(interfaces && { interface: interfaces.split(',') }),
+  }
 }

@@ -7,6 +7,7 @@ import { refuseExistingNetwork } from './first-keys.ts'
 import { LocalCode } from './local-code.ts'
 import { lookAtNetwork, readMembership } from './network-look.ts'
 import type { Look, Run } from './run.ts'
+import { lookAtSecrets } from './secret-exchange.ts'
 import { SecretRecord } from './secret-record.ts'
 import type { Target } from './ssh.ts'
 
@@ -38,7 +39,9 @@ export async function lookAround(run: Run): Promise<Look> {
   const isNew = project && !membership.key && !order.local && !order.remove && machines.length > 0
   const unasked = isNew ? await refuseExistingNetwork(run, project, machines) : []
   const network = await lookAtNetwork(operator, wanted, membership.key ? machines : [])
-  return { source: code.source, membership, machines, targets, unasked, secretRecord, ...network }
+  const secrets = await lookAtSecrets(run, secretRecord, machines, network.installations)
+  const { source } = code
+  return { source, membership, machines, targets, unasked, secretRecord, secrets, ...network }
 }
 
 export async function lookAtMachine(

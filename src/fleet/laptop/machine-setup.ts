@@ -4,14 +4,14 @@ import type { Proof } from '../../libraries/files/index.ts'
 import { signVersion } from '../../libraries/files/index.ts'
 import type { Settings } from '../../project/installed-settings.ts'
 import { isDashboard } from '../../project/installed-settings.ts'
-import { APPS, KEYS, NETWORK_KEY, STATES, unitOf } from '../../project/machine-paths.ts'
+import { APPS, KEYS, STATES, unitOf } from '../../project/machine-paths.ts'
 import type { CodePlan } from '../plan/code-plan.ts'
 import type { MachinePlan, RemovalPlan } from '../plan/machine-plan.ts'
 import type { Wanted } from '../plan/wanted.ts'
 import { hideValues, secretsOf } from '../systemd/hidden-values.ts'
 import type { Admissions } from './admissions.ts'
 import { send } from './app-upload.ts'
-import { awaitHealth } from './health-check.ts'
+import type { Arrival, Health } from './health-check.ts'
 import type { Operator } from './operator.ts'
 import type { Result } from './run.ts'
 import { ReinstallError } from './run.ts'
@@ -23,7 +23,7 @@ export interface Setup {
   readonly operator: Operator
   readonly target: Target
   readonly admissions: Admissions
-  readonly formerProblems: readonly string[]
+  checkHealth(arrival: Arrival, settings: Settings): Promise<Health>
   /** Runs when all is prepared, right before the programs start. */
   beforeSwitch(): Promise<void>
   print(line: string): void
@@ -152,34 +152,17 @@ function sign(
   })
 }
 
-async function checkHealth(
-  { wanted, operator, target, formerProblems, warn }: Setup,
-  { name, settings, code }: MachinePlan,
-): Promise<void> {
+async function checkHealth(setup: Setup, { name, settings, code }: MachinePlan): Promise<void> {
+  const { target, warn } = setup
   const addresses = await target.settle()
-  const installed = {
+  const arrival = {
     name,
     addresses,
-    neighbours: (wanted.project?.machines ?? []).flatMap((one) =>
-      one.name === name ? [] : one.name,
-    ),
-    formerProblems,
     programCount: code?.nodeCount ?? 0,
     causes: code?.doubts ?? [],
   }
+  const { faults, warnings } = await setup.checkHealth(arrival, settings)
 
-  // With --local, use the services' own key, port and interface, so that our node finds them.
-  const { LYRE_PORT: port, LYRE_INTERFACE: interfaces } = Object.fromEntries(settings.variables)
-  const own = wanted.order.local && {
-    key: NETWORK_KEY,
-    ...(port && { port: Number(port) }),
-    ...(interfaces && { interface: interfaces.split(',') }),
-  }
-
-  const { faults, warnings } = await operator.visit(
-    (mesh) => awaitHealth(mesh, installed, wanted.waitMs),
-    own,
-  )
   const journal = await target.check()
   if (faults.length > 0)
     throw new Error(['it is installed, but not ok', ...faults, journal].join('\n'))

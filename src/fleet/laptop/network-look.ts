@@ -1,6 +1,6 @@
 // Asks the network for the list of devices, the installed programs and the deploys.
 
-import { looksLikeKey, NetworkKey, readNetworkKey, UsageError } from '../../index.ts'
+import { UsageError } from '../../index.ts'
 import type { DeviceListing } from '../../libraries/devices/index.ts'
 import { devices, hasDevices } from '../../libraries/devices/index.ts'
 import type { Installation } from '../../libraries/files/index.ts'
@@ -13,16 +13,13 @@ import type { Newcomer } from '../plan/fleet-check.ts'
 import { announcedProgramsOf } from '../plan/moves.ts'
 import type { Membership, SeenGroup, SeenMachine } from '../plan/seen.ts'
 import type { Wanted } from '../plan/wanted.ts'
+import { assess } from '../verdict/assess.ts'
+import type { Finding } from '../verdict/findings.ts'
 import { isOwner, readList } from './device-list.ts'
-import { programProblemsOf } from './health-check.ts'
-import { findMachines } from './installed-machines.ts'
+import { lookAtFleet, subjectOf } from './fleet-look.ts'
+import { readKey } from './key-file.ts'
 import type { Mesh, Operator } from './operator.ts'
 import type { Look } from './run.ts'
-
-export function readKey({ key }: { readonly key?: string | undefined }): NetworkKey | undefined {
-  if (key === undefined) return undefined
-  return looksLikeKey(key) ? NetworkKey.parse(key) : readNetworkKey(key)
-}
 
 /** @throws UsageError if the wanted state does not fit the network. */
 export async function readMembership(operator: Operator, wanted: Wanted): Promise<Membership> {
@@ -72,9 +69,9 @@ export async function lookAtNetwork(
   operator: Operator,
   { app, project, order, waitMs }: Wanted,
   machines: readonly SeenMachine[],
-): Promise<Pick<Look, 'announced' | 'groups' | 'installations' | 'formerProblems'>> {
+): Promise<Pick<Look, 'announced' | 'groups' | 'installations' | 'before'>> {
   const installations: Installation[] = []
-  const formerProblems: string[] = []
+  const before: Finding[] = []
   const groups = new Map<string, SeenGroup>()
   const booted = machines.filter(({ findings }) => findings.isBooted)
   const receivers = order.dryRun || order.settingsOnly ? [] : booted
@@ -83,16 +80,17 @@ export async function lookAtNetwork(
   )
 
   const look = async (mesh: Mesh): Promise<void> => {
-    const watch = project && mesh.lyre.watchStatus()
     await mesh.lyre.start({ signal: mesh.signal })
-    if (project) installations.push(...(await findMachines(mesh, project)))
+    if (project) {
+      const sight = await lookAtFleet(mesh, subjectOf(project))
+      installations.push(...sight.installations)
+      before.push(...assess({ project }, sight))
+    }
     for (const group of new Set(names))
       groups.set(group, await lookAtGroup(mesh, { app, group }, waitMs))
-    if (watch) await mesh.lyre.synced({ signal: mesh.signal, timeoutMs: waitMs })
-    formerProblems.push(...programProblemsOf(watch?.list() ?? [], installations))
   }
   if ((project ? booted : receivers).length > 0) await operator.visit(look, { isObserver: true })
-  return { announced: announcedProgramsOf(installations), groups, installations, formerProblems }
+  return { announced: announcedProgramsOf(installations), groups, installations, before }
 }
 
 export async function lookAtGroup(

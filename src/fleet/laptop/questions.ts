@@ -39,23 +39,12 @@ export async function askAboutSecrets<Given extends Order>(
   changed: readonly MachineSecret[],
   order: Given,
 ): Promise<Given> {
-  const renewed = [...(order.renewed ?? [])]
-  const keepSecret = [...(order.keepSecret ?? [])]
-  const open = changed.filter(
-    ({ machine, name }) => ![...keepSecret, ...replacedOn(machine, order)].includes(name),
+  const { answered, unanswered } = await askToSend(
+    asker,
+    changed,
+    order,
+    'has changed on this computer',
   )
-  const unanswered: string[] = []
-
-  for (const name of new Set(open.map((one) => one.name))) {
-    const places = open.filter((one) => one.name === name)
-    const machines = places.map(({ machine }) => machine).join(', ')
-    const question = `The secret ${name} has changed on this computer. Send it to ${machines}? With n, the old value stays there.`
-    const answer = order.dryRun ? undefined : await asker.ask(question)
-    if (answer === undefined) unanswered.push(name)
-    else if (answer) renewed.push(...places)
-    else keepSecret.push(name)
-  }
-
   const names = unanswered.join()
   if (names)
     refuse(
@@ -63,7 +52,46 @@ export async function askAboutSecrets<Given extends Order>(
       order,
       `the secret ${names} has a new value on this computer: to send it, add --replace-secret ${names}. To keep the old one, add --keep-secret ${names}`,
     )
-  return { ...order, renewed, keepSecret }
+  return answered
+}
+
+/**
+ * Asks about values that differ, although this computer has no record of a change. Without an
+ * answer, the machines keep theirs, and the question stays open.
+ */
+export async function askAboutUnconfirmed<Given extends Order>(
+  asker: Asker,
+  differing: readonly MachineSecret[],
+  order: Given,
+): Promise<Given> {
+  if (order.yes) return order
+  const state = 'has another value on this computer, which may be new or stale'
+  return (await askToSend(asker, differing, order, state)).answered
+}
+
+async function askToSend<Given extends Order>(
+  asker: Asker,
+  secrets: readonly MachineSecret[],
+  order: Given,
+  state: string,
+): Promise<{ answered: Given; unanswered: string[] }> {
+  const renewed = [...(order.renewed ?? [])]
+  const keepSecret = [...(order.keepSecret ?? [])]
+  const open = secrets.filter(
+    ({ machine, name }) => ![...keepSecret, ...replacedOn(machine, order)].includes(name),
+  )
+  const unanswered: string[] = []
+
+  for (const name of new Set(open.map((one) => one.name))) {
+    const places = open.filter((one) => one.name === name)
+    const machines = places.map(({ machine }) => machine).join(', ')
+    const question = `The secret ${name} ${state}. Send it to ${machines}? With n, the old value stays there.`
+    const answer = order.dryRun ? undefined : await asker.ask(question)
+    if (answer === undefined) unanswered.push(name)
+    else if (answer) renewed.push(...places)
+    else keepSecret.push(name)
+  }
+  return { answered: { ...order, renewed, keepSecret }, unanswered }
 }
 
 /**

@@ -3,6 +3,8 @@
 import type { Installation } from '../../libraries/files/index.ts'
 import type { Seen } from '../plan/seen.ts'
 import type { Wanted, WantedMachine } from '../plan/wanted.ts'
+import type { Finding } from '../verdict/findings.ts'
+import type { Installed } from '../verdict/sight.ts'
 import type { Operator } from './operator.ts'
 import type { SecretRecord } from './secret-record.ts'
 import type { Target } from './ssh.ts'
@@ -45,8 +47,8 @@ export interface Look extends Seen {
   readonly secretRecord: SecretRecord | undefined
   /** What the machines of a project announce. */
   readonly installations: readonly Installation[]
-  /** What the programs of a project reported before the run. */
-  readonly formerProblems: readonly string[]
+  /** What was wrong with a project before the run. */
+  readonly before: readonly Finding[]
   /** The machines of a project that may have keys, while this computer has none. */
   readonly unasked: readonly string[]
 }
@@ -55,5 +57,7 @@ export interface Look extends Seen {
 export interface Outcome {
   /** The machines that have passed. */
   readonly results: ReadonlyMap<WantedMachine, Result>
+  /** The machines whose programs it has switched. */
+  readonly installed: readonly Installed[]
   readonly exitCode: number
 }

@@ -1,96 +1,191 @@
 // Remembers which value this computer had for each secret when a machine last got it, or kept its
-// own. So only a change here counts, and a stale `.env` of a colleague never does.
+// own. So only a change here counts, and a stale `.env` of a colleague never does. It also
+// remembers the ids of its values, which machines announce.
 
 import { createHash, createHmac, randomBytes } from 'node:crypto'
-import { mkdirSync, readFileSync, realpathSync, renameSync, writeFileSync } from 'node:fs'
+import {
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  realpathSync,
+  renameSync,
+  writeFileSync,
+} from 'node:fs'
 import { dirname, join } from 'node:path'
 import { userKeyFile } from '../../index.ts'
+import type { Installation } from '../../libraries/files/index.ts'
+import type { Changes } from '../../project/installed-settings.ts'
 import type { Project } from '../../project/model.ts'
+import { announcedIdOf, createSecretId } from '../plan/secret-ids.ts'
 import type { FoundSecret } from '../plan/secrets.ts'
 import type { MachineSecret } from '../plan/wanted.ts'
+import type { OpenSecrets } from '../verdict/sight.ts'
+import { readKey } from './key-file.ts'
 import { readLocalSecrets } from './local-secrets.ts'
 import type { Operator } from './operator.ts'
 
 interface Stored {
   readonly salt: string
   readonly entries: readonly (MachineSecret & { readonly digest: string })[]
+  /** The values that this computer has sent or compared. A record of 0.7 has none. */
+  readonly values: readonly {
+    readonly name: string
+    readonly digest: string
+    readonly id: string
+  }[]
 }
 
-/** The digest of a secret for which this computer had no value. */
-const NO_VALUE = ''
+type Machines = readonly (Pick<Installation, 'secretIds'> & {
+  readonly peer: { readonly name: string }
+})[]
 
-/** The record of one project file. It lies in the user's folder, so it never travels. */
+/**
+ * The record of one application and group in one network. It lies in the user's folder, so it never
+ * travels, and stays when the project moves.
+ */
 export class SecretRecord {
   readonly local: ReadonlyMap<string, FoundSecret>
-  readonly #path: string | undefined
-  readonly #warn: Operator['warn']
+  readonly #project: Project
+  readonly #operator: Pick<Operator, 'variables' | 'warn' | 'key'>
 
-  constructor({ root, file }: Project, { variables, warn }: Pick<Operator, 'variables' | 'warn'>) {
-    const keyFile = userKeyFile(variables)
-    const name = createHash('sha256').update(realpathSync(file)).digest('hex').slice(0, 16)
-    this.local = readLocalSecrets(join(root, '.env'), variables)
-    this.#path = keyFile && join(dirname(keyFile), 'secrets', `${name}.json`)
-    this.#warn = warn
+  constructor(project: Project, operator: Pick<Operator, 'variables' | 'warn' | 'key'>) {
+    const names = project.programs.flatMap(({ secrets }) => secrets)
+    // Reading `.env` can make a password manager ask its user.
+    const found =
+      names.length > 0 ? readLocalSecrets(join(project.root, '.env'), operator.variables) : []
+    this.local = new Map([...found].filter(([name]) => names.includes(name)))
+    this.#project = project
+    this.#operator = operator
   }
 
-  /** `unknown` has the secrets that cannot be compared until they are settled once. */
-  compare(secrets: readonly MachineSecret[]): Record<'changed' | 'unknown', MachineSecret[]> {
-    const { salt, entries } = this.#read()
+  /** @param machines what they announce. */
+  compare(secrets: readonly MachineSecret[], machines: Machines): OpenSecrets {
+    const withValues = secrets.filter(({ name }) => this.local.has(name))
     const changed: MachineSecret[] = []
-    const unknown: MachineSecret[] = []
+    const unconfirmed: MachineSecret[] = []
+    if (withValues.length === 0) return { changed, unconfirmed }
 
-    for (const secret of secrets) {
-      const digest = this.#digestOf(secret, salt)
-      const named = entries.filter(
-        (one) => one.name === secret.name && (one.digest !== NO_VALUE || digest === NO_VALUE),
-      )
-      // A machine that is new to a secret gets its value from the others.
-      const own = named.filter(({ machine }) => machine === secret.machine)
-      const known = own.length > 0 ? own : named
-      if (known.length === 0) unknown.push(secret)
-      else if (digest !== NO_VALUE && known.some((one) => one.digest !== digest))
-        changed.push(secret)
+    const stored = this.#read()
+    for (const secret of withValues) {
+      const id = this.#idIn(stored, secret.name)
+      const announced = announcedIdOf(secret, machines)
+      if (id !== undefined && id === announced) continue
+
+      const history = this.#historyOf(stored, secret)
+      if (history === 'changed') changed.push(secret)
+      else if (history === 'none' || id === undefined || announced === undefined)
+        unconfirmed.push(secret)
     }
-    return { changed, unknown }
+    return { changed, unconfirmed }
+  }
+
+  /** The id of this computer's value, if it has ever sent or compared that. */
+  idOf(name: string): string | undefined {
+    return this.local.has(name) ? this.#idIn(this.#read(), name) : undefined
+  }
+
+  /** Whether an id stands for an earlier value of this computer, so that no comparison is needed. */
+  isEarlierId(name: string, id: string | undefined): boolean {
+    const stored = this.#read()
+    const isKnown = stored.values.some((one) => one.name === name && one.id === id)
+    return isKnown && id !== this.#idIn(stored, name)
+  }
+
+  /**
+   * Learns from the values that a machine has, as ssh has shown or sent them. Another value than
+   * this computer's settles nothing, unless it was settled before.
+   */
+  learn(machine: string, { secrets = [], secretIds = {} }: Changes): void {
+    const stored = this.#read()
+    const settled = secrets.flatMap(([name, value]) => {
+      const secret = { machine, name }
+      if (this.local.get(name)?.value === value) return { ...secret, id: secretIds[name] }
+      return this.#historyOf(stored, secret) === 'same' ? secret : []
+    })
+    this.settle(settled)
   }
 
   /** From now on, only another value than the present one is a change. */
-  settle(secrets: readonly MachineSecret[]): void {
-    if (this.#path === undefined || secrets.length === 0) return
-    const { salt, entries } = this.#read()
-    const keyOf = ({ machine, name }: MachineSecret): string => `${name} ${machine}`
-    const all = new Map(entries.map((entry) => [keyOf(entry), entry]))
-    for (const secret of secrets) {
-      const digest = this.#digestOf(secret, salt)
-      if (digest !== NO_VALUE || !all.has(keyOf(secret)))
-        all.set(keyOf(secret), { ...secret, digest })
+  settle(secrets: readonly (MachineSecret & { readonly id?: string | undefined })[]): void {
+    const former = this.#read()
+    const { salt } = former
+    const entries = new Map(former.entries.map((one) => [`${one.name} ${one.machine}`, one]))
+    const values = new Map(former.values.map((one) => [`${one.name} ${one.digest}`, one]))
+
+    for (const { machine, name, id } of secrets.filter((one) => this.local.has(one.name))) {
+      const digest = this.#digestOf(name, salt)
+      const key = `${name} ${digest}`
+      entries.set(`${name} ${machine}`, { machine, name, digest })
+      values.set(key, { name, digest, id: id ?? values.get(key)?.id ?? createSecretId() })
     }
 
-    try {
-      const draft = `${this.#path}.${process.pid}`
-      mkdirSync(dirname(this.#path), { recursive: true, mode: 0o700 })
-      writeFileSync(draft, JSON.stringify({ salt, entries: [...all.values()] }), {
-        mode: 0o600,
-        flush: true,
-      })
-      renameSync(draft, this.#path)
-    } catch (error) {
-      this.#warn(`a later change of a secret may go unnoticed: ${(error as Error).message}`)
-    }
+    const stored = { salt, entries: [...entries.values()], values: [...values.values()] }
+    if (JSON.stringify(stored) !== JSON.stringify(former)) this.#write(stored)
   }
 
-  #digestOf({ name }: MachineSecret, salt: string): string {
-    const found = this.local.get(name)
-    return found ? createHmac('sha256', salt).update(found.value).digest('hex') : NO_VALUE
+  /** How this computer's value relates to the one that it had when the secret was last settled. */
+  #historyOf(
+    { salt, entries }: Stored,
+    { machine, name }: MachineSecret,
+  ): 'none' | 'same' | 'changed' {
+    if (!this.local.has(name)) return 'none'
+    // In a record of 0.7, an empty digest stands for no value.
+    const named = entries.filter((one) => one.name === name && one.digest !== '')
+    // A machine that is new to a secret gets its value from the others.
+    const own = named.filter((one) => one.machine === machine)
+    const known = own.length > 0 ? own : named
+    if (known.length === 0) return 'none'
+    return known.every(({ digest }) => digest === this.#digestOf(name, salt)) ? 'same' : 'changed'
+  }
+
+  #idIn({ salt, values }: Stored, name: string): string | undefined {
+    const digest = this.#digestOf(name, salt)
+    return values.find((one) => one.name === name && one.digest === digest)?.id
+  }
+
+  #digestOf(name: string, salt: string): string {
+    return createHmac('sha256', salt)
+      .update(this.local.get(name)?.value ?? '')
+      .digest('hex')
+  }
+
+  /** A first install creates the network key, so this is computed each time. */
+  get #path(): string | undefined {
+    const { name, group } = this.#project
+    return this.#pathFor(JSON.stringify([readKey(this.#operator)?.publicKey, name, group]))
+  }
+
+  #pathFor(owner: string): string | undefined {
+    const keyFile = userKeyFile(this.#operator.variables)
+    const name = createHash('sha256').update(owner).digest('hex').slice(0, 16)
+    return keyFile && join(dirname(keyFile), 'secrets', `${name}.json`)
   }
 
   #read(): Stored {
     try {
-      const { salt, entries } = JSON.parse(readFileSync(this.#path ?? '', 'utf8'))
-      return { salt: String(salt), entries: entries.map(Object) }
+      // 0.7 kept a record for each project file.
+      const own = this.#path ?? ''
+      const path = existsSync(own) ? own : this.#pathFor(realpathSync(this.#project.file))
+      const { salt, entries, values = [] } = JSON.parse(readFileSync(path ?? '', 'utf8'))
+      return { salt: String(salt), entries: entries.map(Object), values: values.map(Object) }
     } catch {
       // A damaged record is like none: the user hears that secrets were not compared.
-      return { salt: randomBytes(16).toString('hex'), entries: [] }
+      return { salt: randomBytes(16).toString('hex'), entries: [], values: [] }
+    }
+  }
+
+  #write(stored: Stored): void {
+    const path = this.#path
+    if (path === undefined) return
+    try {
+      const draft = `${path}.${process.pid}`
+      mkdirSync(dirname(path), { recursive: true, mode: 0o700 })
+      writeFileSync(draft, JSON.stringify(stored), { mode: 0o600, flush: true })
+      renameSync(draft, path)
+    } catch (error) {
+      this.#operator.warn(
+        `a later change of a secret may go unnoticed: ${(error as Error).message}`,
+      )
     }
   }
 }

@@ -1,5 +1,6 @@
 // Gives each machine of a plan its turn, and hands moved programs over.
 
+import type { Settings } from '../../project/installed-settings.ts'
 import { planMachine } from '../plan/machine-plan.ts'
 import type { Job, Plan } from '../plan/plan.ts'
 import { withKept } from '../plan/plan.ts'
@@ -10,6 +11,7 @@ import type { Verdict } from './batches.ts'
 import { BATCH, runInBatches } from './batches.ts'
 import type { OldCopy } from './handover.ts'
 import { Handover, removeOldCopy } from './handover.ts'
+import type { HealthCheck } from './health-check.ts'
 import { LocalCode } from './local-code.ts'
 import { lookAtMachine } from './look.ts'
 import type { Setup } from './machine-setup.ts'
@@ -24,6 +26,7 @@ export class Turns {
   readonly #run: Run
   readonly #look: Look
   readonly #plan: Plan
+  readonly #health: HealthCheck
   readonly #admissions: Admissions
   readonly #oldCopies: readonly (OldCopy & { readonly machine: WantedMachine })[]
   /** The last job that each machine has begun. */
@@ -31,7 +34,8 @@ export class Turns {
   /** The names of the machines that run their new programs. */
   readonly #receivers = new Set<string>()
 
-  constructor(run: Run, look: Look, plan: Plan) {
+  constructor(run: Run, look: Look, plan: Plan, health: HealthCheck) {
+    this.#health = health
     this.#run = run
     this.#look = look
     this.#plan = plan
@@ -53,8 +57,6 @@ export class Turns {
 
   pass(machine: WantedMachine, result: Result): void {
     this.results.set(machine, result)
-    if (result.state === 'ok' || result.state === 'written')
-      this.#look.secretRecord?.settle(machineSecretsOf(entriesOf([machine])))
     this.#run.progress.pass(machine, result)
   }
 
@@ -93,7 +95,7 @@ export class Turns {
       operator,
       target,
       admissions: this.#admissions,
-      formerProblems: this.#look.formerProblems,
+      checkHealth: (installed, settings) => this.#health.checkTurn(machine, installed, settings),
       beforeSwitch: () => handover.stopOldCopies().then(onSwitch),
       print: (line) => progress.print(machine, line),
       warn: (line) => progress.warn(machine, line),
@@ -104,11 +106,23 @@ export class Turns {
     const handover = new Handover(setup, copies)
 
     try {
-      return await (plan.kind === 'remove' ? remove(setup, plan) : install(setup, plan))
+      if (plan.kind === 'remove') return await remove(setup, plan)
+      const result = await install(setup, plan)
+      if (result.state !== 'planned') this.#recordSecrets(machine, plan.settings)
+      return result
     } catch (error) {
       await handover.undo()
       throw error
     }
+  }
+
+  #recordSecrets(machine: WantedMachine, settings: Settings): void {
+    const { secretRecord: record } = this.#look
+    const { keepSecret = [] } = this.#run.wanted.order
+    record?.learn(machine.name, settings)
+    record?.settle(
+      machineSecretsOf(entriesOf([machine])).filter(({ name }) => keepSecret.includes(name)),
+    )
   }
 
   /** A machine that this run has changed already needs a new installer, look and plan. */

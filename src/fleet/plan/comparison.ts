@@ -74,10 +74,6 @@ export function adviseInstall(project: Project, machines: readonly MachineCompar
   return `Your ${basename(project.file)} may be older than the machines: if others install too, pull their changes first. To apply it, run: ${command}`
 }
 
-export function describeUnlisted(project: Project, name: string): string {
-  return `${name} runs ${project.name} and gets its deploys, but is not in ${basename(project.file)}. To end that, run: ${removalCommand(project, name)}`
-}
-
 /** Removes the application from a machine that the file no longer has. */
 export function removalCommand(project: Project, name: string): string {
   return `${ownCommand()} install ${typedWord(`${name}.local`)} --app ${project.name} --remove`

@@ -23,20 +23,3 @@ export function describeRunningCode({ machines, commit, hasChanges, sender }: Ru
   const changes = hasChanges ? ' with uncommitted changes' : ''
   return `${machines.join(', ')} ${machines.length === 1 ? 'runs' : 'run'} ${code}${changes}, sent by ${sender}`
 }
-
-/** Whether two of the machines are known to run different files. */
-export function hasDifferentCode(installations: readonly Installation[]): boolean {
-  return installations.some((one) =>
-    installations.some((other) => one.content !== other.content && canCompare(one, other)),
-  )
-}
-
-function canCompare(one: Installation, other: Installation): boolean {
-  if (one.content === undefined || other.content === undefined) return false
-  // An updater without `versions` computes its digest in another way.
-  if ((one.versions === undefined) !== (other.versions === undefined)) return false
-  // An install leaves out the packages that a machine builds itself.
-  return (
-    `${one.builds}` === `${other.builds}` || one.platform?.processor === other.platform?.processor
-  )
-}

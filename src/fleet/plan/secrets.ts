@@ -10,8 +10,19 @@ export interface SecretSources {
   readonly local: ReadonlyMap<string, FoundSecret>
   /** The secrets whose values on the machine are to be replaced. */
   readonly replaced: readonly string[]
-  /** The settings that the machines of this run had before it, by name. */
+  /** The settings that other machines had before this run, by name. */
   readonly fleet?: ReadonlyMap<string, Changes> | undefined
+  /** The copies whose values are unknown, so that those of this computer may be stale. */
+  readonly unread?: readonly RunningCopy[] | undefined
+}
+
+/** A program that runs with a secret on a machine outside this run. */
+export interface RunningCopy {
+  readonly machine: string
+  readonly program: string
+  readonly secret: string
+  /** The id of its value. An updater of 0.7 announces none. */
+  readonly id: string | undefined
 }
 
 interface SecretPlan {
@@ -26,11 +37,11 @@ export interface FoundSecret extends EnvValue {
   readonly overrides?: string | undefined
 }
 
-/** @throws Error if a secret has no value. */
+/** @throws Error if a secret has no value, or only one that may be stale. */
 export function planSecrets(
   { project, machine }: Described,
   saved: Changes,
-  { local, replaced, fleet = new Map() }: SecretSources,
+  { local, replaced, fleet = new Map(), unread = [] }: SecretSources,
 ): SecretPlan {
   const known = new Set(project.programs.flatMap(({ secrets }) => secrets))
   // The message does not quote the word, which may be a value.
@@ -59,6 +70,7 @@ export function planSecrets(
       plan.secrets.push([name, kept.value])
       plan.steps.push(`${step}${own && own.value !== kept.value ? advice : ''}`)
     } else if (own !== undefined) {
+      if (!replaced.includes(name)) refuseStale(name, machine, unread)
       if (own.refusal) throw new Error(own.refusal)
       if (own.warning) plan.warnings.push(own.warning)
       plan.secrets.push([name, own.value])
@@ -89,6 +101,20 @@ export function planSecrets(
   return plan
 }
 
+function refuseStale(
+  name: string,
+  { programs }: Described['machine'],
+  unread: readonly RunningCopy[],
+): void {
+  const copy = unread.find(
+    ({ secret, program }) => secret === name && programs.some((one) => one.name === program),
+  )
+  if (copy === undefined) return
+  throw new Error(
+    `nothing is installed, because ssh cannot read the secret ${name} that ${copy.program} has on ${copy.machine}, and the value of this computer may be stale: if it is right, add --replace-secret ${name}`,
+  )
+}
+
 function valuesOf({ secrets = [], variables = [] }: Changes): Map<string, string> {
   return new Map([...secrets, ...variables])
 }
@@ -116,7 +142,7 @@ function findInstalled(
   const ofCopies: FoundSecret[] = []
   for (const { name } of machine.programs.filter(({ secrets }) => secrets.includes(secret))) {
     const isProgram = (one: { readonly name: string }): boolean => one.name === name
-    if (saved.programs?.some(isProgram)) {
+    if (saved.programs?.some(isProgram) && own.length > 0) {
       used.push(...own)
       continue
     }

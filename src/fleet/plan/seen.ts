@@ -4,9 +4,11 @@ import type { NetworkKey } from '../../index.ts'
 import type { DeviceListing, ListedDevice } from '../../libraries/devices/index.ts'
 import type { VersionEntry, VersionFacts, VersionMetadata } from '../../libraries/files/index.ts'
 import type { NativePlan } from '../../libraries/updates/deploy/native-plan.ts'
+import type { Changes } from '../../project/installed-settings.ts'
 import type { TypeScriptNeed } from '../../project/typescript-needs.ts'
 import type { Findings } from './findings.ts'
-import type { FoundSecret } from './secrets.ts'
+import type { SecretIds } from './secret-ids.ts'
+import type { FoundSecret, RunningCopy } from './secrets.ts'
 import type { WantedMachine } from './wanted.ts'
 
 export interface Seen {
@@ -17,6 +19,16 @@ export interface Seen {
   /** The names of the programs on each machine of a project that the network shows. */
   readonly announced: ReadonlyMap<string, readonly string[]>
   readonly groups: ReadonlyMap<string, SeenGroup>
+  readonly secrets: SeenSecrets
+}
+
+/** What other machines contribute to the secrets of a machine. */
+export interface SeenSecrets {
+  /** By name, the settings of the machines of the run, and of those that were read for a value. */
+  readonly settings: ReadonlyMap<string, Changes>
+  /** The copies whose values could not be read, and may differ from those of this computer. */
+  readonly unread: readonly RunningCopy[]
+  readonly ids: SecretIds
 }
 
 /** The application on this computer. */

@@ -35,16 +35,16 @@ export function planWantedSettings(wanted: Wanted, seen: Seen, one: SeenMachine)
         {
           local: seen.source.secrets,
           replaced: replacedOn(one.machine.name, order),
-          fleet: new Map(
-            seen.machines.map(({ machine, findings }) => [machine.name, findings.settings]),
-          ),
+          fleet: seen.secrets.settings,
+          unread: seen.secrets.unread,
           passedOn,
         },
       )
     : addFlags(wanted, seen.source.main, saved, stated)
   if (paths instanceof Error) throw paths
 
-  const settings = { ...plan.settings, exclude: paths.exclude }
+  const secretIds = seen.secrets.ids.of(plan.settings.secrets)
+  const settings = { ...plan.settings, exclude: paths.exclude, secretIds }
   const { name = findings.hostName } = saved
   warnings.push(...paths.warnings, ...secondCopyWarnings(application, findings.packagesByApp))
   if (described) warnings.push(...checkOtherApps(app, settings, findings.nodesByApp))

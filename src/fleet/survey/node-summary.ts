@@ -30,7 +30,6 @@ export interface Row {
 
 /** The status of the whole installation. */
 export interface Survey {
-  readonly isWell: boolean
   /** Why nodes or their problems may be missing. Empty if the answer is complete. */
   readonly doubts: readonly string[]
   readonly nodes: readonly Row[]
@@ -107,9 +106,7 @@ export function surveyOf(
   )
   const doubts = doubtsOf(lyre, all, synced)
   const devices = listing && deviceRowsOf(lyre, listing, optional)
-  const isBad = ({ state }: Row | DeviceRow) => state === 'problem' || state === 'missing'
-  const isWell = doubts.length === 0 && !nodes.some(isBad) && !devices?.some(isBad)
-  return { isWell, doubts, nodes, causes: sharedCausesOf(nodes), ...(devices && { devices }) }
+  return { doubts, nodes, causes: sharedCausesOf(nodes), ...(devices && { devices }) }
 }
 
 /**

@@ -1,6 +1,7 @@
 /** `lyre status`. */
 
 import t from 'tap'
+import { judgeStatus } from '../../../cli/subcommands/status/project-survey.ts'
 import manifest from '../../../package.json' with { type: 'json' }
 import { surveyOf } from '../../../src/fleet/survey/node-summary.ts'
 import { vote } from '../../../src/libraries/leaders/index.ts'
@@ -110,11 +111,13 @@ t.test('it finds a node that only a peer knows', async (t) => {
   t.match(await status(), { code: 0, text: /\nfar .* ok\n/ })
 })
 
+const judged = (survey) => judgeStatus(undefined, { survey, peers: [], installations: [] })
+
 t.test('it says if a peer counts nodes that no member list has brought', async (t) => {
   const own = { problems: () => [], diagnostics: () => ({ peers: [] }) }
   const peer = { name: 'pump', uuid: 'a'.repeat(32), state: 'entered', headers: {} }
   const status = { peer, state: 'known', problems: [], omittedCount: 0, peerCount: 1 }
-  t.match(surveyOf(own, [status], []), {
+  t.match(judged(surveyOf(own, [status], [])), {
     isWell: false,
     doubts: [/^pump sees 1 more node, perhaps .* interface: '127.0.0.1'/],
   })
@@ -139,7 +142,7 @@ t.test('a node that cannot tell fails nothing, and one that does not answer does
   const own = { problems: () => [], diagnostics: () => ({ peers: [] }) }
   const peer = { name: 'zyre', uuid: 'a'.repeat(32), state: 'entered', headers: {} }
   const surveyWith = (state) =>
-    surveyOf(own, [{ peer, state, problems: [], omittedCount: 0, peerCount: 0 }], [])
+    judged(surveyOf(own, [{ peer, state, problems: [], omittedCount: 0, peerCount: 0 }], []))
   t.has(surveyWith('unknown'), { isWell: true, nodes: [{ state: 'unknown' }] })
   t.has(surveyWith('pending'), { isWell: false, doubts: ['no answer from zyre'] })
 })

@@ -1,15 +1,14 @@
 /** Changed secrets, renamed programs and missing commits. */
 
 import { execFileSync } from 'node:child_process'
-import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
+import { writeFileSync } from 'node:fs'
 import t from 'tap'
 import { confirmCheckout, projectFactsOf } from '../../../src/fleet/laptop/checkout.ts'
 import { askAboutRenames, askAboutSecrets } from '../../../src/fleet/laptop/questions.ts'
-import { SecretRecord } from '../../../src/fleet/laptop/secret-record.ts'
 import { applyRenames, withStateFolders } from '../../../src/fleet/plan/renames.ts'
 import { newFolder } from '../../support/folders.ts'
 
-const [A, B, C] = ['a', 'b', 'c'].map((machine) => ({ machine, name: 'PIN' }))
+const B = { machine: 'b', name: 'PIN' }
 
 /** Without answers, it is a script. */
 function user(...answers) {
@@ -21,34 +20,8 @@ function laptop(t) {
   const root = newFolder(t)
   const project = { root, file: `${root}/lyre.jsonc`, machines: [] }
   writeFileSync(project.file, '{}')
-  const recordWith = (PIN) =>
-    new SecretRecord(project, { variables: { HOME: root, PIN }, warn: t.fail })
-  return { root, project, recordWith }
+  return { root, project }
 }
-
-t.test('a changed secret stays pending for each machine until it is settled there', async (t) => {
-  const { recordWith } = laptop(t)
-  t.same(recordWith('old').compare([A]), { changed: [], unknown: [A] })
-  recordWith('old').settle([A, B])
-  t.same(recordWith('new').compare([A, B, C]).changed, [A, B, C])
-
-  recordWith('new').settle([A])
-  recordWith(undefined).settle([B])
-  t.same(recordWith('new').compare([A, B]), { changed: [B], unknown: [] })
-  t.same(recordWith(undefined).compare([A, B]), { changed: [], unknown: [] })
-})
-
-t.test('the record is private, holds no value, and is like none if damaged', async (t) => {
-  const { root, recordWith } = laptop(t)
-  recordWith('the-value').settle([A])
-  const folder = `${root}/.config/lyre/secrets`
-  const path = `${folder}/${readdirSync(folder)}`
-  t.notMatch(readFileSync(path, 'utf8'), 'the-value')
-  if (process.platform !== 'win32') t.equal(statSync(path).mode & 0o077, 0)
-
-  writeFileSync(path, '{')
-  t.same(recordWith('other').compare([A]).unknown, [A])
-})
 
 t.test('a user decides on a changed secret, and --yes does not', async (t) => {
   t.same(await askAboutSecrets(user(true), [B], {}), { renewed: [B], keepSecret: [] })

@@ -30,12 +30,13 @@ function placeRecord(t: Test): (token: string) => SecretRecord {
 
 t.test('a secret has changed only for the machine that has got another value', async (t) => {
   const recordWith = placeRecord(t)
-  t.same(recordWith('s3$cret').compare([FRONT, BACK, PIN]), { changed: [BACK], unknown: [] })
-  t.same(recordWith('old').compare([FRONT, BACK, PIN]), { changed: [FRONT], unknown: [] })
+  t.same(recordWith('s3$cret').compare([FRONT, BACK, PIN], []).changed, [BACK])
+  t.same(recordWith('old').compare([FRONT, BACK, PIN], []).changed, [FRONT])
 })
 
 t.test('the record keeps its other entries when a secret is settled', async (t) => {
-  const record = placeRecord(t)('s3$cret')
-  record.settle([BACK])
-  t.same(record.compare([FRONT, BACK, PIN]), { changed: [], unknown: [] })
+  const recordWith = placeRecord(t)
+  recordWith('s3$cret').settle([BACK])
+  t.same(recordWith('s3$cret').compare([FRONT, BACK, PIN], []).changed, [])
+  t.same(recordWith('old').compare([FRONT, BACK, PIN], []).changed, [FRONT, BACK])
 })

@@ -45,7 +45,7 @@ t.test('a deploy fails if a loop begins to fail, and --back mends it', POSIX, as
   t.has(await command('deploy'), { code: 0 })
   t.match(await command('deploy --probation 10s', 'typo'), {
     code: 1,
-    errors: /fann is not defined.*a loop fails in b, .* deploy --back/s,
+    errors: /but b: .*fann is not defined.* deploy --back/s,
   })
   t.has(await command('deploy --back'), { code: 0 })
 })

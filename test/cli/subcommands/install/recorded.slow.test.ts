@@ -1,6 +1,6 @@
 /**
- * Installations leave the units, settings and lines that a3073eac has left. Only PYTHONUNBUFFERED
- * and MALLOC_ARENA_MAX are added. A recording that is missing is written, and its test fails.
+ * Installations leave the units, settings and lines that a3073eac has left. Only PYTHONUNBUFFERED,
+ * MALLOC_ARENA_MAX and the ids of secrets are added. A recording that is missing is written, and its test fails.
  */
 
 import * as fs from 'node:fs'
@@ -30,7 +30,7 @@ function filesOf(root: string): Record<string, unknown> {
   return Object.fromEntries(
     paths.map((path) => {
       const text = fs.readFileSync(`${root}/${path}`, 'utf8')
-      return [path, path.endsWith('.json') ? JSON.parse(text) : text]
+      return [path, path.endsWith('.json') ? { ...JSON.parse(text), secretIds: undefined } : text]
     }),
   )
 }

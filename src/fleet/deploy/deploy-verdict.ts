@@ -1,0 +1,59 @@
+// Tells the user the verdict of a deploy.
+
+import { sanitize } from '../../base/wording.ts'
+import { type Rollout, RolloutError } from '../../libraries/files/index.ts'
+import type { Project } from '../../project/model.ts'
+import { commandFor } from '../common/typed-commands.ts'
+import type { Reporter } from '../laptop/operator.ts'
+import type { Finding } from '../verdict/findings.ts'
+import { describeFinding } from '../verdict/sentences.ts'
+import { consequenceOf, type Verdict } from '../verdict/table.ts'
+
+export function showWarnings(reporter: Reporter, project: Project, verdict: Verdict): void {
+  const { failures, former, warnings } = verdict
+  const describe = (finding: Finding): string => sanitize(describeFinding(finding, project))
+  for (const finding of former) reporter.warn(`as before this deploy, ${describe(finding)}`)
+  for (const finding of warnings) reporter.warn(describe(finding))
+
+  for (const finding of [...former, ...warnings, ...failures]) {
+    if (!('problem' in finding)) continue
+    const { code, text } = finding.problem
+    reporter.printJson({ event: 'warning', time: Date.now(), code, text, names: [finding.node] })
+  }
+}
+
+/** @param failures at least one. */
+export function errorOf(
+  project: Project,
+  failures: readonly Finding[],
+  rollout: Rollout,
+): RolloutError {
+  const missing = failures.flatMap((one) => (one.kind === 'machine-absent' ? one.machine : []))
+  const others = failures.filter(({ kind }) => kind !== 'machine-absent')
+  const sentences = [
+    ...(missing.length > 0 ? [describeAbsent(project, missing)] : []),
+    ...(others.length > 0
+      ? [`the code is deployed, but ${describeFailures(project, others, rollout)}`]
+      : []),
+  ]
+  return new RolloutError(sentences.join('. Also, '), { ...rollout, missing })
+}
+
+/** A finding that fails only if it is new is one that the deploy has caused, and so can undo. */
+export function describeFailures(
+  project: Project,
+  failures: readonly Finding[],
+  { isUnchanged }: Pick<Rollout, 'isUnchanged'> = {},
+): string {
+  const text = failures.map((one) => describeFinding(one, project)).join('; ')
+  const isCaused = failures.some((one) => consequenceOf(one, 'deploy') === 'new')
+  if (!isCaused) return text
+  // Going back changes only code, so it would undo an earlier deploy in place of this one.
+  if (isUnchanged) return `${text}. If new settings are the cause, deploy the earlier ones`
+  return `${text}. To return to the previous version, run: ${commandFor(project, 'deploy', '--back')}`
+}
+
+/** Explains the end of a rollout that has passed on all machines that are here. */
+function describeAbsent(project: Project, names: readonly string[]): string {
+  return `the version has reached all machines except ${names.join(', ')}. A machine that is off gets code from the others later, but settings and secrets only from you: when it is back, deploy again. For a new one, run: ${commandFor(project, 'install', ...names)}`
+}

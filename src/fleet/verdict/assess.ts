@@ -1,0 +1,157 @@
+// Compares what is wanted with what is seen. It does no I/O, and decides no exit code.
+
+import type { Installation } from '../../libraries/files/index.ts'
+import { missingRules } from '../../project/list-differences.ts'
+import type { Project } from '../../project/model.ts'
+import { formatRule } from '../../project/rights.ts'
+import { addressOf, programsAt } from '../common/program-nodes.ts'
+import { compareMachines, namesWith, needsSettings } from '../plan/comparison.ts'
+import { compareRights } from '../plan/rights-comparison.ts'
+import type { MachineSecret } from '../plan/wanted.ts'
+import type { Finding } from './findings.ts'
+import { assessNodes } from './node-findings.ts'
+import { Owners } from './owners.ts'
+import { compareCode } from './same-code.ts'
+import type { Expected, Installed, Sight } from './sight.ts'
+
+export function assess(expected: Expected, sight: Sight): Finding[] {
+  const { project, installed } = expected
+  const machines = [...(project?.machines ?? []), ...(installed ?? [])]
+  const own = sight.installations.filter(({ peer }) =>
+    machines.some(({ name }) => name === peer.name),
+  )
+  const isHere = ({ name }: { readonly name: string }): boolean =>
+    own.some(({ peer }) => peer.name === name)
+
+  const ofFleet = [...(project ? assessSettings(project, sight) : []), ...assessCode(own, sight)]
+  const isBehind = ofFleet.some(({ kind }) => kind === 'settings-differ' || kind === 'code-differs')
+  const ofNodes = assessNodes(sight, new Owners(expected, sight), {
+    isPartial: !(project?.machines.every(isHere) ?? true),
+    mayLackPeers: (machine) =>
+      project === undefined ||
+      (installed !== undefined && isBehind) ||
+      (installed ?? []).some(({ name, isFirst }) => name === machine && isFirst),
+  })
+
+  return [
+    ...(installed ?? []).flatMap((one) => assessArrival(one, sight)),
+    ...ofFleet,
+    ...assessDevices(project, sight),
+    ...own.flatMap((one) => assessCrashes(one, installed)),
+    ...ofNodes,
+    ...(project ? [...assessRights(project, sight), ...assessSecrets(project, own, sight)] : []),
+  ]
+}
+
+function assessArrival(installed: Installed, { peers, installations }: Sight): Finding[] {
+  const { name: machine, addresses, programCount, causes } = installed
+  const findings: Finding[] = []
+
+  const updaters = installations.map(({ peer }) => peer)
+  if (!updaters.some((peer) => peer.name === machine && addresses.includes(addressOf(peer))))
+    findings.push({ kind: 'machine-unfound', machine })
+  const twin = peers.find((peer) => peer.name === machine && !addresses.includes(addressOf(peer)))
+  if (twin) findings.push({ kind: 'name-taken', machine, address: addressOf(twin) })
+
+  if (programsAt(peers, addresses).length >= programCount) return findings
+  const hidden = causes.map((cause): Finding => ({ kind: 'node-hidden', machine, cause }))
+  return [
+    ...findings,
+    ...(hidden.length > 0 ? hidden : [{ kind: 'node-unseen', machine } as const]),
+  ]
+}
+
+function assessSettings(project: Project, { installations, listing, survey }: Sight): Finding[] {
+  const comparisons = compareMachines(project, installations, listing)
+  const absent = namesWith(comparisons, 'missing')
+  const mayBeAway = (name: string): boolean =>
+    survey.devices?.some((device) => device.name === name && device.state === 'away') ?? false
+
+  return comparisons.flatMap((comparison): Finding[] => {
+    const { name: machine, state } = comparison
+    if (state === 'missing') return mayBeAway(machine) ? [] : [{ kind: 'machine-absent', machine }]
+    if (state === 'unlisted') return [{ kind: 'machine-unlisted', machine, absent }]
+    const kind = needsSettings(comparison) ? 'settings-differ' : 'settings-unknown'
+    return state === 'ok' ? [] : [{ kind, machine, comparison }]
+  })
+}
+
+/** A missing device of the project file is found as an absent machine. */
+function assessDevices(project: Project | undefined, { survey, installations }: Sight): Finding[] {
+  const absent = namesWith(project ? compareMachines(project, installations) : [], 'missing')
+  const problem = { code: 'peer-missing', subject: '', text: 'no node of this device is here' }
+  return (survey.devices ?? [])
+    .filter(({ name, state }) => state === 'missing' && !absent.includes(name))
+    .map(({ name }) => ({ kind: 'foreign-problem', node: name, problem }))
+}
+
+function assessCode(own: readonly Installation[], { survey, isRollingOut }: Sight): Finding[] {
+  const runners = own.map((one) => ({
+    ...one,
+    version: survey.nodes.find(({ uuid }) => uuid === one.peer.uuid)?.version ?? null,
+  }))
+  const sameness = compareCode(runners)
+  if (sameness === 'same' || isRollingOut) return []
+
+  const versions = runners.map(({ peer, version }) => `${peer.name} ${version ?? '?'}`)
+  return [{ kind: sameness === 'different' ? 'code-differs' : 'code-unknown', versions }]
+}
+
+function assessCrashes(
+  { peer: { name: machine }, runs = [], versions }: Installation,
+  installed: Expected['installed'],
+): Finding[] {
+  // At a first install, a program may crash until the machines that it needs are installed.
+  const hasHadTurn = installed?.some(({ name, isFirst }) => name === machine && !isFirst) ?? true
+  return runs.flatMap(({ program, crashes }) =>
+    crashes.map((crash): Finding => {
+      const isActive = hasHadTurn && versions?.[0]?.id.startsWith(crash.version)
+      return { ...crash, kind: isActive ? 'crashed' : 'crashed-earlier', machine, program }
+    }),
+  )
+}
+
+function assessRights(project: Project, { listing }: Sight): Finding[] {
+  if (listing === undefined) return []
+  const missing = listing.isEnforced ? missingRules(project, listing).map(formatRule) : []
+  const { surplus } = compareRights(project, listing)
+  const findings = [
+    { kind: 'rights-missing', rights: missing },
+    { kind: 'rights-surplus', rights: surplus },
+  ] as const
+  return findings.filter(({ rights }) => rights.length > 0)
+}
+
+function assessSecrets(project: Project, own: readonly Installation[], sight: Sight): Finding[] {
+  const { changed, unconfirmed } = sight.secrets
+  const outdated = own.filter(({ runs }) => runs === undefined).map(({ peer }) => peer.name)
+  const canTell = ({ machine }: MachineSecret): boolean =>
+    !outdated.includes(machine) && own.some(({ peer }) => peer.name === machine)
+
+  const findings: Finding[] = [
+    ...bySecret('secret-unsent', changed),
+    ...bySecret('secret-unconfirmed', unconfirmed.filter(canTell)),
+  ]
+  if (outdated.length > 0) findings.push({ kind: 'updater-outdated', machines: outdated })
+
+  for (const { name: program, secrets } of project.programs) {
+    const copies = own.filter(({ services }) => services?.some(({ name }) => name === program))
+    for (const secret of secrets) {
+      const known = copies.filter(({ secretIds = {} }) => Object.hasOwn(secretIds, secret))
+      const machines = known.map(({ peer }) => peer.name)
+      if (new Set(known.map(({ secretIds }) => secretIds?.[secret])).size > 1)
+        findings.push({ kind: 'secret-differs', secret, program, machines })
+    }
+  }
+  return findings
+}
+
+function bySecret(
+  kind: 'secret-unsent' | 'secret-unconfirmed',
+  all: readonly MachineSecret[],
+): Finding[] {
+  return Array.from(new Set(all.map(({ name }) => name)), (secret) => {
+    const machines = all.filter(({ name }) => name === secret).map(({ machine }) => machine)
+    return { kind, secret, machines }
+  })
+}

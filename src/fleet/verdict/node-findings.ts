@@ -1,0 +1,77 @@
+// Finds what is wrong with the nodes that run, and whose fault that is.
+
+import type { Problem } from '../../index.ts'
+import type { Row } from '../survey/node-summary.ts'
+import type { Finding } from './findings.ts'
+import type { Owners } from './owners.ts'
+import type { Sight } from './sight.ts'
+
+/** A rollout restarts the peers of a program, which then gets this time to recover. */
+export const RECOVERY_MS = 60_000
+
+/**
+ * The problems that even a healthy program has until its peers are installed. They matter only
+ * where nothing shows whether those are: at a first install, and without a project file.
+ */
+const ABOUT_OTHERS: readonly string[] = [
+  'no-majority',
+  'no-leader',
+  'round-failed',
+  'feed-waiting',
+  'map-behind',
+  'peer-missing',
+  'peer-restarting',
+]
+
+/** How far the installation of all machines has come. */
+export interface Completeness {
+  /** Whether a machine of the project is absent. */
+  readonly isPartial: boolean
+  /** Whether the peers that the programs of a machine need may still be to come. */
+  mayLackPeers(machine: string): boolean
+}
+
+export function assessNodes({ survey }: Sight, owners: Owners, whole: Completeness): Finding[] {
+  const findings = survey.nodes.flatMap((row): Finding[] => {
+    const { name: node, state } = row
+    const machine = owners.machineOf(row)
+    const problems = problemsOf(row)
+    if (machine === undefined)
+      return problems
+        .filter(isSevere)
+        .map((problem) => ({ kind: 'foreign-problem', node, problem }))
+
+    const kindOf = ({ severity, code, count, ageMs }: Problem): Finding<OwnKind>['kind'] => {
+      if (severity !== 'problem') return 'warning'
+      if (count !== null && ageMs >= RECOVERY_MS) return 'past-loss'
+      if (owners.isUpdater(row))
+        return code === 'update-replaced' ? 'code-edited' : 'machine-problem'
+      const isEarly =
+        whole.isPartial || (whole.mayLackPeers(machine) && ABOUT_OTHERS.includes(code))
+      return isEarly ? 'early-problem' : 'problem'
+    }
+    const reports = problems.map((problem) => ({ kind: kindOf(problem), machine, node, problem }))
+    return state === 'pending' ? [{ kind: 'no-answer', machine, node }, ...reports] : reports
+  })
+
+  const { doubts } = survey
+  return doubts.length > 0 ? [...findings, { kind: 'incomplete', doubts }] : findings
+}
+
+type OwnKind = Extract<Finding, { readonly machine: string; readonly problem: unknown }>['kind']
+
+/** A row can be bad without a report, as when --expect names a node that is not here. */
+function problemsOf({ state, problems }: Row): readonly Problem[] {
+  const isBad = state === 'problem' || state === 'missing'
+  if (!isBad || problems.some(isSevere)) return problems
+
+  const [code, text] =
+    state === 'missing'
+      ? ['peer-missing', 'it is not here']
+      : ['problems-omitted', 'it has more problems than it can tell']
+  return [...problems, { code, text, subject: '', severity: 'problem', ageMs: 0, count: null }]
+}
+
+function isSevere({ severity }: Problem): boolean {
+  return severity === 'problem'
+}

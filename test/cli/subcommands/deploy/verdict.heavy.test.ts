@@ -1,0 +1,81 @@
+/** What the deploy of a project waits for, what stops it, and what it leaves running. */
+
+import t from 'tap'
+import { begin, POSIX } from '../../../support/project-site.ts'
+
+t.test('a problem that clears within a minute fails no deploy', POSIX, async (t) => {
+  const { site, command } = await begin(t, (name) => ({
+    trial() {
+      if (name === 'a') site.simulation.schedule(45_000, site.nodes.a.report('cold', 'it warms up'))
+    },
+  }))
+  t.match(await command('deploy'), { code: 0, text: /waiting up to a minute/ })
+})
+
+t.test('a crash after the probation stops further machines', POSIX, async (t) => {
+  const { site, command, announce, describe, boot } = await begin(t, (name) => ({
+    trial({ id }) {
+      const crashes = [{ version: id.slice(0, 16), count: 1, location: 'fan.js:7' }]
+      if (name === 'b' && site.read('b') === 'late') announce('a', { crashes })
+    },
+  }))
+  const fan = { programs: ['fan'] }
+  describe({ machines: { a: fan, b: fan, c: fan } })
+  await boot('c')
+  await command('deploy')
+
+  t.match(await command('deploy --batch 1', 'late'), {
+    code: 1,
+    errors: /fan has crashed on a, at fan.js:7.* deploy --back/s,
+  })
+  t.equal(site.read('c'), 'one')
+  t.has(await command('deploy --back'), { code: 0 })
+  t.same(site.texts(), ['one', 'one', 'one'])
+})
+
+t.test('the same bytes with new dates restart nothing, and need no probation', POSIX, async (t) => {
+  const { site, command } = await begin(t)
+  await command('deploy', 'one', 1)
+  const begunAt = site.simulation.now
+  t.match(await command('deploy --probation 1m', 'one', 2), { code: 0, text: /nothing to do/ })
+  t.ok(site.simulation.now - begunAt < 10_000)
+  t.match((await command('deploy --json', 'one', 3)).text, /"event":"rollout".*"ok":true/)
+  t.same(site.tried, ['a one', 'b one'])
+})
+
+t.test('the same bytes reach a machine that lacks them, and restart no other', POSIX, async (t) => {
+  let isBroken = true
+  const { site, command } = await begin(t, (name) => ({ accept: () => name === 'a' || !isBroken }))
+  await command('deploy --wait 10s', 'one', 1)
+  isBroken = false
+  t.has(await command('deploy', 'one', 2), { code: 0 })
+  t.same(site.tried, ['a one', 'b one'])
+})
+
+t.test('a deploy names a stopped program before it starts it', POSIX, async (t) => {
+  const { command, announce } = await begin(t)
+  await command('deploy', 'one', 1)
+  announce('b', { state: 'stopped' })
+  t.notMatch((await command('deploy', 'one', 2)).errors, /stopped by hand/)
+  t.match(await command('deploy', 'two'), { code: 0, errors: /stopped by hand: fan on b/ })
+})
+
+t.test('status forgets a crash loop that a new version has ended', POSIX, async (t) => {
+  const { site, command, announce } = await begin(t)
+  const { simulation, networkKey } = site
+  await command('deploy')
+  let fan = simulation.createLyre({ name: 'b/fan', networkKey, state: '/fan' }, { machine: 'b' })
+  for (let count = 0; count < 4; count++) {
+    await simulation.runUntil(fan.start())
+    await simulation.run(20_000)
+    simulation.crash(fan, { by: 'kill' })
+    fan = simulation.restart(fan)
+  }
+  await simulation.runUntil(fan.start())
+
+  const crashes = [{ version: 'f00d', count: 4 }]
+  announce('b', { state: 'restarted', crashes })
+  t.match(await command('status'), { code: 1, text: /peer-restarting/ })
+  announce('b', { state: 'steady', crashes })
+  t.has(await command('status'), { code: 0 })
+})
