@@ -200,6 +200,10 @@ export class UpdateMachine<Offer> {
       if (change !== undefined) yield { kind: 'amend', change }
       this.#taken = offer
       if (offer !== undefined && offer === this.#wanted) this.#conclude(yield* this.#install(offer))
+
+      // News of a version wakes nobody while that version is on trial, because it is not current.
+      const late = this.#unsavedMetadata()
+      if (late !== undefined) yield { kind: 'amend', change: late }
     }
     this.#retryMs = RETRY_MS_MIN
   }

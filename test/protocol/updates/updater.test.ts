@@ -293,3 +293,15 @@ t.test('a stopped or superseded offer has no retry (updater.md 3.2)', async (t) 
   for (const failure of ['superseded', 'halted']) machine.handleFailure(failure, 0)
   t.same([machine.pollTimeout(), machine.wanted], [NEVER, last])
 })
+
+t.test('a stop that comes during the trial is stored after it (updater.md 1.3)', async (t) => {
+  const folder = createFolder()
+  const offer = folder.offer(published(released(TWO, 'open')))
+  folder.run('replace')
+
+  folder.known.catalog.stop({ mark: 'a', id: TWO.id, at: TWO.at, reason: 'it has crashed' })
+  folder.machine.handleHolders()
+  folder.state = stateWith(offer.value, { offered: folder.state.offered })
+  folder.run()
+  t.equal(folder.state.current.release.stage, 'stopped')
+})
