@@ -1,12 +1,15 @@
 /**
- * An operator makes twenty edits, and only types `lyre deploy` with the flags that it asks for.
- * After each success, the programs have what the project says. LYRE_SEEDS chooses other edits.
+ * An operator makes twenty edits and some that do harm, and only types `lyre deploy` with the flags
+ * that it asks for. After each success, the programs have what the project says, and only machines
+ * with a change have restarted. LYRE_SEEDS chooses another order.
  */
 
 import * as fs from 'node:fs'
 import t, { type Test } from 'tap'
+import { eventually } from '../../../support/heard.ts'
+import { openSite } from '../../../support/operated-site.ts'
 import { chooseSeeds } from '../../../support/seeds.ts'
-import { begin, NEEDS_MOUNTS, write } from '../../../support/stand-ins.ts'
+import { NEEDS_MOUNTS } from '../../../support/stand-ins.ts'
 
 const LONG = { ...NEEDS_MOUNTS, timeout: 1_500_000 }
 const SEEDS = chooseSeeds(1)
@@ -14,17 +17,6 @@ t.setTimeout(LONG.timeout * SEEDS.length)
 
 const MODULUS = 2_147_483_647
 
-/** A program prints what it has got, and the name with which it has created its state. */
-const sourceOf = (code) => `import fs from 'node:fs'
-const { LIMIT, PIN, LYRE_STATE, LYRE_DEFAULT_NAME } = process.env
-const path = LYRE_STATE + '/born'
-if (!fs.existsSync(path)) fs.writeFileSync(path, LYRE_DEFAULT_NAME.split('/')[1])
-const born = fs.readFileSync(path, 'utf8')
-console.log(JSON.stringify({ code: ${code}, argument: process.argv[2], LIMIT, PIN, born }))
-setInterval(() => {}, 1e6)
-`
-
-/** The program `pump` runs on both machines, and `fan` on those in its list. */
 const EDITS = {
   code: ({ pump }, step) => Object.assign(pump, { code: step }),
   'code of the other program': ({ fan }, step) => Object.assign(fan, { code: step }),
@@ -38,103 +30,114 @@ const EDITS = {
   copies: ({ fan }) => Object.assign(fan, { on: fan.on.length === 1 ? ['a', 'b'] : ['b'] }),
 }
 
-function writeProject(folder, { PIN, pump, fan }) {
-  const programs = {}
-  const machines = { a: { ssh: 'a', programs: [] }, b: { ssh: 'b', programs: [] } }
-  fs.rmSync(`${folder}/app`, { recursive: true })
-  for (const { name, file, code, argument, LIMIT, hasSecret, on } of [pump, fan]) {
-    write(`${folder}/app/${file}`, sourceOf(code))
-    programs[name] = {
-      run: `${file} ${argument}`,
-      env: { LIMIT },
-      secrets: hasSecret ? ['PIN'] : [],
-    }
-    for (const machine of on) machines[machine].programs.push(name)
-  }
+/** Each begins with machines that run the project, and leaves a project that works. */
+const HARMS = {
+  async 'an edit that changes nothing'(t, site) {
+    const before = site.snapshot()
+    t.match(await site.deploy('deploy'), { code: 0, text: /nothing to do/ })
+    await site.check(t, before)
+  },
 
-  const usual = { name: 'app', app: 'app', probation: '1s', env: { LYRE_INTERFACE: '127.0.0.1' } }
-  write(`${folder}/lyre.jsonc`, JSON.stringify({ ...usual, programs, machines }))
-  write(`${folder}/.env`, `PIN=${PIN}\n`)
-}
+  async 'a late crash'(t, { top, wanted, running, deploy }, step) {
+    Object.assign(wanted.pump, { harm: 'crash', code: step })
+    const hasIt = (machine) => running(machine)[wanted.pump.name]?.code === step
+    const deploying = deploy()
+    await eventually('the first machine', () => hasIt('a') || hasIt('b'), 120_000)
+    const [first, other] = hasIt('a') ? ['a', 'b'] : ['b', 'a']
+    await eventually('the other machine', () => hasIt(other), 120_000)
 
-function compare(t: Test, top, machine, { PIN, pump, fan }) {
-  const wanted = [pump, fan]
-    .filter(({ on }) => on.includes(machine))
-    .map(({ name, code, argument, LIMIT, hasSecret, born }) => [
-      name,
-      { code, argument, ...(LIMIT && { LIMIT }), ...(hasSecret && { PIN }), born },
-    ])
+    fs.writeFileSync(`${top}/${first}/run/late`, '')
+    t.match(await deploying, { code: 1, errors: /--back/ })
+    t.notOk(hasIt(first), 'the program has crashed')
+    fs.rmSync(`${top}/${first}/run/late`)
+    Object.assign(wanted.pump, { harm: undefined, code: -step })
+  },
 
-  const read = (path) => (fs.existsSync(path) ? fs.readFileSync(path, 'utf8') : '')
-  const ofUnit = (name, ending) => read(`${top}/${machine}/run/app@${name}.service.${ending}`)
-  const running = fs
-    .readdirSync(`${top}/${machine}/run`)
-    .flatMap((file) => /^app@(.*)\.service\.pid$/.exec(file)?.[1] ?? [])
-    .filter((name) => /\) [^Z]/.test(read(`/proc/${ofUnit(name, 'pid')}/stat`)))
-  const got = running.map((name) => [name, JSON.parse(ofUnit(name, 'log'))])
-  t.strictSame(Object.fromEntries(got), Object.fromEntries(wanted), `${machine} runs the project`)
+  async 'a new problem'(t, { wanted, running, deploy }, step) {
+    Object.assign(wanted.pump, { harm: 'problem', code: step })
+    t.match(await deploy(), { code: 1, errors: /--back/ })
+    t.ok(running('a')[wanted.pump.name].isJammed, 'the machines keep the version')
+    Object.assign(wanted.pump, { harm: undefined, code: -step })
+  },
+
+  async 'a removed right'(t, site) {
+    const before = site.snapshot()
+    site.wanted.pump.calls = ['door.state']
+    for (const _ of [1, 2]) t.match(await site.deploy(), { code: 0, errors: /door\.open.*--prune/ })
+    await site.check(t, before)
+  },
+
+  async 'a stale lock file'(t, site) {
+    const before = site.snapshot()
+    site.wanted.locked = '1.0.1'
+    t.match(await site.deploy('deploy --apply'), { code: 2, errors: /dates/ })
+    site.wanted.locked = '1.0.0'
+    await site.check(t, before)
+  },
+
+  async 'a colleague with another .env'(t, site) {
+    const { top, wanted } = site
+    const before = site.snapshot()
+    const { PIN } = wanted
+    const records = `${top}/.config/lyre/secrets`
+    fs.renameSync(records, `${top}/own-records`)
+    wanted.PIN = 'another'
+    for (const line of ['deploy', 'deploy --apply', 'deploy'])
+      t.match(await site.deploy(line), { code: 0, errors: /secret PIN/ })
+
+    fs.rmSync(records, { recursive: true, force: true })
+    fs.renameSync(`${top}/own-records`, records)
+    wanted.PIN = PIN
+    site.save()
+    await site.check(t, before)
+  },
 }
 
 async function operate(t: Test, seed: number) {
-  const { top, project, env, addMachine, lyre, on } = await begin(t)
-  delete env.LYRE_INSTALL_ENV
-  const program = (name, more) => ({
-    name,
-    born: name,
-    file: `${name}.mjs`,
-    code: 0,
-    argument: '0',
-    ...more,
-  })
-  const site = {
-    PIN: 'pin-0',
-    pump: program('pump', { on: ['a', 'b'], hasSecret: true }),
-    fan: program('fan', { on: ['a'] }),
-  }
-  for (const name of ['a', 'b']) addMachine(name, name)
-  write(`${project}/package.json`, '{ "name": "house" }')
-  writeProject(project, site)
+  const site = await openSite(t)
+  const { wanted, lyre, on, deploy } = site
+  site.save()
   t.has(await lyre('install --yes'), { code: 0 })
-
-  const deploy = async (line = 'deploy --apply --yes') => {
-    const result = await lyre(line)
-    const flag = /^lyre: nothing has changed.*? add (--[\w-]+ [\w=]+)/m.exec(result.errors)?.[1]
-    return flag && !line.includes(flag) ? await deploy(`${line} ${flag}`) : result
-  }
   const switchB = (action) => on('b', `cd /etc/systemd/system; systemctl ${action} *.service`)
 
-  const edits = [...Object.entries(EDITS), ...Object.entries(EDITS)]
-  for (let step = 1, random = seed % MODULUS; edits.length > 0; step++) {
+  const steps = [...Object.keys(EDITS), ...Object.keys(EDITS), ...Object.keys(HARMS)]
+  let before = site.snapshot()
+  for (let step = 1, random = seed % MODULUS; steps.length > 0; step++) {
     random = (random * 48_271) % MODULUS
-    const [[what, edit]] = edits.splice(random % edits.length, 1)
-    const isOff = step % 5 === 3
-    edit(site, step)
-    writeProject(project, site)
+    const [what] = steps.splice(random % steps.length, 1)
+    const isOff = step % 5 === 3 && what in EDITS
 
-    if (isOff) await switchB('stop')
-    const result = await deploy()
-    t.equal(result.code, isOff ? 1 : 0, `edit ${step}: ${what}`, result)
-    if (isOff) await switchB('start')
-    else for (const machine of ['a', 'b']) compare(t, top, machine, site)
+    await t.test(`step ${step}: ${what}${isOff ? ', while b is off' : ''}`, LONG, async (t) => {
+      if (what in EDITS) EDITS[what](wanted, step)
+      else {
+        if (before === undefined) t.has(await deploy(), { code: 0 })
+        await HARMS[what](t, site, step)
+        before = undefined
+      }
+
+      if (isOff) await switchB('stop')
+      const result = await deploy()
+      t.equal(result.code, isOff ? 1 : 0, 'the exit code', result)
+      if (isOff) await switchB('start')
+      else await site.check(t, before)
+      before = isOff ? undefined : site.snapshot()
+    })
   }
-  t.has(await lyre('status'), { code: 0 })
 
-  const pidOfPump = () => fs.readFileSync(`${top}/a/run/app@${site.pump.name}.service.pid`, 'utf8')
-  const pid = pidOfPump()
   t.has(await lyre('deploy --name colleague'), { code: 0 })
-  t.equal(pidOfPump(), pid, 'another sender is no reason for a restart')
+  t.same(site.snapshot(), before, 'another sender is no reason for a restart')
 
   await on('a', 'echo // >> /opt/lyre/app/pump.mjs')
   t.match(await lyre('deploy'), { code: 1, errors: /changed by hand/ })
   await on('a', 'rm /opt/lyre/app/pump.mjs')
   t.has(await lyre('deploy'), { code: 0 })
+  await site.check(t)
 
-  EDITS.file(site, 21)
-  writeProject(project, site)
+  EDITS.file(wanted, 99)
   await deploy()
   t.match(await lyre('deploy --back'), {
     code: 2,
-    errors: /fan21.mjs, which the previous version lacks/,
+    errors: /fan99.mjs, which the previous version lacks/,
   })
 }
 

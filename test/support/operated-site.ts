@@ -1,0 +1,151 @@
+/**
+ * A project on two stand-ins for machines, for an operator who edits it. The checks read the
+ * processes and files of the machines, and never the reports of Lyre.
+ */
+
+import * as fs from 'node:fs'
+import type { Test } from 'tap'
+import { begin, write } from './stand-ins.ts'
+
+const MACHINES = ['a', 'b']
+
+/** What a version does beside its work. A file stands for a timer, so that speed does not matter. */
+const HARMS = {
+  crash: "setInterval(() => fs.existsSync('/run/late') && missing(), 100)",
+  problem: "lyre.report('jammed', 'it is jammed'); fs.writeFileSync(RUNTIME + '/jammed', '')",
+}
+
+/** A program prints what it has got, and the name with which it has created its state. */
+const sourceOf = ({ code, harm }) => `import fs from 'node:fs'
+import { startLyre } from '/opt/lyre/.install/app/current/lyre/dist/src/index.mjs'
+const { LIMIT, PIN, LYRE_STATE, LYRE_DEFAULT_NAME } = process.env
+const RUNTIME = '/run/lyre-app@' + LYRE_DEFAULT_NAME.split('/')[1]
+const path = LYRE_STATE + '/born'
+if (!fs.existsSync(path)) fs.writeFileSync(path, LYRE_DEFAULT_NAME.split('/')[1])
+fs.appendFileSync(LYRE_STATE + '/starts', '.')
+const born = fs.readFileSync(path, 'utf8')
+fs.writeFileSync(RUNTIME + '/got', JSON.stringify({ code: ${code}, argument: process.argv[2], LIMIT, PIN, born }))
+const lyre = await startLyre()
+${HARMS[harm] ?? ''}
+`
+
+const read = (path) => (fs.existsSync(path) ? fs.readFileSync(path, 'utf8') : '')
+
+/** `pump` runs on both machines, and `fan` on those in its list. The build writes new dates. */
+export async function openSite(t: Test) {
+  const { top, project, env, addMachine, lyre, on } = await begin(t)
+  delete env.LYRE_INSTALL_ENV
+  for (const name of MACHINES) addMachine(name, name)
+
+  const program = (name, more) => ({
+    name,
+    born: name,
+    file: `${name}.mjs`,
+    code: 0,
+    argument: '0',
+    ...more,
+  })
+  const wanted = {
+    PIN: 'pin-0',
+    locked: '1.0.0',
+    pump: program('pump', { on: MACHINES, hasSecret: true, calls: ['door.state', 'door.open'] }),
+    fan: program('fan', { on: ['a'] }),
+  }
+  const programsOn = (machine) => [wanted.pump, wanted.fan].filter(({ on }) => on.includes(machine))
+
+  function save(): void {
+    const programs = {}
+    fs.rmSync(`${project}/src`, { recursive: true, force: true })
+    for (const { name, file, argument, LIMIT, hasSecret, calls = [], ...more } of [
+      wanted.pump,
+      wanted.fan,
+    ]) {
+      write(`${project}/src/${file}`, sourceOf(more))
+      const secrets = hasSecret ? ['PIN'] : []
+      programs[name] = { run: `${file} ${argument}`, env: { LIMIT }, secrets, may: { call: calls } }
+    }
+
+    const entryOf = (ssh) => [ssh, { ssh, programs: programsOn(ssh).map(({ name }) => name) }]
+    const machines = Object.fromEntries(MACHINES.map(entryOf))
+    const build = 'rm -rf app && cp -r src app'
+    const usual = {
+      name: 'app',
+      app: 'app',
+      build,
+      probation: '1s',
+      env: { LYRE_INTERFACE: '127.0.0.1' },
+    }
+    write(`${project}/lyre.jsonc`, JSON.stringify({ ...usual, programs, machines }))
+    write(`${project}/.env`, `PIN=${wanted.PIN}\n`)
+
+    const manifest = { name: 'house', dependencies: { dates: '^1.0.0' } }
+    const packages = { '': manifest, 'node_modules/dates': { version: wanted.locked } }
+    write(`${project}/package.json`, JSON.stringify(manifest))
+    write(`${project}/package-lock.json`, JSON.stringify({ lockfileVersion: 3, packages }))
+    write(`${project}/node_modules/dates/package.json`, '{ "name": "dates", "version": "1.0.0" }')
+  }
+
+  /** What each program that runs has got, by its name. */
+  function running(machine) {
+    const run = `${top}/${machine}/run`
+    const names = fs
+      .readdirSync(run)
+      .flatMap((file) => /^app@(.*)\.service\.pid$/.exec(file)?.[1] ?? [])
+      .filter((name) =>
+        /\) [^Z]/.test(read(`/proc/${Number(read(`${run}/app@${name}.service.pid`))}/stat`)),
+      )
+    const gotOf = (name) => ({
+      ...JSON.parse(read(`${run}/lyre-app@${name}/got`) || '{}'),
+      ...(fs.existsSync(`${run}/lyre-app@${name}/jammed`) && { isJammed: true }),
+    })
+    return Object.fromEntries(names.map((name) => [name, gotOf(name)]))
+  }
+
+  /** What they should have got. */
+  function expected(machine) {
+    const entries = programsOn(machine).map(({ name, code, argument, LIMIT, hasSecret, born }) => [
+      name,
+      { code, argument, ...(LIMIT && { LIMIT }), ...(hasSecret && { PIN: wanted.PIN }), born },
+    ])
+    return Object.fromEntries(entries)
+  }
+
+  /** For each machine, all that it gets, and how often its `pump` has started. */
+  function snapshot() {
+    const sources = [wanted.pump, wanted.fan].map((one) => [one.file, sourceOf(one)])
+    return MACHINES.map((machine) => ({
+      machine,
+      inputs: JSON.stringify([sources, expected(machine)]),
+      startCount: read(`${top}/${machine}/var/lib/app/pump/starts`).length,
+    }))
+  }
+
+  /** Deploys, and adds each flag that the command asks for. */
+  async function deploy(line = 'deploy --apply --yes') {
+    save()
+    const result = await lyre(line)
+    const flag = /^lyre: nothing has changed.*? add (--[\w-]+ [\w=]+)/m.exec(result.errors)?.[1]
+    return flag && !line.includes(flag) ? await deploy(`${line} ${flag}`) : result
+  }
+
+  /**
+   * Checks what a success promises.
+   * @param before a snapshot, if all machines had the project then.
+   */
+  async function check(t: Test, before?): Promise<void> {
+    for (const [index, { machine, inputs, startCount }] of snapshot().entries()) {
+      t.strictSame(running(machine), expected(machine), `${machine} runs the project`)
+      if (before === undefined) continue
+      const restarts = inputs === before[index].inputs ? 0 : 1
+      t.equal(
+        startCount - before[index].startCount,
+        restarts,
+        `${machine} restarts ${restarts} times`,
+      )
+    }
+    const status = await lyre('status')
+    t.equal(status.code, 0, 'status agrees', status)
+  }
+
+  return { top, wanted, lyre, on, save, running, snapshot, deploy, check }
+}
