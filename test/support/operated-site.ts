@@ -9,7 +9,9 @@ import { begin, write } from './stand-ins.ts'
 
 const MACHINES = ['a', 'b']
 
-/** What a version does beside its work. A file stands for a timer, so that speed does not matter. */
+/**
+ * What a version does beside its work. A file stands for a timer, so that speed does not matter.
+ */
 const HARMS = {
   crash: "setInterval(() => fs.existsSync('/run/late') && missing(), 100)",
   problem: "lyre.report('jammed', 'it is jammed'); fs.writeFileSync(RUNTIME + '/jammed', '')",
@@ -31,6 +33,55 @@ ${HARMS[harm] ?? ''}
 
 const read = (path) => (fs.existsSync(path) ? fs.readFileSync(path, 'utf8') : '')
 
+const programsOn = (machine, { pump, fan }) => [pump, fan].filter(({ on }) => on.includes(machine))
+
+function writeProject(project, wanted): void {
+  const programs = {}
+  fs.rmSync(`${project}/src`, { recursive: true, force: true })
+  for (const { name, file, argument, LIMIT, hasSecret, calls = [], ...more } of [
+    wanted.pump,
+    wanted.fan,
+  ]) {
+    write(`${project}/src/${file}`, sourceOf(more))
+    const secrets = hasSecret ? ['PIN'] : []
+    programs[name] = { run: `${file} ${argument}`, env: { LIMIT }, secrets, may: { call: calls } }
+  }
+
+  const entryOf = (ssh) => [ssh, { ssh, programs: programsOn(ssh, wanted).map(({ name }) => name) }]
+  const machines = Object.fromEntries(MACHINES.map(entryOf))
+  const build = 'rm -rf app && cp -r src app'
+  const usual = {
+    name: 'app',
+    app: 'app',
+    build,
+    probation: '1s',
+    env: { LYRE_INTERFACE: '127.0.0.1' },
+  }
+  write(`${project}/lyre.jsonc`, JSON.stringify({ ...usual, programs, machines }))
+  write(`${project}/.env`, `PIN=${wanted.PIN}\n`)
+
+  const manifest = { name: 'house', dependencies: { dates: '^1.0.0' } }
+  const packages = { '': manifest, 'node_modules/dates': { version: wanted.locked } }
+  write(`${project}/package.json`, JSON.stringify(manifest))
+  write(`${project}/package-lock.json`, JSON.stringify({ lockfileVersion: 3, packages }))
+  write(`${project}/node_modules/dates/package.json`, '{ "name": "dates", "version": "1.0.0" }')
+}
+
+/** What each program that runs has got, by its name. */
+function findRunning(run) {
+  const names = fs
+    .readdirSync(run)
+    .flatMap((file) => /^app@(.*)\.service\.pid$/.exec(file)?.[1] ?? [])
+    .filter((name) =>
+      /\) [^Z]/.test(read(`/proc/${Number(read(`${run}/app@${name}.service.pid`))}/stat`)),
+    )
+  const gotOf = (name) => ({
+    ...JSON.parse(read(`${run}/lyre-app@${name}/got`) || '{}'),
+    ...(fs.existsSync(`${run}/lyre-app@${name}/jammed`) && { isJammed: true }),
+  })
+  return Object.fromEntries(names.map((name) => [name, gotOf(name)]))
+}
+
 /** `pump` runs on both machines, and `fan` on those in its list. The build writes new dates. */
 export async function openSite(t: Test) {
   const { top, project, env, addMachine, lyre, on } = await begin(t)
@@ -51,62 +102,18 @@ export async function openSite(t: Test) {
     pump: program('pump', { on: MACHINES, hasSecret: true, calls: ['door.state', 'door.open'] }),
     fan: program('fan', { on: ['a'] }),
   }
-  const programsOn = (machine) => [wanted.pump, wanted.fan].filter(({ on }) => on.includes(machine))
 
-  function save(): void {
-    const programs = {}
-    fs.rmSync(`${project}/src`, { recursive: true, force: true })
-    for (const { name, file, argument, LIMIT, hasSecret, calls = [], ...more } of [
-      wanted.pump,
-      wanted.fan,
-    ]) {
-      write(`${project}/src/${file}`, sourceOf(more))
-      const secrets = hasSecret ? ['PIN'] : []
-      programs[name] = { run: `${file} ${argument}`, env: { LIMIT }, secrets, may: { call: calls } }
-    }
+  const save = () => writeProject(project, wanted)
+  const running = (machine) => findRunning(`${top}/${machine}/run`)
 
-    const entryOf = (ssh) => [ssh, { ssh, programs: programsOn(ssh).map(({ name }) => name) }]
-    const machines = Object.fromEntries(MACHINES.map(entryOf))
-    const build = 'rm -rf app && cp -r src app'
-    const usual = {
-      name: 'app',
-      app: 'app',
-      build,
-      probation: '1s',
-      env: { LYRE_INTERFACE: '127.0.0.1' },
-    }
-    write(`${project}/lyre.jsonc`, JSON.stringify({ ...usual, programs, machines }))
-    write(`${project}/.env`, `PIN=${wanted.PIN}\n`)
-
-    const manifest = { name: 'house', dependencies: { dates: '^1.0.0' } }
-    const packages = { '': manifest, 'node_modules/dates': { version: wanted.locked } }
-    write(`${project}/package.json`, JSON.stringify(manifest))
-    write(`${project}/package-lock.json`, JSON.stringify({ lockfileVersion: 3, packages }))
-    write(`${project}/node_modules/dates/package.json`, '{ "name": "dates", "version": "1.0.0" }')
-  }
-
-  /** What each program that runs has got, by its name. */
-  function running(machine) {
-    const run = `${top}/${machine}/run`
-    const names = fs
-      .readdirSync(run)
-      .flatMap((file) => /^app@(.*)\.service\.pid$/.exec(file)?.[1] ?? [])
-      .filter((name) =>
-        /\) [^Z]/.test(read(`/proc/${Number(read(`${run}/app@${name}.service.pid`))}/stat`)),
-      )
-    const gotOf = (name) => ({
-      ...JSON.parse(read(`${run}/lyre-app@${name}/got`) || '{}'),
-      ...(fs.existsSync(`${run}/lyre-app@${name}/jammed`) && { isJammed: true }),
-    })
-    return Object.fromEntries(names.map((name) => [name, gotOf(name)]))
-  }
-
-  /** What they should have got. */
+  /** What the programs of a machine should have got. */
   function expected(machine) {
-    const entries = programsOn(machine).map(({ name, code, argument, LIMIT, hasSecret, born }) => [
-      name,
-      { code, argument, ...(LIMIT && { LIMIT }), ...(hasSecret && { PIN: wanted.PIN }), born },
-    ])
+    const entries = programsOn(machine, wanted).map(
+      ({ name, code, argument, LIMIT, hasSecret, born }) => [
+        name,
+        { code, argument, ...(LIMIT && { LIMIT }), ...(hasSecret && { PIN: wanted.PIN }), born },
+      ],
+    )
     return Object.fromEntries(entries)
   }
 

@@ -187,6 +187,7 @@ async function rollOut(source: Source, settings: DeploySettings, io: ProcessIo):
   const { name = defaultName(), back } = settings
   const warnings =
     folder === undefined || back ? [] : await projectWarnings(folder, settings, project)
+  const staleness = project || back ? undefined : await findStaleness(folder, settings)
   const options = { headers: PUBLISHER_HEADERS }
 
   return visit({ ...settings, name, options }, io, async (visit) => {
@@ -217,7 +218,7 @@ async function rollOut(source: Source, settings: DeploySettings, io: ProcessIo):
       await lyre.start({ signal })
       const { expect, withoutNode } = settings
       const version = {
-        ...(folder !== undefined && versionOptions(visit, folder, settings, project)),
+        ...(folder !== undefined && versionOptions(visit, folder, settings, project, staleness)),
         onProgress: reading.onProgress,
       }
 
@@ -287,6 +288,7 @@ function versionOptions(
   folder: string,
   settings: DeploySettings,
   project?: Project,
+  staleness?: Error,
 ): DeployOptions {
   const { exclude, data, notData } = settings
   return {
@@ -297,6 +299,7 @@ function versionOptions(
     notData,
     packages: settings.withoutPackages ? false : settings.packages,
     onInstallation(facts, peer) {
+      if (staleness !== undefined) throw staleness
       if (!settings.replace) refuseOtherPackage(folder, facts, peer.name)
       if (project !== undefined) return
       for (const text of mainWarnings(folder, findMain(folder), facts))
@@ -332,6 +335,18 @@ function checkFileFlags(settings: DeploySettings): void {
   }
   const [flag] = Object.entries(forFiles).find(([, value]) => value !== undefined) ?? []
   if (back && flag !== undefined) throw new UsageError(`--back sends no files: leave out ${flag}`)
+}
+
+/** Why the packages of a mere folder must not go to installed machines, which ask for them. */
+async function findStaleness(
+  folder: string | undefined,
+  { withoutPackages, exclude = [], yes, codeOnly }: DeploySettings,
+): Promise<Error | undefined> {
+  if (folder === undefined || withoutPackages || yes || codeOnly) return undefined
+  return await checkPackages(folder, { exclude }).then(
+    () => undefined,
+    (error: Error) => error,
+  )
 }
 
 /**

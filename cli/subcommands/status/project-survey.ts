@@ -55,7 +55,9 @@ function lacksPlace(finding: Finding): boolean {
   return !['problem', 'count', 'comparison', 'rights'].some((fact) => fact in finding)
 }
 
-/** Names the listed devices outside the project file that are away, unless the user expects that. */
+/**
+ * Names the listed devices outside the project file that are away, unless the user expects that.
+ */
 export function absenceWarnings(
   project: Project,
   { devices = [] }: Survey,

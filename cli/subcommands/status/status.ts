@@ -184,6 +184,7 @@ function showStatus(settings: StatusSettings, io: ProcessIo): Promise<number> {
     showDoubts(visit, survey, synced, wait)
     for (const text of project ? absenceWarnings(project, survey, optional) : [])
       visit.warn(sanitize(text))
+    for (const text of record?.warnings ?? []) visit.warn(sanitize(text))
     if (settings.acknowledge) {
       if (!(await acknowledge(visit, watch, wait))) return 1
       survey = takeSurvey()

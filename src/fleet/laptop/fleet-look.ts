@@ -1,4 +1,5 @@
-// The one way in which `status`, `deploy` and `install` look at running machines, and wait for them.
+// The one way in which `status`, `deploy` and `install` look at running machines, and wait for
+// them.
 
 import type { Lyre, PeerStatus } from '../../index.ts'
 import { findInstallations, type Installation } from '../../libraries/files/index.ts'

@@ -14,6 +14,7 @@ import {
 import { dirname, join } from 'node:path'
 import { userKeyFile } from '../../index.ts'
 import type { Installation } from '../../libraries/files/index.ts'
+import { unreadValueWarnings } from '../../project/env-file.ts'
 import type { Changes } from '../../project/installed-settings.ts'
 import type { Project } from '../../project/model.ts'
 import { announcedIdOf, createSecretId } from '../plan/secret-ids.ts'
@@ -58,6 +59,12 @@ export class SecretRecord {
     this.#operator = operator
   }
 
+  /** Names the values of `.env` that could not be read, and so are not compared. */
+  get warnings(): string[] {
+    const hasSecrets = this.#project.programs.some(({ secrets }) => secrets.length > 0)
+    return hasSecrets ? unreadValueWarnings(this.#project, '.env') : []
+  }
+
   /** @param machines what they announce. */
   compare(secrets: readonly MachineSecret[], machines: Machines): OpenSecrets {
     const withValues = secrets.filter(({ name }) => this.local.has(name))
@@ -84,7 +91,9 @@ export class SecretRecord {
     return this.local.has(name) ? this.#idIn(this.#read(), name) : undefined
   }
 
-  /** Whether an id stands for an earlier value of this computer, so that no comparison is needed. */
+  /**
+   * Whether an id stands for an earlier value of this computer, so that no comparison is needed.
+   */
   isEarlierId(name: string, id: string | undefined): boolean {
     const stored = this.#read()
     const isKnown = stored.values.some((one) => one.name === name && one.id === id)

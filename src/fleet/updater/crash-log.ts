@@ -7,7 +7,9 @@ import { INSTALLATIONS } from '../../project/machine-paths.ts'
 import type { InstalledApp } from './installed-app.ts'
 
 const VERSIONS_MAX = 3
-/** A crash loop would wear out the SD card. So after its first crashes, it is saved only so often. */
+/**
+ * A crash loop would wear out the SD card. So after its first crashes, it is saved only so often.
+ */
 const SAVING_MS = 3_600_000
 const SAVED_CRASHES = 3
 

@@ -66,7 +66,9 @@ export type Finding<Chosen extends Kind = Kind> = {
   [One in Chosen]: { readonly kind: One } & Facts[One]
 }[Chosen]
 
-/** Whether an earlier look has had this finding too. Texts do not count, because they have times. */
+/**
+ * Whether an earlier look has had this finding too. Texts do not count, because they have times.
+ */
 export function wasThere(finding: Finding, before: readonly Finding[]): boolean {
   const earlier = before.filter((one) => one.kind !== 'warning' && keyOf(one) === keyOf(finding))
   // A version that comes back brings its former count, and only a higher one is news.

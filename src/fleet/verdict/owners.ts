@@ -6,7 +6,9 @@ import { addressOf } from '../common/program-nodes.ts'
 import { isNameless, isTab, isVisitor } from '../common/visitor-headers.ts'
 import type { Expected, Sight } from './sight.ts'
 
-/** A node that is here, or a missing one, of which only the name and perhaps the device are known. */
+/**
+ * A node that is here, or a missing one, of which only the name and perhaps the device are known.
+ */
 export interface Node {
   readonly name: string
   readonly uuid: string | null

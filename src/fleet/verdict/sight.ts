@@ -7,7 +7,9 @@ import type { Project } from '../../project/model.ts'
 import type { MachineSecret } from '../plan/wanted.ts'
 import type { Survey } from '../survey/node-summary.ts'
 
-/** What is wanted. Without a project or installed machines, that is only a network without faults. */
+/**
+ * What is wanted. Without a project or installed machines, that is only a network without faults.
+ */
 export interface Expected {
   readonly project?: Project | undefined
   /** The machines that this command has changed over ssh. Undefined if it treats all alike. */

@@ -42,7 +42,7 @@ export const TABLE: Readonly<Record<Kind, Row>> = {
   'name-taken': ['none', 'none', 'none', 'none', 'fail', 'fail', 'long'],
   /** The node of a program that was just installed is not found, and its code shows why. */
   'node-hidden': ['none', 'none', 'none', 'none', 'fail', 'fail', 'long'],
-  /** The same without a known cause. A program may start its node only now and then. */
+  /** That node is not found, without a known cause. A program may start it only now and then. */
   'node-unseen': ['none', 'none', 'none', 'none', 'late', 'late', 'long'],
   /** A program of the project does not tell its status. */
   'no-answer': ['fail', 'fail', 'fail', 'warn', 'fail', 'fail', 'long'],
@@ -68,24 +68,29 @@ export const TABLE: Readonly<Record<Kind, Row>> = {
 
   /** A program has crashed in the active version. */
   crashed: ['warn', 'new', 'new', 'none', 'new', 'new', 'none'],
-  /** A program has crashed in another version, before the turn of its machine, or at a first install. */
+  /**
+   * A program has crashed in another version, before the turn of its machine, or at a first
+   * install.
+   */
   'crashed-earlier': ['warn', 'none', 'none', 'none', 'none', 'none', 'none'],
   /** An updater reports a problem, such as a program that does not run or is in a crash loop. */
   'machine-problem': ['fail', 'new', 'new', 'warn', 'new', 'new', 'long'],
   /** A program of the project has a problem, of any code. */
   problem: ['fail', 'new', 'new', 'warn', 'new', 'none', 'long'],
-  /** The same, while the machines that it may need are not installed yet. */
+  /** A program has a problem, while machines that it may need are not installed yet. */
   'early-problem': ['fail', 'warn', 'warn', 'warn', 'warn', 'none', 'none'],
   /** A program has lost data, but none in the last minute. Restarts can cause that. */
   'past-loss': ['fail', 'warn', 'warn', 'warn', 'warn', 'none', 'none'],
-  /** A node of the project reports a warning. */
+  /** A node of the project reports a warning, such as a crash within the last day. */
   warning: ['warn', 'none', 'none', 'none', 'warn', 'none', 'none'],
   /** A node or a device that is no part of the project has a problem, or is missing. */
   'foreign-problem': ['fail', 'warn', 'warn', 'none', 'none', 'none', 'none'],
 
   /** A secret has changed on this computer, and a machine lacks the new value. */
   'secret-unsent': ['warn', 'fail', 'warn', 'none', 'none', 'none', 'short'],
-  /** This computer has never found its value of a secret on a machine, nor chosen to keep another. */
+  /**
+   * This computer has never found its value of a secret on a machine, nor chosen to keep another.
+   */
   'secret-unconfirmed': ['warn', 'warn', 'none', 'none', 'warn', 'none', 'none'],
   /** The copies of a program have different values for a secret. */
   'secret-differs': ['warn', 'warn', 'warn', 'none', 'warn', 'none', 'none'],

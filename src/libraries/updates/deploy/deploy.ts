@@ -21,7 +21,7 @@ import { type Installation, installationsOf, trustedAmong } from './installation
 import { keptFileWarnings } from './machine-paths.ts'
 import { checkOptions, type DeployOptions, type Rollout } from './options.ts'
 import { type FolderSnapshot, takeSnapshot } from './snapshot.ts'
-import { isUpToDate, rolloutWithoutOffer } from './unchanged-code.ts'
+import { compareWithFleet, rolloutWithoutOffer } from './unchanged-code.ts'
 
 const POLL_MS = 100
 
@@ -79,11 +79,12 @@ export async function runDeploy(
     const version = snapshot?.version ?? chooseRollback(lyre, history, order)
     const installations = installationsOf(lyre, group, name)
     const others = installations.filter(({ versions }) => versions?.[0]?.id !== version.id)
-    const isUnchanged =
-      snapshot !== undefined && (await isUpToDate(store, scope, history, { ...order, snapshot }))
-    // After an install, no machine passes the version on until a deploy has opened it.
-    const isPassedOn = history.machines.some(({ value }) => value.current?.stage === 'open')
-    if (isUnchanged && (isPassedOn || others.length > 0)) {
+    const state =
+      snapshot && (await compareWithFleet(store, scope, history, { ...order, snapshot }))
+    const isUnchanged = state === 'sound' || state === 'ailing'
+    // An offer of the running version restores missing files, and lets machines pass it on. But
+    // under another id it would restart the programs, and it would fail for one that is down.
+    if (isUnchanged && (others.length > 0 || state === 'ailing')) {
       const rollout = rolloutWithoutOffer(history, paths.data)
       order.onRollout?.(rollout)
       return rollout

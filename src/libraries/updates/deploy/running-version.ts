@@ -1,5 +1,6 @@
 // Recognizes that a folder is the version that runs, so that a deploy restarts no program for
-// another commit, another sender, a new build, or the settings of another machine. Spec: facts.md 4.3.
+// another commit, another sender, a new build, or the settings of another machine. Spec:
+// facts.md 4.3.
 
 import {
   areInterchangeable,

@@ -1,6 +1,7 @@
 /**
  * Installations leave the units, settings and lines that a3073eac has left. Only PYTHONUNBUFFERED,
- * MALLOC_ARENA_MAX and the ids of secrets are added. A recording that is missing is written, and its test fails.
+ * MALLOC_ARENA_MAX and the ids of secrets are added. A recording that is missing is written, and
+ * its test fails.
  */
 
 import * as fs from 'node:fs'
