@@ -9,6 +9,8 @@ import { PassThrough } from 'node:stream'
 import type { Command, Option } from 'commander'
 import { createProgram } from '../../cli/program.ts'
 import type { Call, Subcommand } from '../../cli/shared/subcommand.ts'
+import type { Kind } from '../../src/fleet/verdict/findings.ts'
+import { COMMANDS, type Consequence, consequenceOf } from '../../src/fleet/verdict/table.ts'
 import { jsonSchema } from '../../src/project/format.ts'
 import { formatMarkdown } from './markdown.ts'
 
@@ -21,11 +23,20 @@ const PLACES = new Map([
   ['machine', 'M'],
 ])
 
+const CONSEQUENCES: Readonly<Record<Consequence, string>> = {
+  fail: 'fails',
+  new: 'if new',
+  late: 'warns',
+  warn: 'warns',
+  none: '',
+}
+
 /** The text of each page, by its path. */
 export async function generatedPages(): Promise<Map<string, string>> {
   return new Map([
     ['docs/reference/flags.md', formatMarkdown(await flagsPage())],
     ['docs/reference/codes.md', formatMarkdown(codesPage())],
+    ['docs/reference/verdicts.md', formatMarkdown(verdictsPage())],
     ['lyre.schema.json', `${JSON.stringify(jsonSchema(), undefined, 2)}\n`],
   ])
 }
@@ -104,6 +115,30 @@ async function flagsPage(): Promise<string> {
     'A command has these flags unless its section says otherwise.',
     tableOf(['Flag', 'Meaning', 'Variable'], networkRows),
     ...sections,
+  ].join('\n\n')}\n`
+}
+
+function verdictsPage(): string {
+  const source = readFileSync(new URL('../../src/fleet/verdict/table.ts', import.meta.url), 'utf8')
+  const entries = source.matchAll(/^ {2}\/\*\*((?:(?!\*\/)[\s\S])*)\*\/\n {2}'?([a-z-]+)'?: \[/gm)
+  const rows = Array.from(entries, ([, comment = '', kind]) => [
+    comment.replaceAll(/\n +\*?/g, '').trim(),
+    ...COMMANDS.map((command) => CONSEQUENCES[consequenceOf({ kind: kind as Kind }, command)]),
+  ])
+  const heads = [
+    'Finding',
+    '`status`',
+    '`deploy`',
+    '`--code-only`',
+    '`--back`',
+    '`install`',
+    'Turn',
+  ]
+  return `${[
+    '# Verdicts',
+    `\`lyre status\`, \`deploy\` and \`install\` compare the machines with the project file in the same way, and this table decides their [exit codes](project.md#the-verdict). ${NOTICE}`,
+    'A finding that *fails* gives the exit code 1. *If new* fails too, but only warns if the command found the same before it changed anything. *Turn* is the check of one machine over ssh, before the next one begins.',
+    tableOf(heads, rows),
   ].join('\n\n')}\n`
 }
 
