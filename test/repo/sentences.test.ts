@@ -10,7 +10,7 @@ const TEXT = String.raw`\b(?:message|reason|refusal|text|unreachable|warning)`
 const WORDS = '[a-z] [a-z]'
 const MATCHES: readonly RegExp[] = [
   RegExp(String.raw`${TEXT}\??\.(?:includes|startsWith|endsWith)\(['\x60][^'\x60]*${WORDS}`),
-  RegExp(String.raw`${TEXT} [!=]== '[^']*${WORDS}`),
+  RegExp(`${TEXT} [!=]== '[^']*${WORDS}`),
   RegExp(String.raw`/[^/]*${WORDS}[^/]*/\w*\.(?:test|exec)\([\w.]*${TEXT}\)`),
 ]
 
