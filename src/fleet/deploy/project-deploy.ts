@@ -225,11 +225,11 @@ export class ProjectDeploy {
 
     // The updaters have restarted, and the rollout has to see their new installations.
     await mesh.lyre.synced({ signal: mesh.signal })
-    const { failures } = await awaitVerdict(
-      mesh,
-      { ...this.#subject, installed },
-      { command: 'turn', before: this.#before, longMs: RECOVERY_MS },
-    )
+
+    // Each machine has passed its turn, and the rollout may mend what is wrong on the others.
+    const concerns = ({ kind }: Finding): boolean => kind === 'crashed'
+    const wait = { command: 'turn', before: this.#before, longMs: 0, concerns } as const
+    const { failures } = await awaitVerdict(mesh, { ...this.#subject, installed }, wait)
     if (failures.length > 0)
       throw new SettingsError(sanitize(`${stopped}: ${describeFailures(this.#project, failures)}`))
   }

@@ -101,10 +101,10 @@ async function verify(
 ): Promise<Results> {
   operator.signal.throwIfAborted()
   const haveAllPassed = outcome.results.size === wanted.machines.length
-  const faults = haveAllPassed ? await health.checkAll() : undefined
+  const faults = await health.checkAll([...outcome.results.keys()])
 
   const results = new Map(outcome.results)
-  for (const [machine, lines] of faults ?? []) {
+  for (const [machine, lines] of faults) {
     if (machine === undefined)
       for (const line of lines) operator.warn(sanitize(`since this install, ${line}`))
     else {
@@ -113,5 +113,5 @@ async function verify(
     }
   }
   progress.end()
-  return { results, exitCode: faults?.size === 0 ? outcome.exitCode : 1 }
+  return { results, exitCode: haveAllPassed && faults.size === 0 ? outcome.exitCode : 1 }
 }

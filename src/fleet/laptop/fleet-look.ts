@@ -141,7 +141,7 @@ export async function awaitVerdict(mesh: Mesh, subject: Subject, wait: Wait): Pr
 
   for (;;) {
     // Each look is short, so that a silent node does not hide the crash of another.
-    const sight = await lookAtFleet(mesh, subject, limits.short)
+    const sight = await lookAtFleet(mesh, subject, SHORT_MS)
     const verdict = judge(assess(subject, sight).filter(concerns), command, before)
     const hasLasted = (one: Finding): boolean =>
       mesh.network.now - begunAt >= limits[patienceOf(one)]

@@ -69,29 +69,39 @@ export class HealthCheck {
   }
 
   /**
-   * Judges all machines together, after the last turn.
-   * @returns the faults of each machine that has some. Undefined stands for those outside this run.
+   * Judges all machines together, after the last turn. If the run has failed already, it waits for
+   * nothing.
+   * @returns the faults of each machine that has some. Undefined stands for all others.
    */
-  async checkAll(): Promise<Map<WantedMachine | undefined, readonly string[]>> {
-    const { app, project, order, waitMs } = this.#wanted
-    const { installed } = this
+  async checkAll(
+    passed: readonly WantedMachine[],
+  ): Promise<Map<WantedMachine | undefined, readonly string[]>> {
+    const { app, project, order, machines, waitMs } = this.#wanted
+    const installed = passed.flatMap((machine) => this.#installed.get(machine) ?? [])
+    const failed = machines.filter((machine) => !passed.includes(machine)).map(({ name }) => name)
     const faults = new Map<WantedMachine | undefined, readonly string[]>()
     if (order.local || order.isPartOfDeploy || installed.length < (project ? 1 : 2)) return faults
 
     // The turns have waited for the nodes, and without a project, they have judged each machine.
     const concerns = (finding: Finding): boolean =>
-      project ? finding.kind !== 'node-unseen' : machineOf(finding) === undefined
+      project
+        ? finding.kind !== 'node-unseen' && !failed.includes(machineOf(finding) ?? '')
+        : machineOf(finding) === undefined
     const subject = { app, group: this.#group, project, installed, record: this.#look.secretRecord }
     await this.#visit({}, async (mesh) => {
       const onWait = (): void => mesh.print('something is wrong: waiting for it to clear')
       const { before } = this.#look
-      const wait = { command: 'install', before, longMs: waitMs, concerns, onWait } as const
+      const longMs = failed.length > 0 ? 0 : waitMs
+      const wait = { command: 'install', before, longMs, concerns, onWait } as const
       const verdict = await awaitVerdict(mesh, subject, wait)
 
       for (const warning of this.#describe(verdict, mesh).warnings) mesh.warn(sanitize(warning))
       for (const failure of verdict.failures) {
-        const [machine] =
-          [...this.#installed].find(([, one]) => one.name === machineOf(failure)) ?? []
+        // Without its time to recover, a problem takes no machine's pass away.
+        const candidates = failed.length > 0 ? [] : passed
+        const machine = candidates.find(
+          (one) => this.#installed.get(one)?.name === machineOf(failure),
+        )
         faults.set(machine, [...(faults.get(machine) ?? []), describeFinding(failure, project)])
       }
     })
