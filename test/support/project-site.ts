@@ -2,6 +2,9 @@
 
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { settingsFactsOf } from '../../src/fleet/plan/settings-facts.ts'
+import { sha256 } from '../../src/host/system/hash.ts'
+import { createStore } from '../../src/libraries/files/file-store.ts'
+import { installFolder } from '../../src/libraries/updates/machine/local-version.ts'
 import { announceInstallation } from '../../src/libraries/updates/machine/updates.ts'
 import { settingsOf } from '../../src/project/project-settings.ts'
 import { readProject } from '../../src/project/read.ts'
@@ -68,5 +71,23 @@ export async function begin(t, options = (_name: string) => ({})) {
       simulation: sealed as never,
     })
   }
-  return { site, describe, command, boot, announce, project }
+  const install = (name: string, text: string) => installLocally(site, name, text)
+  return { site, describe, command, boot, announce, install, project }
+}
+
+/** Gives a machine that is off the files of `command()` as an install does, with the same facts. */
+async function installLocally(site, name: string, text: string): Promise<void> {
+  const { simulation, nodes } = site
+  nodes[name] = simulation.restart(nodes[name])
+  const { disk, host } = nodes[name]
+  const write = (path, content) =>
+    simulation.disk(nodes[name]).writeFile(`/new/app/${path}`, content)
+  write('.lyre-facts.json', site.read(name, '.lyre-facts.json'))
+  for (const path of ['main', 'db/log', 'a.db']) write(path, text)
+
+  const tools = { store: createStore(disk, sha256), storage: host.storage }
+  await simulation.runUntil(
+    installFolder(tools, host.clock, '/new/app', { to: '/opt', group: 'G' }),
+  )
+  site.off(name)
 }

@@ -4,18 +4,20 @@ import { sanitize } from '../../base/wording.ts'
 import { type Rollout, RolloutError } from '../../libraries/files/index.ts'
 import type { Project } from '../../project/model.ts'
 import { commandFor } from '../common/typed-commands.ts'
+import type { FinalVerdict } from '../laptop/fleet-look.ts'
 import type { Reporter } from '../laptop/operator.ts'
 import type { Finding } from '../verdict/findings.ts'
 import { describeFinding } from '../verdict/sentences.ts'
-import { consequenceOf, type Verdict } from '../verdict/table.ts'
+import { consequenceOf } from '../verdict/table.ts'
 
-export function showWarnings(reporter: Reporter, project: Project, verdict: Verdict): void {
-  const { failures, former, warnings } = verdict
+export function showWarnings(reporter: Reporter, project: Project, verdict: FinalVerdict): void {
+  const { failures, former, warnings, cleared } = verdict
   const describe = (finding: Finding): string => sanitize(describeFinding(finding, project))
   for (const finding of former) reporter.warn(`as before this deploy, ${describe(finding)}`)
+  for (const finding of cleared) reporter.warn(`for a while, ${describe(finding)}`)
   for (const finding of warnings) reporter.warn(describe(finding))
 
-  for (const finding of [...former, ...warnings, ...failures]) {
+  for (const finding of [...former, ...cleared, ...warnings, ...failures]) {
     if (!('problem' in finding)) continue
     const { code, text } = finding.problem
     reporter.printJson({ event: 'warning', time: Date.now(), code, text, names: [finding.node] })

@@ -107,6 +107,7 @@ export class ProjectDeploy {
       folder,
       expect,
       facts: { ...facts, exclude: project.exclude },
+      hasAbsent: project.machines.some((machine) => !expect.includes(machine.name)),
       beforeOffer: (machines) => this.#confirmStopped(machines),
     })
   }

@@ -10,7 +10,7 @@ import { machineSecretsOf } from '../plan/wanted.ts'
 import { type NodeSearch, searchNodes } from '../survey/node-search.ts'
 import { surveyOf } from '../survey/node-summary.ts'
 import { assess } from '../verdict/assess.ts'
-import type { Finding } from '../verdict/findings.ts'
+import { type Finding, wasThere } from '../verdict/findings.ts'
 import { Owners } from '../verdict/owners.ts'
 import type { Expected, Sight } from '../verdict/sight.ts'
 import { type Command, consequenceOf, judge, patienceOf, type Verdict } from '../verdict/table.ts'
@@ -52,7 +52,13 @@ export interface Wait {
   /** Chooses the findings that concern this check. Default: all. */
   readonly concerns?: (finding: Finding) => boolean
   /** Called once, if the command has to wait for a program to recover. */
-  readonly onWait?: (findings: readonly Finding[]) => void
+  readonly onWait?: () => void
+}
+
+/** The verdict of the last look. */
+export interface FinalVerdict extends Verdict {
+  /** Problems that held up the command, and then ended. Some only expire, and come back later. */
+  readonly cleared: readonly Finding[]
 }
 
 export function subjectOf(project: Project, record?: SecretRecord): Subject {
@@ -133,25 +139,34 @@ export async function lookAtFleet(
 }
 
 /** Looks until nothing fails, or a failure has outlasted its patience. */
-export async function awaitVerdict(mesh: Mesh, subject: Subject, wait: Wait): Promise<Verdict> {
+export async function awaitVerdict(
+  mesh: Mesh,
+  subject: Subject,
+  wait: Wait,
+): Promise<FinalVerdict> {
   const { command, before, longMs, concerns = () => true } = wait
   const limits = { none: 0, short: Math.min(SHORT_MS, longMs), long: longMs }
   const begunAt = mesh.network.now
-  let { onWait } = wait
+  /** The failures at the time when the wait became a long one. */
+  let lasting: readonly Finding[] | undefined
 
   for (;;) {
     // Each look is short, so that a silent node does not hide the crash of another.
     const sight = await lookAtFleet(mesh, subject, SHORT_MS)
-    const verdict = judge(assess(subject, sight).filter(concerns), command, before)
+    const findings = assess(subject, sight).filter(concerns)
+    const verdict = judge(findings, command, before)
     const hasLasted = (one: Finding): boolean =>
       mesh.network.now - begunAt >= limits[patienceOf(one)]
     const late = verdict.warnings.filter((one) => consequenceOf(one, command) === 'late')
     const awaited = [...verdict.failures, ...late.filter((one) => !hasLasted(one))]
-    if (awaited.length === 0 || verdict.failures.some(hasLasted)) return verdict
+    if (awaited.length === 0 || verdict.failures.some(hasLasted)) {
+      const cleared = lasting?.filter((one) => 'problem' in one && !wasThere(one, findings)) ?? []
+      return { ...verdict, cleared }
+    }
 
-    if (mesh.network.now - begunAt >= limits.short) {
-      onWait?.(awaited)
-      onWait = undefined
+    if (lasting === undefined && mesh.network.now - begunAt >= limits.short) {
+      lasting = verdict.failures
+      wait.onWait?.()
     }
     await mesh.pause(POLL_MS)
   }

@@ -7,8 +7,7 @@ import type { Wanted, WantedMachine } from '../plan/wanted.ts'
 import type { Finding } from '../verdict/findings.ts'
 import { describeFinding } from '../verdict/sentences.ts'
 import type { Installed } from '../verdict/sight.ts'
-import type { Verdict } from '../verdict/table.ts'
-import { awaitVerdict, type Subject } from './fleet-look.ts'
+import { awaitVerdict, type FinalVerdict, type Subject } from './fleet-look.ts'
 import type { MeshOptions, Operator, OperatorMesh } from './operator.ts'
 import type { Look, Run } from './run.ts'
 
@@ -119,12 +118,19 @@ export class HealthCheck {
     return this.#operator.visit(started, { ...options, isObserver: true })
   }
 
-  #describe({ failures, former, warnings }: Verdict, { hints }: OperatorMesh): Health {
+  #describe(
+    { failures, former, warnings, cleared }: FinalVerdict,
+    { hints }: OperatorMesh,
+  ): Health {
     const describe = (finding: Finding): string => describeFinding(finding, this.#wanted.project)
     const isUnfound = failures.some(({ kind }) => kind === 'machine-unfound')
     return {
       faults: [...failures.map(describe), ...(isUnfound ? hints() : [])],
-      warnings: [...former.map((one) => `as before, ${describe(one)}`), ...warnings.map(describe)],
+      warnings: [
+        ...former.map((one) => `as before, ${describe(one)}`),
+        ...cleared.map((one) => `for a while, ${describe(one)}`),
+        ...warnings.map(describe),
+      ],
     }
   }
 }

@@ -6,7 +6,7 @@ import type { Project } from '../../project/model.ts'
 import { announcedIdOf, SecretIds } from '../plan/secret-ids.ts'
 import type { RunningCopy } from '../plan/secrets.ts'
 import type { SeenMachine, SeenSecrets } from '../plan/seen.ts'
-import { replacedOn } from '../plan/wanted.ts'
+import { type MachineSecret, replacedOn } from '../plan/wanted.ts'
 import type { Run } from './run.ts'
 import type { SecretRecord } from './secret-record.ts'
 
@@ -77,7 +77,20 @@ export async function lookAtSecrets(
   const isConfirmed = ({ program, secret }: RunningCopy): boolean =>
     copies.some((one) => one.program === program && one.secret === secret && !needed.includes(one))
   const unread = needed.filter((one) => one.id && !settings.has(one.machine) && !isConfirmed(one))
-  return { settings, unread, ids: secretIdsFor(record, [...settings.values()]) }
+  const stale = record && !order.local ? findStale(record, installations) : []
+  return { settings, unread, stale, ids: secretIdsFor(record, [...settings.values()]) }
+}
+
+/** The secrets whose value here was once sent or compared, and that now have only other values. */
+function findStale(record: SecretRecord, installations: readonly Installation[]): MachineSecret[] {
+  return [...record.local.keys()].flatMap((name) => {
+    const id = record.idOf(name)
+    const holders = installations
+      .map(({ peer }) => ({ machine: peer.name, name }))
+      .filter((one) => announcedIdOf(one, installations) !== undefined)
+    const isCurrent = holders.some((one) => announcedIdOf(one, installations) === id)
+    return id === undefined || isCurrent ? [] : holders
+  })
 }
 
 /** The copies outside the run that have a secret which a machine of the run lacks. */

@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import type { EnvValue } from '../../project/env-file.ts'
 import type { Changes, Variable } from '../../project/installed-settings.ts'
 import type { Described } from '../../project/project-settings.ts'
+import type { MachineSecret } from './wanted.ts'
 
 /** What this computer and the other machines contribute. */
 export interface SecretSources {
@@ -14,6 +15,8 @@ export interface SecretSources {
   readonly fleet?: ReadonlyMap<string, Changes> | undefined
   /** The copies whose values are unknown, so that those of this computer may be stale. */
   readonly unread?: readonly RunningCopy[] | undefined
+  /** The machines that have replaced a value which this computer still has. */
+  readonly stale?: readonly MachineSecret[] | undefined
 }
 
 /** A program that runs with a secret on a machine outside this run. */
@@ -41,7 +44,7 @@ export interface FoundSecret extends EnvValue {
 export function planSecrets(
   { project, machine }: Described,
   saved: Changes,
-  { local, replaced, fleet = new Map(), unread = [] }: SecretSources,
+  { local, replaced, fleet = new Map(), unread = [], stale = [] }: SecretSources,
 ): SecretPlan {
   const known = new Set(project.programs.flatMap(({ secrets }) => secrets))
   // The message does not quote the word, which may be a value.
@@ -70,7 +73,7 @@ export function planSecrets(
       plan.secrets.push([name, kept.value])
       plan.steps.push(`${step}${own && own.value !== kept.value ? advice : ''}`)
     } else if (own !== undefined) {
-      if (!replaced.includes(name)) refuseStale(name, machine, unread)
+      if (!replaced.includes(name)) refuseStale(name, machine, { unread, stale })
       if (own.refusal) throw new Error(own.refusal)
       if (own.warning) plan.warnings.push(own.warning)
       plan.secrets.push([name, own.value])
@@ -104,14 +107,18 @@ export function planSecrets(
 function refuseStale(
   name: string,
   { programs }: Described['machine'],
-  unread: readonly RunningCopy[],
+  { unread = [], stale = [] }: Pick<SecretSources, 'unread' | 'stale'>,
 ): void {
   const copy = unread.find(
     ({ secret, program }) => secret === name && programs.some((one) => one.name === program),
   )
-  if (copy === undefined) return
+  const holder = stale.find((one) => one.name === name)
+  const why = copy
+    ? `ssh cannot read the secret ${name} that ${copy.program} has on ${copy.machine}`
+    : holder && `${holder.machine} has another value for the secret ${name}`
+  if (why === undefined) return
   throw new Error(
-    `nothing is installed, because ssh cannot read the secret ${name} that ${copy.program} has on ${copy.machine}, and the value of this computer may be stale: if it is right, add --replace-secret ${name}`,
+    `nothing is installed, because ${why}, and the value of this computer may be stale: if it is right, add --replace-secret ${name}`,
   )
 }
 

@@ -9,7 +9,7 @@ import type { TypeScriptNeed } from '../../project/typescript-needs.ts'
 import type { Findings } from './findings.ts'
 import type { SecretIds } from './secret-ids.ts'
 import type { FoundSecret, RunningCopy } from './secrets.ts'
-import type { WantedMachine } from './wanted.ts'
+import type { MachineSecret, WantedMachine } from './wanted.ts'
 
 export interface Seen {
   readonly source: SeenSource
@@ -28,6 +28,8 @@ export interface SeenSecrets {
   readonly settings: ReadonlyMap<string, Changes>
   /** The copies whose values could not be read, and may differ from those of this computer. */
   readonly unread: readonly RunningCopy[]
+  /** The machines that have replaced a value which this computer still has. */
+  readonly stale: readonly MachineSecret[]
   readonly ids: SecretIds
 }
 

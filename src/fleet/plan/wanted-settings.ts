@@ -37,6 +37,7 @@ export function planWantedSettings(wanted: Wanted, seen: Seen, one: SeenMachine)
           replaced: replacedOn(one.machine.name, order),
           fleet: seen.secrets.settings,
           unread: seen.secrets.unread,
+          stale: seen.secrets.stale,
           passedOn,
         },
       )

@@ -50,6 +50,7 @@ interface Facts {
   'crashed-earlier': Crash
   'machine-problem': OfMachine & Report
   problem: OfMachine & Report
+  refused: OfMachine & Report
   'early-problem': OfMachine & Report
   'past-loss': OfMachine & Report
   warning: OfMachine & Report

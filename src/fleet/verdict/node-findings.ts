@@ -48,7 +48,8 @@ export function assessNodes({ survey }: Sight, owners: Owners, whole: Completene
         return code === 'update-replaced' ? 'code-edited' : 'machine-problem'
       const isEarly =
         whole.isPartial || (whole.mayLackPeers(machine) && ABOUT_OTHERS.includes(code))
-      return isEarly ? 'early-problem' : 'problem'
+      if (isEarly) return 'early-problem'
+      return code === 'forbidden' ? 'refused' : 'problem'
     }
     const reports = problems.map((problem) => ({ kind: kindOf(problem), machine, node, problem }))
     return state === 'pending' ? [{ kind: 'no-answer', machine, node }, ...reports] : reports

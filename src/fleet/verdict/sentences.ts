@@ -64,6 +64,7 @@ const SENTENCES: Sentences = {
   'crashed-earlier': describeCrashes,
   'machine-problem': describeReport,
   problem: describeReport,
+  refused: describeReport,
   'early-problem': describeReport,
   'past-loss': describeReport,
   warning: describeReport,

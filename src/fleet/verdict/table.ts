@@ -77,6 +77,8 @@ export const TABLE: Readonly<Record<Kind, Row>> = {
   'machine-problem': ['fail', 'new', 'new', 'warn', 'new', 'new', 'long'],
   /** A program of the project has a problem, of any code. */
   problem: ['fail', 'new', 'new', 'warn', 'new', 'none', 'long'],
+  /** A program has lacked a right. No wait mends that, although the report ends after a minute. */
+  refused: ['fail', 'new', 'warn', 'warn', 'new', 'none', 'none'],
   /** A program has a problem, while machines that it may need are not installed yet. */
   'early-problem': ['fail', 'warn', 'warn', 'warn', 'warn', 'none', 'none'],
   /** A program has lost data, but none in the last minute. Restarts can cause that. */

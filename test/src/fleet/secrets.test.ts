@@ -163,3 +163,22 @@ t.test(
     t.same(await install('running'), ['running', '1'], 'the id shows that it is not')
   },
 )
+
+t.test('a further program never gets a value that a colleague has replaced', async (t) => {
+  const site = begin(t, { a: ['new', '2'] })
+  const { project, open } = site
+  const record = site.recordWith('old')
+  record.settle([{ ...A, id: '1' }])
+
+  const machine = { ...machines[1], programs: [{ name: 'fan', secrets: ['PIN'] }] }
+  const run = {
+    wanted: { project, order: {} },
+    operator: { signal: new AbortController().signal },
+    open,
+  }
+  const { stale } = await lookAtSecrets(run, record, [], site.announced())
+  const plan = (replaced) =>
+    planSecrets({ project, machine }, {}, { local: record.local, replaced, stale })
+  t.throws(() => plan([]), /a has another value for the secret PIN.* --replace-secret PIN/)
+  t.same(plan(['PIN']).secrets, [['PIN', 'old']])
+})

@@ -6,7 +6,7 @@ import { settingsFactsOf } from '../../../src/fleet/plan/settings-facts.ts'
 import { assess } from '../../../src/fleet/verdict/assess.ts'
 import { compareCode } from '../../../src/fleet/verdict/same-code.ts'
 import { describeFinding } from '../../../src/fleet/verdict/sentences.ts'
-import { judge } from '../../../src/fleet/verdict/table.ts'
+import { judge, patienceOf } from '../../../src/fleet/verdict/table.ts'
 import { settingsOf } from '../../../src/project/project-settings.ts'
 import { readProject } from '../../../src/project/read.ts'
 
@@ -136,6 +136,12 @@ t.test('a node belongs to the project by its name, or else by its address', asyn
 t.test('a program that tells no status fails a deploy, also if it did not before', async (t) => {
   const silent = { nodes: [{ name: 'a/fan', place: 'a', state: 'pending' }] }
   t.same(fails('deploy', silent, silent), ['no-answer'])
+})
+
+t.test('a right that a program lacks fails a deploy, although its report would end', async (t) => {
+  const refused = reporting('a/fan', 'a', problem('forbidden'))
+  t.same([fails('deploy', {}, refused), fails('codeOnly', {}, refused)], [['refused'], []])
+  t.equal(patienceOf({ kind: 'refused' }), 'none')
 })
 
 t.test('a loss fails a deploy only while it goes on', async (t) => {

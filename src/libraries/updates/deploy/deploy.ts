@@ -30,6 +30,8 @@ export interface DeployOrder extends DeployOptions {
   readonly group: string
   /** The folder to deploy. Undefined for a rollback to the previous version. */
   readonly folder: string | undefined
+  /** Whether a machine of the project is off, and should get the version from the others later. */
+  readonly hasAbsent?: boolean | undefined
   /** Called with the machines that will restart their programs. It rejects to prevent that. */
   readonly beforeOffer?: ((machines: readonly Installation[]) => Promise<void>) | undefined
 }
@@ -82,9 +84,7 @@ export async function runDeploy(
     const state =
       snapshot && (await compareWithFleet(store, scope, history, { ...order, snapshot }))
     const isUnchanged = state === 'sound' || state === 'ailing'
-    // An offer of the running version restores missing files, and lets machines pass it on. But
-    // under another id it would restart the programs, and it would fail for one that is down.
-    if (isUnchanged && (others.length > 0 || state === 'ailing')) {
+    if (isUnchanged && !isWorthOffering(history, order, others.length === 0 && state === 'sound')) {
       const rollout = rolloutWithoutOffer(history, paths.data)
       order.onRollout?.(rollout)
       return rollout
@@ -116,7 +116,7 @@ export async function runDeploy(
       read: snapshot?.read,
       manifest: snapshot?.manifest ?? new Uint8Array(),
       release: store.release,
-      isUnchanged,
+      isUnchanged: isUnchanged && others.length === 0,
     }
 
     // Warnings are emitted in a later turn, and have to come before the rollout.
@@ -124,6 +124,20 @@ export async function runDeploy(
     signal.throwIfAborted()
     return await new Deployment(scope, hub, content, order).run()
   })
+}
+
+/**
+ * An offer of unchanged code restores missing files, and lets machines pass the version on, which
+ * they cannot after an install.
+ * @param isFree false if it would restart programs under another id, or fail for one that is down.
+ */
+function isWorthOffering(
+  { machines }: DeployHistory,
+  order: DeployOrder,
+  isFree: boolean,
+): boolean {
+  const isPassedOn = machines.some(({ value }) => value.current?.stage === 'open')
+  return isFree || (order.hasAbsent === true && !isPassedOn)
 }
 
 /** @throws UsageError if there is no single name, or this node may not update it. */

@@ -3,13 +3,17 @@
 import t from 'tap'
 import { begin, POSIX } from '../../../support/project-site.ts'
 
-t.test('a problem that clears within a minute fails no deploy', POSIX, async (t) => {
+t.test('a problem that clears within a minute is named, and fails no deploy', POSIX, async (t) => {
   const { site, command } = await begin(t, (name) => ({
     trial() {
       if (name === 'a') site.simulation.schedule(45_000, site.nodes.a.report('cold', 'it warms up'))
     },
   }))
-  t.match(await command('deploy'), { code: 0, text: /waiting up to a minute/ })
+  t.match(await command('deploy'), {
+    code: 0,
+    text: /waiting up to a minute/,
+    errors: /for a while, a: it warms up/,
+  })
 })
 
 t.test('a crash after the probation stops further machines', POSIX, async (t) => {
@@ -70,6 +74,30 @@ t.test('the same bytes reach a machine that lacks them, and restart no other', P
   isBroken = false
   t.has(await command('deploy', 'one', 2), { code: 0 })
   t.same(site.tried, ['a one', 'b one'])
+})
+
+t.test('code that an install has brought to all machines restarts nothing', POSIX, async (t) => {
+  const { site, command, boot, install } = await begin(t)
+  await command('deploy', 'one', 1)
+  site.off('a', 'b')
+  for (const name of ['a', 'b']) await install(name, 'two').then(() => boot(name))
+  await site.simulation.run(60_000)
+  t.match(await command('deploy', 'two', 3), { code: 0, text: /nothing to do/ })
+  t.same(site.tried, ['a one', 'b one'])
+})
+
+t.test('code that an install has brought reaches a machine that was off', POSIX, async (t) => {
+  const { site, command, boot, install } = await begin(t)
+  await command('deploy', 'one', 1)
+  site.off('a', 'b')
+  await install('a', 'two')
+  await boot('a')
+  await site.simulation.run(60_000)
+
+  t.has(await command('deploy', 'two', 3), { code: 1 })
+  await boot('b')
+  await site.simulation.run(60_000)
+  t.same(site.texts(), ['two', 'two'])
 })
 
 t.test('a deploy names a stopped program before it starts it', POSIX, async (t) => {

@@ -9,6 +9,7 @@ import { install } from '../../../../src/fleet/laptop/machine-setup.ts'
 import { planAdmission } from '../../../../src/fleet/plan/admission.ts'
 import type { Findings } from '../../../../src/fleet/plan/findings.ts'
 import { planMachine } from '../../../../src/fleet/plan/machine-plan.ts'
+import { SecretIds } from '../../../../src/fleet/plan/secret-ids.ts'
 import { createNetworkKey, replaceNetworkKey } from '../../../../src/index.ts'
 import { lyre } from '../../../support/command.ts'
 import { newFolder } from '../../../support/folders.ts'
@@ -63,7 +64,8 @@ async function createPlanner(t) {
     const operator = { signal: new AbortController().signal }
     const code = new LocalCode(wanted, operator)
     const one = await lookAtMachine(wanted, code, wanted.machines[0], target)
-    const seen = { source: code.source, membership: { key }, groups: new Map() }
+    const secrets = { settings: new Map(), unread: [], ids: new SecretIds([]) }
+    const seen = { source: code.source, membership: { key }, groups: new Map(), secrets }
 
     const print = (line: string) => lines.push(line)
     const warn = (line: string) => warnings.push(line)
