@@ -1,4 +1,4 @@
-// Compares the packages that travel with package.json and with the lock file of npm.
+// Compares the packages that travel with package.json and with the lock file of npm or pnpm.
 
 import { existsSync, readdirSync } from 'node:fs'
 import { basename, dirname, join, relative, sep } from 'node:path'
@@ -13,12 +13,13 @@ import {
 import { isInstalled } from '../../project/linked-packages.ts'
 import { findNpmLock, type NpmLock, resolveInLock } from '../../project/npm-lock.ts'
 import { readPackageJson } from '../../project/package-json.ts'
+import { findPnpmVersions, PNPM_LOCK } from '../../project/pnpm-lock.ts'
 import { isOutsideRange } from '../../project/version-range.ts'
 import { localStore } from './versions.ts'
 
 const NAMED_MAX = 5
 const MANAGERS_BY_LOCK = [
-  ['pnpm-lock.yaml', 'pnpm'],
+  [PNPM_LOCK, 'pnpm'],
   ['yarn.lock', 'yarn'],
   ['bun.lock', 'bun'],
   ['bun.lockb', 'bun'],
@@ -59,7 +60,9 @@ export async function checkPackages(
   }
 
   const stale = new Map([
-    ...(lock ? compareWithLock(project, lock) : []),
+    ...(lock
+      ? compareWithLock(project, lock)
+      : compareWithPnpm(project.folder, [...places.keys()])),
     ...compareRanges(project),
   ])
   const lines = [...stale].flatMap(([one, line]) => (counts(one) ? line : []))
@@ -117,6 +120,18 @@ function compareWithLock(project: Package, lock: NpmLock): Map<Package, string> 
     }
   }
   return stale
+}
+
+/** A package from a repository or a file has no version in the lock file, and is not compared. */
+function compareWithPnpm(folder: string, packages: readonly Package[]): [Package, string][] {
+  const locked = findPnpmVersions(folder)
+  return packages.flatMap((one): [Package, string][] => {
+    const { name, version } = one.fields
+    const wanted = locked.get(String(name)) ?? []
+    const isComparable = wanted.length > 0 && wanted.every((text) => /^\d/.test(text))
+    if (!isComparable || wanted.includes(String(version).replace(/^[v=]/, ''))) return []
+    return [[one, `${name} ${version}, but ${PNPM_LOCK} has ${wanted.join(' and ')}`]]
+  })
 }
 
 /** @returns undefined if the lock file has this very package at the path. */

@@ -51,6 +51,17 @@ t.test('an indirect package is compared with each form of the lock file', async 
     await t.rejects(check(t, files), /zones 1.0.0, but \S+json has 1.0.1/)
 })
 
+t.test('a package is compared with the versions in the lock file of pnpm', async (t) => {
+  const filesWith = (...keys) => ({
+    'node_modules/.modules.yaml': '',
+    'node_modules/zones/package.json': { name: '@time/zones', ...ONE },
+    'pnpm-lock.yaml': `packages:\n${keys.map((key) => `\n  '@time/zones@${key}':\n`).join('')}`,
+  })
+  await t.rejects(check(t, filesWith('1.0.1')), /pnpm-lock.yaml has 1.0.1: run pnpm install/)
+  t.same(await check(t, filesWith('1.0.1', '1.0.0(peer@2.0.0)')), [])
+  t.same(await check(t, filesWith('1.0.1', 'file:zones.tgz')), [])
+})
+
 t.test('a member of a workspace is compared with the lock file at the top', async (t) => {
   const root = createSite(t, {
     'apps/shed/package.json': { dependencies: { dates: '^1' } },
