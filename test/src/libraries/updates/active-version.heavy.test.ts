@@ -116,7 +116,8 @@ t.test('a version that was replaced by hand is a problem until a deploy mends it
     t.same(await problemsAfter(disk.writeFile('/opt/app/settings', 'mine')), [])
     t.match(await problemsAfter(change(disk, home)), [{ code: 'update-replaced', text }])
 
-    site.off('a')
+    // A power cut could undo the change, which nobody has synced.
+    simulation.crash(site.nodes.a, { by: 'kill' })
     await site.on('a', { overwrite: true })
     t.match(
       await problemsAfter(Promise.resolve()),
