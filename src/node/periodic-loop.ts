@@ -129,7 +129,7 @@ async function run(
       warnings.end('round-failed')
     } catch (error) {
       warnings.clear('round-stuck')
-      const options = { subject, topic: '', error, afterMs: FAILING_MS }
+      const options = { subject, topic: '', cause: causeOf(error), error, afterMs: FAILING_MS }
       if (!signal.aborted) {
         const text = textOf(error, subject)
         warnings.raise('round-failed', text, options)
@@ -149,4 +149,10 @@ function textOf(error: unknown, subject: string): string {
   const { message } = Object(error) as { readonly message?: unknown }
   const reason = hideSecrets(String(message ?? error))
   return `a round of ${subject} failed, and the loop goes on: ${reason}`
+}
+
+/** A word such as `EIO` or `TypeError`, by which a deploy tells a new error from a former one. */
+function causeOf(error: unknown): string | undefined {
+  const { code, name } = Object(error)
+  return [code, name].find((word) => typeof word === 'string' && /^\w+$/.test(word))
 }

@@ -6,7 +6,9 @@ import { dirname, join } from 'node:path'
 export const PNPM_LOCK = 'pnpm-lock.yaml'
 /** Only pnpm writes it, so a lock file that is left from it does not count under npm. */
 const RECORD_OF_INSTALL = 'node_modules/.modules.yaml'
-/** The key of a package, as pnpm 8 and later write it: `ms@2.1.3:` or `'@scope/name@1.0.0(peer)':`. */
+/**
+ * The key of a package, as pnpm 8 and later write it: `ms@2.1.3:` or `'@scope/name@1.0.0(peer)':`.
+ */
 const KEY = /^ {2}'?\/?((?:@[^/@\s]+\/)?[^/@\s]+)@([^\s(':]+)/gm
 
 /** The versions by name, from the lock file of a project or of its workspace. */

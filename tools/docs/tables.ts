@@ -26,6 +26,7 @@ const PLACES = new Map([
 const CONSEQUENCES: Readonly<Record<Consequence, string>> = {
   fail: 'fails',
   new: 'if new',
+  note: 'warns if new',
   late: 'warns',
   warn: 'warns',
   none: '',

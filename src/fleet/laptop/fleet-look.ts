@@ -10,7 +10,7 @@ import { machineSecretsOf } from '../plan/wanted.ts'
 import { type NodeSearch, searchNodes } from '../survey/node-search.ts'
 import { surveyOf } from '../survey/node-summary.ts'
 import { assess } from '../verdict/assess.ts'
-import { type Finding, wasThere } from '../verdict/findings.ts'
+import { type Finding, thereBefore } from '../verdict/findings.ts'
 import { Owners } from '../verdict/owners.ts'
 import type { Expected, Sight } from '../verdict/sight.ts'
 import { type Command, consequenceOf, judge, patienceOf, type Verdict } from '../verdict/table.ts'
@@ -160,7 +160,8 @@ export async function awaitVerdict(
     const late = verdict.warnings.filter((one) => consequenceOf(one, command) === 'late')
     const awaited = [...verdict.failures, ...late.filter((one) => !hasLasted(one))]
     if (awaited.length === 0 || verdict.failures.some(hasLasted)) {
-      const cleared = lasting?.filter((one) => 'problem' in one && !wasThere(one, findings)) ?? []
+      const remaining = thereBefore(lasting ?? [], findings)
+      const cleared = (lasting ?? []).filter((one) => 'problem' in one && !remaining.includes(one))
       return { ...verdict, cleared }
     }
 

@@ -1,6 +1,7 @@
 // The trial and the check with which the installed updater tests a deployed version.
 
 import { setTimeout as sleep } from 'node:timers/promises'
+import { FACTS_FILE, readFacts, type VersionFacts } from '../../../protocol/updates/facts.ts'
 import type { Trial } from '../../libraries/files/index.ts'
 import { readEnvValues } from '../../project/env-file.ts'
 import type { Variable } from '../../project/installed-settings.ts'
@@ -69,6 +70,8 @@ export class DeployTrials {
     let trial = this.#current
     // A deploy of the same files checks without a trial.
     if (trial === undefined) {
+      // The deploy of a project knows which programs were down before it, and judges them itself.
+      if (this.#readFacts().origin !== undefined) return
       trial = this.#create(isBack || this.#isWithoutNode())
       await trial.expect(await trial.findKeptNodes())
     }
@@ -90,11 +93,15 @@ export class DeployTrials {
   }
 
   #isWithoutNode(): boolean {
+    return this.#readFacts().withoutNode === true
+  }
+
+  #readFacts(): VersionFacts {
     const { machine, app } = this.#installed
     try {
-      return JSON.parse(machine.read(`${APPS}/${app}/.lyre-facts.json`) ?? '').withoutNode === true
+      return readFacts(JSON.parse(machine.read(`${APPS}/${app}/${FACTS_FILE}`) ?? ''))
     } catch {
-      return false
+      return {}
     }
   }
 

@@ -16,7 +16,7 @@ interface OfMachines {
 /** What a node reports, or what its peers report about it. */
 export interface Report {
   readonly node: string
-  readonly problem: Pick<Problem, 'code' | 'subject' | 'text'>
+  readonly problem: Pick<Problem, 'code' | 'cause' | 'subject' | 'text'>
 }
 
 interface Crash extends OfMachine, CrashFacts {
@@ -68,14 +68,26 @@ export type Finding<Chosen extends Kind = Kind> = {
 }[Chosen]
 
 /**
- * Whether an earlier look has had this finding too. Texts do not count, because they have times.
+ * The findings that an earlier look has had too. Each earlier one stands for only one of them,
+ * because two loops can have the same subject. Texts do not count, because they have times.
  */
-export function wasThere(finding: Finding, before: readonly Finding[]): boolean {
-  const earlier = before.filter((one) => one.kind !== 'warning' && keyOf(one) === keyOf(finding))
+export function thereBefore(findings: readonly Finding[], before: readonly Finding[]): Finding[] {
+  const unused = new Set(before)
+  return findings.filter((finding) => {
+    const earlier = [...unused].find((one) => standsFor(one, finding))
+    return earlier !== undefined && unused.delete(earlier)
+  })
+}
+
+function standsFor(earlier: Finding, later: Finding): boolean {
+  if (keyOf(earlier) !== keyOf(later)) return false
   // A version that comes back brings its former count, and only a higher one is news.
-  return earlier.some(
-    (one) => one.kind !== 'crashed-earlier' || ('count' in finding && finding.count <= one.count),
-  )
+  if (earlier.kind === 'crashed-earlier') return 'count' in later && later.count <= earlier.count
+  if (!('problem' in earlier && 'problem' in later)) return true
+
+  // Releases up to 0.7 tell no cause.
+  const { cause = later.problem.cause } = earlier.problem
+  return cause === later.problem.cause && (earlier.kind !== 'warning' || later.kind === 'warning')
 }
 
 function keyOf(finding: Finding): string {

@@ -1,12 +1,13 @@
 // What each kind of finding does to each command. `npm run tables` makes a page of this file.
 
-import { type Finding, type Kind, wasThere } from './findings.ts'
+import { type Finding, type Kind, thereBefore } from './findings.ts'
 
 /**
  * - `new`: fails, but only warns if the first look of the command has had the finding too.
+ * - `note`: warns, unless that look has had the finding too.
  * - `late`: warns, after the command has waited for it to clear.
  */
-export type Consequence = 'fail' | 'new' | 'late' | 'warn' | 'none'
+export type Consequence = 'fail' | 'new' | 'note' | 'late' | 'warn' | 'none'
 
 /**
  * `turn` is the check of one machine over ssh, before the next one begins. `install` is the check
@@ -84,7 +85,7 @@ export const TABLE: Readonly<Record<Kind, Row>> = {
   /** A program has lost data, but none in the last minute. Restarts can cause that. */
   'past-loss': ['fail', 'warn', 'warn', 'warn', 'warn', 'none', 'none'],
   /** A node of the project reports a warning, such as a crash within the last day. */
-  warning: ['warn', 'none', 'none', 'none', 'warn', 'none', 'none'],
+  warning: ['warn', 'note', 'note', 'none', 'warn', 'none', 'none'],
   /** A node or a device that is no part of the project has a problem, or is missing. */
   'foreign-problem': ['fail', 'warn', 'warn', 'none', 'none', 'none', 'none'],
 
@@ -122,7 +123,12 @@ export function judge(
 ): Verdict {
   const having = (...wanted: Consequence[]): Finding[] =>
     findings.filter((one) => wanted.includes(consequenceOf(one, command)))
-  const former = having('new').filter((one) => wasThere(one, before))
+  const old = thereBefore(having('new', 'note'), before)
+  const former = having('new').filter((one) => old.includes(one))
   const failures = having('fail', 'new').filter((one) => !former.includes(one))
-  return { failures, former, warnings: having('late', 'warn') }
+  return {
+    failures,
+    former,
+    warnings: having('late', 'warn', 'note').filter((one) => !old.includes(one)),
+  }
 }

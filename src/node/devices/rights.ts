@@ -278,11 +278,11 @@ export class Rights {
     this.#warnings?.clear(code, topic)
   }
 
-  #complain(topic: string, { holder, right, code, text }: Complaint): void {
+  #complain(topic: string, { holder, right, name, code, text }: Complaint): void {
     const subject = this.#gate?.effectiveRights.deviceOf(holder)?.name ?? KEY_ONLY
     const severity = code === 'forbidden' ? 'problem' : 'warning'
     const message = code === 'forbidden' ? text : `after lyre devices enforce, ${text}`
-    const cause = code === 'would-refuse' && right === 'join' ? 'no-device-key' : undefined
+    const cause = code === 'would-refuse' && right === 'join' ? 'no-device-key' : `${right} ${name}`
     this.#warnings ??= new Warnings(this.#node)
     this.#warnings.note(code, message, { cause, subject, topic, severity, lastsMs: LASTS_MS[code] })
     this.#warnings.emit(code, message, { topic, quietMs: LASTS_MS[code] })

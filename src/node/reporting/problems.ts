@@ -252,10 +252,11 @@ export class Problems {
 
     this.#owners.set(owner, kinds.set(code, kind))
     const shown = {
+      ...(cause !== undefined && { cause: cut(hideSecrets(cause), PROBLEM_WORD_BYTES_MAX) }),
       subject: cut(hideSecrets(subject), PROBLEM_WORD_BYTES_MAX),
       text: cut(hideSecrets(text), PROBLEM_TEXT_BYTES_MAX),
     }
-    const fields = { code, ...(cause !== undefined && { cause }), ...shown, severity, count }
+    const fields = { code, ...shown, severity, count }
     const shownAt = now + afterMs
     const entry = known ?? { topic: key, beganAt: now - ageMs, shownAt, endsAt: now, fields }
 

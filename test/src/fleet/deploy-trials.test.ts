@@ -134,3 +134,15 @@ t.test(
     t.equal(await deploy(pi, silent), 'passed', 'one that only listens may go on listening')
   },
 )
+
+t.test(
+  'a program that is down fails the same files, unless a project judges it',
+  NEEDS_PROC,
+  async (t) => {
+    const pi = createPi(t, { crashesAt: 0 })
+    const check = () => new DeployTrials(pi.installed, pi.pause).check(TRIAL as never)
+    await t.rejects(check(), /does not keep running/)
+    pi.put('/opt/lyre/app/.lyre-facts.json', '{ "origin": { "sender": "ada" } }')
+    await t.resolves(check())
+  },
+)

@@ -121,6 +121,24 @@ t.test(
   },
 )
 
+t.test('a failing loop excuses neither another error nor a loop like it', async (t) => {
+  const loops = (...causes) =>
+    reporting('a/fan', 'a', ...causes.map((cause) => problem('round-failed', { cause })))
+  t.same(fails('deploy', loops('EIO'), loops('EIO')), [])
+  t.same(fails('deploy', loops('EIO'), loops('TypeError')), ['problem'])
+  t.same(fails('deploy', loops('EIO'), loops('EIO', 'EIO')), ['problem'])
+  t.same(fails('deploy', loops(undefined), loops('EIO')), [], 'a program of 0.7 tells no cause')
+})
+
+t.test('a deploy names a warning only if it is new', async (t) => {
+  const findings = assess(
+    { project },
+    sight(reporting('a/fan', 'a', problem('handler-failed', { severity: 'warning' }))),
+  )
+  t.same(judge(findings, 'deploy', []).warnings, findings)
+  t.same(judge(findings, 'deploy', findings).warnings, [])
+})
+
 t.test('a node belongs to the project by its name, or else by its address', async (t) => {
   const kindOf = (node) => kindsIn({ nodes: [{ problems: [problem('bad')], ...node }] })
   t.same(kindOf({ name: 'sensor', place: 'a' }), ['problem'])

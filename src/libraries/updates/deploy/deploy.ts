@@ -21,7 +21,7 @@ import { type Installation, installationsOf, trustedAmong } from './installation
 import { keptFileWarnings } from './machine-paths.ts'
 import { checkOptions, type DeployOptions, type Rollout } from './options.ts'
 import { type FolderSnapshot, takeSnapshot } from './snapshot.ts'
-import { compareWithFleet, rolloutWithoutOffer } from './unchanged-code.ts'
+import { isUpToDate, rolloutWithoutOffer } from './unchanged-code.ts'
 
 const POLL_MS = 100
 
@@ -81,10 +81,9 @@ export async function runDeploy(
     const version = snapshot?.version ?? chooseRollback(lyre, history, order)
     const installations = installationsOf(lyre, group, name)
     const others = installations.filter(({ versions }) => versions?.[0]?.id !== version.id)
-    const state =
-      snapshot && (await compareWithFleet(store, scope, history, { ...order, snapshot }))
-    const isUnchanged = state === 'sound' || state === 'ailing'
-    if (isUnchanged && !isWorthOffering(history, order, others.length === 0 && state === 'sound')) {
+    const isUnchanged =
+      snapshot !== undefined && (await isUpToDate(store, scope, history, { ...order, snapshot }))
+    if (isUnchanged && !isWorthOffering(history, order, others.length === 0)) {
       const rollout = rolloutWithoutOffer(history, paths.data)
       order.onRollout?.(rollout)
       return rollout
@@ -129,7 +128,7 @@ export async function runDeploy(
 /**
  * An offer of unchanged code restores missing files, and lets machines pass the version on, which
  * they cannot after an install.
- * @param isFree false if it would restart programs under another id, or fail for one that is down.
+ * @param isFree false if machines run it under another id, so that it would restart their programs.
  */
 function isWorthOffering(
   { machines }: DeployHistory,

@@ -20,27 +20,25 @@ interface Order {
 }
 
 /**
- * `behind`: a node lacks the code of a project, or its update has a problem. `ailing`: all have the
- * code, but something else is wrong on a machine.
+ * Whether each node that would take an offer has the code of a project, and no update has a
+ * problem.
  */
-export type FleetState = 'behind' | 'ailing' | 'sound'
-
-export async function compareWithFleet(
+export async function isUpToDate(
   store: FileStore,
   scope: Scope,
   { name, machines }: DeployHistory,
   { group, expect = [], snapshot }: Order,
-): Promise<FleetState> {
+): Promise<boolean> {
   const { lyre } = scope
   const { manifest, facts, data, notData } = snapshot
-  if (facts.origin === undefined || notData.length > 0) return 'behind'
+  if (facts.origin === undefined || notData.length > 0) return false
 
   const fingerprint = fingerprintOf(store, manifest, facts)
   const installations = installationsOf(lyre, group)
   const own = installations.filter((one) => one.name === name)
   const hasCode = own.every(({ versions }) => versions?.[0]?.fingerprint === fingerprint)
   const hasData = machines.every(({ value }) => data.every((path) => value.data?.includes(path)))
-  if (own.length === 0 || own.length !== machines.length || !hasCode || !hasData) return 'behind'
+  if (own.length === 0 || own.length !== machines.length || !hasCode || !hasData) return false
 
   const { isEnforced } = filesOf(lyre).signatures
   const members = new Set(lyre.peersInGroup(group).map(({ uuid }) => uuid))
@@ -51,7 +49,7 @@ export async function compareWithFleet(
       .every(
         ({ uuid }) => !members.has(uuid) || installations.some(({ peer }) => peer.uuid === uuid),
       )
-  if (!isWhole) return 'behind'
+  if (!isWhole) return false
 
   // An updater names the application as the subject of all that is wrong with its updates.
   const watch = lyre.watchStatus()
@@ -60,10 +58,9 @@ export async function compareWithFleet(
     const updaters = watch
       .list()
       .filter(({ peer }) => own.some((one) => one.peer.uuid === peer.uuid))
-    const problems = updaters.flatMap((one) => one.problems)
-    const isKnown = updaters.every(({ state }) => state === 'known')
-    if (!isKnown || problems.some(({ subject }) => subject === name)) return 'behind'
-    return problems.some(({ severity }) => severity === 'problem') ? 'ailing' : 'sound'
+    return updaters.every(
+      ({ state, problems }) => state === 'known' && !problems.some((one) => one.subject === name),
+    )
   } finally {
     watch.close()
   }

@@ -51,20 +51,9 @@ t.test('the same bytes still restore a file that somebody has removed', POSIX, a
   const { site, command } = await begin(t)
   await command('deploy', 'one', 1)
   await site.simulation.runUntil(site.nodes.a.disk.rm('/opt/app/db/log'))
-  t.has(await command('deploy', 'one', 2), { code: 0 })
+  site.nodes.a.report('monitor-failed', 'fan does not run', { subject: 'fan' })
+  t.match(await command('deploy', 'one', 2), { code: 0, errors: /as before this deploy, a: fan/ })
   t.same([site.read('a', 'db/log'), site.tried], ['one', ['a one', 'b one', 'a one']])
-})
-
-t.test('a program that was down before fails no deploy of the same bytes', POSIX, async (t) => {
-  let isDown = false
-  const { site, command } = await begin(t, () => ({ check: () => !isDown }))
-  await command('deploy', 'one', 1)
-  isDown = true
-  site.nodes.b.report('monitor-failed', 'the program fan does not run', { subject: 'fan' })
-  t.match(await command('deploy', 'one', 2), {
-    code: 0,
-    errors: /as before this deploy, b: the program/,
-  })
 })
 
 t.test('the same bytes reach a machine that lacks them, and restart no other', POSIX, async (t) => {
