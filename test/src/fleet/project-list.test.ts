@@ -4,12 +4,10 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { PassThrough } from 'node:stream'
 import t, { type Test } from 'tap'
-import {
-  addRulesForDeploy,
-  describeRights,
-} from '../../../cli/subcommands/devices/project-rules.ts'
+import { describeRights } from '../../../cli/subcommands/devices/project-rules.ts'
 import { createOperator } from '../../../cli/subcommands/install/terminal-operator.ts'
 import { reviewAfterChange } from '../../../cli/subcommands/map/unauthorized-entries.ts'
+import { addRules } from '../../../src/fleet/deploy/deploy-rules.ts'
 import { isOwner, readList } from '../../../src/fleet/laptop/device-list.ts'
 import { beginList, finishList, showList } from '../../../src/fleet/laptop/project-list.ts'
 import { planAdmission } from '../../../src/fleet/plan/admission.ts'
@@ -80,7 +78,9 @@ async function house(t: Test, changes = {}, on = 'laptop') {
     status: () => describeRights(witness, project, {}),
     deploy: (flags = {}) =>
       simulation.runUntil(
-        readList(context, project).then(() => addRulesForDeploy(context, project, flags, io)),
+        readList(context, project).then(() =>
+          addRules(context, createOperator(flags, io, context), project),
+        ),
       ),
     install: (flags = {}, count = 2) =>
       simulation.runUntil(install(flags, project.machines.slice(0, count))),

@@ -12,7 +12,14 @@ export class RolloutCrashes {
 
   constructor(id: string, installations: readonly Installation[]) {
     this.#id = id
-    this.#before = new Map(this.#list(installations).map(({ key, count }) => [key, count]))
+    // A program that crashes in the version that it runs already will go on doing that.
+    const counts = installations.flatMap((machine) =>
+      this.#list([machine]).map(({ key, count }): [string, number] => [
+        key,
+        machine.versions?.[0]?.id === id ? Number.POSITIVE_INFINITY : count,
+      ]),
+    )
+    this.#before = new Map(counts)
   }
 
   /** @returns why the rollout has to stop, if it has to. */
