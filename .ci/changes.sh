@@ -1,4 +1,4 @@
-# shellcheck shell=bash disable=SC2154
+# shellcheck shell=bash disable=SC2034,SC2154
 # Which stages a change can affect, for `.ci/run changed COMMIT`. runs.sh has the runs.
 
 # Each row has paths, a colon, and stages. A `*` also matches slashes. A path selects the stages of
