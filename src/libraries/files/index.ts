@@ -74,8 +74,10 @@ export type { AsideSummary, MachineState } from '../../../protocol/files/machine
 export type { Stage } from '../../../protocol/files/releases.ts'
 export type { Proof } from '../../../protocol/files/signatures.ts'
 export type {
+  CrashFacts,
   InstallationFacts,
   KeptVersionFacts,
+  RunFacts,
   SettingsFacts,
   VersionFacts,
   VersionOrigin,
