@@ -69,8 +69,8 @@ for (const [first, second] of [
     const { one, other } = await startBoth(t, first, second)
     const story: string[] = []
     other.lyre.on('join', ({ group }) => group === 'ALL' && story.push('join'))
-    other.lyre.on('whisper', ({ content }) => story.push(`whisper ${Buffer.from(content[0])}`))
-    other.lyre.on('shout', ({ content }) => story.push(`shout ${Buffer.from(content[0])}`))
+    other.lyre.on('whisper', ({ content }) => story.push(`whisper ${Buffer.concat(content)}`))
+    other.lyre.on('shout', ({ content }) => story.push(`shout ${Buffer.concat(content)}`))
     other.lyre.on('leave', ({ group }) => group === 'ALL' && story.push('leave'))
     other.lyre.on('exit', ({ cause }) => story.push(`exit ${cause}`))
     other.lyre.join('ALL')
@@ -81,7 +81,7 @@ for (const [first, second] of [
     one.lyre.shout('ALL', 'news')
     one.lyre.leave('ALL')
     await one.lyre.stop()
-    await eventually('the exit', () => story.at(-1)?.startsWith('exit'))
+    await eventually('the exit', () => story.some((line) => line.startsWith('exit')))
     t.same(story, ['join', 'whisper hello', 'shout news', 'leave', 'exit goodbye'])
   })
 
