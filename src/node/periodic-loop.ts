@@ -19,6 +19,12 @@ type LoopNode = RunningNode & WarningNode & { readonly clock: NodeClock }
 
 type Timers = Pick<NodeClock, 'schedule'>
 
+interface Loop {
+  readonly ms: number
+  readonly subject: string
+  readonly timers: Timers
+}
+
 /**
  * A round counts as stuck once it exceeds both this time and this multiple of the interval or of
  * the longest round so far.
@@ -27,6 +33,9 @@ const STUCK_MS_MIN = 30_000
 const STUCK_FACTOR = 3
 /** A failed round raises no problem if the next one succeeds within this time. */
 const FAILING_MS = 5_000
+
+/** The running loops of each node, in the order of their starts. */
+const loopsOfNodes = new WeakMap<LoopNode, Set<Loop>>()
 
 /**
  * See `Lyre.every()`.
@@ -71,24 +80,19 @@ export function repeat(
   })
 
   const loop = { ms, subject: name, timers }
+  const loops = loopsOfNodes.get(node) ?? new Set()
+  loopsOfNodes.set(node, loops.add(loop))
   const running: Promise<void> = run(node, loop, watched, ending.signal).finally(() => {
+    loops.delete(loop)
     unlisten()
     leave()
   })
   return running
 }
 
-async function run(
-  node: LoopNode,
-  {
-    ms,
-    subject,
-    timers,
-  }: { readonly ms: number; readonly subject: string; readonly timers: Timers },
-  round: Round,
-  signal: AbortSignal,
-): Promise<void> {
+async function run(node: LoopNode, loop: Loop, round: Round, signal: AbortSignal): Promise<void> {
   const { clock } = node
+  const { ms, subject, timers } = loop
   const rounds = { schedule: watchedTimers((delayMs, next) => timers.schedule(delayMs, next), ms) }
   const warnings = new Warnings(node)
 
@@ -129,7 +133,8 @@ async function run(
       warnings.end('round-failed')
     } catch (error) {
       warnings.clear('round-stuck')
-      const options = { subject, topic: '', cause: causeOf(error), error, afterMs: FAILING_MS }
+      const cause = causeOf(error, rankOf(node, loop))
+      const options = { subject, topic: '', cause, error, afterMs: FAILING_MS }
       if (!signal.aborted) {
         const text = textOf(error, subject)
         warnings.raise('round-failed', text, options)
@@ -151,8 +156,18 @@ function textOf(error: unknown, subject: string): string {
   return `a round of ${subject} failed, and the loop goes on: ${reason}`
 }
 
-/** A word such as `EIO` or `TypeError`, by which a deploy tells a new error from a former one. */
-function causeOf(error: unknown): string | undefined {
+/** The number of earlier loops that have the same subject. */
+function rankOf(node: LoopNode, loop: Loop): number {
+  const loops = [...(loopsOfNodes.get(node) ?? [])]
+  return loops.filter(({ subject }) => subject === loop.subject).indexOf(loop)
+}
+
+/**
+ * A word by which a deploy tells a new failure from a former one: `EIO` or `TypeError`, and
+ * `TypeError#2` in the second loop of a subject.
+ */
+function causeOf(error: unknown, rank: number): string {
   const { code, name } = Object(error)
-  return [code, name].find((word) => typeof word === 'string' && /^\w+$/.test(word))
+  const word = [code, name].find((one) => typeof one === 'string' && /^\w+$/.test(one)) ?? 'thrown'
+  return rank > 0 ? `${word}#${rank + 1}` : word
 }

@@ -98,3 +98,16 @@ t.test('wrong arguments of every() are refused at once', async (t) => {
   t.throws(() => lyre.every(5), /a function/)
   t.throws(() => lyre.every(5, () => {}, { signal: {} }), /AbortSignal/)
 })
+
+t.test('two loops with the same period and error have different causes', async (t) => {
+  const { simulation, lyre } = await startNode()
+  for (const ms of [500, 1_000, 1_000]) lyre.every(ms, () => Promise.reject(new TypeError('no')))
+  await simulation.run(10_000)
+  t.same(
+    lyre
+      .problems()
+      .map(({ subject, cause }) => `${subject} ${cause}`)
+      .sort(),
+    ['every(1000) TypeError', 'every(1000) TypeError#2', 'every(500) TypeError'],
+  )
+})
