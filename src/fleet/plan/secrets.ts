@@ -17,6 +17,8 @@ export interface SecretSources {
   readonly unread?: readonly RunningCopy[] | undefined
   /** The machines that have replaced a value which this computer still has. */
   readonly stale?: readonly MachineSecret[] | undefined
+  /** Whether the machine has a new SD card, so that its former values are gone. */
+  readonly isReplaced?: boolean | undefined
 }
 
 /** A program that runs with a secret on a machine outside this run. */
@@ -44,7 +46,7 @@ export interface FoundSecret extends EnvValue {
 export function planSecrets(
   { project, machine }: Described,
   saved: Changes,
-  { local, replaced, fleet = new Map(), unread = [], stale = [] }: SecretSources,
+  { local, replaced, fleet = new Map(), unread = [], stale = [], isReplaced }: SecretSources,
 ): SecretPlan {
   const known = new Set(project.programs.flatMap(({ secrets }) => secrets))
   // The message does not quote the word, which may be a value.
@@ -75,6 +77,10 @@ export function planSecrets(
     } else if (own !== undefined) {
       if (!replaced.includes(name)) refuseStale(name, machine, { unread, stale })
       if (own.refusal) throw new Error(own.refusal)
+      if (isReplaced && !replaced.includes(name) && isOnlyHolder(name, { project, machine }))
+        plan.warnings.push(
+          `only the former SD card had the secret ${name}, so nothing shows whether the value in ${own.source} is the newest: if a colleague has changed it, they have to send it again with --replace-secret ${name}`,
+        )
       if (own.warning) plan.warnings.push(own.warning)
       plan.secrets.push([name, own.value])
       plan.steps.push(`send the secret ${name} from ${own.source}`)
@@ -102,6 +108,13 @@ export function planSecrets(
   }
 
   return plan
+}
+
+function isOnlyHolder(secret: string, { project, machine }: Described): boolean {
+  return !project.machines.some(
+    ({ name, programs }) =>
+      name !== machine.name && programs.some(({ secrets }) => secrets.includes(secret)),
+  )
 }
 
 function refuseStale(

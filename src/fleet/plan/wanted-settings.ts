@@ -38,6 +38,7 @@ export function planWantedSettings(wanted: Wanted, seen: Seen, one: SeenMachine)
           fleet: seen.secrets.settings,
           unread: seen.secrets.unread,
           stale: seen.secrets.stale,
+          isReplaced: order.replace,
           passedOn,
         },
       )

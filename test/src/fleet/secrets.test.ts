@@ -182,3 +182,17 @@ t.test('a further program never gets a value that a colleague has replaced', asy
   t.throws(() => plan([]), /a has another value for the secret PIN.* --replace-secret PIN/)
   t.same(plan(['PIN']).secrets, [['PIN', 'old']])
 })
+
+t.test('a new SD card is warned if no other machine can confirm its secret', async (t) => {
+  const { project, recordWith } = begin(t)
+  const [machine] = machines
+  const warningsWith = (all, replaced = []) =>
+    planSecrets(
+      { project: { ...project, machines: all }, machine },
+      {},
+      { local: recordWith('old').local, replaced, isReplaced: true },
+    ).warnings
+  t.match(warningsWith([machine]), [/only the former SD card had the secret PIN/])
+  t.same(warningsWith([machine], ['PIN']), [])
+  t.same(warningsWith(machines), [])
+})
