@@ -42,3 +42,7 @@ export function stateNameOf(app: string, { name, wasUnnamed, state = name }: Pro
 export function stateFolderOf(app: string, program: Program): string {
   return `${STATES}/${stateNameOf(app, program)}`
 }
+
+export function identityFileOf(app: string, program: Program): string {
+  return `${stateFolderOf(app, program)}/lyre-identity.json`
+}

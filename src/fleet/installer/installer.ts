@@ -22,6 +22,7 @@ import {
   currentOf,
   INSTALLATIONS,
   INVITATION,
+  identityFileOf,
   KEYS,
   STATES,
   stateFolderOf,
@@ -188,6 +189,12 @@ export class Installer {
         throw new Error(`another lyre install of ${this.#app} has changed its secrets meanwhile`)
       await saveSecretIds(this.#machine, this.#app, secretIds)
     })
+  }
+
+  /** Makes the node of each program take a new identity at its next start. */
+  async dropIdentities(): Promise<void> {
+    const { programs = [] } = readSettings(this.#machine, this.#app) ?? {}
+    for (const program of programs) await this.#machine.remove(identityFileOf(this.#app, program))
   }
 
   join(code: PairingCode, settings: Settings): Promise<void> {

@@ -32,7 +32,10 @@ export class Admissions {
       await target.saveInvitation(readFileSync(admission.path, 'utf8'))
     if (admission.kind !== 'pair') return []
 
-    const { name, roles, nodes, isReplacement } = admission
+    const { name, roles, nodes, isReplacement, isCopy } = admission
+    // After the pairing, nothing shows any more that the SD card is a copy.
+    if (isCopy) await target.dropIdentities()
+
     const { signal, pairing: place, finishReplacement } = this.#operator
     const terms = { as: name, roles, nodes, replace: isReplacement, forMs: 2 * PAIRING_MS }
     const pairing = await openPairing({ ...place, ...terms, networkKey: key, signal })

@@ -118,6 +118,7 @@ function targetOf(exchange: (line: string) => Promise<unknown>, close: Target['c
     saveKey: remote('saveKey'),
     saveInvitation: remote('saveInvitation'),
     saveSecretIds: remote('saveSecretIds'),
+    dropIdentities: remote('dropIdentities'),
     join: remote('join'),
     install: remote('install'),
     settle: remote('settle'),

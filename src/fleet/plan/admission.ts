@@ -22,8 +22,17 @@ export type Admission = {
   | { readonly kind: 'keep' }
   | { readonly kind: 'key'; readonly isOfOtherNetwork: boolean }
   | { readonly kind: 'invitation'; readonly path: string }
-  | (Rights & { readonly kind: 'pair'; readonly name: string; readonly isReplacement: boolean })
+  | (Rights & Pairing)
 )
+
+interface Pairing {
+  readonly kind: 'pair'
+  readonly name: string
+  /** Whether another device has had that name. */
+  readonly isReplacement: boolean
+  /** Whether the SD card has the state of another device, whose identities its nodes give up. */
+  readonly isCopy: boolean
+}
 
 type Rights = Pick<WantedMachine, 'roles' | 'nodes'>
 
@@ -101,8 +110,11 @@ function planDevice(
   }
 
   const given = (roles ?? (replaced ?? device)?.roles)?.join(', ') || 'no role'
-  const what = `admit it ${replaced ? 'in place of' : 'as'} the device ${as} (${given})`
-  return { kind: 'pair', what, name: as, roles, nodes, isReplacement: replaced !== undefined }
+  const isCopy = order.replace === true && device !== undefined && device.name !== as
+  const renewal = isCopy ? `, and give its nodes other identities than those of ${device.name}` : ''
+  const what = `admit it ${replaced ? 'in place of' : 'as'} the device ${as} (${given})${renewal}`
+  const isReplacement = replaced !== undefined
+  return { kind: 'pair', what, name: as, roles, nodes, isReplacement, isCopy }
 }
 
 function planInvitation(path: string, { isBooted, keys }: Findings): Admission {

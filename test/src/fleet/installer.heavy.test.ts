@@ -8,7 +8,7 @@ import { saveUndoRecord, undoInterruptedTrial } from '../../../src/fleet/install
 import { Machine } from '../../../src/fleet/systemd/machine.ts'
 import { unitsOf } from '../../../src/fleet/systemd/systemd-units.ts'
 import { backUpUnits, restoreUnits, switchUnits } from '../../../src/fleet/systemd/unit-switch.ts'
-import { createNetworkKey } from '../../../src/index.ts'
+import { createLyre, createNetworkKey } from '../../../src/index.ts'
 import { type Changes, merge } from '../../../src/project/installed-settings.ts'
 import { ENABLED, UNITS } from '../../../src/project/machine-paths.ts'
 import { newFolder } from '../../support/folders.ts'
@@ -382,3 +382,16 @@ t.test(
     t.same(['shop@door', 'shop@light', 'shop-updates'].map(modesOfSecrets), [[0o600], [], []])
   },
 )
+
+t.test('the nodes of a copied SD card lose their identities, and keep their data', async (t) => {
+  const { root, machine, put, install } = begin(t, 'app')
+  await install(named('door'))
+  const state = `${root}/var/lib/app/door`
+  const idOf = () => createLyre({ state, interface: '127.0.0.1', networkKey: false }).stableId
+  const copied = idOf()
+  put('/var/lib/app/door/data', 'mine')
+
+  await new Installer(machine, 'app').dropIdentities()
+  t.not(idOf(), copied)
+  t.equal(machine.read('/var/lib/app/door/data'), 'mine')
+})

@@ -203,6 +203,8 @@ t.test('an SD card becomes a machine only if its keys allow that', async (t) => 
   t.throws(() => plan({}, {}, [b]), /install a --replace/, 'also after a revocation')
   t.throws(() => plan({ network: 'ours', device: '0' }, replace), /its key is revoked/)
   t.throws(() => plan({ network: 'ours', device: '2' }), /devices set b --rename a/)
+  t.match(plan({ network: 'ours', device: '2' }, replace), 'other identities than those of b')
+  t.notMatch(plan({}, replace), 'identities')
   t.throws(() => plan({ network: 'theirs' }), /ssh -t a.local sudo lyre pair/)
   t.throws(() => plan({}, replace, [], []), /ssh -t b.local sudo lyre pair/)
 })
