@@ -15,6 +15,7 @@ export interface ProgramNode {
 type ProgramProcess = Pick<NodeJS.Process, 'on' | 'off' | 'exit' | 'listenerCount'>
 
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
+type Signal = (typeof SIGNALS)[number]
 /** How long a program has for its own work after a signal has stopped its node. */
 const EXIT_MS = 2_000
 /** The same under `lyre dev`, for a program without a SIGTERM handler. Each edit waits for it. */
@@ -54,17 +55,25 @@ export async function startAsProgram(
 
   let stopped: Promise<void> | undefined
   // A handler from once() that comes before ours is already gone when ours runs.
-  const hadHandler = own.listenerCount('SIGTERM') > 0
-  const stop = () => {
-    const hasHandler = hadHandler || own.listenerCount('SIGTERM') > 1
+  const handled = SIGNALS.filter((signal) => own.listenerCount(signal) > 0)
+  const hasHandler = (signal: Signal): boolean =>
+    handled.includes(signal) || own.listenerCount(signal) > 1
+
+  const stop = (signal: Signal) => {
     const isDev = own === process && 'LYRE_DEV_NETWORK' in process.env
-    const exitMs = isDev && !hasHandler ? DEV_EXIT_MS : EXIT_MS
+    const exitMs = isDev && !hasHandler('SIGTERM') ? DEV_EXIT_MS : EXIT_MS
+    const isCuttingOff = hasHandler(signal)
+    const exit = (): void => {
+      if (isCuttingOff) console.error(describeCutOff(node.name, signal, exitMs))
+      own.exit()
+    }
+
     // Without a handler, the next signal ends the process at once, also if a disk hangs.
     setTimeout(unlisten, REPEAT_MS).unref()
     endQuietly(own)
     // The timer fires only if something else keeps the process alive, such as an interval of the
     // program.
-    stopped = node.stop().finally(() => setTimeout(own.exit, exitMs).unref())
+    stopped = node.stop().finally(() => setTimeout(exit, exitMs).unref())
   }
 
   const listenToSignals = () => {
@@ -86,6 +95,10 @@ export async function startAsProgram(
     if (stopped === undefined) throw error
   }
   if (stopped !== undefined) await stopped.then(() => own.exit())
+}
+
+function describeCutOff(name: string, signal: Signal, ms: number): string {
+  return `${name}: Lyre ends the process ${ms / 1_000} s after ${signal}, although the program has its own handler, which may not have finished. To let the program decide, pass handleSignals: false to startLyre(), and call lyre.stop() in that handler`
 }
 
 /** The processes that have got a signal. */

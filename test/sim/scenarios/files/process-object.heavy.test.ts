@@ -1,7 +1,7 @@
 /** The process of a program file: its surroundings, its nodes, and its end. */
 
 import t from 'tap'
-import { fault } from '../../../support/scenarios.ts'
+import { fault, play } from '../../../support/scenarios.ts'
 import { playFile, printedBy, writeProject } from './without-node.ts'
 
 const IDLE = 'setInterval(() => {}, 1_000)'
@@ -83,6 +83,26 @@ t.test('with handleSignals: false, the node runs until the program stops it', as
     process.on('SIGTERM', () => setTimeout(() => { console.log('saved'); lyre.stop() }, 3_000))`
   const more = (_, { copies }) => setTimeout(() => copies[0].kill(), 1_000)
   t.same((await playFile(writeProject(t, main), { more })).output, ['saved', 'stops'])
+})
+
+t.test('Lyre says when it ends a process that has its own handler of the signal', async (t) => {
+  const printedAfter = async (signal) => {
+    const main = `${START}; await startLyre(); process.on('SIGTERM', () => {}); setInterval(() => {}, 500)`
+    const file = writeProject(t, main)
+    const lines = []
+    await play(
+      ({ program, always }) => {
+        const { copies } = program('ada', file)
+        always('nothing', () => true)
+        setTimeout(() => copies[0].kill(signal), 1_000)
+      },
+      [],
+      { watch: { output: ({ text }) => lines.push(text) }, calmMs: 5_000 },
+    )
+    return lines
+  }
+  t.match(await printedAfter('SIGTERM'), [/2 s after SIGTERM.*handleSignals: false/])
+  t.same(await printedAfter('SIGINT'), [])
 })
 
 t.test(
