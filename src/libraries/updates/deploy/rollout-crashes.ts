@@ -12,11 +12,12 @@ export class RolloutCrashes {
 
   constructor(id: string, installations: readonly Installation[]) {
     this.#id = id
-    // A program that crashes in the version that it runs already will go on doing that.
+    // If all machines run the version already, its crashes cannot spread any further.
+    const isEverywhere = installations.every(({ versions }) => versions?.[0]?.id === id)
     const counts = installations.flatMap((machine) =>
       this.#list([machine]).map(({ key, count }): [string, number] => [
         key,
-        machine.versions?.[0]?.id === id ? Number.POSITIVE_INFINITY : count,
+        isEverywhere ? Number.POSITIVE_INFINITY : count,
       ]),
     )
     this.#before = new Map(counts)
