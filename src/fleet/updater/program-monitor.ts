@@ -5,7 +5,7 @@ import type { RunFacts } from '../../../protocol/updates/facts.ts'
 import { tickOf } from '../../base/tick-loops.ts'
 import type { Lyre } from '../../index.ts'
 import type { Program } from '../../project/installed-settings.ts'
-import { unitOf } from '../../project/machine-paths.ts'
+import { ENABLED, unitOf, updatesUnitOf } from '../../project/machine-paths.ts'
 import { ownLocationIn } from '../common/output-tail.ts'
 import { readKeptNodes, saveKeptNodes } from '../systemd/kept-nodes.ts'
 import { exhaustsMemory } from '../systemd/memory-pressure.ts'
@@ -157,7 +157,7 @@ class ProgramMonitor {
     this.memoryBytes = seen?.memoryBytes ?? 0
     const reports = seen === undefined ? [] : await this.#checkHealth(run, seen, isLargest)
     if (!isOnTrial && (run.isStopped || run.awaitsRestart)) reports.push(...this.#reportMissing())
-    reports.push(...this.#reportCrashes())
+    reports.push(...this.#reportDisabled(), ...this.#reportCrashes())
     const events = [this.#crash, this.#restart]
     return [...reports, ...events.flatMap((one) => (one && now < one.endsAt ? [one.report] : []))]
   }
@@ -168,6 +168,15 @@ class ProgramMonitor {
     if (program.kind === undefined) return []
     const text = `the program ${program.name} does not run: see why with lyre output, or start it with lyre restart`
     return [['monitor-failed', text, { subject: program.name }]]
+  }
+
+  /** `lyre restart` starts a disabled unit, but the next boot does not. */
+  #reportDisabled(): Report[] {
+    const { machine, app } = this.#installed
+    const enabled = machine.list(ENABLED)
+    if (enabled.includes(this.#unit) || !enabled.includes(updatesUnitOf(app))) return []
+    const text = `${this.#unit} is disabled, so it will not start after a reboot: enable it with lyre install`
+    return [['monitor-failed', text, { subject: `the start of ${this.#unit}` }]]
   }
 
   #reportCrashes(): Report[] {

@@ -4,6 +4,7 @@ import { mkdirSync, rmSync, symlinkSync } from 'node:fs'
 import t from 'tap'
 import { setInternals } from '../../../src/base/internals.ts'
 import { monitorPrograms } from '../../../src/fleet/updater/program-monitor.ts'
+import { ENABLED, unitOf } from '../../../src/project/machine-paths.ts'
 import { parseMemoryMax, parseRestartBlocked } from '../../../src/project/setting-parsers.ts'
 import { createPi } from '../../support/installed-programs.ts'
 import { NEEDS_PROC } from '../../support/platform.ts'
@@ -229,3 +230,15 @@ t.test(
     t.equal(await problemsWith(10, 50_000), '', 'another process is the cause')
   },
 )
+
+t.test('a program whose unit is disabled is a problem, although it runs', NEEDS_PROC, async (t) => {
+  const pi = createPi(t, {})
+  const after = watch(pi)
+  await pi.installed.machine.write(`${ENABLED}/app-updates.service`, '')
+  t.match(await after(1), /is disabled, so it will not start after a reboot/)
+  await pi.installed.machine.write(
+    `${ENABLED}/${unitOf('app', pi.installed.settings.programs[0])}`,
+    '',
+  )
+  t.equal(await after(1), '')
+})
