@@ -2,6 +2,7 @@
 // exports if a program needs only a node.
 
 import { captureSite } from './base/call-site.ts'
+import { hideOwnSecrets } from './base/secret-redaction.ts'
 import { systemHost } from './host/system/index.ts'
 import { startAsProgram } from './host/system/signal-handling.ts'
 import { hasUserKey, userKeyFile, userVariables } from './host/system/user-key-path.ts'
@@ -19,6 +20,7 @@ import type { NetworkKey } from './node/security/network-key.ts'
  * @throws UsageError if an option is wrong.
  */
 export function createLyre(options: LyreOptions = {}): Lyre {
+  hideOwnSecrets(userVariables)
   const lyre = new Lyre(withDevNetwork(options, userVariables), systemHost)
   if (options.networkKey === undefined) {
     warnOfIgnoredKey(lyre, captureSite(createLyre), () => hasKey(userVariables, hasUserKey))

@@ -38,6 +38,36 @@ const RUN_LENGTH_MIN = 16
  */
 const NOISE_MIN = { anywhere: 13, alone: 7, token: 2 }
 
+/** Shorter values, such as 1 or true, are no secrets, and would garble a message. */
+const VALUE_LENGTH_MIN = 6
+/** An installed program finds the names of its secrets here, with commas between them. */
+export const SECRETS_VARIABLE = 'LYRE_SECRETS'
+
+type Variable = readonly [name: string, value: string]
+
+let ownSecrets: readonly Variable[] = []
+
+/** Lets hideSecrets() hide the secrets that this process has got from its project file. */
+export function hideOwnSecrets(variables: Readonly<Record<string, string | undefined>>): void {
+  const names = variables[SECRETS_VARIABLE]?.split(',') ?? []
+  ownSecrets = names.map((name) => [name, variables[name] ?? ''])
+}
+
+/**
+ * Replaces each value with `$NAME`, also as JSON prints it. It goes line by line, because the
+ * journal splits a PEM key.
+ */
+export function hideValues(output: string, variables: readonly Variable[]): string {
+  return variables
+    .flatMap(([name, value]) => value.split('\n').map((line) => ({ name, line: line.trim() })))
+    .flatMap(({ name, line }) =>
+      [line, JSON.stringify(line).slice(1, -1)].map((form) => ({ name, form })),
+    )
+    .filter(({ form }) => form.length >= VALUE_LENGTH_MIN)
+    .sort((one, other) => other.form.length - one.form.length)
+    .reduce((text, { name, form }) => text.replaceAll(form, () => `$${name}`), output)
+}
+
 /**
  * Replaces everything in a text that may be a network key or the token of a page. Lyre's error
  * messages are already redacted.
@@ -45,7 +75,10 @@ const NOISE_MIN = { anywhere: 13, alone: 7, token: 2 }
  */
 export function hideSecrets(text: string, known: readonly string[] = []): string {
   return known
-    .reduce((rest, secret) => (secret === '' ? rest : rest.replaceAll(secret, HIDDEN)), text)
+    .reduce(
+      (rest, secret) => (secret === '' ? rest : rest.replaceAll(secret, HIDDEN)),
+      hideValues(text, ownSecrets),
+    )
     .replace(LABELLED, `$1${HIDDEN}`)
     .replace(WRAPPED, HIDDEN)
     .replace(RUN, (run) => (isRandom(run) ? HIDDEN + punctuationAfter(run) : run))

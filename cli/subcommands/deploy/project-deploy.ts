@@ -14,6 +14,8 @@ import { defaultName } from '../../shared/user-identity.ts'
 import type { InstallFlags } from '../install/flags.ts'
 import { createOperator, runOverSsh } from '../install/terminal-operator.ts'
 import { wantedByProject } from '../install/wanted-state.ts'
+import { WAIT_MS } from '../programs/program-visit.ts'
+import { restartProgram } from '../programs/restart.ts'
 
 /** The flags of `lyre deploy` that concern a project. */
 export interface ProjectFlags extends NodeSettings, DeployOrder {
@@ -58,6 +60,13 @@ export function createProjectDeploy(
       const answered = installFlagsOf({ ...flags, ...answers })
       const wanted = { ...wantedByProject({ ...project, data }, answered, names), facts }
       return runOverSsh(wanted, answered, io, visit, changeMachines)
+    },
+
+    async restart(machine, program) {
+      const { group, name, state, mailboxPort, ...settings } = flags
+      return (
+        (await restartProgram({ ...settings, wait: WAIT_MS }, io, `${machine}/${program}`)) === 0
+      )
     },
 
     compareSecrets: (names, record) =>

@@ -17,7 +17,7 @@ import { type Visit, visit } from '../../shared/subcommand-runner.ts'
 import { type Selection, targetsIn } from './targets.ts'
 import { CLIENT_HEADER, UpdaterClient } from './updater-client.ts'
 
-const WAIT_MS = 4_000
+export const WAIT_MS = 4_000
 
 export type ProgramSettings = NodeSettings & WaitSettings
 

@@ -29,10 +29,15 @@ Examples:
 Exit codes: 0: it runs again; 1: it crashed, or the machine refused or is
 missing; 2: wrong usage.`,
   )
-  subcommand.setAction(run)
+  subcommand.setAction(restartProgram)
 }
 
-function run(settings: ProgramSettings, io: ProcessIo, target: string): Promise<number> {
+/** @returns the exit code. */
+export function restartProgram(
+  settings: ProgramSettings,
+  io: ProcessIo,
+  target: string,
+): Promise<number> {
   return visitPrograms({ ...settings, targets: [target] }, io, async (visit) => {
     const found = await findPrograms(visit)
     const exact = found.filter((program) => labelOf(program) === target)

@@ -7,6 +7,7 @@ import type { Operator } from '../laptop/operator.ts'
 import { askAboutSecrets, askAboutUnconfirmed } from '../laptop/questions.ts'
 import type { SecretRecord } from '../laptop/secret-record.ts'
 import { announcedIdOf } from '../plan/secret-ids.ts'
+import { describeOverride } from '../plan/secrets.ts'
 import { type Answers, type MachineSecret, machineSecretsOf, replacedOn } from '../plan/wanted.ts'
 import type { DeployOrder } from './deploy-plan.ts'
 
@@ -87,8 +88,7 @@ function warnOfOverrides(
 ): void {
   for (const [name, { overrides }] of record.local) {
     if (overrides === undefined || !all.some((one) => one.name === name)) continue
-    const text = `${name} of your environment overrides another value in ${overrides}: to use that, unset the variable`
-    operator.warn(sanitize(text))
+    operator.warn(sanitize(describeOverride(name, overrides)))
   }
 }
 

@@ -24,18 +24,22 @@ export function showWarnings(reporter: Reporter, project: Project, verdict: Fina
   }
 }
 
-/** @param failures at least one. */
+/**
+ * @param failures at least one.
+ * @param lasting what the deploy has changed beside the code.
+ */
 export function errorOf(
   project: Project,
   failures: readonly Finding[],
   rollout: Rollout,
+  lasting: readonly string[],
 ): RolloutError {
   const missing = failures.flatMap((one) => (one.kind === 'machine-absent' ? one.machine : []))
   const others = failures.filter(({ kind }) => kind !== 'machine-absent')
   const sentences = [
     ...(missing.length > 0 ? [describeAbsent(project, missing)] : []),
     ...(others.length > 0
-      ? [`the code is deployed, but ${describeFailures(project, others, rollout)}`]
+      ? [`the code is deployed, but ${describeFailures(project, others, rollout, lasting)}`]
       : []),
   ]
   return new RolloutError(sentences.join('. Also, '), { ...rollout, missing })
@@ -46,13 +50,17 @@ export function describeFailures(
   project: Project,
   failures: readonly Finding[],
   { isUnchanged }: Pick<Rollout, 'isUnchanged'> = {},
+  lasting: readonly string[] = [],
 ): string {
   const text = failures.map((one) => describeFinding(one, project)).join('; ')
   const isCaused = failures.some((one) => consequenceOf(one, 'deploy') === 'new')
   if (!isCaused) return text
   // Going back changes only code, so it would undo an earlier deploy in place of this one.
   if (isUnchanged) return `${text}. If new settings are the cause, deploy the earlier ones`
-  return `${text}. To return to the previous version, run: ${commandFor(project, 'deploy', '--back')}`
+
+  const others = lasting.join(' or ')
+  const cause = others && ` The cause may also be ${others}, which going back keeps.`
+  return `${text}.${cause} To return to the previous version, run: ${commandFor(project, 'deploy', '--back')}`
 }
 
 /** Explains the end of a rollout that has passed on all machines that are here. */

@@ -25,7 +25,7 @@ import type { Mesh, Operator } from '../laptop/operator.ts'
 import type { Outcome } from '../laptop/run.ts'
 import { SecretRecord } from '../laptop/secret-record.ts'
 import { describeDifferences } from '../plan/comparison.ts'
-import { type Answers, machineSecretsOf } from '../plan/wanted.ts'
+import { type Answers, machineSecretsOf, replacedOn } from '../plan/wanted.ts'
 import { assess } from '../verdict/assess.ts'
 import type { Finding } from '../verdict/findings.ts'
 import { RECOVERY_MS } from '../verdict/node-findings.ts'
@@ -47,6 +47,11 @@ export interface DeployContext {
   readonly facts: VersionFacts
   /** Installs machines over ssh. */
   install(names: readonly string[], answers: Answers): Promise<Outcome>
+  /**
+   * Starts a program as `lyre restart` does, which also prints a failure.
+   * @returns whether it runs.
+   */
+  restart(machine: string, program: string): Promise<boolean>
   /** Runs compareSecrets() on machines. */
   compareSecrets(
     names: readonly string[],
@@ -54,7 +59,9 @@ export interface DeployContext {
   ): Promise<ReadonlyMap<string, Installation['secretIds']>>
 }
 
-/** The deploy has ended before its rollout, because of a machine that it has installed. */
+/**
+ * The deploy has ended because of a machine that it has installed, or a program that it started.
+ */
 export class SettingsError extends Error {}
 
 export class ProjectDeploy {
@@ -67,7 +74,10 @@ export class ProjectDeploy {
   #before: readonly Finding[] = []
   /** What the machines announced then. */
   #installations: readonly Installation[] = []
-  #hasInstalled = false
+  /** The machines whose programs this deploy starts again. */
+  readonly #restarted = new Set<string>()
+  /** What going back would not undo, such as `the secret TOKEN`. */
+  readonly #lasting: string[] = []
 
   constructor(project: Project, context: DeployContext) {
     this.#context = context
@@ -92,7 +102,13 @@ export class ProjectDeploy {
     const expect = plan.expected
     if (this.#record === undefined) {
       await this.#confirmStopped(this.#installations)
-      return await deployBack(lyre, group, { ...stages, name, expect })
+      let isTold = false
+      const onRollout = (rollout: Rollout): void => {
+        if (!isTold) this.#warnOfChangesSince(rollout.id)
+        isTold = true
+        stages.onRollout?.(rollout)
+      }
+      return await deployBack(lyre, group, { ...stages, name, expect, onRollout })
     }
 
     await this.#checkCode()
@@ -100,7 +116,7 @@ export class ProjectDeploy {
     if (!order.codeOnly) await this.#bringSettings(plan, this.#record)
     await addRules(mesh, operator, project)
 
-    return await runDeploy(withFolderName(localStore(lyre.disk), folder, name), lyre, {
+    const rollout = await runDeploy(withFolderName(localStore(lyre.disk), folder, name), lyre, {
       ...stages,
       ...version,
       group,
@@ -110,14 +126,14 @@ export class ProjectDeploy {
       hasAbsent: project.machines.some((machine) => !expect.includes(machine.name)),
       beforeOffer: (machines) => this.#confirmStopped(machines),
     })
+    await this.#startStopped(expect)
+    return rollout
   }
 
   /** @throws RolloutError unless `lyre status` would pass, apart from what was wrong before. */
   async verify(rollout: Rollout): Promise<void> {
     const project = this.#project
     const { mesh, order } = this.#context
-    if (order.back) this.#warnOfChangesSince(rollout.id)
-
     const verdict = await awaitVerdict(mesh, this.#subject, {
       command: order.back ? 'back' : order.codeOnly ? 'codeOnly' : 'deploy',
       before: this.#before,
@@ -126,7 +142,7 @@ export class ProjectDeploy {
     })
     showWarnings(mesh, project, verdict)
     if (verdict.failures.length === 0) {
-      const isIdle = rollout.isUnchanged && !this.#hasInstalled
+      const isIdle = rollout.isUnchanged && this.#restarted.size === 0
       if (isIdle) mesh.print('nothing to do, so no program has restarted')
       return
     }
@@ -134,7 +150,7 @@ export class ProjectDeploy {
     // An install of this deploy may have brought the code before the rollout.
     const { isUnchanged, ...changed } = rollout
     const isCodeNew = isUnchanged && (await this.#hasCodeChanged())
-    throw errorOf(project, verdict.failures, isCodeNew ? changed : rollout)
+    throw errorOf(project, verdict.failures, isCodeNew ? changed : rollout, this.#lasting)
   }
 
   async #hasCodeChanged(): Promise<boolean> {
@@ -187,9 +203,14 @@ export class ProjectDeploy {
     const { answers, lacking } = await decideSecrets(context, order, plan.ready, differing)
 
     const names = [...new Set([...differing, ...lacking])]
+    const sent = machineSecretsOf(plan.ready).filter(
+      ({ machine, name }) => names.includes(machine) && replacedOn(machine, answers).includes(name),
+    )
+    if (differing.length > 0) this.#lasting.push('the new settings')
+    this.#lasting.push(...new Set(sent.map(({ name }) => `the new value of the secret ${name}`)))
     if (names.length > 0) await this.#install(names, answers)
     const all = machineSecretsOf(this.#project.machines)
-    record.settle(all.filter(({ name }) => answers.keepSecret?.includes(name)))
+    record.decline(all.filter(({ name }) => answers.keepSecret?.includes(name)))
   }
 
   async #askToApply({ differing: machines, refusal }: DeployPlan): Promise<void> {
@@ -219,7 +240,6 @@ export class ProjectDeploy {
   async #install(names: readonly string[], answers: Answers): Promise<void> {
     const { mesh, install } = this.#context
     await this.#confirmStopped(this.#installations.filter(({ peer }) => names.includes(peer.name)))
-    this.#hasInstalled = true
     const { exitCode, installed } = await install(names, answers)
     const stopped = 'the deploy has stopped, and no further machine gets this version'
     if (exitCode !== 0) throw new SettingsError(stopped)
@@ -232,16 +252,44 @@ export class ProjectDeploy {
     const wait = { command: 'turn', before: this.#before, longMs: 0, concerns } as const
     const { failures } = await awaitVerdict(mesh, { ...this.#subject, installed }, wait)
     if (failures.length > 0)
-      throw new SettingsError(sanitize(`${stopped}: ${describeFailures(this.#project, failures)}`))
+      throw new SettingsError(
+        sanitize(`${stopped}: ${describeFailures(this.#project, failures, {}, this.#lasting)}`),
+      )
+  }
+
+  /** Unchanged code restarts nothing, but the project file says that its programs run. */
+  async #startStopped(names: readonly string[]): Promise<void> {
+    const machines = this.#installations.filter(
+      (one) =>
+        names.includes(one.peer.name) &&
+        !this.#restarted.has(one.peer.name) &&
+        stoppedOn(one).length > 0,
+    )
+    await this.#confirmStopped(machines)
+
+    for (const machine of machines) {
+      const { name } = machine.peer
+      for (const program of stoppedOn(machine)) {
+        if (!(await this.#context.restart(name, program)))
+          throw new SettingsError(
+            sanitize(`the code is deployed, but ${program} does not run on ${name}`),
+          )
+        this.#before = this.#before.filter(
+          (one) =>
+            one.kind !== 'machine-problem' ||
+            one.machine !== name ||
+            one.problem.subject !== program,
+        )
+      }
+    }
   }
 
   /** @throws UsageError if the user wants the programs that somebody has stopped to stay so. */
   async #confirmStopped(machines: readonly Installation[]): Promise<void> {
     const { mesh, operator, order } = this.#context
-    const stopped = machines.flatMap(({ peer, runs = [] }) =>
-      runs.flatMap(({ program, state }) =>
-        state === 'stopped' ? `${program} on ${peer.name}` : [],
-      ),
+    for (const { peer } of machines) this.#restarted.add(peer.name)
+    const stopped = machines.flatMap((one) =>
+      stoppedOn(one).map((program) => `${program} on ${one.peer.name}`),
     )
     if (stopped.length === 0) return
 
@@ -259,9 +307,13 @@ export class ProjectDeploy {
       if (differences.length === 0) continue
       this.#context.mesh.warn(
         sanitize(
-          `settings have changed since that version, and stay: ${peer.name} ${differences.join(', ')}. To restore them too, deploy the earlier ${basename(this.#project.file)}`,
+          `settings have changed since that version, and stay: ${peer.name} ${differences.join(', ')}. If it needs the settings of its first deploy, deploy the earlier ${basename(this.#project.file)}`,
         ),
       )
     }
   }
+}
+
+function stoppedOn({ runs = [] }: Installation): string[] {
+  return runs.filter(({ state }) => state === 'stopped').map(({ program }) => program)
 }

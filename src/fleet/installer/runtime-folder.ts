@@ -5,6 +5,7 @@
 import { statSync } from 'node:fs'
 import { chmod, copyFile, mkdir, readFile, symlink, writeFile } from 'node:fs/promises'
 import { dirname } from 'node:path'
+import { SECRETS_VARIABLE } from '../../base/secret-redaction.ts'
 import { TEXT_OPTIONS } from '../../node/flag-options.ts'
 import type { Settings, Variable } from '../../project/installed-settings.ts'
 import {
@@ -120,7 +121,11 @@ export async function writeGeneration(
   await put(`units/${updatesUnitOf(app)}`, '')
   // Only root may read the files with variables, because those may contain passwords.
   for (const program of settings.programs) {
-    const text = variablesFile(describeProgram(app, settings, program).variables.own)
+    const { own } = describeProgram(app, settings, program).variables
+    const secrets = own.map(([name]) => name).filter((name) => new Map(settings.secrets).has(name))
+    const text = variablesFile(
+      secrets.length > 0 ? [...own, [SECRETS_VARIABLE, secrets.join()]] : own,
+    )
     await put(`units/${unitOf(app, program)}`, text, 0o600)
   }
 

@@ -1,5 +1,6 @@
 // Applies the plan of one machine, prints each step, and checks the result.
 
+import { hideValues } from '../../base/secret-redaction.ts'
 import type { Proof } from '../../libraries/files/index.ts'
 import { signVersion } from '../../libraries/files/index.ts'
 import type { Settings } from '../../project/installed-settings.ts'
@@ -8,7 +9,7 @@ import { APPS, KEYS, STATES, unitOf } from '../../project/machine-paths.ts'
 import type { CodePlan } from '../plan/code-plan.ts'
 import type { MachinePlan, RemovalPlan } from '../plan/machine-plan.ts'
 import type { Wanted } from '../plan/wanted.ts'
-import { hideValues, secretsOf } from '../systemd/hidden-values.ts'
+import { secretsOf } from '../systemd/hidden-values.ts'
 import type { Admissions } from './admissions.ts'
 import { send } from './app-upload.ts'
 import type { Arrival, Health } from './health-check.ts'

@@ -63,8 +63,13 @@ export async function lookAtSecrets(
     project && record && !order.local ? findCopies(run, project, machines, installations) : []
   const needed = copies.filter(({ id, secret }) => id === undefined || id !== record?.idOf(secret))
 
-  const hosts = (project?.machines ?? []).filter(({ name }) =>
-    needed.some(({ machine }) => machine === name),
+  // Without an id, only the values of the machines show whether that of this computer is stale.
+  const uncompared = lackedIn(run, machines)
+    .filter(({ secret }) => !order.local && record?.local.has(secret) && !record.idOf(secret))
+    .flatMap(({ secret }) => holdersOf(secret, installations))
+  const hosts = (project?.machines ?? []).filter(
+    ({ name }) =>
+      !settings.has(name) && [...needed, ...uncompared].some(({ machine }) => machine === name),
   )
   await Promise.allSettled(
     hosts.map(async ({ name, ssh }) => {
@@ -77,30 +82,43 @@ export async function lookAtSecrets(
   const isConfirmed = ({ program, secret }: RunningCopy): boolean =>
     copies.some((one) => one.program === program && one.secret === secret && !needed.includes(one))
   const unread = needed.filter((one) => one.id && !settings.has(one.machine) && !isConfirmed(one))
-  const stale = record && !order.local ? findStale(record, installations) : []
+  const stale = record && !order.local ? findStale(record, installations, settings) : []
   return { settings, unread, stale, ids: secretIdsFor(record, [...settings.values()]) }
 }
 
-/** The secrets whose value here was once sent or compared, and that now have only other values. */
-function findStale(record: SecretRecord, installations: readonly Installation[]): MachineSecret[] {
-  return [...record.local.keys()].flatMap((name) => {
+/**
+ * The machines that have another value than this computer, unless one has the same.
+ * @param settings those of the machines that were read over ssh.
+ */
+function findStale(
+  record: SecretRecord,
+  installations: readonly Installation[],
+  settings: ReadonlyMap<string, Changes>,
+): MachineSecret[] {
+  return [...record.local].flatMap(([name, { value }]) => {
     const id = record.idOf(name)
-    const holders = installations
-      .map(({ peer }) => ({ machine: peer.name, name }))
-      .filter((one) => announcedIdOf(one, installations) !== undefined)
-    const isCurrent = holders.some((one) => announcedIdOf(one, installations) === id)
-    return id === undefined || isCurrent ? [] : holders
+    const holders = holdersOf(name, installations)
+    const isCurrent = holders.some(
+      (one) =>
+        announcedIdOf(one, installations) === id ||
+        new Map(settings.get(one.machine)?.secrets).get(name) === value,
+    )
+    return isCurrent ? [] : [...holders, ...record.declined.filter((one) => one.name === name)]
   })
 }
 
-/** The copies outside the run that have a secret which a machine of the run lacks. */
-function findCopies(
+function holdersOf(name: string, installations: readonly Installation[]): MachineSecret[] {
+  return installations
+    .map(({ peer }) => ({ machine: peer.name, name }))
+    .filter((one) => announcedIdOf(one, installations) !== undefined)
+}
+
+/** The secrets for which the machines of a run have no value yet, and get none by order. */
+function lackedIn(
   { wanted }: Run,
-  project: Project,
   machines: readonly SeenMachine[],
-  installations: readonly Installation[],
-): RunningCopy[] {
-  const lacked = machines.flatMap(({ machine, findings }) =>
+): Pick<RunningCopy, 'program' | 'secret'>[] {
+  return machines.flatMap(({ machine, findings }) =>
     (machine.described?.machine.programs ?? []).flatMap(({ name: program, secrets }) =>
       secrets
         .filter((secret) => !new Map(findings.settings.secrets).has(secret))
@@ -108,11 +126,19 @@ function findCopies(
         .map((secret) => ({ program, secret })),
     ),
   )
+}
 
+/** The copies outside the run that have a secret which a machine of the run lacks. */
+function findCopies(
+  run: Run,
+  project: Project,
+  machines: readonly SeenMachine[],
+  installations: readonly Installation[],
+): RunningCopy[] {
   const others = project.machines.filter(
     ({ name }) => !machines.some((one) => one.machine.name === name),
   )
-  return lacked.flatMap(({ program, secret }) =>
+  return lackedIn(run, machines).flatMap(({ program, secret }) =>
     others.flatMap(({ name: machine, programs }) => {
       const { services = [] } = installations.find(({ peer }) => peer.name === machine) ?? {}
       const hasIt = services.some(

@@ -25,9 +25,15 @@ import { readKey } from './key-file.ts'
 import { readLocalSecrets } from './local-secrets.ts'
 import type { Operator } from './operator.ts'
 
+interface Entry extends MachineSecret {
+  readonly digest: string
+  /** Whether the machine has kept another value, because the user has declined to send this one. */
+  readonly isDeclined?: true
+}
+
 interface Stored {
   readonly salt: string
-  readonly entries: readonly (MachineSecret & { readonly digest: string })[]
+  readonly entries: readonly Entry[]
   /** The values that this computer has sent or compared. A record of 0.7 has none. */
   readonly values: readonly {
     readonly name: string
@@ -116,6 +122,26 @@ export class SecretRecord {
 
   /** From now on, only another value than the present one is a change. */
   settle(secrets: readonly (MachineSecret & { readonly id?: string | undefined })[]): void {
+    this.#settle(secrets, false)
+  }
+
+  /** Like settle(), for machines that keep another value. */
+  decline(secrets: readonly MachineSecret[]): void {
+    this.#settle(secrets, true)
+  }
+
+  /** The machines for which the user has declined the present value of a secret. */
+  get declined(): MachineSecret[] {
+    const { salt, entries } = this.#read()
+    return entries
+      .filter(({ name, digest, isDeclined }) => isDeclined && digest === this.#digestOf(name, salt))
+      .map(({ machine, name }) => ({ machine, name }))
+  }
+
+  #settle(
+    secrets: readonly (MachineSecret & { readonly id?: string | undefined })[],
+    isDeclined: boolean,
+  ): void {
     const former = this.#read()
     const { salt } = former
     const entries = new Map(former.entries.map((one) => [`${one.name} ${one.machine}`, one]))
@@ -124,7 +150,11 @@ export class SecretRecord {
     for (const { machine, name, id } of secrets.filter((one) => this.local.has(one.name))) {
       const digest = this.#digestOf(name, salt)
       const key = `${name} ${digest}`
-      entries.set(`${name} ${machine}`, { machine, name, digest })
+      const last = entries.get(`${name} ${machine}`)
+      // Only the id of a machine's own value shows that it has got this one after all.
+      const staysDeclined = id === undefined && last?.isDeclined && last.digest === digest
+      const marks = (isDeclined || staysDeclined) && ({ isDeclined: true } as const)
+      entries.set(`${name} ${machine}`, { machine, name, digest, ...marks })
       values.set(key, { name, digest, id: id ?? values.get(key)?.id ?? createSecretId() })
     }
 

@@ -120,7 +120,7 @@ export class Turns {
     const { secretRecord: record } = this.#look
     const { keepSecret = [] } = this.#run.wanted.order
     record?.learn(machine.name, settings)
-    record?.settle(
+    record?.decline(
       machineSecretsOf(entriesOf([machine])).filter(({ name }) => keepSecret.includes(name)),
     )
   }

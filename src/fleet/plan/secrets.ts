@@ -15,7 +15,7 @@ export interface SecretSources {
   readonly fleet?: ReadonlyMap<string, Changes> | undefined
   /** The copies whose values are unknown, so that those of this computer may be stale. */
   readonly unread?: readonly RunningCopy[] | undefined
-  /** The machines that have replaced a value which this computer still has. */
+  /** The machines that have, or were left with, another value than this computer. */
   readonly stale?: readonly MachineSecret[] | undefined
   /** Whether the machine has a new SD card, so that its former values are gone. */
   readonly isReplaced?: boolean | undefined
@@ -81,6 +81,7 @@ export function planSecrets(
         plan.warnings.push(
           `only the former SD card had the secret ${name}, so nothing shows whether the value in ${own.source} is the newest: if a colleague has changed it, they have to send it again with --replace-secret ${name}`,
         )
+      if (own.overrides) plan.warnings.push(describeOverride(name, own.overrides))
       if (own.warning) plan.warnings.push(own.warning)
       plan.secrets.push([name, own.value])
       plan.steps.push(`send the secret ${name} from ${own.source}`)
@@ -108,6 +109,10 @@ export function planSecrets(
   }
 
   return plan
+}
+
+export function describeOverride(name: string, source: string): string {
+  return `${name} of your environment overrides another value in ${source}: to use that, unset the variable`
 }
 
 function isOnlyHolder(secret: string, { project, machine }: Described): boolean {

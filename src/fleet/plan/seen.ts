@@ -28,7 +28,7 @@ export interface SeenSecrets {
   readonly settings: ReadonlyMap<string, Changes>
   /** The copies whose values could not be read, and may differ from those of this computer. */
   readonly unread: readonly RunningCopy[]
-  /** The machines that have replaced a value which this computer still has. */
+  /** The machines that have, or were left with, another value than this computer. */
   readonly stale: readonly MachineSecret[]
   readonly ids: SecretIds
 }

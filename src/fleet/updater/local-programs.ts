@@ -1,7 +1,8 @@
 // Reads and restarts the programs of an installation through systemd.
 
+import { hideValues } from '../../base/secret-redaction.ts'
 import { unitOf } from '../../project/machine-paths.ts'
-import { hideValues, secretsOf } from '../systemd/hidden-values.ts'
+import { secretsOf } from '../systemd/hidden-values.ts'
 import { readJournal } from '../systemd/journal.ts'
 import { Services } from '../systemd/service-monitor.ts'
 import type { InstalledApp } from './installed-app.ts'

@@ -17,6 +17,9 @@ export function describeFinding(finding: Finding, project: Project | undefined):
   return describe(finding, { project, file, command })
 }
 
+const WRITE_ADVICE =
+  '. A program can write only to HOME, /tmp and the paths of "data" and "writable". If it saves a file by renaming another, list their folder there'
+
 interface Words {
   readonly project: Project | undefined
   /** The name of the project file. */
@@ -96,5 +99,6 @@ function describeReport({
   node,
   problem,
 }: Extract<Finding, { readonly problem: unknown }>): string {
-  return `${node}: ${problem.text} [${problem.code}]`
+  const advice = /^(EACCES|EROFS)\b/.test(problem.cause ?? '') ? WRITE_ADVICE : ''
+  return `${node}: ${problem.text} [${problem.code}]${advice}`
 }

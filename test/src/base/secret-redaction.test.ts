@@ -5,6 +5,7 @@ import { readFileSync } from 'node:fs'
 import { inspect } from 'node:util'
 import t from 'tap'
 import { encodeZ85 } from '../../../protocol/index.ts'
+import { hideOwnSecrets } from '../../../src/base/secret-redaction.ts'
 import { createLyre, hideSecrets, NetworkError, UsageError } from '../../../src/index.ts'
 
 const HIDDEN = '[hidden: may be a secret]'
@@ -80,4 +81,18 @@ t.test('no option of a node repeats a key', async (t) => {
       t.notOk(inspect(error).includes(SECRET), option)
     }
   }
+})
+
+t.test('the secrets of an installed program are hidden by their names, also in JSON', async (t) => {
+  hideOwnSecrets({
+    LYRE_SECRETS: 'HOOK,PIN',
+    HOOK: 'hooks.example/a\\b',
+    PIN: '1',
+    ROOM: 'kitchen',
+  })
+  t.teardown(() => hideOwnSecrets({}))
+  t.equal(
+    hideSecrets('1 kitchen hooks.example/a\\b {"url":"hooks.example/a\\\\b"}'),
+    '1 kitchen $HOOK {"url":"$HOOK"}',
+  )
 })

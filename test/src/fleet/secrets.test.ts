@@ -196,3 +196,35 @@ t.test('a new SD card is warned if no other machine can confirm its secret', asy
   t.same(warningsWith([machine], ['PIN']), [])
   t.same(warningsWith(machines), [])
 })
+
+/** Plans the secret of another program on a machine that has no value yet. */
+async function planFurther(site, record) {
+  const { project, open } = site
+  const machine = { ...machines[1], programs: [{ name: 'fan', secrets: ['PIN'] }] }
+  const run = {
+    wanted: { project, order: {} },
+    operator: { signal: new AbortController().signal },
+    open,
+  }
+  const seen = [
+    { machine: { name: 'b', described: { project, machine } }, findings: { settings: {} } },
+  ]
+  const { stale } = await lookAtSecrets(run, record, seen, site.announced())
+  return planSecrets({ project, machine }, {}, { local: record.local, replaced: [], stale }).secrets
+}
+
+t.test('a value that was never compared reaches a further program only if it runs', async (t) => {
+  const site = begin(t, { a: ['running', '1'] })
+  await t.rejects(planFurther(site, site.recordWith('stale')), /a has another value/)
+  t.same(await planFurther(site, site.recordWith('running')), [['PIN', 'running']])
+})
+
+t.test('a value that the user has declined reaches no new SD card', async (t) => {
+  const site = begin(t)
+  const record = site.recordWith('for-tests')
+  record.decline([A])
+  record.learn('a', { secrets: [['PIN', 'real']] })
+  await t.rejects(planFurther(site, record), /--replace-secret PIN/)
+  record.learn('a', { secrets: [['PIN', 'for-tests']], secretIds: { PIN: '1' } })
+  t.same(await planFurther(site, record), [['PIN', 'for-tests']])
+})

@@ -1,10 +1,11 @@
 /** How the project file becomes the settings of a machine, and how the two are compared. */
 
 import t from 'tap'
+import { hideValues } from '../../../src/base/secret-redaction.ts'
 import { readLocalSecrets } from '../../../src/fleet/laptop/local-secrets.ts'
 import { differencesOf, settingsFactsOf } from '../../../src/fleet/plan/settings-facts.ts'
 import { planSettings } from '../../../src/fleet/plan/settings-plan.ts'
-import { hideValues, secretsOf } from '../../../src/fleet/systemd/hidden-values.ts'
+import { secretsOf } from '../../../src/fleet/systemd/hidden-values.ts'
 import { unitsOf } from '../../../src/fleet/systemd/systemd-units.ts'
 import {
   type Changes,

@@ -1,6 +1,8 @@
 /** What the deploy of a project waits for, what stops it, and what it leaves running. */
 
 import t from 'tap'
+import { asVisitor } from '../../../../src/fleet/common/visitor-headers.ts'
+import { servePrograms } from '../../../../src/fleet/updater/program-server.ts'
 import { begin, POSIX } from '../../../support/project-site.ts'
 
 t.test('a problem that clears within a minute is named, and fails no deploy', POSIX, async (t) => {
@@ -93,8 +95,28 @@ t.test('a deploy names a stopped program before it starts it', POSIX, async (t) 
   const { command, announce } = await begin(t)
   await command('deploy', 'one', 1)
   announce('b', { state: 'stopped' })
-  t.notMatch((await command('deploy', 'one', 2)).errors, /stopped by hand/)
   t.match(await command('deploy', 'two'), { code: 0, errors: /stopped by hand: fan on b/ })
+})
+
+t.test('the same bytes start a stopped program, and fail if that fails', POSIX, async (t) => {
+  const { site, command, announce } = await begin(t)
+  await command('deploy', 'one', 1)
+  announce('b', { state: 'stopped' })
+  let restart = async () => {}
+  const programs = { app: 'app', names: ['fan'], isOnTrial: () => false }
+  const options = asVisitor({ name: 'b', networkKey: site.networkKey })
+  const updater = site.simulation.createLyre(options, { machine: 'b' })
+  servePrograms(updater, { ...programs, restart: () => restart() })
+  await updater.start()
+
+  t.match(await command('deploy', 'one', 2), {
+    code: 0,
+    errors: /by hand: fan on b/,
+    text: /runs again/,
+  })
+  t.same(site.tried, ['a one', 'b one'])
+  restart = () => Promise.reject(new Error('it has crashed'))
+  t.match(await command('deploy', 'one', 3), { code: 1, errors: /fan does not run on b/ })
 })
 
 t.test('status forgets a crash loop that a new version has ended', POSIX, async (t) => {
