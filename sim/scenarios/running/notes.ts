@@ -1,0 +1,55 @@
+// What a run notices about its programs that fails nothing: warnings, a hint, and real randomness.
+
+import { isOptionWarning } from '../../../src/base/unknown-options.ts'
+import type { ScenarioOutput } from '../plan-and-result-types.ts'
+import { describeRealIo } from '../real-io-detector.ts'
+import { userSite } from '../stack-traces.ts'
+
+export class RunNotes {
+  hint: string | undefined
+  /**
+   * The last output that contained a stack trace. Kept because frameworks often print an error
+   * instead of rethrowing it.
+   */
+  printed: ScenarioOutput | undefined
+  readonly #warnings = new Map<string, string>()
+  readonly #realRandomness = new Map<string, string>()
+
+  get warnings(): string[] {
+    return [...this.#warnings.values()]
+  }
+
+  get realRandomness(): string[] {
+    return [...this.#realRandomness.values()]
+  }
+
+  warn(text: string): void {
+    this.#warnings.set(text, text)
+  }
+
+  noteOutput(output: ScenarioOutput): void {
+    const { text } = output
+    // Report misspelt options as warnings of the run, because a sweep hides what programs print.
+    if (isOptionWarning(text)) this.#warnings.set(text, text.trimEnd())
+    if (/\n\s+at /.test(text)) this.printed = output
+  }
+
+  /** @returns the warning, if it is new. */
+  noteRealIo(program: string, what: string): string | undefined {
+    if (this.#warnings.has(`${program} ${what}`)) return undefined
+    const warning = describeRealIo(program, what, userSite())
+    this.#warnings.set(`${program} ${what}`, warning)
+    return warning
+  }
+
+  noteRealRandomness(program: string, call: string): void {
+    const text = `${program} calls ${call}`
+    if (this.#realRandomness.has(text)) return
+    const site = userSite()
+    this.#realRandomness.set(text, site === undefined ? text : `${text} at ${site}`)
+  }
+
+  noteDate(program: string): void {
+    this.hint ??= `${program} reads the date, but each run begins on 1 January at 00:00 UTC. Give scenario() the option time: 'random'`
+  }
+}
