@@ -43,6 +43,9 @@ const REAL = `src/index.ts src/create.ts src/host/system/ src/json-lines/ src/fl
  */
 const PROGRAM_ENTRIES = 'sim/scenarios/files/lyre-entry-points.ts'
 
+/** Judges simulated machines by the table of the fleet's verdicts, which does no I/O. */
+const HEALTH_CHECKS = 'sim/scenarios/project/health-checks.ts'
+
 /** The options of a node with their flags and variables. */
 const TEXT_OPTIONS = 'src/node/flag-options.ts'
 
@@ -60,7 +63,8 @@ const SHARED = 'src/project/ src/json-lines/'
 const IMPORTS_ONLY = {
   'src/host/system/': 'src/host/host.ts src/host/socket-host.ts src/errors.ts src/host/disk/',
   // A program that imports only sockets loads no node.
-  [SOCKETS]: 'protocol/ src/host/host.ts src/host/socket-host.ts src/base/socket-node.ts',
+  [SOCKETS]:
+    'protocol/ src/host/host.ts src/host/socket-host.ts src/base/socket-node.ts src/base/work-observer.ts',
   [ZEROMQ]: `protocol/ src/host/socket-host.ts src/base/socket-node.ts ${SOCKETS} src/host/system/`,
   [UPDATES]: 'protocol/ src/libraries/kit.ts src/libraries/files/',
   [FILES_ENTRY]: `protocol/ src/host/system/ src/libraries/kit.ts src/libraries/files/ ${UPDATES}`,
@@ -72,6 +76,8 @@ const IMPORTS_ONLY = {
   'sim/world/disk/': 'protocol/ src/host/host.ts src/errors.ts src/base/ src/host/disk/ sim/world/',
   'sim/world/wifi/': 'src/errors.ts src/base/copy-options.ts sim/world/',
   [PROGRAM_ENTRIES]: `protocol/index.ts src/index.ts ${LIBRARY_ENTRIES} ${ZEROMQ} src/host/system/signal-handling.ts src/host/host.ts src/base/ src/node/*.ts src/node/reporting/ src/node/security/ sim/scenarios/files/`,
+  [HEALTH_CHECKS]:
+    'protocol/ src/fleet/verdict/table.ts src/fleet/verdict/problem-kinds.ts sim/scenarios/',
   // What the command cannot do through the entries is a gap in the API.
   'cli/': `src/index.ts ${LIBRARY_ENTRIES} ${TEXT_OPTIONS} ${FIELDS} ${HELPERS} ${SHARED} src/fleet/ sim/index.ts sim/sweeps/ web/server/index.ts dist/web/built.js`,
   'cli/shared/': `src/index.ts ${TEXT_OPTIONS} ${HELPERS} ${SHARED} src/fleet/common/ cli/terminal/`,
@@ -169,7 +175,7 @@ export default {
     ...Object.entries(IMPORTS_NONE).map(([folders, list]) =>
       forbid(
         `${folders} imports none of ${list}`,
-        { path: paths(folders), pathNot: paths(PROGRAM_ENTRIES) },
+        { path: paths(folders), pathNot: paths(`${PROGRAM_ENTRIES} ${HEALTH_CHECKS}`) },
         { path: paths(list) },
       ),
     ),

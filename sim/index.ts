@@ -110,6 +110,7 @@ export {
 } from './scenarios/scenario.ts'
 export type { ScriptTools } from './scenarios/script/types.ts'
 export type { ScenarioTime } from './scenarios/time/start.ts'
+export type { NeverWorked, ProgramWork, WorkCounts } from './scenarios/work/types.ts'
 export { type MachineOrNode, Simulation, type Statistics } from './simulation.ts'
 export { check } from './sweeps/check.ts'
 export type { CheckOptions, CheckResult } from './sweeps/check-types.ts'

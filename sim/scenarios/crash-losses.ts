@@ -46,7 +46,7 @@ export class CrashLosses implements HistoryObserver {
 
   /** Records a power cut, and merges it with the crashes of the machine's processes. */
   powerCut({ at, machine: name, losses }: PowerCutRecord): void {
-    const files = losses.filter(({ path }) => !this.#isOfLyre(name, path))
+    const files = losses.filter(({ path }) => !this.isOfLyre(name, path))
     const isCaused = (crash: ProgramCrash): boolean =>
       crash.at === at && crash.by === 'kill' && `${crash.name}/`.startsWith(`${name}/`)
     const unfinished = this.#crashes.filter(isCaused).flatMap((crash) => crash.unfinished)
@@ -61,7 +61,7 @@ export class CrashLosses implements HistoryObserver {
   }
 
   /** Lyre syncs what it has confirmed, and recovers from other losses, so they explain nothing. */
-  #isOfLyre(machine: string, path: string): boolean {
+  isOfLyre(machine: string, path: string): boolean {
     if (path.includes(`/${LOCK}`) || OWN_FILE.test(path)) return true
     const folders = [...(this.#stateFolders.get(machine) ?? [])]
     return folders.some((folder) => OWN_STATE.test(posix.relative(folder, path)))

@@ -23,6 +23,9 @@ export class ScenarioDeviceList {
   readonly #members = new Map<string, SimulatedDevice>()
   /** The path of the network key file of each copy that is a device, by its name. */
   readonly #keyPaths = new Map<string, string>()
+  /** The copies to which the scenario gives neither roles nor a key. */
+  readonly #keyless = new Set<string>()
+  #admitsKeyless = false
   #isWanted = false
 
   constructor(simulation: Simulation) {
@@ -53,9 +56,15 @@ export class ScenarioDeviceList {
    * Registers a copy if it has roles, names or the scenario's key.
    * @throws UsageError if its options are invalid or conflict.
    */
-  addCopy(name: string, node: LyreOptions, { roles, nodes }: SimulatedDevice): void {
+  addCopy(
+    name: string,
+    node: LyreOptions,
+    { roles, nodes }: SimulatedDevice,
+    hasNode = true,
+  ): void {
     if (roles === undefined && nodes === undefined) {
       if (this.#hasKey(node)) this.#members.set(name, {})
+      else if (hasNode && node.networkKey === undefined) this.#keyless.add(name)
       return
     }
     if (node.networkKey !== undefined && !this.#hasKey(node)) {
@@ -68,11 +77,27 @@ export class ScenarioDeviceList {
   }
 
   /**
+   * Makes each copy without a key a device without a role, because the machines of a project would
+   * report it as a stranger.
+   * @param refuse gets the mistake in the scenario, if such a copy needs a right.
+   */
+  admitKeyless(refuse: (error: UsageError) => void): void {
+    this.#admitsKeyless = true
+    this.#simulation.react(({ machine }, event) => {
+      const lacksRight = event.type === 'warning' && event.code === 'forbidden'
+      if (!lacksRight || !this.#keyless.has(machine)) return
+      const advice = `Give program() the option roles, such as roles: ['${OWNER}'] for all rights`
+      refuse(new UsageError(`${machine} needs a right beside project(): ${event.text}. ${advice}`))
+    })
+  }
+
+  /**
    * Puts keys and lists on the disks.
    * @param taken the names of all copies.
    * @throws UsageError if a rule or a name is wrong.
    */
   async install(taken: readonly string[]): Promise<void> {
+    for (const name of this.#admitsKeyless ? this.#keyless : []) this.#members.set(name, {})
     const members = [...this.#members].filter(([, device]) => !isKeyOnly(device))
     let laptop = 'laptop'
     while (taken.includes(laptop)) laptop += '_'

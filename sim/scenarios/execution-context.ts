@@ -3,9 +3,10 @@
 // and the checks of a scenario have a context too.
 
 import { AsyncLocalStorage, AsyncResource } from 'node:async_hooks'
+import type { CallSite } from '../../src/base/call-site.ts'
 import type { HandlerFailure } from '../../src/base/failure-observer.ts'
 import type { NodeClock } from '../../src/base/node-clock.ts'
-import type { WorkWatcher } from '../../src/base/work-observer.ts'
+import type { Attempt, CalledMethod, WorkWatcher } from '../../src/base/work-observer.ts'
 import { UsageError } from '../../src/errors.ts'
 import type { Random } from '../world/random.ts'
 import type { BegunAction } from './actions/action-log.ts'
@@ -14,6 +15,7 @@ import type { JobTracker } from './jobs/job-tracker.ts'
 import { Ticks } from './next-tick-queue.ts'
 import { userSite } from './stack-traces.ts'
 import type { TimeZone } from './time/zone.ts'
+import type { WorkCounts } from './work/types.ts'
 
 /** The time and the timers of a context. */
 export type ExecutionClock = Omit<NodeClock, 'bootId'>
@@ -28,10 +30,43 @@ export interface ErrorObserver {
   watchCatch(context: ExecutionContext, method: unknown): (error: unknown) => void
   /** @param isAroundLoop whether the error has left an endless loop to get to this catch block. */
   handleCaught(context: ExecutionContext, error: unknown, isAroundLoop: boolean): void
-  /** Its HTTP server answers with a status of 500 or more. */
-  handleServerError(context: ExecutionContext): void
+  /**
+   * Its HTTP server gets a request.
+   * @returns the function that gets the status of the answer, or 0 if there is none.
+   */
+  watchRequest(context: ExecutionContext): (status: number) => void
   /** Its request meets a fault, a mock's status from 400 on, or a program's from 500 on. */
   handleRefusal(context: ExecutionContext): void
+}
+
+/** The machine of a program to which a request goes. */
+export interface RequestTarget {
+  readonly machine: string
+  /** Whether a simulated server has listened at that port. */
+  readonly hasServer: boolean
+  /** Why that server cannot be reached, if that is known. */
+  readonly obstacle: string | undefined
+}
+
+/** An HTTP request that is under way. */
+export interface RequestAttempt extends Attempt {
+  goTo(target: RequestTarget | 'mock'): void
+  answer(status: number): void
+}
+
+/** Follows what programs get done. The functions of work-observer.ts say when. */
+export interface WorkObserver {
+  noteDone(context: ExecutionContext, kind: keyof WorkCounts): void
+  noteRead(context: ExecutionContext, key: string): void
+  /** The option `want` of its node has this key. */
+  noteWanted(context: ExecutionContext, key: string): void
+  noteStandby(context: ExecutionContext): void
+  /** @param site the `await` at which its top level waits next, if any. */
+  noteProgress(context: ExecutionContext, site?: string): void
+  /** It ends with an exit code after which it starts again. */
+  noteExit(context: ExecutionContext, trace: CallSite): void
+  beginCall(context: ExecutionContext, site?: CallSite, called?: CalledMethod): Attempt
+  beginRequest(context: ExecutionContext, method: string, url: string): RequestAttempt
 }
 
 /** The callbacks from contexts to their run. */
@@ -43,6 +78,7 @@ export interface ExecutionHandlers {
   readonly zone: TimeZone | undefined
   readonly jobs: JobTracker
   readonly errors: ErrorObserver
+  readonly work: WorkObserver
   threw(executionContext: ExecutionContext, error: unknown): void
   /** @returns whether the program has a listener for `unhandledRejection`, which has got it. */
   rejected?(error: unknown, promise: unknown): boolean
@@ -82,7 +118,7 @@ export interface ExecutionHandlers {
    * The context began work that a crash can interrupt, such as an append to a feed or a service
    * call.
    */
-  begin(executionContext: ExecutionContext, ...work: Parameters<WorkWatcher>): void
+  begin(executionContext: ExecutionContext, ...work: Parameters<WorkWatcher['begun']>): void
   /** The context sends a request, or calls a mock. */
   act(executionContext: ExecutionContext, action: BegunAction): void
   /**

@@ -9,6 +9,7 @@ import type { Airtime } from '../world/wifi/airtime.ts'
 import type { WifiSettings } from '../world/wifi/settings.ts'
 import type { ProgramProblem } from './scenario.ts'
 import type { RunTime } from './time/start.ts'
+import type { RunWork } from './work/types.ts'
 
 /**
  * A run that measures WiFi airtime with `count` copies of one program. It has no faults and no
@@ -71,6 +72,14 @@ export interface ScenarioFailure {
   readonly actions?: readonly ProgramAction[]
   /** The last error with a stack that a program has printed, if there was one. */
   readonly printed?: ScenarioOutput
+  /** For `eventually`: the last error that a program has caught, if there was one. */
+  readonly caught?: LastError
+}
+
+/** An error that a program has caught, whether or not a fault explains it. */
+export interface LastError extends ScenarioOutput {
+  /** The line that threw, if it is known. */
+  readonly site?: string
 }
 
 /** A request of fetch(), or a call of a mock. */
@@ -189,6 +198,8 @@ export interface ScenarioVerdict {
   readonly hint?: string
   /** The timers of the programs. Missing unless the run has passed. */
   readonly timers?: readonly TimerResult[]
+  /** What the programs have got done, and what not. */
+  readonly work?: RunWork
   /** Missing if all programs are functions. */
   readonly hasFiles?: true
   /**

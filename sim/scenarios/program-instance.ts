@@ -19,6 +19,8 @@ import type { Outages } from './outages.ts'
 import type { ProgramContext, ProgramCopy } from './program-types.ts'
 import { describeError } from './stack-traces.ts'
 import { viewOf } from './state-proxy.ts'
+import type { FaultActivity } from './work/fault-activity.ts'
+import type { WorkRecord } from './work/work-record.ts'
 
 /** The settings that a scenario gives to one copy. */
 export interface CopySettings {
@@ -39,6 +41,8 @@ export interface SharedByCopies {
   readonly deviceList: ScenarioDeviceList
   readonly handlers: ExecutionHandlers
   readonly caughtErrors: CaughtErrors
+  readonly work: WorkRecord
+  readonly faults: FaultActivity
   readonly hasWifi: boolean
   readonly outages: Outages
   readonly http: SimulatedHttp

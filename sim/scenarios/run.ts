@@ -13,6 +13,7 @@ import type {
   ScenarioWatch,
   TimerResult,
 } from './plan-and-result-types.ts'
+import { UPDATER } from './project/airtime.ts'
 import { TrialStart } from './running/capacity-trial.ts'
 import { ScenarioWorld } from './running/world.ts'
 import type { Scenario } from './scenario.ts'
@@ -27,6 +28,8 @@ export { planScenario } from './plan.ts'
  * have a message in flight.
  */
 const GRACE_MS = 5_000
+/** A run that fails before this time shows too little of what never works. */
+const TELLING_MS = 30_000
 
 interface RunOptions {
   /** The result of probeScenario(). */
@@ -123,6 +126,8 @@ function verdictOf(
   const { hint, realRandomness } = notes
   const errors = shared.caughtErrors.found
   const isPassed = failure === undefined && !isStopped && plan.capacity === undefined
+  const hasLasted = isPassed || failure?.kind === 'eventually' || (failure?.at ?? 0) >= TELLING_MS
+  const programs = [...copies.values()].filter(({ settings }) => settings.program !== UPDATER)
   return {
     verdict: failure !== undefined ? 'failed' : isStopped ? 'stopped' : 'passed',
     seed: plan.seed,
@@ -144,6 +149,7 @@ function verdictOf(
     ...(definition.hasFiles && { hasFiles: true }),
     ...(realRandomness.length > 0 && { realRandomness }),
     ...(isPassed && { timers: findTimers() }),
+    work: shared.work.resultOf(programs, hasLasted),
     played: storm.played,
     plan,
   }

@@ -224,7 +224,8 @@ export class ScenarioDefinition {
   }
 
   #addProject(options?: ProjectOptions): SimulatedProject {
-    const { warn, hasWifi, caughtErrors } = this.#shared
+    const { warn, hasWifi, caughtErrors, deviceList, handlers, work } = this.#shared
+    deviceList.admitKeyless(handlers.refuse)
     const unservedServiceIn = caughtErrors.unservedServiceIn.bind(caughtErrors)
     const addCopy = this.#addCopy.bind(this)
     const handleOf = this.#handleOf.bind(this)
@@ -235,6 +236,7 @@ export class ScenarioDefinition {
         handleOf,
         warn,
         unservedServiceIn,
+        work,
         hasWifi,
         trial: this.#trial,
       },

@@ -12,7 +12,6 @@ import timers, { type TimerOptions } from 'node:timers'
 import promises from 'node:timers/promises'
 import zlib from 'node:zlib'
 import { findCallersWith } from '../../src/base/socket-node.ts'
-import { watchWorkWith } from '../../src/base/work-observer.ts'
 import { installErrorHooks } from './errors/error-hooks.ts'
 import { currentExecutionContext, type ExecutionContext, outside } from './execution-context.ts'
 import type { FetchArguments } from './http/simulated-fetch.ts'
@@ -22,6 +21,7 @@ import { replaceKeys } from './seeded-crypto-keys.ts'
 import { noteDate, noteReading, replaceLocalTime, withoutLocalTime } from './time/local-time.ts'
 import { Timeout, ticks, wait } from './timers.ts'
 import { replaceCompilers } from './web-assembly.ts'
+import { installWorkHooks } from './work/work-hooks.ts'
 
 type AnyFunction = (...args: never[]) => unknown
 type Callback = (...args: unknown[]) => void
@@ -66,11 +66,7 @@ export function installVirtualGlobals(): void {
     executionContext?.handlers.useSockets?.()
     return executionContext?.lyre
   })
-  watchWorkWith((...work) => {
-    const executionContext = currentExecutionContext()
-    if (executionContext?.isOver === false)
-      executionContext.handlers.begin(executionContext, ...work)
-  })
+  installWorkHooks()
 
   syncBuiltinESMExports()
 }

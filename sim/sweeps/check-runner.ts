@@ -64,6 +64,7 @@ export async function checkFile(file: unknown, options: CheckOptions): Promise<C
     await sweep(pool, totals, {
       runnerCount,
       budgetMs,
+      bail: options.bail,
       jobOf: (seed) => ({ settings: settingsOf(seed) }),
       ended: (seed, outcome) => {
         const story = report.add(seed, outcome as Outcome<ScenarioVerdict>)
@@ -88,14 +89,16 @@ export async function checkFile(file: unknown, options: CheckOptions): Promise<C
   }
   signal?.throwIfAborted()
 
-  const { ran, sometimes, warnings, unreached, digest } = totals
+  const { ran, sometimes, warningTexts: warnings, work, unreached, digest } = totals
   for (const warning of warnings) process.emitWarning(`${scenario}: ${warning}`)
   if (totals.hint !== undefined) process.stderr.write(`${scenario}: hint: ${totals.hint}\n`)
   for (const line of unreachedLines(unreached)) process.stderr.write(`${scenario}: ${line}\n`)
   return {
     ran,
     sometimes: Object.fromEntries(sometimes),
-    warnings: [...warnings],
+    programs: work.programs,
+    neverWorked: work.neverWorked,
+    warnings,
     unreached,
     digest,
   }
@@ -109,9 +112,11 @@ function checkOptions(options: CheckOptions): void {
     wifi: true,
     strict: true,
     failOnErrors: true,
+    bail: true,
     signal: true,
   })
   checkType('strict', options.strict, 'boolean')
+  checkType('bail', options.bail, 'boolean')
   for (const [key, min] of Object.entries(NUMBERS) as [keyof typeof NUMBERS, number][]) {
     checkInteger(key, options[key] ?? min, { min })
   }

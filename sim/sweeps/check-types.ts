@@ -2,6 +2,7 @@
 
 import type { RunWifi } from '../runs/wifi.ts'
 import type { UnreachedTimer } from '../scenarios/plan-and-result-types.ts'
+import type { NeverWorked, ProgramWork } from '../scenarios/work/types.ts'
 
 /** The options of check(). */
 export interface CheckOptions {
@@ -12,6 +13,8 @@ export interface CheckOptions {
    * interrupted. Default: no limit.
    */
   readonly budgetMs?: number | undefined
+  /** Whether to stop at the first seed that fails. Default: false. */
+  readonly bail?: boolean | undefined
   /** How many runs are played at the same time. Default: one for each processor core. */
   readonly jobs?: number | undefined
   /** Overrides the scenario's option `faults`. */
@@ -48,7 +51,11 @@ export interface CheckResult {
   readonly ran: number
   /** For each `sometimes` check, the number of runs in which it was true. */
   readonly sometimes: Readonly<Record<string, number>>
-  /** What the programs did that a simulation cannot repeat, and their misspelt options. */
+  /** What each program has got done in all runs. */
+  readonly programs: readonly ProgramWork[]
+  /** The lines that have worked in no run. `warnings` has them too. */
+  readonly neverWorked: readonly NeverWorked[]
+  /** What the programs did that a simulation cannot repeat, their errors and misspelt options. */
   readonly warnings: readonly string[]
   /** The timers of the programs whose work no run has reached. */
   readonly unreached: readonly UnreachedTimer[]

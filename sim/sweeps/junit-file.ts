@@ -5,8 +5,9 @@ import { dirname } from 'node:path'
 import { UsageError } from '../../src/errors.ts'
 import { formatJunit, type TestCase } from './junit-xml.ts'
 import { endingOf, failureOf, type Outcome } from './outcome.ts'
-import { counted, describeSometimes, figure, listSeeds } from './result-formatting.ts'
+import { counted, describeSometimes, figure, listSeeds, workLines } from './result-formatting.ts'
 import type { Totals } from './totals.ts'
+import { describeNeverWorked } from './warning-totals.ts'
 
 const FINISH = 'the runs come to their end'
 const REPEAT = 'the same seed gives the same run'
@@ -53,11 +54,13 @@ export class JunitFile {
     })
     // Report warnings as skipped tests, because CI services show those, while most hide the output
     // of passed tests.
-    const warnings = [...totals.warnings].map(
-      (text): TestCase => ({ name: `warning: ${text}`, problem: { type: 'skipped', text } }),
-    )
+    const failures = totals.work.neverWorked.filter((one) => one.isFailure).map(describeNeverWorked)
+    const warnings = totals.warningTexts.map((text): TestCase => {
+      const type = failures.includes(text) ? 'failure' : 'skipped'
+      return { name: `warning: ${text}`, problem: { type, text } }
+    })
     const isCompared = totals.twice > 0
-    this.#write([
+    const cases: TestCase[] = [
       ...[...totals.checks].map(([name, seeds]) => this.#case(totals, name, seeds)),
       ...sometimes,
       ...warnings,
@@ -65,7 +68,8 @@ export class JunitFile {
       reason === undefined
         ? this.#case(totals, FINISH, totals.seedsOf('died'))
         : { name: FINISH, problem: { type: 'error', text: reason } },
-    ])
+    ]
+    this.#write(cases, workLines(totals))
   }
 
   #case({ ran }: Totals, name: string, seeds: readonly number[]): TestCase {
@@ -75,11 +79,11 @@ export class JunitFile {
     return { name, problem: { type: name === FINISH ? 'error' : 'failure', text } }
   }
 
-  #write(cases: readonly TestCase[]): void {
+  #write(cases: readonly TestCase[], output: readonly string[] = []): void {
     const seconds = (performance.now() - this.#beganAt) / 1_000
     try {
       mkdirSync(dirname(this.#path), { recursive: true })
-      writeFileSync(this.#path, formatJunit(this.#suite, cases, seconds))
+      writeFileSync(this.#path, formatJunit(this.#suite, cases, seconds, output))
     } catch (error) {
       throw new UsageError(`the JUnit report cannot be written: ${(error as Error).message}`)
     }

@@ -18,8 +18,16 @@ export interface TestCase {
  */
 const FORBIDDEN = /[^\t\n\r\x20-\ud7ff\ue000-\ufffd\u{10000}-\u{10ffff}]/gu
 
-/** A report with one suite. */
-export function formatJunit(suite: string, cases: readonly TestCase[], seconds: number): string {
+/**
+ * A report with one suite.
+ * @param output the lines that the suite has printed.
+ */
+export function formatJunit(
+  suite: string,
+  cases: readonly TestCase[],
+  seconds: number,
+  output: readonly string[] = [],
+): string {
   const count = (type: string) => cases.filter(({ problem }) => problem?.type === type).length
   const totals = `tests="${cases.length}" failures="${count('failure')}" errors="${count('error')}"`
   const time = `time="${seconds.toFixed(3)}"`
@@ -39,6 +47,7 @@ export function formatJunit(suite: string, cases: readonly TestCase[], seconds: 
     `<testsuites name="lyre sim" ${totals} ${time}>`,
     `  <testsuite name="${attribute(suite)}" ${totals} skipped="${count('skipped')}" ${time}>`,
     ...lines,
+    ...(output.length > 0 ? [`    <system-out>${escaped(output.join('\n'))}</system-out>`] : []),
     '  </testsuite>',
     '</testsuites>\n',
   ].join('\n')

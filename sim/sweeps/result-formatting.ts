@@ -5,6 +5,7 @@ import { describeFault } from '../runs/faults/schedule.ts'
 import type { Schedule } from '../runs/faults/scheduled-fault.ts'
 import type {
   HitRequest,
+  LastError,
   ProgramAction,
   ProgramCrash,
   ScenarioFailure,
@@ -15,6 +16,8 @@ import { isAboutRealIo } from '../scenarios/real-io-detector.ts'
 import type { ProgramProblem } from '../scenarios/scenario.ts'
 import { ownSites } from '../scenarios/stack-traces.ts'
 import { describeTime } from '../scenarios/time/start.ts'
+import { WORK_KINDS } from '../scenarios/work/counts.ts'
+import type { WorkCounts } from '../scenarios/work/types.ts'
 import {
   type Difference,
   type Ended,
@@ -65,6 +68,18 @@ const FATES: Readonly<Record<HitRequest['how'], string>> = {
   delay: 'was held up',
   503: 'got status 503',
   lost: 'was carried out, but its answer was lost',
+}
+
+const WORK_NOUNS: Readonly<Record<keyof WorkCounts, readonly [one: string, many: string]>> = {
+  starts: ['start', 'starts'],
+  rounds: ['round', 'rounds'],
+  values: ['value', 'values'],
+  entries: ['entry', 'entries'],
+  messages: ['message', 'messages'],
+  calls: ['call', 'calls'],
+  requests: ['request', 'requests'],
+  writes: ['write', 'writes'],
+  mockCalls: ['call of a mock', 'calls of mocks'],
 }
 
 const PROTOTYPES = [
@@ -154,19 +169,37 @@ export function describeCounts(totals: Totals, isInterrupted: boolean): string {
   }
   const word = WORDS[isInterrupted ? 'interrupted' : totals.ending]
   const missed = totals.missed.length > 0 ? ', but a situation was never reached' : ''
-  return `${word}  ${figure(ran)} of ${figure(of)} seeds ran: ${counts.join(', ')}${missed}${describeThrown(totals)}`
+  return `${word}  ${figure(ran)} of ${figure(of)} seeds ran: ${counts.join(', ')}${missed}${describeFindings(totals)}`
 }
 
 /** The end of the verdict's line. */
-export function describeThrown({ warnings }: Totals): string {
-  const { length } = warnings.errors
-  return length === 0 ? '' : `; ${counted(length, 'line')} of your code threw`
+export function describeFindings({ warnings, work }: Totals): string {
+  const thrown = warnings.errors.length
+  const idle = work.neverWorked.length
+  return [
+    thrown === 0 ? '' : `; ${counted(thrown, 'line')} of your code threw`,
+    idle === 0 ? '' : `; ${counted(idle, 'line')} of your code never worked`,
+  ].join('')
 }
 
-/** The results of the checks of a scenario, and its warnings. */
+/** A line for each program, with what it has got done in all runs. */
+export function workLines({ work: { programs } }: Totals): string[] {
+  const width = Math.max(0, ...programs.map(({ program }) => program.length))
+  return programs.map((work) => {
+    const counts = WORK_KINDS.filter((kind) => kind === 'starts' || work[kind] > 0).map((kind) =>
+      work[kind] === 1
+        ? `1 ${WORK_NOUNS[kind][0]}`
+        : `${figure(work[kind])} ${WORK_NOUNS[kind][1]}`,
+    )
+    return `${work.program.padEnd(width)}  ${counts.join(', ')}${counts.length > 1 ? '' : ', no work'}`
+  })
+}
+
+/** The work of a scenario's programs, the results of its checks, and its warnings. */
 export function checkLines(totals: Totals): string[] {
   const failed = [...totals.checks].filter(([, seeds]) => seeds.length > 0)
   return indent([
+    ...workLines(totals),
     ...(totals.of === 1 ? [] : failed).map(
       ([name, seeds]) =>
         `"${name}" failed with ${counted(seeds.length, 'seed')}: ${listSeeds(seeds)}`,
@@ -175,11 +208,16 @@ export function checkLines(totals: Totals): string[] {
       describeSometimes(totals, name),
     ),
     ...unreachedLines(totals.unreached),
-    ...[...totals.warnings].map((warning) => `warning: ${warning}`),
+    ...totals.warningTexts.map((warning) => `warning: ${warning}`),
     ...(totals.warnings.errors.length === 0
       ? []
       : [
           'hint: --fail-on-errors fails on such errors, unless their cause is that of a fault, or their text is in "tolerate" of the project file, or in tolerate() of a scenario',
+        ]),
+    ...(totals.work.neverWorked.length === 0
+      ? []
+      : [
+          'hint: if a line is not meant to work here, put a part of its warning into "tolerate" of the project file, or into tolerate() of a scenario',
         ]),
     ...(totals.hint === undefined ? [] : [`hint: ${totals.hint}`]),
   ])
@@ -231,14 +269,21 @@ function causeLines({ cause }: Difference, verdict: ScenarioVerdict): readonly s
 
 function failureLines(verdict: ScenarioVerdict): string[] {
   const { at = 0, text = '', stack = '', ...more } = verdict.failure ?? {}
-  const { problems = [], deaths = [], requests = [], printed }: Partial<ScenarioFailure> = more
+  const {
+    problems = [],
+    deaths = [],
+    requests = [],
+    printed,
+    caught,
+  }: Partial<ScenarioFailure> = more
   const frames = stack.split('\n').flatMap((line) => (line.trim() === '' ? [] : line.trim()))
   return [
     ...faultLines(verdict),
     `at ${formatAsSeconds(at)} ${text.slice(0, TEXT_LENGTH_MAX)}`,
     ...indent(frames),
+    ...(caught === undefined ? [] : caughtLines(caught)),
     ...actionLines(verdict.failure?.actions ?? []),
-    ...(printed === undefined ? [] : printedLines(printed)),
+    ...(printed === undefined || isSameError(printed, caught) ? [] : printedLines(printed)),
     ...requests.flatMap(requestLines),
     ...deaths.slice(-DEATHS_SHOWN_MAX).flatMap(deathLines),
     ...problemLines(problems),
@@ -266,6 +311,17 @@ function requestLines({ at, name, text, how, sites, isAwaited }: HitRequest): st
     `  fetch()${site === undefined ? '' : ` at ${site}`} ${fate}`,
     ...callers.map((caller) => `    called at ${caller}`),
   ]
+}
+
+function caughtLines({ at, name, text, site }: LastError): string[] {
+  return [
+    `the last caught error, at ${formatAsSeconds(at)} in ${name}: ${text}`,
+    ...(site === undefined ? [] : [`  at ${site}`]),
+  ]
+}
+
+function isSameError({ at, name }: ScenarioOutput, caught: LastError | undefined): boolean {
+  return at === caught?.at && name === caught.name
 }
 
 function printedLines({ at, name, text }: ScenarioOutput): string[] {

@@ -18,6 +18,8 @@ export interface SweepOptions {
    * starts, except the very first.
    */
   readonly budgetMs?: number | undefined
+  /** Whether the lowest seed that does not pass is the last one. */
+  readonly bail?: boolean | undefined
   /** Whether to play each seed twice, and not only some. */
   readonly twice?: boolean | undefined
   /** The most runs that the shrinking of one failure may take. */
@@ -79,6 +81,7 @@ class Sweep {
   readonly #decisions = new Set<Promise<unknown>>()
   readonly #shrinking = new Set<number>()
   #next: number
+  #last: number
   #isExplained = false
   #isStopped = false
 
@@ -87,15 +90,17 @@ class Sweep {
     this.#totals = totals
     this.#options = options
     this.#next = totals.seeds.first
+    this.#last = totals.seeds.last
   }
 
   async play(seedRunner: SeedRunner): Promise<void> {
-    const { first, last } = this.#totals.seeds
-    while (this.#next <= last && !this.#pool.isEnded && !this.#isStopped) {
+    const { first } = this.#totals.seeds
+    while (this.#next <= this.#last && !this.#pool.isEnded && !this.#isStopped) {
       if (this.#isLate() && this.#next > first) break
       const seed = this.#next++
       const outcome = await this.#playSeed(seedRunner, seed)
-      if (outcome.type === 'interrupted') break
+      if (seed > this.#last) this.#totals.running.delete(seed)
+      if (outcome.type === 'interrupted' || seed > this.#last) break
       // Stop the sweep: a program that hangs or runs out of memory would do so with most seeds,
       // each time slowly.
       if (outcome.type === 'died' && this.#pool.scenario !== undefined) this.#isStopped = true
@@ -135,11 +140,11 @@ class Sweep {
       { twice: twice || (seed - seeds.first) % TWICE_GAP === 0, isLate: () => this.#isLate() },
     )
 
-    const decision = this.#decide(playing, [...this.#decisions])
+    const decision = this.#decide(seed, playing, [...this.#decisions])
     this.#decisions.add(decision)
     const isExamined = await decision.finally(() => this.#decisions.delete(decision))
     let outcome = await playing
-    if (outcome.type !== 'ended') return outcome
+    if (outcome.type !== 'ended' || seed > this.#last) return outcome
 
     if (isExamined) {
       this.#shrinking.add(seed)
@@ -161,8 +166,18 @@ class Sweep {
    * Decides whether to examine a seed's failure. It waits for earlier seeds, because only each
    * check's lowest failing seeds qualify.
    */
-  async #decide(playing: Promise<Outcome>, earlier: readonly Promise<unknown>[]): Promise<boolean> {
+  async #decide(
+    seed: number,
+    playing: Promise<Outcome>,
+    earlier: readonly Promise<unknown>[],
+  ): Promise<boolean> {
     const outcome = await playing
+    if (this.#options.bail) {
+      const isBad = outcome.type !== 'interrupted' && endingOf(outcome) !== 'passed'
+      if (isBad) this.#last = Math.min(this.#last, seed)
+      await Promise.allSettled(earlier)
+    }
+
     const check = outcome.type === 'ended' ? failureOf(outcome.verdict)?.check : undefined
     const max = EXAMINED_MAX[this.#pool.scenario === undefined ? 'workload' : 'scenario']
     if (check === undefined || this.#examined.get(check) === max) return false

@@ -5,7 +5,8 @@ import type { UnreachedTimer } from '../scenarios/plan-and-result-types.ts'
 import { type Ending, endingOf, failureOf, isOfScenario, type Outcome } from './outcome.ts'
 import type { AnyProgress } from './thread-messages.ts'
 import { TimerTotals } from './unreached-timers.ts'
-import { WarningTotals } from './warning-totals.ts'
+import { describeNeverWorked, WARNINGS_MAX, WarningTotals } from './warning-totals.ts'
+import { WorkTotals } from './work-totals.ts'
 
 /** A range of seeds. */
 export interface Seeds {
@@ -37,6 +38,7 @@ export class Totals {
   /** For each `sometimes` check, the number of runs in which it was true. */
   readonly sometimes = new Map<string, number>()
   readonly warnings = new WarningTotals()
+  readonly work = new WorkTotals()
   hint: string | undefined
   ran = 0
   passed = 0
@@ -88,6 +90,7 @@ export class Totals {
         this.sometimes.set(name, (this.sometimes.get(name) ?? 0) + Number(wasTrue))
       }
       this.warnings.add(seed, verdict)
+      if (verdict.work) this.work.add(seed, verdict.work, verdict.plan.failOnErrors === true)
     } else this.events += verdict.events
 
     const failure = failureOf(verdict)
@@ -114,10 +117,19 @@ export class Totals {
     return this.passed === this.ran ? this.#timers.unreached : []
   }
 
+  /** All warnings as sentences. What has never worked comes last, and its failures first. */
+  get warningTexts(): string[] {
+    const neverWorked = this.work.neverWorked
+      .sort((one, other) => Number(other.isFailure) - Number(one.isFailure))
+      .slice(0, WARNINGS_MAX)
+    return [...this.warnings, ...neverWorked.map(describeNeverWorked)]
+  }
+
   /** The worst result. */
   get ending(): 'passed' | (typeof BAD_ENDINGS)[number] {
     const worst = BAD_ENDINGS.find((ending) => this.#bad.get(ending)?.length !== 0)
-    return worst ?? (this.missed.length > 0 ? 'failed' : 'passed')
+    const isFailed = this.missed.length > 0 || this.work.neverWorked.some((one) => one.isFailure)
+    return worst ?? (isFailed ? 'failed' : 'passed')
   }
 
   /**
@@ -137,4 +149,10 @@ export class Totals {
     this.checks.set(name, seeds)
     return seeds
   }
+}
+
+/** The status of a single seed. What has never worked can fail it although no check has. */
+export function endingAlone(outcome: Outcome, totals: Totals): Ending {
+  const ending = endingOf(outcome)
+  return ending === 'passed' ? totals.ending : ending
 }

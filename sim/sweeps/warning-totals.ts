@@ -2,9 +2,10 @@
 
 import { throwSiteOf } from '../scenarios/errors/caught-errors.ts'
 import type { ScenarioVerdict } from '../scenarios/plan-and-result-types.ts'
+import type { NeverWorked } from '../scenarios/work/types.ts'
 
 /** Limit on distinct warnings, because a program may put different text into each one. */
-const WARNINGS_MAX = 20
+export const WARNINGS_MAX = 20
 
 /** A line that threw, with the warning of its lowest seed, and its count in all runs. */
 interface ErrorTotal {
@@ -40,7 +41,15 @@ export class WarningTotals {
 
   *[Symbol.iterator](): Iterator<string> {
     yield* this.#others
-    for (const { seed, text, count } of this.errors)
-      yield `${text} (${count === 1 ? 'once' : `${count} times`}, seed ${seed})`
+    for (const { seed, text, count } of this.errors) yield withCount({ text, count, seed })
   }
+}
+
+/** How often a subscription was made says nothing. */
+export function describeNeverWorked(found: NeverWorked): string {
+  return found.kind === 'key' || found.kind === 'group' ? found.text : withCount(found)
+}
+
+function withCount({ text, count, seed }: Omit<ErrorTotal, 'site'>): string {
+  return `${text} (${count === 1 ? 'once' : `${count} times`}, seed ${seed})`
 }

@@ -6,6 +6,7 @@ import type { Clock } from '../host/host.ts'
 import { onAbort } from './abort-signals.ts'
 import { checkSignal } from './argument-checks.ts'
 import { type CallSite, captureSite, withSite } from './call-site.ts'
+import { beginAttempt } from './work-observer.ts'
 
 interface Waiter {
   /** Resolves the promise if the condition is met. */
@@ -63,8 +64,11 @@ export class Waiters {
     checkSignal(signal)?.throwIfAborted()
     checkTimeout(timeoutMs)
 
+    // A wait without a limit cannot be late, so no line needs the proof that it succeeds.
+    const watched = signal || Number.isFinite(timeoutMs) ? beginAttempt(site) : undefined
     const found = poll()
     if (found !== undefined) {
+      watched?.succeed()
       this.#woke()
       return Promise.resolve(found)
     }
@@ -80,9 +84,13 @@ export class Waiters {
         this.#woke()
       }
 
+      const giveUp = (error: unknown): void => {
+        watched?.fail(error)
+        reject(error)
+      }
       const stopListening = onAbort(signal, () => {
         settled()
-        reject(signal?.reason)
+        giveUp(signal?.reason)
       })
 
       const waiter: Waiter = {
@@ -90,12 +98,13 @@ export class Waiters {
           const found = poll()
           if (found === undefined) return false
           settled()
+          watched?.succeed()
           resolve(found)
           return true
         },
         fail: (error) => {
           settled()
-          reject(withSite(typeof error === 'string' ? new TimeoutError(error) : error, origin))
+          giveUp(withSite(typeof error === 'string' ? new TimeoutError(error) : error, origin))
         },
       }
 

@@ -1,8 +1,29 @@
-// Tells a simulation about each append and call that a program starts, so that the simulation can
-// list those interrupted by a crash.
+// Tells a simulation what its programs begin and get done, so that it can list the work that a crash
+// has interrupted, and name what never works. Outside of a simulation, these functions do nothing.
 
-/** A callback that receives the arguments of each noteWork() call. */
-export type WorkWatcher = (result: unknown, method: unknown, describe: () => string) => void
+import type { CallSite } from './call-site.ts'
+
+/** A call or a wait that is under way. */
+export interface Attempt {
+  succeed(): void
+  fail(error: unknown): void
+}
+
+export interface CalledMethod {
+  readonly service: string
+  readonly method: string
+}
+
+export type DoneKind = 'rounds' | 'entries' | 'messages' | 'calls'
+
+/** Each method receives the arguments of the function below that calls it. */
+export interface WorkWatcher {
+  begun(result: unknown, method: unknown, describe: () => string): void
+  done(kind: DoneKind): void
+  attempt(site: CallSite | undefined, called?: CalledMethod): Attempt | undefined
+  read(key: string): void
+  standby(): void
+}
 
 let watcher: WorkWatcher | undefined
 
@@ -12,12 +33,37 @@ export function watchWorkWith(watch: WorkWatcher): void {
 }
 
 /**
- * Does nothing outside of a simulation.
+ * A program has begun work that a crash can interrupt.
  * @param result the promise that the program gets.
  * @param method the function that the program has called, and that runs now.
  * @param describe names the work: `append() to the feed sales`.
  */
 export function noteWork<Result>(result: Result, method: unknown, describe: () => string): Result {
-  watcher?.(result, method, describe)
+  watcher?.begun(result, method, describe)
   return result
+}
+
+export function noteDone(kind: DoneKind): void {
+  watcher?.done(kind)
+}
+
+/**
+ * @param site default: the current stack.
+ * @param called undefined for a wait.
+ */
+export function beginAttempt(
+  site: CallSite | undefined,
+  called?: CalledMethod,
+): Attempt | undefined {
+  return watcher?.attempt(site, called)
+}
+
+/** A program asks for the live values of a key or a pattern. */
+export function noteRead(key: string): void {
+  watcher?.read(key)
+}
+
+/** A program begins a wait that lasts by design, such as that of a reader. */
+export function noteStandby(): void {
+  watcher?.standby()
 }

@@ -49,7 +49,13 @@ export {
   warnOfUnknownOptions,
 } from '../base/unknown-options.ts'
 export { Waiters, type WaitLimits } from '../base/waiters.ts'
-export { noteWork } from '../base/work-observer.ts'
+export {
+  type Attempt,
+  beginAttempt,
+  noteDone,
+  noteStandby,
+  noteWork,
+} from '../base/work-observer.ts'
 export { LyreError, NetworkError, TimeoutError, UsageError } from '../errors.ts'
 export type { Disk, DiskFile, DiskFlags, DiskStats, Host, Storage } from '../host/host.ts'
 export { saveFile } from '../host/saving/save-file.ts'

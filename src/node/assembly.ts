@@ -14,6 +14,7 @@ import type { SocketNode, WithSocketNode } from '../base/socket-node.ts'
 import type { WithTick } from '../base/tick-loops.ts'
 import { warnOfUnknownOptions } from '../base/unknown-options.ts'
 import { checkTimeout, Waiters } from '../base/waiters.ts'
+import { noteRead } from '../base/work-observer.ts'
 import type { Host } from '../host/host.ts'
 import { Channels } from './channels/channels.ts'
 import type { WithPeerGroups } from './channels/peer-channels.ts'
@@ -278,7 +279,9 @@ export class NodeAssembly
 
   /** Values with this key or pattern are read or asked for. Those of libraries do not count. */
   handleRead(key = EVERY_KEY): void {
-    if (!key.startsWith(LIBRARY_PREFIX)) this.#unreadValues = undefined
+    if (key.startsWith(LIBRARY_PREFIX)) return
+    this.#unreadValues = undefined
+    noteRead(key)
   }
 
   #countUnread(key: string): void {

@@ -30,6 +30,7 @@ import {
   warnOfUnknownEvent,
   warnOfUnknownOptions,
 } from '../base/unknown-options.ts'
+import { noteStandby } from '../base/work-observer.ts'
 import { UsageError } from '../errors.ts'
 import type { Disk, Host } from '../host/host.ts'
 import { NodeAssembly } from './assembly.ts'
@@ -817,6 +818,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
   ): AsyncIterableIterator<LyreEvent | OverrunEvent> {
     checkObject('options', options)
     warnOfUnknownOptions(this, 'events()', options, { signal: true })
+    noteStandby()
     return this.#events.openStream(checkSignal(options.signal))
   }
 

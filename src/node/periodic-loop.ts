@@ -7,6 +7,7 @@ import type { NodeClock } from '../base/node-clock.ts'
 import { ResettableTimer } from '../base/resettable-timer.ts'
 import { hideSecrets } from '../base/secret-redaction.ts'
 import { watchedTimers } from '../base/timer-observer.ts'
+import { noteDone } from '../base/work-observer.ts'
 import { UsageError } from '../errors.ts'
 import { joinStopOfRun, type RunningNode } from './lifecycle/run-participant.ts'
 import { type WarningNode, Warnings } from './reporting/warnings.ts'
@@ -129,6 +130,7 @@ async function run(node: LoopNode, loop: Loop, round: Round, signal: AbortSignal
     try {
       await round(context)
       hasSucceeded = true
+      noteDone('rounds')
       warnings.clear('round-stuck')
       warnings.end('round-failed')
     } catch (error) {

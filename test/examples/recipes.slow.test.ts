@@ -1,14 +1,13 @@
 /** The files of docs/guide/recipes.md, saved in a new project, do what the page says. */
 
 import assert from 'node:assert/strict'
-import { execFileSync } from 'node:child_process'
-import { readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import t, { type Test } from 'tap'
 import { exportFeed } from '../../src/libraries/feeds/index.ts'
 import { openMap } from '../../src/libraries/maps/index.ts'
 import { run, startCommand } from '../support/command.ts'
-import { copyExample } from '../support/example-projects.ts'
+import { buildOnce, copyColdStore } from '../support/example-projects.ts'
 import { newFolder } from '../support/folders.ts'
 import { NEEDS_SIGNALS } from '../support/platform.ts'
 import { play } from '../support/scenarios.ts'
@@ -18,18 +17,8 @@ const MINUTE = 60_000
 const AS_TAB = { roles: ['cold-store@dashboard'] }
 const PAGE = readFileSync(new URL('../../docs/guide/recipes.md', import.meta.url), 'utf8')
 
-const file = copyExample('starter', newFolder(t))
+const file = buildOnce(copyColdStore(newFolder(t)))
 const folder = dirname(file)
-for (const path of ['src/heater.ts', 'test']) rmSync(join(folder, path), { recursive: true })
-for (const [, code, path] of PAGE.matchAll(/^```(?:typescript|jsonc)\n(\/\/ (\S+)\n.*?)^```$/gms)) {
-  writeFileSync(join(folder, path), code)
-}
-execFileSync(process.execPath, ['node_modules/typescript/bin/tsc'], {
-  cwd: folder,
-  stdio: 'inherit',
-})
-// Each command would compile the same files again.
-writeFileSync(file, readFileSync(file, 'utf8').replace('"build": "tsc",', ''))
 
 /**
  * Plays a script in the cold store. Its second argument has the state of the hardware and of the

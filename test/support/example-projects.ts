@@ -1,5 +1,6 @@
 /** Copies of the projects in examples/, which use the packages of this checkout. */
 
+import { execFileSync } from 'node:child_process'
 import {
   cpSync,
   mkdirSync,
@@ -11,7 +12,7 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { transformSync } from 'esbuild'
 
@@ -30,6 +31,27 @@ export function copyExample(name: 'greenhouse' | 'starter', folder: string): str
     symlinkSync(join(ROOT, 'node_modules', linked), join(modules, linked), 'junction')
   }
   return join(folder, 'lyre.jsonc')
+}
+
+/**
+ * Saves the files of docs/guide/recipes.md in a new project, as that page says.
+ * @returns its project file.
+ */
+export function copyColdStore(folder: string): string {
+  const file = copyExample('starter', folder)
+  for (const path of ['src/heater.ts', 'test']) rmSync(join(folder, path), { recursive: true })
+  const page = readFileSync(join(ROOT, 'docs/guide/recipes.md'), 'utf8')
+  for (const [, code, path] of page.matchAll(/^```(?:typescript|jsonc)\n(\/\/ (\S+)\n.*?)^```$/gms))
+    writeFileSync(join(folder, path), code)
+  return file
+}
+
+/** Builds a copy with tsc, and keeps each command from compiling the same files again. */
+export function buildOnce(file: string): string {
+  const options = { cwd: dirname(file), stdio: 'inherit' } as const
+  execFileSync(process.execPath, ['node_modules/typescript/bin/tsc'], options)
+  writeFileSync(file, readFileSync(file, 'utf8').replace('"build": "tsc",', ''))
+  return file
 }
 
 /**

@@ -1,5 +1,6 @@
 import { planScenario, runScenario } from '../../sim/scenarios/run.ts'
 import { scenario } from '../../sim/scenarios/scenario.ts'
+import { Totals } from '../../sim/sweeps/totals.ts'
 // saveFeed() loads this on demand. From source, that would start a compiler in a simulated program.
 import '../../src/libraries/services/index.ts'
 
@@ -14,6 +15,16 @@ export function play(define, schedule = [], { watch = {}, seed = 1, calmMs = 10_
  */
 export async function failureOf(played, seed) {
   return (await runScenario(played, planScenario(played, { seed }))).failure
+}
+
+/** The totals of the seeds from 1 to `last`, played in this thread. */
+export async function totalsOf(played, last, options = {}) {
+  const totals = new Totals({ first: 1, last })
+  for (let seed = 1; seed <= last; seed++) {
+    const verdict = await runScenario(played, planScenario(played, { seed, ...options }))
+    totals.add(seed, { type: 'ended', verdict })
+  }
+  return totals
 }
 
 /** The first failure among the seeds from 1 to `last`, for a scenario with a planted bug. */

@@ -134,11 +134,12 @@ function verdictsPage(): string {
     '`--back`',
     '`install`',
     'Turn',
+    '`sim`',
   ]
   return `${[
     '# Verdicts',
     `\`lyre status\`, \`deploy\` and \`install\` compare the machines with the project file in the same way, and this table decides their [exit codes](project.md#the-verdict). ${NOTICE}`,
-    'A finding that *fails* gives the exit code 1. *If new* fails too, but only warns if the command found the same before it changed anything. *Turn* is the check of one machine over ssh, before the next one begins.',
+    'A finding that *fails* gives the exit code 1. *If new* fails too, but only warns if the command found the same before it changed anything. *Turn* is the check of one machine over ssh, before the next one begins. [`lyre sim`](project.md#lyre-sim) injects crashes and losses itself, so their traces fail no run.',
     tableOf(heads, rows),
   ].join('\n\n')}\n`
 }

@@ -11,7 +11,7 @@ import { counted, figure, pageResultOf, WORDS } from '../../../sim/sweeps/result
 import { SeedRunner, type Shrinking } from '../../../sim/sweeps/seed-runner.ts'
 import { sweep } from '../../../sim/sweeps/seed-sweep.ts'
 import type { AnyProgress } from '../../../sim/sweeps/thread-messages.ts'
-import { type Seeds, Totals } from '../../../sim/sweeps/totals.ts'
+import { endingAlone, type Seeds, Totals } from '../../../sim/sweeps/totals.ts'
 import type { Audience } from '../../../sim/sweeps/worker-handle.ts'
 import { CORES, WorkerPool } from '../../../sim/sweeps/worker-pool.ts'
 import { hideSecrets } from '../../../src/index.ts'
@@ -128,7 +128,7 @@ export class SimRunner {
       totals.add(seed, outcome)
       const { text, json } = this.#subject.reportAlone(seed, outcome, totals)
       this.#report(outcome, { text, json: { ...json, rssBytesMax: rssBytesMax() } })
-      const ending = endingOf(outcome)
+      const ending = endingAlone(outcome, totals)
       await this.#finish(totals, ending === 'interrupted')
       if (this.#page !== undefined) {
         if (ending !== 'interrupted') this.#printText(`it stays at ${this.#page.url} until Ctrl-C`)
@@ -145,7 +145,7 @@ export class SimRunner {
    * @returns the exit code.
    */
   async playMany(seeds: Seeds): Promise<number> {
-    const { jobs = CORES, budget, twice } = this.#settings
+    const { jobs = CORES, budget, twice, bail } = this.#settings
     const subject = this.#subject
     const totals = new Totals(seeds)
     const runnerCount = Math.min(jobs, totals.of)
@@ -157,6 +157,7 @@ export class SimRunner {
         budgetMs: budget,
         shrinkRunsMax: this.#settings.shrink,
         twice,
+        bail,
         jobOf: (seed) => subject.jobOf(seed),
         progress: (shrinking) => {
           const [share, facts] = barOf(totals, this.#wallMs, budget)
@@ -172,7 +173,12 @@ export class SimRunner {
     })
 
     const isInterrupted = this.#leaving.signal.aborted
-    const end = { subject, isInterrupted, wallSeconds: this.#wallMs / 1_000 }
+    const end = {
+      subject,
+      isInterrupted,
+      hasBailed: bail === true && totals.passed < totals.ran,
+      wallSeconds: this.#wallMs / 1_000,
+    }
     this.#printText(coloured(describeTotals(totals, end)))
     this.#printJson({ ...totalsJson(totals, end), rssBytesMax: rssBytesMax() })
     await this.#finish(totals, isInterrupted)

@@ -3,14 +3,19 @@
 import manifest from '../../../package.json' with { type: 'json' }
 import { endingOf, type Outcome } from '../../../sim/sweeps/outcome.ts'
 import type { SavedRun } from '../../../sim/sweeps/repro-file.ts'
-import { checkLines, describeThrown, startLines } from '../../../sim/sweeps/result-formatting.ts'
+import {
+  checkLines,
+  describeFindings,
+  startLines,
+  WORDS,
+} from '../../../sim/sweeps/result-formatting.ts'
 import {
   ScenarioReport,
   type SeedStory,
   seedArguments,
 } from '../../../sim/sweeps/scenario-report.ts'
 import type { Job, ScenarioSettings, ScenarioVerdict } from '../../../sim/sweeps/thread-messages.ts'
-import type { Totals } from '../../../sim/sweeps/totals.ts'
+import { endingAlone, type Totals } from '../../../sim/sweeps/totals.ts'
 import { ownCommand } from '../../../src/fleet/common/typed-commands.ts'
 import type { JsonLine } from '../../../src/json-lines/event-lines.ts'
 import { airLines, instant, shrunkJson } from './result-format.ts'
@@ -65,10 +70,20 @@ export class ScenarioSubject implements Subject {
     const isFailed = outcome.type === 'ended' && outcome.verdict.failure !== undefined
     const story = this.#report.add(seed, isFailed ? { ...outcome, isExamined: true } : outcome)
     const lines = [
-      story?.text ?? describeGood(outcome) + describeThrown(totals),
+      story?.text ?? describeGood(outcome, totals) + describeFindings(totals),
       ...checkLines(totals),
     ]
-    const json = { ...this.#jsonOf(seed, outcome, story), unreached: totals.unreached }
+    const { programs, neverWorked } = totals.work
+    const json = {
+      ...this.#jsonOf(seed, outcome, story),
+      verdict: endingAlone(outcome, totals),
+      unreached: totals.unreached,
+      programs,
+      neverWorked,
+      ...(outcome.type === 'ended' && {
+        warnings: [...outcome.verdict.warnings, ...neverWorked.map(({ text }) => text)],
+      }),
+    }
     if (outcome.type !== 'ended') return { text: lines.join('\n'), json }
     const { verdict, twin, shrunk } = outcome
     if (!isFailed) lines.push(...startLines(verdict))
@@ -82,7 +97,7 @@ export class ScenarioSubject implements Subject {
     const { recorded } = this.#source
     const same = recorded.digest === verdict.digest && recorded.check === verdict.failure?.check
     lines.push(`  file    ${same ? 'the same as it says' : describeChange(recorded)}`)
-    if (endingOf(outcome) === 'passed') lines.push(NO_PROOF)
+    if (json.verdict === 'passed') lines.push(NO_PROOF)
     return { text: lines.join('\n'), json: { ...json, recorded, same } }
   }
 
@@ -123,13 +138,13 @@ export class ScenarioSubject implements Subject {
   }
 }
 
-function describeGood(outcome: Outcome<ScenarioVerdict>): string {
+function describeGood(outcome: Outcome<ScenarioVerdict>, totals: Totals): string {
   if (outcome.type !== 'ended') {
     const virtualMs = outcome.type === 'interrupted' ? outcome.progress?.virtualMs : undefined
     return `INTERRUPTED  at ${instant(virtualMs ?? 0)}, no check failed until then`
   }
   const { verdict, virtualSeconds } = outcome.verdict
-  if (verdict === 'passed') return 'PASSED  no check failed'
+  if (verdict === 'passed') return `${WORDS[totals.ending]}  no check failed`
   return `STOPPED  at ${instant(virtualSeconds * 1_000)}, no check failed until then`
 }
 

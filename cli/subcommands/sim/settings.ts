@@ -62,6 +62,7 @@ export interface SimSettings extends ProjectSettings {
   readonly twice?: true
   readonly jobs?: number
   readonly budget?: number
+  readonly bail?: true
   /** The folder for repro files. */
   readonly repro: string
   /** The maximum number of runs for shrinking one failure. */
@@ -163,6 +164,7 @@ export function withPlan(command: Command): Command {
       'with several seeds: start no run after this time, and end long ones',
       parseDuration,
     )
+    .option('--bail', 'with several seeds: stop at the first that fails')
     .option('--repro <folder>', 'folder for files that repeat a failed run', '.')
     .option(
       '--shrink <runs>',
@@ -171,7 +173,10 @@ export function withPlan(command: Command): Command {
     )
     .option('--junit <file>', 'write a JUnit report, with a test for each check')
     .option('--strict', 'with a file: end with 2 if a program uses real files or sockets')
-    .option('--fail-on-errors', 'with a file: fail on a caught error that no fault explains')
+    .option(
+      '--fail-on-errors',
+      'with a file: fail on an error or an early exit that no fault explains',
+    )
 }
 
 /** Adds the flags that a run from a seed and a repeated run have in common. */

@@ -115,6 +115,7 @@ function simulate(
   if (seeds === undefined && firstFlag(settings, ['jobs', 'budget']) !== undefined) {
     throw new UsageError('--jobs and --budget need --seeds A..B')
   }
+  if (seeds === undefined && settings.bail) throw new UsageError('--bail needs --seeds A..B')
   const subject =
     file === undefined
       ? new WorkloadSubject((seed) => runOfSeed(settings, seed), repro, io.errors)

@@ -11,6 +11,8 @@ import type { Subject } from './test-subject.ts'
 interface End {
   readonly subject: Subject
   readonly isInterrupted: boolean
+  /** Whether a failure has stopped the sweep, as `--bail` orders. */
+  readonly hasBailed?: boolean
   readonly wallSeconds: number
 }
 
@@ -50,12 +52,13 @@ export function barOf(
 /** The report for a person. */
 export function describeTotals(
   totals: Totals,
-  { subject, isInterrupted, wallSeconds }: End,
+  { subject, isInterrupted, hasBailed, wallSeconds }: End,
 ): string {
   const { ran, of, virtualMs, events, twice, digest } = totals
   const lines = [describeCounts(totals, isInterrupted)]
   const isScenario = subject.scenario !== undefined
-  if (ran < of && !isInterrupted) {
+  if (ran < of && hasBailed) lines.push('  --bail has stopped the sweep at its first failure')
+  else if (ran < of && !isInterrupted) {
     const isDead = isScenario && totals.seedsOf('died').length > 0
     lines.push(
       isDead
@@ -115,7 +118,9 @@ export function totalsJson(totals: Totals, { subject, isInterrupted, wallSeconds
       missed,
       unreached: totals.unreached,
       errors: totals.warnings.errors,
-      warnings: [...totals.warnings],
+      programs: totals.work.programs,
+      neverWorked: totals.work.neverWorked,
+      warnings: totals.warningTexts,
       ...(totals.hint !== undefined && { hint: totals.hint }),
     }),
   }

@@ -82,6 +82,10 @@ export class ActionLog {
     return entries.filter((entry) => shown.includes(entry)).map(actionOf)
   }
 
+  get isIgnoring(): boolean {
+    return this.#isIgnoring
+  }
+
   /**
    * Evaluates checks. They may call a program's functions, but that is no action of the program.
    */
@@ -94,14 +98,17 @@ export class ActionLog {
     }
   }
 
-  /** @param name the copy that acts. */
-  add(name: string, action: BegunAction): void {
+  /**
+   * @param name the copy that acts.
+   * @returns false if it is no action of the program, or one of a burst.
+   */
+  add(name: string, action: BegunAction): boolean {
     const at = this.#now()
-    if (this.#isIgnoring || this.#isInBurst(at, name, action)) return
+    if (this.#isIgnoring || this.#isInBurst(at, name, action)) return false
     const depth = this.#depths.get(action.id) ?? FRAMES_MAX
     const frames = captureStack(action.method, depth, (_, raw) => raw) as NodeJS.CallSite[]
     const describe = action.prepare(frames)
-    if (describe === undefined) return
+    if (describe === undefined) return false
 
     const { kind, id, instance } = action
     const sites = this.#sitesOf(frames, action)
@@ -115,6 +122,7 @@ export class ActionLog {
 
     const isSoon = kind === 'call' && last !== undefined && at - last.at <= ROUTINE_GAP_MS
     this.#listener?.(actionOf(entry), isSoon && last.describe() === describe())
+    return true
   }
 
   #isInBurst(at: number, name: string, { id, first }: BegunAction): boolean {

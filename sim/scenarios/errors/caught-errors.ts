@@ -1,17 +1,19 @@
 // Collects the errors that fail no run by themselves, because a program has printed them, or Lyre
-// or a package has caught them from a handler. Those that a fault or a mock explains are left out.
+// or a package has caught them from a handler. Those of mocks are left out, and those that a fault
+// can explain go to the attempts of the run.
 
-import { captureSite } from '../../../src/base/call-site.ts'
+import { type CallSite, captureSite } from '../../../src/base/call-site.ts'
 import type { HandlerFailure } from '../../../src/base/failure-observer.ts'
 import { UsageError } from '../../../src/errors.ts'
 import { CallError } from '../../../src/libraries/services/errors.ts'
 import type { Lyre } from '../../../src/node/lyre.ts'
 import { withoutSecrets } from '../actions/descriptions.ts'
 import type { ErrorObserver, ExecutionContext } from '../execution-context.ts'
-import type { CaughtError } from '../plan-and-result-types.ts'
-import { beginsAtUser, deepenStacks, describeError, ownSites } from '../stack-traces.ts'
+import type { CaughtError, LastError } from '../plan-and-result-types.ts'
+import { beginsAtUser, describeError, ownSites } from '../stack-traces.ts'
+import { deepTrace } from '../work/attempts.ts'
 import { type CatchPlace, hasEndedWork } from './ended-work.ts'
-import { isExpected } from './expected-errors.ts'
+import { isCausedByMock, mayComeFromFault } from './expected-errors.ts'
 import { errorIn } from './printed-errors.ts'
 
 const TEXT_LENGTH_MAX = 200
@@ -23,6 +25,8 @@ const RETRY_MS = 10_000
 const RECENT_MAX = 16
 /** How long the start of a process lasts. */
 const START_MS = 1_000
+const BAD_REQUEST = 400
+const SERVER_ERROR = 500
 
 /** What the errors need of their run. */
 interface RunContext {
@@ -31,6 +35,13 @@ interface RunContext {
     name: string,
   ): { readonly nodes: readonly Lyre[]; readonly mockFiles?: readonly string[] } | undefined
   onFound(found: CaughtError, error: Error): void
+  /** See `Attempts.noteShown()`. */
+  onDoubtful(
+    context: ExecutionContext,
+    errors: readonly [Error, ...Error[]],
+    how: { readonly isForStatus: boolean; readonly trace: CallSite },
+  ): void
+  schedule(ms: number, act: () => void): void
 }
 
 /** An error that a program or a package has caught. */
@@ -40,6 +51,8 @@ interface Seen {
   place: CatchPlace | undefined
   hasEndedRead: boolean
   isJudged: boolean
+  /** The highest status with which its server has answered right after it, or 0. */
+  status: number
 }
 
 interface ProcessErrors {
@@ -48,6 +61,10 @@ interface ProcessErrors {
   expected: Seen[]
   /** When a request of it last failed. */
   refusedAt: number
+  /** How many requests its servers have yet to answer. */
+  openCount: number
+  /** When one of its servers last answered with 4xx. */
+  rejectedAt: number
 }
 
 /** The caught errors of one run. */
@@ -60,6 +77,10 @@ export class CaughtErrors implements ErrorObserver {
   readonly #roundSites = new Map<string, string>()
   /** The service of each call that found no server, by the `reason` of its error. */
   readonly #unserved = new Map<string, string>()
+  /** The messages of the errors that mocks have caused. */
+  readonly #ofMocks = new Set<string | undefined>()
+  /** The message of the error behind the last answer with 5xx. */
+  #lastServerError: string | undefined
 
   constructor(run: RunContext) {
     this.#run = run
@@ -74,6 +95,27 @@ export class CaughtErrors implements ErrorObserver {
     if (pattern instanceof RegExp || (typeof pattern === 'string' && pattern !== ''))
       this.#tolerated.push(pattern)
     else throw new UsageError("tolerate() needs a part of an error's message, or a RegExp")
+  }
+
+  isTolerated(text: string): boolean {
+    return this.#tolerated.some((pattern) =>
+      typeof pattern === 'string' ? text.includes(pattern) : text.search(pattern) >= 0,
+    )
+  }
+
+  /** The last error of these copies that a line of the user has caused, or that they have shown. */
+  lastOf(names: readonly string[]): LastError | undefined {
+    const [last] = [...this.#processes]
+      .filter(([{ name }]) => names.includes(name))
+      .flatMap(([context, { recent }]) => recent.map((seen) => ({ context, ...seen })))
+      .filter(({ error, isJudged }) => isJudged || ownSites(error).length > 0)
+      .reverse()
+      .sort((one, other) => other.at - one.at)
+    if (last === undefined) return undefined
+
+    const { context, error, at } = last
+    const [site] = ownSites(error)
+    return { at, name: context.name, text: shownOf(error, context), ...(site && { site }) }
   }
 
   /** The words that name the line of a `round-failed` with this text. Empty if it is unknown. */
@@ -123,9 +165,21 @@ export class CaughtErrors implements ErrorObserver {
     if (seen) this.#judge(context, seen)
   }
 
-  handleServerError(context: ExecutionContext): void {
-    const seen = this.#recentOf(context).at(-1)
-    if (seen) this.#judge(context, seen)
+  watchRequest(context: ExecutionContext): (status: number) => void {
+    const process = this.#processOf(context)
+    const beganAt = context.clock.now()
+    process.openCount++
+    return (status) => {
+      process.openCount--
+      const recent = this.#recentOf(context)
+      if (status >= SERVER_ERROR) {
+        this.#lastServerError = recent.at(-1)?.error.message
+        for (const seen of recent.slice(-1)) this.#judge(context, Object.assign(seen, { status }))
+      } else if (status >= BAD_REQUEST) {
+        process.rejectedAt = context.clock.now()
+        for (const seen of recent) if (seen.at >= beganAt) seen.status ||= status
+      }
+    }
   }
 
   handleRefusal(context: ExecutionContext): void {
@@ -142,7 +196,10 @@ export class CaughtErrors implements ErrorObserver {
         (job) => job.context === context && job.sites.length > 0,
       )
       for (const seen of expected) {
-        if (hasEndedWork(seen, jobs, copy.nodes.length > 0)) this.#add(context, seen.error, true)
+        const { error } = seen
+        if (!hasEndedWork(seen, jobs, copy.nodes.length > 0)) continue
+        if (this.isTolerated(describeError(error))) continue
+        this.#add(context, error, ownSites(error)[0] ?? 'a line of a package', 'stopped its work')
       }
     }
   }
@@ -159,6 +216,8 @@ export class CaughtErrors implements ErrorObserver {
       place: undefined,
       hasEndedRead: false,
       isJudged: false,
+      // Express prints an error only after it has answered.
+      status: this.#processOf(context).rejectedAt === context.clock.now() ? BAD_REQUEST : 0,
     }
     this.#processOf(context).recent = [
       ...recent.filter((one) => one !== seen).slice(-RECENT_MAX),
@@ -184,21 +243,37 @@ export class CaughtErrors implements ErrorObserver {
     )
     const isForStatus =
       isOwn && at <= process.refusedAt + (error.name === 'Error' ? RETRY_MS : RECENT_MS)
-    if (isForStatus || origins.some((one) => isExpected(one.error, copy.mockFiles ?? []))) {
+    const isOfMock = origins.some((one) => isCausedByMock(one.error, copy.mockFiles ?? []))
+    if (isOfMock) this.#ofMocks.add(error.message)
+    const isDoubtful = isForStatus || origins.some((one) => mayComeFromFault(one.error))
+    if (isOfMock || isDoubtful)
       process.expected = [...process.expected.filter(({ place }) => place), seen]
-    } else this.#add(context, error, false)
+    if (isOfMock || this.isTolerated(describeError(error))) return
+
+    // An error of a package may lack the user's frames, so the line that prints it stands in.
+    const trace = ownSites(error).length > 0 ? error : deepTrace()
+    const report = (): void => {
+      if (seen.status >= BAD_REQUEST && seen.status < SERVER_ERROR) return
+      const errors = [error, ...origins.map((one) => one.error)] as const
+      if (!isDoubtful) this.#add(context, error, ownSites(trace)[0], 'went on')
+      else if (!this.#isPassedOnFromMock(errors, isForStatus))
+        this.#run.onDoubtful(context, errors, { isForStatus, trace })
+    }
+    // A server may be about to turn the error into an answer with 4xx.
+    if (process.openCount > 0 && seen.status === 0) this.#run.schedule(RECENT_MS, report)
+    else report()
   }
 
-  #add({ name, variables }: ExecutionContext, error: Error, hasEndedWork: boolean): void {
-    // An error of a package may lack the user's frames, so the line that prints it stands in.
-    const [site = hasEndedWork ? 'a line of a package' : currentSite()] = ownSites(error)
-    const whole = describeError(error)
-    const isTolerated = (pattern: string | RegExp): boolean =>
-      typeof pattern === 'string' ? whole.includes(pattern) : whole.search(pattern) >= 0
-    if (site === undefined || this.#tolerated.some(isTolerated)) return
+  /** Whether the handler of a call or of a request has failed because of its mock. */
+  #isPassedOnFromMock(errors: readonly Error[], isForStatus: boolean): boolean {
+    if (isForStatus && this.#ofMocks.has(this.#lastServerError)) return true
+    return errors.some((error) => error instanceof CallError && this.#ofMocks.has(error.reason))
+  }
 
-    const shown = withoutSecrets(whole, variables).replace(/\s+/g, ' ').slice(0, TEXT_LENGTH_MAX)
-    const text = `${name} ${hasEndedWork ? 'stopped its work' : 'went on'} after an error, ${THROWN_AT}${site}: ${shown}`
+  #add(context: ExecutionContext, error: Error, site: string | undefined, deed: string): void {
+    if (site === undefined) return
+    const { name } = context
+    const text = `${name} ${deed} after an error, ${THROWN_AT}${site}: ${shownOf(error, context)}`
     const found = this.#found.get(site) ?? { name, site, text, count: 0 }
     this.#found.set(site, { ...found, count: found.count + 1 })
     this.#run.onFound(found, error)
@@ -214,17 +289,17 @@ export class CaughtErrors implements ErrorObserver {
       recent: [],
       expected: [],
       refusedAt: Number.NEGATIVE_INFINITY,
+      openCount: 0,
+      rejectedAt: Number.NEGATIVE_INFINITY,
     }
     this.#processes.set(context, process)
     return process
   }
 }
 
-function currentSite(): string | undefined {
-  const restore = deepenStacks()
-  const site = captureSite()
-  restore()
-  return ownSites(site)[0]
+function shownOf(error: Error, { variables }: ExecutionContext): string {
+  const whole = withoutSecrets(describeError(error), variables)
+  return whole.replace(/\s+/g, ' ').slice(0, TEXT_LENGTH_MAX)
 }
 
 /** The line that threw, if a warning of a run is about a caught error. */

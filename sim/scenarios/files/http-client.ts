@@ -4,7 +4,7 @@
 import type { ClientRequest, IncomingMessage, RequestOptions } from 'node:http'
 import { lacksServer } from '../http/simulated-fetch.ts'
 import { SimulatedSocket } from '../http/socket.ts'
-import type { Machine } from './process-interface.ts'
+import { type Machine, REPLACE } from './process-interface.ts'
 
 type Client = Pick<typeof import('node:http'), 'request' | 'globalAgent'>
 
@@ -26,18 +26,30 @@ export function clientOf(machine: Machine, real: Client): object {
     const { defaultPort } = Object(real.globalAgent)
     const options = { defaultPort, ...Object(args[0]), agent: undefined, createConnection }
     const sent: ClientRequest = Reflect.apply(real.request, real, [...target, options, ...callback])
+    const host = sent.host.includes(':') ? `[${sent.host}]` : sent.host
+    const { href, origin } = new URL(`${sent.protocol}//${host}:${port}${sent.path}`)
+    // The option `fetch` can answer only requests.
+    const upgrade = sent.getHeader('upgrade')
+    if (upgrade !== undefined && !http.leadsToProgram(context, href)) {
+      const protocol = /websocket/i.test(String(upgrade))
+        ? 'WebSocket'
+        : `connection for ${upgrade}`
+      machine.refuse(`opens a ${protocol} to ${origin}`, REPLACE)
+    }
+
+    const attempt = context.handlers.work.beginRequest(context, sent.method, href)
     // A listener would change what Node.js does with a response that the program ignores.
     const { emit } = sent
     sent.emit = (event: string, ...rest: unknown[]) => {
-      if (event === 'response' && Number((rest[0] as IncomingMessage).statusCode) >= 500)
-        context.handlers.errors.handleRefusal(context)
+      const status = Number((rest[0] as IncomingMessage | undefined)?.statusCode)
+      if (event === 'error') attempt.fail(rest[0])
+      if (event === 'response' || event === 'upgrade') attempt.answer(status)
+      if (event === 'response' && status >= 500) context.handlers.errors.handleRefusal(context)
       return Reflect.apply(emit, sent, [event, ...rest])
     }
 
-    const host = sent.host.includes(':') ? `[${sent.host}]` : sent.host
-    const { href } = new URL(`${sent.protocol}//${host}:${port}${sent.path}`)
-    if (!http.connect(context, href, socket))
-      machine.refuse(`sends a request to ${new URL(href).origin}`, lacksServer([href])[1])
+    if (!http.connect({ context, attempt }, href, socket))
+      machine.refuse(`sends a request to ${origin}`, lacksServer([href])[1])
     return sent
   }
   return { request, get: (...args: unknown[]) => request(...args).end() }

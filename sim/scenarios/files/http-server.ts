@@ -3,6 +3,7 @@
 import { Server as RealServer, type RequestListener, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import type { Stream, StreamHandlers, StreamServer } from '../../../src/host/host.ts'
+import { LOOPBACK } from '../http/program-servers.ts'
 import { SimulatedSocket } from '../http/socket.ts'
 import { isLocalhost } from './dns.ts'
 import type { Machine } from './process-interface.ts'
@@ -19,6 +20,7 @@ interface ListenOptions {
 
 /** The port of a server that asks for an ephemeral one. */
 const ANY_PORT = 49_152
+const EPHEMERAL_PORT_COUNT = 16_384
 
 /** The members that replace those of the real module. */
 export function serversOf(machine: Machine): object {
@@ -38,6 +40,7 @@ class SimulatedServer extends RealServer {
   readonly #sockets = new Set<SimulatedSocket>()
   #address: AddressInfo | string | null = null
   #listener: Promise<StreamServer | undefined> | undefined
+  #acceptedCount = 0
 
   constructor(machine: Machine, args: ServerArguments) {
     super(...args)
@@ -54,9 +57,10 @@ class SimulatedServer extends RealServer {
     if (typeof this.#address !== 'string') {
       http.servers.noteListen(this, { ...this.#address, owner, givenPort: options.port })
       const { address, port } = this.#address
-      const at = { address: /^(127\.|::1$)/.test(address) ? '127.0.0.1' : '0.0.0.0', port }
+      const at = { address: LOOPBACK.test(address) ? '127.0.0.1' : '0.0.0.0', port }
       // noteListen() has warned of a port that is taken.
-      const listen = () => host.streams.listen(at, (stream) => this.#accept(stream))
+      const own = this.#address
+      const listen = () => host.streams.listen(at, (stream) => this.#accept(stream, own))
       this.#listener = Promise.resolve(this.#listener)
         .then(listen)
         .catch(() => undefined)
@@ -88,8 +92,11 @@ class SimulatedServer extends RealServer {
     for (const socket of this.#sockets) socket.destroy()
   }
 
-  #accept(stream: Stream): StreamHandlers {
+  #accept(stream: Stream, { family, port }: AddressInfo): StreamHandlers {
     const socket = new SimulatedSocket(this.#machine.executionContext)
+    socket.remoteFamily = family === 'IPv6' ? family : 'IPv4'
+    socket.localPort = port
+    socket.remotePort = ANY_PORT + (this.#acceptedCount++ % EPHEMERAL_PORT_COUNT)
     this.#sockets.add(socket)
     socket.once('close', () => this.#sockets.delete(socket))
     socket.once('connect', () => this.emit('connection', socket))
@@ -103,10 +110,16 @@ class SimulatedServer extends RealServer {
     http.servers.noteRequest(this)
     // Node.js takes this header from the real clock.
     response.sendDate = false
-    response.once('finish', () => {
-      if (response.statusCode >= 500)
-        executionContext.handlers.errors.handleServerError(executionContext)
-    })
+
+    const { errors, work } = executionContext.handlers
+    const noteStatus = errors.watchRequest(executionContext)
+    const end = (): void => {
+      response.off('finish', end).off('close', end)
+      const status = response.headersSent ? response.statusCode : 0
+      noteStatus(status)
+      if (status > 0 && status < 400) work.noteDone(executionContext, 'requests')
+    }
+    response.on('finish', end).on('close', end)
   }
 
   #announce(event: string, callback: unknown): this {

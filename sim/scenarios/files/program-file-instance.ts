@@ -1,5 +1,6 @@
 // One copy of a program file on its machine. Each start is a new process with fresh modules.
 
+import { userPlaceOf } from '../../../src/base/stack-frames.ts'
 import { UsageError } from '../../../src/errors.ts'
 import type { Lyre } from '../../../src/node/lyre.ts'
 import type { KeptIdentity, Repair } from '../../runs/fault-target.ts'
@@ -97,8 +98,15 @@ export class FileCopy implements ProgramFileCopy<unknown> {
     return this.#progress.hasStarted && this.#last?.hasStarted === false
   }
 
+  /** See `WorkingCopy.siteIn()`. A stack without any file of the user has that of a package. */
+  siteIn(trace: { readonly stack?: unknown }): string | undefined {
+    const site = userPlaceOf(trace.stack)
+    return site && this.#code?.bundle.has(site) ? site : undefined
+  }
+
   kill(signal = 'SIGTERM'): boolean {
     const current = this.#current
+    this.#shared.faults.add()
     current?.signal(signal)
     return current !== undefined
   }

@@ -172,7 +172,10 @@ export class ProgramProcess implements Machine {
       const { start, isCommonJs } = this.#settings.bundle
       const run = () =>
         void start(loader, modules.globals).then(
-          () => this.#show(),
+          () => {
+            this.#shared.work.noteProgress(this.executionContext)
+            this.#show()
+          },
           (error) => this.executionContext.fail(error),
         )
       if (isCommonJs) run()
@@ -214,7 +217,7 @@ export class ProgramProcess implements Machine {
     }
     const code = readCode()
     const error = this.#exitError(code)
-    if (code === 0 || this.#restartsOn(code)) this.#die()
+    if (code === 0 || this.#restartsOn(code)) this.#endWith(error)
     else this.executionContext.fail(error)
     throw error
   }
@@ -229,7 +232,7 @@ export class ProgramProcess implements Machine {
     const check = (): void => {
       const isAllowed = this.#restartsOn(code) && this.#plannedExit === error
       if (this.pendingExitError !== undefined && (isAllowed || this.#startError !== undefined)) {
-        this.#die(this.#startError)
+        this.#endWith(this.pendingExitError, this.#startError)
       } else if (isAllowed) this.executionContext.clock.schedule(LOAD_MS, check)
     }
     this.executionContext.clock.schedule(LOAD_MS, check)
@@ -262,7 +265,7 @@ export class ProgramProcess implements Machine {
 
   createLyre(given: LyreOptions, complete = (options: LyreOptions) => options): Lyre {
     this.checkAlive()
-    const { deviceList } = this.#shared
+    const { deviceList, work } = this.#shared
     const { machine, node, kept } = this.#settings
     const { uuid, port } = this.#first === undefined ? kept : {}
 
@@ -281,6 +284,7 @@ export class ProgramProcess implements Machine {
       this.#first ??= record
       this.nodes.push(lyre)
       this.#watchStarts(lyre)
+      for (const key of [options.want ?? []].flat()) work.noteWanted(this.executionContext, key)
       return lyre
     } catch (error) {
       this.#noteStartError(error, this.#shared.isUndisturbed())
@@ -436,6 +440,13 @@ export class ProgramProcess implements Machine {
     return this.#settings.bundle.app === undefined ? advice : adviceForProject(advice)
   }
 
+  /** @param exit its stack has the line that has ended the process. */
+  #endWith(exit: Error, startError?: unknown): void {
+    if (this.executionContext.isOver) return
+    this.#shared.work.noteExit(this.executionContext, exit)
+    this.#die(startError)
+  }
+
   #die(startError?: unknown): void {
     if (!this.executionContext.isOver) outside(() => this.#settings.ended(startError))
   }
@@ -480,6 +491,7 @@ export class ProgramProcess implements Machine {
       },
       useSockets: () => {
         this.#hasSockets = true
+        handlers.work.noteStandby(this.executionContext)
         this.#settings.progress.usedSocket()
       },
     }

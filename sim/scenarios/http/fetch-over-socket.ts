@@ -2,33 +2,41 @@
 // has real timers.
 
 import { type IncomingMessage, request as send } from 'node:http'
-import { Readable } from 'node:stream'
 import { captureSite, withSite } from '../../../src/base/call-site.ts'
 import { type ExecutionContext, outside } from '../execution-context.ts'
-import { type FetchArguments, noteRequest } from './simulated-fetch.ts'
+import { findBlockedPort } from './blocked-ports.ts'
+import { type Exchange, followRedirect } from './redirects.ts'
+import { asFetchCause, responseOf } from './responses.ts'
+import { type FetchArguments, type FetchCall, noteRequest } from './simulated-fetch.ts'
 import { SimulatedSocket, socketError } from './socket.ts'
 
 /** The limits of Node.js. */
 const CONNECT_MS = 10_000
 const IDLE_MS = 300_000
 const REDIRECTS_MAX = 20
-const REDIRECTS = [301, 302, 303, 307, 308]
-const WITHOUT_BODY = [204, 205, 304]
-
-interface Exchange {
-  readonly url: string
-  readonly method: string
-  readonly headers: Record<string, string>
-  readonly body: Buffer | undefined
-  readonly signal: AbortSignal
+/** The headers that Node.js adds. */
+const USUAL_HEADERS = {
+  accept: '*/*',
+  'accept-language': '*',
+  'sec-fetch-mode': 'cors',
+  'user-agent': 'node',
+  'accept-encoding': 'gzip, deflate',
 }
 
-/** @param called the function that the program has called. */
+export type Dial = (socket: SimulatedSocket) => void
+
+/** Where the URLs of a fetch() and of its redirects lead. */
+export interface Routes {
+  /** Undefined unless the URL leads to a program. */
+  dialerOf(url: string): Dial | undefined
+  /** Asks the option `fetch`. */
+  fetchMock(args: FetchArguments): Promise<Response>
+}
+
 export async function fetchOverSocket(
-  context: ExecutionContext,
-  called: unknown,
+  { context, called, attempt }: FetchCall,
   args: FetchArguments,
-  dial: (socket: SimulatedSocket) => void,
+  routes: Routes,
 ): Promise<Response> {
   const site = captureSite(called)
   // Node.js loads these classes at their first use, which must not happen in a simulated process.
@@ -41,30 +49,43 @@ export async function fetchOverSocket(
   const body = request.body ? Buffer.from(await request.arrayBuffer()) : undefined
   let next: Exchange = { url, method, headers: Object.fromEntries(request.headers), body, signal }
   try {
-    for (let count = 0; ; count++) {
+    for (let count = 0; count <= REDIRECTS_MAX; count++) {
+      const blocked = findBlockedPort(next.url)
+      if (blocked) throw blocked
+      const dial = routes.dialerOf(next.url)
+      if (dial === undefined) {
+        const answer = routes.fetchMock([next.url, { ...next, body: next.body ?? null }])
+        return answer.then(asRedirected)
+      }
+
       const answer = await exchange(context, next, dial)
-      const redirected =
-        request.redirect === 'follow' && count < REDIRECTS_MAX && redirectOf(next, answer)
-      if (!redirected) return responseOf(answer, next)
+      const redirected = followRedirect(next, answer, request.redirect)
+      if (redirected === undefined) {
+        attempt.answer(Number(answer.statusCode))
+        const response = responseOf(answer, next, url)
+        return count > 0 ? asRedirected(response) : response
+      }
       answer.resume()
       next = redirected
     }
+    throw new Error('redirect count exceeded')
   } catch (cause) {
-    signal.throwIfAborted()
-    throw withSite(new TypeError('fetch failed', { cause }), site)
+    const error = signal.aborted
+      ? signal.reason
+      : withSite(new TypeError('fetch failed', { cause: asFetchCause(cause) }), site)
+    attempt.fail(error)
+    throw error
   }
 }
 
-export function headersOf({ headersDistinct }: IncomingMessage): [string, string][] {
-  return Object.entries(headersDistinct).flatMap(([name, values = []]) =>
-    values.map((value): [string, string] => [name, value]),
-  )
+function asRedirected(response: Response): Response {
+  return Object.defineProperty(response, 'redirected', { value: true })
 }
 
 function exchange(
   context: ExecutionContext,
   { url, body, ...options }: Exchange,
-  dial: (socket: SimulatedSocket) => void,
+  dial: Dial,
 ): Promise<IncomingMessage> {
   options.signal.throwIfAborted()
   const socket = new SimulatedSocket(context)
@@ -76,7 +97,7 @@ function exchange(
 
   return new Promise((resolve, reject) => {
     const headers = {
-      accept: '*/*',
+      ...USUAL_HEADERS,
       ...options.headers,
       ...(body && { 'content-length': body.length }),
     }
@@ -86,26 +107,4 @@ function exchange(
     })
     request.on('error', reject).end(body)
   })
-}
-
-/** Only a redirect within the same server is followed. */
-function redirectOf(
-  sent: Exchange,
-  { statusCode = 0, headers }: IncomingMessage,
-): Exchange | undefined {
-  if (!REDIRECTS.includes(statusCode) || headers.location === undefined) return undefined
-  const { href: url, origin } = new URL(headers.location, sent.url)
-  if (origin !== new URL(sent.url).origin) return undefined
-  return statusCode >= 307 ? { ...sent, url } : { ...sent, url, method: 'GET', body: undefined }
-}
-
-function responseOf(answer: IncomingMessage, { url, signal }: Exchange): Response {
-  const { statusCode: status = 0, statusMessage: statusText = '' } = answer
-  const body = Readable.toWeb(answer).pipeThrough(new TransformStream(), { signal })
-  const response = new Response(WITHOUT_BODY.includes(status) ? null : body, {
-    status,
-    statusText,
-    headers: headersOf(answer),
-  })
-  return Object.defineProperty(response, 'url', { value: url })
 }

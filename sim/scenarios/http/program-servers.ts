@@ -2,11 +2,12 @@
 
 import type { AddressInfo } from 'node:net'
 import { inspect } from 'node:util'
-import type { ExecutionContext } from '../execution-context.ts'
+import type { ExecutionContext, RequestTarget } from '../execution-context.ts'
 import type { TimerResult } from '../plan-and-result-types.ts'
 import { userSite } from '../stack-traces.ts'
 
 const PORT_MAX = 65_535
+export const LOOPBACK = /^(127\.|::1$)/
 const ANY_ADDRESS = /^(::|0\.0\.0\.0)$/
 
 /** A server that listens at a port. */
@@ -26,8 +27,8 @@ interface RunContext {
 export class ProgramServers {
   readonly #run: RunContext
   readonly #listeners = new Map<object, Listener & { readonly key: string }>()
-  /** Each `MACHINE:PORT` at which a server has listened. */
-  readonly #ports = new Set<string>()
+  /** The last server that has listened at each `MACHINE:PORT`. */
+  readonly #ports = new Map<string, Listener>()
   /** The machines of the copies whose servers have not listened yet. */
   readonly #expected = new Map<string, string>()
   readonly #results = new Map<string, Omit<TimerResult, 'hasRun'> & { hasRun: boolean }>()
@@ -52,7 +53,7 @@ export class ProgramServers {
     const program = this.#run.programOf(owner.name)
     const key = `${program}:${port}`
     this.#listeners.set(server, { ...listener, key })
-    this.#ports.add(`${owner.hostname}:${port}`)
+    this.#ports.set(`${owner.hostname}:${port}`, listener)
     this.#expected.delete(owner.name)
     if (!this.#results.has(key)) {
       const advice = `Send requests in the script() of a scenario: await fetch('http://${owner.hostname}:${port}/')`
@@ -87,13 +88,23 @@ export class ProgramServers {
   noteStray({ name }: ExecutionContext, address: string): void {
     if (this.#ports.size === 0) return
     this.#run.warn(
-      `${this.#run.programOf(name)} sends a request to ${address}, but the project's servers are at ${[...this.#ports].sort().join(', ')}`,
+      `${this.#run.programOf(name)} sends a request to ${address}, but the project's servers are at ${[...this.#ports.keys()].sort().join(', ')}`,
     )
   }
 
   /** Whether a request goes to a program, and not to a server that the project does not have. */
   has(machine: string, port: number): boolean {
     return this.#ports.has(`${machine}:${port}`) || [...this.#expected.values()].includes(machine)
+  }
+
+  /** @param isLocal whether the request goes to `localhost`. */
+  describeTarget(machine: string, port: number, isLocal: boolean): RequestTarget {
+    const listener = this.#ports.get(`${machine}:${port}`)
+    const isHidden = listener !== undefined && !isLocal && LOOPBACK.test(listener.address)
+    const obstacle = isHidden
+      ? `${this.#run.programOf(listener.owner.name)} listens only on localhost`
+      : undefined
+    return { machine, hasServer: listener !== undefined, obstacle }
   }
 
   #findObstacle({ owner, givenPort, address }: Listener): string | undefined {

@@ -8,13 +8,21 @@ import type { Lyre } from '../../../src/node/lyre.ts'
 import type { Repair } from '../../runs/fault-target.ts'
 import type { FaultOf } from '../../runs/faults/scheduled-fault.ts'
 import { withoutSecrets } from '../actions/descriptions.ts'
-import { type ExecutionContext, outside } from '../execution-context.ts'
+import { type ExecutionContext, outside, type RequestAttempt } from '../execution-context.ts'
 import type { PendingCalls, TrackedCall } from '../pending-calls.ts'
 import type { HitRequest } from '../plan-and-result-types.ts'
 import type { FetchHandler, ProgramOptions } from '../program-types.ts'
 import { ownSites, userSite } from '../stack-traces.ts'
 
 export type FetchArguments = Parameters<typeof fetch>
+
+/** A program calls fetch(). */
+export interface FetchCall {
+  readonly context: ExecutionContext
+  /** The function that it has called. */
+  readonly called: unknown
+  readonly attempt: RequestAttempt
+}
 
 /** The handlers of one program with their URL prefixes, the longest first. */
 export type Servers = readonly (readonly [address: string, handler: FetchHandler])[]
@@ -110,11 +118,9 @@ export class SimulatedFetch {
     }
   }
 
-  /** @param method the function that the program has called. */
   fetch(
-    executionContext: ExecutionContext,
+    { context: executionContext, called: method, attempt }: FetchCall,
     servers: Servers,
-    method: unknown,
     args: FetchArguments,
   ): Promise<Response> {
     const { name } = executionContext
@@ -123,6 +129,7 @@ export class SimulatedFetch {
       request = new Request(...args)
       request.signal.throwIfAborted()
     } catch (error) {
+      attempt.fail(error)
       return Promise.reject(error)
     }
 
@@ -133,7 +140,12 @@ export class SimulatedFetch {
     }
 
     const fault = this.#faults.findLast(({ machines }) => machines.includes(name))
-    const answer = new Promise<Response>((resolve, reject) => {
+    attempt.goTo('mock')
+    const answer = new Promise<Response>((resolve, rejectAnswer) => {
+      const reject = (error: unknown): void => {
+        attempt.fail(error)
+        rejectAnswer(error)
+      }
       // Prefer the caller's signal, because `request.signal` stops following it once the Request is
       // garbage-collected.
       const signal = args[1]?.signal ?? request.signal
@@ -145,7 +157,10 @@ export class SimulatedFetch {
         if (response.status >= 400 || response.type === 'error')
           executionContext.handlers.errors.handleRefusal(executionContext)
         if (response.type === 'error') reject(withSite(networkError(fault), work.caller))
-        else resolve(receivedOf(response, request.url, signal))
+        else if (!signal.aborted) {
+          attempt.answer(response.status)
+          resolve(receivedOf(response, request.url, signal))
+        }
       }
       this.#exchange({ executionContext, request, handler, fault }).then(arrive, reject)
     })

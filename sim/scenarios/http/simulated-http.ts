@@ -6,12 +6,15 @@ import type { Host } from '../../../src/host/host.ts'
 import type { Lyre } from '../../../src/node/lyre.ts'
 import type { Simulation } from '../../simulation.ts'
 import type { SimulatedNodeRecord } from '../../world/simulated-node.ts'
-import { type ExecutionContext, outside } from '../execution-context.ts'
+import { type ExecutionContext, outside, type RequestAttempt } from '../execution-context.ts'
 import type { FetchHandler } from '../program-types.ts'
-import { fetchOverSocket, headersOf } from './fetch-over-socket.ts'
+import { findBlockedPort } from './blocked-ports.ts'
+import { type Dial, fetchOverSocket } from './fetch-over-socket.ts'
 import type { ProgramServers } from './program-servers.ts'
+import { headersOf } from './responses.ts'
 import {
   type FetchArguments,
+  type FetchCall,
   handlerFor,
   OWN_MACHINE,
   type Servers,
@@ -52,36 +55,64 @@ export class SimulatedHttp {
   /** See `ExecutionHandlers.fetch()`. */
   fetch(
     context: ExecutionContext,
-    method: unknown,
+    called: unknown,
     args: FetchArguments,
   ): Promise<Response> | undefined {
-    const dial = this.#dialerOf(context, String(Object(args[0]).url ?? args[0]))
-    if (dial) return fetchOverSocket(context, method, args, dial)
-    const handlers = this.#run.handlersOf(context.name)
-    return handlers && this.#run.simulatedFetch.fetch(context, handlers, method, args)
+    const url = String(Object(args[0]).url ?? args[0])
+    const method = String(args[1]?.method ?? Object(args[0]).method ?? 'GET').toUpperCase()
+    const attempt = context.handlers.work.beginRequest(context, method, url)
+    const call = { context, called, attempt }
+    const dialerOf = (next: string): Dial | undefined => this.#dialerOf(context, next, attempt)
+    const fetchMock = (next: FetchArguments): Promise<Response> => this.#fetchMock(call, next)
+
+    const hasMocks = this.#run.handlersOf(context.name) !== undefined
+    const isBlocked =
+      hasMocks && URL.canParse(url) && !this.#hasOwnMock(context, url) && findBlockedPort(url)
+    if (isBlocked || dialerOf(url)) return fetchOverSocket(call, args, { dialerOf, fetchMock })
+    return hasMocks ? fetchMock(args) : undefined
   }
 
   /**
    * Connects the socket of a request of node:http.
    * @returns false if nothing answers that URL.
    */
-  connect(context: ExecutionContext, url: string, socket: SimulatedSocket): boolean {
-    const dial = this.#dialerOf(context, url)
+  connect(
+    { context, attempt }: Omit<FetchCall, 'called'>,
+    url: string,
+    socket: SimulatedSocket,
+  ): boolean {
+    const dial = this.#dialerOf(context, url, attempt)
     if (dial) dial(socket)
     else if (!handlerFor(this.#run.handlersOf(context.name), url)) return false
     else {
+      const call = { context, called: this.#fetchMock, attempt }
       const bridge = createServer((request, response) => {
         const fail = ({ cause }: Error): unknown =>
           socket.destroy((cause as Error) ?? socketError('read', 'ECONNRESET'))
-        this.#passToFetch(context, url, request, response).catch(fail)
+        this.#passToFetch(call, url, request, response).catch(fail)
       })
       bridge.emit('connection', socket.createPeer())
     }
     return true
   }
 
+  /** Whether the server of a program gets the requests for a URL. */
+  leadsToProgram(context: ExecutionContext, url: string): boolean {
+    return this.#dialerOf(context, url) !== undefined
+  }
+
+  /** Whether the scenario itself has given the program a server for this URL. */
+  #hasOwnMock({ name }: ExecutionContext, url: string): boolean {
+    const handler = handlerFor(this.#run.handlersOf(name), new URL(url).href)
+    return handler !== undefined && !fallbacks.has(handler)
+  }
+
+  #fetchMock(call: FetchCall, args: FetchArguments): Promise<Response> {
+    return this.#run.simulatedFetch.fetch(call, this.#run.handlersOf(call.context.name) ?? [], args)
+  }
+
   async #passToFetch(
-    context: ExecutionContext,
+    call: FetchCall,
     url: string,
     request: IncomingMessage,
     response: ServerResponse,
@@ -89,10 +120,7 @@ export class SimulatedHttp {
     const { method = 'GET' } = request
     const bytes = Buffer.concat(await request.toArray())
     const body = bytes.length === 0 || method === 'GET' ? null : bytes
-    const answer = (await this.fetch(context, this.fetch, [
-      url,
-      { method, body, headers: headersOf(request) },
-    ])) as Response
+    const answer = await this.#fetchMock(call, [url, { method, body, headers: headersOf(request) }])
 
     response.sendDate = false
     response.writeHead(answer.status, [...answer.headers].flat())
@@ -101,14 +129,10 @@ export class SimulatedHttp {
   }
 
   /** @returns undefined unless the URL leads to a program. */
-  #dialerOf(
-    context: ExecutionContext,
-    url: string,
-  ): ((socket: SimulatedSocket) => void) | undefined {
+  #dialerOf(context: ExecutionContext, url: string, attempt?: RequestAttempt): Dial | undefined {
     if (!/^http:/i.test(url) || !URL.canParse(url)) return undefined
     const { hostname, port: digits, href } = new URL(url)
-    const handler = handlerFor(this.#run.handlersOf(context.name), href)
-    if (handler && !fallbacks.has(handler)) return undefined
+    if (this.#hasOwnMock(context, href)) return undefined
 
     const port = Number(digits || HTTP_PORT)
     const isOwn = OWN_MACHINE.test(hostname)
@@ -121,13 +145,16 @@ export class SimulatedHttp {
     )
     // A scenario has no other servers, so a wrong port is refused as on a real machine.
     if (machine === undefined || (context.lyre && !this.servers.has(machine.name, port))) {
-      if (handler && (machine || !wanted.includes('.')))
+      const hasFallback = handlerFor(this.#run.handlersOf(context.name), href) !== undefined
+      if (hasFallback && (machine || !wanted.includes('.')))
         this.servers.noteStray(context, `${hostname}:${port}`)
       return undefined
     }
 
     const address = isOwn ? '127.0.0.1' : machine.address
     return (socket) => {
+      attempt?.goTo(this.servers.describeTarget(machine.name, port, isOwn))
+      socket.remotePort = port
       if (address === undefined) socket.handlers.close('the machine has no address')
       else socket.attach(host.streams.connect({ address, port }, socket.handlers))
     }

@@ -1,5 +1,6 @@
 // A socket for the HTTP code of Node.js, over a simulated connection or in memory.
 
+import type { AddressInfo } from 'node:net'
 import { Duplex } from 'node:stream'
 import type { Stream, StreamHandlers } from '../../../src/host/host.ts'
 import type { ExecutionContext } from '../execution-context.ts'
@@ -12,7 +13,10 @@ export function socketError(call: string, code: string): Error {
 
 export class SimulatedSocket extends Duplex {
   connecting = true
-  readonly remoteFamily = 'IPv4'
+  remotePort: number | undefined
+  localPort: number | undefined
+  /** A server that listens on `::` sees the addresses of IPv4 in the form of IPv6. */
+  remoteFamily: 'IPv4' | 'IPv6' = 'IPv4'
   readonly #context: ExecutionContext
   #transport: Transport | undefined
   #timeoutMs = 0
@@ -39,11 +43,15 @@ export class SimulatedSocket extends Duplex {
   }
 
   get remoteAddress(): string | undefined {
-    return this.#transport?.remoteAddress
+    return this.#inFamily(this.#transport?.remoteAddress)
   }
 
   get localAddress(): string | undefined {
-    return this.#transport?.localAddress
+    return this.#inFamily(this.#transport?.localAddress)
+  }
+
+  address(): Partial<Record<keyof AddressInfo, unknown>> {
+    return { address: this.localAddress, family: this.remoteFamily, port: this.localPort }
   }
 
   attach(transport: Transport): void {
@@ -113,6 +121,10 @@ export class SimulatedSocket extends Duplex {
     if (error && this.connecting) this.#context.handlers.errors.handleRefusal(this.#context)
     if (!this.writableFinished && !this.#context.isOver) this.#transport?.destroy()
     done(error)
+  }
+
+  #inFamily(address: string | undefined): string | undefined {
+    return address && this.remoteFamily === 'IPv6' ? `::ffff:${address}` : address
   }
 
   #open(): void {

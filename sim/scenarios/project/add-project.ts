@@ -13,8 +13,10 @@ import type { FileCopy } from '../files/program-file-instance.ts'
 import type { CapacityTrial } from '../plan-and-result-types.ts'
 import type { Programs } from '../program-types.ts'
 import type { ScenarioTools } from '../scenario.ts'
+import type { WorkRecord } from '../work/work-record.ts'
 import { updaterOf, withCopies } from './airtime.ts'
 import { addHealthChecks } from './health-checks.ts'
+import { LeftOutPrograms } from './left-out.ts'
 import { loadProject } from './lookup.ts'
 import { installedAppOf, mainFileOf, optionsOf } from './programs.ts'
 import type { ProjectOptions, ProjectProgramOptions, SimulatedProject } from './types.ts'
@@ -31,6 +33,7 @@ export interface ProjectTarget {
   handleOf(program: string): Programs<unknown>
   warn(text: string): void
   unservedServiceIn(text: string): string | undefined
+  readonly work: Pick<WorkRecord, 'findLeftOut'>
 }
 
 /** @throws UsageError if the project or an option is wrong. */
@@ -46,7 +49,8 @@ export function addProject(target: ProjectTarget, options: ProjectOptions = {}):
   for (const text of tolerate) tools.tolerate(text)
 
   const used = [...new Set(project.machines.flatMap(({ programs }) => programs))]
-  const leftOut = used.filter(({ kind }) => kind === 'lyre')
+  const leftOut = new LeftOutPrograms(project)
+  target.work.findLeftOut = (lacked) => leftOut.findGiver(lacked)
   const names = used.filter(({ kind }) => kind === 'run').map(({ name }) => name)
   if (names.length === 0) {
     throw new UsageError(`no machine of ${project.file} has a program with "run" to simulate`)

@@ -1,76 +1,56 @@
-// The checks that each project gets: no program lacks a right, and each one recovers.
+// The checks that each project gets: no program lacks a right, and each one recovers. The table of
+// the fleet's verdicts decides what fails them.
 
-import { matches } from '../../../protocol/base/glob-patterns.ts'
-import type { Right } from '../../../protocol/devices/rights.ts'
 import type { Problem } from '../../../protocol/status/status.ts'
-import type { ProjectProgram } from '../../../src/project/model.ts'
+import { kindOfProblem } from '../../../src/fleet/verdict/problem-kinds.ts'
+import { consequenceOf, patienceOf } from '../../../src/fleet/verdict/table.ts'
 import type { FileCopy } from '../files/program-file-instance.ts'
 import type { ScenarioTools } from '../scenario.ts'
+import type { LeftOutPrograms } from './left-out.ts'
 
 export interface HealthOptions {
   /** The copies of each simulated program, by its name. */
   readonly programs: ReadonlyMap<string, readonly FileCopy[]>
-  /** The commands of Lyre, which do not run. */
-  readonly leftOut: readonly ProjectProgram[]
+  readonly leftOut: LeftOutPrograms
   readonly tolerate: readonly string[]
   warn(text: string): void
   /** The service that had no server, if `text` quotes the error of a call to it. */
   unservedServiceIn(text: string): string | undefined
 }
 
-/** These problems report the injected crashes themselves, and stay long after them. */
-const AFTERMATH: readonly string[] = ['peer-missing', 'peer-restarting', 'problems-omitted']
+type Finding = Parameters<typeof patienceOf>[0]
 
 export function addHealthChecks(
   { always, eventually }: ScenarioTools,
   { programs, leftOut, tolerate, warn, unservedServiceIn }: HealthOptions,
 ): void {
-  const problemsOf = ({ nodes }: FileCopy): Problem[] =>
-    nodes.flatMap((lyre) => lyre.problems()).filter(({ code }) => !tolerate.includes(code))
+  const fails = (finding: Finding): boolean => consequenceOf(finding, 'sim') === 'fail'
 
   const all = [...programs.values()].flat()
-  const isAllowed = ({ code }: Problem): boolean => code !== 'forbidden' || tolerate.includes(code)
+  const failsAtOnce = (problem: Problem): boolean => {
+    const finding = { kind: kindOfProblem(problem) }
+    return fails(finding) && patienceOf(finding) === 'none' && !tolerate.includes(problem.code)
+  }
   always('each program has the rights that it needs in `may`', () =>
-    all.every(({ nodes }) => nodes.every((lyre) => lyre.problems().every(isAllowed))),
+    all.every(({ nodes }) => nodes.every((lyre) => !lyre.problems().some(failsAtOnce))),
   )
 
-  const isExcused = (name: string, problem: Problem): boolean => {
-    const service = unservedServiceIn(problem.text)
-    const missed = leftOut.find((program) => mayCause(program, problem, service))
-    if (missed === undefined) return false
-    warn(`${name} ends with ${problem.code}, which is tolerated because ${missed.name} is left out`)
-    return true
+  const failsAtEnd = (name: string, problem: Problem): boolean => {
+    if (tolerate.includes(problem.code) || !fails({ kind: kindOfProblem(problem) })) return false
+    const missed = leftOut.findCause(problem, unservedServiceIn(problem.text))
+    if (missed === undefined || fails({ kind: 'early-problem' })) return true
+    warn(`${name} ends with ${problem.code}, which is tolerated because ${missed} is left out`)
+    return false
   }
   for (const [name, copies] of programs) {
     // Programs may exit and restart on purpose, so their copies need not be well at one instant.
     let ailing = copies
-    const hasRecovered = (copy: FileCopy): boolean =>
-      !copy.lacksNode && problemsOf(copy).every((one) => !isLasting(one) || isExcused(name, one))
+    const isAiling = ({ lacksNode, nodes }: FileCopy): boolean =>
+      (lacksNode && fails({ kind: 'no-answer' })) ||
+      nodes.some((lyre) => lyre.problems().some((problem) => failsAtEnd(name, problem)))
     eventually(`${name} runs again without a problem`, () => {
-      ailing = ailing.filter((copy) => !hasRecovered(copy))
+      ailing = ailing.filter(isAiling)
       return ailing.length === 0
     })
   }
-}
-
-/** A loss has a count, and stays listed for a day although the program works again. */
-function isLasting({ severity, count, code }: Problem): boolean {
-  return severity === 'problem' && count === null && !AFTERMATH.includes(code)
-}
-
-/** Whether the absence of a program can explain a problem. */
-function mayCause(
-  { name, may, nodes }: ProjectProgram,
-  { code, subject, text }: Problem,
-  unservedService: string | undefined,
-): boolean {
-  const has = (right: Right, what: string): boolean =>
-    may.get(right)?.some((pattern) => matches(pattern, what)) === true
-
-  // A stuck loop does not say what it waits for.
-  if (code === 'round-stuck') return [...may.keys()].some((right) => right !== 'call')
-  if (code === 'no-majority') return has('lead', subject)
-  if (unservedService !== undefined) return has('serve', unservedService)
-
-  return text.split(/[\s,;:]+/).some((word) => nodes.includes(word) || word.endsWith(`/${name}`))
 }

@@ -19,6 +19,7 @@ import {
   type ExecutionHandlers,
   outside,
 } from '../execution-context.ts'
+import { FileCopy } from '../files/program-file-instance.ts'
 import { ProgramServers } from '../http/program-servers.ts'
 import { SimulatedFetch } from '../http/simulated-fetch.ts'
 import { SimulatedHttp } from '../http/simulated-http.ts'
@@ -27,6 +28,7 @@ import { Machines } from '../machines.ts'
 import { Outages } from '../outages.ts'
 import type {
   CaughtError,
+  LastError,
   ScenarioFailure,
   ScenarioPlan,
   ScenarioWatch,
@@ -42,6 +44,8 @@ import { describeError, userStack } from '../stack-traces.ts'
 import { readTime } from '../time/start.ts'
 import type { TimeZone } from '../time/zone.ts'
 import { installVirtualGlobals } from '../virtual-globals.ts'
+import { FaultActivity } from '../work/fault-activity.ts'
+import { WorkRecord } from '../work/work-record.ts'
 import { RunNotes } from './notes.ts'
 import { checkDurations, Storm } from './storm.ts'
 import { VirtualTime } from './virtual-time.ts'
@@ -78,7 +82,11 @@ export class ScenarioWorld {
   readonly #caughtErrors = new CaughtErrors({
     copyOf: (name) => this.definition?.copies.get(name),
     onFound: (found, error) => this.#failOnError(found, error),
+    onDoubtful: (...shown) => this.#work.attempts.noteShown(...shown),
+    schedule: (ms, act) => this.simulation.schedule(ms, act),
   })
+  readonly #faults = new FaultActivity(() => this.simulation.now)
+  readonly #work: WorkRecord
   #failure: ScenarioFailure | undefined
   #refusal: UsageError | undefined
 
@@ -90,6 +98,13 @@ export class ScenarioWorld {
 
     const { startMs, zone } = readTime(plan.time)
     const simulation = new Simulation({ seed: plan.seed, wifi: plan.wifi, startMs })
+    this.#work = new WorkRecord(simulation, {
+      copyOf: (name) => this.definition?.copies.get(name),
+      isFaultActive: () => this.#faults.isActive,
+      isChecking: () => this.reporter.actions.isIgnoring,
+      isOfLyre: (machine, path) => this.#crashLosses.isOfLyre(machine, path),
+      isTolerated: (text) => this.#caughtErrors.isTolerated(text),
+    })
     const handlers = this.#handlers(zone, scenario.options.time !== undefined)
     this.plan = plan
     this.simulation = simulation
@@ -175,7 +190,10 @@ export class ScenarioWorld {
         ...this.machines.faultTarget(this.shared),
         disturbRequests: (fault) => this.#simulatedFetch.disturb(fault),
       },
-      (fault) => this.reporter.played(fault),
+      (fault) => {
+        this.#faults.add(fault.at + fault.ms)
+        this.reporter.played(fault)
+      },
     )
   }
 
@@ -197,6 +215,7 @@ export class ScenarioWorld {
     const requests = this.#simulatedFetch.hits
     const actions = this.reporter.actions.latest
     const { printed } = this.notes
+    const caught = broken.kind === 'eventually' ? this.#lastCaught() : undefined
     this.#failure = {
       ...broken,
       at: this.simulation.now,
@@ -205,7 +224,15 @@ export class ScenarioWorld {
       ...(requests.length > 0 && { requests }),
       ...(actions.length > 0 && { actions }),
       ...(printed !== undefined && { printed }),
+      ...(caught !== undefined && { caught }),
     }
+  }
+
+  /** If the scenario has program files, its functions are helpers of the test. */
+  #lastCaught(): LastError | undefined {
+    const { hasFiles } = this.definition
+    const programs = this.copies.filter((copy) => !hasFiles || copy instanceof FileCopy)
+    return this.#caughtErrors.lastOf(programs.map(({ name }) => name))
   }
 
   #programOf(name: string): string {
@@ -254,6 +281,8 @@ export class ScenarioWorld {
       outages: new Outages(),
       http,
       caughtErrors: this.#caughtErrors,
+      work: this.#work,
+      faults: this.#faults,
       hasWifi: this.plan.wifi !== undefined,
       warn,
       calm,
@@ -272,6 +301,7 @@ export class ScenarioWorld {
       zone,
       jobs: this.jobs,
       errors: this.#caughtErrors,
+      work: this.#work,
       threw: ({ name }, error) => this.fail(uncaught(name, this.settingsOf(name)?.program, error)),
       handlerFailed: (executionContext, failure) => {
         if (!this.isOver) this.#caughtErrors.handleFailure(executionContext, failure)
@@ -297,9 +327,10 @@ export class ScenarioWorld {
       },
       fetch: (...call) => this.shared.http.fetch(...call),
       begin: ({ name }, ...work) => this.#crashLosses.pendingCallsOf(name).add(...work),
-      act: ({ name }, action) => {
+      act: (executionContext, action) => {
         this.probe?.noteEffect()
-        this.reporter.actions.add(name, action)
+        const isAction = this.reporter.actions.add(executionContext.name, action)
+        if (isAction && action.kind === 'call') this.#work.noteDone(executionContext, 'mockCalls')
       },
       hold: (work, done) => this.time.hold(work, done),
     }

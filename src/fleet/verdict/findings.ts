@@ -50,6 +50,8 @@ interface Facts {
   'crashed-earlier': Crash
   'machine-problem': OfMachine & Report
   problem: OfMachine & Report
+  aftermath: OfMachine & Report
+  loss: OfMachine & Report
   refused: OfMachine & Report
   'early-problem': OfMachine & Report
   'past-loss': OfMachine & Report

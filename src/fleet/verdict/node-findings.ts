@@ -4,6 +4,7 @@ import type { Problem } from '../../index.ts'
 import type { Row } from '../survey/node-summary.ts'
 import type { Finding } from './findings.ts'
 import type { Owners } from './owners.ts'
+import { kindOfProblem } from './problem-kinds.ts'
 import type { Sight } from './sight.ts'
 
 /** A rollout restarts the peers of a program, which then gets this time to recover. */
@@ -41,15 +42,16 @@ export function assessNodes({ survey }: Sight, owners: Owners, whole: Completene
         .filter(isSevere)
         .map((problem) => ({ kind: 'foreign-problem', node, problem }))
 
-    const kindOf = ({ severity, code, count, ageMs }: Problem): Finding<OwnKind>['kind'] => {
-      if (severity !== 'problem') return 'warning'
+    const kindOf = (problem: Problem): Finding<OwnKind>['kind'] => {
+      const { code, count, ageMs } = problem
+      const kind = kindOfProblem(problem)
+      if (kind === 'warning') return kind
       if (count !== null && ageMs >= RECOVERY_MS) return 'past-loss'
       if (owners.isUpdater(row))
         return code === 'update-replaced' ? 'code-edited' : 'machine-problem'
       const isEarly =
         whole.isPartial || (whole.mayLackPeers(machine) && ABOUT_OTHERS.includes(code))
-      if (isEarly) return 'early-problem'
-      return code === 'forbidden' ? 'refused' : 'problem'
+      return isEarly ? 'early-problem' : kind
     }
     const reports = problems.map((problem) => ({ kind: kindOf(problem), machine, node, problem }))
     return state === 'pending' ? [{ kind: 'no-answer', machine, node }, ...reports] : reports

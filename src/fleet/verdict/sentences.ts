@@ -67,6 +67,8 @@ const SENTENCES: Sentences = {
   'crashed-earlier': describeCrashes,
   'machine-problem': describeReport,
   problem: describeReport,
+  aftermath: describeReport,
+  loss: describeReport,
   refused: describeReport,
   'early-problem': describeReport,
   'past-loss': describeReport,

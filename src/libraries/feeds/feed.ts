@@ -10,7 +10,9 @@ import {
   ClosableEmitter,
   captureSite,
   checkObject,
+  noteDone,
   noteHandlerFailure,
+  noteStandby,
   noteWork,
   onAbort,
   ResettableTimer,
@@ -162,6 +164,7 @@ export class OpenFeed extends ClosableEmitter<FeedEvents> implements Feed {
     const { epoch, number } = await this.#context.reports.watchAppend(appending)
     const id = { epoch, number, to: entry.to }
     this.#context.reports.entries.appended++
+    noteDone('entries')
     this.#confirmations.handleAppend(id)
     return formatId(id)
   }
@@ -175,6 +178,7 @@ export class OpenFeed extends ClosableEmitter<FeedEvents> implements Feed {
     if (this.#readLoop !== undefined) {
       throw new UsageError(`the feed ${this.name} has one position: await the read() before first`)
     }
+    noteStandby()
     let isRenamed = await this.#readUnderName(handler, settings)
     while (isRenamed && this.#mayGoOn(signal)) {
       isRenamed = await this.#readUnderName(handler, { ...settings, from: undefined })

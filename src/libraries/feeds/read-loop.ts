@@ -24,7 +24,7 @@ import type { Position } from '../../../protocol/feeds/read-position.ts'
 import { Bookmark } from '../../../protocol/feeds/reader-bookmark.ts'
 import type { RemoteLog } from '../../../protocol/feeds/remote-log.ts'
 import type { Synced } from '../../../protocol/peers/member-sync.ts'
-import { awaitAnswers, doubtOf, ResettableTimer, UsageError } from '../kit.ts'
+import { awaitAnswers, doubtOf, noteDone, ResettableTimer, UsageError } from '../kit.ts'
 import { bulkOf } from './bulk-handler.ts'
 import type { CallStore, FeedContext, HandlerCalls } from './context.ts'
 import { FetchDriver } from './fetch-driver.ts'
@@ -348,6 +348,7 @@ export class ReadLoop {
 
           if (given !== undefined) {
             reports.entries.read++
+            noteDone('entries')
             this.#handledAt = clock.now()
           } else if (isDue) this.#handleUseless(remote, number)
 

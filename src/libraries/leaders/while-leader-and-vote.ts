@@ -2,7 +2,7 @@
 // signal or the node's stop.
 
 import type { ElectionConfig } from '../../../protocol/leaders/leaders.ts'
-import { checkNode, type Lyre, onAbort, Scope, UsageError } from '../kit.ts'
+import { checkNode, type Lyre, noteStandby, onAbort, Scope, UsageError } from '../kit.ts'
 import { Campaign } from './campaign.ts'
 import { intendedVoterOf } from './eligibility.ts'
 import { checkRole, configOf } from './options.ts'
@@ -80,6 +80,7 @@ function takePart<Result>(
   config: ElectionConfig,
   act: (role: Role) => Promise<Result>,
 ): Promise<Result | undefined> {
+  noteStandby()
   return scope.run(async () => {
     // Only a started node has locked its state folder.
     if (scope.lyre.state !== 'started') await scope.started('this node can have no role')

@@ -5,6 +5,7 @@ import { decodedOf, type Entry, hasValue, headOf } from '../../../protocol/maps/
 import type { Proposal } from '../../../protocol/maps/maps.ts'
 import { decodeValue } from '../../../protocol/values/values.ts'
 import type { KeyValidators } from '../kit.ts'
+import { noteDone } from '../kit.ts'
 import type { MapContext } from './context.ts'
 import type { Defaults } from './defaults.ts'
 import type { MapSettings } from './options.ts'
@@ -129,7 +130,9 @@ export class View {
     if (entry === undefined || (entry !== changed && this.#isLive(entry))) return
     this.#check(entry)
     for (const watcher of this.#watchers) {
-      if (matches(watcher.pattern, entry.key)) this.#show(watcher, entry)
+      if (!matches(watcher.pattern, entry.key)) continue
+      noteDone('entries')
+      this.#show(watcher, entry)
     }
   }
 

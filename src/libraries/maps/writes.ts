@@ -6,7 +6,7 @@ import { NEVER } from '../../../protocol/base/time.ts'
 import { type Entry, headOf } from '../../../protocol/maps/entry.ts'
 import type { Change, Excess } from '../../../protocol/maps/pending-writes.ts'
 import type { Replica } from '../../../protocol/maps/replica.ts'
-import { UsageError } from '../kit.ts'
+import { noteDone, UsageError } from '../kit.ts'
 import type { MapConfirmations } from './confirmations.ts'
 import type { MapContext } from './context.ts'
 import { MapError } from './errors.ts'
@@ -59,6 +59,7 @@ export class Writes {
   async write(key: string, contentOf: () => Content): Promise<void> {
     await this.#batches.add(() => this.#createPending(key, contentOf))
     if (this.saver === undefined && this.#lost.delete(key)) throw this.#conflictError([key])
+    noteDone('entries')
   }
 
   handleConflict(lost: Entry): void {

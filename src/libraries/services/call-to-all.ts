@@ -5,7 +5,7 @@ import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { shareAllFrames } from '../../../protocol/base/frame-ownership.ts'
 import type { Synced } from '../../../protocol/peers/member-sync.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
-import { type CallSite, Scope } from '../kit.ts'
+import { beginAttempt, type CallSite, Scope } from '../kit.ts'
 import { Call } from './call.ts'
 import type { Hub } from './call-hub.ts'
 import { CallError, errorOf, withOrigin } from './errors.ts'
@@ -181,7 +181,9 @@ export class CallToAll {
       peer: undefined,
       refusal: this.#hub.rights.refusalOfServers(request),
     })
-    this.replies.fail(withOrigin(error, { request, peer: undefined, site: this.#site }))
+    withOrigin(error, { request, peer: undefined, site: this.#site })
+    beginAttempt(this.#site, request)?.fail(error)
+    this.replies.fail(error)
   }
 
   #cancel(): void {

@@ -11,7 +11,16 @@ import {
   CREDIT_BYTES,
   CREDIT_VALUES,
 } from '../../../protocol/services/calls.ts'
-import { type CallSite, isPromise, listen, mistakesOf, onAbort, UsageError } from '../kit.ts'
+import {
+  type Attempt,
+  beginAttempt,
+  type CallSite,
+  isPromise,
+  listen,
+  mistakesOf,
+  onAbort,
+  UsageError,
+} from '../kit.ts'
 import type { AnswerSink } from './answer.ts'
 import type { Hub } from './call-hub.ts'
 import type { CallOutcome } from './call-metrics.ts'
@@ -27,6 +36,7 @@ export class Call implements CallReceiver {
   readonly #sink: AnswerSink
   readonly #site: CallSite
   readonly #beganAt: number
+  readonly #attempt: Attempt | undefined
   #call: OutgoingCall | undefined
   /** The checksum of the binary arguments, until the first answer. */
   #sample: number | undefined
@@ -55,6 +65,7 @@ export class Call implements CallReceiver {
     this.#sink = sink
     this.#site = site
     this.#beganAt = hub.lyre.clock.now()
+    this.#attempt = beginAttempt(site, target)
   }
 
   start(args: readonly unknown[]): void {
@@ -90,6 +101,7 @@ export class Call implements CallReceiver {
         break
       case 'stream':
         this.#isStream = true
+        this.#attempt?.succeed()
         this.#sink.begin()
         break
       case 'value':
@@ -243,7 +255,7 @@ export class Call implements CallReceiver {
   #listen(): boolean {
     const { signal } = this.#target
     if (signal === undefined) return true
-    const abort = (): unknown => this.#end('cancelled') && this.#sink.fail(signal.reason)
+    const abort = (): unknown => this.#end('cancelled') && this.#reject(signal.reason)
     if (signal.aborted) abort()
     else this.#stopListening ??= onAbort(signal, abort)
     return !signal.aborted
@@ -255,14 +267,17 @@ export class Call implements CallReceiver {
    */
   #refuse(error: unknown): void {
     if (error instanceof CallError && error.service === undefined) this.#fail(error)
-    else if (this.#end('failed')) this.#sink.fail(error)
+    else if (this.#end('failed')) this.#reject(error)
   }
 
   #fail(error: Error, outcome: CallOutcome = 'failed'): void {
     if (!this.#end(outcome)) return
-    this.#sink.fail(
-      withOrigin(error, { request: this.#target, peer: this.#peer, site: this.#site }),
-    )
+    this.#reject(withOrigin(error, { request: this.#target, peer: this.#peer, site: this.#site }))
+  }
+
+  #reject(error: unknown): void {
+    this.#attempt?.fail(error)
+    this.#sink.fail(error)
   }
 
   /**
@@ -279,6 +294,7 @@ export class Call implements CallReceiver {
     this.#steps = undefined
     const { meter, lyre } = this.#hub
     meter.count('out', this.#target, outcome)
+    if (outcome === 'ok') this.#attempt?.succeed()
     if (!this.#isStream) meter.time('out', lyre.clock.now() - this.#beganAt)
     return true
   }

@@ -2,7 +2,7 @@
 
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import type { Callee, IncomingCall, Outcome } from '../../../protocol/services/callee.ts'
-import { isPromise, type Lyre, type Scope, UsageError } from '../kit.ts'
+import { isPromise, type Lyre, noteDone, type Scope, UsageError } from '../kit.ts'
 import type { AnswerPacer } from './answer-pacer.ts'
 import { type CallMeter, NAMELESS } from './call-metrics.ts'
 import { CallError, describeError, noMethod, whyBlocked, whyNotSent, whyUnread } from './errors.ts'
@@ -322,7 +322,9 @@ export class Runner {
     const failure = this.#send(run, () => this.#callee.finish(call, outcome, now))
     if (failure !== undefined) this.#callee.finish(call, failure, now)
     if (!call.isAborted) {
-      this.#meter.count('in', call, (failure ?? outcome).type === 'error' ? 'failed' : 'ok')
+      const isFailed = (failure ?? outcome).type === 'error'
+      this.#meter.count('in', call, isFailed ? 'failed' : 'ok')
+      if (!isFailed) noteDone('calls')
     }
     if (!call.isStream) this.#meter.time('in', now - beganAt)
     this.#changed()

@@ -3,6 +3,7 @@
 import t from 'tap'
 import { planScenario, runScenario } from '../../../sim/scenarios/run.ts'
 import { scenario } from '../../../sim/scenarios/scenario.ts'
+import { storyOf } from '../../../sim/sweeps/result-formatting.ts'
 import { play } from '../../support/scenarios.ts'
 import { playFile, writeProject } from './files/without-node.ts'
 
@@ -139,3 +140,20 @@ t.test('an error that then() takes counts, but not giving up after a retry', asy
     '1 ReferenceError: missing is not defined',
   ])
 })
+
+t.test(
+  'a failed eventually shows the last error of a file, before the polls of helpers',
+  async (t) => {
+    const main = `setInterval(() => { Promise.resolve('{').then((text) => JSON.parse(text)).catch(() => {}) }, 1_000)`
+    const more = ({ program, eventually }) => {
+      const poll = () => fetch('https://cloud.example').catch(console.error)
+      program('helper', () => void setInterval(poll, 300), { fetch: () => Response.error() })
+      eventually('it works', () => false)
+    }
+    const verdict = await playFile(writeProject(t, main), { more })
+    t.match(
+      storyOf({ type: 'ended', verdict }).join('\n'),
+      /last caught error, at 11.0 s in ada: SyntaxError.*\n.*main.mjs:1:.*\n *the last actions/,
+    )
+  },
+)

@@ -1,5 +1,6 @@
 /** The tool project(), which gives a scenario the machines of a project file. */
 
+import { createRequire } from 'node:module'
 import t, { type Test } from 'tap'
 import type { ProjectOptions, SimulatedProject } from '../../../sim/index.ts'
 import { planScenario, runScenario } from '../../../sim/scenarios/run.ts'
@@ -229,4 +230,18 @@ t.test('on a WiFi each machine has its updater, also those that a trial adds', a
     site.program('one').copies.flatMap(({ output }) => output),
     ['5', '5', '5'],
   )
+})
+
+t.test('a transport of pino is refused, and no bug of the program', async (t) => {
+  const pino = JSON.stringify(createRequire(import.meta.url).resolve('pino'))
+  const file = write(
+    t,
+    "import pino from 'pino'; pino({ transport: { target: 'lines' } })",
+    {},
+    {
+      'node_modules/lines/index.js': '',
+      'node_modules/pino/index.js': `module.exports = require(${pino})`,
+    },
+  )
+  await t.rejects(play(file), /cannot be simulated: it uses Worker.* "mocks"/)
 })

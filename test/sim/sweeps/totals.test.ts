@@ -60,3 +60,22 @@ t.test('each line that threw is named once, with its count and lowest seed', asy
     ],
   )
 })
+
+t.test('a line has never worked if three seeds or all show it, and none refutes it', async (t) => {
+  const line = { kind: 'call', program: 'a', site: 'a.js:1:1', text: 'no', refutedBy: ['line'] }
+  const sweep = (...runs) =>
+    totalsOf(runs.length, [...runs.keys()].map((index) => index + 1).reverse(), (seed) => {
+      const run = runs[seed - 1]
+      const suspicions =
+        run === 'worked' ? [] : [{ ...line, count: 2, isEvident: run === 'failed' }]
+      return {
+        plan: {},
+        work: { programs: [], proofs: run === 'worked' ? ['line'] : [], suspicions },
+      }
+    }).work.neverWorked
+
+  t.match(sweep('fault', 'failed', 'failed', 'failed'), [{ count: 8, seed: 2, isFailure: false }])
+  t.equal(sweep('failed', 'failed').length, 1)
+  t.same(sweep('fault', 'failed', 'failed'), [])
+  t.same(sweep('failed', 'failed', 'failed', 'worked'), [])
+})

@@ -164,7 +164,7 @@ t.test('a right that a program lacks fails a deploy, although its report would e
 
 t.test('a loss fails a deploy only while it goes on', async (t) => {
   const loss = (ageMs) => reporting('a/fan', 'a', problem('feed-gap', { count: 3, ageMs }))
-  t.same([fails('deploy', {}, loss(5_000)), fails('deploy', {}, loss(60_000))], [['problem'], []])
+  t.same([fails('deploy', {}, loss(5_000)), fails('deploy', {}, loss(60_000))], [['loss'], []])
   t.same(fails('status', {}, loss(60_000)), ['past-loss'])
 })
 

@@ -8,9 +8,11 @@ import type * as Esbuild from 'esbuild'
 import { UsageError } from '../../../../src/errors.ts'
 import { isDebugged } from '../../debugger.ts'
 import { noteCaught } from '../../errors/error-hooks.ts'
+import { noteAwait } from '../../work/work-hooks.ts'
 import { guardCatchBlocks } from '../dead-process-unwinding.ts'
 import { builtInGlobalsIn, linkGlobals, share } from '../global-object.ts'
 import { Project } from '../project-paths.ts'
+import { markAwaits } from './await-marks.ts'
 import { askForModuleObjects, prepareModuleObjects } from './common-js.ts'
 import { sourceMapComment } from './debug-source-map.ts'
 import { replaceGlobalIdioms } from './global-idioms.ts'
@@ -82,6 +84,8 @@ export interface Bundle extends Pick<BundleRequest, 'app'> {
   readonly mockFiles: readonly string[]
   /** Whether it has the code of an HTTP server. */
   readonly mayListen: boolean
+  /** Whether a place in a stack, such as `/app/main.ts:3:1`, is in its code. */
+  has(site: string): boolean
   /** Runs the top level of the program. */
   start(loader: Loader, globals: OwnGlobals): Promise<void>
 }
@@ -95,6 +99,7 @@ type Compiled = (lateScope: object) => (
     readonly noteCall: NoteCall
     readonly noteCatch: typeof noteCatch
     readonly noteCaught: typeof noteCaught
+    readonly noteAwait: typeof noteAwait
   },
   require: unknown,
   global: unknown,
@@ -165,9 +170,8 @@ async function bundle(esbuild: typeof Esbuild, request: BundleRequest): Promise<
   const { code, late } = restoreDeclarations(guarded, map, folder)
   const mockLines = findMockLines(built, request, folder)
   const watched = instrumentSchedulers(instrumentMocks(code, map, mockLines), built)
-  const body = replaceGlobalIdioms(
-    askForModuleObjects(awaitImportsTogether(watched, files, main), '__lyreModule'),
-  )
+  const awaiting = markAwaits(awaitImportsTogether(watched, files, main), built, folder)
+  const body = replaceGlobalIdioms(askForModuleObjects(awaiting, '__lyreModule'))
 
   const globals = [...new Set([...OWN_GLOBALS, ...builtInGlobalsIn(text)])].filter(
     (name) => name !== 'require',
@@ -182,6 +186,7 @@ async function bundle(esbuild: typeof Esbuild, request: BundleRequest): Promise<
     for (const name of await findUndeclared(esbuild, whole).catch(refuse)) share(name)
   }
 
+  const realSources = new Set(map.payload.sources.map((path) => resolve(folder, decodeURI(path))))
   const createModuleObjects = prepareModuleObjects(inputs, main, project)
   return {
     project,
@@ -195,6 +200,7 @@ async function bundle(esbuild: typeof Esbuild, request: BundleRequest): Promise<
     isCommonJs: inputs[main]?.format === 'cjs',
     mockFiles: sourcesOf(mockLines, map, folder),
     mayListen: imported.modules.has('node:http') && text.includes('.listen('),
+    has: (site) => realSources.has(site.replace(/:\d+:\d+$/, '')),
     start(loader, { require, global }) {
       resolveIn(project)
       const { main, create } = createModuleObjects((file) =>
@@ -204,7 +210,14 @@ async function bundle(esbuild: typeof Esbuild, request: BundleRequest): Promise<
 
       const expose: Loader['expose'] = (read) => loader.expose(withEarlyReads(read))
       const [accessors, run] = compiled(createLateScope(late))(
-        { ...loader, expose, noteCall: createNoteCall(mockLines), noteCatch, noteCaught },
+        {
+          ...loader,
+          expose,
+          noteCall: createNoteCall(mockLines),
+          noteCatch,
+          noteCaught,
+          noteAwait,
+        },
         require,
         global,
         create,

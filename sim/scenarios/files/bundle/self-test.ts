@@ -8,6 +8,7 @@ import type * as Esbuild from 'esbuild'
 import { UsageError } from '../../../../src/errors.ts'
 import { guardCatchBlocks } from '../dead-process-unwinding.ts'
 import { Project } from '../project-paths.ts'
+import { markAwaits } from './await-marks.ts'
 import { type Built, build } from './build.ts'
 import { askForModuleObjects } from './common-js.ts'
 import { replaceGlobalIdioms } from './global-idioms.ts'
@@ -67,6 +68,7 @@ function brokenIn(built: Built, folder: string): string[] {
     ['functions', instrumentMocks(text, map, allLines), /\[one\].*plain\(\) \{\S+noteCall/s],
     ['error handlers', instrumentSchedulers(text, built), /noteCatch\(lost\).*noteCatch\(error\)/s],
     ['top-level await', awaitImportsTogether(text, files, main), /Promise\.all\(\[init_late/],
+    ['awaits', markAwaits(text, built, folder), /noteAwait\(".*late\.mjs:1:1"\)/],
     ['CommonJS', askForModuleObjects(text, 'createModule'), /createModule\(/],
     ['Function()', replaceGlobalIdioms(text), /__lyreGlobal.*refuseImport/s],
   ]

@@ -6,6 +6,7 @@ import { type Frames, keepFrames } from '../../../../protocol/sockets/pipe.ts'
 import { createPattern, type PatternType } from '../../../../protocol/sockets/sockets.ts'
 import { SubscribingPattern } from '../../../../protocol/sockets/subscriber-patterns.ts'
 import type { Subscription } from '../../../../protocol/zmtp/subscriptions.ts'
+import { noteDone } from '../../../base/work-observer.ts'
 import { ConflateBacklog } from './conflate-backlog.ts'
 import { LoopPace } from './event-loop-budget.ts'
 import type { Event } from './events.ts'
@@ -165,11 +166,11 @@ export class CoreSocket {
   trySend(frames: Frames): SendResult {
     if (this.isClosed) return 'EAGAIN'
     this.#prepare(frames)
-    return this.#pattern.send(frames)
+    return this.#handToPattern(frames)
   }
 
   tryReceive(): Frames | undefined {
-    return this.isClosed ? undefined : this.#pattern.receive()
+    return this.isClosed ? undefined : this.#takeFromPattern()
   }
 
   /**
@@ -282,8 +283,20 @@ export class CoreSocket {
     if (sendHold.turnMs >= BLOCK_MS) this.#missedAt = host.clock.now()
   }
 
-  #sendNow(frames: Frames, isTurnOver: boolean): Promise<void> {
+  #handToPattern(frames: Frames): SendResult {
     const result = this.#pattern.send(frames)
+    if (result === 'sent') noteDone('messages')
+    return result
+  }
+
+  #takeFromPattern(): Frames | undefined {
+    const frames = this.#pattern.receive()
+    if (frames !== undefined) noteDone('messages')
+    return frames
+  }
+
+  #sendNow(frames: Frames, isTurnOver: boolean): Promise<void> {
+    const result = this.#handToPattern(frames)
     if (result === 'sent') return isTurnOver ? this.#pace.nextTurn() : DONE
     if (!this.mayPass(result)) return this.#refuse(new SocketError(result))
     return this.#awaitSend(keepFrames(frames), result)
@@ -294,7 +307,7 @@ export class CoreSocket {
     return new Promise((resolve) => {
       const reject = (error: SocketError): void => resolve(this.#refuse(error))
       const attempt = (): boolean => {
-        const result = this.#pattern.send(frames)
+        const result = this.#handToPattern(frames)
         if (result === 'sent') resolve(this.#paced(undefined))
         else if (!this.mayPass(result)) reject(new SocketError(result))
         else {
@@ -328,10 +341,10 @@ export class CoreSocket {
   #take(isUrgent: boolean): Frames | undefined {
     const pattern = this.#pattern
     if (!isUrgent && this.mustWait()) return undefined
-    if (!this.settings.conflate) return pattern.receive()
+    if (!this.settings.conflate) return this.#takeFromPattern()
     if (!pattern.isReadable || !(isUrgent || this.#backlog.isRead())) return undefined
     this.#backlog.handleTaken()
-    return pattern.receive()
+    return this.#takeFromPattern()
   }
 
   readonly #handleRelease = (): void => this.handleChange()

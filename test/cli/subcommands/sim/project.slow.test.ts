@@ -1,6 +1,6 @@
 /** `lyre sim` with a project file: its build, its reports and its repro files. */
 
-import { mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import t, { type Test } from 'tap'
@@ -57,4 +57,34 @@ t.test('a scenario with project() imports a fresh build', async (t) => {
 
   writeFileSync(at('src/shared.ts'), 'export const isGood = false')
   t.match(await simulate(), { code: 1, text: /"good" was false/ })
+})
+
+t.test('the text, JSON and JUnit have the work, and what has never worked', async (t) => {
+  const at = write(t, { 'src/one.ts': `${IDLE}\nprocess.exit(0)` })
+  const sim = (...flags) => run(t, 'sim', '--project', at('lyre.jsonc'), ...ONE_RUN, ...flags)
+  t.match(await sim(), {
+    code: 0,
+    text: /PASSED .* 1 line of your code never worked\n +one +\d+ starts, no work/,
+  })
+
+  const { code, lines } = await sim('--fail-on-errors', '--json', '--junit', at('report.xml'))
+  t.equal(code, 1)
+  t.match(JSON.parse(lines.at(-1)), {
+    verdict: 'failed',
+    programs: [{ program: 'one', starts: Number, values: 0 }],
+    neverWorked: [{ kind: 'exit', site: /one\.ts:2:/, isFailure: true }],
+  })
+  t.match(
+    readFileSync(at('report.xml'), 'utf8'),
+    /<failure message="pi\/one keeps.*<system-out>one +\d+ starts/s,
+  )
+})
+
+t.test('--bail stops at the lowest seed that fails, however many run at once', async (t) => {
+  const at = write(t, { 'src/one.ts': "throw new Error('broken')" })
+  const flags = ['--bail', '--jobs', '2', '--shrink', '0', '--repro', at('.')]
+  t.match(await run(t, 'sim', '--project', at('lyre.jsonc'), ...flags), {
+    code: 1,
+    text: /^FAILED +1 of 100 seeds ran: 0 passed, 1 failed\n +--bail has stopped/m,
+  })
 })

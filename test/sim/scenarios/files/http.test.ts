@@ -86,14 +86,51 @@ t.test('a request stays in the simulation while all machines are off', async (t)
   t.same(warnings, [])
 })
 
-t.test('a wrong route and a wrong answer are named, but no timeout of its own', async (t) => {
+t.test('a wrong route and a wrong answer are errors of their lines', async (t) => {
   const main = `import http from 'http'; http.createServer((_, response) => response.writeHead(404).end('<p>')).listen(80)
     setTimeout(() => fetch('http://ada').then(({ status }) => console.error(new Error('HTTP ' + status))), 500)
-    setTimeout(() => fetch('http://ada').then((answer) => answer.json()).catch((error) => console.error(error)), 900)
-    setTimeout(() => console.error(new Error('the upload timed out')), 1_500)`
+    setTimeout(() => fetch('http://ada').then((answer) => answer.json()).catch((error) => console.error(error)), 900)`
   t.match((await playFile(writeProject(t, main))).warnings, {
     length: 2,
     0: /HTTP 404/,
     1: /main.mjs:3.*JSON/,
   })
+})
+
+t.test(
+  'an error that a server turns into 4xx is not reported, whenever it is printed',
+  async (t) => {
+    const main = `import http from 'http'
+    http.createServer(({ url }, response) => {
+      const error = new Error(url)
+      if (url !== '/after') console.error(error)
+      response.writeHead(url === '/ok' ? 200 : 404).end()
+      if (url === '/after') setImmediate(() => console.error(error))
+    }).listen(80)`
+    const steps = async ({ sleep }) => {
+      for (const path of ['/before', '/after', '/ok'])
+        await sleep(500).then(() => fetch(`http://ada${path}`))
+    }
+    const { errors } = await playFile(writeProject(t, main), {
+      more: ({ script }) => script(steps),
+    })
+    t.match(errors, { length: 1, 0: { text: /Error: \/ok/, count: 1 } })
+  },
+)
+
+t.test('a redirect of a program can lead to the option fetch', async (t) => {
+  const main = `import http from 'http'
+    http.createServer((_, response) => response.writeHead(302, { location: 'https://cloud.example' }).end()).listen(80)
+    setTimeout(async () => console.log(await (await fetch('http://ada')).text()), 100)`
+  const fetch = { 'https://cloud.example': () => new Response('cloud') }
+  t.same(await printedBy(t, main, { fetch }), ['cloud'])
+})
+
+t.test('a WebSocket to an outside host is refused, also if the option fetch has it', async (t) => {
+  const main = `import https from 'https'
+    https.get('https://cloud.example', { headers: { connection: 'upgrade', upgrade: 'websocket' } })`
+  await t.rejects(
+    playFile(writeProject(t, main), { fetch: () => new Response() }),
+    /cannot be simulated: it opens a WebSocket to https:\/\/cloud.example at .*main.mjs:2/,
+  )
 })

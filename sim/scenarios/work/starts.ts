@@ -1,0 +1,92 @@
+// Follows how far the processes of program files get: whether they end at once, or wait for ever at
+// their top level.
+
+import type { CallSite } from '../../../src/base/call-site.ts'
+import type { ExecutionContext } from '../execution-context.ts'
+import type { Counts } from './counts.ts'
+import type { Suspicion } from './types.ts'
+import { mentionLeftOut, type WorkContext, type WorkingCopy } from './work-context.ts'
+
+/** A process that ends within this time has ended right after its start. */
+const START_MS = 10_000
+/** A copy keeps ending if a run has this many early exits of it. */
+const EXITS_MIN = 3
+
+interface EarlyExits {
+  readonly count: number
+  /** The last one without a fault. */
+  readonly evident?: { readonly site: string; readonly leftOut: string | undefined }
+}
+
+/** The starts of one run. */
+export class Starts {
+  readonly #run: WorkContext
+  readonly #counts: Counts
+  readonly #exits = new Map<string, EarlyExits>()
+  /** The `await` at which the latest process of each copy waits. */
+  readonly #waits = new Map<string, { readonly context: ExecutionContext; readonly site: string }>()
+  readonly #passed = new Set<string>()
+
+  constructor(run: WorkContext, counts: Counts) {
+    this.#run = run
+    this.#counts = counts
+  }
+
+  proofsOf(copies: readonly WorkingCopy[]): string[] {
+    const ofCopies = copies.flatMap(({ name }) => [
+      ...(this.#counts.hasWorked(name) ? [`work ${name}`] : []),
+      ...(this.#counts.waitsByDesign(name) ? [`standby ${name}`] : []),
+    ])
+    return [...ofCopies, ...this.#passed]
+  }
+
+  suspicionsOf(copies: readonly WorkingCopy[]): Suspicion[] {
+    return copies.flatMap((copy) => [...this.#suspectExits(copy), ...this.#suspectWait(copy)])
+  }
+
+  /**
+   * The top level of a process has come further.
+   * @param site that of the `await` at which it waits next. Undefined if it has ended, or loops.
+   */
+  noteProgress(context: ExecutionContext, site: string | undefined): void {
+    const { name } = context
+    const last = this.#waits.get(name)
+    if (last?.context === context) this.#passed.add(`await ${name} ${last.site}`)
+    if (site === undefined) this.#waits.delete(name)
+    else this.#waits.set(name, { context, site })
+  }
+
+  /** A process ends by itself, and will start again. */
+  noteExit({ name, clock, beganAt }: ExecutionContext, trace: CallSite): void {
+    const copy = this.#run.copyOf(name)
+    if (clock.now() > beganAt + START_MS) return
+
+    const last = this.#exits.get(name)
+    const site = this.#run.isFaultActive() ? undefined : copy?.siteIn?.(trace)
+    // Only a process with a node can have missed another program.
+    const leftOut = copy?.nodes.length ? this.#run.findLeftOut(undefined) : undefined
+    const count = (last?.count ?? 0) + 1
+    this.#exits.set(name, { ...last, count, ...(site && { evident: { site, leftOut } }) })
+  }
+
+  #suspectExits({ name, settings: { program } }: WorkingCopy): Suspicion[] {
+    const { count = 0, evident } = this.#exits.get(name) ?? {}
+    if (count < EXITS_MIN || evident === undefined) return []
+
+    const { site, leftOut } = evident
+    const text = `${name} keeps ending right after its start at ${site}, without a fault and without any work${mentionLeftOut(leftOut)}`
+    const facts = { program, site, text, count, isEvident: true, isError: leftOut === undefined }
+    return [{ kind: 'exit', ...facts, refutedBy: [`work ${name}`] }]
+  }
+
+  #suspectWait({ name, restarts, settings: { program } }: WorkingCopy): Suspicion[] {
+    const wait = this.#waits.get(name)
+    if (wait === undefined || wait.context.isOver) return []
+
+    const { site } = wait
+    const text = `${name} never gets past the await at ${site}, and does no work${mentionLeftOut(this.#run.findLeftOut(undefined))}`
+    const facts = { program, site, text, count: restarts + 1, isEvident: true, isError: false }
+    const refutedBy = [`await ${name} ${site}`, `work ${name}`, `standby ${name}`]
+    return [{ kind: 'await', ...facts, refutedBy }]
+  }
+}

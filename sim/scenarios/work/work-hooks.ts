@@ -1,0 +1,26 @@
+// Passes what Lyre notes of a program's work to the run of that program.
+
+import { watchWorkWith } from '../../../src/base/work-observer.ts'
+import { currentExecutionContext, type ExecutionContext } from '../execution-context.ts'
+
+/** Call it once in each thread. Outside of runs, the hooks do nothing. */
+export function installWorkHooks(): void {
+  watchWorkWith({
+    begun: (...work) => withProcess((context) => context.handlers.begin(context, ...work)),
+    done: (kind) => withProcess((context) => context.handlers.work.noteDone(context, kind)),
+    attempt: (site, called) =>
+      withProcess((context) => context.handlers.work.beginCall(context, site, called)),
+    read: (key) => withProcess((context) => context.handlers.work.noteRead(context, key)),
+    standby: () => withProcess((context) => context.handlers.work.noteStandby(context)),
+  })
+}
+
+/** Called by a bundle before each statement that has an `await` at the top level of a module. */
+export function noteAwait(site?: string): void {
+  withProcess((context) => context.handlers.work.noteProgress(context, site))
+}
+
+function withProcess<Result>(act: (context: ExecutionContext) => Result): Result | undefined {
+  const context = currentExecutionContext()
+  return context?.isOver === false ? act(context) : undefined
+}

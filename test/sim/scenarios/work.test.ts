@@ -1,0 +1,227 @@
+/** What a sweep says of the work of a project's programs, and of what never works. */
+
+import t from 'tap'
+import { scenario } from '../../../sim/scenarios/scenario.ts'
+import { checkLines, describeCounts } from '../../../sim/sweeps/result-formatting.ts'
+import { writeProject } from '../../support/program-files.ts'
+import { totalsOf } from '../../support/scenarios.ts'
+
+/** It takes one line, so the code of each program begins in line 2. */
+const HEAD = `import { saveFile, startLyre } from 'lyre'; import { all, defineService, serve, use } from 'lyre/services'; import { openFeed } from 'lyre/feeds'; import { openMap } from 'lyre/maps'; import { whileLeader } from 'lyre/leaders'; import http from 'node:http'; import { setTimeout as sleep } from 'node:timers/promises'; const lamp = defineService('lamp'); const lyre = await startLyre()\n`
+const LAMP = 'serve(lyre, lamp, { set() {} })'
+const MISSPELT = `lyre.every(2_000, () => use(lyre, defineService('lamb'), { findMs: 500 }).set()`
+const CAMERA = { camera: { lyre: 'pipe -- camera', may: { serve: ['lamb'], set: ['motion'] } } }
+
+/**
+ * Plays a project with a machine for each program, without faults and with `failOnErrors`.
+ * @returns the totals, and what has never worked as `KIND FILE:LINE`, with `!` for a failure.
+ */
+async function sweep(t, codes, { more = () => {}, leftOut = {}, files = {}, ...settings } = {}) {
+  const names = Object.keys(codes)
+  const { given, ...stated } = settings
+  const may = { serve: ['*'], call: ['*'], append: ['*'], write: ['*'], lead: ['*'] }
+  const programs = Object.fromEntries(names.map((name) => [name, { run: `${name}.mjs`, may }]))
+  const all = { ...programs, ...leftOut }
+  const machines = Object.fromEntries(Object.keys(all).map((name) => [name, { programs: [name] }]))
+  const file = writeProject(t, {
+    'lyre.jsonc': JSON.stringify({ name: 'site', programs: all, machines, ...stated }),
+    ...Object.fromEntries(names.map((name) => [`${name}.mjs`, HEAD + codes[name]])),
+    ...files,
+  })
+
+  const played = scenario((tools) => more(tools, tools.project({ file, programs: given })))
+  const options = { faults: 'none', stormMs: 0, calmMs: 6_000, failOnErrors: true }
+  const totals = await totalsOf(played, 1, options)
+  const found = totals.work.neverWorked.map(
+    ({ kind, site, isFailure }) => `${kind} ${/\w+\.mjs:\d+/.exec(site)}${isFailure ? '!' : ''}`,
+  )
+  return { totals, found, text: checkLines(totals).join('\n') }
+}
+
+t.test('a sweep counts what each program has got done, but not what it has printed', async (t) => {
+  const { totals, text } = await sweep(t, {
+    idle: `await openMap(lyre, 'settings'); console.log('ready'); lyre.join('ALL')`,
+    lamp: `${LAMP}; lyre.on('value', () => {}).on('shout', () => {}).join('ALL')
+      http.createServer((_, response) => response.end()).listen(80)
+      const feed = await openFeed(lyre, 'log'); feed.read(() => {})`,
+    panel: `const feed = await openFeed(lyre, 'log'); await sleep(2_000)
+      lyre.every(60_000, async () => {
+        lyre.set('level', 1); lyre.shout('ALL', 'hello'); await feed.append(1)
+        await use(lyre, lamp).set(); await fetch('http://lamp')
+        await saveFile(lyre.disk, process.env.HOME + '/last', '1')
+      })`,
+  })
+  t.same(text.split('\n'), [
+    '  idle   1 start, no work',
+    '  lamp   1 start, 1 value, 1 entry, 1 message, 1 call, 1 request',
+    '  panel  1 start, 1 round, 1 value, 1 entry, 1 message, 1 call, 1 request, 1 write',
+  ])
+  t.equal(describeCounts(totals, false), 'PASSED  1 of 1 seeds ran: 1 passed')
+})
+
+t.test(
+  'a call without any success is a warning, and a failure if its error is shown',
+  async (t) => {
+    const { totals, found, text } = await sweep(t, {
+      loud: `${MISSPELT}.catch((error) => console.log(error.message)))`,
+      quiet: `${MISSPELT}.catch(() => {}))`,
+      wide: `try { for await (const _ of all(lyre, lamp, { findMs: 500 }).set()); } catch {}`,
+    })
+    t.same(found, ['call loud.mjs:2!', 'call quiet.mjs:2', 'call wide.mjs:2'])
+    t.match(text, /loud never succeeded with the call lamb.set\(\) at .*no peer serves.*3 times/)
+    t.match(describeCounts(totals, false), /^FAILED .* 1 passed; 3 lines of your code never worked/)
+  },
+)
+
+t.test('a line that fails while the machines boot, and works later, is fine', async (t) => {
+  const { found, totals } = await sweep(t, {
+    lamp: `await sleep(2_500); ${LAMP}; lyre.join('LAMPS')`,
+    panel: `lyre.every(1_000, () => use(lyre, lamp, { findMs: 500 }).set().catch(console.error))
+      lyre.every(1_000, () => lyre.waitForPeers(1, { group: 'LAMPS', timeoutMs: 500 }).catch(console.error))`,
+    racer: `const late = () => sleep(300).then(() => { throw new Error('timed out') })
+      lyre.every(1_000, () => Promise.race([use(lyre, lamp).set(), late()]).catch(console.error))`,
+  })
+  t.same([found, totals.warningTexts], [[], []])
+})
+
+t.test('an error of the class of a fault needs a fault, also one of a script', async (t) => {
+  const panel = `await sleep(1_000); console.error(new Error('the upload timed out'))
+    await lyre.waitForPeers(5, { timeoutMs: 500 }).catch(console.error)
+    await lyre.waitForPeers(5, { timeoutMs: 500 }).catch(() => {})`
+  t.same((await sweep(t, { panel })).found, ['error panel.mjs:2!', 'error panel.mjs:3!'])
+  const more = ({ script }) => script(({ unplug }) => unplug('panel'))
+  t.same((await sweep(t, { panel }, { more })).found, [])
+})
+
+t.test('a request is named if it is refused or gets 4xx, also with node:http', async (t) => {
+  const { found, text } = await sweep(t, {
+    api: `const server = () => http.createServer((_, response) => response.writeHead(404).end())
+      server().listen(80); server().listen(81, 'localhost')`,
+    panel: `await sleep(500); await fetch('http://api/tikets')
+      await fetch('http://api:81').catch(console.error)
+      http.get('http://api:81').on('error', console.error)`,
+  })
+  t.same(found, ['request panel.mjs:2', 'request panel.mjs:3!', 'request panel.mjs:4!'])
+  t.match(text, /GET http:\/\/api\/tikets at .*: status 404/)
+  t.match(text, /ECONNREFUSED, because api listens only on localhost/)
+})
+
+t.test('a mock, a missing right or a program that is left out fails no sweep', async (t) => {
+  const files = { 'relay.mjs': '', 'mock.mjs': "export function on() { throw new Error('stuck') }" }
+  const { found, text, totals } = await sweep(
+    t,
+    {
+      cloud: `await fetch('https://cloud.example').catch(console.error)`,
+      lamp: `import { on } from './relay.mjs'; serve(lyre, lamp, { set: () => on() })`,
+      panel: `use(lyre, lamp).set().catch(console.error)
+        ${MISSPELT}.catch(console.error))
+        lyre.want('motion')`,
+    },
+    {
+      files,
+      mocks: { './relay.mjs': 'mock.mjs' },
+      leftOut: CAMERA,
+      given: { cloud: { fetch: () => Response.error() } },
+    },
+  )
+  t.same(found, ['request cloud.mjs:2', 'key panel.mjs:4', 'call panel.mjs:2', 'call panel.mjs:3'])
+  t.match(text, /lamb.set.*camera is left out/)
+  t.match(text, /lamp +1 start, 1 call of a mock/)
+  t.equal(totals.ending, 'passed')
+
+  const panel = 'use(lyre, lamp, { findMs: 500 }).set().catch(console.error)'
+  const programs = {
+    lamp: { run: 'lamp.mjs', may: { serve: ['lamp'] } },
+    panel: { run: 'panel.mjs' },
+  }
+  const refused = await sweep(
+    t,
+    { lamp: LAMP, panel },
+    { programs, roles: { everyone: {} }, tolerate: ['forbidden'] },
+  )
+  t.equal(refused.totals.ending, 'passed')
+})
+
+t.test('a program that keeps ending without any work fails', async (t) => {
+  const { found, text } = await sweep(t, {
+    cron: `lyre.set('level', 1); process.exit(0)`,
+    pump: `lyre.every(100, () => console.log('waiting'))
+      setTimeout(() => process.exit(0), 200)`,
+  })
+  t.same(found, ['exit pump.mjs:3!'])
+  t.match(text, /pump\/pump keeps ending right after its start/)
+})
+
+t.test(
+  'an await at the top level is named if the program neither passes it nor works',
+  async (t) => {
+    const stuck = `lyre.waitForPeers(1, { group: 'none' })`
+    const files = { 'part.mjs': 'await 1\nawait new Promise(() => {})' }
+    const { found } = await sweep(
+      t,
+      {
+        busy: `setInterval(() => lyre.shout('ALL', 'hello'), 500); await ${stuck}`,
+        deaf: `lyre.join('ALL')
+        try { const options = {
+          first: async () => { await 1 },
+          peers: await ${stuck} } } catch {}`,
+        events: 'async function main() { for await (const _ of lyre.events()); }\nawait main()',
+        leader: `await whileLeader(lyre, 'boss', () => new Promise(() => {}), { voters: 'none' })`,
+        loop: `await lyre.every(1_000, () => {})`,
+        module: `await import('./part.mjs')`,
+        poll: `while (true) {\n await sleep(500)\n }`,
+        reader: `await (await openFeed(lyre, 'log')).read(() => {})`,
+      },
+      { files },
+    )
+    t.same(found, ['await deaf.mjs:5', 'await part.mjs:2'])
+  },
+)
+
+t.test('a key or group is named if a program subscribes to it in vain', async (t) => {
+  const { found, text } = await sweep(t, {
+    door: `lyre.join('DOORS'); lyre.set('open', true); lyre.shout('BELLS', 'ring')`,
+    panel: `lyre.want(['open', 'rooms/*']); lyre.on('shout', () => {}).join('BELLS')
+      lyre.values('opne')
+      lyre.join('BELS')`,
+  })
+  t.same(found, ['group panel.mjs:4', 'key panel.mjs:3'])
+  t.match(text, /panel subscribes to the key opne at .*, which no simulated program ever sets/)
+})
+
+t.test('tolerate covers each of these warnings', async (t) => {
+  const codes = {
+    call: `${MISSPELT}.catch(console.error)); lyre.want('opne')`,
+    exit: 'process.exit(0)',
+    wait: 'await new Promise(() => {})',
+  }
+  const tolerate = ['lamb.set', 'key opne', 'exit keeps ending', 'wait.mjs:2']
+  t.same((await sweep(t, codes, { tolerate })).found, [])
+})
+
+t.test('neither a script nor a function of the test is judged', async (t) => {
+  const { defineService, use } = await import('../../../src/libraries/services/index.ts')
+  const callInVain = (lyre) =>
+    use(lyre, defineService('lamb'), { findMs: 500 }).set().catch(console.error)
+  const more = ({ script, program, always }, site) => {
+    const panels = site.program('panel')
+    program('customer', ({ lyre }) => callInVain(lyre), { roles: ['owner'] })
+    always('it reads', () => panels.running.every(({ lyre }) => lyre.values('opne').length === 0))
+    script(({ lyre }) => callInVain(lyre))
+  }
+  const { found, totals } = await sweep(t, { panel: '' }, { more })
+  t.same([found, totals.ending], [[], 'passed'])
+})
+
+t.test('a helper beside a project is a device, and is told of roles if it needs one', async (t) => {
+  const { defineService, use } = await import('../../../src/libraries/services/index.ts')
+  const beside = (main) =>
+    sweep(
+      t,
+      { lamp: LAMP },
+      { roles: { everyone: {} }, more: ({ program }) => program('customer', main) },
+    )
+  t.equal((await beside(() => {})).totals.ending, 'passed')
+  const call = ({ lyre }) => lyre.every(1_000, () => use(lyre, defineService('lamp')).set())
+  await t.rejects(beside(call), /customer needs a right beside project\(\).*option roles/)
+})
