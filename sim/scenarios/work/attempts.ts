@@ -34,7 +34,6 @@ interface Line {
   readonly site: string
   kind: Subject['kind']
   what: string
-  hasSucceeded: boolean
   failureCount: number
   /** The failure that says most against the line, and of those the last, which is past the boot. */
   worst?: Failure
@@ -59,6 +58,7 @@ export class Attempts {
   readonly #run: WorkContext
   readonly #counts: Counts
   readonly #lines = new Map<string, Line>()
+  readonly #proofs = new Set<string>()
   readonly #ofErrors = new WeakMap<object, Try>()
   readonly #underWay = new WeakMap<ExecutionContext, Set<Try>>()
   readonly #lastRequests = new WeakMap<ExecutionContext, Try>()
@@ -69,13 +69,15 @@ export class Attempts {
   }
 
   get proofs(): string[] {
-    return [...this.#lines].flatMap(([key, { hasSucceeded }]) => (hasSucceeded ? key : []))
+    return [...this.#proofs]
   }
 
   get suspicions(): Suspicion[] {
-    return [...this.#lines].flatMap(([key, line]): Suspicion[] => {
+    return [...this.#lines.values()].flatMap((line): Suspicion[] => {
       const { program, site, kind, what, worst, failureCount: count } = line
-      if (line.hasSucceeded || worst === undefined) return []
+      // Lyre may wait for something inside a call, which is no success of that call.
+      const refutedBy = [...new Set([proofOf(line, 'call'), proofOf(line, kind)])]
+      if (worst === undefined || refutedBy.some((proof) => this.#proofs.has(proof))) return []
 
       const isError = rankOf(worst) === RANK_OF_ERROR
       const text =
@@ -84,7 +86,7 @@ export class Attempts {
           : `${program} never succeeded with ${what} at ${site}: ${worst.reason}`
       // A program may well catch the end of a wait, and say nothing.
       const isEvident = kind === 'error' ? isError : !worst.isUnderFault
-      return [{ kind, program, site, text, count, isEvident, isError, refutedBy: [key] }]
+      return [{ kind, program, site, text, count, isEvident, isError, refutedBy }]
     })
   }
 
@@ -166,7 +168,7 @@ export class Attempts {
     this.#underWay.get(context)?.delete(attempt)
     if (subject.kind !== 'error') this.#counts.add(context.name, `${subject.kind}s`)
     const line = this.#lineOf(attempt)
-    if (line) line.hasSucceeded = true
+    if (line) this.#proofs.add(proofOf(line, subject.kind))
   }
 
   #fail(attempt: Try, error: unknown, reason: string): void {
@@ -196,18 +198,21 @@ export class Attempts {
     if (copy === undefined || site === undefined) return undefined
 
     const { program } = copy.settings
-    const key = `line ${program} ${site}`
+    const key = `${program} ${site}`
     const line = this.#lines.get(key) ?? {
       program,
       site,
       kind: 'error',
       what: '',
-      hasSucceeded: false,
       failureCount: 0,
     }
     this.#lines.set(key, line)
     return line
   }
+}
+
+function proofOf({ program, site }: Line, kind: Subject['kind']): string {
+  return `${kind === 'error' ? 'wait' : 'line'} ${program} ${site}`
 }
 
 function createTry(
