@@ -32,7 +32,8 @@ export interface Completeness {
   mayLackPeers(machine: string): boolean
 }
 
-export function assessNodes({ survey }: Sight, owners: Owners, whole: Completeness): Finding[] {
+export function assessNodes(sight: Sight, owners: Owners, whole: Completeness): Finding[] {
+  const { survey } = sight
   const findings = survey.nodes.flatMap((row): Finding[] => {
     const { name: node, state } = row
     const machine = owners.machineOf(row)
@@ -44,7 +45,7 @@ export function assessNodes({ survey }: Sight, owners: Owners, whole: Completene
 
     const kindOf = (problem: Problem): Finding<OwnKind>['kind'] => {
       const { code, count, ageMs } = problem
-      const kind = kindOfProblem(problem)
+      const kind = isRetired(row, sight) ? 'warning' : kindOfProblem(problem)
       if (kind === 'warning') return kind
       if (count !== null && ageMs >= RECOVERY_MS) return 'past-loss'
       if (owners.isUpdater(row))
@@ -62,6 +63,16 @@ export function assessNodes({ survey }: Sight, owners: Owners, whole: Completene
 }
 
 type OwnKind = Extract<Finding, { readonly machine: string; readonly problem: unknown }>['kind']
+
+/**
+ * Whether a missing node is that of a program which its machine no longer has. Peers that were down
+ * when it left go on missing it for a day.
+ */
+function isRetired({ name, state }: Row, { installations }: Sight): boolean {
+  const home = installations.find(({ peer }) => name.startsWith(`${peer.name}/`))
+  const programs = home?.services?.map((one) => `${home.peer.name}/${one.name}`)
+  return state === 'missing' && programs?.includes(name) === false
+}
 
 /** A row can be bad without a report, as when --expect names a node that is not here. */
 function problemsOf({ state, problems }: Row): readonly Problem[] {

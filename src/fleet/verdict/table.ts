@@ -89,7 +89,7 @@ export const TABLE: Readonly<Record<Kind, Row>> = {
   'early-problem': ['fail', 'warn', 'warn', 'warn', 'warn', 'none', 'warn', 'none'],
   /** A program has lost data, but none in the last minute. Restarts can cause that. */
   'past-loss': ['fail', 'warn', 'warn', 'warn', 'warn', 'none', 'none', 'none'],
-  /** A node of the project reports a warning, such as a crash within the last day. */
+  /** A node of the project reports a warning, such as a crash within the last day, or it misses a program that its machine no longer has. */
   warning: ['warn', 'note', 'note', 'none', 'warn', 'none', 'none', 'none'],
   /** A node or a device that is no part of the project has a problem, or is missing. */
   'foreign-problem': ['fail', 'warn', 'warn', 'none', 'none', 'none', 'none', 'none'],

@@ -259,3 +259,10 @@ t.test('a machine that may be renamed gets advice that keeps it', async (t) => {
   const unlisted = assess({ project }, seen).find(({ kind }) => kind === 'machine-unlisted')
   t.match(describeFinding(unlisted, project), /devices set former --rename b\b/)
 })
+
+t.test('a missing program that its machine no longer has fails no status', async (t) => {
+  const missing = (name, more) => ({ nodes: [{ name, uuid: null, state: 'missing' }], ...more })
+  t.same(fails('status', {}, missing('a/pump')), [])
+  t.same(fails('status', {}, missing('a/fan')), ['aftermath'])
+  t.match(fails('status', {}, missing('a/pump', { a: null })), { length: 2 })
+})
