@@ -15,6 +15,7 @@ import type { JobTracker } from './jobs/job-tracker.ts'
 import { Ticks } from './next-tick-queue.ts'
 import { userSite } from './stack-traces.ts'
 import type { TimeZone } from './time/zone.ts'
+import type { Catcher, Catchers } from './work/catchers.ts'
 import type { WorkCounts } from './work/types.ts'
 
 /** The time and the timers of a context. */
@@ -25,9 +26,14 @@ export interface ErrorObserver {
   /**
    * The context adds a catch() to a promise.
    * @param method the function that it has called.
+   * @param isPrinting whether the handler is a method of the console.
    * @returns the function that gets the error.
    */
-  watchCatch(context: ExecutionContext, method: unknown): (error: unknown) => void
+  watchCatch(
+    context: ExecutionContext,
+    method: unknown,
+    isPrinting: boolean,
+  ): (error: unknown) => void
   /** @param isAroundLoop whether the error has left an endless loop to get to this catch block. */
   handleCaught(context: ExecutionContext, error: unknown, isAroundLoop: boolean): void
   /**
@@ -56,6 +62,9 @@ export interface RequestAttempt extends Attempt {
 
 /** Follows what programs get done. The functions of work-observer.ts say when. */
 export interface WorkObserver {
+  readonly catchers: Pick<Catchers, 'noteCaught' | 'isWatched'>
+  /** A try block has ended, or a watched promise is fulfilled, without an error. */
+  noteUncaught(context: ExecutionContext, catcher: Catcher): void
   noteDone(context: ExecutionContext, kind: keyof WorkCounts): void
   noteRead(context: ExecutionContext, key: string): void
   /** The option `want` of its node has this key. */
@@ -66,7 +75,12 @@ export interface WorkObserver {
   /** It ends with an exit code after which it starts again. */
   noteExit(context: ExecutionContext, trace: CallSite): void
   beginCall(context: ExecutionContext, site?: CallSite, called?: CalledMethod): Attempt
-  beginRequest(context: ExecutionContext, method: string, url: string): RequestAttempt
+  beginRequest(
+    context: ExecutionContext,
+    method: string,
+    url: string,
+    signal?: AbortSignal,
+  ): RequestAttempt
 }
 
 /** The callbacks from contexts to their run. */

@@ -11,6 +11,7 @@ interface Total {
   count: number
   /** How many runs show it without a fault. */
   evidentCount: number
+  readonly refutedBy: Set<string>
   /** The run that says most: one in which it fails the sweep, and then the lowest seed. */
   best?: { readonly suspicion: Suspicion; readonly seed: number; readonly isFailure: boolean }
 }
@@ -30,13 +31,12 @@ export class WorkTotals {
     this.#runCount++
 
     // The copies of a program can have the same suspicion.
-    const ofRun = new Map(
-      suspicions.map((one) => [[one.program, ...one.refutedBy].join('\n'), one]),
-    )
+    const ofRun = new Map(suspicions.map((one) => [`${one.program} ${one.refutedBy[0]}`, one]))
     for (const [key, suspicion] of ofRun) {
-      const total = this.#totals.get(key) ?? { count: 0, evidentCount: 0 }
+      const total = this.#totals.get(key) ?? { count: 0, evidentCount: 0, refutedBy: new Set() }
       this.#totals.set(key, total)
       total.count += suspicion.count
+      for (const proof of suspicion.refutedBy) total.refutedBy.add(proof)
       if (!suspicion.isEvident) continue
 
       total.evidentCount++
@@ -51,13 +51,13 @@ export class WorkTotals {
   get neverWorked(): NeverWorked[] {
     const found = new Map<string, NeverWorked>()
     const sorted = [...this.#totals].sort(([one], [other]) => (one < other ? -1 : 1))
-    for (const [, { count, evidentCount, best }] of sorted) {
+    for (const [, { count, evidentCount, refutedBy, best }] of sorted) {
       if (best === undefined || evidentCount < Math.min(SEEDS_MIN, this.#runCount)) continue
-      const { kind, program, site, text, refutedBy } = best.suspicion
-      if (refutedBy.some((proof) => this.#proofs.has(proof))) continue
+      const { kind, program, site, text } = best.suspicion
+      if ([...refutedBy].some((proof) => this.#proofs.has(proof))) continue
 
       const { seed, isFailure } = best
-      const key = [kind, program, site, kind === 'key' || kind === 'group' ? text : ''].join('\n')
+      const key = [kind, program, site, kind === 'exit' || kind === 'await' ? '' : text].join('\n')
       if (!found.has(key)) found.set(key, { kind, program, site, text, count, seed, isFailure })
     }
     return [...found.values()]

@@ -11,7 +11,7 @@ import { withoutSecrets } from '../actions/descriptions.ts'
 import type { ErrorObserver, ExecutionContext } from '../execution-context.ts'
 import type { CaughtError, LastError } from '../plan-and-result-types.ts'
 import { beginsAtUser, describeError, ownSites } from '../stack-traces.ts'
-import { deepTrace } from '../work/attempts.ts'
+import { deepTrace, type Showing } from '../work/attempts.ts'
 import { type CatchPlace, hasEndedWork } from './ended-work.ts'
 import { isCausedByMock, mayComeFromFault } from './expected-errors.ts'
 import { errorIn } from './printed-errors.ts'
@@ -39,7 +39,7 @@ interface RunContext {
   onDoubtful(
     context: ExecutionContext,
     errors: readonly [Error, ...Error[]],
-    how: { readonly isForStatus: boolean; readonly trace: CallSite },
+    showing: Showing,
   ): void
   schedule(ms: number, act: () => void): void
 }
@@ -51,6 +51,8 @@ interface Seen {
   place: CatchPlace | undefined
   hasEndedRead: boolean
   isJudged: boolean
+  /** The stack of a `catch(console.error)` that has got it, because no line runs when that prints. */
+  printingCatch?: CallSite
   /** The highest status with which its server has answered right after it, or 0. */
   status: number
 }
@@ -129,14 +131,19 @@ export class CaughtErrors implements ErrorObserver {
     return [...this.#unserved].find(([reason]) => text.includes(reason))?.[1]
   }
 
-  watchCatch(context: ExecutionContext, method: unknown): (error: unknown) => void {
+  watchCatch(
+    context: ExecutionContext,
+    method: unknown,
+    isPrinting: boolean,
+  ): (error: unknown) => void {
     const isStarting = context.clock.now() < context.beganAt + START_MS
-    const site = isStarting ? captureSite(method) : {}
+    const site = isStarting || isPrinting ? captureSite(method) : {}
     const hasNode =
       isStarting && this.#run.copyOf(context.name)?.nodes.some(({ state }) => state === 'started')
     return (error) => {
       const seen = this.#see(context, error)
-      if (seen && beginsAtUser(site) && ownSites(site).length === 1)
+      if (seen && isPrinting) seen.printingCatch = site
+      if (seen && isStarting && beginsAtUser(site) && ownSites(site).length === 1)
         seen.place = hasNode ? 'start' : 'main'
     }
   }
@@ -243,6 +250,8 @@ export class CaughtErrors implements ErrorObserver {
     )
     const isForStatus =
       isOwn && at <= process.refusedAt + (error.name === 'Error' ? RETRY_MS : RECENT_MS)
+    const isSoon = at <= process.refusedAt + RECENT_MS
+    const afterRefusal = isForStatus ? (isSoon ? 'at once' : 'later') : undefined
     const isOfMock = origins.some((one) => isCausedByMock(one.error, copy.mockFiles ?? []))
     if (isOfMock) this.#ofMocks.add(error.message)
     const isDoubtful = isForStatus || origins.some((one) => mayComeFromFault(one.error))
@@ -251,13 +260,13 @@ export class CaughtErrors implements ErrorObserver {
     if (isOfMock || this.isTolerated(describeError(error))) return
 
     // An error of a package may lack the user's frames, so the line that prints it stands in.
-    const trace = ownSites(error).length > 0 ? error : deepTrace()
+    const trace = ownSites(error).length > 0 ? error : (seen.printingCatch ?? deepTrace())
     const report = (): void => {
       if (seen.status >= BAD_REQUEST && seen.status < SERVER_ERROR) return
       const errors = [error, ...origins.map((one) => one.error)] as const
       if (!isDoubtful) this.#add(context, error, ownSites(trace)[0], 'went on')
       else if (!this.#isPassedOnFromMock(errors, isForStatus))
-        this.#run.onDoubtful(context, errors, { isForStatus, trace })
+        this.#run.onDoubtful(context, errors, { afterRefusal, trace })
     }
     // A server may be about to turn the error into an answer with 4xx.
     if (process.openCount > 0 && seen.status === 0) this.#run.schedule(RECENT_MS, report)

@@ -3,6 +3,12 @@
 import { type HandlerFailure, watchFailuresWith } from '../../../src/base/failure-observer.ts'
 import { currentExecutionContext } from '../execution-context.ts'
 
+type Handler = (error: unknown) => unknown
+
+/** Marks the function that stands in for the handler of a catch(). */
+const ORIGINAL = Symbol('the handler of the program')
+const ofConsoles = new WeakSet<object>()
+
 /** Call it once in each thread. Outside of runs, the hooks do nothing. */
 export function installErrorHooks(): void {
   watchFailuresWith(noteFailure)
@@ -14,12 +20,16 @@ export function installErrorHooks(): void {
     if (context === undefined || typeof handler !== 'function')
       return Reflect.apply(real, this, [handler])
 
-    const note = context.handlers.errors.watchCatch(context, Promise.prototype.catch)
+    const note = context.handlers.errors.watchCatch(
+      context,
+      Promise.prototype.catch,
+      ofConsoles.has(handler),
+    )
     const noting = (error: unknown): unknown => {
       note(error)
       return handler(error)
     }
-    return Reflect.apply(real, this, [noting])
+    return Reflect.apply(real, this, [Object.assign(noting, { [ORIGINAL]: handler })])
   }
 }
 
@@ -28,13 +38,23 @@ function watchThen(): void {
   const real: (...handlers: never[]) => Promise<never> = Promise.prototype.then
   // biome-ignore lint/suspicious/noThenProperty: this is the then() of promises.
   Promise.prototype.then = function (this: Promise<never>, onValue, onError) {
-    if (typeof onError !== 'function' || currentExecutionContext() === undefined)
-      return Reflect.apply(real, this, [onValue, onError])
+    const context = typeof onError === 'function' ? currentExecutionContext() : undefined
+    if (context === undefined || !onError) return Reflect.apply(real, this, [onValue, onError])
+
+    const { work } = context.handlers
+    const handler: Handler = Reflect.get(onError, ORIGINAL) ?? onError
     const noting = (error: unknown): unknown => {
       noteCaught(error)
+      work.catchers.noteCaught(handler, error)
       return onError(error)
     }
-    return Reflect.apply(real, this, [onValue, noting])
+    if (!work.catchers.isWatched(handler)) return Reflect.apply(real, this, [onValue, noting])
+
+    const passing = (value: never): unknown => {
+      work.noteUncaught(context, handler)
+      return typeof onValue === 'function' ? onValue(value) : value
+    }
+    return Reflect.apply(real, this, [passing, noting])
   }
 }
 
@@ -57,6 +77,7 @@ export function watchConsole(console: Console): Console {
       for (const one of args) noteCaught(one)
       print(...args)
     }
+    ofConsoles.add(console[key])
   }
   return console
 }

@@ -4,8 +4,8 @@
 import { type IncomingMessage, request as send } from 'node:http'
 import { captureSite, withSite } from '../../../src/base/call-site.ts'
 import { type ExecutionContext, outside } from '../execution-context.ts'
-import { findBlockedPort } from './blocked-ports.ts'
 import { type Exchange, followRedirect } from './redirects.ts'
+import { findRefusal } from './refused-urls.ts'
 import { asFetchCause, responseOf } from './responses.ts'
 import { type FetchArguments, type FetchCall, noteRequest } from './simulated-fetch.ts'
 import { SimulatedSocket, socketError } from './socket.ts'
@@ -50,7 +50,7 @@ export async function fetchOverSocket(
   let next: Exchange = { url, method, headers: Object.fromEntries(request.headers), body, signal }
   try {
     for (let count = 0; count <= REDIRECTS_MAX; count++) {
-      const blocked = findBlockedPort(next.url)
+      const blocked = findRefusal(next.url)
       if (blocked) throw blocked
       const dial = routes.dialerOf(next.url)
       if (dial === undefined) {

@@ -8,9 +8,9 @@ import type { Simulation } from '../../simulation.ts'
 import type { SimulatedNodeRecord } from '../../world/simulated-node.ts'
 import { type ExecutionContext, outside, type RequestAttempt } from '../execution-context.ts'
 import type { FetchHandler } from '../program-types.ts'
-import { findBlockedPort } from './blocked-ports.ts'
 import { type Dial, fetchOverSocket } from './fetch-over-socket.ts'
 import type { ProgramServers } from './program-servers.ts'
+import { findRefusal } from './refused-urls.ts'
 import { headersOf } from './responses.ts'
 import {
   type FetchArguments,
@@ -60,14 +60,19 @@ export class SimulatedHttp {
   ): Promise<Response> | undefined {
     const url = String(Object(args[0]).url ?? args[0])
     const method = String(args[1]?.method ?? Object(args[0]).method ?? 'GET').toUpperCase()
-    const attempt = context.handlers.work.beginRequest(context, method, url)
+    const attempt = context.handlers.work.beginRequest(
+      context,
+      method,
+      url,
+      args[1]?.signal ?? undefined,
+    )
     const call = { context, called, attempt }
     const dialerOf = (next: string): Dial | undefined => this.#dialerOf(context, next, attempt)
     const fetchMock = (next: FetchArguments): Promise<Response> => this.#fetchMock(call, next)
 
     const hasMocks = this.#run.handlersOf(context.name) !== undefined
     const isBlocked =
-      hasMocks && URL.canParse(url) && !this.#hasOwnMock(context, url) && findBlockedPort(url)
+      hasMocks && URL.canParse(url) && !this.#hasOwnMock(context, url) && findRefusal(url)
     if (isBlocked || dialerOf(url)) return fetchOverSocket(call, args, { dialerOf, fetchMock })
     return hasMocks ? fetchMock(args) : undefined
   }

@@ -6,18 +6,34 @@ import { LyreError } from '../../../src/errors.ts'
 import { withoutSecrets } from '../actions/descriptions.ts'
 import type { ExecutionContext, RequestAttempt } from '../execution-context.ts'
 import { causesOf, deepenStacks, describeError } from '../stack-traces.ts'
+import { type Catcher, Catchers, proofOfCatcher } from './catchers.ts'
 import type { Counts } from './counts.ts'
 import type { Suspicion } from './types.ts'
 import { type Lacked, mentionLeftOut, type WorkContext } from './work-context.ts'
 
 const REASON_LENGTH_MAX = 200
 const FIRST_BAD_STATUS = 400
+const SIGNALS_MAX = 16
+/** Stands in the proof that a line has had any call or request with success. */
+const ANY_TARGET = '*'
 
 /** What is tried. `error`: Lyre knows only the error of it, or it is a wait. */
 interface Subject {
   readonly kind: 'call' | 'request' | 'error'
+  /** The service or the server. A helper can reach several from one line. */
+  readonly target: string
   /** For example `the call lamp.set()`. */
   describe(): string
+}
+
+/** How a program has come to show an error. */
+export interface Showing {
+  /**
+   * When it came after a failed request, for which it may stand. If it came later, as when a program
+   * gives up, that is only a guess.
+   */
+  readonly afterRefusal: 'at once' | 'later' | undefined
+  readonly trace: CallSite
 }
 
 interface Failure {
@@ -32,8 +48,9 @@ interface Failure {
 interface Line {
   readonly program: string
   readonly site: string
-  kind: Subject['kind']
-  what: string
+  readonly subject: Subject
+  /** The proofs of the places that have caught its errors. */
+  readonly catchers: Set<string>
   failureCount: number
   /** The failure that says most against the line, and of those the last, which is past the boot. */
   worst?: Failure
@@ -45,22 +62,26 @@ interface Try {
   readonly subject: Subject
   readonly trace: CallSite
   lacked: Lacked
+  /** Whether a mock is, or may be, the cause of its failure. */
   isOfMock: boolean
   hasSucceeded: boolean
   /** Undefined if it has not failed, or if its line is not judged. */
   failed?: { readonly line: Line; readonly failure: Failure }
 }
 
-const UNNAMED: Subject = { kind: 'error', describe: () => '' }
+const UNNAMED: Subject = { kind: 'error', target: '', describe: () => '' }
 
 /** The attempts of one run. */
 export class Attempts {
+  readonly catchers = new Catchers()
   readonly #run: WorkContext
   readonly #counts: Counts
   readonly #lines = new Map<string, Line>()
   readonly #proofs = new Set<string>()
   readonly #ofErrors = new WeakMap<object, Try>()
   readonly #underWay = new WeakMap<ExecutionContext, Set<Try>>()
+  /** The last request with each signal, whose abort can also end the reading of its answer. */
+  readonly #ofSignals = new WeakMap<ExecutionContext, [AbortSignal, Try][]>()
   readonly #lastRequests = new WeakMap<ExecutionContext, Try>()
 
   constructor(run: WorkContext, counts: Counts) {
@@ -74,71 +95,102 @@ export class Attempts {
 
   get suspicions(): Suspicion[] {
     return [...this.#lines.values()].flatMap((line): Suspicion[] => {
-      const { program, site, kind, what, worst, failureCount: count } = line
+      const { program, site, subject, worst, failureCount: count } = line
+      const { kind, target } = subject
       // Lyre may wait for something inside a call, which is no success of that call.
-      const refutedBy = [...new Set([proofOf(line, 'call'), proofOf(line, kind)])]
+      const refutedBy =
+        kind === 'error'
+          ? [proofOf(line, ''), proofOf(line, ANY_TARGET), ...line.catchers]
+          : [proofOf(line, target)]
       if (worst === undefined || refutedBy.some((proof) => this.#proofs.has(proof))) return []
 
-      const isError = rankOf(worst) === RANK_OF_ERROR
+      const isError =
+        rankOf(worst) === RANK_OF_ERROR && !this.#proofs.has(proofOf(line, ANY_TARGET))
       const text =
         kind === 'error'
           ? `${program} had an error without a fault at ${site}, and no success there: ${worst.reason}`
-          : `${program} never succeeded with ${what} at ${site}: ${worst.reason}`
+          : `${program} never succeeded with ${subject.describe()} at ${site}: ${worst.reason}`
       // A program may well catch the end of a wait, and say nothing.
-      const isEvident = kind === 'error' ? isError : !worst.isUnderFault
+      const isEvident = !worst.isUnderFault && (kind !== 'error' || worst.isShown)
       return [{ kind, program, site, text, count, isEvident, isError, refutedBy }]
     })
   }
 
   /** See `WorkWatcher.attempt()`. */
   beginCall(context: ExecutionContext, trace = deepTrace(), called?: CalledMethod): RequestAttempt {
-    if (called === undefined) return this.#begin(context, UNNAMED, trace, undefined)
+    if (called === undefined) return this.#begin(createTry(context, UNNAMED, trace, undefined))
     const { service, method } = called
-    const subject: Subject = { kind: 'call', describe: () => `the call ${service}.${method}()` }
-    return this.#begin(context, subject, trace, { right: 'serve', name: service })
+    const target = `${service}.${method}`
+    const subject: Subject = { kind: 'call', target, describe: () => `the call ${target}()` }
+    return this.#begin(createTry(context, subject, trace, { right: 'serve', name: service }))
   }
 
-  beginRequest(context: ExecutionContext, method: string, url: string): RequestAttempt {
+  beginRequest(
+    context: ExecutionContext,
+    method: string,
+    url: string,
+    signal?: AbortSignal,
+  ): RequestAttempt {
     const describe = (): string =>
       `the request ${method} ${withoutSecrets(url, context.variables) || 'without a URL'}`
-    return this.#begin(context, { kind: 'request', describe }, deepTrace(), { machine: '' })
+    // A path may have an id, so it does not count.
+    const target = URL.canParse(url) ? new URL(url).origin : 'no URL'
+    const attempt = createTry(context, { kind: 'request', target, describe }, deepTrace(), {
+      machine: '',
+    })
+    const earlier = (this.#ofSignals.get(context) ?? []).slice(1 - SIGNALS_MAX)
+    if (signal) this.#ofSignals.set(context, [...earlier, [signal, attempt]])
+    return this.#begin(attempt)
+  }
+
+  /** A try block has ended, or a watched promise is fulfilled, without an error. */
+  noteUncaught({ name }: ExecutionContext, catcher: Catcher): void {
+    const program = this.#run.copyOf(name)?.settings.program
+    if (program !== undefined) this.#proofs.add(proofOfCatcher(program, catcher))
   }
 
   /**
    * A program has printed or thrown an error that a fault could explain.
-   * @param origins that error, and those in whose place it stands.
-   * @param isForStatus whether it has followed a failed request.
+   * @param errors that error, and those in whose place it stands.
    */
   noteShown(
     context: ExecutionContext,
-    [error, ...origins]: readonly [Error, ...Error[]],
-    { isForStatus, trace }: { readonly isForStatus: boolean; readonly trace: CallSite },
+    errors: readonly [Error, ...Error[]],
+    { afterRefusal, trace }: Showing,
   ): void {
-    const known = [error, ...origins]
-      .flatMap((one) => [one, ...causesOf(one)])
-      .map((one) => this.#ofErrors.get(one as object))
-      .find((one) => one !== undefined)
-    // Programs give a call their own time limit with Promise.race().
-    const raced = error instanceof LyreError ? [] : (this.#underWay.get(context) ?? [])
-    const attempt =
-      known ??
-      (isForStatus ? this.#lastRequests.get(context) : undefined) ??
-      [...raced].findLast(({ subject }) => subject !== UNNAMED) ??
-      createTry(context, UNNAMED, trace, undefined)
-
+    const [error] = errors
+    const attempt = this.#findCause(context, errors, afterRefusal) ?? {
+      ...createTry(context, UNNAMED, trace, undefined),
+      isOfMock: afterRefusal === 'later',
+    }
     this.#fail(attempt, error, describeError(error))
     if (attempt.failed === undefined) return
-    attempt.failed.failure.isShown = true
+
+    const { line, failure } = attempt.failed
+    failure.isShown = true
     keepWorst(attempt.failed)
+    if (attempt.subject !== UNNAMED) return
+    for (const proof of this.catchers.watch(line.program, errors)) line.catchers.add(proof)
   }
 
-  #begin(
+  #findCause(
     context: ExecutionContext,
-    subject: Subject,
-    trace: CallSite,
-    lacked: Lacked,
-  ): RequestAttempt {
-    const attempt = createTry(context, subject, trace, lacked)
+    errors: readonly Error[],
+    afterRefusal: Showing['afterRefusal'],
+  ): Try | undefined {
+    const all = errors.flatMap((one) => [one, ...causesOf(one)])
+    const known =
+      all.map((one) => this.#ofErrors.get(one as object)).find((one) => one !== undefined) ??
+      this.#ofSignals.get(context)?.findLast(([{ reason }]) => all.includes(reason))?.[1]
+    if (known || afterRefusal === 'at once') return known ?? this.#lastRequests.get(context)
+
+    // Programs give a call their own time limit with Promise.race().
+    const raced = errors[0] instanceof LyreError ? [] : (this.#underWay.get(context) ?? [])
+    return [...raced].findLast(({ subject }) => subject !== UNNAMED)
+  }
+
+  #begin(attempt: Try): RequestAttempt {
+    const { context, subject } = attempt
     this.#underWay.set(context, (this.#underWay.get(context) ?? new Set()).add(attempt))
     if (subject !== UNNAMED) this.#counts.noteSender(context.name)
 
@@ -168,11 +220,13 @@ export class Attempts {
     this.#underWay.get(context)?.delete(attempt)
     if (subject.kind !== 'error') this.#counts.add(context.name, `${subject.kind}s`)
     const line = this.#lineOf(attempt)
-    if (line) this.#proofs.add(proofOf(line, subject.kind))
+    if (line === undefined) return
+    this.#proofs.add(proofOf(line, subject.target))
+    if (subject !== UNNAMED) this.#proofs.add(proofOf(line, ANY_TARGET))
   }
 
   #fail(attempt: Try, error: unknown, reason: string): void {
-    const { context, subject } = attempt
+    const { context } = attempt
     if (error instanceof Error) this.#ofErrors.set(error, attempt)
     this.#underWay.get(context)?.delete(attempt)
     const line = attempt.failed || context.isOver ? undefined : this.#lineOf(attempt)
@@ -188,22 +242,21 @@ export class Attempts {
     }
     attempt.failed = { line, failure }
     line.failureCount++
-    if (line.kind === 'error') Object.assign(line, { kind: subject.kind, what: subject.describe() })
     keepWorst(attempt.failed)
   }
 
-  #lineOf({ context, trace }: Try): Line | undefined {
+  #lineOf({ context, subject, trace }: Try): Line | undefined {
     const copy = this.#run.copyOf(context.name)
     const site = copy?.siteIn?.(trace)
     if (copy === undefined || site === undefined) return undefined
 
     const { program } = copy.settings
-    const key = `${program} ${site}`
+    const key = `${program} ${site} ${subject.target}`
     const line = this.#lines.get(key) ?? {
       program,
       site,
-      kind: 'error',
-      what: '',
+      subject,
+      catchers: new Set<string>(),
       failureCount: 0,
     }
     this.#lines.set(key, line)
@@ -211,8 +264,9 @@ export class Attempts {
   }
 }
 
-function proofOf({ program, site }: Line, kind: Subject['kind']): string {
-  return `${kind === 'error' ? 'wait' : 'line'} ${program} ${site}`
+/** @param target empty for a wait. */
+function proofOf({ program, site }: Line, target: string): string {
+  return `line ${program} ${site} ${target}`
 }
 
 function createTry(

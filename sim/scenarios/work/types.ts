@@ -54,7 +54,7 @@ export interface Suspicion
   readonly isEvident: boolean
   /** Whether `failOnErrors` applies to it. */
   readonly isError: boolean
-  /** One of these among the proofs of a run refutes it. */
+  /** One of these among the proofs of a run refutes it. The first also identifies it. */
   readonly refutedBy: readonly string[]
 }
 

@@ -20,6 +20,18 @@ export function noteAwait(site?: string): void {
   withProcess((context) => context.handlers.work.noteProgress(context, site))
 }
 
+/**
+ * Called by a bundle when a try block of the user's code ends.
+ * @param thrown has the error, if there is one.
+ */
+export function noteTry(line: number, thrown: readonly [unknown] | undefined): void {
+  withProcess((context) => {
+    const { work } = context.handlers
+    if (thrown) work.catchers.noteCaught(line, thrown[0])
+    else work.noteUncaught(context, line)
+  })
+}
+
 function withProcess<Result>(act: (context: ExecutionContext) => Result): Result | undefined {
   const context = currentExecutionContext()
   return context?.isOver === false ? act(context) : undefined

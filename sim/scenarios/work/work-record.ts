@@ -11,6 +11,7 @@ import {
   type WorkObserver,
 } from '../execution-context.ts'
 import { Attempts } from './attempts.ts'
+import type { Catcher, Catchers } from './catchers.ts'
 import { Counts, sumWork } from './counts.ts'
 import { Starts } from './starts.ts'
 import { Subscriptions } from './subscriptions.ts'
@@ -61,6 +62,14 @@ export class WorkRecord implements WorkObserver {
     return { programs, proofs, ...(hasLasted && { suspicions }) }
   }
 
+  get catchers(): Catchers {
+    return this.attempts.catchers
+  }
+
+  noteUncaught(context: ExecutionContext, catcher: Catcher): void {
+    this.attempts.noteUncaught(context, catcher)
+  }
+
   noteDone({ name }: ExecutionContext, kind: keyof WorkCounts): void {
     if (!this.#run.isChecking()) this.#counts.add(name, kind)
   }
@@ -91,8 +100,8 @@ export class WorkRecord implements WorkObserver {
     return this.attempts.beginCall(context, site, called)
   }
 
-  beginRequest(context: ExecutionContext, method: string, url: string): RequestAttempt {
-    return this.attempts.beginRequest(context, method, url)
+  beginRequest(...request: Parameters<WorkObserver['beginRequest']>): RequestAttempt {
+    return this.attempts.beginRequest(...request)
   }
 
   /** saveFile() writes a draft of Lyre's, so only its rename shows whose file it is. */

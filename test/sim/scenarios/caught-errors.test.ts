@@ -157,3 +157,9 @@ t.test(
     )
   },
 )
+
+t.test('an error without a line of the user is named by its catch(console.error)', async (t) => {
+  const main = `setTimeout(() => Promise.resolve('{').then(JSON.parse)
+    .catch(console.error), 2_000)`
+  t.match(await warningsOf(t, main), [/^2 SyntaxError/])
+})

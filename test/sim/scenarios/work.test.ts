@@ -225,3 +225,33 @@ t.test('a helper beside a project is a device, and is told of roles if it needs 
   const call = ({ lyre }) => lyre.every(1_000, () => use(lyre, defineService('lamp')).set())
   await t.rejects(beside(call), /customer needs a right beside project\(\).*option roles/)
 })
+
+t.test('an own timeout or abort is fine if its catch is passed at other times', async (t) => {
+  const late = `let count = 0; const late = async (each) => { await sleep(100); if (count++ % each === 0) throw new Error('timed out') }\n`
+  const { found } = await sweep(t, {
+    always: `${late}lyre.every(500, async () => { try { return await late(1) } catch (error) { console.log(error.message) } })`,
+    block: `${late}lyre.every(500, async () => { try { return await late(3) } catch (error) { console.log(error.message) } })`,
+    handler: `${late}lyre.every(500, () => late(3).catch((error) => console.log(error.message)))`,
+    stream: `http.createServer((_, response) => response.write('event')).listen(80)
+      for (;;) try { await sleep(100); await (await fetch('http://localhost', { signal: AbortSignal.timeout(900) })).text() } catch (error) { console.log(error.message) }`,
+  })
+  t.same(found, ['error always.mjs:2!'])
+})
+
+t.test('a helper that works for one target still names another that never does', async (t) => {
+  const panel = `const set = (name) => use(lyre, defineService(name), { findMs: 2_000 }).set().catch(console.error)
+    lyre.every(1_000, () => Promise.all(['lamp', 'lamb'].map(set)))`
+  const { found, text } = await sweep(t, { lamp: LAMP, panel })
+  t.same(found, ['call panel.mjs:2'])
+  t.match(text, 'the call lamb.set()')
+})
+
+t.test('a request that a mock refuses hides no other error of its program', async (t) => {
+  const gateway = `await fetch('https://cloud.example'); await sleep(1_000)
+    console.error(new Error('the calibration is missing'))`
+  const given = { gateway: { fetch: () => new Response(null, { status: 404 }) } }
+  t.same((await sweep(t, { gateway }, { given })).found, [
+    'request gateway.mjs:2',
+    'error gateway.mjs:3',
+  ])
+})

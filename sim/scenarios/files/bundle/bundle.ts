@@ -8,7 +8,7 @@ import type * as Esbuild from 'esbuild'
 import { UsageError } from '../../../../src/errors.ts'
 import { isDebugged } from '../../debugger.ts'
 import { noteCaught } from '../../errors/error-hooks.ts'
-import { noteAwait } from '../../work/work-hooks.ts'
+import { noteAwait, noteTry } from '../../work/work-hooks.ts'
 import { guardCatchBlocks } from '../dead-process-unwinding.ts'
 import { builtInGlobalsIn, linkGlobals, share } from '../global-object.ts'
 import { Project } from '../project-paths.ts'
@@ -37,6 +37,7 @@ import {
   withoutLate,
 } from './temporal-dead-zone.ts'
 import { awaitImportsTogether } from './top-level-await.ts'
+import { watchTryBlocks } from './try-blocks.ts'
 
 export type { BundleRequest }
 
@@ -100,6 +101,7 @@ type Compiled = (lateScope: object) => (
     readonly noteCatch: typeof noteCatch
     readonly noteCaught: typeof noteCaught
     readonly noteAwait: typeof noteAwait
+    readonly noteTry: typeof noteTry
   },
   require: unknown,
   global: unknown,
@@ -170,7 +172,8 @@ async function bundle(esbuild: typeof Esbuild, request: BundleRequest): Promise<
   const { code, late } = restoreDeclarations(guarded, map, folder)
   const mockLines = findMockLines(built, request, folder)
   const watched = instrumentSchedulers(instrumentMocks(code, map, mockLines), built)
-  const awaiting = markAwaits(awaitImportsTogether(watched, files, main), built, folder)
+  const tried = watchTryBlocks(awaitImportsTogether(watched, files, main), built)
+  const awaiting = markAwaits(tried, built, folder)
   const body = replaceGlobalIdioms(askForModuleObjects(awaiting, '__lyreModule'))
 
   const globals = [...new Set([...OWN_GLOBALS, ...builtInGlobalsIn(text)])].filter(
@@ -217,6 +220,7 @@ async function bundle(esbuild: typeof Esbuild, request: BundleRequest): Promise<
           noteCatch,
           noteCaught,
           noteAwait,
+          noteTry,
         },
         require,
         global,

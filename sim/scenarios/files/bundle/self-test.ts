@@ -16,13 +16,14 @@ import { instrumentMocks } from './mock-calls.ts'
 import { instrumentSchedulers } from './scheduler-catches.ts'
 import { restoreDeclarations, withoutLate } from './temporal-dead-zone.ts'
 import { awaitImportsTogether } from './top-level-await.ts'
+import { watchTryBlocks } from './try-blocks.ts'
 
 const SAMPLE = {
   'package.json': '{}',
   'main.mjs': `import { late } from './late.mjs'; import 'cron'
     export const early = (one) => late + one
     export function plain() { return Function('return this')() ?? Function('a', 'return import(a)') }`,
-  'late.mjs': 'await 1; export const late = 1',
+  'late.mjs': 'await 1; export const late = 1; try { late() } catch {}',
   'node_modules/cron/index.js':
     'try { for (;;) exports.run().catch((lost) => lost) } catch (error) { error() }',
 }
@@ -69,6 +70,7 @@ function brokenIn(built: Built, folder: string): string[] {
     ['error handlers', instrumentSchedulers(text, built), /noteCatch\(lost\).*noteCatch\(error\)/s],
     ['top-level await', awaitImportsTogether(text, files, main), /Promise\.all\(\[init_late/],
     ['awaits', markAwaits(text, built, folder), /noteAwait\(".*late\.mjs:1:1"\)/],
+    ['try blocks', watchTryBlocks(text, built), /let __lyreThrown.*noteTry/s],
     ['CommonJS', askForModuleObjects(text, 'createModule'), /createModule\(/],
     ['Function()', replaceGlobalIdioms(text), /__lyreGlobal.*refuseImport/s],
   ]

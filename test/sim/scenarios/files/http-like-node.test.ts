@@ -65,6 +65,7 @@ const REQUESTS = [
 
   "'http://127.0.0.1:6000'",
   "'/to/302?location=http://127.0.0.1:10080'",
+  "'htps://127.0.0.1'",
   'closed',
 
   ...['head', 'chunks', 'length'].map((part) => `'/cut-${part}'`),

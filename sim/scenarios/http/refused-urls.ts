@@ -1,5 +1,6 @@
-// The ports to which fetch() sends nothing, as the Fetch Standard lists them.
+// The URLs to which fetch() sends nothing.
 
+/** As the Fetch Standard lists them. */
 const BLOCKED: ReadonlySet<number> = new Set([
   1, 7, 9, 11, 13, 15, 17, 19, 20, 21, 22, 23, 25, 37, 42, 43, 53, 69, 77, 79, 87, 95, 101, 102,
   103, 104, 109, 110, 111, 113, 115, 117, 119, 123, 135, 137, 139, 143, 161, 179, 389, 427, 465,
@@ -9,6 +10,8 @@ const BLOCKED: ReadonlySet<number> = new Set([
 ])
 
 /** The cause with which fetch() fails for this URL, if it does. */
-export function findBlockedPort(url: string): Error | undefined {
-  return BLOCKED.has(Number(new URL(url).port)) ? new Error('bad port') : undefined
+export function findRefusal(url: string): Error | undefined {
+  const { protocol, port } = new URL(url)
+  if (!/^(https?|data|blob):$/.test(protocol)) return new Error('unknown scheme')
+  return BLOCKED.has(Number(port)) ? new Error('bad port') : undefined
 }
