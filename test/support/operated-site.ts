@@ -72,6 +72,8 @@ function findRunning(run) {
   const names = fs
     .readdirSync(run)
     .flatMap((file) => /^app@(.*)\.service\.pid$/.exec(file)?.[1] ?? [])
+    // Another process may get the pid of a program that has ended.
+    .filter((name) => read(`${run}/app@${name}.service.status`) === '')
     .filter((name) =>
       /\) [^Z]/.test(read(`/proc/${Number(read(`${run}/app@${name}.service.pid`))}/stat`)),
     )
