@@ -69,7 +69,7 @@ export interface WorkObserver {
   noteRead(context: ExecutionContext, key: string): void
   /** The option `want` of its node has this key. */
   noteWanted(context: ExecutionContext, key: string): void
-  noteStandby(context: ExecutionContext): void
+  noteStandby(context: ExecutionContext, takesEvents?: boolean): void
   /** @param site the `await` at which its top level waits next, if any. */
   noteProgress(context: ExecutionContext, site?: string): void
   /** It ends with an exit code after which it starts again. */

@@ -1,5 +1,6 @@
-// Tells a simulation what its programs begin and get done, so that it can list the work that a crash
-// has interrupted, and name what never works. Outside of a simulation, these functions do nothing.
+// Tells a simulation what its programs begin and get done, so that it can list the work that a
+// crash has interrupted, and name what never works. Outside of a simulation, these functions do
+// nothing.
 
 import type { CallSite } from './call-site.ts'
 
@@ -22,7 +23,7 @@ export interface WorkWatcher {
   done(kind: DoneKind): void
   attempt(site: CallSite | undefined, called?: CalledMethod): Attempt | undefined
   read(key: string): void
-  standby(): void
+  standby(takesEvents: boolean): void
 }
 
 let watcher: WorkWatcher | undefined
@@ -63,7 +64,10 @@ export function noteRead(key: string): void {
   watcher?.read(key)
 }
 
-/** A program begins a wait that lasts by design, such as that of a reader. */
-export function noteStandby(): void {
-  watcher?.standby()
+/**
+ * A program begins a wait that lasts by design, such as that of a reader.
+ * @param takesEvents whether it gets all events of its node meanwhile.
+ */
+export function noteStandby(takesEvents = false): void {
+  watcher?.standby(takesEvents)
 }

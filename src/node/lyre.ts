@@ -818,7 +818,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
   ): AsyncIterableIterator<LyreEvent | OverrunEvent> {
     checkObject('options', options)
     warnOfUnknownOptions(this, 'events()', options, { signal: true })
-    noteStandby()
+    noteStandby(true)
     return this.#events.openStream(checkSignal(options.signal))
   }
 

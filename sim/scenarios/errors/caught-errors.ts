@@ -51,7 +51,9 @@ interface Seen {
   place: CatchPlace | undefined
   hasEndedRead: boolean
   isJudged: boolean
-  /** The stack of a `catch(console.error)` that has got it, because no line runs when that prints. */
+  /**
+   * The stack of a `catch(console.error)` that has got it, because no line runs when that prints.
+   */
   printingCatch?: CallSite
   /** The highest status with which its server has answered right after it, or 0. */
   status: number
@@ -262,7 +264,9 @@ export class CaughtErrors implements ErrorObserver {
     // An error of a package may lack the user's frames, so the line that prints it stands in.
     const trace = ownSites(error).length > 0 ? error : (seen.printingCatch ?? deepTrace())
     const report = (): void => {
-      if (seen.status >= BAD_REQUEST && seen.status < SERVER_ERROR) return
+      // No request is to blame for a misspelt variable.
+      const isRejection = seen.status >= BAD_REQUEST && seen.status < SERVER_ERROR
+      if (isRejection && error.name !== 'ReferenceError') return
       const errors = [error, ...origins.map((one) => one.error)] as const
       if (!isDoubtful) this.#add(context, error, ownSites(trace)[0], 'went on')
       else if (!this.#isPassedOnFromMock(errors, isForStatus))

@@ -134,7 +134,8 @@ function membersOf(name: string, machine: Machine, parts: BuiltinParts): object 
 
     case 'node:module':
       return {
-        // The frames of a raw stack, from which pino takes its callers, have the name of the bundle.
+        // The frames of a raw stack, from which pino takes its callers, have the name of the
+        // bundle.
         createRequire: (from: string | URL) =>
           parts.requireFrom(posix.resolve(machine.workingFolder, pathOf(from))),
         enableCompileCache: () => ({ status: COMPILE_CACHE_DISABLED }),

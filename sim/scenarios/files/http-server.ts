@@ -1,6 +1,11 @@
 // The servers of node:http in a program file. They listen on the simulated network.
 
-import { Server as RealServer, type RequestListener, type ServerResponse } from 'node:http'
+import {
+  type IncomingMessage,
+  Server as RealServer,
+  type RequestListener,
+  type ServerResponse,
+} from 'node:http'
 import type { AddressInfo } from 'node:net'
 import type { Stream, StreamHandlers, StreamServer } from '../../../src/host/host.ts'
 import { LOOPBACK } from '../http/program-servers.ts'
@@ -69,7 +74,7 @@ class SimulatedServer extends RealServer {
   }
 
   override emit(event: string, ...args: unknown[]): boolean {
-    if (event === 'request') this.#watch(args[1] as ServerResponse)
+    if (event === 'request') this.#watch(args[0] as IncomingMessage, args[1] as ServerResponse)
     return super.emit(event, ...args)
   }
 
@@ -105,8 +110,10 @@ class SimulatedServer extends RealServer {
     return socket.handlers
   }
 
-  #watch(response: ServerResponse): void {
-    const { executionContext, http } = this.#machine
+  #watch(request: IncomingMessage, response: ServerResponse): void {
+    const { executionContext, http, mayCompress } = this.#machine
+    // A middleware such as `compression` then answers without its streams.
+    if (mayCompress) delete request.headers['accept-encoding']
     http.servers.noteRequest(this)
     // Node.js takes this header from the real clock.
     response.sendDate = false

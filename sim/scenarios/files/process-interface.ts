@@ -16,6 +16,8 @@ export interface Machine {
   readonly workingFolder: string
   readonly sandbox: Sandbox | undefined
   readonly http: SimulatedHttp
+  /** See `Bundle.mayCompress`. */
+  readonly mayCompress: boolean
   /**
    * Fails the run because the process does something that cannot be simulated.
    * @param what such as `uses fetch()`.

@@ -136,6 +136,10 @@ export class ProgramProcess implements Machine {
     return this.#hasStarted
   }
 
+  get mayCompress(): boolean {
+    return this.#settings.bundle.mayCompress
+  }
+
   get isPaused(): boolean {
     return this.#record.state === 'asleep'
   }

@@ -29,8 +29,8 @@ interface Subject {
 /** How a program has come to show an error. */
 export interface Showing {
   /**
-   * When it came after a failed request, for which it may stand. If it came later, as when a program
-   * gives up, that is only a guess.
+   * When it came after a failed request, for which it may stand. If it came later, as when a
+   * program gives up, that is only a guess.
    */
   readonly afterRefusal: 'at once' | 'later' | undefined
   readonly trace: CallSite

@@ -39,8 +39,10 @@ export class Counts implements HistoryObserver {
   readonly #counts = new Map<string, Record<keyof WorkCounts, number>>()
   /** The copies that ask for values. */
   readonly #readers = new Set<string>()
-  /** The copies that wait by design, as a loop over all events does. */
+  /** The copies that wait by design. */
   readonly #standing = new Set<string>()
+  /** Those of them that loop over all events. */
+  readonly #takingEvents = new Set<string>()
   /** The copies that have made a call or a request, also in vain. */
   readonly #senders = new Set<string>()
 
@@ -62,7 +64,7 @@ export class Counts implements HistoryObserver {
   }
 
   listens(name: string, lyre: Lyre | undefined, type: 'whisper' | 'shout' | 'value'): boolean {
-    return this.#standing.has(name) || (lyre?.listenerCount(type) ?? 0) > 0
+    return this.#takingEvents.has(name) || (lyre?.listenerCount(type) ?? 0) > 0
   }
 
   add(name: string, kind: keyof WorkCounts): void {
@@ -79,8 +81,9 @@ export class Counts implements HistoryObserver {
     this.#readers.add(name)
   }
 
-  noteStandby(name: string): void {
+  noteStandby(name: string, takesEvents: boolean): void {
     this.#standing.add(name)
+    if (takesEvents) this.#takingEvents.add(name)
   }
 
   action({ node, action }: ActionRecord): void {

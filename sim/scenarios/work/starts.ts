@@ -57,7 +57,9 @@ export class Starts {
   }
 
   /** A process ends by itself, and will start again. */
-  noteExit({ name, clock, beganAt }: ExecutionContext, trace: CallSite): void {
+  noteExit(context: ExecutionContext, trace: CallSite): void {
+    const { name, clock, beganAt } = context
+    this.noteProgress(context, undefined)
     const copy = this.#run.copyOf(name)
     if (clock.now() > beganAt + START_MS) return
 

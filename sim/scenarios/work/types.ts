@@ -1,4 +1,5 @@
-// What a run reports of the work of its programs, and what a sweep makes of that. All is plain JSON.
+// What a run reports of the work of its programs, and what a sweep makes of that. All is plain
+// JSON.
 
 /**
  * What a program has got done. Each count includes both directions, such as the values that it has
@@ -31,8 +32,9 @@ export interface ProgramWork extends WorkCounts {
 export interface NeverWorked {
   /**
    * `call`, `request`: a line has had no success. `error`: a line has had the error of a fault
-   * without one. `exit`: the program keeps ending right after its start. `await`: it never gets past
-   * an `await` at its top level. `key`, `group`: no program sets the key or shouts to the group.
+   * without one. `exit`: the program keeps ending right after its start. `await`: it never gets
+   * past an `await` at its top level. `key`, `group`: no program sets the key or shouts to the
+   * group.
    */
   readonly kind: 'call' | 'request' | 'error' | 'exit' | 'await' | 'key' | 'group'
   readonly program: string

@@ -11,7 +11,8 @@ export function installWorkHooks(): void {
     attempt: (site, called) =>
       withProcess((context) => context.handlers.work.beginCall(context, site, called)),
     read: (key) => withProcess((context) => context.handlers.work.noteRead(context, key)),
-    standby: () => withProcess((context) => context.handlers.work.noteStandby(context)),
+    standby: (takesEvents) =>
+      withProcess((context) => context.handlers.work.noteStandby(context, takesEvents)),
   })
 }
 

@@ -84,8 +84,8 @@ export class WorkRecord implements WorkObserver {
     this.#subscriptions.noteKey(name, key)
   }
 
-  noteStandby({ name }: ExecutionContext): void {
-    this.#counts.noteStandby(name)
+  noteStandby({ name }: ExecutionContext, takesEvents = false): void {
+    this.#counts.noteStandby(name, takesEvents)
   }
 
   noteProgress(context: ExecutionContext, site?: string): void {

@@ -85,11 +85,17 @@ export const TABLE: Readonly<Record<Kind, Row>> = {
   loss: ['fail', 'new', 'new', 'warn', 'new', 'none', 'none', 'long'],
   /** A program has lacked a right. No wait mends that, although the report ends after a minute. */
   refused: ['fail', 'new', 'warn', 'warn', 'new', 'none', 'fail', 'none'],
-  /** A program has a problem, while programs that it may need are not installed yet, or not simulated. */
+  /**
+   * A program has a problem, while programs that it may need are not installed yet, or not
+   * simulated.
+   */
   'early-problem': ['fail', 'warn', 'warn', 'warn', 'warn', 'none', 'warn', 'none'],
   /** A program has lost data, but none in the last minute. Restarts can cause that. */
   'past-loss': ['fail', 'warn', 'warn', 'warn', 'warn', 'none', 'none', 'none'],
-  /** A node of the project reports a warning, such as a crash within the last day, or it misses a program that its machine no longer has. */
+  /**
+   * A node of the project reports a warning, such as a crash within the last day, or it misses a
+   * program that its machine no longer has.
+   */
   warning: ['warn', 'note', 'note', 'none', 'warn', 'none', 'none', 'none'],
   /** A node or a device that is no part of the project has a problem, or is missing. */
   'foreign-problem': ['fail', 'warn', 'warn', 'none', 'none', 'none', 'none', 'none'],

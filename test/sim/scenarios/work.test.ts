@@ -146,7 +146,7 @@ t.test('a program that keeps ending without any work fails', async (t) => {
   const { found, text } = await sweep(t, {
     cron: `lyre.set('level', 1); process.exit(0)`,
     pump: `lyre.every(100, () => console.log('waiting'))
-      setTimeout(() => process.exit(0), 200)`,
+      await sleep(900); process.exit(0)`,
   })
   t.same(found, ['exit pump.mjs:3!'])
   t.match(text, /pump\/pump keeps ending right after its start/)
@@ -162,9 +162,9 @@ t.test(
       {
         busy: `setInterval(() => lyre.shout('ALL', 'hello'), 500); await ${stuck}`,
         deaf: `lyre.join('ALL')
-        try { const options = {
-          first: async () => { await 1 },
-          peers: await ${stuck} } } catch {}`,
+        try { const options = { default: {
+          do: {
+          peers: await ${stuck}, first: async () => { await 1 } } } } } catch {}`,
         events: 'async function main() { for await (const _ of lyre.events()); }\nawait main()',
         leader: `await whileLeader(lyre, 'boss', () => new Promise(() => {}), { voters: 'none' })`,
         loop: `await lyre.every(1_000, () => {})`,

@@ -6,11 +6,13 @@ import type { Built } from './build.ts'
 import { LOADER, quote } from './module-names.ts'
 
 const AWAIT = /\bawait /g
-/** Matches the function in which esbuild wraps a module. Its body is the top level of that module. */
+/**
+ * Matches the function in which esbuild wraps a module. Its body is the top level of that module.
+ */
 const WRAPPER = /^ {2}async ".*"\(\) \{$/
-/** Matches a line after which a statement can begin. */
+/** Matches a line after which a statement can begin: the end of another, or the head of a block. */
 const BEFORE_STATEMENT =
-  /[;}]$|^\s*(\{|(\} )?([\w$]+: )?(if|else|try|catch|finally|for|while|do|case|default)\b.*[{:])$/
+  /[;}]$|^\s*(\} )?((else|try|catch|finally|do) )?\{$|^\s*(\} )?(else )?(if|catch|for|while) .*\) \{$/
 /** Matches a line that continues a statement. */
 const CONTINUATION = /^\s*([})\]]|(else|case|default)\b|$)/
 const LAST_COLUMN = 2 ** 20

@@ -85,6 +85,8 @@ export interface Bundle extends Pick<BundleRequest, 'app'> {
   readonly mockFiles: readonly string[]
   /** Whether it has the code of an HTTP server. */
   readonly mayListen: boolean
+  /** Whether it has code that compresses with the streams of zlib, which are not simulated. */
+  readonly mayCompress: boolean
   /** Whether a place in a stack, such as `/app/main.ts:3:1`, is in its code. */
   has(site: string): boolean
   /** Runs the top level of the program. */
@@ -203,6 +205,7 @@ async function bundle(esbuild: typeof Esbuild, request: BundleRequest): Promise<
     isCommonJs: inputs[main]?.format === 'cjs',
     mockFiles: sourcesOf(mockLines, map, folder),
     mayListen: imported.modules.has('node:http') && text.includes('.listen('),
+    mayCompress: /\.create(Gzip|Deflate|BrotliCompress)\b/.test(text),
     has: (site) => realSources.has(site.replace(/:\d+:\d+$/, '')),
     start(loader, { require, global }) {
       resolveIn(project)

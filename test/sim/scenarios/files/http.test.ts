@@ -102,19 +102,20 @@ t.test(
   async (t) => {
     const main = `import http from 'http'
     http.createServer(({ url }, response) => {
-      const error = new Error(url)
+      const error = url === '/typo' ? new ReferenceError(url) :
+        new Error(url)
       if (url !== '/after') console.error(error)
       response.writeHead(url === '/ok' ? 200 : 404).end()
       if (url === '/after') setImmediate(() => console.error(error))
     }).listen(80)`
     const steps = async ({ sleep }) => {
-      for (const path of ['/before', '/after', '/ok'])
+      for (const path of ['/before', '/after', '/ok', '/typo'])
         await sleep(500).then(() => fetch(`http://ada${path}`))
     }
     const { errors } = await playFile(writeProject(t, main), {
       more: ({ script }) => script(steps),
     })
-    t.match(errors, { length: 1, 0: { text: /Error: \/ok/, count: 1 } })
+    t.match(errors, { length: 2, 0: { text: /Error: \/ok/, count: 1 }, 1: { text: /typo/ } })
   },
 )
 
@@ -133,4 +134,12 @@ t.test('a WebSocket to an outside host is refused, also if the option fetch has 
     playFile(writeProject(t, main), { fetch: () => new Response() }),
     /cannot be simulated: it opens a WebSocket to https:\/\/cloud.example at .*main.mjs:2/,
   )
+})
+
+t.test('a server that would compress with a stream gets no offer to do so', async (t) => {
+  const main = `import http from 'http'; import zlib from 'zlib'
+    http.createServer(({ headers }, response) =>
+      headers['accept-encoding'] ? zlib.createGzip() : response.end('plain')).listen(80)
+    setTimeout(async () => console.log(await (await fetch('http://ada')).text()), 100)`
+  t.same(await printedBy(t, main), ['plain'])
 })
