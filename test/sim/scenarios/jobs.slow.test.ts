@@ -186,8 +186,8 @@ t.test('a pass names each caller of a helper until a run has reached its job', a
     daily(4, 18, () => {})
   })
   t.equal((await totalsOf(played, 1)).unreached.length, 2)
-  const [line] = checkLines(await totalsOf(played, 33))
-  t.match(line, /never ran: a timer of .* that ada sets at .*jobs.slow.test.ts:\d+:\d+, from /)
+  const lines = checkLines(await totalsOf(played, 33)).join('\n')
+  t.match(lines, /never ran: a timer of .* that ada sets at .*jobs.slow.test.ts:\d+:\d+, from /)
   t.same((await totalsOf(played, 33, 34)).unreached, [])
 })
 
