@@ -6,7 +6,7 @@ import { AsyncLocalStorage, AsyncResource } from 'node:async_hooks'
 import type { CallSite } from '../../src/base/call-site.ts'
 import type { HandlerFailure } from '../../src/base/failure-observer.ts'
 import type { NodeClock } from '../../src/base/node-clock.ts'
-import type { Attempt, CalledMethod, WorkWatcher } from '../../src/base/work-observer.ts'
+import type { Attempt, CalledMethod, NamedKind, WorkWatcher } from '../../src/base/work-observer.ts'
 import { UsageError } from '../../src/errors.ts'
 import type { Random } from '../world/random.ts'
 import type { BegunAction } from './actions/action-log.ts'
@@ -17,6 +17,9 @@ import { userSite } from './stack-traces.ts'
 import type { TimeZone } from './time/zone.ts'
 import type { Catcher, Catchers } from './work/catchers.ts'
 import type { WorkCounts } from './work/types.ts'
+
+/** Stands for the top level of a program, where other numbers stand for its functions. */
+export const TOP_LEVEL = -1
 
 /** The time and the timers of a context. */
 export type ExecutionClock = Omit<NodeClock, 'bootId'>
@@ -36,6 +39,13 @@ export interface ErrorObserver {
   ): (error: unknown) => void
   /** @param isAroundLoop whether the error has left an endless loop to get to this catch block. */
   handleCaught(context: ExecutionContext, error: unknown, isAroundLoop: boolean): void
+  /**
+   * The console gets an argument.
+   * @param isHandler whether its method was passed as a callback, so that no line of the user runs.
+   */
+  handlePrinted(context: ExecutionContext, error: unknown, isHandler: boolean): void
+  /** The context prints or logs a text. */
+  handleOutput(context: ExecutionContext, text: string): void
   /**
    * Its HTTP server gets a request.
    * @returns the function that gets the status of the answer, or 0 if there is none.
@@ -66,12 +76,13 @@ export interface WorkObserver {
   /** A try block has ended, or a watched promise is fulfilled, without an error. */
   noteUncaught(context: ExecutionContext, catcher: Catcher): void
   noteDone(context: ExecutionContext, kind: keyof WorkCounts): void
-  noteRead(context: ExecutionContext, key: string): void
+  noteRead(context: ExecutionContext, kind: 'key' | 'feed', name: string): void
+  noteOffer(kind: NamedKind, name: string): void
   /** The option `want` of its node has this key. */
   noteWanted(context: ExecutionContext, key: string): void
   noteStandby(context: ExecutionContext, takesEvents?: boolean): void
-  /** @param site the `await` at which its top level waits next, if any. */
-  noteProgress(context: ExecutionContext, site?: string): void
+  /** See `Starts.noteProgress()`. */
+  noteProgress(context: ExecutionContext, frame: number, site?: string): void
   /** It ends with an exit code after which it starts again. */
   noteExit(context: ExecutionContext, trace: CallSite): void
   beginCall(context: ExecutionContext, site?: CallSite, called?: CalledMethod): Attempt

@@ -175,10 +175,12 @@ export function describeCounts(totals: Totals, isInterrupted: boolean): string {
 /** The end of the verdict's line. */
 export function describeFindings({ warnings, work }: Totals): string {
   const thrown = warnings.errors.length
-  const idle = work.neverWorked.length
+  const stopped = work.neverWorked.filter(({ kind }) => kind === 'stopped').length
+  const idle = work.neverWorked.length - stopped
   return [
     thrown === 0 ? '' : `; ${counted(thrown, 'line')} of your code threw`,
     idle === 0 ? '' : `; ${counted(idle, 'line')} of your code never worked`,
+    stopped === 0 ? '' : `; ${counted(stopped, 'line')} of your code stopped working`,
   ].join('')
 }
 

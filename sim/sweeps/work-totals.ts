@@ -6,6 +6,9 @@ import type { NeverWorked, ProgramWork, RunWork, Suspicion } from '../scenarios/
 /** What fails in fewer seeds proves little, unless no more have run. */
 const SEEDS_MIN = 3
 
+/** The texts of these kinds name a copy, and not its program. */
+const OF_COPIES: readonly NeverWorked['kind'][] = ['stopped', 'exit', 'await']
+
 /** One suspicion over all runs. */
 interface Total {
   count: number
@@ -57,7 +60,7 @@ export class WorkTotals {
       if ([...refutedBy].some((proof) => this.#proofs.has(proof))) continue
 
       const { seed, isFailure } = best
-      const key = [kind, program, site, kind === 'exit' || kind === 'await' ? '' : text].join('\n')
+      const key = [kind, program, site, OF_COPIES.includes(kind) ? '' : text].join('\n')
       if (!found.has(key)) found.set(key, { kind, program, site, text, count, seed, isFailure })
     }
     return [...found.values()]

@@ -1,4 +1,5 @@
-// Shows a simulation the errors that Lyre catches from handlers, so that it can name their lines.
+// Shows a simulation the errors that Lyre catches from handlers or gets for its log, so that it can
+// name their lines.
 
 /** A handler of a program that has thrown. */
 export interface HandlerFailure {
@@ -9,14 +10,24 @@ export interface HandlerFailure {
   readonly hasEndedRead?: boolean
 }
 
-let watcher: typeof noteHandlerFailure | undefined
+/** Each method receives the arguments of the function below that calls it. */
+interface FailureWatcher {
+  failed(failure: HandlerFailure): void
+  logged(text: unknown, fields: unknown): void
+}
 
-/** Installs the simulation's observer. */
-export function watchFailuresWith(watch: typeof noteHandlerFailure): void {
+let watcher: FailureWatcher | undefined
+
+/** Installs the simulation's observer. Without one, the functions below do nothing. */
+export function watchFailuresWith(watch: FailureWatcher): void {
   watcher = watch
 }
 
-/** Does nothing outside of a simulation. */
 export function noteHandlerFailure(failure: HandlerFailure): void {
-  watcher?.(failure)
+  watcher?.failed(failure)
+}
+
+/** A program calls log(), at any level. */
+export function noteLogged(text: unknown, fields: unknown): void {
+  watcher?.logged(text, fields)
 }

@@ -17,12 +17,16 @@ export interface CalledMethod {
 
 export type DoneKind = 'rounds' | 'entries' | 'messages' | 'calls'
 
+/** What programs offer and subscribe to by name. */
+export type NamedKind = 'key' | 'group' | 'feed' | 'service'
+
 /** Each method receives the arguments of the function below that calls it. */
 export interface WorkWatcher {
   begun(result: unknown, method: unknown, describe: () => string): void
   done(kind: DoneKind): void
   attempt(site: CallSite | undefined, called?: CalledMethod): Attempt | undefined
-  read(key: string): void
+  read(kind: 'key' | 'feed', name: string): void
+  offer(kind: NamedKind, name: string): void
   standby(takesEvents: boolean): void
 }
 
@@ -59,9 +63,14 @@ export function beginAttempt(
   return watcher?.attempt(site, called)
 }
 
-/** A program asks for the live values of a key or a pattern. */
-export function noteRead(key: string): void {
-  watcher?.read(key)
+/** A program reads a feed, or asks for the live values of a key or a pattern. */
+export function noteRead(kind: 'key' | 'feed', name: string): void {
+  watcher?.read(kind, name)
+}
+
+/** A program appends to a feed, or serves a service. */
+export function noteOffer(kind: NamedKind, name: string): void {
+  watcher?.offer(kind, name)
 }
 
 /**

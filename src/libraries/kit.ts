@@ -53,6 +53,8 @@ export {
   type Attempt,
   beginAttempt,
   noteDone,
+  noteOffer,
+  noteRead,
   noteStandby,
   noteWork,
 } from '../base/work-observer.ts'

@@ -281,7 +281,7 @@ export class NodeAssembly
   handleRead(key = EVERY_KEY): void {
     if (key.startsWith(LIBRARY_PREFIX)) return
     this.#unreadValues = undefined
-    noteRead(key)
+    noteRead('key', key)
   }
 
   #countUnread(key: string): void {

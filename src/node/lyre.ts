@@ -22,6 +22,7 @@ import {
 import { checkObject, checkSignal, checkType } from '../base/argument-checks.ts'
 import { captureSite } from '../base/call-site.ts'
 import { codeOf } from '../base/disk-helpers.ts'
+import { noteLogged } from '../base/failure-observer.ts'
 import { type Content, framesOf } from '../base/message-content.ts'
 import { clockOf, lendClock, type NodeClock } from '../base/node-clock.ts'
 import { peerNamed } from '../base/peer-names.ts'
@@ -831,6 +832,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
    */
   log(level: LogLevel, text: string, fields?: LogFields): void {
     this.#driver.log.logText(level, text, fields)
+    noteLogged(text, fields)
   }
 
   /** The least severe level that is logged. You can change it at any time. Default: `off`. */

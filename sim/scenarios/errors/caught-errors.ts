@@ -18,6 +18,7 @@ import { errorIn } from './printed-errors.ts'
 
 const TEXT_LENGTH_MAX = 200
 const THROWN_AT = 'thrown at '
+const NO_OWN_SITE = 'a line of a package'
 /** A program prints an error, or throws for a status, within this time after it has got it. */
 const RECENT_MS = 100
 /** A program gives up a request within this time after its last attempt. */
@@ -55,6 +56,8 @@ interface Seen {
    * The stack of a `catch(console.error)` that has got it, because no line runs when that prints.
    */
   printingCatch?: CallSite
+  /** Whether a method of the console has got it as a callback. */
+  hasReachedConsole?: boolean
   /** The highest status with which its server has answered right after it, or 0. */
   status: number
 }
@@ -83,6 +86,8 @@ export class CaughtErrors implements ErrorObserver {
   readonly #unserved = new Map<string, string>()
   /** The messages of the errors that mocks have caused. */
   readonly #ofMocks = new Set<string | undefined>()
+  /** The user's error behind the last answer with each status from 400 to 499, by machine. */
+  readonly #rejections = new Map<string, string | undefined>()
   /** The message of the error behind the last answer with 5xx. */
   #lastServerError: string | undefined
 
@@ -133,6 +138,11 @@ export class CaughtErrors implements ErrorObserver {
     return [...this.#unserved].find(([reason]) => text.includes(reason))?.[1]
   }
 
+  /** The line and the text of the error that a server of this machine has turned into a status. */
+  causeOfStatus(machine: string, status: number): string | undefined {
+    return this.#rejections.get(`${machine} ${status}`)
+  }
+
   watchCatch(
     context: ExecutionContext,
     method: unknown,
@@ -155,6 +165,18 @@ export class CaughtErrors implements ErrorObserver {
     if (seen && isAroundLoop) seen.place ??= 'start'
   }
 
+  handlePrinted(context: ExecutionContext, error: unknown, isHandler: boolean): void {
+    const seen = this.#see(context, error)
+    if (seen && isHandler) seen.hasReachedConsole = true
+  }
+
+  /** A program may keep a log in a file. Old errors in its data do not count. */
+  handleWritten(context: ExecutionContext, bytes: Uint8Array): void {
+    if (this.#recentOf(context).length === 0) return
+    const seen = this.#findShown(context, new TextDecoder().decode(bytes))
+    if (seen) this.#judge(context, seen)
+  }
+
   handleFailure(
     context: ExecutionContext,
     { error, roundText, hasEndedRead = false }: HandlerFailure,
@@ -168,9 +190,7 @@ export class CaughtErrors implements ErrorObserver {
   }
 
   handleOutput(context: ExecutionContext, text: string): void {
-    const isPrinted = ({ error: { message } }: Seen): boolean =>
-      message !== '' && (text.includes(message) || text.includes(JSON.stringify(message)))
-    const seen = this.#recentOf(context).findLast(isPrinted) ?? this.#see(context, errorIn(text))
+    const seen = this.#findShown(context, text) ?? this.#see(context, errorIn(text))
     if (seen) this.#judge(context, seen)
   }
 
@@ -186,7 +206,9 @@ export class CaughtErrors implements ErrorObserver {
         for (const seen of recent.slice(-1)) this.#judge(context, Object.assign(seen, { status }))
       } else if (status >= BAD_REQUEST) {
         process.rejectedAt = context.clock.now()
-        for (const seen of recent) if (seen.at >= beganAt) seen.status ||= status
+        const causes = recent.filter(({ at }) => at >= beganAt)
+        for (const seen of causes) seen.status ||= status
+        this.#rejections.set(`${context.hostname} ${status}`, describeLastOwn(causes, context))
       }
     }
   }
@@ -208,9 +230,15 @@ export class CaughtErrors implements ErrorObserver {
         const { error } = seen
         if (!hasEndedWork(seen, jobs, copy.nodes.length > 0)) continue
         if (this.isTolerated(describeError(error))) continue
-        this.#add(context, error, ownSites(error)[0] ?? 'a line of a package', 'stopped its work')
+        this.#add(context, error, ownSites(error)[0] ?? NO_OWN_SITE, 'stopped its work')
       }
     }
+  }
+
+  #findShown(context: ExecutionContext, text: string): Seen | undefined {
+    const isShown = ({ error: { message } }: Seen): boolean =>
+      message !== '' && (text.includes(message) || text.includes(JSON.stringify(message)))
+    return this.#recentOf(context).findLast(isShown)
   }
 
   #see(context: ExecutionContext, error: unknown): Seen | undefined {
@@ -268,7 +296,8 @@ export class CaughtErrors implements ErrorObserver {
       const isRejection = seen.status >= BAD_REQUEST && seen.status < SERVER_ERROR
       if (isRejection && error.name !== 'ReferenceError') return
       const errors = [error, ...origins.map((one) => one.error)] as const
-      if (!isDoubtful) this.#add(context, error, ownSites(trace)[0], 'went on')
+      const site = ownSites(trace)[0] ?? (seen.hasReachedConsole ? NO_OWN_SITE : undefined)
+      if (!isDoubtful) this.#add(context, error, site, 'went on')
       else if (!this.#isPassedOnFromMock(errors, isForStatus))
         this.#run.onDoubtful(context, errors, { afterRefusal, trace })
     }
@@ -308,6 +337,11 @@ export class CaughtErrors implements ErrorObserver {
     this.#processes.set(context, process)
     return process
   }
+}
+
+function describeLastOwn(all: readonly Seen[], context: ExecutionContext): string | undefined {
+  const { error } = all.findLast((seen) => ownSites(seen.error).length > 0) ?? {}
+  return error && `${ownSites(error)[0]}: ${shownOf(error, context)}`
 }
 
 function shownOf(error: Error, { variables }: ExecutionContext): string {

@@ -1,5 +1,6 @@
 // Shows a run the errors that its programs catch, before they turn into text.
 
+import { inspect } from 'node:util'
 import { type HandlerFailure, watchFailuresWith } from '../../../src/base/failure-observer.ts'
 import { currentExecutionContext } from '../execution-context.ts'
 
@@ -11,7 +12,7 @@ const ofConsoles = new WeakSet<object>()
 
 /** Call it once in each thread. Outside of runs, the hooks do nothing. */
 export function installErrorHooks(): void {
-  watchFailuresWith(noteFailure)
+  watchFailuresWith({ failed: noteFailure, logged: noteLogged })
   watchThen()
 
   const real = Promise.prototype.catch
@@ -69,12 +70,20 @@ export function noteFailure(failure: HandlerFailure): void {
   context?.handlers.handlerFailed(context, failure)
 }
 
+function noteLogged(text: unknown, fields: unknown): void {
+  const context = currentExecutionContext()
+  const shown = context && inspect(fields, { customInspect: false })
+  context?.handlers.errors.handleOutput(context, `${text} ${shown}`)
+}
+
 /** Lets a console note the errors that it prints, with their classes and causes. */
 export function watchConsole(console: Console): Console {
   for (const key of ['error', 'warn', 'log', 'info'] as const) {
     const print = console[key]
-    console[key] = (...args: unknown[]) => {
-      for (const one of args) noteCaught(one)
+    console[key] = function (...args: unknown[]) {
+      const context = currentExecutionContext()
+      const isHandler = this !== console
+      for (const one of args) context?.handlers.errors.handlePrinted(context, one, isHandler)
       print(...args)
     }
     ofConsoles.add(console[key])

@@ -12,7 +12,12 @@ import type { KeptIdentity } from '../../runs/fault-target.ts'
 import { volumeOf } from '../../world/disk/file-system.ts'
 import type { Sandbox } from '../../world/disk/sandbox.ts'
 import type { SimulatedNodeRecord } from '../../world/simulated-node.ts'
-import { ExecutionContext, type ExecutionHandlers, outside } from '../execution-context.ts'
+import {
+  ExecutionContext,
+  type ExecutionHandlers,
+  outside,
+  TOP_LEVEL,
+} from '../execution-context.ts'
 import type { SimulatedHttp } from '../http/simulated-http.ts'
 import type { SharedByCopies } from '../program-instance.ts'
 import { userSite } from '../stack-traces.ts'
@@ -177,7 +182,7 @@ export class ProgramProcess implements Machine {
       const run = () =>
         void start(loader, modules.globals).then(
           () => {
-            this.#shared.work.noteProgress(this.executionContext)
+            this.#shared.work.noteProgress(this.executionContext, TOP_LEVEL)
             this.#show()
           },
           (error) => this.executionContext.fail(error),

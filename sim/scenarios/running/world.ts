@@ -104,6 +104,8 @@ export class ScenarioWorld {
       isChecking: () => this.reporter.actions.isIgnoring,
       isOfLyre: (machine, path) => this.#crashLosses.isOfLyre(machine, path),
       isTolerated: (text) => this.#caughtErrors.isTolerated(text),
+      causeOfStatus: (machine, status) => this.#caughtErrors.causeOfStatus(machine, status),
+      onWrite: (context, bytes) => this.#caughtErrors.handleWritten(context, bytes),
     })
     const handlers = this.#handlers(zone, scenario.options.time !== undefined)
     this.plan = plan

@@ -8,12 +8,15 @@ import type { ExecutionContext, RequestAttempt } from '../execution-context.ts'
 import { causesOf, deepenStacks, describeError } from '../stack-traces.ts'
 import { type Catcher, Catchers, proofOfCatcher } from './catchers.ts'
 import type { Counts } from './counts.ts'
+import { type Caller, Lapses } from './lapses.ts'
 import type { Suspicion } from './types.ts'
 import { type Lacked, mentionLeftOut, type WorkContext } from './work-context.ts'
 
 const REASON_LENGTH_MAX = 200
 const FIRST_BAD_STATUS = 400
 const SIGNALS_MAX = 16
+/** A call or request that has waited this long at the end of its run counts as failed. */
+const UNANSWERED_MS = 10_000
 /** Stands in the proof that a line has had any call or request with success. */
 const ANY_TARGET = '*'
 
@@ -22,6 +25,7 @@ interface Subject {
   readonly kind: 'call' | 'request' | 'error'
   /** The service or the server. A helper can reach several from one line. */
   readonly target: string
+  readonly service?: string
   /** For example `the call lamp.set()`. */
   describe(): string
 }
@@ -61,6 +65,7 @@ interface Try {
   readonly context: ExecutionContext
   readonly subject: Subject
   readonly trace: CallSite
+  readonly beganAt: number
   lacked: Lacked
   /** Whether a mock is, or may be, the cause of its failure. */
   isOfMock: boolean
@@ -76,27 +81,31 @@ export class Attempts {
   readonly catchers = new Catchers()
   readonly #run: WorkContext
   readonly #counts: Counts
+  readonly #isServed: (service: string) => boolean
+  readonly #lapses = new Lapses()
   readonly #lines = new Map<string, Line>()
   readonly #proofs = new Set<string>()
   readonly #ofErrors = new WeakMap<object, Try>()
-  readonly #underWay = new WeakMap<ExecutionContext, Set<Try>>()
+  readonly #underWay = new Map<ExecutionContext, Set<Try>>()
   /** The last request with each signal, whose abort can also end the reading of its answer. */
   readonly #ofSignals = new WeakMap<ExecutionContext, [AbortSignal, Try][]>()
   readonly #lastRequests = new WeakMap<ExecutionContext, Try>()
 
-  constructor(run: WorkContext, counts: Counts) {
+  /** @param isServed whether any program has served a service in this run. */
+  constructor(run: WorkContext, counts: Counts, isServed: (service: string) => boolean) {
     this.#run = run
     this.#counts = counts
+    this.#isServed = isServed
   }
 
   get proofs(): string[] {
-    return [...this.#proofs]
+    return [...this.#proofs, ...this.#lapses.proofs]
   }
 
   get suspicions(): Suspicion[] {
-    return [...this.#lines.values()].flatMap((line): Suspicion[] => {
+    const ofLines = [...this.#lines.values()].flatMap((line): Suspicion[] => {
       const { program, site, subject, worst, failureCount: count } = line
-      const { kind, target } = subject
+      const { kind, target, service } = subject
       // Lyre may wait for something inside a call, which is no success of that call.
       const refutedBy =
         kind === 'error'
@@ -110,10 +119,21 @@ export class Attempts {
         kind === 'error'
           ? `${program} had an error without a fault at ${site}, and no success there: ${worst.reason}`
           : `${program} never succeeded with ${subject.describe()} at ${site}: ${worst.reason}`
+      const isOfFault = worst.isUnderFault && (service === undefined || this.#isServed(service))
       // A program may well catch the end of a wait, and say nothing.
-      const isEvident = !worst.isUnderFault && (kind !== 'error' || worst.isShown)
+      const isEvident = !isOfFault && (kind !== 'error' || worst.isShown)
       return [{ kind, program, site, text, count, isEvident, isError, refutedBy }]
     })
+    return [...ofLines, ...this.#lapses.suspicions]
+  }
+
+  /** Call it at the end of the run. */
+  failUnanswered(): void {
+    for (const attempt of [...this.#underWay.values()].flatMap((all) => [...all])) {
+      const ms = attempt.context.clock.now() - attempt.beganAt
+      if (attempt.subject === UNNAMED || ms < UNANSWERED_MS) continue
+      this.#fail(attempt, undefined, `no answer within ${Math.floor(ms / 1_000)} s`)
+    }
   }
 
   /** See `WorkWatcher.attempt()`. */
@@ -121,7 +141,8 @@ export class Attempts {
     if (called === undefined) return this.#begin(createTry(context, UNNAMED, trace, undefined))
     const { service, method } = called
     const target = `${service}.${method}`
-    const subject: Subject = { kind: 'call', target, describe: () => `the call ${target}()` }
+    const describe = (): string => `the call ${target}()`
+    const subject: Subject = { kind: 'call', target, service, describe }
     return this.#begin(createTry(context, subject, trace, { right: 'serve', name: service }))
   }
 
@@ -195,6 +216,7 @@ export class Attempts {
     if (subject !== UNNAMED) this.#counts.noteSender(context.name)
 
     let note = ''
+    let machine = ''
     const fail = (error: unknown, reason: string): void => {
       if (subject.kind === 'request') this.#lastRequests.set(context, attempt)
       this.#fail(attempt, error, reason + note)
@@ -202,11 +224,15 @@ export class Attempts {
     return {
       succeed: () => this.#succeed(attempt),
       fail: (error) => fail(error, describeError(error)),
-      answer: (status) =>
-        status < FIRST_BAD_STATUS ? this.#succeed(attempt) : fail(undefined, `status ${status}`),
+      answer: (status) => {
+        if (status < FIRST_BAD_STATUS) return this.#succeed(attempt)
+        const cause = this.#run.causeOfStatus(machine, status)
+        fail(undefined, `status ${status}${cause ? `, after an error at ${cause}` : ''}`)
+      },
       goTo(target) {
         attempt.isOfMock = target === 'mock'
         if (target === 'mock') return
+        machine = target.machine
         note = target.obstacle === undefined ? '' : `, because ${target.obstacle}`
         if (!target.hasServer) attempt.lacked = { machine: target.machine }
       },
@@ -222,7 +248,9 @@ export class Attempts {
     const line = this.#lineOf(attempt)
     if (line === undefined) return
     this.#proofs.add(proofOf(line, subject.target))
-    if (subject !== UNNAMED) this.#proofs.add(proofOf(line, ANY_TARGET))
+    if (subject === UNNAMED) return
+    this.#proofs.add(proofOf(line, ANY_TARGET))
+    this.#lapses.noteSuccess(callerOf(line, context))
   }
 
   #fail(attempt: Try, error: unknown, reason: string): void {
@@ -243,6 +271,10 @@ export class Attempts {
     attempt.failed = { line, failure }
     line.failureCount++
     keepWorst(attempt.failed)
+    this.#lapses.noteFailure(callerOf(line, context), {
+      text: `${attempt.subject.describe()} at ${line.site}: ${failure.reason}`,
+      isExcused: failure.isUnderFault || failure.isExplained,
+    })
   }
 
   #lineOf({ context, subject, trace }: Try): Line | undefined {
@@ -269,13 +301,19 @@ function proofOf({ program, site }: Line, target: string): string {
   return `line ${program} ${site} ${target}`
 }
 
+function callerOf(line: Line, { name }: ExecutionContext): Caller {
+  const { program, site, subject } = line
+  return { copyName: name, program, site, key: proofOf(line, subject.target) }
+}
+
 function createTry(
   context: ExecutionContext,
   subject: Subject,
   trace: CallSite,
   lacked: Lacked,
 ): Try {
-  return { context, subject, trace, lacked, isOfMock: false, hasSucceeded: false }
+  const beganAt = context.clock.now()
+  return { context, subject, trace, beganAt, lacked, isOfMock: false, hasSucceeded: false }
 }
 
 /** The current stack, deep enough to get past an HTTP client. */

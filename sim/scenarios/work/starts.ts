@@ -1,5 +1,4 @@
-// Follows how far the processes of program files get: whether they end at once, or wait for ever at
-// their top level.
+// Follows how far the processes of program files get: whether they end at once, or wait for ever.
 
 import type { CallSite } from '../../../src/base/call-site.ts'
 import type { ExecutionContext } from '../execution-context.ts'
@@ -18,13 +17,19 @@ interface EarlyExits {
   readonly evident?: { readonly site: string; readonly leftOut: string | undefined }
 }
 
+/** The `await` at which each frame of a process waits, the oldest first. */
+interface Waits {
+  readonly context: ExecutionContext
+  readonly sites: Map<number, string>
+}
+
 /** The starts of one run. */
 export class Starts {
   readonly #run: WorkContext
   readonly #counts: Counts
   readonly #exits = new Map<string, EarlyExits>()
-  /** The `await` at which the latest process of each copy waits. */
-  readonly #waits = new Map<string, { readonly context: ExecutionContext; readonly site: string }>()
+  /** Those of the latest process of each copy. */
+  readonly #waits = new Map<string, Waits>()
   readonly #passed = new Set<string>()
 
   constructor(run: WorkContext, counts: Counts) {
@@ -45,21 +50,27 @@ export class Starts {
   }
 
   /**
-   * The top level of a process has come further.
-   * @param site that of the `await` at which it waits next. Undefined if it has ended, or loops.
+   * A process has come further.
+   * @param frame `TOP_LEVEL`, or the line of an async function in its bundle.
+   * @param site that of the `await` at which the frame waits next. Undefined if it ends, or loops.
    */
-  noteProgress(context: ExecutionContext, site: string | undefined): void {
+  noteProgress(context: ExecutionContext, frame: number, site: string | undefined): void {
     const { name } = context
-    const last = this.#waits.get(name)
-    if (last?.context === context) this.#passed.add(`await ${name} ${last.site}`)
-    if (site === undefined) this.#waits.delete(name)
-    else this.#waits.set(name, { context, site })
+    if (this.#waits.get(name)?.context !== context)
+      this.#waits.set(name, { context, sites: new Map() })
+    const { sites } = this.#waits.get(name) as Waits
+
+    const last = sites.get(frame)
+    if (last !== undefined) this.#passed.add(`await ${name} ${last}`)
+    sites.delete(frame)
+    if (site !== undefined) sites.set(frame, site)
   }
 
   /** A process ends by itself, and will start again. */
   noteExit(context: ExecutionContext, trace: CallSite): void {
     const { name, clock, beganAt } = context
-    this.noteProgress(context, undefined)
+    for (const frame of this.#waits.get(name)?.sites.keys() ?? [])
+      this.noteProgress(context, frame, undefined)
     const copy = this.#run.copyOf(name)
     if (clock.now() > beganAt + START_MS) return
 
@@ -83,9 +94,9 @@ export class Starts {
 
   #suspectWait({ name, restarts, settings: { program } }: WorkingCopy): Suspicion[] {
     const wait = this.#waits.get(name)
-    if (wait === undefined || wait.context.isOver) return []
+    const [site] = wait?.sites.values() ?? []
+    if (site === undefined || wait?.context.isOver) return []
 
-    const { site } = wait
     const text = `${name} never gets past the await at ${site}, and does no work${mentionLeftOut(this.#run.findLeftOut(undefined))}`
     const facts = { program, site, text, count: restarts + 1, isEvident: true, isError: false }
     const refutedBy = [`await ${name} ${site}`, `work ${name}`, `standby ${name}`]

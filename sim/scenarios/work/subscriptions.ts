@@ -1,6 +1,7 @@
-// Compares the keys and groups that program files subscribe to with those that get any news.
+// Compares the keys, groups and feeds that program files subscribe to with those that get any news.
 
 import { type CallSite, captureSite } from '../../../src/base/call-site.ts'
+import type { NamedKind } from '../../../src/base/work-observer.ts'
 import { Lyre } from '../../../src/node/lyre.ts'
 import type { ActionRecord, HistoryObserver } from '../../world/history.ts'
 import { copyNameOf } from '../copy-names.ts'
@@ -13,8 +14,15 @@ import { mentionLeftOut, type WorkContext } from './work-context.ts'
 /** Programs can compute any number of keys. */
 const SUBSCRIPTIONS_MAX = 1_000
 
+/** How a program gives news of each kind: the right that it needs, and the verb for it. */
+const DEEDS = {
+  key: { right: 'set', verb: 'sets' },
+  group: { right: 'shout', verb: 'shouts to' },
+  feed: { right: 'append', verb: 'appends to' },
+} as const
+
 interface Subscription {
-  readonly kind: 'key' | 'group'
+  readonly kind: keyof typeof DEEDS
   readonly name: string
   readonly copyName: string
   /** Undefined if it is not judged. */
@@ -26,7 +34,7 @@ export class Subscriptions implements HistoryObserver {
   readonly #run: WorkContext
   readonly #counts: Counts
   readonly #subscriptions = new Map<string, Subscription>()
-  /** Each key that was set and each group that was shouted to, after its kind. */
+  /** Each name that a program has offered, after its kind. */
   readonly #served = new Set<string>()
 
   constructor(run: WorkContext, counts: Counts) {
@@ -47,11 +55,13 @@ export class Subscriptions implements HistoryObserver {
         // A member that listens to no shout has joined the group only to be found there.
         const listens = (lyre: Lyre): boolean => this.#counts.listens(copyName, lyre, 'shout')
         if (kind === 'group' && !copy.nodes.some(listens)) return []
+        // A reader waits by design, and its writers may all be outside the simulation.
+        if (kind === 'feed' && ![...this.#served].some((one) => one.startsWith('feed '))) return []
 
         const { program } = copy.settings
-        const leftOut = this.#run.findLeftOut({ right: kind === 'key' ? 'set' : 'shout', name })
-        const deed = kind === 'key' ? 'sets' : 'shouts to'
-        const text = `${program} subscribes to the ${kind} ${name} at ${site}, which no simulated program ever ${deed}${mentionLeftOut(leftOut)}`
+        const { right, verb } = DEEDS[kind]
+        const leftOut = this.#run.findLeftOut({ right, name })
+        const text = `${program} subscribes to the ${kind} ${name} at ${site}, which no simulated program ever ${verb}${mentionLeftOut(leftOut)}`
         return [
           {
             kind,
@@ -68,13 +78,21 @@ export class Subscriptions implements HistoryObserver {
     )
   }
 
-  noteKey(copyName: string, key: string): void {
-    if (!key.includes('*')) this.#add('key', key, copyName, deepTrace)
+  isOffered(kind: NamedKind, name: string): boolean {
+    return this.#served.has(`${kind} ${name}`)
+  }
+
+  noteOffer(kind: NamedKind, name: string): void {
+    this.#served.add(`${kind} ${name}`)
+  }
+
+  noteRead(copyName: string, kind: 'key' | 'feed', name: string): void {
+    if (!name.includes('*')) this.#add(kind, name, copyName, deepTrace)
   }
 
   action({ node, action }: ActionRecord): void {
-    if (action.type === 'value') this.#served.add(`key ${action.key}`)
-    else if (action.type === 'shout') this.#served.add(`group ${action.group}`)
+    if (action.type === 'value') this.noteOffer('key', action.key)
+    else if (action.type === 'shout') this.noteOffer('group', action.group)
     else if (action.type === 'join')
       this.#add('group', action.group, copyNameOf(node), joiningTrace)
   }

@@ -28,15 +28,24 @@ export interface ProgramWork extends WorkCounts {
   readonly program: string
 }
 
-/** Something of a program file that has worked in no run of a sweep. */
+/** Something of a program file that has worked in no run of a sweep, or has stopped for good. */
 export interface NeverWorked {
   /**
-   * `call`, `request`: a line has had no success. `error`: a line has had the error of a fault
-   * without one. `exit`: the program keeps ending right after its start. `await`: it never gets
-   * past an `await` at its top level. `key`, `group`: no program sets the key or shouts to the
-   * group.
+   * `call`, `request`: a line has had no success. `stopped`: it has had one, but fails until the
+   * end of its run. `error`: a line has had the error of a fault without one. `exit`: the program
+   * keeps ending right after its start. `await`: it never gets past an `await`. `key`, `group`,
+   * `feed`: no program sets the key, shouts to the group or appends to the feed.
    */
-  readonly kind: 'call' | 'request' | 'error' | 'exit' | 'await' | 'key' | 'group'
+  readonly kind:
+    | 'call'
+    | 'request'
+    | 'stopped'
+    | 'error'
+    | 'exit'
+    | 'await'
+    | 'key'
+    | 'group'
+    | 'feed'
   readonly program: string
   readonly site: string
   /** A sentence with the program, the line and the cause. */

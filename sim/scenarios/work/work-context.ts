@@ -27,6 +27,8 @@ export interface WorkContext {
   copyOf(name: string): WorkingCopy | undefined
   /** Whether a fault can have an effect now. */
   isFaultActive(): boolean
+  /** See `CaughtErrors.causeOfStatus()`. */
+  causeOfStatus(machine: string, status: number): string | undefined
   /** The program that is left out of the simulation, and that might give what is lacked. */
   findLeftOut(lacked: Lacked): string | undefined
 }

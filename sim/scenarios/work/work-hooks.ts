@@ -10,15 +10,17 @@ export function installWorkHooks(): void {
     done: (kind) => withProcess((context) => context.handlers.work.noteDone(context, kind)),
     attempt: (site, called) =>
       withProcess((context) => context.handlers.work.beginCall(context, site, called)),
-    read: (key) => withProcess((context) => context.handlers.work.noteRead(context, key)),
+    read: (kind, name) =>
+      withProcess((context) => context.handlers.work.noteRead(context, kind, name)),
+    offer: (kind, name) => withProcess((context) => context.handlers.work.noteOffer(kind, name)),
     standby: (takesEvents) =>
       withProcess((context) => context.handlers.work.noteStandby(context, takesEvents)),
   })
 }
 
-/** Called by a bundle before each statement that has an `await` at the top level of a module. */
-export function noteAwait(site?: string): void {
-  withProcess((context) => context.handlers.work.noteProgress(context, site))
+/** Called by a bundle before each statement of the user with an `await`, and after the last. */
+export function noteAwait(frame: number, site?: string): void {
+  withProcess((context) => context.handlers.work.noteProgress(context, frame, site))
 }
 
 /**

@@ -1,7 +1,7 @@
 // Collects the work of the programs of one run, and what has not worked.
 
 import type { CallSite } from '../../../src/base/call-site.ts'
-import type { Attempt, CalledMethod } from '../../../src/base/work-observer.ts'
+import type { Attempt, CalledMethod, NamedKind } from '../../../src/base/work-observer.ts'
 import type { Simulation } from '../../simulation.ts'
 import type { DiskRecord } from '../../world/history.ts'
 import {
@@ -24,6 +24,8 @@ interface RunContext extends Omit<WorkContext, 'findLeftOut'> {
   isChecking(): boolean
   isOfLyre(machine: string, path: string): boolean
   isTolerated(text: string): boolean
+  /** A program writes to one of its own files. */
+  onWrite(context: ExecutionContext, bytes: Uint8Array): void
 }
 
 export class WorkRecord implements WorkObserver {
@@ -38,8 +40,10 @@ export class WorkRecord implements WorkObserver {
   constructor(simulation: Simulation, run: RunContext) {
     const context: WorkContext = { ...run, findLeftOut: (lacked) => this.findLeftOut(lacked) }
     this.#run = run
-    this.attempts = new Attempts(context, this.#counts)
     this.#subscriptions = new Subscriptions(context, this.#counts)
+    this.attempts = new Attempts(context, this.#counts, (service) =>
+      this.#subscriptions.isOffered('service', service),
+    )
     this.#starts = new Starts(context, this.#counts)
     simulation.observe(this.#counts)
     simulation.observe(this.#subscriptions)
@@ -48,6 +52,7 @@ export class WorkRecord implements WorkObserver {
 
   /** @param hasLasted whether the run was long enough to suspect anything. */
   resultOf(copies: readonly WorkingCopy[], hasLasted: boolean): RunWork {
+    this.attempts.failUnanswered()
     const proofs = [
       ...this.attempts.proofs,
       ...this.#subscriptions.proofs,
@@ -74,22 +79,26 @@ export class WorkRecord implements WorkObserver {
     if (!this.#run.isChecking()) this.#counts.add(name, kind)
   }
 
-  noteRead({ name }: ExecutionContext, key: string): void {
+  noteRead(context: ExecutionContext, kind: 'key' | 'feed', name: string): void {
     if (this.#run.isChecking()) return
-    this.#counts.noteReader(name)
-    this.#subscriptions.noteKey(name, key)
+    if (kind === 'key') this.#counts.noteReader(context.name)
+    this.#subscriptions.noteRead(context.name, kind, name)
+  }
+
+  noteOffer(kind: NamedKind, name: string): void {
+    this.#subscriptions.noteOffer(kind, name)
   }
 
   noteWanted({ name }: ExecutionContext, key: string): void {
-    this.#subscriptions.noteKey(name, key)
+    this.#subscriptions.noteRead(name, 'key', key)
   }
 
   noteStandby({ name }: ExecutionContext, takesEvents = false): void {
     this.#counts.noteStandby(name, takesEvents)
   }
 
-  noteProgress(context: ExecutionContext, site?: string): void {
-    if (!context.isOver) this.#starts.noteProgress(context, site)
+  noteProgress(context: ExecutionContext, frame: number, site?: string): void {
+    if (!context.isOver) this.#starts.noteProgress(context, frame, site)
   }
 
   noteExit(context: ExecutionContext, trace: CallSite): void {
@@ -105,9 +114,11 @@ export class WorkRecord implements WorkObserver {
   }
 
   /** saveFile() writes a draft of Lyre's, so only its rename shows whose file it is. */
-  #countWrite({ machine, call, paths, file }: DiskRecord): void {
+  #countWrite({ machine, call, paths, file, written }: DiskRecord): void {
     const path = call === 'rename' ? paths.split(' ').at(-1) : call === 'write' && file
     const context = currentExecutionContext()
-    if (path && context && !this.#run.isOfLyre(machine, path)) this.noteDone(context, 'writes')
+    if (!path || !context || this.#run.isOfLyre(machine, path)) return
+    this.noteDone(context, 'writes')
+    if (written) this.#run.onWrite(context, written)
   }
 }

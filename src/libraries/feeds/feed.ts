@@ -12,6 +12,8 @@ import {
   checkObject,
   noteDone,
   noteHandlerFailure,
+  noteOffer,
+  noteRead,
   noteStandby,
   noteWork,
   onAbort,
@@ -165,6 +167,7 @@ export class OpenFeed extends ClosableEmitter<FeedEvents> implements Feed {
     const id = { epoch, number, to: entry.to }
     this.#context.reports.entries.appended++
     noteDone('entries')
+    noteOffer('feed', this.name)
     this.#confirmations.handleAppend(id)
     return formatId(id)
   }
@@ -179,6 +182,7 @@ export class OpenFeed extends ClosableEmitter<FeedEvents> implements Feed {
       throw new UsageError(`the feed ${this.name} has one position: await the read() before first`)
     }
     noteStandby()
+    noteRead('feed', this.name)
     let isRenamed = await this.#readUnderName(handler, settings)
     while (isRenamed && this.#mayGoOn(signal)) {
       isRenamed = await this.#readUnderName(handler, { ...settings, from: undefined })

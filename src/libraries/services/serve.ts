@@ -7,6 +7,7 @@ import {
   closable,
   describerOf,
   type Lyre,
+  noteOffer,
   UsageError,
   warnOfUnknownOptions,
 } from '../kit.ts'
@@ -87,6 +88,7 @@ export function startServing(lyre: Lyre, served: ServedService): Serving {
   }
   hub.serve({ name, isExact: service.isExact === true, methods }, new Set(single))
   services.set(name, served)
+  noteOffer('service', name)
 
   const isDescribed = methods.some((method) => optionsOf(service, method).arguments)
   const describer = isDescribed ? describerOf(lyre) : undefined

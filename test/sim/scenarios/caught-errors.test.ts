@@ -163,3 +163,17 @@ t.test('an error without a line of the user is named by its catch(console.error)
     .catch(console.error), 2_000)`
   t.match(await warningsOf(t, main), [/^2 SyntaxError/])
 })
+
+t.test('an error counts also if it goes to lyre.log(), a file or a listener', async (t) => {
+  const main = `import fs from 'node:fs'; import { startLyre } from 'lyre'; const lyre = await startLyre()
+    try { one() } catch (error) { lyre.log('error', error.message) }
+    try { two() } catch (error) { lyre.log('error', 'no round', { error }) }
+    try { three() } catch (error) { await fs.promises.appendFile('/tmp/errors', error.stack) }
+    fs.createWriteStream('/tmp/none/errors').on('error', console.error)`
+  t.match(await warningsOf(t, main, { env: { LYRE_INTERFACE: 'eth0' } }), [
+    '2 ReferenceError: one',
+    '3 ReferenceError: two',
+    '4 ReferenceError: three',
+    /ENOENT.*none\/errors/,
+  ])
+})

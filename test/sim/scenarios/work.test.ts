@@ -18,7 +18,7 @@ const CAMERA = { camera: { lyre: 'pipe -- camera', may: { serve: ['lamb'], set: 
  */
 async function sweep(t, codes, { more = () => {}, leftOut = {}, files = {}, ...settings } = {}) {
   const names = Object.keys(codes)
-  const { given, ...stated } = settings
+  const { given, calmMs = 6_000, ...stated } = settings
   const may = { serve: ['*'], call: ['*'], append: ['*'], write: ['*'], lead: ['*'] }
   const programs = Object.fromEntries(names.map((name) => [name, { run: `${name}.mjs`, may }]))
   const all = { ...programs, ...leftOut }
@@ -30,7 +30,7 @@ async function sweep(t, codes, { more = () => {}, leftOut = {}, files = {}, ...s
   })
 
   const played = scenario((tools) => more(tools, tools.project({ file, programs: given })))
-  const options = { faults: 'none', stormMs: 0, calmMs: 6_000, failOnErrors: true }
+  const options = { faults: 'none', stormMs: 0, calmMs, failOnErrors: true }
   const totals = await totalsOf(played, 1, options)
   const found = totals.work.neverWorked.map(
     ({ kind, site, isFailure }) => `${kind} ${/\w+\.mjs:\d+/.exec(site)}${isFailure ? '!' : ''}`,
@@ -255,3 +255,70 @@ t.test('a request that a mock refuses hides no other error of its program', asyn
     'error gateway.mjs:3',
   ])
 })
+
+t.test('a line that has worked, and fails until the end without a fault, is named', async (t) => {
+  const call = (method) =>
+    `lyre.every(500, () => use(lyre, lamp, { timeoutMs: 200 }).${method}().catch(console.error))`
+  const { found, text, totals } = await sweep(t, {
+    lamp: `const answer = (isInTime, count = 0) => () => isInTime(count++) || new Promise(() => {})
+      serve(lyre, lamp, { set: answer((count) => count === 0), get: answer((count) => count % 7 === 0) })`,
+    panel: `${call('set')}\n${call('get')}`,
+  })
+  t.same(found, ['stopped panel.mjs:2'])
+  t.match(text, /panel\/panel no longer succeeds with the call lamp.set\(\) at .*: TimeoutError/)
+  t.match(describeCounts(totals, false), /^PASSED .*; 1 line of your code stopped working$/)
+})
+
+t.test('a request that is never answered has no success', async (t) => {
+  const codes = {
+    api: 'http.createServer(() => {}).listen(80)',
+    panel: `await sleep(500); fetch('http://api')
+      await sleep(11_000); fetch('http://api')`,
+  }
+  const { found, text } = await sweep(t, codes, { calmMs: 12_000 })
+  t.same(found, ['request panel.mjs:2'])
+  t.match(text, /GET http:\/\/api at .*: no answer within 11 s/)
+})
+
+t.test('the warning of a request names the error behind its 4xx', async (t) => {
+  const { text } = await sweep(t, {
+    api: `http.createServer((request, response) => {
+      try { response.end(request.body.plate) } catch (error) { response.writeHead(400).end() } }).listen(80)`,
+    panel: `await sleep(500); await fetch('http://api')`,
+  })
+  t.match(text, /status 400, after an error at \S*api.mjs:3:\d+: TypeError: Cannot read/)
+})
+
+t.test('a call of a service that no program serves is named also under a fault', async (t) => {
+  const more = ({ script }) => script(({ unplug }) => unplug('panel'))
+  const panel = `${MISSPELT}.catch(console.error))
+    lyre.every(2_000, () => use(lyre, lamp, { findMs: 500 }).set().catch(console.error))`
+  t.same((await sweep(t, { lamp: LAMP, panel }, { more })).found, ['call panel.mjs:2'])
+})
+
+t.test('an await in a function is named like one at the top level', async (t) => {
+  const { found } = await sweep(t, {
+    done: `async function main() { if (await 1) return; await 2 }; main()
+      void (async () => { await Promise.reject(new Error('none')) })().catch(() => {})`,
+    main: `async function main() {
+      await sleep(100)
+      await lyre.waitForPeers(1, { group: 'none' }) }; main().catch(console.error)`,
+    method: `new (class { async start() { const text = \`\n}\`; await new Promise(() => {}); return \`\n  }\` } })().start()`,
+    outer: `const main = async () => { await new Promise(() => {}) }
+      await main()`,
+  })
+  t.same(found, ['await main.mjs:4', 'await method.mjs:3', 'await outer.mjs:3'])
+})
+
+t.test(
+  'a feed is named if a program reads it, and others append only to other feeds',
+  async (t) => {
+    const read = (name) => `(await openFeed(lyre, '${name}')).read(() => {})`
+    const { found, text } = await sweep(t, {
+      logger: `void ${read('log')}\nvoid ${read('lgo')}`,
+      sensor: `await (await openFeed(lyre, 'log')).append(1)`,
+    })
+    t.same(found, ['feed logger.mjs:3'])
+    t.match(text, /subscribes to the feed lgo at .*, which no simulated program ever appends to/)
+  },
+)

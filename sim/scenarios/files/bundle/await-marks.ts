@@ -1,7 +1,8 @@
-// Lets a bundle say at which `await` of its top level it waits, because no stack shows that.
+// Lets a bundle say at which `await` it waits, because no stack shows that.
 
 import type { SourceMap, SourceMapping } from 'node:module'
 import { resolve } from 'node:path'
+import { TOP_LEVEL } from '../../execution-context.ts'
 import type { Built } from './build.ts'
 import { LOADER, quote } from './module-names.ts'
 
@@ -10,6 +11,8 @@ const AWAIT = /\bawait /g
  * Matches the function in which esbuild wraps a module. Its body is the top level of that module.
  */
 const WRAPPER = /^ {2}async ".*"\(\) \{$/
+/** Matches the head of an async function or method that is no generator. */
+const HEAD = /\basync ?(function ?)?[\w$#]*\([^()]*\)( =>)? \{$/
 /** Matches a line after which a statement can begin: the end of another, or the head of a block. */
 const BEFORE_STATEMENT =
   /[;}]$|^\s*(\} )?((else|try|catch|finally|do) )?\{$|^\s*(\} )?(else )?(if|catch|for|while) .*\) \{$/
@@ -19,8 +22,8 @@ const LAST_COLUMN = 2 ** 20
 const SOURCE_FIELDS = ['originalSource', 'originalLine', 'originalColumn'] as const
 
 /**
- * Calls noteAwait() before each statement with an `await` at the top level of the user's modules.
- * Lines and columns stay where they are, because the call ends the line before.
+ * Calls noteAwait() before each statement with an `await` in the user's modules, and at the end of
+ * its function. Lines and columns stay where they are, because each call ends the line before.
  * @param code has the same lines as the text of `built`.
  */
 export function markAwaits(code: string, built: Built, folder: string): string {
@@ -30,15 +33,27 @@ export function markAwaits(code: string, built: Built, folder: string): string {
   const headings = new Map(files.map((path) => [`// ${path}`, own.includes(path)]))
   const output = { lines, map, headings }
 
+  const append = (at: number, added: string): void => {
+    marked[at] = `${headings.has(String(marked[at])) ? '' : marked[at]} ${added}`
+  }
+  const wrapped = new Set<number>()
+
   let isOwn = false
   for (const [at, line] of lines.entries()) {
     isOwn = headings.get(line) ?? isOwn
     if (!isOwn || !line.includes('await ')) continue
-    const mark = findMark(output, at, folder)
-    const start = mark && findStatement(output, at)
+    const frame = findFrame(output, at)
+    const mark = frame && findMark(output, at, folder)
+    const start = mark && findStatement(output, at, frame.head)
     if (!start) continue
-    const before = String(marked[start - 1]).replace(/^\/\/.*/, '')
-    marked[start - 1] = `${before} ${LOADER}.noteAwait(${mark.site ? quote(mark.site) : ''});`
+
+    const { head, end } = frame
+    if (end !== undefined && !wrapped.has(head)) {
+      wrapped.add(head)
+      append(head, 'try {')
+      append(end - 1, `} finally { ${LOADER}.noteAwait(${head}) }`)
+    }
+    append(start - 1, `${LOADER}.noteAwait(${head}${mark.site ? `, ${quote(mark.site)}` : ''});`)
   }
   return marked.join('\n')
 }
@@ -51,12 +66,32 @@ interface Output {
   readonly headings: ReadonlyMap<string, boolean>
 }
 
-/** @returns undefined if the line has no `await` at the top level, and no site for a loop. */
+/** The first and last line of an async function, or only `TOP_LEVEL`. */
+interface Frame {
+  readonly head: number
+  readonly end?: number
+}
+
+/** @returns undefined within a `for await`, and in a function of an unknown form. */
+function findFrame(output: Output, at: number): Frame | undefined {
+  const { lines } = output
+  const head = enclosingLines(output, at).find((outer) =>
+    /\basync\b|\bfor await\b/.test(String(lines[outer])),
+  )
+  if (head === undefined || WRAPPER.test(String(lines[head]))) return { head: TOP_LEVEL }
+  if (!HEAD.test(String(lines[head])) || !isCode(output, head)) return undefined
+
+  const indent = indentOf(lines[head])
+  for (let end = at + 1; end < lines.length; end++) {
+    if (indentOf(lines[end]) > indent || !isCode(output, end)) continue
+    return lines[end]?.startsWith(`${' '.repeat(indent)}}`) ? { head, end } : undefined
+  }
+  return undefined
+}
+
+/** @returns undefined if the line has no `await` of its frame, and no site for a loop. */
 function findMark(output: Output, at: number, folder: string): { site?: string } | undefined {
   const line = String(output.lines[at])
-  const outer = enclosingLines(output, at)
-  if (outer.some((one) => /\basync\b|\bfor await\b/.test(one) && !WRAPPER.test(one)))
-    return undefined
   if (/^\s*([\w$]+: )?for await\b/.test(line)) return isCode(output, at) ? {} : undefined
 
   for (const { index } of line.matchAll(AWAIT)) {
@@ -70,13 +105,13 @@ function findMark(output: Output, at: number, folder: string): { site?: string }
 }
 
 /** The lines that open the blocks and expressions around a line. */
-function enclosingLines(output: Output, at: number): string[] {
-  const found: string[] = []
+function enclosingLines(output: Output, at: number): number[] {
+  const found: number[] = []
   let indent = indentOf(output.lines[at])
   for (let above = at - 1; above >= 0 && indent > 0; above--) {
     const line = String(output.lines[above])
     if (line === '' || indentOf(line) >= indent) continue
-    found.push(line)
+    found.push(above)
     // The text of a template literal has any indentation.
     if (isCode(output, above) || WRAPPER.test(line)) indent = indentOf(line)
   }
@@ -84,15 +119,15 @@ function enclosingLines(output: Output, at: number): string[] {
 }
 
 /** The line at which the statement around a line begins. */
-function findStatement(output: Output, at: number): number | undefined {
+function findStatement(output: Output, at: number, head: number): number | undefined {
   const { lines, headings } = output
   let indent = indentOf(lines[at])
-  for (let start = at; start > 0; start--) {
+  for (let start = at; start > Math.max(0, head); start--) {
     const line = String(lines[start])
     const before = String(lines[start - 1])
     if (indentOf(line) > indent || CONTINUATION.test(line) || !isCode(output, start)) continue
     indent = indentOf(line)
-    if (headings.has(before) || WRAPPER.test(before)) return start
+    if (start === head + 1 || headings.has(before) || WRAPPER.test(before)) return start
     if (BEFORE_STATEMENT.test(before) && !/^\s*\/\//.test(before)) return start
   }
   return undefined

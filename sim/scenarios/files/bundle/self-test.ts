@@ -23,7 +23,8 @@ const SAMPLE = {
   'main.mjs': `import { late } from './late.mjs'; import 'cron'
     export const early = (one) => late + one
     export function plain() { return Function('return this')() ?? Function('a', 'return import(a)') }`,
-  'late.mjs': 'await 1; export const late = 1; try { late() } catch {}',
+  'late.mjs':
+    'await 1; export const late = 1; try { late() } catch {}; (async () => { await 2 })()',
   'node_modules/cron/index.js':
     'try { for (;;) exports.run().catch((lost) => lost) } catch (error) { error() }',
 }
@@ -69,7 +70,7 @@ function brokenIn(built: Built, folder: string): string[] {
     ['functions', instrumentMocks(text, map, allLines), /\[one\].*plain\(\) \{\S+noteCall/s],
     ['error handlers', instrumentSchedulers(text, built), /noteCatch\(lost\).*noteCatch\(error\)/s],
     ['top-level await', awaitImportsTogether(text, files, main), /Promise\.all\(\[init_late/],
-    ['awaits', markAwaits(text, built, folder), /noteAwait\(".*late\.mjs:1:1"\)/],
+    ['awaits', markAwaits(text, built, folder), /late\.mjs:1:1"\).*finally \{ \S+noteAwait/s],
     ['try blocks', watchTryBlocks(text, built), /let __lyreThrown.*noteTry/s],
     ['CommonJS', askForModuleObjects(text, 'createModule'), /createModule\(/],
     ['Function()', replaceGlobalIdioms(text), /__lyreGlobal.*refuseImport/s],
