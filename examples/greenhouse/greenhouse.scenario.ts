@@ -77,7 +77,7 @@ function testLog(
       const feed = await openFeed<Reading>(lyre, 'readings')
       await feed.read(({ id }) => calm() || appended.add(id))
     },
-    { node: { state: 'state' }, roles: [], spare: true },
+    { node: { state: 'state', want: [] }, roles: [], spare: true },
   )
 
   let logged: string[] = []

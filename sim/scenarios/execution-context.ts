@@ -51,7 +51,10 @@ export interface ErrorObserver {
    * @returns the function that gets the status of the answer, or 0 if there is none.
    */
   watchRequest(context: ExecutionContext): (status: number) => void
-  /** Its request meets a fault, a mock's status from 400 on, or a program's from 500 on. */
+  /**
+   * Its request meets a fault, a mock's status from 400 on, or a program's from 500 on. Or an
+   * answer that it sends or reads is cut.
+   */
   handleRefusal(context: ExecutionContext): void
 }
 
@@ -60,6 +63,8 @@ export interface RequestTarget {
   readonly machine: string
   /** Whether a simulated server has listened at that port. */
   readonly hasServer: boolean
+  /** Whether it goes to `localhost`, where a real machine may have other servers. */
+  readonly isLocal: boolean
   /** Why that server cannot be reached, if that is known. */
   readonly obstacle: string | undefined
 }

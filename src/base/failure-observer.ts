@@ -27,7 +27,7 @@ export function noteHandlerFailure(failure: HandlerFailure): void {
   watcher?.failed(failure)
 }
 
-/** A program calls log(), at any level. */
+/** A program logs an error or a warning. */
 export function noteLogged(text: unknown, fields: unknown): void {
   watcher?.logged(text, fields)
 }

@@ -13,6 +13,8 @@ export interface Attempt {
 export interface CalledMethod {
   readonly service: string
   readonly method: string
+  /** The peer that the program has named. */
+  readonly name?: string | undefined
 }
 
 export type DoneKind = 'rounds' | 'entries' | 'messages' | 'calls'

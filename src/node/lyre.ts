@@ -832,7 +832,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
    */
   log(level: LogLevel, text: string, fields?: LogFields): void {
     this.#driver.log.logText(level, text, fields)
-    noteLogged(text, fields)
+    if (level === 'error' || level === 'warning') noteLogged(text, fields)
   }
 
   /** The least severe level that is logged. You can change it at any time. Default: `off`. */

@@ -42,6 +42,8 @@ interface RunContext {
     errors: readonly [Error, ...Error[]],
     showing: Showing,
   ): void
+  /** See `Counts.resultCountOf()`. */
+  resultCountOf(name: string): number
   schedule(ms: number, act: () => void): void
 }
 
@@ -50,6 +52,8 @@ interface Seen {
   readonly error: Error
   readonly at: number
   place: CatchPlace | undefined
+  /** If it has left an endless loop: how many results its program had by then. */
+  loopLeftAt?: number
   hasEndedRead: boolean
   isJudged: boolean
   /**
@@ -84,8 +88,8 @@ export class CaughtErrors implements ErrorObserver {
   readonly #roundSites = new Map<string, string>()
   /** The service of each call that found no server, by the `reason` of its error. */
   readonly #unserved = new Map<string, string>()
-  /** The messages of the errors that mocks have caused. */
-  readonly #ofMocks = new Set<string | undefined>()
+  /** The messages of the errors that mocks have caused, or that are tolerated. */
+  readonly #accepted = new Set<string | undefined>()
   /** The user's error behind the last answer with each status from 400 to 499, by machine. */
   readonly #rejections = new Map<string, string | undefined>()
   /** The message of the error behind the last answer with 5xx. */
@@ -162,7 +166,9 @@ export class CaughtErrors implements ErrorObserver {
 
   handleCaught(context: ExecutionContext, error: unknown, isAroundLoop: boolean): void {
     const seen = this.#see(context, error)
-    if (seen && isAroundLoop) seen.place ??= 'start'
+    if (seen === undefined || !isAroundLoop) return
+    seen.place ??= 'start'
+    seen.loopLeftAt = this.#run.resultCountOf(context.name)
   }
 
   handlePrinted(context: ExecutionContext, error: unknown, isHandler: boolean): void {
@@ -228,7 +234,9 @@ export class CaughtErrors implements ErrorObserver {
       )
       for (const seen of expected) {
         const { error } = seen
-        if (!hasEndedWork(seen, jobs, copy.nodes.length > 0)) continue
+        const hasLostStream =
+          error instanceof CallError && seen.loopLeftAt === this.#run.resultCountOf(context.name)
+        if (!hasEndedWork({ ...seen, hasLostStream }, jobs, copy.nodes.length > 0)) continue
         if (this.isTolerated(describeError(error))) continue
         this.#add(context, error, ownSites(error)[0] ?? NO_OWN_SITE, 'stopped its work')
       }
@@ -237,7 +245,8 @@ export class CaughtErrors implements ErrorObserver {
 
   #findShown(context: ExecutionContext, text: string): Seen | undefined {
     const isShown = ({ error: { message } }: Seen): boolean =>
-      message !== '' && (text.includes(message) || text.includes(JSON.stringify(message)))
+      message !== '' &&
+      (text.includes(message) || text.includes(JSON.stringify(message).slice(1, -1)))
     return this.#recentOf(context).findLast(isShown)
   }
 
@@ -271,7 +280,8 @@ export class CaughtErrors implements ErrorObserver {
     const { error, at } = seen
     const process = this.#processOf(context)
     // Programs often throw an error of their own for a status, or in place of one that they caught.
-    const isOwn = !/^(Type|Reference|Range)Error$/.test(error.name) && !('syscall' in error)
+    const isOfEngine = /^(Type|Reference|Range)Error$/.test(error.name)
+    const isOwn = !isOfEngine && !('syscall' in error)
     const origins = process.recent.filter(
       (one) =>
         one === seen ||
@@ -283,33 +293,39 @@ export class CaughtErrors implements ErrorObserver {
     const isSoon = at <= process.refusedAt + RECENT_MS
     const afterRefusal = isForStatus ? (isSoon ? 'at once' : 'later') : undefined
     const isOfMock = origins.some((one) => isCausedByMock(one.error, copy.mockFiles ?? []))
-    if (isOfMock) this.#ofMocks.add(error.message)
+    const isTolerated = this.isTolerated(describeError(error))
+    if (isOfMock || isTolerated) this.#accepted.add(error.message)
     const isDoubtful = isForStatus || origins.some((one) => mayComeFromFault(one.error))
     if (isOfMock || isDoubtful)
       process.expected = [...process.expected.filter(({ place }) => place), seen]
-    if (isOfMock || this.isTolerated(describeError(error))) return
+    if (isTolerated) return
 
     // An error of a package may lack the user's frames, so the line that prints it stands in.
     const trace = ownSites(error).length > 0 ? error : (seen.printingCatch ?? deepTrace())
     const report = (): void => {
-      // No request is to blame for a misspelt variable.
-      const isRejection = seen.status >= BAD_REQUEST && seen.status < SERVER_ERROR
-      if (isRejection && error.name !== 'ReferenceError') return
       const errors = [error, ...origins.map((one) => one.error)] as const
+      const showing: Showing = { afterRefusal, trace, hasLeftLoop: seen.loopLeftAt !== undefined }
       const site = ownSites(trace)[0] ?? (seen.hasReachedConsole ? NO_OWN_SITE : undefined)
-      if (!isDoubtful) this.#add(context, error, site, 'went on')
-      else if (!this.#isPassedOnFromMock(errors, isForStatus))
-        this.#run.onDoubtful(context, errors, { afterRefusal, trace })
+
+      // No request is to blame for a misspelt variable. A bad one, or a mock, can cause the
+      // engine's other errors, but then the line works at other times.
+      const isRejection = seen.status >= BAD_REQUEST && seen.status < SERVER_ERROR
+      if (isOfMock || (isRejection && error.name !== 'ReferenceError')) {
+        if (isOfEngine && !isDoubtful)
+          this.#run.onDoubtful(context, errors, { ...showing, isExcused: true })
+      } else if (!isDoubtful) this.#add(context, error, site, 'went on')
+      else if (!this.#isPassedOn(errors, isForStatus))
+        this.#run.onDoubtful(context, errors, showing)
     }
     // A server may be about to turn the error into an answer with 4xx.
     if (process.openCount > 0 && seen.status === 0) this.#run.schedule(RECENT_MS, report)
     else report()
   }
 
-  /** Whether the handler of a call or of a request has failed because of its mock. */
-  #isPassedOnFromMock(errors: readonly Error[], isForStatus: boolean): boolean {
-    if (isForStatus && this.#ofMocks.has(this.#lastServerError)) return true
-    return errors.some((error) => error instanceof CallError && this.#ofMocks.has(error.reason))
+  /** Whether the handler of a call or of a request has failed with an accepted error. */
+  #isPassedOn(errors: readonly Error[], isForStatus: boolean): boolean {
+    if (isForStatus && this.#accepted.has(this.#lastServerError)) return true
+    return errors.some((error) => error instanceof CallError && this.#accepted.has(error.reason))
   }
 
   #add(context: ExecutionContext, error: Error, site: string | undefined, deed: string): void {

@@ -20,11 +20,13 @@ export interface Ending {
   readonly place: CatchPlace | undefined
   /** Whether it has ended the read() of a feed. */
   readonly hasEndedRead: boolean
+  /** Whether a call has ended a loop with it, and the program has had no result since. */
+  readonly hasLostStream: boolean
 }
 
 /** @param jobs the program's own timers in that process, at the end of the run. */
 export function hasEndedWork(
-  { at, place, hasEndedRead }: Ending,
+  { at, place, hasEndedRead, hasLostStream }: Ending,
   jobs: readonly Job[],
   hasNode: boolean,
 ): boolean {
@@ -32,6 +34,7 @@ export function hasEndedWork(
   const isIdle = !jobs.some(goesOn)
   if (place === 'main' && (hasNode || isIdle)) return true
   if (place !== undefined && hasEndedRead) return true
+  if (hasLostStream && isIdle) return true
 
   const isDeadLoop = (job: Job): boolean =>
     !goesOn(job) &&

@@ -41,10 +41,13 @@ export function clientOf(machine: Machine, real: Client): object {
     // A listener would change what Node.js does with a response that the program ignores.
     const { emit } = sent
     sent.emit = (event: string, ...rest: unknown[]) => {
-      const status = Number((rest[0] as IncomingMessage | undefined)?.statusCode)
+      const answer = rest[0] as IncomingMessage | undefined
+      const status = Number(answer?.statusCode)
+      const refuse = (): void => context.handlers.errors.handleRefusal(context)
       if (event === 'error') attempt.fail(rest[0])
       if (event === 'response' || event === 'upgrade') attempt.answer(status)
-      if (event === 'response' && status >= 500) context.handlers.errors.handleRefusal(context)
+      if (event === 'response' && status >= 500) refuse()
+      if (event === 'response') answer?.once('aborted', refuse)
       return Reflect.apply(emit, sent, [event, ...rest])
     }
 

@@ -124,6 +124,7 @@ class SimulatedServer extends RealServer {
       response.off('finish', end).off('close', end)
       const status = response.headersSent ? response.statusCode : 0
       noteStatus(status)
+      if (!response.writableEnded) errors.handleRefusal(executionContext)
       if (status > 0 && status < 400) work.noteDone(executionContext, 'requests')
     }
     response.on('finish', end).on('close', end)

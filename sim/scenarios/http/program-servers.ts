@@ -104,7 +104,7 @@ export class ProgramServers {
     const obstacle = isHidden
       ? `${this.#run.programOf(listener.owner.name)} listens only on localhost`
       : undefined
-    return { machine, hasServer: listener !== undefined, obstacle }
+    return { machine, hasServer: listener !== undefined, isLocal, obstacle }
   }
 
   #findObstacle({ owner, givenPort, address }: Listener): string | undefined {

@@ -83,6 +83,7 @@ export class ScenarioWorld {
     copyOf: (name) => this.definition?.copies.get(name),
     onFound: (found, error) => this.#failOnError(found, error),
     onDoubtful: (...shown) => this.#work.attempts.noteShown(...shown),
+    resultCountOf: (name): number => this.#work.resultCountOf(name),
     schedule: (ms, act) => this.simulation.schedule(ms, act),
   })
   readonly #faults = new FaultActivity(() => this.simulation.now)
@@ -263,7 +264,7 @@ export class ScenarioWorld {
     simulation.react(
       (_, event) =>
         event.type === 'warning' &&
-        isMistake(event) &&
+        (isMistake(event) || event.code === 'value-unwanted') &&
         event.code !== 'entry-failed' &&
         warn(event.text),
     )

@@ -1,5 +1,6 @@
 // Keeps the successes and failures of each line of a program file that calls, requests or waits.
 
+import { isUuid } from '../../../protocol/base/bytes.ts'
 import { type CallSite, captureSite } from '../../../src/base/call-site.ts'
 import type { CalledMethod } from '../../../src/base/work-observer.ts'
 import { LyreError } from '../../../src/errors.ts'
@@ -14,6 +15,9 @@ import { type Lacked, mentionLeftOut, type WorkContext } from './work-context.ts
 
 const REASON_LENGTH_MAX = 200
 const FIRST_BAD_STATUS = 400
+const NOT_FOUND = 404
+/** Programs can compute any number of paths. */
+const PROOFS_MAX = 10_000
 const SIGNALS_MAX = 16
 /** A call or request that has waited this long at the end of its run counts as failed. */
 const UNANSWERED_MS = 10_000
@@ -26,6 +30,8 @@ interface Subject {
   /** The service or the server. A helper can reach several from one line. */
   readonly target: string
   readonly service?: string
+  /** The target with the path of a request, unless that has a digit, and so may have an id. */
+  readonly resource?: string | undefined
   /** For example `the call lamp.set()`. */
   describe(): string
 }
@@ -38,6 +44,10 @@ export interface Showing {
    */
   readonly afterRefusal: 'at once' | 'later' | undefined
   readonly trace: CallSite
+  /** Whether it has left an endless loop, whose try block never ends without an error. */
+  readonly hasLeftLoop: boolean
+  /** Whether it comes from a mock, or a server has turned it into an answer with 4xx. */
+  readonly isExcused?: boolean
 }
 
 interface Failure {
@@ -63,12 +73,12 @@ interface Line {
 /** One try of a line. */
 interface Try {
   readonly context: ExecutionContext
-  readonly subject: Subject
+  subject: Subject
   readonly trace: CallSite
   readonly beganAt: number
   lacked: Lacked
-  /** Whether a mock is, or may be, the cause of its failure. */
-  isOfMock: boolean
+  /** Whether the cause of its failure may lie outside the programs, as with a mock. */
+  isExcused: boolean
   hasSucceeded: boolean
   /** Undefined if it has not failed, or if its line is not judged. */
   failed?: { readonly line: Line; readonly failure: Failure }
@@ -139,9 +149,9 @@ export class Attempts {
   /** See `WorkWatcher.attempt()`. */
   beginCall(context: ExecutionContext, trace = deepTrace(), called?: CalledMethod): RequestAttempt {
     if (called === undefined) return this.#begin(createTry(context, UNNAMED, trace, undefined))
-    const { service, method } = called
-    const target = `${service}.${method}`
-    const describe = (): string => `the call ${target}()`
+    const { service, method, name } = called
+    const target = `${service}.${method}()${name === undefined || isUuid(name) ? '' : ` of ${name}`}`
+    const describe = (): string => `the call ${target}`
     const subject: Subject = { kind: 'call', target, service, describe }
     return this.#begin(createTry(context, subject, trace, { right: 'serve', name: service }))
   }
@@ -154,11 +164,10 @@ export class Attempts {
   ): RequestAttempt {
     const describe = (): string =>
       `the request ${method} ${withoutSecrets(url, context.variables) || 'without a URL'}`
-    // A path may have an id, so it does not count.
-    const target = URL.canParse(url) ? new URL(url).origin : 'no URL'
-    const attempt = createTry(context, { kind: 'request', target, describe }, deepTrace(), {
-      machine: '',
-    })
+    const { origin: target = 'no URL', pathname = '' } = URL.canParse(url) ? new URL(url) : {}
+    const resource = /\d/.test(pathname) ? undefined : target + pathname
+    const subject: Subject = { kind: 'request', target, resource, describe }
+    const attempt = createTry(context, subject, deepTrace(), { machine: '' })
     const earlier = (this.#ofSignals.get(context) ?? []).slice(1 - SIGNALS_MAX)
     if (signal) this.#ofSignals.set(context, [...earlier, [signal, attempt]])
     return this.#begin(attempt)
@@ -177,12 +186,13 @@ export class Attempts {
   noteShown(
     context: ExecutionContext,
     errors: readonly [Error, ...Error[]],
-    { afterRefusal, trace }: Showing,
+    { afterRefusal, trace, hasLeftLoop, isExcused = false }: Showing,
   ): void {
     const [error] = errors
-    const attempt = this.#findCause(context, errors, afterRefusal) ?? {
+    const cause = isExcused ? undefined : this.#findCause(context, errors, afterRefusal)
+    const attempt = cause ?? {
       ...createTry(context, UNNAMED, trace, undefined),
-      isOfMock: afterRefusal === 'later',
+      isExcused: isExcused || afterRefusal === 'later',
     }
     this.#fail(attempt, error, describeError(error))
     if (attempt.failed === undefined) return
@@ -191,7 +201,11 @@ export class Attempts {
     failure.isShown = true
     keepWorst(attempt.failed)
     if (attempt.subject !== UNNAMED) return
-    for (const proof of this.catchers.watch(line.program, errors)) line.catchers.add(proof)
+
+    // If no catcher can show a success of the line, the results of its program have to do.
+    const proofs = hasLeftLoop ? [] : this.catchers.watch(line.program, errors)
+    if (proofs.length === 0 && cause === undefined) proofs.push(`result ${context.name}`)
+    for (const proof of proofs) line.catchers.add(proof)
   }
 
   #findCause(
@@ -226,11 +240,13 @@ export class Attempts {
       fail: (error) => fail(error, describeError(error)),
       answer: (status) => {
         if (status < FIRST_BAD_STATUS) return this.#succeed(attempt)
+        if (status === NOT_FOUND)
+          attempt.subject = { ...subject, target: subject.resource ?? subject.target }
         const cause = this.#run.causeOfStatus(machine, status)
         fail(undefined, `status ${status}${cause ? `, after an error at ${cause}` : ''}`)
       },
       goTo(target) {
-        attempt.isOfMock = target === 'mock'
+        attempt.isExcused = target === 'mock' || (target.isLocal && !target.hasServer)
         if (target === 'mock') return
         machine = target.machine
         note = target.obstacle === undefined ? '' : `, because ${target.obstacle}`
@@ -250,6 +266,8 @@ export class Attempts {
     this.#proofs.add(proofOf(line, subject.target))
     if (subject === UNNAMED) return
     this.#proofs.add(proofOf(line, ANY_TARGET))
+    if (subject.resource && this.#proofs.size < PROOFS_MAX)
+      this.#proofs.add(proofOf(line, subject.resource))
     this.#lapses.noteSuccess(callerOf(line, context))
   }
 
@@ -260,12 +278,12 @@ export class Attempts {
     const line = attempt.failed || context.isOver ? undefined : this.#lineOf(attempt)
     if (line === undefined) return
 
-    const leftOut = attempt.isOfMock ? undefined : this.#run.findLeftOut(attempt.lacked)
+    const leftOut = attempt.isExcused ? undefined : this.#run.findLeftOut(attempt.lacked)
     const shown = withoutSecrets(reason, context.variables).replace(/\s+/g, ' ')
     const failure: Failure = {
       reason: shown.slice(0, REASON_LENGTH_MAX) + mentionLeftOut(leftOut),
       isUnderFault: this.#run.isFaultActive(),
-      isExplained: attempt.isOfMock || leftOut !== undefined || Object(error).code === 'forbidden',
+      isExplained: attempt.isExcused || leftOut !== undefined || Object(error).code === 'forbidden',
       isShown: false,
     }
     attempt.failed = { line, failure }
@@ -313,7 +331,7 @@ function createTry(
   lacked: Lacked,
 ): Try {
   const beganAt = context.clock.now()
-  return { context, subject, trace, beganAt, lacked, isOfMock: false, hasSucceeded: false }
+  return { context, subject, trace, beganAt, lacked, isExcused: false, hasSucceeded: false }
 }
 
 /** The current stack, deep enough to get past an HTTP client. */

@@ -58,6 +58,12 @@ export class Counts implements HistoryObserver {
     )
   }
 
+  /** How much it has got done over the network. */
+  resultCountOf(name: string): number {
+    const { values, entries, messages, calls, requests } = this.#counts.get(name) ?? NO_WORK
+    return values + entries + messages + calls + requests
+  }
+
   /** A loop of every() never ends either, so a program may await it. */
   waitsByDesign(name: string): boolean {
     return this.#standing.has(name) || (this.#counts.get(name)?.rounds ?? 0) > 0

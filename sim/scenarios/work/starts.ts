@@ -40,6 +40,7 @@ export class Starts {
   proofsOf(copies: readonly WorkingCopy[]): string[] {
     const ofCopies = copies.flatMap(({ name }) => [
       ...(this.#counts.hasWorked(name) ? [`work ${name}`] : []),
+      ...(this.#counts.resultCountOf(name) > 0 ? [`result ${name}`] : []),
       ...(this.#counts.waitsByDesign(name) ? [`standby ${name}`] : []),
     ])
     return [...ofCopies, ...this.#passed]

@@ -29,9 +29,11 @@ export function noteAwait(frame: number, site?: string): void {
  */
 export function noteTry(line: number, thrown: readonly [unknown] | undefined): void {
   withProcess((context) => {
-    const { work } = context.handlers
-    if (thrown) work.catchers.noteCaught(line, thrown[0])
-    else work.noteUncaught(context, line)
+    const { work, errors } = context.handlers
+    if (thrown === undefined) return work.noteUncaught(context, line)
+    work.catchers.noteCaught(line, thrown[0])
+    // The catch block may take the error apart, and so have no name for it.
+    errors.handleCaught(context, thrown[0], false)
   })
 }
 

@@ -71,6 +71,10 @@ export class WorkRecord implements WorkObserver {
     return this.attempts.catchers
   }
 
+  resultCountOf(name: string): number {
+    return this.#counts.resultCountOf(name)
+  }
+
   noteUncaught(context: ExecutionContext, catcher: Catcher): void {
     this.attempts.noteUncaught(context, catcher)
   }

@@ -177,3 +177,13 @@ t.test('an error counts also if it goes to lyre.log(), a file or a listener', as
     /ENOENT.*none\/errors/,
   ])
 })
+
+t.test('a message counts inside a text of JSON, but not in a record below a warning', async (t) => {
+  const main = `import { startLyre } from 'lyre'; const lyre = await startLyre()
+    try { JSON.parse('<a>') } catch ({ message }) { console.log(JSON.stringify('bad: ' + message)) }
+    try { missing() } catch (error) { lyre.log('info', 'using defaults: ' + error.message) }`
+  t.match(await warningsOf(t, main, { env: { LYRE_INTERFACE: 'eth0' } }), {
+    length: 1,
+    0: /^2 SyntaxError/,
+  })
+})

@@ -322,3 +322,95 @@ t.test(
     t.match(text, /subscribes to the feed lgo at .*, which no simulated program ever appends to/)
   },
 )
+
+t.test(
+  'an own timeout whose success Lyre cannot see is fine if its program delivers',
+  async (t) => {
+    const late = (each) =>
+      `let count = 0; const late = async () => { if (count++ % ${each} === 0) throw new Error('timed out'); lyre.set('level', count) }\n`
+    const settle = `setInterval(async () => console.log(...(await Promise.allSettled([late()])).map(({ reason }) => reason)), 500)`
+    const { found } = await sweep(t, {
+      always: late(1) + settle,
+      endless: `${late(3)}for (;;) try { for (;;) { await sleep(500); await late() } } catch (error) { console.log(error) }`,
+      round: `${late(9)}lyre.every(500, late)`,
+      settled: late(3) + settle,
+    })
+    t.same(found, ['error always.mjs:2!'])
+  },
+)
+
+t.test('a bug behind a 4xx is a warning, unless its catch is passed at other times', async (t) => {
+  const api = `const notes = []; http.createServer(({ url }, response) => {
+      if (url === '/add') try { notes.puhs(1) } catch (error) { console.error(error); response.statusCode = 400 }
+      else try { url.split('?')[1].trim() } catch (error) { console.error(error); response.statusCode = 400 }
+      response.end() }).listen(80)`
+  const panel = `await sleep(500); for (const path of ['add', 'find', 'find?a']) await fetch('http://api/' + path)`
+  t.same((await sweep(t, { api, panel })).found, ['error api.mjs:3'])
+})
+
+t.test('a helper that works for one peer or path still names a misspelt one', async (t) => {
+  const { found, text } = await sweep(t, {
+    lamp: `${LAMP}; http.createServer(({ url }, response) => response.writeHead(url === '/on' ? 200 : 404).end()).listen(80)`,
+    panel: `await sleep(500); for (const path of ['on', 'no', 'lamps/7']) await fetch('http://lamp/' + path)
+      for (const peer of ['lamp/lamp', 'lmap/lamp']) await use(lyre, lamp, { peer, findMs: 1_000 }).set().catch(console.error)`,
+  })
+  t.same(found, ['request panel.mjs:2', 'call panel.mjs:3'])
+  t.match(text, /GET http:\/\/lamp\/no at .*lamp.set\(\) of lmap\/lamp at/s)
+})
+
+t.test(
+  'a tolerated error, or a local server that may be none of the project, fails no client',
+  async (t) => {
+    const codes = {
+      camera: `http.createServer((_, response) => {
+      try { throw new Error('no photo yet') } catch (error) { response.writeHead(500).end() } }).listen(80)`,
+      logger: `if (process.env.PORT) http.createServer().listen(80)
+      await fetch('http://localhost:8086').catch(console.error)`,
+      panel: `await sleep(500); const { status } = await fetch('http://camera'); console.error(new Error('got ' + status))`,
+    }
+    const { found } = await sweep(t, codes, { tolerate: ['no photo yet'] })
+    t.same(found, ['request logger.mjs:3', 'request panel.mjs:2'])
+  },
+)
+
+t.test('both ends may print an error when a fault cuts an answer', async (t) => {
+  const hub = `import { finished } from 'node:stream/promises'; http.createServer((_, response) => {
+      response.write('row'); finished(response).catch(console.error); setTimeout(() => response.destroy(), 500) }).listen(80)`
+  const panel = `await sleep(500); http.get('http://hub', (answer) => answer.on('aborted', () => console.error(new Error('cut'))))`
+  const more = ({ script }) => script(({ unplug }) => unplug('other'))
+  const { totals } = await sweep(t, { hub, other: '', panel }, { more })
+  t.same(totals.warningTexts, [])
+})
+
+t.test('a key that a program reads and does not want is named', async (t) => {
+  const files = {
+    'fan.mjs': `import { startLyre } from 'lyre'; (await startLyre({ want: [] })).values('level')`,
+  }
+  const { text } = await sweep(t, { fan: '', sensor: `lyre.set('level', 1)` }, { files })
+  t.match(text, /warning: values\('level'\) is always empty/)
+})
+
+t.test('a function whose awaits cannot be marked still runs', async (t) => {
+  const twice = `async function main() { await 1; var set; function set() { lyre.set('level', 1) }; set() }; await main()`
+  t.match((await sweep(t, { twice })).text, 'twice  1 start, 1 value')
+})
+
+t.test('a program that never reads a broken stream again has stopped its work', async (t) => {
+  const read = `try { for await (const _ of use(lyre, lamp).watch()); } catch (error) { console.error(error) }`
+  const codes = {
+    lamp: `serve(lyre, lamp, { async *watch() { for (;;) yield sleep(500) } })`,
+    once: read,
+    again: `for (;;) ${read}`,
+  }
+  const more = ({ script }, site) =>
+    script(({ sleep }) => sleep(2_000).then(() => site.program('lamp').copies[0].kill()))
+  const { text } = await sweep(t, codes, { more })
+  t.same(text.match(/\w+ stopped its work/g), ['once stopped its work'])
+})
+
+t.test('a bug in a mock is a warning', async (t) => {
+  const files = { 'probe.mjs': '', 'mock.mjs': 'export const read = () => missing' }
+  const sensor = `import { read } from './probe.mjs'; try { read() } catch (error) { console.error(error) }`
+  const { found } = await sweep(t, { sensor }, { files, mocks: { './probe.mjs': 'mock.mjs' } })
+  t.same(found, ['error mock.mjs:1'])
+})

@@ -175,7 +175,8 @@ async function bundle(esbuild: typeof Esbuild, request: BundleRequest): Promise<
   const mockLines = findMockLines(built, request, folder)
   const watched = instrumentSchedulers(instrumentMocks(code, map, mockLines), built)
   const tried = watchTryBlocks(awaitImportsTogether(watched, files, main), built)
-  const awaiting = markAwaits(tried, built, folder)
+  const marked = markAwaits(tried, built, folder)
+  const awaiting = isValid(marked, isStrict) ? marked : tried
   const body = replaceGlobalIdioms(askForModuleObjects(awaiting, '__lyreModule'))
 
   const globals = [...new Set([...OWN_GLOBALS, ...builtInGlobalsIn(text)])].filter(
@@ -254,6 +255,16 @@ function functionOf(body: string, globals: readonly string[], isStrict: boolean)
 function hasUseStrict(bundled: string, path: string): boolean {
   const at = bundled.indexOf(`\n  ${quote(path)}(`)
   return at >= 0 && /^\n.*\n\s*"use strict"/.test(bundled.slice(at))
+}
+
+/** The marks put the body of a function into a block, which allows fewer declarations of a name. */
+function isValid(body: string, isStrict: boolean): boolean {
+  try {
+    new Script(`(${functionOf(body, [], isStrict)})`)
+    return true
+  } catch {
+    return false
+  }
 }
 
 function compile(code: string, filename: string, file: string): Compiled {
