@@ -279,8 +279,8 @@ export class CaughtErrors implements ErrorObserver {
 
     const { error, at } = seen
     const process = this.#processOf(context)
-    // Programs often throw an error of their own for a status, or in place of one that they caught.
     const isOfEngine = /^(Type|Reference|Range)Error$/.test(error.name)
+    // Programs often throw an error of their own for a status, or in place of one that they caught.
     const isOwn = !isOfEngine && !('syscall' in error)
     const origins = process.recent.filter(
       (one) =>
