@@ -202,7 +202,7 @@ export class Attempts {
     keepWorst(attempt.failed)
     if (attempt.subject !== UNNAMED) return
 
-    // If no catcher can show a success of the line, the results of its program have to do.
+    // If no catcher can show a success of the line, any result of its program counts as one.
     const proofs = hasLeftLoop ? [] : this.catchers.watch(line.program, errors)
     if (proofs.length === 0 && cause === undefined) proofs.push(`result ${context.name}`)
     for (const proof of proofs) line.catchers.add(proof)
@@ -268,7 +268,7 @@ export class Attempts {
     this.#proofs.add(proofOf(line, ANY_TARGET))
     if (subject.resource && this.#proofs.size < PROOFS_MAX)
       this.#proofs.add(proofOf(line, subject.resource))
-    this.#lapses.noteSuccess(callerOf(line, context))
+    this.#lapses.noteSuccess(callerOf(line, attempt))
   }
 
   #fail(attempt: Try, error: unknown, reason: string): void {
@@ -289,7 +289,7 @@ export class Attempts {
     attempt.failed = { line, failure }
     line.failureCount++
     keepWorst(attempt.failed)
-    this.#lapses.noteFailure(callerOf(line, context), {
+    this.#lapses.noteFailure(callerOf(line, attempt), {
       text: `${attempt.subject.describe()} at ${line.site}: ${failure.reason}`,
       isExcused: failure.isUnderFault || failure.isExplained,
     })
@@ -319,9 +319,9 @@ function proofOf({ program, site }: Line, target: string): string {
   return `line ${program} ${site} ${target}`
 }
 
-function callerOf(line: Line, { name }: ExecutionContext): Caller {
-  const { program, site, subject } = line
-  return { copyName: name, program, site, key: proofOf(line, subject.target) }
+function callerOf(line: Line, { context, subject }: Try): Caller {
+  const key = proofOf(line, subject.resource ?? subject.target)
+  return { copyName: context.name, program: line.program, site: line.site, key }
 }
 
 function createTry(

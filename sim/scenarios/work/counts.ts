@@ -52,10 +52,18 @@ export class Counts implements HistoryObserver {
 
   /** A round by itself is no work, because it may only print. */
   hasWorked(name: string): boolean {
-    const counts = this.#counts.get(name) ?? NO_WORK
-    return (
-      this.#senders.has(name) || WORK_KINDS.some((kind) => kind !== 'rounds' && counts[kind] > 0)
-    )
+    return this.hasCommunicated(name) || this.localCountOf(name) > 0
+  }
+
+  /** Whether it has sent or received anything, also in vain. */
+  hasCommunicated(name: string): boolean {
+    return this.#senders.has(name) || this.resultCountOf(name) > 0
+  }
+
+  /** How often it has written a file or called a mock. */
+  localCountOf(name: string): number {
+    const { writes, mockCalls } = this.#counts.get(name) ?? NO_WORK
+    return writes + mockCalls
   }
 
   /** How much it has got done over the network. */

@@ -20,7 +20,8 @@ interface EarlyExits {
 /** The `await` at which each frame of a process waits, the oldest first. */
 interface Waits {
   readonly context: ExecutionContext
-  readonly sites: Map<number, string>
+  /** `localCount` is that of the copy when the wait began. */
+  readonly sites: Map<number, { readonly site: string; readonly localCount: number }>
 }
 
 /** The starts of one run. */
@@ -40,6 +41,7 @@ export class Starts {
   proofsOf(copies: readonly WorkingCopy[]): string[] {
     const ofCopies = copies.flatMap(({ name }) => [
       ...(this.#counts.hasWorked(name) ? [`work ${name}`] : []),
+      ...(this.#counts.hasCommunicated(name) ? [`network ${name}`] : []),
       ...(this.#counts.resultCountOf(name) > 0 ? [`result ${name}`] : []),
       ...(this.#counts.waitsByDesign(name) ? [`standby ${name}`] : []),
     ])
@@ -62,9 +64,9 @@ export class Starts {
     const { sites } = this.#waits.get(name) as Waits
 
     const last = sites.get(frame)
-    if (last !== undefined) this.#passed.add(`await ${name} ${last}`)
+    if (last !== undefined) this.#passed.add(`await ${name} ${last.site}`)
     sites.delete(frame)
-    if (site !== undefined) sites.set(frame, site)
+    if (site !== undefined) sites.set(frame, { site, localCount: this.#counts.localCountOf(name) })
   }
 
   /** A process ends by itself, and will start again. */
@@ -95,12 +97,15 @@ export class Starts {
 
   #suspectWait({ name, restarts, settings: { program } }: WorkingCopy): Suspicion[] {
     const wait = this.#waits.get(name)
-    const [site] = wait?.sites.values() ?? []
-    if (site === undefined || wait?.context.isOver) return []
+    const [oldest] = wait?.sites.values() ?? []
+    if (oldest === undefined || wait?.context.isOver) return []
+    // Most programs switch an output off or write to their log before they wait for anything.
+    if (this.#counts.localCountOf(name) > oldest.localCount) return []
 
+    const { site } = oldest
     const text = `${name} never gets past the await at ${site}, and does no work${mentionLeftOut(this.#run.findLeftOut(undefined))}`
     const facts = { program, site, text, count: restarts + 1, isEvident: true, isError: false }
-    const refutedBy = [`await ${name} ${site}`, `work ${name}`, `standby ${name}`]
+    const refutedBy = [`await ${name} ${site}`, `network ${name}`, `standby ${name}`]
     return [{ kind: 'await', ...facts, refutedBy }]
   }
 }

@@ -414,3 +414,23 @@ t.test('a bug in a mock is a warning', async (t) => {
   const { found } = await sweep(t, { sensor }, { files, mocks: { './probe.mjs': 'mock.mjs' } })
   t.same(found, ['error mock.mjs:1'])
 })
+
+t.test('a path that has worked and then gets only 404 has stopped working', async (t) => {
+  const { found } = await sweep(t, {
+    api: `let count = 0; http.createServer((_, response) => response.writeHead(count++ ? 404 : 200).end()).listen(80)`,
+    panel: `await sleep(500); lyre.every(500, () => fetch('http://api/session'))`,
+  })
+  t.same(found, ['stopped panel.mjs:2'])
+})
+
+t.test(
+  'a write before a stuck await does not hide it, but writes during it are work',
+  async (t) => {
+    const write = `saveFile(lyre.disk, process.env.HOME + '/log', 'up')`
+    const { found } = await sweep(t, {
+      busy: `setInterval(() => ${write}, 1_000); await new Promise(() => {})`,
+      stuck: `await ${write}\nawait new Promise(() => {})`,
+    })
+    t.same(found, ['await stuck.mjs:3'])
+  },
+)
