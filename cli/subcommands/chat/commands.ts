@@ -9,16 +9,16 @@ import type { Completion } from '../../terminal/line-editor.ts'
 export const COMMANDS = {
   join: ['GROUP', 'join a group, or go back to its room'],
   leave: ['[GROUP]', 'leave this room, or another one'],
-  part: ['[GROUP]', 'the same as /leave'],
+  part: ['[GROUP]', 'the same as /leave; also /close'],
   query: ['NAME [TEXT]', 'open a private room with one person; /part closes it'],
   next: ['', 'go to the next room with unread messages; also Alt-A'],
-  rooms: ['', 'list your rooms; Alt-1 to Alt-9 go there'],
+  rooms: ['', 'list your rooms, also /list; Alt-1 to Alt-9 go there'],
   names: ['', 'list the people in this room'],
-  who: ['[GROUP|NAME]', 'show who is in a room, and who is away'],
+  who: ['[GROUP|NAME]', 'show who is in a room, and who is away; also /whois'],
   topic: ['[TEXT]', 'show or set the topic of this room; /topic - removes it'],
   away: ['[REASON]', 'say that you are away; /away again ends that'],
   peers: ['', 'list everybody with their state, groups and address'],
-  whisper: ['NAME TEXT', 'write to one person alone'],
+  whisper: ['NAME TEXT', 'write to one person alone; also /msg and /m'],
   reply: ['TEXT', 'whisper to the person who whispered to you last'],
   me: ['TEXT', 'say what you do: /me waves'],
   send: ['[NAME] FILE', 'offer a file or a folder to this room, or to one person'],
@@ -42,11 +42,16 @@ const SHORT: ReadonlyMap<string, CommandName> = new Map([
   ['p', 'peers'],
   ['q', 'quit'],
   ['qu', 'quit'],
-  ['t', 'transcript'],
+  ['m', 'whisper'],
   ['w', 'whisper'],
   ['wh', 'whisper'],
   ['msg', 'whisper'],
+  ['whois', 'who'],
+  ['list', 'rooms'],
+  ['close', 'part'],
 ])
+/** These post to the room or write a file, so one letter from a habit of IRC never means them. */
+const SPELLED_OUT: readonly CommandName[] = ['me', 'topic', 'send', 'get', 'transcript']
 /** The commands whose text is meant for one person. */
 export const PRIVATE_COMMANDS: readonly CommandName[] = ['whisper', 'reply', 'query']
 const USAGE_WIDTH = 20
@@ -75,11 +80,9 @@ export function parseCommand(line: string): {
   const fits = short !== undefined && (rest === '' || COMMANDS[short][0] !== '')
   const exact = NAMES.find((name) => name === keyword) ?? (fits ? short : undefined)
   if (exact !== undefined) return { keyword, names: [exact], rest }
-  return {
-    keyword,
-    names: keyword === '' ? [] : NAMES.filter((name) => name.startsWith(keyword)),
-    rest,
-  }
+  const isMeant = (name: CommandName): boolean =>
+    name.startsWith(keyword) && keyword.length >= (SPELLED_OUT.includes(name) ? 2 : 1)
+  return { keyword, names: NAMES.filter(isMeant), rest }
 }
 
 /** Whether a line is one of these commands with leading whitespace. */

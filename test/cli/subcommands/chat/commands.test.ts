@@ -43,11 +43,29 @@ t.test('a command can be shortened if that is unambiguous', async (t) => {
 })
 
 t.test('the abbreviations of a release keep their meaning', async (t) => {
-  const meanings = ['/p', '/q', '/qu', '/t log', '/wh bob hi'].map(
+  const meanings = ['/p', '/q', '/qu', '/tr log', '/wh bob hi'].map(
     (line) => parseCommand(line).names,
   )
   t.same(meanings, [['peers'], ['quit'], ['quit'], ['transcript'], ['whisper']])
   t.same(parseCommand('/q bob').names, ['query', 'quit'], '/quit takes no name')
+})
+
+t.test('no command of one letter posts to the room or writes a file', async (t) => {
+  const meanings = [...'abcdefghijklmnopqrstuvwxyz'].flatMap((letter) => {
+    const { names } = parseCommand(`/${letter} text`)
+    return names.length === 1 ? `${letter} ${names}` : []
+  })
+  t.same(meanings, [
+    ...['a away', 'c clear', 'i ignore', 'j join', 'l leave'],
+    ...['m whisper', 'r reply', 'w whisper'],
+  ])
+})
+
+t.test('the names of IRC work, and take no short form from another command', async (t) => {
+  const meanings = ['/whois bob', '/list', '/close', '/whi bob hi', '/cl'].map(
+    (line) => parseCommand(line).names,
+  )
+  t.same(meanings, [['who'], ['rooms'], ['part'], ['whisper'], ['clear']])
 })
 
 t.test('a whisper goes to the longest matching name', async (t) => {
