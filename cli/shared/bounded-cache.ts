@@ -18,6 +18,11 @@ export class BoundedCache<Key, Value> {
     return this.#hasForgotten
   }
 
+  /** The oldest first. */
+  entries(): [Key, Value][] {
+    return [...this.#older, ...this.#newer]
+  }
+
   get(key: Key): Value | undefined {
     return this.#newer.get(key) ?? this.#older.get(key)
   }

@@ -19,7 +19,9 @@ import { dirname, join } from 'node:path'
 import { isRecord } from '../../../protocol/base/plain-data.ts'
 import { type LogLine, UsageError } from '../../../src/index.ts'
 import { parseSavedObject } from '../../../src/json-lines/saved-json.ts'
+import { DuplicateDetector } from './duplicate-records.ts'
 import { syncName } from './fsync.ts'
+import { readTracks, writeTracks } from './saved-tracks.ts'
 import { type StoreCounts, type StoreHandlers, WriteFailures } from './write-failures.ts'
 
 /** A path. It is a Buffer if it is not valid UTF-8. */
@@ -55,6 +57,8 @@ export class LogArchive {
   readonly #handlers: StoreHandlers
   readonly #writeFailures: WriteFailures
   #file: File
+  /** The lines that add() has saved. A failure empties it, so that they can be saved again. */
+  #saved: DuplicateDetector
   /** Whether an fsync has failed since the last call of sync(). */
   #hasSyncFailed = false
 
@@ -64,6 +68,7 @@ export class LogArchive {
     this.#rotation = rotation
     this.#handlers = handlers
     this.#writeFailures = new WriteFailures(handlers)
+    this.#saved = new DuplicateDetector(readTracks(folder))
     try {
       makeFolder(folder)
       this.#file = begin(folder)
@@ -77,9 +82,16 @@ export class LogArchive {
     return this.#writeFailures.counts
   }
 
-  /** Writes lines. They are in the file when this returns, even if the process is killed then. */
+  /**
+   * Writes the lines that are new to the folder. They are in the file when this returns, even if
+   * the process is killed then.
+   */
   add(lines: readonly LogLine[]): void {
-    this.addTexts(lines.map((line) => JSON.stringify(line)))
+    const fresh = lines.filter((line) => !this.#saved.isRepeat(line))
+    if (fresh.length === 0) return
+    const { lost } = this.counts
+    this.addTexts(fresh.map((line) => JSON.stringify(line)))
+    if (this.counts.lost > lost) this.#saved = new DuplicateDetector()
   }
 
   /** Like add(), for lines that are already JSON, without a line feed. */
@@ -103,6 +115,9 @@ export class LogArchive {
 
   /** Closes the file, and deletes it if it is empty. */
   close(): void {
+    if (this.#saved.tracks.length > 0) this.#syncFile()
+    writeTracks(this.#folder, this.#saved.tracks)
+
     const { descriptor, path, bytes } = this.#file
     const isEmpty = bytes === 0 && isInPlace(this.#file)
     closeSync(descriptor)
@@ -118,6 +133,7 @@ export class LogArchive {
       file.syncedBytes = file.bytes
     } catch (error) {
       this.#hasSyncFailed = true
+      this.#saved = new DuplicateDetector()
       this.#writeFailures.fail(0, error as Error)
     }
   }

@@ -1,4 +1,5 @@
-// Recognizes the lines that nodes send again after saving has failed, and counts each record once.
+// Recognizes the lines that nodes send again after a failure or a restart of their collector, and
+// counts each record once.
 
 import type { LogLine } from '../../../src/index.ts'
 import { BoundedCache } from '../../shared/bounded-cache.ts'
@@ -18,6 +19,13 @@ interface Track {
   readonly gaps: Ranges
 }
 
+/** A track as plain data. */
+export interface SavedTrack {
+  readonly key: string
+  readonly records: readonly Range[]
+  readonly gaps: readonly Range[]
+}
+
 /** How many records of a node have arrived, and how many are missing. */
 interface Counts {
   records: number
@@ -28,6 +36,21 @@ interface Counts {
 export class DuplicateDetector {
   readonly #tracks = new BoundedCache<string, Track>(TRACKS_MAX)
   readonly #counts = new BoundedCache<string, Counts>(TRACKS_MAX)
+
+  /** @param saved the `tracks` of an earlier detector. */
+  constructor(saved: readonly SavedTrack[] = []) {
+    for (const { key, records, gaps } of saved) {
+      const track = this.#trackOf(key)
+      for (const range of records) track.records.add(range)
+      for (const range of gaps) track.gaps.add(range)
+    }
+  }
+
+  get tracks(): SavedTrack[] {
+    return this.#tracks
+      .entries()
+      .map(([key, { records, gaps }]) => ({ key, records: records.list(), gaps: gaps.list() }))
+  }
 
   /** Whether this line is a duplicate. Lines without an epoch never are. */
   isRepeat(line: LogLine): boolean {

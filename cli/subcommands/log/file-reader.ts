@@ -20,6 +20,7 @@ import { parseSavedObject } from '../../../src/json-lines/saved-json.ts'
 import { type Damage, readEntries } from '../../shared/ndjson-reader.ts'
 import { type FilePath, findFile, LINE_BYTES_MAX, numberOf, parseLine } from './archive.ts'
 import { isDatabase } from './database.ts'
+import { TRACKS_FILE } from './saved-tracks.ts'
 
 const FORMAT = { lineBytesMax: LINE_BYTES_MAX, beginning: '{"event":' }
 /** The events that `lyre log --json` writes about itself, between the records. */
@@ -70,6 +71,7 @@ export function filesOf(path: string, target?: string): FilePath[] {
   }
   if (!found.isDirectory()) return [path]
   const files = readdirSync(path, 'buffer')
+    .filter((name) => !String(name).startsWith(TRACKS_FILE))
     .sort(Buffer.compare)
     .map((name) => ({ file: pathOf(path, name), number: numberOf(String(name)) }))
     .filter(({ file, number }) => number !== undefined || hasContent(file))

@@ -9,6 +9,7 @@ import { LogDatabase } from './database.ts'
 import { readHistory, trackFailures } from './history-reader.ts'
 import { LogFormatter } from './log-formatter.ts'
 import { filterOf, type LogFilter } from './settings.ts'
+import { UnknownPeers } from './unknown-peers.ts'
 
 /** The flags of `lyre log query`. */
 interface QuerySettings extends LogFilter {
@@ -33,6 +34,7 @@ export function query(settings: QuerySettings, io: ProcessIo, path: string): Pro
     const failures = trackFailures(printError)
     const isWanted = filterOf(settings)
     const mismatches = new ClockMismatches(settings)
+    const unknownPeers = new UnknownPeers(settings)
 
     for await (const lines of readHistory(path, {
       bar,
@@ -43,6 +45,7 @@ export function query(settings: QuerySettings, io: ProcessIo, path: string): Pro
       for (const line of lines) {
         // Learn the name even from a hidden record, because other records may refer to this node.
         formatter.nameOf(line.node)
+        unknownPeers.add(line)
         if (!isWanted(line)) {
           mismatches.add(line)
           continue
@@ -57,6 +60,7 @@ export function query(settings: QuerySettings, io: ProcessIo, path: string): Pro
     }
 
     mismatches.report(warn)
+    unknownPeers.report(warn)
     return failures.code()
   })
 }

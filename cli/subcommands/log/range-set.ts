@@ -13,6 +13,13 @@ export class Ranges {
     return this.#edges.length / 2
   }
 
+  list(): Range[] {
+    return Array.from({ length: this.count }, (_, index) => {
+      const [from = 0, end = 0] = this.#edges.slice(2 * index, 2 * index + 2)
+      return [from, end]
+    })
+  }
+
   /**
    * Adds numbers.
    * @returns those that are new.

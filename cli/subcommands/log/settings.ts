@@ -126,7 +126,7 @@ function levelOf(level: string): number {
  * Whether `called` identifies the node. A node without a uuid also matches its hash, because that
  * is what the output shows.
  */
-function isNodeCalled(node: LogLine['node'], called: string): boolean {
+export function isNodeCalled(node: LogLine['node'], called: string): boolean {
   const hash = node.uuid === undefined ? node.hash?.toString(16).padStart(4, '0') : undefined
   return hash === called || node.stableId === called || matchesPeer(node, called)
 }

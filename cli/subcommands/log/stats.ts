@@ -16,6 +16,7 @@ import { readHistory, trackFailures } from './history-reader.ts'
 import { clockOf, idOf } from './log-formatter.ts'
 import { stableIdOf } from './restart-detection.ts'
 import { filterOf, type LogFilter } from './settings.ts'
+import { UnknownPeers } from './unknown-peers.ts'
 
 type RecordLine = Extract<LogLine, { event: 'record' }>
 
@@ -49,6 +50,7 @@ export function stats(settings: StatsSettings, io: ProcessIo, path: string): Pro
     const failures = trackFailures(printError)
     const isWanted = filterOf(settings)
     const mismatches = new ClockMismatches(settings)
+    const unknownPeers = new UnknownPeers(settings)
 
     const nodes = new Map<string, NodeStats>()
     const stableIds = new BoundedCache<string, string>(NODES_MAX)
@@ -67,6 +69,7 @@ export function stats(settings: StatsSettings, io: ProcessIo, path: string): Pro
         // contain it.
         const stableId = stableIdOf(line)
         if (stableId !== undefined) stableIds.set(id, stableId)
+        unknownPeers.add(line)
         if (!isWanted(line)) {
           mismatches.add(line)
           continue
@@ -88,6 +91,7 @@ export function stats(settings: StatsSettings, io: ProcessIo, path: string): Pro
     }
 
     mismatches.report(warn)
+    unknownPeers.report(warn)
     const all = mergeRuns(nodes.values(), stableIds)
     // JSON lists the nodes in the order of their first records, and programs may rely on that.
     printJson({ reply: 'stats', nodes: all.map((node) => node.toJson()) })

@@ -50,6 +50,16 @@ async function textsOf(path: string): Promise<{ texts: string[]; unreadable: num
   return { texts, unreadable: reading.unreadable }
 }
 
+t.test('a folder has each record once, also after a restart of its collector', async (t) => {
+  const folder = newFolder(t)
+  for (const sequences of [[1, 2, 2], [1, 2, 3], [], [2, 3, 4]]) {
+    const { archive } = archiveIn(t, folder)
+    archive.add(sequences.map((sequence) => recordLine(sequence)))
+    archive.close()
+  }
+  t.same(await textsOf(folder), { texts: ['1', '2', '3', '4'], unreadable: 0 })
+})
+
 t.test('added records are in the file at once, one a line', async (t) => {
   const folder = join(newFolder(t), 'a', 'b')
   const { archive } = archiveIn(t, folder)

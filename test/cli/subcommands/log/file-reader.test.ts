@@ -114,3 +114,15 @@ t.test('the output of lyre log --json is a log, and says if it lacks records', a
   const overrun = { event: 'overrun', count: 7 }
   t.match(await show(recordLine(1), overrun), { code: 1, errors: /lacks 7 records/ })
 })
+
+t.test('a --peer that matches no node is named, with the nodes of the files', async (t) => {
+  const folder = folderOf(t, {})
+  for (const subcommand of ['show', 'stats']) {
+    const flags = ['--peer', 'kitchen', '--peer', 'oven']
+    const { code, errors } = await lyre(['log', subcommand, folder, ...flags])
+    t.same(
+      [code, errors.match(/--peer .*/g)],
+      [0, ['--peer oven matches no node in these logs. They have kitchen']],
+    )
+  }
+})
