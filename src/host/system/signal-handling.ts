@@ -54,6 +54,7 @@ export async function startAsProgram(
   }
 
   let stopped: Promise<void> | undefined
+  let exit = (): void => own.exit()
   // A handler from once() that comes before ours is already gone when ours runs.
   const handled = SIGNALS.filter((signal) => own.listenerCount(signal) > 0)
   const hasHandler = (signal: Signal): boolean =>
@@ -63,8 +64,8 @@ export async function startAsProgram(
     const isDev = own === process && 'LYRE_DEV_NETWORK' in process.env
     const exitMs = isDev && !hasHandler('SIGTERM') ? DEV_EXIT_MS : EXIT_MS
     const isCuttingOff = hasHandler(signal)
-    const exit = (): void => {
-      if (isCuttingOff) console.error(describeCutOff(node.name, signal, exitMs))
+    exit = () => {
+      if (isCuttingOff) console.error(describeCutOff(node.name, signal))
       own.exit()
     }
 
@@ -94,11 +95,11 @@ export async function startAsProgram(
     unlisten()
     if (stopped === undefined) throw error
   }
-  if (stopped !== undefined) await stopped.then(() => own.exit())
+  if (stopped !== undefined) await stopped.then(exit)
 }
 
-function describeCutOff(name: string, signal: Signal, ms: number): string {
-  return `${name}: Lyre ends the process ${ms / 1_000} s after ${signal}, although the program has its own handler, which may not have finished. To let the program decide, pass handleSignals: false to startLyre(), and call lyre.stop() in that handler`
+function describeCutOff(name: string, signal: Signal): string {
+  return `${name}: Lyre ends the process after ${signal}, although the program has its own handler, which may not have finished. To let the program decide, pass handleSignals: false to startLyre(), and call lyre.stop() in that handler`
 }
 
 /** The processes that have got a signal. */

@@ -101,7 +101,7 @@ t.test('Lyre says when it ends a process that has its own handler of the signal'
     )
     return lines
   }
-  t.match(await printedAfter('SIGTERM'), [/2 s after SIGTERM.*handleSignals: false/])
+  t.match(await printedAfter('SIGTERM'), [/ends the process after SIGTERM.*handleSignals: false/])
   t.same(await printedAfter('SIGINT'), [])
 })
 
