@@ -7,13 +7,14 @@ import { groupOfChannel, LOG_CHANNEL } from '../../protocol/channels/channels.ts
 import { Harmony } from '../../protocol/peers/harmony.ts'
 import { channelOfAcknowledgement, STATUS_CHANNEL } from '../../protocol/status/status.ts'
 import { EVERY_KEY } from '../../protocol/values/subscriptions.ts'
-import { captureSite } from '../base/call-site.ts'
+import { type CallSite, captureSite } from '../base/call-site.ts'
 import { setInternals } from '../base/internals.ts'
 import { framesOf } from '../base/message-content.ts'
 import type { SocketNode, WithSocketNode } from '../base/socket-node.ts'
 import type { WithTick } from '../base/tick-loops.ts'
 import { warnOfUnknownOptions } from '../base/unknown-options.ts'
 import { checkTimeout, Waiters } from '../base/waiters.ts'
+import { listNames } from '../base/wording.ts'
 import { noteRead } from '../base/work-observer.ts'
 import type { Host } from '../host/host.ts'
 import { Channels } from './channels/channels.ts'
@@ -30,14 +31,16 @@ import { Rights } from './devices/rights.ts'
 import { Dispatcher } from './dispatcher.ts'
 import { Driver } from './driver.ts'
 import type { Shutdown, WithShutdown } from './lifecycle/shutdown.ts'
+import type { DeliveryLimits } from './lifecycle/stop-participant.ts'
 import type { WithLists } from './list-queries.ts'
 import { Lists } from './list-queries.ts'
 import type { WithLogExchange } from './log/log-channel.ts'
 import { LogExchange } from './log/log-channel.ts'
 import { ChangedBuffers } from './mistakes/changed-buffers.ts'
 import { EarlyShouts } from './mistakes/early-shouts.ts'
-import { Mistakes, type WithMistakes } from './mistakes/mistakes.ts'
+import { isOwnCall, Mistakes, type WithMistakes } from './mistakes/mistakes.ts'
 import { UnreadValues } from './mistakes/unread-values.ts'
+import { deliverWork, warnOfUnsentMessages } from './mistakes/unsent-work.ts'
 import { repeat } from './periodic-loop.ts'
 import type { PublicNode } from './public-node.ts'
 import type { WithListeners } from './reporting/library-listeners.ts'
@@ -59,7 +62,7 @@ import { VolatileFolders } from './status/volatile-folders.ts'
 import { awaitStart, awaitSync } from './sync-waits.ts'
 import type { WithValues } from './values/hidden-subscriptions.ts'
 import { OWN_CHANGE } from './values/own-value-listeners.ts'
-import { LIBRARY_PREFIX, Values } from './values/values.ts'
+import { LIBRARY_PREFIX, VALUES_CHANNEL, Values } from './values/values.ts'
 
 /**
  * The internals of one node. Libraries and features reach them with internalsOf(), each through its
@@ -109,6 +112,8 @@ export class NodeAssembly
   readonly mistakes: Mistakes
   readonly changedBuffers: ChangedBuffers
   readonly earlyShouts: EarlyShouts
+  /** Where the program has first set a value. Noting each line would take longer than set(). */
+  firstSetSite: CallSite | undefined
   readonly metricSources = new Set<MetricSource>()
 
   // Features that depend on options.
@@ -170,7 +175,8 @@ export class NodeAssembly
       mistakes: this.mistakes,
       now: () => host.clock.now(),
       isSearching: () => lyre.isSearching(),
-      hasMember: (group) => this.harmony.peerCount(group) > 0,
+      hasMember: (group) =>
+        this.harmony.peerCount(group) > 0 || this.harmony.peer(group) !== undefined,
     })
     if (settings.want === undefined) {
       this.#unreadValues = new UnreadValues(this.mistakes, captureSite(lyre.constructor))
@@ -213,6 +219,7 @@ export class NodeAssembly
     })
     this.shutdown = this.driver.shutdown
     this.shutdown.join(this.earlyShouts)
+    this.shutdown.join({ deliver: (limits) => this.#deliverValues(limits) })
     this.commands = new Commands(this)
     this.metricSources.add(this.driver.status.samples)
     this.statusReporter = this.#createStatusReporter()
@@ -234,6 +241,7 @@ export class NodeAssembly
       whisper: (uuid, frames, signal, method) =>
         this.commands.whisper(uuid, frames, signal, method),
       shout: (group, frames, method) => this.commands.shout(group, frames, method),
+      earlyShouts: this.earlyShouts,
       join: (group) => this.commands.join(group),
       leave: (group) => this.commands.leave(group),
       peer: (uuid) => this.harmony.peer(uuid),
@@ -255,7 +263,6 @@ export class NodeAssembly
       rights: this.rights,
       self: this.#lyre,
       channel: (name) => this.#lyre.channel(name),
-      awaitsOpening: (name) => this.openChannels().awaitsOpening(name),
       join: (group) => this.commands.join(group),
       leave: (group) => this.commands.leave(group),
       peerGroups: () => this.harmony.peerGroups(),
@@ -357,11 +364,26 @@ export class NodeAssembly
         this.earlyShouts.poll()
       },
       changedBuffers: this.changedBuffers,
+      handleUnsent: () => warnOfUnsentMessages(this.#lyre, this.changedBuffers.lastSite),
       problemsChanged: (changes) => {
         this.statusReporter.handleChange()
         for (const change of changes) events.emitToHandlers(change)
       },
     })
+  }
+
+  /** A young node does not know its peers yet, and a new peer opens the channel a moment later. */
+  #deliverValues(limits: DeliveryLimits): Promise<void> | undefined {
+    const { firstSetSite, channels, values } = this
+    const isYoung = this.harmony.isSearching(this.host.clock.now())
+    if (firstSetSite === undefined || !(isYoung || channels?.awaitsOpening(VALUES_CHANNEL)))
+      return undefined
+
+    const keys = values?.own().flatMap(({ key }) => (key.startsWith(LIBRARY_PREFIX) ? [] : key))
+    if (!keys?.length) return undefined
+    const what = `the value of ${listNames(keys)}`
+    const site = isOwnCall(firstSetSite) ? undefined : firstSetSite
+    return deliverWork(this.#lyre, { channel: VALUES_CHANNEL, what, site }, limits)
   }
 
   #createLogExchange(): LogExchange {

@@ -57,6 +57,8 @@ export interface DriverHandlers {
   /** The node has checked its timeouts. It does so at least once a second while it has peers. */
   readonly checked: () => void
   readonly changedBuffers: ChangedBuffers
+  /** A stop has dropped messages. */
+  readonly handleUnsent: () => void
 }
 
 /** Bytes that may wait in the operating system for one peer: enough to keep a fast network busy. */
@@ -135,6 +137,7 @@ export class Driver {
       run: () => this.run(),
       finishLog: () => this.#parts.log.finish(),
       warn: (text) => this.#warn({ type: 'warning', code: 'stop-hook-failed', text, causes: [] }),
+      handleUnsent: handlers.handleUnsent,
     })
   }
 

@@ -42,7 +42,10 @@ import type { Driver } from './driver.ts'
 import { LINGER_MS } from './lifecycle/shutdown.ts'
 import type { StopHook } from './lifecycle/stop-participant.ts'
 import type { FindOptions, Found, List } from './list-queries.ts'
+import { recordedLevelOf } from './log/foreign-levels.ts'
+import { readLogArguments } from './log/log-arguments.ts'
 import { warnOfDates } from './mistakes/dates.ts'
+import { warnOfWildcard } from './mistakes/group-wildcards.ts'
 import type { LyreLimits, LyreOptions } from './options.ts'
 import { type Round, repeat } from './periodic-loop.ts'
 import type { LyreEvents } from './reporting/events.ts'
@@ -67,7 +70,7 @@ import { VolatileFolders } from './status/volatile-folders.ts'
 import { awaitStart } from './sync-waits.ts'
 import { checkSubscriptions } from './values/own-subscriptions.ts'
 import type { OwnValue, ValueOptions } from './values/values.ts'
-import { VALUES_CHANNEL } from './values/values.ts'
+import { LIBRARY_PREFIX, VALUES_CHANNEL } from './values/values.ts'
 
 type Handler<Type extends keyof LyreEvents> = EventEmitter.EventListener<LyreEvents, Type>
 
@@ -274,6 +277,9 @@ export class Lyre extends EventEmitter<LyreEvents> {
     } finally {
       this.#node.waiters.settle()
     }
+
+    const reporting = this.#driver.log.reportEarlyCrash(this.#node.waiters, signal)
+    if (reporting !== undefined) await this.#events.holdUntil(reporting)
     if (!signal?.aborted) return
     await this.stop()
     signal.throwIfAborted()
@@ -299,6 +305,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
     const signal = checkSignal(options.signal ?? undefined)
     if (!(lingerMs >= 0))
       throw new UsageError(`lingerMs has to be a number from 0, not ${lingerMs}`)
+    this.#events.release()
     const startCount = this.#driver.startCount
     const work = this.#driver.shutdown.finishWork(options.lingerMs)
     const stopped = this.#driver.stop({ lingerMs, signal }, work)
@@ -395,6 +402,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
     checkGroup(group)
     const name = channelOfGroup(group)
     if (name !== undefined) throw new UsageError(`${group} is a channel: use channel('${name}')`)
+    warnOfWildcard(this.#node.mistakes, group, this.join)
     return this.#commands.join(group)
   }
 
@@ -424,8 +432,12 @@ export class Lyre extends EventEmitter<LyreEvents> {
     const frames = framesOf(content, this.#node.settings.limits)
     const wrapped = this.#node.channels?.wrap(uuid, frames) ?? frames
     const count = this.#commands.whisper(uuid, wrapped, undefined, this.whisper)
+    if (count > 0) return count
+
     // Checking the digits takes as long as all the rest, so it is only done for an unknown uuid.
-    return count > 0 || isUuid(uuid) ? count : this.whisper(peerNamed(this.peers(), uuid), content)
+    if (!isUuid(uuid)) return this.whisper(peerNamed(this.peers(), uuid), content)
+    if (typeof peer === 'string') this.#node.earlyShouts.handleUnheard(uuid, this.whisper)
+    return 0
   }
 
   /**
@@ -464,6 +476,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
     const { earlyShouts } = this.#node
     if (count === 0) {
       checkGroup(group)
+      warnOfWildcard(this.#node.mistakes, group, this.shout)
       earlyShouts.handleUnheard(group, this.shout)
     } else earlyShouts.handleHeard(group)
     return count
@@ -492,6 +505,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
     warnOfUnknownOptions(this, 'set()', options, { group: true, keepMs: true, ageMs: true })
     const dates: Path[] | undefined = typeof value === 'object' ? [] : undefined
     this.#node.openValues().set(key, value, options, dates)
+    if (!key.startsWith(LIBRARY_PREFIX)) this.#node.firstSetSite ??= captureSite(this.set)
     this.#node.hooks?.handleAction({ type: 'value', key, value })
     if (dates?.length) warnOfDates(this, `the value of ${key}`, dates)
   }
@@ -826,11 +840,20 @@ export class Lyre extends EventEmitter<LyreEvents> {
   /**
    * Logs a text for the collectors on the network, if {@link Lyre.logLevel} includes `level`.
    * Before start() and after stop(), records are kept and sent after the next start().
+   * It never throws: it also takes an `Error` or any other value as the text, and levels such as
+   * `warn`.
    * @param fields an object, which may hold errors. Above 16,384 bytes of JSON, the largest fields
    *   are shortened.
-   * @throws UsageError if an argument has the wrong type.
    */
-  log(level: LogLevel, text: string, fields?: LogFields): void {
+  log(level: LogLevel, text: string, fields?: LogFields): void
+  log(level: string, ...values: unknown[]): void
+  log(given: unknown, ...values: unknown[]): void {
+    const { level: known, text, fields } = readLogArguments(given, values)
+    const level = known ?? recordedLevelOf(this)
+    if (known === undefined) {
+      const advice = `log() got no known level, and logs the record as ${level}: pass error, warning, info or debug first`
+      this.#node.mistakes.warnOfCall('level-unknown', advice, this.log)
+    }
     this.#driver.log.logText(level, text, fields)
     if (level === 'error' || level === 'warning') noteLogged(text, fields)
   }

@@ -78,3 +78,24 @@ t.test('a program without a state folder is warned of an exception after stop()'
   await job.exited
   t.match(job.errors, /^log-unsent$/m)
 })
+
+t.test('a program that crashes at each start reaches the collector (log.md 8.5)', async (t) => {
+  const { collector, lines, run } = await create(t)
+  await collector.start()
+  const options = { state: t.testdir() }
+  const crash = (text) => `lyre.start().then(() => { throw new Error('${text}') })`
+  for (const text of ['first', 'second']) await run(crash(text), options).exited
+  await eventually('the crash', () => lines.some(({ text }) => /first/.test(text)))
+
+  const mended = run("lyre.start().then(() => lyre.on('enter', () => lyre.stop()))", options)
+  t.equal(await mended.exited, 0, 'the program gets the events of the wait')
+  await eventually('the other crash', () => lines.some(({ text }) => /second/.test(text)))
+})
+
+t.test('a node that ends before it has searched does not say that a collector lacks', async (t) => {
+  const { run } = await create(t)
+  const job = run(`lyre.on('warning', ({ text }) => console.error(text))
+    lyre.start().then(() => { throw new Error('early') })`)
+  await job.exited
+  t.match(job.errors, /reached no collector in time: set the option state/)
+})

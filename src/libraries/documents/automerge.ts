@@ -164,6 +164,8 @@ export class LyreNetworkAdapter
       exit: (uuid) => this.#exit(uuid),
       message: (uuid, head, body) => this.#read(uuid, head, body),
       stopping: (signal) => this.#waitForRepo(signal),
+      // A Repo shows its documents only to peers, so each one counts.
+      hasContent: () => this.#isConnected,
     })
   }
 

@@ -14,8 +14,14 @@ import type { Synced } from '../../../protocol/peers/member-sync.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import {
   awaitAnswers,
+  type CallSite,
   type Channel,
+  captureSite,
+  type DeliveryLimits,
+  deliverWork,
   type Lyre,
+  onAbort,
+  pause,
   perNode,
   Scope,
   type SlowPeers,
@@ -35,6 +41,8 @@ export interface DocumentChannelHandlers {
   free?(uuid: Uuid): void
   /** The node is about to stop, and waits for the promise until `signal` is aborted. */
   stopping?(signal: AbortSignal): Promise<void>
+  /** Whether a peer that enters now may get anything. */
+  hasContent(): boolean
 }
 
 const PART_BYTES = 16_384
@@ -119,9 +127,13 @@ export class DocumentChannel {
     })
     channel.on('message', ({ peer, content }) => this.#read(peer, content))
 
-    scope.beforeStop(async ({ signal }) => {
-      await this.#handlers?.stopping?.(signal)
-      await this.sent()
+    const site = captureSite()
+    scope.beforeStop(({ signal }) => this.#finish(signal))
+    scope.joinStop({
+      deliver: (limits) =>
+        lyre.isSearching() && this.#handlers?.hasContent()
+          ? this.#deliver(site, limits)
+          : undefined,
     })
   }
 
@@ -203,6 +215,28 @@ export class DocumentChannel {
       void this.sent().then(() => scope.close())
     } else scope.close()
     for (const uuid of peers) handlers.exit(uuid)
+  }
+
+  async #finish(signal: AbortSignal): Promise<void> {
+    await this.#handlers?.stopping?.(signal)
+    await this.sent()
+  }
+
+  /** Meets the peers of a young node, and gives them the rest of the time for the content. */
+  async #deliver(site: CallSite, limits: DeliveryLimits): Promise<void> {
+    const { lyre } = this.#scope
+    const { name } = this.#channel
+    const endAt = lyre.clock.now() + limits.timeoutMs
+    await deliverWork(lyre, { channel: name, what: `the document ${name}`, site }, limits)
+    if (limits.signal?.aborted) return
+
+    const ending = new AbortController()
+    const { signal } = ending
+    const unlisten = onAbort(limits.signal, () => ending.abort())
+    const leftMs = Math.max(0, endAt - lyre.clock.now())
+    await Promise.race([this.#finish(signal), pause(lyre.clock, leftMs, signal)])
+    unlisten()
+    ending.abort()
   }
 
   #write(uuid: Uuid, traffic: Traffic): void {

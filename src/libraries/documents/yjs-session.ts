@@ -124,6 +124,7 @@ export class YjsSession {
       // An empty body is malformed, but it ends the wait for an answer.
       dropped: (uuid, head) => this.#read(uuid, head, new Uint8Array()),
       free: (uuid) => this.#catchUp(uuid),
+      hasContent: () => shared.doc.store.clients.size > 0,
       stopping: async (signal) => {
         while (!signal.aborted && this.#sendLacking()) await this.#channel.sent()
       },

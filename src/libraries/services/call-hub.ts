@@ -23,6 +23,7 @@ import {
   type Lyre,
   listsOf,
   type MetricSource,
+  meetChannel,
   perNode,
   type ResettableTimer,
   Scope,
@@ -158,6 +159,9 @@ export class Hub {
         const peers = this.#channel.peers().map(({ uuid }) => uuid)
         return this.#finishing.wait(this.#callee.beginStop(peers))
       },
+      // A call without an answer is rejected at the stop, so it needs no warning.
+      deliver: (limits) =>
+        this.#caller.openCount > 0 ? meetChannel(lyre, CALLS_CHANNEL, limits) : undefined,
     })
     scope.on(lyre, 'stop', () => {
       this.#caller.handleStop()

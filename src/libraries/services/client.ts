@@ -12,6 +12,7 @@ import {
   type List,
   type Lyre,
   listsOf,
+  mistakesOf,
   Scope,
   type Subscription,
   subscription,
@@ -96,6 +97,10 @@ export function use<Methods extends object>(
   const name = typeof peer === 'string' ? peer : undefined
   if (peer !== undefined && !isUuid(uuid) && (name ?? '') === '') {
     throw new UsageError(`peer has to be a peer, its uuid or its name, not ${String(peer)}`)
+  }
+  if (peer === undefined && 'peer' in options) {
+    const text = `the option peer of use() is undefined, so calls of ${service?.name} run on any peer that serves it: pass the name or uuid of the peer, or leave the option out`
+    mistakesOf(lyre).warnOfCall('peer-undefined', text, use)
   }
 
   const remote = createRemote(

@@ -78,6 +78,11 @@ export function methodsOf({ service, handlers }: ServedService): string[] {
   return [...names].filter((name) => handlerOf(handlers, name) !== undefined).sort()
 }
 
+/** Whether peers could call the methods of an EventEmitter, of Node.js or of a package. */
+export function isEmitter(handlers: object): boolean {
+  return ['emit', 'on', 'removeListener'].every((name) => handlerOf(handlers, name) !== undefined)
+}
+
 /** The handler of a method, whose name may come from a peer. */
 export function handlerOf(handlers: object, method: string): AnyHandler | undefined {
   // Every object has methods such as toString(), which are not for peers.

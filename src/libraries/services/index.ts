@@ -4,8 +4,9 @@
  */
 
 import { createAsyncStore } from '../../host/system/async-store.ts'
-import { copyOptions, type Lyre, UsageError, warnOfUnknownOptions } from '../kit.ts'
+import { copyOptions, type Lyre, mistakesOf, UsageError, warnOfUnknownOptions } from '../kit.ts'
 import type { CallContext, ContextStore, ServeOptions } from './handlers.ts'
+import { isEmitter } from './handlers.ts'
 import { type Handlers, type Implementation, type Serving, startServing } from './serve.ts'
 import type { AnyService, Service, ServiceDefinition } from './service.ts'
 
@@ -87,7 +88,12 @@ export function serve(
 ): Serving {
   warnOfUnknownOptions(lyre, 'serve()', options, { onError: true })
   const { onError } = copyOptions(options, { onError: true })
-  return startServing(lyre, { service, handlers, onError, contexts })
+  const serving = startServing(lyre, { service, handlers, onError, contexts })
+  if (isEmitter(handlers)) {
+    const text = `the service ${service.name} is an EventEmitter, so each peer can call its emit() and removeAllListeners(): serve an object with only the methods that peers need`
+    mistakesOf(lyre).warnOfCall('emitter-served', text, serve)
+  }
+  return serving
 }
 
 /**

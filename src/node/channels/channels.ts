@@ -14,6 +14,7 @@ import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import type { Frames } from '../../../protocol/zre/zre.ts'
 import type { Content } from '../../base/message-content.ts'
 import { UsageError } from '../../errors.ts'
+import type { EarlyShouts } from '../mistakes/early-shouts.ts'
 import type { LyreEvent } from '../reporting/events.ts'
 import { Channel, type Withdrawal } from './channel.ts'
 
@@ -27,6 +28,7 @@ export interface ChannelsNode {
   frames(content: Content): Frames
   whisper(uuid: Uuid, frames: Frames, signal?: Withdrawal, method?: unknown): number
   shout(group: string, frames: Frames, method?: unknown): number
+  readonly earlyShouts: Pick<EarlyShouts, 'handleHeard' | 'handleUnheard'>
   join(group: string): void
   leave(group: string): void
   peer(uuid: Uuid): Peer | undefined
@@ -94,7 +96,7 @@ export class Channels {
 
     const group = groupOfChannel(name)
     const prefix = encodeMark({ type: 'message', name })
-    // Only the buffers of a program are watched for changes.
+    // Only the messages of a program are watched for its mistakes.
     const methods = name.startsWith('lyre/') ? undefined : Channel.prototype
     const channel = new Channel(name, {
       send: (uuid, content, signal) => {
@@ -107,6 +109,8 @@ export class Channels {
       shout: (content) => {
         const frames = this.#node.frames(content)
         const count = this.#book.members(name).length
+        if (count > 0) this.#node.earlyShouts.handleHeard(group)
+        else if (methods) this.#node.earlyShouts.handleUnheard(group, methods.shout)
         return count === 0 ? 0 : Math.min(count, this.#node.shout(group, frames, methods?.shout))
       },
       peers: () => this.#book.members(name).flatMap((uuid) => this.#node.peer(uuid) ?? []),

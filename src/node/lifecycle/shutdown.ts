@@ -30,11 +30,13 @@ interface StoppingNode {
    */
   finishLog(): (() => boolean) | undefined
   warn(text: string): void
+  /** The time is over, and messages have not left. */
+  handleUnsent(): void
 }
 
 /** The actions that a stop performs on the objects of the current run. */
 interface Ending {
-  readonly mesh: { stop(lingerMs: number): Promise<void>; abort(): void }
+  readonly mesh: { stop(lingerMs: number): Promise<boolean>; abort(): void }
   /** The goodbye begins. */
   leave(): void
   closeTimer(): void
@@ -130,17 +132,17 @@ export class Shutdown {
     const leftMs = (): number => lingerMs - (now() - beganAt)
     const partMs = (ms: number): number => Math.max(ms, Math.min(lingerMs / 10, PART_LINGER_MS))
 
-    let timeoutMs = lingerMs * READ_SHARE
-    const sending = this.#flush({ signal, timeoutMs })
-    if (sending !== undefined) {
-      // Ask non-Lyre peers for their confirmations now, because a hook may use up all the time.
+    const readMs = (): number => Math.max(0, leftMs() - lingerMs * (1 - READ_SHARE))
+    for (const step of [this.#flush, this.#deliver]) {
+      const waiting = step.call(this, { signal, timeoutMs: readMs() })
+      if (waiting === undefined) continue
+      // Ask non-Lyre peers for their confirmations now, because this step may use up all the time.
       harmony.askForeign()
       run()
-      await sending
-      timeoutMs = Math.max(0, timeoutMs - (now() - beganAt))
+      await waiting
     }
 
-    await this.#letRead({ signal, timeoutMs })
+    await this.#letRead({ signal, timeoutMs: readMs() })
     if (leftMs() > LINGER_MS) await this.#letConfirm({ signal, timeoutMs: leftMs() - LINGER_MS })
     // Collectors get the last records even if a peer used up all the time.
     const logging = this.#letLog({
@@ -149,6 +151,7 @@ export class Shutdown {
     })
     if (logging !== undefined) await logging
 
+    const isAwaited = harmony.awaited
     ending.leave()
     const goodbyes = [...this.#participants].map((participant) => participant.leave?.())
     harmony.stop()
@@ -161,7 +164,9 @@ export class Shutdown {
       for (const participant of this.#participants) participant.abort?.()
     }
     signal?.addEventListener('abort', abort)
-    await Promise.all([...goodbyes, mesh.stop(signal?.aborted ? 0 : Math.max(0, leftMs()))])
+    const closing = mesh.stop(signal?.aborted ? 0 : Math.max(0, leftMs()))
+    const [isWritten] = await Promise.all([closing, ...goodbyes])
+    if ((isAwaited || !isWritten) && lingerMs > 0 && !signal?.aborted) this.#node.handleUnsent()
 
     harmony.finish()
     run()
@@ -291,6 +296,15 @@ export class Shutdown {
       if (timeoutMs > 0 && !signal?.aborted) this.#node.warn(haveHooksEnded() ? LATE_ROUND : LATE)
       patience.abort(reason)
     }
+  }
+
+  /** A caller that allows no time expects losses. */
+  #deliver({ signal, timeoutMs }: WaitLimits): Promise<unknown> | undefined {
+    if (timeoutMs === 0 || signal?.aborted) return undefined
+    const waits = [...this.#participants].flatMap(
+      (one) => one.deliver?.({ signal, timeoutMs }) ?? [],
+    )
+    return waits.length === 0 ? undefined : Promise.all(waits)
   }
 
   /** @returns a function that says whether all promises have resolved. */

@@ -7,6 +7,12 @@
  */
 export type StopHook = (context: { readonly signal: AbortSignal }) => unknown
 
+/** How long a stop waits for the delivery of work. */
+export interface DeliveryLimits {
+  readonly signal: AbortSignal | undefined
+  readonly timeoutMs: number
+}
+
 /**
  * The steps of a stop, in their order. All are optional. A step that returns a promise is awaited,
  * but only for its share of the time.
@@ -30,6 +36,12 @@ export interface StopParticipant {
   readonly flush?: StopHook
   /** Whether `flush` closes what a running request may use, and so lets requests finish first. */
   readonly servesRequests?: boolean
+  /**
+   * Waits until peers have the work that the program has handed over, within `timeoutMs`, and warns
+   * of what is left. It never rejects.
+   * @returns undefined if nothing is pending.
+   */
+  deliver?(limits: DeliveryLimits): Promise<unknown> | undefined
   /** The node is about to say goodbye. Connections to peers still work. */
   leave?(): void | Promise<void>
   /** The connections to peers are closed. The last participant stops first. */

@@ -4,7 +4,6 @@
 // Spec: log.md.
 
 import { isUuid, type Uuid } from '../../../protocol/base/bytes.ts'
-import { isNonArrayObject } from '../../../protocol/base/plain-data.ts'
 import { NEVER } from '../../../protocol/base/time.ts'
 import {
   LOG_EVENTS,
@@ -16,12 +15,13 @@ import {
 } from '../../../protocol/log/log.ts'
 import { LOG_CHANNEL_HEADER } from '../../../protocol/log/log-batches.ts'
 import type { PeerEvent, Trace } from '../../../protocol/peers/effects.ts'
-import { UsageError } from '../../errors.ts'
+import type { Waiters } from '../../base/waiters.ts'
 import type { Host, ProcessEnd } from '../../host/host.ts'
 import type { Whereabouts } from '../lifecycle/node-addresses.ts'
 import type { AddressChange, Delay, NodePart, PeerChange } from '../lifecycle/node-part.ts'
 import type { WarningEvent } from '../reporting/warning-event.ts'
 import type { Membership } from '../security/membership.ts'
+import { messageOf } from './log-arguments.ts'
 import { LogOutlets, type OutletsNode } from './log-outputs.ts'
 import type { LogSenderDiagnostics } from './pub-socket-sender.ts'
 import { StreamBackpressure } from './stream-backpressure.ts'
@@ -136,8 +136,10 @@ const STATUS_INTERVAL_MS = 30_000
 /** After a longer delay, peers may have noticed the silence. */
 const LATE_MIN_MS = 1_000
 
-const UNSENT =
-  'the node has ended, and records in its log have reached no collector: run lyre log --save, or set the option state (--state), which keeps them for the next start'
+const UNSENT = 'the node has ended, and records in its log have reached no collector'
+const KEEP = 'set the option state (--state), which keeps them for the next start'
+/** How long a start waits for collectors after a crash. */
+const CRASH_REPORT_MS = 2_000
 
 const NOTHING: LogSenderDiagnostics = {
   records: 0,
@@ -194,7 +196,8 @@ export class EventLogger implements NodePart<{ readonly log: LogDiagnostics }> {
   #hasEnded = false
   /** Whether an error, or any record of the application, was logged since the last stop. */
   #hasImportant = false
-  #hasUnsent = false
+  /** Whether records have reached no collector, and whether the node knows that none runs. */
+  #unsent: { readonly lacksCollector: boolean } | undefined
   /** A field keeps this handler alive, because the host holds it only weakly. */
   readonly #endHandler = (end: ProcessEnd): void => this.#handleEnd(end)
 
@@ -227,6 +230,18 @@ export class EventLogger implements NodePart<{ readonly log: LogDiagnostics }> {
     this.#record('info', 'start', { text: endpoint, fields })
   }
 
+  /**
+   * Lets collectors get the crash of the last run, before the program can crash again (log.md 8.5).
+   * @returns a promise that never rejects, or undefined if there is nothing to wait for.
+   */
+  reportEarlyCrash(waiters: Waiters, signal: AbortSignal | undefined): Promise<void> | undefined {
+    const isReported = this.#outlets?.watchEarlyCrash()
+    if (isReported === undefined) return undefined
+    const unwatch = (): void => this.#outlets?.unwatch()
+    const condition = { poll: () => isReported() || undefined, late: () => '' }
+    return waiters.wait({ signal, timeoutMs: CRASH_REPORT_MS }, condition).then(unwatch, unwatch)
+  }
+
   /** Logs why the start failed. The record is kept, and sent after the next start. */
   handleFailure(error: unknown): void {
     if (!this.#isWanted('error', 'start')) return
@@ -255,7 +270,7 @@ export class EventLogger implements NodePart<{ readonly log: LogDiagnostics }> {
   }
 
   leave(): void {
-    this.#hasUnsent = this.#outlets?.hasUnsent({ isFlushed: false }) === true
+    this.#noteUnsent({ isFlushed: false })
     this.#outlets?.flush()
   }
 
@@ -275,21 +290,8 @@ export class EventLogger implements NodePart<{ readonly log: LogDiagnostics }> {
     this.#outlets?.sender.abort()
   }
 
-  /**
-   * Records a text of the application.
-   * @throws UsageError if an argument has the wrong type.
-   */
+  /** Records a text of the application. */
   logText(level: LogLevel, text: string, fields: LogFields | undefined): void {
-    if (!Object.hasOwn(LOG_LEVELS, level)) {
-      const levels = Object.keys(LOG_LEVELS).join(', ')
-      throw new UsageError(`a record has one of the levels ${levels}, not ${String(level)}`)
-    }
-    if (typeof text !== 'string') {
-      throw new UsageError(`a record has a string, not ${String(text)}`)
-    }
-    if (fields !== undefined && !isNonArrayObject(fields)) {
-      throw new UsageError('the fields of a record are an object of names and values')
-    }
     this.#record(level, 'text', { text, fields })
     if (!this.#hasEnded) return
     // The caller is an `exit` handler that runs after ours, so no later turn can send the record.
@@ -529,16 +531,24 @@ export class EventLogger implements NodePart<{ readonly log: LogDiagnostics }> {
   }
 
   #saveAtEnd(): void {
-    this.#hasUnsent = this.#outlets?.hasUnsent({ isFlushed: true }) === true
+    this.#noteUnsent({ isFlushed: true })
     this.#save()
+  }
+
+  #noteUnsent(how: { readonly isFlushed: boolean }): void {
+    const outlets = this.#outlets
+    this.#unsent = outlets?.hasUnsent(how) ? { lacksCollector: outlets.lacksCollector } : undefined
   }
 
   /** Saves undelivered records in the state folder, or warns the program that they are lost. */
   #save(): void {
-    const isLost = !this.#outlets?.save() && this.#hasUnsent && this.#hasImportant
+    const isLost = !this.#outlets?.save() && this.#unsent !== undefined && this.#hasImportant
     this.#hasImportant = false
     if (!isLost) return
-    this.#handlers.warn({ type: 'warning', code: 'log-unsent', text: UNSENT, causes: [] })
+    const text = this.#unsent?.lacksCollector
+      ? `${UNSENT}: run lyre log --save, or ${KEEP}`
+      : `${UNSENT} in time: ${KEEP}, or await stop() with a longer lingerMs`
+    this.#handlers.warn({ type: 'warning', code: 'log-unsent', text, causes: [] })
   }
 
   #recordTrace(trace: Trace): void {
@@ -575,18 +585,6 @@ export class EventLogger implements NodePart<{ readonly log: LogDiagnostics }> {
     const whom = peer && { uuid: peer.uuid, endpoint: peer.endpoint }
     const observation: Observation = { node, name, level, event, peer: whom, group, text, fields }
     this.#host.channels.publish(channel, observation)
-  }
-}
-
-/**
- * Converts a thrown value to text. A program can throw anything, even a value on which String()
- * throws.
- */
-function messageOf(error: unknown): string {
-  try {
-    return String(error)
-  } catch {
-    return 'a value that has no text'
   }
 }
 

@@ -9,6 +9,18 @@ const KEY = /^(?:(?:log[._]?)?level|lvl|@l)$/i
  */
 const SEVERITY_KEY = /^severity(?:_?text)?$/i
 
+/**
+ * Matches a level of winston in its text formats, such as `warn: ` or `[WARN]`, also after a
+ * timestamp or a label. Other names of levels, such as `config` and `log`, begin ordinary lines.
+ */
+const TEXT_LEVEL =
+  /^(?:(?:\d\S*|\[[^\]]*\]:?|[AP]M|[-|]) +){0,5}?\[?(emerg|alert|crit|error|warn|warning|notice|info|http|verbose|debug|silly) *(?:\]|:(?!\/))/i
+/** The same for the format prettyPrint(). */
+const INSPECTED_LEVEL = /^\{.* level: '(\w+)'/
+const HEAD_LENGTH = 200
+// biome-ignore lint/suspicious/noControlCharactersInRegex: colours begin with this character.
+const COLOUR = /\x1b\[[\d;]*m/g
+
 const WORDS: readonly (readonly [LogLevel, string])[] = [
   ['error', 'emergency emerg panic dpanic fatal ftl alert critical crit severe error err eror'],
   ['warning', 'warning warn wrn'],
@@ -73,6 +85,21 @@ export function levelOf(level: unknown): LogLevel | undefined {
   if (!/^\d+(\.\d+)?$/.test(word)) return levelOfName(word)
   const number = Number(word)
   return levelOfName(SYSLOG[number] ?? '') ?? NUMBERS.find(([from]) => number >= from)?.[1]
+}
+
+/** The level at the beginning of a line that is not JSON. */
+export function levelOfText(line: string): LogLevel | undefined {
+  const head = line.slice(0, HEAD_LENGTH).replace(COLOUR, '')
+  return levelOf((TEXT_LEVEL.exec(head) ?? INSPECTED_LEVEL.exec(head))?.[1])
+}
+
+/**
+ * The level for a record that has none: `info`, or the node's `logLevel` if that would filter out
+ * `info`.
+ */
+export function recordedLevelOf(lyre: object): LogLevel {
+  const { logLevel } = lyre as { readonly logLevel?: unknown }
+  return logLevel === 'error' || logLevel === 'warning' ? logLevel : 'info'
 }
 
 function levelOfName(name: string): LogLevel | undefined {

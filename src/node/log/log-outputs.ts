@@ -54,7 +54,8 @@ export class LogOutlets {
   /** Undefined unless the node is started. */
   #startedAt: number | undefined
   #isServing = false
-  #isFinishing = false
+  /** Whether a start or a stop waits for `isFlushed`. */
+  #isAwaited = false
   #isDeferred = false
 
   constructor(host: Host, options: LogSenderOptions, node: OutletsNode) {
@@ -92,6 +93,12 @@ export class LogOutlets {
     return !this.sender.hasCollector && (this.#isOff || isSent)
   }
 
+  /** Whether the node has searched long enough to know that no collector runs. */
+  get lacksCollector(): boolean {
+    const hasSearched = this.#host.clock.now() >= (this.#startedAt ?? NEVER) + SOUGHT_MS
+    return hasSearched && this.#courier.readerCount === 0
+  }
+
   /** See `LogCourier.hasUnseen()`. */
   hasUnsent({ isFlushed }: { readonly isFlushed: boolean }): boolean {
     if (this.#isOff || this.sender.hasCollector) return false
@@ -127,13 +134,13 @@ export class LogOutlets {
   handleTimeout(now: number): void {
     this.sender.handleTimeout(now)
     if (this.#startedAt === undefined) return
-    if (now >= this.#courier.pollTimeout() || this.#isFinishing) this.#send()
+    if (now >= this.#courier.pollTimeout() || this.#isAwaited) this.#send()
   }
 
   pollTimeout(): number {
     if (this.#startedAt === undefined) return NEVER
     const discoveryEndAt =
-      this.#isFinishing && this.#discoveryEndAt > this.#host.clock.now()
+      this.#isAwaited && this.#discoveryEndAt > this.#host.clock.now()
         ? this.#discoveryEndAt
         : NEVER
     return Math.min(
@@ -161,11 +168,28 @@ export class LogOutlets {
     }
   }
 
+  /**
+   * A program that has crashed at its start will probably do so again, before any collector has met
+   * it.
+   * @returns a test of whether the start has waited enough, or undefined if it need not wait.
+   */
+  watchEarlyCrash(): (() => boolean) | undefined {
+    if (!this.#unsentRecords?.hasEarlyCrash || this.isFlushed) return undefined
+    this.#isAwaited = true
+    this.#send()
+    return () => this.isFlushed
+  }
+
   /** The node is about to stop, and waits for `isFlushed`. */
   finish(): void {
-    this.#isFinishing = true
+    this.#isAwaited = true
     this.#courier.setStopping(true)
     this.#send()
+  }
+
+  /** The wait after watchEarlyCrash() has ended. */
+  unwatch(): void {
+    this.#isAwaited = false
   }
 
   /** Sends the new records now, because the process may end before its next turn. */
@@ -193,7 +217,7 @@ export class LogOutlets {
 
   async stop(lingerMs: number): Promise<void> {
     this.#startedAt = undefined
-    this.#isFinishing = false
+    this.#isAwaited = false
     this.#courier.setStopping(false)
     this.#node.problems.clear(this)
     await this.sender.stop(lingerMs)
@@ -247,7 +271,7 @@ export class LogOutlets {
     if (this.#startedAt === undefined) return
     if (!this.#isOff) this.#post(this.#courier.poll(this.sender.clock.read()))
     this.#node.sooner()
-    if (this.#isFinishing) this.#node.settle()
+    if (this.#isAwaited) this.#node.settle()
   }
 
   #post(messages: readonly PeerMessage[]): void {

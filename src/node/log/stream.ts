@@ -8,7 +8,15 @@ import { LOG_LEVELS, type LogFields, type LogLevel } from '../../../protocol/log
 import { warnOfUnknownOptions } from '../../base/unknown-options.ts'
 import { UsageError } from '../../errors.ts'
 import type { WarningNode } from '../reporting/warnings.ts'
-import { isLevelKey, isNameKey, isSeverityKey, levelKeyOf, levelOf } from './foreign-levels.ts'
+import {
+  isLevelKey,
+  isNameKey,
+  isSeverityKey,
+  levelKeyOf,
+  levelOf,
+  levelOfText,
+  recordedLevelOf,
+} from './foreign-levels.ts'
 import { JsonMembers } from './partial-json-parser.ts'
 import { StreamBackpressure } from './stream-backpressure.ts'
 
@@ -170,7 +178,7 @@ function membersOf(text: string, messageKey: string | undefined): JsonMembers {
 
 /**
  * A line that is not a JSON object is logged as plain text. Its level comes from those members that
- * can still be parsed.
+ * can still be parsed, or from its beginning.
  */
 function recordOf(line: Line, messageKey: string | undefined): ForeignRecord {
   const { text } = line
@@ -183,7 +191,8 @@ function recordOf(line: Line, messageKey: string | undefined): ForeignRecord {
   const readable = parts
     .filter((part) => parse(part) !== undefined)
     .map((part) => part.slice(1, -1))
-  return { level: recordOfJson(`{${readable}}`, messageKey)?.level, text, fields: {} }
+  const level = recordOfJson(`{${readable}}`, messageKey)?.level ?? levelOfText(text)
+  return { level, text, fields: {} }
 }
 
 /** @returns undefined if the line is no JSON object. */
@@ -243,15 +252,6 @@ function withQuotedNumbers(json: string): string {
     if (token === '"') isInString = !isInString
     return isInString || token === '"' ? token : `"${token}"`
   })
-}
-
-/**
- * The level for a line that has none: `info`, or the node's `logLevel` if that would filter out
- * `info`.
- */
-function recordedLevelOf(lyre: object): LogLevel {
-  const { logLevel } = lyre as { readonly logLevel?: unknown }
-  return logLevel === 'error' || logLevel === 'warning' ? logLevel : 'info'
 }
 
 /** Whether `lyre` is a real node. Programs may also pass any other object with a log() method. */

@@ -1,5 +1,8 @@
-// Notices a shout that reached nobody because the node was still searching for its peers.
+// Notices a message that reached nobody because the node was still searching for its peers. The
+// uuid of a whisper stands for a group with one member.
 
+import { isUuid } from '../../../protocol/base/bytes.ts'
+import { channelOfGroup } from '../../../protocol/channels/channels.ts'
 import { type CallSite, captureSite } from '../../base/call-site.ts'
 import type { StopParticipant } from '../lifecycle/stop-participant.ts'
 import { isOwnCall, type Mistakes } from './mistakes.ts'
@@ -93,7 +96,8 @@ export class EarlyShouts implements StopParticipant {
   #warn(group: string, { site }: EarlyShout): void {
     this.#unheard.delete(group)
     if (isOwnCall(site)) return
-    const text = `a shout to ${group} reached nobody, because this node was still searching for its peers: await lyre.synced() before the first shout`
+    const kind = isUuid(group) ? 'whisper' : 'shout'
+    const text = `a ${kind} to ${channelOfGroup(group) ?? group} reached nobody, because this node was still searching for its peers: await lyre.synced() before the first ${kind}`
     this.#node.mistakes.warn('shout-early', text, site)
   }
 }

@@ -1,6 +1,6 @@
 // Warns a program of a trap that it has run into: once, with its line, and also without a listener.
 
-import type { CallSite } from '../../base/call-site.ts'
+import { type CallSite, captureSite } from '../../base/call-site.ts'
 import { internalsOf } from '../../base/internals.ts'
 import { framesOf, isOfLyre, userPlaceOf } from '../../base/stack-frames.ts'
 import type { WarningNode } from '../reporting/warnings.ts'
@@ -10,6 +10,11 @@ const MISTAKE_CODES = [
   'values-unread',
   'key-ignored',
   'shout-early',
+  'work-unsent',
+  'level-unknown',
+  'peer-undefined',
+  'group-wildcard',
+  'emitter-served',
   'date-as-string',
   'feed-unfetched',
   'entry-failed',
@@ -71,6 +76,16 @@ export class Mistakes {
     } catch (error) {
       this.#surface(error)
     }
+  }
+
+  /**
+   * Warns in a later turn of the call that runs now, unless Lyre itself has made it.
+   * @param method the function that the program has called.
+   */
+  warnOfCall(code: MistakeCode, advice: string, method: unknown): void {
+    if (this.hasWarned(code)) return
+    const site = captureSite(method)
+    if (!isOwnCall(site)) this.warnSoon(code, advice, site)
   }
 
   /** Warns in a later turn, for code that a handler must not interrupt. */

@@ -478,10 +478,35 @@ interface Codes {
    */
   'key-ignored': Code<'event'>
   /**
-   * A shout right after the start has reached nobody.
+   * A message right after the start has reached nobody.
    * @see docs/reference/api.md#traps
    */
   'shout-early': Code<'event'>
+  /**
+   * The node stops before its peers have a value, a message or a document.
+   * @see docs/reference/api.md#traps
+   */
+  'work-unsent': Code<'event'>
+  /**
+   * A record has an unknown level.
+   * @see docs/reference/api.md#traps
+   */
+  'level-unknown': Code<'event'>
+  /**
+   * The option `peer` of `use()` is undefined.
+   * @see docs/reference/api.md#traps
+   */
+  'peer-undefined': Code<'event'>
+  /**
+   * The name of a group has a wildcard of MQTT.
+   * @see docs/reference/api.md#traps
+   */
+  'group-wildcard': Code<'event'>
+  /**
+   * Peers can call `emit()` of a served object.
+   * @see docs/reference/api.md#traps
+   */
+  'emitter-served': Code<'event'>
 
   // Interfaces and discovery.
 

@@ -4,7 +4,6 @@
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { WireError } from '../../../protocol/base/errors.ts'
 import type { Path } from '../../../protocol/base/plain-data.ts'
-import { NEVER } from '../../../protocol/base/time.ts'
 import type { KeyHolder } from '../../../protocol/devices/effective-rights.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import { OwnValues } from '../../../protocol/values/own-values.ts'
@@ -93,8 +92,6 @@ export interface ValuesNode extends SubscriptionsNode, Queues {
   /** The node, as the rights know it. */
   readonly self: Actor
   channel(name: string): Channel
-  /** Whether a peer is about to open this channel. */
-  awaitsOpening(name: string): boolean
   /** All groups that peers are in, also those that the application does not see. */
   peerGroups(): string[]
   members(group: string): Peer[]
@@ -117,8 +114,6 @@ const HEADER_BYTES_MAX = 512
 export const VALUES_CHANNEL = 'lyre/values'
 /** The beginning of the keys of Lyre's libraries. */
 export const LIBRARY_PREFIX = 'lyre/'
-/** How long stop() waits for new peers to open the channel: half of the default `lingerMs`. */
-const OPENING_MS = 500
 /** Seven days. */
 const KEEP_MAX_MS = 604_800_000
 
@@ -352,35 +347,9 @@ export class Values {
     this.#emit(changes)
   }
 
-  #sendLast(): Promise<void> | undefined {
-    // Ignore backpressure when stopping, because all values together are small.
-    const send = () => {
-      for (const uuid of this.#own.pending) this.#send(uuid)
-    }
-
-    send()
-    if (
-      !this.#own.list().some(({ keepMs }) => keepMs > 0) ||
-      !this.#node.awaitsOpening(VALUES_CHANNEL)
-    )
-      return undefined
-
-    // Wait for the channel: a sensor may stop as soon as it has a peer, but the channel opens half
-    // a round trip later.
-    const { clock } = this.#node
-    return new Promise((resolve) => {
-      const check = () => this.#node.awaitsOpening(VALUES_CHANNEL) || end()
-      const end = () => {
-        timer.set(NEVER)
-        this.#channel.off('enter', check)
-        send()
-        resolve()
-      }
-
-      const timer = clock.timer(end)
-      timer.set(clock.now() + OPENING_MS)
-      this.#channel.on('enter', check)
-    })
+  /** Ignores backpressure, because all values together are small. */
+  #sendLast(): void {
+    for (const uuid of this.#own.pending) this.#send(uuid)
   }
 
   #samples(): ValueSamples {

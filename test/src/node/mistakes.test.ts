@@ -1,6 +1,6 @@
 /** The warnings of traps. Each names its line in this file, and a correct program gets none. */
 
-import { on, once } from 'node:events'
+import { EventEmitter, on, once } from 'node:events'
 import t from 'tap'
 import { captureSite } from '../../../src/base/call-site.ts'
 import { openFeed } from '../../../src/libraries/feeds/index.ts'
@@ -147,3 +147,29 @@ t.test('only a program itself is warned that a node emits no error', async (t) =
   await simulation.run(1)
   t.match(codes, [/never emits the event error/])
 })
+
+for (const [code, wrong, right] of [
+  ['peer-undefined', (lyre) => use(lyre, store, { peer: undefined }), (lyre) => use(lyre, store)],
+  ['group-wildcard', (lyre) => lyre.join('rooms/+/door'), (lyre) => lyre.join('#general/c++')],
+  ['group-wildcard', (lyre) => lyre.shout('rooms/#', 'x'), (lyre) => lyre.shout('C#', 'x')],
+  ['level-unknown', (lyre) => lyre.log('loud', 'x'), (lyre) => lyre.log('warn', 'x')],
+  [
+    'emitter-served',
+    (lyre) => serve(lyre, store, new EventEmitter()).close(),
+    (lyre) => serve(lyre, store, { emit() {}, on() {} }).close(),
+  ],
+]) {
+  t.test(`${wrong} warns once of ${code}`, async (t) => {
+    const { simulation, lyre, codes } = await begin(t)
+    await simulation.run(3_000)
+    for (const [act, expected] of [
+      [right, []],
+      [wrong, [code]],
+      [wrong, [code]],
+    ]) {
+      act(lyre)
+      await simulation.run(100)
+      t.same(codes, expected)
+    }
+  })
+}

@@ -245,6 +245,19 @@ t.test('the adapter emits ready once, for a Repo of version 1', async (t) => {
   t.same(told, [true])
 })
 
+t.test('a young node that stops before it has met a repo says so', async (t) => {
+  const simulation = new Simulation({ seed: 9 })
+  const [ada] = createAuthors(t, simulation, 'ada')
+  const codes = []
+  ada.lyre.on('warning', ({ code }) => codes.push(code))
+  await ada.lyre.start()
+  ada.repo.create<Notes>({ lines: ['soup'] })
+  await eventually('the repo has connected', () => ada.repo.networkSubsystem.adapters[0].peerId)
+
+  await simulation.runUntil(ada.lyre.stop())
+  t.same(codes, ['work-unsent'])
+})
+
 t.test('stop() sends a change that the repo still held back', async (t) => {
   const simulation = new Simulation({ seed: 9 })
   const [ada, bob] = createAuthors(t, simulation, 'ada', 'bob')

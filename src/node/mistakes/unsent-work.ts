@@ -1,0 +1,74 @@
+// The rule of a stop: peers get the work of the program within `lingerMs`, or a warning names it.
+
+import { groupOfChannel } from '../../../protocol/channels/channels.ts'
+import type { Synced } from '../../../protocol/peers/member-sync.ts'
+import type { CallSite } from '../../base/call-site.ts'
+import { listNames } from '../../base/wording.ts'
+import type { DeliveryLimits } from '../lifecycle/stop-participant.ts'
+import { listsOf } from '../list-queries.ts'
+import { isOwnCall, mistakesOf } from './mistakes.ts'
+
+/** What a delivery needs of its node. */
+interface DeliveringNode {
+  readonly clock: { now(): number }
+  channel(name: string): { peers(): readonly unknown[] }
+}
+
+/** Work that each peer gets when it enters a channel. */
+interface ChannelWork {
+  readonly channel: string
+  /** For example `the value of level`. */
+  readonly what: string
+  /** The line of the program. Without one, there is no warning. */
+  readonly site: CallSite | undefined
+}
+
+/**
+ * Waits until the node has met the peers of a channel, and they have read its reactions to that.
+ * @returns undefined if the caller of stop() waits no longer.
+ */
+export async function meetChannel(
+  lyre: Pick<DeliveringNode, 'clock'>,
+  channel: string,
+  { signal, timeoutMs }: DeliveryLimits,
+): Promise<Synced | undefined> {
+  const endAt = lyre.clock.now() + timeoutMs
+  const options = { group: groupOfChannel(channel), signal }
+  try {
+    const met = await listsOf(lyre).sync({ ...options, listens: 'start', timeoutMs })
+    const leftMs = endAt - lyre.clock.now()
+    if (leftMs > 0 && met.missing.length === 0)
+      await listsOf(lyre).sync({ ...options, listens: 'never', timeoutMs: leftMs })
+    return met
+  } catch {
+    return undefined
+  }
+}
+
+/** Like meetChannel(), and warns if a peer lacks the work, or if nobody has it. */
+export async function deliverWork(
+  lyre: DeliveringNode,
+  { channel, what, site }: ChannelWork,
+  limits: DeliveryLimits,
+): Promise<void> {
+  const opened = lyre.channel(channel)
+  const met = await meetChannel(lyre, channel, limits)
+  if (met === undefined || met.isComplete || site === undefined) return
+  if (met.missing.length === 0 && opened.peers().length > 0) return
+
+  const text =
+    met.missing.length > 0
+      ? `the node stops before ${listNames(met.missing.map(({ name }) => name))} has confirmed ${what}: give stop() a longer lingerMs`
+      : `${what} reached nobody, because the node stops while it still searches for its peers: await lyre.synced() before stop(), or give stop() a longer lingerMs`
+  mistakesOf(lyre).warn('work-unsent', text, site, channel)
+}
+
+/**
+ * @param site that of a message that had to wait. Undefined if only Lyre has sent such messages.
+ */
+export function warnOfUnsentMessages(lyre: object, site: CallSite | undefined): void {
+  if (site === undefined || isOwnCall(site)) return
+  const text =
+    'the node stops before a peer has taken all its messages, so they are lost: await lyre.drained() while you send, and give stop() a longer lingerMs'
+  mistakesOf(lyre).warn('work-unsent', text, site)
+}
