@@ -174,6 +174,23 @@ export function urgentOf(
   })
 }
 
+/** A run that lasts longer has the time to send the records of the one before. */
+const EARLY_MS = 5_000
+
+/**
+ * Whether a run has crashed right after its start, and no collector has saved that (log.md 8.5).
+ */
+export function hasEarlyCrash({ levelBuffers, beganAt }: LogRun): boolean {
+  const errors = levelBuffers.get(LOG_LEVELS.error)
+  if (errors === undefined) return false
+  for (let sequence = errors.last; sequence > errors.safe; sequence--) {
+    const record = errors.get(sequence)
+    if (record === undefined) break
+    if (record.event === LOG_EVENTS.crash) return record.at - beganAt < EARLY_MS
+  }
+  return false
+}
+
 /**
  * Chooses which records to keep within the limits: the most severe level first, and within a level
  * the latest records of each run.

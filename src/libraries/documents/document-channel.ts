@@ -17,11 +17,9 @@ import {
   type CallSite,
   type Channel,
   captureSite,
-  type DeliveryLimits,
-  deliverWork,
+  describeUnsent,
   type Lyre,
-  onAbort,
-  pause,
+  Mistakes,
   perNode,
   Scope,
   type SlowPeers,
@@ -45,6 +43,8 @@ export interface DocumentChannelHandlers {
   hasContent(): boolean
 }
 
+/** The share of a stop in which a young node looks for peers. The rest is for the content. */
+const MEETING_SHARE = 2 / 3
 const PART_BYTES = 16_384
 /** Space reserved for the head of a message. */
 const HEAD_BYTES = 1_024
@@ -128,12 +128,11 @@ export class DocumentChannel {
     channel.on('message', ({ peer, content }) => this.#read(peer, content))
 
     const site = captureSite()
-    scope.beforeStop(({ signal }) => this.#finish(signal))
-    scope.joinStop({
-      deliver: (limits) =>
-        lyre.isSearching() && this.#handlers?.hasContent()
-          ? this.#deliver(site, limits)
-          : undefined,
+    scope.beforeStop(async ({ signal, timeoutMs }) => {
+      if (timeoutMs > 0 && lyre.isSearching() && this.#handlers?.hasContent())
+        await this.#meetPeers(site, signal, timeoutMs * MEETING_SHARE)
+      await this.#handlers?.stopping?.(signal)
+      await this.sent()
     })
   }
 
@@ -217,26 +216,20 @@ export class DocumentChannel {
     for (const uuid of peers) handlers.exit(uuid)
   }
 
-  async #finish(signal: AbortSignal): Promise<void> {
-    await this.#handlers?.stopping?.(signal)
-    await this.sent()
-  }
-
-  /** Meets the peers of a young node, and gives them the rest of the time for the content. */
-  async #deliver(site: CallSite, limits: DeliveryLimits): Promise<void> {
+  /**
+   * Lets a young node find its peers before it stops. The adapters are bundles of their own, so
+   * they cannot reach the internals of the node, as deliverWork() does.
+   */
+  async #meetPeers(site: CallSite, signal: AbortSignal, timeoutMs: number): Promise<void> {
     const { lyre } = this.#scope
     const { name } = this.#channel
-    const endAt = lyre.clock.now() + limits.timeoutMs
-    await deliverWork(lyre, { channel: name, what: `the document ${name}`, site }, limits)
-    if (limits.signal?.aborted) return
-
-    const ending = new AbortController()
-    const { signal } = ending
-    const unlisten = onAbort(limits.signal, () => ending.abort())
-    const leftMs = Math.max(0, endAt - lyre.clock.now())
-    await Promise.race([this.#finish(signal), pause(lyre.clock, leftMs, signal)])
-    unlisten()
-    ending.abort()
+    const met = await lyre
+      .synced({ group: groupOfChannel(name), signal, timeoutMs })
+      .catch(() => undefined)
+    const node = { name: lyre.name, peers: this.peers() }
+    const text = met && describeUnsent(`the document ${name}`, met, node)
+    if (text)
+      new Mistakes(lyre, (error) => lyre.host.surface(error)).warn('work-unsent', text, site)
   }
 
   #write(uuid: Uuid, traffic: Traffic): void {

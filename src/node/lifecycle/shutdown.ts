@@ -3,7 +3,7 @@
 import type { Harmony } from '../../../protocol/peers/harmony.ts'
 import { internalsOf } from '../../base/internals.ts'
 import type { Waiters, WaitLimits } from '../../base/waiters.ts'
-import type { StopParticipant } from './stop-participant.ts'
+import type { StopHook, StopParticipant } from './stop-participant.ts'
 
 /** How long stop() waits for peers that read slowly. */
 export interface Linger {
@@ -282,9 +282,10 @@ export class Shutdown {
     const answered = haveRequestsEnded()
       ? undefined
       : wait(leftMs * REQUESTS_SHARE, haveRequestsEnded).catch(() => {})
+    const context = { signal: patience.signal, timeoutMs: leftMs }
     const calls = [...this.#participants]
       .filter(({ flush }) => flush !== undefined)
-      .map((participant) => this.#call(participant, patience.signal, answered))
+      .map((participant) => this.#call(participant, context, answered))
     const haveHooksEnded = this.#follow(calls)
     const isFlushed = (): boolean => haveHooksEnded() && haveRoundsEnded()
 
@@ -321,16 +322,16 @@ export class Shutdown {
 
   async #call(
     participant: StopParticipant,
-    signal: AbortSignal,
+    context: Parameters<StopHook>[0],
     answered: Promise<unknown> | undefined,
   ): Promise<void> {
     const { flush, servesRequests } = participant
     if (servesRequests && answered !== undefined) await answered
     try {
       // An earlier hook may have removed it.
-      if (this.#participants.has(participant)) await flush?.({ signal })
+      if (this.#participants.has(participant)) await flush?.(context)
     } catch (error) {
-      if (signal.aborted) return
+      if (context.signal.aborted) return
       const why = error instanceof Error ? `: ${error.message}` : ''
       this.#node.warn(`a hook of beforeStop() failed${why}`)
     }

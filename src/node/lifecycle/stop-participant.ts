@@ -5,7 +5,11 @@
  * Sends what a library has queued. If it returns a promise, stop() waits for that.
  * `signal` is aborted when stop() waits no longer.
  */
-export type StopHook = (context: { readonly signal: AbortSignal }) => unknown
+export type StopHook = (context: {
+  readonly signal: AbortSignal
+  /** How long the node waits for the hook, from the beginning of the first hook. */
+  readonly timeoutMs: number
+}) => unknown
 
 /** How long a stop waits for the delivery of work. */
 export interface DeliveryLimits {

@@ -3,9 +3,14 @@
 
 import { NEVER } from '../../../protocol/base/time.ts'
 import { CLOCK_SET_MS_MIN } from '../../../protocol/log/clock-offset.ts'
-import { LOG_EVENTS, LOG_LEVELS } from '../../../protocol/log/log.ts'
+import { LOG_LEVELS } from '../../../protocol/log/log.ts'
 import type { LogCourier, LogInstant } from '../../../protocol/log/log-batch-sender.ts'
-import { type LevelBuffer, type LogRun, urgentOf } from '../../../protocol/log/log-buffers.ts'
+import {
+  hasEarlyCrash,
+  type LevelBuffer,
+  type LogRun,
+  urgentOf,
+} from '../../../protocol/log/log-buffers.ts'
 import {
   type DatedRun,
   restoreRuns,
@@ -51,9 +56,6 @@ const PAUSE_MS_MAX = 600_000
  * wants them.
  */
 const UNWANTED_RUNS_MAX = 4
-
-/** A run that lasts longer has the time to send the records of the one before. */
-const EARLY_MS = 5_000
 
 /** What UnsentRecords needs of its node. */
 interface UnsentRecordsNode {
@@ -120,17 +122,7 @@ export class UnsentRecords {
    */
   get hasEarlyCrash(): boolean {
     const run = this.#earlier.at(-1)
-    const errors = run?.levelBuffers.get(LOG_LEVELS.error)
-    if (run === undefined || errors === undefined) return false
-    for (
-      let sequence = errors.last;
-      sequence > errors.safe && sequence >= errors.first;
-      sequence--
-    ) {
-      const record = errors.get(sequence)
-      if (record?.event === LOG_EVENTS.crash) return record.at - run.beganAt < EARLY_MS
-    }
-    return false
+    return run !== undefined && hasEarlyCrash(run)
   }
 
   /** Takes over the runs in the file. */

@@ -10,6 +10,7 @@ import { isOwnCall, mistakesOf } from './mistakes.ts'
 
 /** What a delivery needs of its node. */
 interface DeliveringNode {
+  readonly name: string
   readonly clock: { now(): number }
   channel(name: string): { peers(): readonly unknown[] }
 }
@@ -53,14 +54,25 @@ export async function deliverWork(
 ): Promise<void> {
   const opened = lyre.channel(channel)
   const met = await meetChannel(lyre, channel, limits)
-  if (met === undefined || met.isComplete || site === undefined) return
-  if (met.missing.length === 0 && opened.peers().length > 0) return
+  const text = met && describeUnsent(what, met, { name: lyre.name, peers: opened.peers() })
+  if (text && site) mistakesOf(lyre).warn('work-unsent', text, site, channel)
+}
 
-  const text =
-    met.missing.length > 0
-      ? `the node stops before ${listNames(met.missing.map(({ name }) => name))} has confirmed ${what}: give stop() a longer lingerMs`
-      : `${what} reached nobody, because the node stops while it still searches for its peers: await lyre.synced() before stop(), or give stop() a longer lingerMs`
-  mistakesOf(lyre).warn('work-unsent', text, site, channel)
+/**
+ * The warning after a stop has waited for the peers of a channel. Undefined if they have the work.
+ * @param node its own name, and the peers that it has met in the channel.
+ */
+export function describeUnsent(
+  what: string,
+  { isComplete, missing }: Synced,
+  node: { readonly name: string; readonly peers: readonly unknown[] },
+): string | undefined {
+  // Peers still list the former run of a program that has crashed.
+  const lacking = missing.map(({ name }) => name).filter((name) => name !== node.name)
+  if (lacking.length > 0)
+    return `the node stops without a confirmation of ${what} from ${listNames(lacking)}: give stop() a longer lingerMs`
+  if (isComplete || node.peers.length > 0) return undefined
+  return `${what} reached nobody, because the node stops while it still searches for its peers: await lyre.synced() before stop(), or give stop() a longer lingerMs`
 }
 
 /**

@@ -7,7 +7,7 @@ import { WireError } from '../../../protocol/base/errors.ts'
 import { encodeLog, LOG_EVENTS } from '../../../protocol/log/log.ts'
 import { LogCourier } from '../../../protocol/log/log-batch-sender.ts'
 import { decodeLogMessage, encodeLogMessage } from '../../../protocol/log/log-batches.ts'
-import { OwnRun } from '../../../protocol/log/log-buffers.ts'
+import { hasEarlyCrash, OwnRun } from '../../../protocol/log/log-buffers.ts'
 import { LogCollector } from '../../../protocol/log/log-collector.ts'
 import { restoreRuns, saveRuns } from '../../../protocol/log/saved-log-format.ts'
 
@@ -422,6 +422,21 @@ t.test('a peer cannot send the records of another node (log.md 6.3)', async (t) 
     world.take(batch)
   }
   t.has(world.collector.diagnostics(0).refused, { foreign: 3, malformed: 2 })
+})
+
+t.test('only an unsaved crash right after the start delays the next (log.md 8.5)', async (t) => {
+  const world = create(1)
+  const crash = { level: ERROR, event: LOG_EVENTS.crash, text: 'no port' }
+  const results = [hasEarlyCrash(world.run)]
+  for (const count of [1, 2]) world.log(ERROR, `error ${count}`)
+  results.push(hasEarlyCrash(world.run))
+  for (const at of [60_000, 100]) {
+    world.run.add(crash, at, at)
+    results.push(hasEarlyCrash(world.run))
+  }
+  world.now = 100
+  world.deliver()
+  t.same([...results, hasEarlyCrash(world.run)], [false, false, false, true, false])
 })
 
 t.test('the saved file has the errors of each run before any chatter (log.md 8.1)', async (t) => {

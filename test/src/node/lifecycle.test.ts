@@ -185,8 +185,8 @@ t.test('a feed opens again at once after a stop that did not wait for it', async
 t.test('all() that waits for a server fails at the stop, as use() does', async (t) => {
   const { world, lyre } = await startNode()
   const outcomes = follow({ use: use(lyre, lamp).off(), all: collect(all(lyre, lamp).off()) })
-  await lyre.stop()
-  await world.settle()
+  void lyre.stop()
+  await world.advance(1_000)
   t.same([outcomes, world.nextAt], [{ use: 'stop', all: 'stop' }, Number.POSITIVE_INFINITY])
 })
 

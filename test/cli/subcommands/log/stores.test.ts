@@ -70,8 +70,9 @@ t.test(
     stores.add([recordLine(1), recordLine(2)])
     t.match(lyre.problems(), [{ code: 'log-unsaved', subject: save, text: /EEXIST/ }])
     rmSync(save)
+    let sequence = 3
     await eventually('it ends', () => {
-      stores.add([recordLine(3)])
+      stores.add([recordLine(sequence++)])
       return lyre.problems().length === 0
     })
     stores.close()
