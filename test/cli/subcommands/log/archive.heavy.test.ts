@@ -236,7 +236,7 @@ t.test('a failure to save is reported once, and so is its end', NEEDS_UNLINK, as
   rmSync(folder)
   mkdirSync(folder)
   await eventually('it goes on', () => {
-    archive.add([recordLine(4)])
+    archive.addTexts([JSON.stringify(recordLine(4))])
     return told.length > 1
   })
   t.match(told, [/EEXIST/, /^\d+ lost$/])
@@ -248,17 +248,18 @@ t.test('each recovery reports the records lost since the failure', NEEDS_UNLINK,
   const folder = join(newFolder(t), 'logs')
   const { archive, told } = archiveIn(t, folder)
   const lostBefore: number[] = []
+  let sequence = 0
   for (const outage of [1, 2]) {
     const { lost } = archive.counts
     rmSync(folder, { recursive: true })
     writeFileSync(folder, 'no folder')
     await eventually('it is noticed', () => {
-      archive.add([recordLine(1)])
+      archive.add([recordLine(++sequence)])
       return told.length === 2 * outage - 1
     })
     rmSync(folder)
     await eventually('it goes on', () => {
-      archive.add([recordLine(2)])
+      archive.add([recordLine(++sequence)])
       return told.length === 2 * outage
     })
     lostBefore.push(archive.counts.lost - lost)

@@ -292,7 +292,8 @@ t.test('log query finds saved records', async (t) => {
     const { code, lines, errors } = await lyre(['log', 'query', ...args, '--json', folder])
     const told = lines.filter((line) => line !== '').map((line) => JSON.parse(line) as LogLine)
     const types = told.map((line) => (line.event === 'record' ? line.record.event : line.event))
-    t.same({ code, errors, types }, { code: 0, errors: '', types: wanted }, args.join(' '))
+    t.same({ code, types }, { code: 0, types: wanted }, args.join(' '))
+    t.match(errors, args.includes('fedcb') ? /fedcb matches no node.*cellar, kitchen/ : /^$/)
   }
 
   // The flag --log-level belongs to nodes, not to queries.
