@@ -383,7 +383,8 @@ export class NodeAssembly
     if (!keys?.length) return undefined
     const what = `the value of ${listNames(keys)}`
     const site = isOwnCall(firstSetSite) ? undefined : firstSetSite
-    return deliverWork(this.#lyre, { channel: VALUES_CHANNEL, what, site }, limits)
+    const hasMetPeer = (): boolean => values?.hasMetPeer === true
+    return deliverWork(this.#lyre, { channel: VALUES_CHANNEL, what, site, hasMetPeer }, limits)
   }
 
   #createLogExchange(): LogExchange {

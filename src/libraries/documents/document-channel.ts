@@ -89,6 +89,7 @@ export class DocumentChannel {
   readonly #traffic = new Map<Uuid, Traffic>()
   readonly #slowPeers: SlowPeers
   /** Undefined after close(). */
+  #hasMetPeer: boolean
   #handlers: DocumentChannelHandlers | undefined
   #partsBytes = 0
 
@@ -116,7 +117,9 @@ export class DocumentChannel {
     this.#slowPeers = scope.slowPeers((uuid) => this.#proceed(uuid))
 
     for (const peer of channel.peers()) channel.send(peer, BEGINNING)
+    this.#hasMetPeer = channel.peers().length > 0
     channel.on('enter', ({ peer }) => {
+      this.#hasMetPeer = true
       channel.send(peer, BEGINNING)
       this.#handlers?.enter(peer.uuid)
     })
@@ -226,7 +229,7 @@ export class DocumentChannel {
     const met = await lyre
       .synced({ group: groupOfChannel(name), signal, timeoutMs })
       .catch(() => undefined)
-    const node = { name: lyre.name, peers: this.peers() }
+    const node = { name: lyre.name, hasMetPeer: this.#hasMetPeer }
     const text = met && describeUnsent(`the document ${name}`, met, node)
     if (text)
       new Mistakes(lyre, (error) => lyre.host.surface(error)).warn('work-unsent', text, site)

@@ -12,7 +12,6 @@ import { isOwnCall, mistakesOf } from './mistakes.ts'
 interface DeliveringNode {
   readonly name: string
   readonly clock: { now(): number }
-  channel(name: string): { peers(): readonly unknown[] }
 }
 
 /** Work that each peer gets when it enters a channel. */
@@ -22,6 +21,8 @@ interface ChannelWork {
   readonly what: string
   /** The line of the program. Without one, there is no warning. */
   readonly site: CallSite | undefined
+  /** Whether a peer has entered the channel, even one that has left again. */
+  hasMetPeer(): boolean
 }
 
 /**
@@ -49,29 +50,28 @@ export async function meetChannel(
 /** Like meetChannel(), and warns if a peer lacks the work, or if nobody has it. */
 export async function deliverWork(
   lyre: DeliveringNode,
-  { channel, what, site }: ChannelWork,
+  { channel, what, site, hasMetPeer }: ChannelWork,
   limits: DeliveryLimits,
 ): Promise<void> {
-  const opened = lyre.channel(channel)
   const met = await meetChannel(lyre, channel, limits)
-  const text = met && describeUnsent(what, met, { name: lyre.name, peers: opened.peers() })
+  const text = met && describeUnsent(what, met, { name: lyre.name, hasMetPeer: hasMetPeer() })
   if (text && site) mistakesOf(lyre).warn('work-unsent', text, site, channel)
 }
 
 /**
  * The warning after a stop has waited for the peers of a channel. Undefined if they have the work.
- * @param node its own name, and the peers that it has met in the channel.
+ * @param node its own name, and whether it has met a peer in the channel.
  */
 export function describeUnsent(
   what: string,
   { isComplete, missing }: Synced,
-  node: { readonly name: string; readonly peers: readonly unknown[] },
+  node: { readonly name: string; readonly hasMetPeer: boolean },
 ): string | undefined {
   // Peers still list the former run of a program that has crashed.
   const lacking = missing.map(({ name }) => name).filter((name) => name !== node.name)
   if (lacking.length > 0)
     return `the node stops without a confirmation of ${what} from ${listNames(lacking)}: give stop() a longer lingerMs`
-  if (isComplete || node.peers.length > 0) return undefined
+  if (isComplete || node.hasMetPeer) return undefined
   return `${what} reached nobody, because the node stops while it still searches for its peers: await lyre.synced() before stop(), or give stop() a longer lingerMs`
 }
 

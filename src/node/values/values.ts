@@ -119,6 +119,8 @@ const KEEP_MAX_MS = 604_800_000
 
 /** All live values that a node has and knows. */
 export class Values {
+  /** Whether any peer has ever opened the channel. */
+  hasMetPeer = false
   readonly #node: ValuesNode
   readonly #channel: Channel
   readonly #own: OwnValues
@@ -368,6 +370,7 @@ export class Values {
    * assumes that it has them all.
    */
   #enter({ uuid }: Peer): void {
+    this.hasMetPeer = true
     this.#own.handleEnter(uuid)
     this.#send(uuid)
   }

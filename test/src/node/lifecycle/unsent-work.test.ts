@@ -101,6 +101,16 @@ for (const name of ['a value', 'an edit of a document']) {
     t.ok((await stop()) <= 1_000)
     t.same(seen.codes, ['work-unsent'])
   })
+
+  t.test(`${name} is not named if its peer has got it and left`, async (t) => {
+    const { simulation, lyre, peer, seen, stop } = await begin(t, WORK[name].take)
+    lyre.logLevel = 'off'
+    WORK[name].give(lyre)
+    await simulation.runUntil(() => seen.hasArrived)
+    await simulation.runUntil(peer.stop())
+    await stop()
+    t.same(seen.codes, [])
+  })
 }
 
 t.test('messages that a stuck peer has not taken are named', async (t) => {
