@@ -11,7 +11,7 @@ import { withVariables } from './node/environment-options.ts'
 import { hasKey, warnOfIgnoredKey } from './node/ignored-key.ts'
 import { Lyre } from './node/lyre.ts'
 import type { LyreOptions } from './node/options.ts'
-import { listen } from './node/reporting/library-listeners.ts'
+import { listenerOf } from './node/reporting/library-listeners.ts'
 import { readKeyFile } from './node/security/key-file.ts'
 import type { NetworkKey } from './node/security/network-key.ts'
 
@@ -49,7 +49,7 @@ export async function startLyre(options: LyreOptions = {}): Promise<Lyre> {
     return file === undefined ? undefined : readNetworkKey(file)
   }
   const lyre = createLyre(withVariables(options, userVariables, userKey))
-  await startAsProgram(lyre, (type, listener) => listen(lyre, type, listener), options)
+  await startAsProgram(lyre, listenerOf(lyre), options)
   return lyre
 }
 

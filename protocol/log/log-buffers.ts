@@ -174,21 +174,15 @@ export function urgentOf(
   })
 }
 
-/** A run that lasts longer has the time to send the records of the one before. */
-const EARLY_MS = 5_000
+/** A run that lasts longer has the time to send its records, and those of the one before. */
+const EARLY_MS = 10_000
 
 /**
- * Whether a run has crashed right after its start, and no collector has saved that (log.md 8.5).
+ * Whether a run that ends now leaves urgent records after a short life (log.md 8.5).
+ * @param at the uptime of its machine.
  */
-export function hasEarlyCrash({ levelBuffers, beganAt }: LogRun): boolean {
-  const errors = levelBuffers.get(LOG_LEVELS.error)
-  if (errors === undefined) return false
-  for (let sequence = errors.last; sequence > errors.safe; sequence--) {
-    const record = errors.get(sequence)
-    if (record === undefined) break
-    if (record.event === LOG_EVENTS.crash) return record.at - beganAt < EARLY_MS
-  }
-  return false
+export function endsEarly(run: LogRun, at: number): boolean {
+  return at - run.beganAt < EARLY_MS && urgentOf(run).length > 0
 }
 
 /**

@@ -16,6 +16,8 @@ export interface DatedRun extends LogRun {
 /** The content of the file. */
 export interface SavedRuns {
   readonly runs: readonly SavedRun[]
+  /** Whether the next start has to deliver them first (log.md 8.5). */
+  readonly hasEndedEarly?: boolean
 }
 
 interface SavedRun

@@ -168,6 +168,27 @@ export class Harmony {
     return () => watches.every(({ peer, isDelivered }) => !peer.present || isDelivered())
   }
 
+  /** Marks the last message to a peer as if it had been sent with `work`. */
+  markWork(uuid: Uuid, work: object): void {
+    this.#state.peers.get(uuid)?.mailbox.markWork(work)
+  }
+
+  /**
+   * Asks peers to confirm the messages that were sent with a `work` (harmony.md 6.8).
+   * @returns a function that lists the present peers that have not, each with its last `work`.
+   */
+  watchWork(): () => { readonly name: string; readonly work: object }[] {
+    const watches = [...this.#state.peers.values()]
+      .map((peer) => ({ peer, workLeft: peer.mailbox.watchWork() }))
+      .filter(({ peer, workLeft }) => peer.present && workLeft())
+    for (const { peer } of watches) askRead(this.#state, peer)
+    return () =>
+      watches.flatMap(({ peer, workLeft }) => {
+        const work = workLeft()
+        return work && peer.present ? { name: peer.name, work } : []
+      })
+  }
+
   /** Follows the last message to the peer `uuid`, or else to the members of `group`. */
   watchQueues(uuid: Uuid | undefined, group: string | undefined): QueueWatch {
     const peers = uuid === undefined ? [...this.#members(group)] : [this.#state.peers.get(uuid)]
@@ -515,16 +536,19 @@ export class Harmony {
   /**
    * @returns how many peers get the message: 1, or 0 if there is no such peer or its queue is full.
    */
-  whisper(uuid: Uuid, content: Frames, now: number, signal?: Withdrawal): number {
+  whisper(uuid: Uuid, content: Frames, now: number, signal?: Withdrawal, work?: object): number {
     const state = this.#begin(now)
-    const count = whisper(state, state.peers.get(uuid), content, signal)
+    const count = whisper(state, state.peers.get(uuid), content, signal, work)
     if (state.endings.size > 0) this.#finish()
     return count
   }
 
-  /** @returns how many peers get the message. The node need not be in the group. */
-  shout(group: string, content: Frames, now: number): number {
-    const count = shout(this.#begin(now), group, content)
+  /**
+   * @param work see watchWork(). whisper() takes it too.
+   * @returns how many peers get the message. The node need not be in the group.
+   */
+  shout(group: string, content: Frames, now: number, work?: object): number {
+    const count = shout(this.#begin(now), group, content, work)
     if (this.#state.endings.size > 0) this.#finish()
     return count
   }

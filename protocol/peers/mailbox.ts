@@ -204,6 +204,10 @@ export class Mailbox {
    * continue its session.
    */
   kept: KeptMessages | undefined = undefined
+  /** What the caller has said about the last message that a stop has to deliver. */
+  #work: object | undefined = undefined
+  /** The count of the application's messages up to that one. */
+  #workContents = 0
   /** How many messages were written before this epoch. */
   #epochStart = 0
   /** By group, the index at which the search for its oldest message continues. */
@@ -243,6 +247,18 @@ export class Mailbox {
   watchDelivery(): () => boolean {
     const goal = this.contentCount
     return () => this.#known.contents >= Math.min(goal, this.contentCount)
+  }
+
+  /** The last message is one that a stop has to deliver. */
+  markWork(work: object): void {
+    this.#work = work
+    this.#workContents = this.#writtenContents + this.#contents
+  }
+
+  /** @returns a function that gives the last work so far, until the peer has confirmed it. */
+  watchWork(): () => object | undefined {
+    const [work, goal] = [this.#work, this.#workContents]
+    return () => (this.#known.contents < Math.min(goal, this.contentCount) ? work : undefined)
   }
 
   /** @returns a function that says whether the last message of the application still waits. */

@@ -16,16 +16,24 @@ export function whisper(
   peer: PeerRecord | undefined,
   content: Frames,
   signal?: Withdrawal,
+  work?: object,
 ): number {
   if (peer === undefined || !peer.present) return 0
   const bytes = isOfLog(content[0]) ? 0 : sizeOf(content)
   const message: QueuedMessage = { type: 'whisper', content, bytes, holders: 0 }
   if (signal !== undefined) message.signal = signal
-  return post(state, peer, message)
+  const count = post(state, peer, message)
+  if (work !== undefined) peer.mailbox.markWork(work)
+  return count
 }
 
 /** @returns how many peers get the message. */
-export function shout(state: PeerMachineState, group: string, content: Frames): number {
+export function shout(
+  state: PeerMachineState,
+  group: string,
+  content: Frames,
+  work?: object,
+): number {
   const peers = state.groups.members(group)
   if (peers === undefined) return 0
   const message: QueuedMessage = {
@@ -38,8 +46,10 @@ export function shout(state: PeerMachineState, group: string, content: Frames): 
   const policy = state.mailboxLimiter.policyOf(group)
   let count = 0
   for (const peer of peers) {
-    if (policy === undefined || applyOverflowPolicy(state, peer, { group, policy }))
-      count += post(state, peer, message)
+    if (policy !== undefined && !applyOverflowPolicy(state, peer, { group, policy })) continue
+    count += post(state, peer, message)
+    // A group with a policy expects losses.
+    if (work !== undefined && policy === undefined) peer.mailbox.markWork(work)
   }
   return count
 }

@@ -98,6 +98,14 @@ export class OwnValues {
     return [...this.#readers.keys()].filter((uuid) => this.isPending(uuid))
   }
 
+  /** Whether the next take() for a peer has a key that `counts`. */
+  hasPending(uuid: Uuid, counts: (key: string) => boolean): boolean {
+    const reader = this.#readers.get(uuid)
+    for (const key of reader?.isNew ? this.#values.keys() : (reader?.changed ?? []))
+      if (counts(key) && this.#visible(uuid, key) !== undefined) return true
+    return false
+  }
+
   /** Whether a peer has unsent changes. */
   isPending(uuid: Uuid): boolean {
     const reader = this.#readers.get(uuid)

@@ -7,7 +7,7 @@ import { groupOfChannel, LOG_CHANNEL } from '../../protocol/channels/channels.ts
 import { Harmony } from '../../protocol/peers/harmony.ts'
 import { channelOfAcknowledgement, STATUS_CHANNEL } from '../../protocol/status/status.ts'
 import { EVERY_KEY } from '../../protocol/values/subscriptions.ts'
-import { type CallSite, captureSite } from '../base/call-site.ts'
+import { captureSite } from '../base/call-site.ts'
 import { setInternals } from '../base/internals.ts'
 import { framesOf } from '../base/message-content.ts'
 import type { SocketNode, WithSocketNode } from '../base/socket-node.ts'
@@ -38,9 +38,10 @@ import type { WithLogExchange } from './log/log-channel.ts'
 import { LogExchange } from './log/log-channel.ts'
 import { ChangedBuffers } from './mistakes/changed-buffers.ts'
 import { EarlyShouts } from './mistakes/early-shouts.ts'
-import { isOwnCall, Mistakes, type WithMistakes } from './mistakes/mistakes.ts'
+import { Mistakes, type WithMistakes } from './mistakes/mistakes.ts'
+import { UnconfirmedWork, type Work } from './mistakes/unconfirmed-work.ts'
 import { UnreadValues } from './mistakes/unread-values.ts'
-import { deliverWork, warnOfUnsentMessages } from './mistakes/unsent-work.ts'
+import { deliverWork } from './mistakes/unsent-work.ts'
 import { repeat } from './periodic-loop.ts'
 import type { PublicNode } from './public-node.ts'
 import type { WithListeners } from './reporting/library-listeners.ts'
@@ -62,7 +63,7 @@ import { VolatileFolders } from './status/volatile-folders.ts'
 import { awaitStart, awaitSync } from './sync-waits.ts'
 import type { WithValues } from './values/hidden-subscriptions.ts'
 import { OWN_CHANGE } from './values/own-value-listeners.ts'
-import { LIBRARY_PREFIX, VALUES_CHANNEL, Values } from './values/values.ts'
+import { isOfProgram, LIBRARY_PREFIX, VALUES_CHANNEL, Values } from './values/values.ts'
 
 /**
  * The internals of one node. Libraries and features reach them with internalsOf(), each through its
@@ -112,8 +113,11 @@ export class NodeAssembly
   readonly mistakes: Mistakes
   readonly changedBuffers: ChangedBuffers
   readonly earlyShouts: EarlyShouts
-  /** Where the program has first set a value. Noting each line would take longer than set(). */
-  firstSetSite: CallSite | undefined
+  readonly unconfirmedWork: UnconfirmedWork
+  /** Undefined until the program has set a value. */
+  valueWork: Work | undefined
+  /** Undefined for a node without a state folder. */
+  deliverEarlierRun: (() => Promise<void>) | undefined
   readonly metricSources = new Set<MetricSource>()
 
   // Features that depend on options.
@@ -220,6 +224,8 @@ export class NodeAssembly
     this.shutdown = this.driver.shutdown
     this.shutdown.join(this.earlyShouts)
     this.shutdown.join({ deliver: (limits) => this.#deliverValues(limits) })
+    this.unconfirmedWork = new UnconfirmedWork(this)
+    this.shutdown.join(this.unconfirmedWork)
     this.commands = new Commands(this)
     this.metricSources.add(this.driver.status.samples)
     this.statusReporter = this.#createStatusReporter()
@@ -263,6 +269,7 @@ export class NodeAssembly
       rights: this.rights,
       self: this.#lyre,
       channel: (name) => this.#lyre.channel(name),
+      markWork: (uuid) => this.valueWork && this.harmony.markWork(uuid, this.valueWork),
       join: (group) => this.commands.join(group),
       leave: (group) => this.commands.leave(group),
       peerGroups: () => this.harmony.peerGroups(),
@@ -364,7 +371,7 @@ export class NodeAssembly
         this.earlyShouts.poll()
       },
       changedBuffers: this.changedBuffers,
-      handleUnsent: () => warnOfUnsentMessages(this.#lyre, this.changedBuffers.lastSite),
+      deliverEarlierRun: async () => this.deliverEarlierRun?.(),
       problemsChanged: (changes) => {
         this.statusReporter.handleChange()
         for (const change of changes) events.emitToHandlers(change)
@@ -374,15 +381,18 @@ export class NodeAssembly
 
   /** A young node does not know its peers yet, and a new peer opens the channel a moment later. */
   #deliverValues(limits: DeliveryLimits): Promise<void> | undefined {
-    const { firstSetSite, channels, values } = this
+    const { valueWork, channels, values } = this
     const isYoung = this.harmony.isSearching(this.host.clock.now())
-    if (firstSetSite === undefined || !(isYoung || channels?.awaitsOpening(VALUES_CHANNEL)))
+    if (valueWork === undefined || !(isYoung || channels?.awaitsOpening(VALUES_CHANNEL)))
       return undefined
 
-    const keys = values?.own().flatMap(({ key }) => (key.startsWith(LIBRARY_PREFIX) ? [] : key))
+    const keys = values
+      ?.own()
+      .map(({ key }) => key)
+      .filter(isOfProgram)
     if (!keys?.length) return undefined
     const what = `the value of ${listNames(keys)}`
-    const site = isOwnCall(firstSetSite) ? undefined : firstSetSite
+    const { site } = valueWork
     const hasMetPeer = (): boolean => values?.hasMetPeer === true
     return deliverWork(this.#lyre, { channel: VALUES_CHANNEL, what, site, hasMetPeer }, limits)
   }

@@ -8,6 +8,7 @@ import { UsageError } from '../errors.ts'
 import type { Withdrawal } from './channels/channel.ts'
 import type { Driver } from './driver.ts'
 import type { ChangedBuffers } from './mistakes/changed-buffers.ts'
+import type { UnconfirmedWork } from './mistakes/unconfirmed-work.ts'
 import type { Settings } from './settings.ts'
 import type { SimulationHooks } from './simulation-hooks.ts'
 
@@ -18,6 +19,7 @@ interface CommandsNode {
   readonly settings: Settings
   readonly hooks: SimulationHooks | undefined
   readonly changedBuffers: ChangedBuffers
+  readonly unconfirmedWork: UnconfirmedWork
 }
 
 /**
@@ -30,11 +32,13 @@ export class Commands {
   readonly #settings: Settings
   readonly #hooks: SimulationHooks | undefined
   readonly #changedBuffers: ChangedBuffers
+  readonly #work: UnconfirmedWork
   readonly #messages: Readonly<MessageCounts>
   /** How many bytes our group names take up in a HELLO. */
   #groupBytes = 0
 
-  constructor({ harmony, driver, settings, hooks, changedBuffers }: CommandsNode) {
+  constructor({ harmony, driver, settings, hooks, changedBuffers, unconfirmedWork }: CommandsNode) {
+    this.#work = unconfirmedWork
     this.#harmony = harmony
     this.#driver = driver
     this.#settings = settings
@@ -73,7 +77,8 @@ export class Commands {
   /** @param method the function that a program has called, if the content is its own. */
   whisper(uuid: Uuid, content: Frames, signal?: Withdrawal, method?: unknown): number {
     const now = this.#driver.commandTime()
-    const count = this.#harmony.whisper(uuid, content, now, signal)
+    const work = method === undefined ? undefined : this.#work.workOf(method)
+    const count = this.#harmony.whisper(uuid, content, now, signal, work)
     // A small frame is copied at once, unless it has to wait. The test is inlined for speed.
     const isSmall = content.length === 1 && (content[0] as Uint8Array).length <= COPY_BYTES_MAX
     if (method !== undefined && count > 0 && (!isSmall || this.#messages.waiting > 0))
@@ -87,7 +92,8 @@ export class Commands {
   /** @param method as for whisper(). */
   shout(group: string, content: Frames, method?: unknown): number {
     const now = this.#driver.commandTime()
-    const count = this.#harmony.shout(group, content, now)
+    const work = method === undefined ? undefined : this.#work.workOf(method)
+    const count = this.#harmony.shout(group, content, now, work)
     const isSmall = content.length === 1 && (content[0] as Uint8Array).length <= COPY_BYTES_MAX
     if (method !== undefined && count > 0 && (!isSmall || this.#messages.waiting > 0))
       this.#watch(content, method, now, { group })

@@ -1,7 +1,6 @@
 // Routes the events of a node: first to its features, then to the streams and handlers of the
 // program.
 
-import { EventEmitter } from 'eventemitter3'
 import { OWNED_BYTES_MIN, ownFrame } from '../../protocol/base/frame-ownership.ts'
 import { CAN_FREE } from '../../protocol/base/free-buffer.ts'
 import { channelOfGroup } from '../../protocol/channels/channels.ts'
@@ -54,8 +53,6 @@ export class Dispatcher {
    * log already have it.
    */
   #ownWarning: WarningEvent | undefined
-  /** The events that the program has yet to get, while its start() waits. */
-  #held: LyreEvent[] | undefined
 
   constructor(lyre: PublicNode, node: DispatchingNode) {
     this.#lyre = lyre
@@ -154,39 +151,8 @@ export class Dispatcher {
     }
   }
 
-  /**
-   * Keeps the events of a start that waits, because a program adds its handlers only after it.
-   * Libraries get them at once.
-   */
-  async holdUntil(waiting: Promise<void>): Promise<void> {
-    this.#held ??= []
-    await waiting
-    this.#lyre.clock.defer(() => this.release())
-  }
-
-  /** Gives the program the events that holdUntil() has kept. */
-  release(): void {
-    const held = this.#held ?? []
-    this.#held = undefined
-    for (const event of held) {
-      for (const stream of this.#streams) stream.push(event)
-      try {
-        EventEmitter.prototype.emit.call(this.#lyre, event.type, event)
-      } catch (error) {
-        this.#node.host.surface(error)
-      }
-    }
-  }
-
   /** Gives an event to the streams and handlers of the program. */
   emit(event: LyreEvent): void {
-    if (this.#held !== undefined && event.type !== 'warning') {
-      this.#held.push(event)
-      this.#node.listeners.emit(event.type, event)
-      this.#node.waiters.settle()
-      return
-    }
-
     // A stream that a handler of `stop` opens is for the next start, so it must not end here.
     const ending = event.type === 'stop' ? [...this.#streams] : undefined
     if (this.#streams.size > 0) for (const stream of this.#streams) stream.push(event)

@@ -57,8 +57,8 @@ export interface DriverHandlers {
   /** The node has checked its timeouts. It does so at least once a second while it has peers. */
   readonly checked: () => void
   readonly changedBuffers: ChangedBuffers
-  /** A stop has dropped messages. */
-  readonly handleUnsent: () => void
+  /** Lets collectors get the records of the last run. It never rejects. */
+  readonly deliverEarlierRun: () => Promise<void>
 }
 
 /** Bytes that may wait in the operating system for one peer: enough to keep a fast network busy. */
@@ -70,6 +70,7 @@ export class Driver {
   /** How often start() was called. */
   startCount = 0
   readonly #node: NodeContext
+  readonly #deliverEarlierRun: () => Promise<void>
   readonly #hooks: SimulationHooks | undefined
   readonly #waiters: Waiters
   readonly #emit: (event: LyreEvent) => void
@@ -105,6 +106,7 @@ export class Driver {
   constructor(node: NodeContext, handlers: DriverHandlers) {
     const { hooks, waiters, emit, started, checked } = handlers
     this.#node = node
+    this.#deliverEarlierRun = handlers.deliverEarlierRun
     this.#hooks = hooks
     this.#waiters = waiters
     this.#emit = emit
@@ -137,7 +139,6 @@ export class Driver {
       run: () => this.run(),
       finishLog: () => this.#parts.log.finish(),
       warn: (text) => this.#warn({ type: 'warning', code: 'stop-hook-failed', text, causes: [] }),
-      handleUnsent: handlers.handleUnsent,
     })
   }
 
@@ -283,6 +284,7 @@ export class Driver {
     let mesh: Links | undefined
 
     try {
+      if (this.#parts.log.takeEarlyEnd()) await this.#deliverEarlierRun()
       for (const part of list) await part.prepare?.()
       mesh = this.#createMesh()
       const watcher = new AddressWatcher(host, settings, mesh)

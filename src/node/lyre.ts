@@ -42,6 +42,7 @@ import type { Driver } from './driver.ts'
 import { LINGER_MS } from './lifecycle/shutdown.ts'
 import type { StopHook } from './lifecycle/stop-participant.ts'
 import type { FindOptions, Found, List } from './list-queries.ts'
+import { deliverEarlierRun } from './log/earlier-run-courier.ts'
 import { recordedLevelOf } from './log/foreign-levels.ts'
 import { readLogArguments } from './log/log-arguments.ts'
 import { warnOfDates } from './mistakes/dates.ts'
@@ -50,8 +51,9 @@ import type { LyreLimits, LyreOptions } from './options.ts'
 import { type Round, repeat } from './periodic-loop.ts'
 import type { LyreEvents } from './reporting/events.ts'
 import { EVENT_NAMES, type LyreEvent, type OverrunEvent } from './reporting/events.ts'
+import { LATE_WORK } from './reporting/library-listeners.ts'
 import type { WarningEvent } from './reporting/warning-event.ts'
-import { checkLogLevel, resolveOptions } from './settings.ts'
+import { checkLogLevel, copyNodeOptions, resolveOptions } from './settings.ts'
 import {
   hooksOfSibling,
   optionsOfSibling,
@@ -70,7 +72,7 @@ import { VolatileFolders } from './status/volatile-folders.ts'
 import { awaitStart } from './sync-waits.ts'
 import { checkSubscriptions } from './values/own-subscriptions.ts'
 import type { OwnValue, ValueOptions } from './values/values.ts'
-import { LIBRARY_PREFIX, VALUES_CHANNEL } from './values/values.ts'
+import { isOfProgram, VALUES_CHANNEL } from './values/values.ts'
 
 type Handler<Type extends keyof LyreEvents> = EventEmitter.EventListener<LyreEvents, Type>
 
@@ -105,6 +107,13 @@ export class Lyre extends EventEmitter<LyreEvents> {
     this.#driver = this.#node.driver
     this.#commands = this.#node.commands
     this.#events = this.#node.events
+    if (options.state === undefined) return
+
+    const create = (all: LyreOptions): Lyre => new Lyre(all, host, hooks && hooksOfSibling(hooks))
+    this.#node.deliverEarlierRun = () =>
+      deliverEarlierRun(create, copyNodeOptions(options), (warning) =>
+        this.emit('warning', warning),
+      )
   }
 
   /**
@@ -277,9 +286,6 @@ export class Lyre extends EventEmitter<LyreEvents> {
     } finally {
       this.#node.waiters.settle()
     }
-
-    const reporting = this.#driver.log.reportEarlyCrash(this.#node.waiters, signal)
-    if (reporting !== undefined) await this.#events.holdUntil(reporting)
     if (!signal?.aborted) return
     await this.stop()
     signal.throwIfAborted()
@@ -305,12 +311,15 @@ export class Lyre extends EventEmitter<LyreEvents> {
     const signal = checkSignal(options.signal ?? undefined)
     if (!(lingerMs >= 0))
       throw new UsageError(`lingerMs has to be a number from 0, not ${lingerMs}`)
-    this.#events.release()
     const startCount = this.#driver.startCount
     const work = this.#driver.shutdown.finishWork(options.lingerMs)
     const stopped = this.#driver.stop({ lingerMs, signal }, work)
     await (this.#node.siblings?.stopWith(stopped, { lingerMs, signal }) ?? stopped)
     this.#leaveFamily(startCount)
+  }
+
+  #noteIfLate(): void {
+    if (this.#driver.phase !== 'started') this.#node.listeners.emit(LATE_WORK, undefined)
   }
 
   /** Detaches a sibling from its parent, unless start() was called again meanwhile. */
@@ -434,6 +443,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
     const count = this.#commands.whisper(uuid, wrapped, undefined, this.whisper)
     if (count > 0) return count
 
+    this.#noteIfLate()
     // Checking the digits takes as long as all the rest, so it is only done for an unknown uuid.
     if (!isUuid(uuid)) return this.whisper(peerNamed(this.peers(), uuid), content)
     if (typeof peer === 'string') this.#node.earlyShouts.handleUnheard(uuid, this.whisper)
@@ -476,6 +486,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
     const { earlyShouts } = this.#node
     if (count === 0) {
       checkGroup(group)
+      this.#noteIfLate()
       warnOfWildcard(this.#node.mistakes, group, this.shout)
       earlyShouts.handleUnheard(group, this.shout)
     } else earlyShouts.handleHeard(group)
@@ -504,8 +515,11 @@ export class Lyre extends EventEmitter<LyreEvents> {
     if (options === null) checkObject('options', options)
     warnOfUnknownOptions(this, 'set()', options, { group: true, keepMs: true, ageMs: true })
     const dates: Path[] | undefined = typeof value === 'object' ? [] : undefined
+    if (typeof key === 'string' && isOfProgram(key)) {
+      this.#node.valueWork ??= this.#node.unconfirmedWork.workOf(this.set, 'its last value')
+      this.#noteIfLate()
+    }
     this.#node.openValues().set(key, value, options, dates)
-    if (!key.startsWith(LIBRARY_PREFIX)) this.#node.firstSetSite ??= captureSite(this.set)
     this.#node.hooks?.handleAction({ type: 'value', key, value })
     if (dates?.length) warnOfDates(this, `the value of ${key}`, dates)
   }

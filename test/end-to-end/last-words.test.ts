@@ -87,9 +87,26 @@ t.test('a program that crashes at each start reaches the collector (log.md 8.5)'
   for (const text of ['first', 'second']) await run(crash(text), options).exited
   await eventually('the crash', () => lines.some(({ text }) => /first/.test(text)))
 
-  const mended = run("lyre.start().then(() => lyre.on('enter', () => lyre.stop()))", options)
-  t.equal(await mended.exited, 0, 'the program gets the events of the wait')
+  const mended = run(
+    'lyre.start().then(() => { process.exitCode = lyre.peers().length; lyre.stop() })',
+    options,
+  )
+  t.equal(await mended.exited, 0, 'no peer has met it before it is ready')
   await eventually('the other crash', () => lines.some(({ text }) => /second/.test(text)))
+})
+
+t.test('a program that never lives long enough for a collector says so', async (t) => {
+  const { run } = await create(t)
+  const options = { state: t.testdir() }
+  const body = `lyre.on('warning', ({ text }) => console.error(text))
+    lyre.start().then(() => { lyre.log('error', 'no backup'); process.exit() })`
+  const said = []
+  for (let count = 0; count < 3; count++) {
+    const job = run(body, options)
+    await job.exited
+    said.push(/nor have those of 2 earlier runs/.test(job.errors))
+  }
+  t.same(said, [false, false, true])
 })
 
 t.test('a node that ends before it has searched does not say that a collector lacks', async (t) => {

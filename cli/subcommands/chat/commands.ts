@@ -77,7 +77,8 @@ export function parseCommand(line: string): {
   const keyword = typed.toLowerCase()
   const short = SHORT.get(keyword)
   // `/q carol` cannot mean /quit, which takes no argument.
-  const fits = short !== undefined && (rest === '' || COMMANDS[short][0] !== '')
+  const fits =
+    short !== undefined && (rest === '' || keyword === 'list' || COMMANDS[short][0] !== '')
   const exact = NAMES.find((name) => name === keyword) ?? (fits ? short : undefined)
   if (exact !== undefined) return { keyword, names: [exact], rest }
   const isMeant = (name: CommandName): boolean =>

@@ -564,10 +564,12 @@ export class Conversation {
 
   #leave(rest: string): void {
     const before = this.#rooms.current
-    const room = rest === '' ? (before ?? '') : this.#roomCalled(rest)
+    // As in IRC, the name of a person closes the private room.
+    const meant = [rest, `@${rest}`].map((typed) => this.#roomCalled(typed))
+    const room = rest === '' ? (before ?? '') : (meant.find((one) => this.#rooms.has(one)) ?? rest)
     const label = sanitize(this.#whispers.labelOf(room))
     if (!this.#rooms.has(room)) {
-      this.notice(room === '' ? NO_GROUP : `you are not in ${label}`)
+      this.#refuse(room === '' ? NO_GROUP : `you are not in ${label}`)
       return
     }
 

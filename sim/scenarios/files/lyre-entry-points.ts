@@ -8,7 +8,7 @@ import type * as Main from '../../../src/index.ts'
 import type * as Files from '../../../src/libraries/files/index.ts'
 import { withVariables } from '../../../src/node/environment-options.ts'
 import { readVariable } from '../../../src/node/flag-options.ts'
-import { listen } from '../../../src/node/reporting/library-listeners.ts'
+import { listenerOf } from '../../../src/node/reporting/library-listeners.ts'
 import { findKey, placeOf, readKeyFile, writeKeyFile } from '../../../src/node/security/key-file.ts'
 import { drawNetworkKey } from '../../../src/node/security/network-key.ts'
 import { type Machine, refusing, refusingMembers, withMembers } from './process-interface.ts'
@@ -93,7 +93,7 @@ function onMachine(real: typeof Main, machine: Machine, parts: EntryParts): Part
     async startLyre(options = {}) {
       const { process } = parts
       const lyre = machine.createLyre(options, (all) => withVariables(all, process.env, userKey))
-      await startAsProgram(lyre, (type, listener) => listen(lyre, type, listener), options, process)
+      await startAsProgram(lyre, listenerOf(lyre), options, process)
       return lyre
     },
     savedNetworkKey() {

@@ -260,12 +260,14 @@ export class ScenarioWorld {
       // Code still unwinds after a failure such as process.exit(1), unlike in a real process.
       if (this.#failure === undefined) this.notes.warn(text)
     }
-    // A sweep hides what programs print. The error of a feed's handler is named by its line.
+    // A sweep hides what programs print. The error of a feed's handler is named by its line, and
+    // work that a stop cannot deliver is the result of a fault.
     simulation.react(
       (_, event) =>
         event.type === 'warning' &&
         (isMistake(event) || event.code === 'value-unwanted') &&
         event.code !== 'entry-failed' &&
+        event.code !== 'work-unsent' &&
         warn(event.text),
     )
 

@@ -35,7 +35,7 @@ const REPEAT_MS = 1_000
  */
 export async function startAsProgram(
   node: ProgramNode,
-  listen: (type: 'start' | 'stop', listener: () => void) => unknown,
+  listen: (type: 'start' | 'stop' | 'late-work', listener: () => void) => unknown,
   { handleSignals = true }: { readonly handleSignals?: boolean | undefined },
   own: ProgramProcess = process,
 ): Promise<void> {
@@ -49,25 +49,34 @@ export async function startAsProgram(
 
   let isListening = false
   const unlisten = () => {
+    if (isListening) countNodes(own, -1)
     isListening = false
     for (const signal of SIGNALS) own.off(signal, stop)
   }
 
   let stopped: Promise<void> | undefined
-  let exit = (): void => own.exit()
+  /** The signal that the program handles too, until Lyre has said that it cuts that off. */
+  let contested: Signal | undefined
+  const tell = (): void => {
+    if (contested) console.error(describeCutOff(node.name, contested))
+    contested = undefined
+  }
+  const exit = (): void => {
+    tell()
+    own.exit()
+  }
+
+  const isHandled = (signal: Signal): boolean => own.listenerCount(signal) > countNodes(own, 0)
   // A handler from once() that comes before ours is already gone when ours runs.
-  const handled = SIGNALS.filter((signal) => own.listenerCount(signal) > 0)
-  const hasHandler = (signal: Signal): boolean =>
-    handled.includes(signal) || own.listenerCount(signal) > 1
+  const handled = SIGNALS.filter(isHandled)
+  const hasHandler = (signal: Signal): boolean => handled.includes(signal) || isHandled(signal)
 
   const stop = (signal: Signal) => {
     const isDev = own === process && 'LYRE_DEV_NETWORK' in process.env
     const exitMs = isDev && !hasHandler('SIGTERM') ? DEV_EXIT_MS : EXIT_MS
-    const isCuttingOff = hasHandler(signal)
-    exit = () => {
-      if (isCuttingOff) console.error(describeCutOff(node.name, signal))
-      own.exit()
-    }
+    contested = hasHandler(signal) ? signal : undefined
+    // A program handles SIGHUP to go on.
+    if (signal === 'SIGHUP') tell()
 
     // Without a handler, the next signal ends the process at once, also if a disk hangs.
     setTimeout(unlisten, REPEAT_MS).unref()
@@ -82,11 +91,13 @@ export async function startAsProgram(
     // ones.
     if (isListening) return
     isListening = true
+    countNodes(own, 1)
     for (const signal of SIGNALS) own.on(signal, stop)
   }
 
   listen('start', listenToSignals)
   listen('stop', unlisten)
+  listen('late-work', tell)
   listenToSignals()
 
   try {
@@ -99,7 +110,17 @@ export async function startAsProgram(
 }
 
 function describeCutOff(name: string, signal: Signal): string {
-  return `${name}: Lyre ends the process after ${signal}, although the program has its own handler, which may not have finished. To let the program decide, pass handleSignals: false to startLyre(), and call lyre.stop() in that handler`
+  return `${name}: Lyre stops the node and ends the process after ${signal}, although the program has its own handler, which may not have finished. To let the program decide, pass handleSignals: false to startLyre(), and call lyre.stop() in that handler`
+}
+
+/** For each process, how many nodes listen to its signals. */
+const nodeCounts = new WeakMap<object, number>()
+
+/** @returns the new count. */
+function countNodes(own: object, step: number): number {
+  const count = (nodeCounts.get(own) ?? 0) + step
+  nodeCounts.set(own, count)
+  return count
 }
 
 /** The processes that have got a signal. */

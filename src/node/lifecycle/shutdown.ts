@@ -30,13 +30,11 @@ interface StoppingNode {
    */
   finishLog(): (() => boolean) | undefined
   warn(text: string): void
-  /** The time is over, and messages have not left. */
-  handleUnsent(): void
 }
 
 /** The actions that a stop performs on the objects of the current run. */
 interface Ending {
-  readonly mesh: { stop(lingerMs: number): Promise<boolean>; abort(): void }
+  readonly mesh: { stop(lingerMs: number): Promise<void>; abort(): void }
   /** The goodbye begins. */
   leave(): void
   closeTimer(): void
@@ -151,7 +149,6 @@ export class Shutdown {
     })
     if (logging !== undefined) await logging
 
-    const isAwaited = harmony.awaited
     ending.leave()
     const goodbyes = [...this.#participants].map((participant) => participant.leave?.())
     harmony.stop()
@@ -164,9 +161,7 @@ export class Shutdown {
       for (const participant of this.#participants) participant.abort?.()
     }
     signal?.addEventListener('abort', abort)
-    const closing = mesh.stop(signal?.aborted ? 0 : Math.max(0, leftMs()))
-    const [isWritten] = await Promise.all([closing, ...goodbyes])
-    if ((isAwaited || !isWritten) && lingerMs > 0 && !signal?.aborted) this.#node.handleUnsent()
+    await Promise.all([...goodbyes, mesh.stop(signal?.aborted ? 0 : Math.max(0, leftMs()))])
 
     harmony.finish()
     run()

@@ -15,10 +15,11 @@ import {
 } from '../../../protocol/log/log.ts'
 import { LOG_CHANNEL_HEADER } from '../../../protocol/log/log-batches.ts'
 import type { PeerEvent, Trace } from '../../../protocol/peers/effects.ts'
-import type { Waiters } from '../../base/waiters.ts'
+import { onAbort } from '../../base/abort-signals.ts'
 import type { Host, ProcessEnd } from '../../host/host.ts'
 import type { Whereabouts } from '../lifecycle/node-addresses.ts'
 import type { AddressChange, Delay, NodePart, PeerChange } from '../lifecycle/node-part.ts'
+import type { DeliveryLimits } from '../lifecycle/stop-participant.ts'
 import type { WarningEvent } from '../reporting/warning-event.ts'
 import type { Membership } from '../security/membership.ts'
 import { messageOf } from './log-arguments.ts'
@@ -138,8 +139,8 @@ const LATE_MIN_MS = 1_000
 
 const UNSENT = 'the node has ended, and records in its log have reached no collector'
 const KEEP = 'set the option state (--state), which keeps them for the next start'
-/** How long a start waits for collectors after a crash. */
-const CRASH_REPORT_MS = 2_000
+/** From this many earlier runs in the state folder, the next start is no remedy any more. */
+const WAITING_RUNS_MAX = 2
 
 const NOTHING: LogSenderDiagnostics = {
   records: 0,
@@ -230,16 +231,26 @@ export class EventLogger implements NodePart<{ readonly log: LogDiagnostics }> {
     this.#record('info', 'start', { text: endpoint, fields })
   }
 
-  /**
-   * Lets collectors get the crash of the last run, before the program can crash again (log.md 8.5).
-   * @returns a promise that never rejects, or undefined if there is nothing to wait for.
-   */
-  reportEarlyCrash(waiters: Waiters, signal: AbortSignal | undefined): Promise<void> | undefined {
-    const isReported = this.#outlets?.watchEarlyCrash()
-    if (isReported === undefined) return undefined
-    const unwatch = (): void => this.#outlets?.unwatch()
-    const condition = { poll: () => isReported() || undefined, late: () => '' }
-    return waiters.wait({ signal, timeoutMs: CRASH_REPORT_MS }, condition).then(unwatch, unwatch)
+  /** Whether this start first has to deliver the records of the last run (log.md 8.5). */
+  takeEarlyEnd(): boolean {
+    return this.#outlets?.takeEarlyEnd() === true
+  }
+
+  /** Lets the lines of streams leave at the pace of the collectors. */
+  deliver({ signal, timeoutMs }: DeliveryLimits): Promise<void> | undefined {
+    const backpressure = this.#backpressure
+    if (!backpressure?.isWaiting) return undefined
+    return new Promise((resolve) => {
+      const end = (): void => {
+        timer.set(NEVER)
+        unlisten()
+        resolve()
+      }
+      const timer = this.#host.clock.timer(end)
+      const unlisten = onAbort(signal, end)
+      timer.set(this.#host.clock.now() + timeoutMs)
+      backpressure.afterWait(end)
+    })
   }
 
   /** Logs why the start failed. The record is kept, and sent after the next start. */
@@ -542,12 +553,17 @@ export class EventLogger implements NodePart<{ readonly log: LogDiagnostics }> {
 
   /** Saves undelivered records in the state folder, or warns the program that they are lost. */
   #save(): void {
-    const isLost = !this.#outlets?.save() && this.#unsent !== undefined && this.#hasImportant
+    const isSaved = this.#outlets?.save() === true
+    const runCount = this.#outlets?.waitingRunCount ?? 0
+    const isMissed = this.#unsent !== undefined && this.#hasImportant
     this.#hasImportant = false
-    if (!isLost) return
-    const text = this.#unsent?.lacksCollector
-      ? `${UNSENT}: run lyre log --save, or ${KEEP}`
-      : `${UNSENT} in time: ${KEEP}, or await stop() with a longer lingerMs`
+    if (!isMissed || (isSaved && runCount < WAITING_RUNS_MAX)) return
+
+    const text = isSaved
+      ? `${UNSENT}, nor have those of ${runCount} earlier runs in its state folder: check that lyre log --save runs, and that the program awaits start()`
+      : this.#unsent?.lacksCollector
+        ? `${UNSENT}: run lyre log --save, or ${KEEP}`
+        : `${UNSENT} in time: ${KEEP}, or await stop() with a longer lingerMs`
     this.#handlers.warn({ type: 'warning', code: 'log-unsent', text, causes: [] })
   }
 

@@ -11,10 +11,11 @@ const SEVERITY_KEY = /^severity(?:_?text)?$/i
 
 /**
  * Matches a level of winston in its text formats, such as `warn: ` or `[WARN]`, also after a
- * timestamp or a label. Other names of levels, such as `config` and `log`, begin ordinary lines.
+ * timestamp or a label. Other names of levels, such as `http` and `log`, are also labels, or begin
+ * ordinary lines.
  */
 const TEXT_LEVEL =
-  /^(?:(?:\d\S*|\[[^\]]*\]:?|[AP]M|[-|]) +){0,5}?\[?(emerg|alert|crit|error|warn|warning|notice|info|http|verbose|debug|silly) *(?:\]|:(?!\/))/i
+  /^(?:(?:\d\S*|\[[^\]]*\]:?|[AP]M|[-|]) +){0,5}?\[?(emerg|alert|crit|error|warn|warning|notice|info|verbose|debug|silly) *(?:\]|:(?!\/))/i
 /** The same for the format prettyPrint(). */
 const INSPECTED_LEVEL = /^\{.* level: '(\w+)'/
 const HEAD_LENGTH = 200

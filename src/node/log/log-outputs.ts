@@ -54,8 +54,7 @@ export class LogOutlets {
   /** Undefined unless the node is started. */
   #startedAt: number | undefined
   #isServing = false
-  /** Whether a start or a stop waits for `isFlushed`. */
-  #isAwaited = false
+  #isFinishing = false
   #isDeferred = false
 
   constructor(host: Host, options: LogSenderOptions, node: OutletsNode) {
@@ -134,13 +133,13 @@ export class LogOutlets {
   handleTimeout(now: number): void {
     this.sender.handleTimeout(now)
     if (this.#startedAt === undefined) return
-    if (now >= this.#courier.pollTimeout() || this.#isAwaited) this.#send()
+    if (now >= this.#courier.pollTimeout() || this.#isFinishing) this.#send()
   }
 
   pollTimeout(): number {
     if (this.#startedAt === undefined) return NEVER
     const discoveryEndAt =
-      this.#isAwaited && this.#discoveryEndAt > this.#host.clock.now()
+      this.#isFinishing && this.#discoveryEndAt > this.#host.clock.now()
         ? this.#discoveryEndAt
         : NEVER
     return Math.min(
@@ -168,28 +167,21 @@ export class LogOutlets {
     }
   }
 
-  /**
-   * A program that has crashed at its start will probably do so again, before any collector has met
-   * it.
-   * @returns a test of whether the start has waited enough, or undefined if it need not wait.
-   */
-  watchEarlyCrash(): (() => boolean) | undefined {
-    if (!this.#unsentRecords?.hasEarlyCrash || this.isFlushed) return undefined
-    this.#isAwaited = true
-    this.#send()
-    return () => this.isFlushed
+  /** See `UnsentRecords.takeEarlyEnd()`. */
+  takeEarlyEnd(): boolean {
+    return !this.#isOff && this.#unsentRecords?.takeEarlyEnd() === true
+  }
+
+  /** See `UnsentRecords.waitingRunCount`. */
+  get waitingRunCount(): number {
+    return this.#unsentRecords?.waitingRunCount ?? 0
   }
 
   /** The node is about to stop, and waits for `isFlushed`. */
   finish(): void {
-    this.#isAwaited = true
+    this.#isFinishing = true
     this.#courier.setStopping(true)
     this.#send()
-  }
-
-  /** The wait after watchEarlyCrash() has ended. */
-  unwatch(): void {
-    this.#isAwaited = false
   }
 
   /** Sends the new records now, because the process may end before its next turn. */
@@ -217,7 +209,7 @@ export class LogOutlets {
 
   async stop(lingerMs: number): Promise<void> {
     this.#startedAt = undefined
-    this.#isAwaited = false
+    this.#isFinishing = false
     this.#courier.setStopping(false)
     this.#node.problems.clear(this)
     await this.sender.stop(lingerMs)
@@ -271,7 +263,7 @@ export class LogOutlets {
     if (this.#startedAt === undefined) return
     if (!this.#isOff) this.#post(this.#courier.poll(this.sender.clock.read()))
     this.#node.sooner()
-    if (this.#isAwaited) this.#node.settle()
+    if (this.#isFinishing) this.#node.settle()
   }
 
   #post(messages: readonly PeerMessage[]): void {

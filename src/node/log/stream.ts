@@ -116,7 +116,7 @@ export function logSink(
   let isPaced = false
   let backpressure: StreamBackpressure | undefined
   const log = (line: Line) => {
-    const { level, text, fields } = recordOf(line, messageKey)
+    const { level, text, fields } = recordOf(line, messageKey, fallback)
     const has = Object.keys(fields).length > 0
     lyre.log(level ?? fallback ?? recordedLevelOf(lyre), text, has ? fields : undefined)
   }
@@ -178,9 +178,9 @@ function membersOf(text: string, messageKey: string | undefined): JsonMembers {
 
 /**
  * A line that is not a JSON object is logged as plain text. Its level comes from those members that
- * can still be parsed, or from its beginning.
+ * can still be parsed, or from its beginning. That is a guess, so it never lowers `fallback`.
  */
-function recordOf(line: Line, messageKey: string | undefined): ForeignRecord {
+function recordOf(line: Line, messageKey: string | undefined, fallback?: LogLevel): ForeignRecord {
   const { text } = line
   const whole = line.members === undefined ? recordOfJson(text, messageKey) : undefined
   if (whole !== undefined) return whole
@@ -191,7 +191,9 @@ function recordOf(line: Line, messageKey: string | undefined): ForeignRecord {
   const readable = parts
     .filter((part) => parse(part) !== undefined)
     .map((part) => part.slice(1, -1))
-  const level = recordOfJson(`{${readable}}`, messageKey)?.level ?? levelOfText(text)
+  const guess = levelOfText(text)
+  const isLower = guess && fallback && LOG_LEVELS[guess] > LOG_LEVELS[fallback]
+  const level = recordOfJson(`{${readable}}`, messageKey)?.level ?? (isLower ? fallback : guess)
   return { level, text, fields: {} }
 }
 

@@ -6,7 +6,7 @@ import { CLOCK_SET_MS_MIN } from '../../../protocol/log/clock-offset.ts'
 import { LOG_LEVELS } from '../../../protocol/log/log.ts'
 import type { LogCourier, LogInstant } from '../../../protocol/log/log-batch-sender.ts'
 import {
-  hasEarlyCrash,
+  endsEarly,
   type LevelBuffer,
   type LogRun,
   urgentOf,
@@ -37,6 +37,7 @@ interface Saving {
   /** Whether to save the records of the current run, in addition to those of earlier runs. */
   readonly withOwn: boolean
   readonly isEnd: boolean
+  readonly hasEndedEarly?: boolean
   /** Write in the background, because one fsync can take seconds. */
   readonly canWait: boolean
 }
@@ -117,12 +118,20 @@ export class UnsentRecords {
     this.#timer.unref?.()
   }
 
-  /**
-   * Whether the last saved run has crashed right after its start, and no collector has saved that.
-   */
-  get hasEarlyCrash(): boolean {
-    const run = this.#earlier.at(-1)
-    return run !== undefined && hasEarlyCrash(run)
+  /** How many earlier runs have urgent records that no collector has saved. */
+  get waitingRunCount(): number {
+    return this.#earlier.filter((run) => urgentOf(run).length > 0).length
+  }
+
+  /** Whether the last run has ended early. Only one start learns that. */
+  takeEarlyEnd(): boolean {
+    const saved = this.#file.readLog((content) => content)
+    if (saved?.hasEndedEarly !== true) return false
+    let isTaken = false
+    this.#file.borrow(() => {
+      isTaken = this.#file.saveLog({ runs: saved.runs }, { canWait: false })
+    })
+    return isTaken
   }
 
   /** Takes over the runs in the file. */
@@ -152,9 +161,10 @@ export class UnsentRecords {
    */
   end(instant: LogInstant): boolean {
     this.#setTimer(NEVER)
-    if (this.#isPending) this.#saved = undefined
+    const hasEndedEarly = endsEarly(this.#own, instant.at)
+    if (this.#isPending || hasEndedEarly) this.#saved = undefined
     const withOwn = this.#courier.hasUndelivered || urgentOf(this.#own).length > 0
-    return this.#save(instant, { withOwn, isEnd: true, canWait: false }) !== 'failed'
+    return this.#save(instant, { withOwn, isEnd: true, hasEndedEarly, canWait: false }) !== 'failed'
   }
 
   #setTimer(at: number): void {
@@ -191,7 +201,10 @@ export class UnsentRecords {
       // Another process may have used the folder while this node was not started.
       this.restore()
       const runs = this.#unsafe(instant, how)
-      isWritten = this.#file.saveLog(saveRuns(runs), how)
+      isWritten = this.#file.saveLog(
+        { ...saveRuns(runs), ...(how.hasEndedEarly && { hasEndedEarly: true }) },
+        how,
+      )
       this.#saved = isWritten ? fingerprintOf(runs) : undefined
       this.#isPending = how.canWait
     })

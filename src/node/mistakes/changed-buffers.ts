@@ -32,8 +32,6 @@ interface Streams {
 export class ChangedBuffers {
   /** No message is picked before this time. */
   pausedUntil = 0
-  /** The line of the last watched message. Only messages that have to wait are watched. */
-  lastSite: CallSite | undefined
   readonly #mistakes: Mistakes
   #watches: Watch[] = []
   /** The message that was written last, if its socket has not taken all of it yet. */
@@ -59,8 +57,7 @@ export class ChangedBuffers {
       ? content
       : content.filter(({ length }) => length > COPY_BYTES_MAX)
     if (frames.length === 0 || this.#watches.length >= WATCHES_MAX) return
-    this.lastSite = captureSite(method)
-    this.#watches.push({ frames, sample: sampleOf(frames), site: this.lastSite, queues })
+    this.#watches.push({ frames, sample: sampleOf(frames), site: captureSite(method), queues })
   }
 
   /** The node has written, and no code of the program has run since. */

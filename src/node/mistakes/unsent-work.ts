@@ -1,4 +1,5 @@
-// The rule of a stop: peers get the work of the program within `lingerMs`, or a warning names it.
+// The rule of a stop for a young node: it meets its peers and gives them the work of the program
+// within `lingerMs`, or a warning names that work.
 
 import { groupOfChannel } from '../../../protocol/channels/channels.ts'
 import type { Synced } from '../../../protocol/peers/member-sync.ts'
@@ -6,7 +7,7 @@ import type { CallSite } from '../../base/call-site.ts'
 import { listNames } from '../../base/wording.ts'
 import type { DeliveryLimits } from '../lifecycle/stop-participant.ts'
 import { listsOf } from '../list-queries.ts'
-import { isOwnCall, mistakesOf } from './mistakes.ts'
+import { mistakesOf } from './mistakes.ts'
 
 /** What a delivery needs of its node. */
 interface DeliveringNode {
@@ -19,8 +20,8 @@ interface ChannelWork {
   readonly channel: string
   /** For example `the value of level`. */
   readonly what: string
-  /** The line of the program. Without one, there is no warning. */
-  readonly site: CallSite | undefined
+  /** The line of the program. */
+  readonly site: CallSite
   /** Whether a peer has entered the channel, even one that has left again. */
   hasMetPeer(): boolean
 }
@@ -55,7 +56,7 @@ export async function deliverWork(
 ): Promise<void> {
   const met = await meetChannel(lyre, channel, limits)
   const text = met && describeUnsent(what, met, { name: lyre.name, hasMetPeer: hasMetPeer() })
-  if (text && site) mistakesOf(lyre).warn('work-unsent', text, site, channel)
+  if (text) mistakesOf(lyre).warn('work-unsent', text, site)
 }
 
 /**
@@ -69,18 +70,11 @@ export function describeUnsent(
 ): string | undefined {
   // Peers still list the former run of a program that has crashed.
   const lacking = missing.map(({ name }) => name).filter((name) => name !== node.name)
-  if (lacking.length > 0)
-    return `the node stops without a confirmation of ${what} from ${listNames(lacking)}: give stop() a longer lingerMs`
+  if (lacking.length > 0) return describeUnconfirmed(what, lacking)
   if (isComplete || node.hasMetPeer) return undefined
   return `${what} reached nobody, because the node stops while it still searches for its peers: await lyre.synced() before stop(), or give stop() a longer lingerMs`
 }
 
-/**
- * @param site that of a message that had to wait. Undefined if only Lyre has sent such messages.
- */
-export function warnOfUnsentMessages(lyre: object, site: CallSite | undefined): void {
-  if (site === undefined || isOwnCall(site)) return
-  const text =
-    'the node stops before a peer has taken all its messages, so they are lost: await lyre.drained() while you send, and give stop() a longer lingerMs'
-  mistakesOf(lyre).warn('work-unsent', text, site)
+export function describeUnconfirmed(what: string, names: readonly string[]): string {
+  return `the node stops without a confirmation of ${what} from ${listNames(names)}, so that may be lost: give stop() a longer lingerMs`
 }

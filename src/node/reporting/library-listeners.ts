@@ -89,3 +89,13 @@ export function listen<
   emitter.on(type, listener)
   return () => void emitter.off(type, listener)
 }
+
+/** The type under which a node says that its program sends or sets while it is not started. */
+export const LATE_WORK = 'late-work'
+
+/** Lets startAsProgram() listen to a node. */
+export function listenerOf(
+  node: object,
+): (type: 'start' | 'stop' | typeof LATE_WORK, listener: () => void) => unknown {
+  return (type, listener) => LibraryListeners.of(node)?.add(type, listener)
+}

@@ -299,9 +299,8 @@ export class Mesh {
   /**
    * Accepts no more connections, writes the mailboxes, and closes everything after `lingerMs` at
    * the latest.
-   * @returns whether the operating system has taken all bytes.
    */
-  async stop(lingerMs: number): Promise<boolean> {
+  async stop(lingerMs: number): Promise<void> {
     for (const server of this.#servers.values()) server.close()
     this.#servers.clear()
     for (const link of this.#links.values()) {
@@ -316,13 +315,11 @@ export class Mesh {
       this.#flush(link)
     }
     await this.#mailboxesClosed(lingerMs)
-    const isWritten = [...this.#links.keys()].every((one) => this.backlogBytes(one) === 0)
     for (const link of [...this.#links.values()]) {
       this.#remove(link)
       link.stream.destroy()
     }
     if (this.#streamCount > 0) await new Promise<void>((resolve) => (this.#allClosed = resolve))
-    return isWritten
   }
 
   /** Ends the lingering of stop(). */

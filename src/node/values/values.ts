@@ -92,6 +92,8 @@ export interface ValuesNode extends SubscriptionsNode, Queues {
   /** The node, as the rights know it. */
   readonly self: Actor
   channel(name: string): Channel
+  /** The last message to this peer has a value of the program. */
+  markWork(uuid: Uuid): void
   /** All groups that peers are in, also those that the application does not see. */
   peerGroups(): string[]
   members(group: string): Peer[]
@@ -114,6 +116,9 @@ const HEADER_BYTES_MAX = 512
 export const VALUES_CHANNEL = 'lyre/values'
 /** The beginning of the keys of Lyre's libraries. */
 export const LIBRARY_PREFIX = 'lyre/'
+export function isOfProgram(key: string): boolean {
+  return !key.startsWith(LIBRARY_PREFIX)
+}
 /** Seven days. */
 const KEEP_MAX_MS = 604_800_000
 
@@ -396,9 +401,11 @@ export class Values {
   }
 
   #send(uuid: Uuid): void {
+    const isWork = this.#own.hasPending(uuid, isOfProgram)
     for (const message of this.#own.take(uuid, this.#node.clock.now(), { withScopes: true })) {
       this.#channel.send(uuid, message)
     }
+    if (isWork) this.#node.markWork(uuid)
   }
 
   /**

@@ -7,7 +7,7 @@ import { WireError } from '../../../protocol/base/errors.ts'
 import { encodeLog, LOG_EVENTS } from '../../../protocol/log/log.ts'
 import { LogCourier } from '../../../protocol/log/log-batch-sender.ts'
 import { decodeLogMessage, encodeLogMessage } from '../../../protocol/log/log-batches.ts'
-import { hasEarlyCrash, OwnRun } from '../../../protocol/log/log-buffers.ts'
+import { endsEarly, OwnRun } from '../../../protocol/log/log-buffers.ts'
 import { LogCollector } from '../../../protocol/log/log-collector.ts'
 import { restoreRuns, saveRuns } from '../../../protocol/log/saved-log-format.ts'
 
@@ -424,19 +424,17 @@ t.test('a peer cannot send the records of another node (log.md 6.3)', async (t) 
   t.has(world.collector.diagnostics(0).refused, { foreign: 3, malformed: 2 })
 })
 
-t.test('only an unsaved crash right after the start delays the next (log.md 8.5)', async (t) => {
-  const world = create(1)
-  const crash = { level: ERROR, event: LOG_EVENTS.crash, text: 'no port' }
-  const results = [hasEarlyCrash(world.run)]
-  for (const count of [1, 2]) world.log(ERROR, `error ${count}`)
-  results.push(hasEarlyCrash(world.run))
-  for (const at of [60_000, 100]) {
-    world.run.add(crash, at, at)
-    results.push(hasEarlyCrash(world.run))
-  }
-  world.now = 100
+t.test('only a short run with an unsaved error delays the next start (log.md 8.5)', async (t) => {
+  const world = create()
+  world.log(INFO, 'chatter')
+  t.notOk(endsEarly(world.run, 100))
+  world.log(ERROR, 'no port')
+  t.same(
+    [100, 60_000].map((at) => endsEarly(world.run, at)),
+    [true, false],
+  )
   world.deliver()
-  t.same([...results, hasEarlyCrash(world.run)], [false, false, false, true, false])
+  t.notOk(endsEarly(world.run, 100))
 })
 
 t.test('the saved file has the errors of each run before any chatter (log.md 8.1)', async (t) => {

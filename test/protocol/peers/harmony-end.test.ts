@@ -304,3 +304,25 @@ t.test('a stop waits for earlier messages to present Lyre peers (harmony.md 6.7)
   machine.say(-2, { type: 'goodbye' })
   t.ok(isDelivered())
 })
+
+t.test('a stop names the peers that lack work of the program (harmony.md 6.8)', async (t) => {
+  const machine = new Machine()
+  const { harmony } = machine
+  for (const peer of [1, 2, 3, 4]) {
+    machine.enterLyre(peer)
+    machine.whisper(peer, 'last')
+  }
+  machine.settle()
+  const work = {}
+  for (const { uuid, name } of harmony.peers()) if (name !== 'p4') harmony.markWork(uuid, work)
+  const unconfirmed = harmony.watchWork()
+  t.same(
+    unconfirmed(),
+    ['p1', 'p2', 'p3'].map((name) => ({ name, work })),
+  )
+
+  const mailbox = harmony.mailbox(1)
+  mailbox.confirm(mailbox.mark())
+  machine.say(-2, { type: 'goodbye' })
+  t.same(unconfirmed(), [{ name: 'p3', work }])
+})

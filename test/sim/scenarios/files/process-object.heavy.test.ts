@@ -86,8 +86,11 @@ t.test('with handleSignals: false, the node runs until the program stops it', as
 })
 
 t.test('Lyre says when it ends a process that has its own handler of the signal', async (t) => {
-  const printedAfter = async (signal) => {
-    const main = `${START}; await startLyre(); process.on('SIGTERM', () => {}); setInterval(() => {}, 500)`
+  const printedAfter = async (
+    signal,
+    rest = "process.on('SIGTERM', () => {}); setInterval(() => {}, 500)",
+  ) => {
+    const main = `${START}; const lyre = await startLyre(); ${rest}`
     const file = writeProject(t, main)
     const lines = []
     await play(
@@ -103,6 +106,13 @@ t.test('Lyre says when it ends a process that has its own handler of the signal'
   }
   t.match(await printedAfter('SIGTERM'), [/ends the process after SIGTERM.*handleSignals: false/])
   t.same(await printedAfter('SIGINT'), [])
+  t.match(await printedAfter('SIGHUP', "process.on('SIGHUP', () => {})"), [/after SIGHUP/])
+
+  const handling = (work) =>
+    `process.on('SIGTERM', () => setTimeout(() => { ${work}; process.exit() }, 1_500))`
+  t.match(await printedAfter('SIGTERM', handling("lyre.set('pump', 'off')")), [/after SIGTERM/])
+  t.same(await printedAfter('SIGTERM', handling('')), [], 'its handler has finished')
+  t.same(await printedAfter('SIGTERM', 'await startLyre(); setInterval(() => {}, 500)'), [])
 })
 
 t.test(

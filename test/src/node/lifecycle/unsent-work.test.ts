@@ -113,14 +113,32 @@ for (const name of ['a value', 'an edit of a document']) {
   })
 }
 
-t.test('messages that a stuck peer has not taken are named', async (t) => {
-  const { simulation, lyre, peer, seen, stop } = await begin(t)
-  await simulation.runUntil(lyre.synced())
+for (const name of ['a value', 'a shout', 'a shout in a channel', 'a whisper']) {
+  for (const isPaused of [false, true]) {
+    t.test(`${name} to a known peer is confirmed, or named: paused ${isPaused}`, async (t) => {
+      const { simulation, lyre, peer, seen, stop } = await begin(t, WORK[name].take)
+      lyre.logLevel = 'off'
+      lyre.channel('acme')
+      lyre.values()
+      await simulation.run(5_000)
+      if (isPaused) simulation.pause(peer)
+      WORK[name].give(lyre, peer)
+      const ms = await stop()
+      t.same([seen.codes, ms < 100], isPaused ? [['work-unsent'], false] : [[], true])
+      if (isPaused) simulation.resume(peer)
+    })
+  }
+}
+
+t.test('a peer that falls silent after it has confirmed the work is not named', async (t) => {
+  const { simulation, lyre, peer, seen, stop } = await begin(t, WORK['a value'].take)
+  lyre.set('level', 1)
+  await simulation.run(5_000)
   simulation.pause(peer)
-  for (let count = 0; count < 8; count++) lyre.whisper(peer.uuid, new Uint8Array(1_000_000))
+  lyre.set('lyre/of-a-library', 1)
   await stop()
   simulation.resume(peer)
-  t.same(seen.codes, ['work-unsent'])
+  t.same(seen.codes, [])
 })
 
 t.test('a lone node that has searched neither waits nor warns', async (t) => {

@@ -3,6 +3,7 @@
  */
 
 import t from 'tap'
+import { logStream } from '../../../../src/index.ts'
 import { levelOfText } from '../../../../src/node/log/foreign-levels.ts'
 import { readLogArguments } from '../../../../src/node/log/log-arguments.ts'
 
@@ -63,8 +64,18 @@ t.test('a line of a text format has its level, and an ordinary line has none', a
     ['2027-01-01T10:00:00.000Z [WARN] hot', 'warning'],
     ["{ message: 'hot', level: 'warn' }", 'warning'],
     ['http://oven/ is up', undefined],
+    ['2027-01-01 [http] error: upstream is down', 'error'],
+    ['2027/01/01 05:00:00 http: panic serving', undefined],
     ['config: loaded', undefined],
     ['there was no error: fine', undefined],
   ])
     t.equal(levelOfText(line), level, JSON.stringify(line))
+})
+
+t.test('the level in a line of text never lowers that of its stream', async (t) => {
+  const levels = []
+  logStream({ log: (level) => levels.push(level) }, { level: 'warning' }).write(
+    'debug: a\nerror: b\n',
+  )
+  t.same(levels, ['warning', 'error'])
 })

@@ -1,0 +1,42 @@
+// Delivers the records of a run that has ended right after its start, before the program can end
+// again. A visitor node does that, so that peers meet the program only when it is ready.
+// Spec: log.md 8.5.
+
+import { VISITOR_HEADER } from '../../../protocol/zre/zre.ts'
+import type { LyreOptions } from '../options.ts'
+import type { WarningEvent } from '../reporting/warning-event.ts'
+
+/** How long a start waits for collectors. */
+const REPORT_MS = 2_000
+
+interface Courier {
+  start(): Promise<void>
+  stop(options: { readonly lingerMs: number }): Promise<void>
+  on(type: 'warning', handler: (warning: WarningEvent) => void): unknown
+}
+
+/**
+ * It never rejects, because the start that follows reports the same faults.
+ * @param options those of the program's node, whose state folder has the records.
+ * @param warn gets the warning of a program that ends even before this is done.
+ */
+export async function deliverEarlierRun(
+  create: (options: LyreOptions) => Courier,
+  options: LyreOptions,
+  warn: (warning: WarningEvent) => void,
+): Promise<void> {
+  try {
+    const courier = create({
+      ...options,
+      headers: { ...options.headers, [VISITOR_HEADER]: 'yes' },
+      log: { ...options.log, level: 'error' },
+      want: [],
+      awaitInterface: false,
+    })
+    courier.on('warning', (warning) => warning.code === 'log-unsent' && warn(warning))
+    await courier.start()
+    await courier.stop({ lingerMs: REPORT_MS })
+  } catch {
+    // The records stay in the folder.
+  }
+}

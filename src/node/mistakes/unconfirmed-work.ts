@@ -1,0 +1,64 @@
+// The rule of a stop for known peers: they confirm the last messages and values of the program
+// within `lingerMs`, or a warning names them.
+
+import type { Harmony } from '../../../protocol/peers/harmony.ts'
+import { type CallSite, captureSite } from '../../base/call-site.ts'
+import type { Waiters } from '../../base/waiters.ts'
+import type { DeliveryLimits, StopParticipant } from '../lifecycle/stop-participant.ts'
+import { isOwnCall, type Mistakes } from './mistakes.ts'
+import { describeUnconfirmed } from './unsent-work.ts'
+
+/** One kind of the program's work. Noting the line of each call would take longer than the call. */
+export interface Work {
+  readonly what: string
+  /** The first call of this kind. */
+  readonly site: CallSite
+}
+
+interface WorkingNode {
+  readonly harmony: Harmony
+  readonly waiters: Waiters
+  readonly mistakes: Mistakes
+}
+
+export class UnconfirmedWork implements StopParticipant {
+  readonly #node: WorkingNode
+  readonly #byMethod = new Map<unknown, Work | undefined>()
+  #lastMethod: unknown
+  #lastWork: Work | undefined
+
+  constructor(node: WorkingNode) {
+    this.#node = node
+  }
+
+  /**
+   * @param method the function that runs now.
+   * @returns undefined if Lyre itself has called it.
+   */
+  workOf(method: unknown, what = 'its last message'): Work | undefined {
+    if (method === this.#lastMethod) return this.#lastWork
+    if (!this.#byMethod.has(method)) {
+      const site = captureSite(method)
+      this.#byMethod.set(method, isOwnCall(site) ? undefined : { what, site })
+    }
+    this.#lastMethod = method
+    this.#lastWork = this.#byMethod.get(method)
+    return this.#lastWork
+  }
+
+  deliver(limits: DeliveryLimits): Promise<void> | undefined {
+    const { harmony, waiters, mistakes } = this.#node
+    const unconfirmed = harmony.watchWork()
+    if (unconfirmed().length === 0) return undefined
+
+    const poll = (): true | undefined => unconfirmed().length === 0 || undefined
+    const report = (): void => {
+      const left = unconfirmed()
+      const work = left[0]?.work as Work | undefined
+      if (work === undefined || limits.signal?.aborted) return
+      const names = left.map(({ name }) => name)
+      mistakes.warn('work-unsent', describeUnconfirmed(work.what, names), work.site)
+    }
+    return waiters.wait(limits, { poll, late: () => '' }).then(() => {}, report)
+  }
+}
