@@ -4,8 +4,14 @@
 export const CSV_START = '\ufeff'
 
 /** A spreadsheet may also begin a cell after a semicolon or a tab, whatever the quotes say. */
-const FORMULA = /(^|[,;\t\r\n])(?=[\s"\p{C}]*[-+=@＝＋－＠])/gu
+const FORMULA = /(^|[;\t\r\n])(?=[\s"\p{C}]*[-+=@＝＋－＠])/gu
 const NUMBER = /^(-?\d+(\.\d+)?(e[-+]?\d+)?)?$/
+
+/** The first line of a file. */
+export function headOf(names: readonly string[]): string {
+  const cells = names.map((name) => (/^[\w.]+$/.test(name) ? name : cellOf(name)))
+  return `${CSV_START}${cells.join()}\n`
+}
 
 /**
  * Prevents CSV formula injection: peers choose these strings, and a leading apostrophe disables a

@@ -5,7 +5,7 @@ export const ENTRY_ID = /^([\da-f]{16})-(\d+)/
 /** Followed by the name of a feed, it names the service of its logger. */
 export const ARCHIVE_SERVICE = 'archive/'
 /** Clocks without NTP differ by this much, and drift by this share. */
-const TOLERANCE_MS = 60_000
+export const TOLERANCE_MS = 60_000
 const DRIFT = 1e-4
 /** The start of the year 10000. */
 const TIME_MAX = 253_402_300_800_000
@@ -18,7 +18,10 @@ export interface SavedEntry<Value = unknown> {
   readonly writer: string
   /** When it was appended, on the writer's clock. */
   readonly writtenAt: number
-  /** When it was saved, on the logger's clock. Earlier releases did not record it. */
+  /**
+   * When it was saved, on the logger's clock. An export corrects it if that clock was set later.
+   * Earlier releases did not record it.
+   */
   readonly savedAt?: number | undefined
   /** Its age at `savedAt`. Undefined if a machine has rebooted while it held the entry. */
   readonly ageMs?: number | undefined
@@ -26,6 +29,9 @@ export interface SavedEntry<Value = unknown> {
   /** Bytes are `{ base64 }`. */
   readonly value: Value
 }
+
+/** The writer and the times of an entry. */
+export type EntryHead = Omit<SavedEntry, 'id' | 'value'>
 
 /** A line of a file of gaps. */
 export interface SavedGap {
@@ -55,12 +61,13 @@ export function readGapLine(line: string): SavedGap | undefined {
 }
 
 /** How far the writer's clock was ahead of the logger's. 0 if they agree, or if that is unknown. */
-export function clockOffsetOf({ time, writtenAt, savedAt = time, ageMs = 0 }: SavedEntry): number {
+export function clockOffsetOf({ time, writtenAt, savedAt = time, ageMs = 0 }: EntryHead): number {
   const offsetMs = writtenAt - Math.min(time, savedAt)
   return Math.abs(offsetMs) > TOLERANCE_MS + DRIFT * ageMs ? offsetMs : 0
 }
 
-function fieldsOf<Line>(line: string): Partial<Line> {
+/** Empty if the line is no JSON. */
+export function fieldsOf<Line>(line: string): Partial<Line> {
   try {
     return JSON.parse(line) ?? {}
   } catch {

@@ -2,6 +2,7 @@
 // Spec: storage.md, section 10.
 
 import { isNonArrayObject } from '../base/plain-data.ts'
+import { type ClockJump, corrected } from './archive-clock.ts'
 import { ENTRY_ID, readEntryLine, type SavedEntry } from './archive-lines.ts'
 
 /** Values with more fields, such as those with ids as keys, also get one column as a whole. */
@@ -61,8 +62,18 @@ export function touches({ days, unaged }: FileSummary, since: number, until: num
   return days.some((day) => day * DAY_MS < until && (day + 1) * DAY_MS > since)
 }
 
+/** The field of a value. Undefined if it has none. */
+export function fieldAt(value: unknown, path: FieldPath): unknown {
+  let field = value
+  for (const key of path)
+    field =
+      isNonArrayObject(field) && Object.hasOwn(field, key) ? Reflect.get(field, key) : undefined
+  return field
+}
+
 export class Summarizer {
   readonly ids: IdRange[] = []
+  readonly #jumps: readonly ClockJump[]
   readonly #days = new Set<number>()
   readonly #fields: FieldPath[] = []
   readonly #tree: FieldTree = { isColumn: false, path: [], inner: new Map() }
@@ -73,6 +84,11 @@ export class Summarizer {
   #unaged: FileSummary['unaged']
   #lastAt: number | undefined
   #damage: Damage | undefined
+
+  /** @param jumps correct the times of the entries. */
+  constructor(jumps: readonly ClockJump[] = []) {
+    this.#jumps = jumps
+  }
 
   get summary(): FileSummary {
     return {
@@ -86,7 +102,8 @@ export class Summarizer {
   }
 
   add(line: string): void {
-    const entry = readEntryLine(line)
+    const saved = readEntryLine(line)
+    const entry = saved && corrected(saved, this.#jumps)
     const [, epoch, number] = (entry && ENTRY_ID.exec(entry.id)) ?? []
     if (entry === undefined || epoch === undefined) {
       this.#damage ??= { count: 0, since: this.#lastAt }

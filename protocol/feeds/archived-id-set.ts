@@ -46,6 +46,13 @@ export class SavedIds {
     return this.#blocks.some((block) => fileIn(block, key, number) > this.#deletedUpTo)
   }
 
+  /** Whether it has a number of the range. It may also count those of deleted files. */
+  hasAny(epoch: string, { first, last }: Range): boolean {
+    const key = BigInt(`0x${epoch}`)
+    if (this.#recent.get(key)?.some((one) => one.first <= last && one.last >= first)) return true
+    return this.#blocks.some((block) => fileIn(block, key, first, last) > 0)
+  }
+
   /** @param file the number of the file that has the line. */
   add(epoch: string, number: number, file: number): void {
     if (file <= this.#deletedUpTo) return
@@ -111,15 +118,16 @@ export class SavedIds {
 }
 
 /**
- * The number of the file that contains an entry, found by binary search. 0 if the entry is not in
+ * The number of a file that contains one of these entries, found by binary search. 0 if none is in
  * this block.
  */
-function fileIn({ epochs, firsts, lasts, files }: Block, key: bigint, number: number): number {
+function fileIn(block: Block, key: bigint, first: number, last = first): number {
+  const { epochs, firsts, lasts, files } = block
   for (let low = 0, high = epochs.length; low < high; ) {
     const middle = (low + high) >>> 1
     const epoch = epochs[middle] as bigint
-    if (epoch < key || (epoch === key && (lasts[middle] as number) < number)) low = middle + 1
-    else if (epoch > key || (firsts[middle] as number) > number) high = middle
+    if (epoch < key || (epoch === key && (lasts[middle] as number) < first)) low = middle + 1
+    else if (epoch > key || (firsts[middle] as number) > last) high = middle
     else return files[middle] as number
   }
   return 0

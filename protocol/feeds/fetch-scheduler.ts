@@ -230,6 +230,16 @@ export class FetchScheduler {
     })
   }
 
+  /** The present writers, by their epochs. */
+  get owners(): Map<string, Uuid> {
+    const own = [...this.#sources.origins]
+      .flatMap((origin) => this.#sources.of(origin))
+      .filter(({ remote }) => remote.log.isOwn)
+    return new Map(
+      own.flatMap(({ peer, remote }) => remote.epochRanges.map(({ epoch }) => [epoch, peer])),
+    )
+  }
+
   /** @returns a function that names the writers whose newest entries of now are still unread. */
   watchUnread(): () => string[] {
     const goals = [...this.#sources.origins]

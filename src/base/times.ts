@@ -2,8 +2,9 @@
 // biome-ignore-all lint/style/noRestrictedGlobals: a Date only converts a given time here.
 
 const MINUTE_MS = 60_000
+const DAY_MS = 86_400_000
 /** Time zones change their offsets only at multiples of this. */
-const PERIOD_MS = 15 * MINUTE_MS
+export const PERIOD_MS = 15 * MINUTE_MS
 const TWO_DIGITS = Array.from({ length: 60 }, (_, count) => String(count).padStart(2, '0'))
 
 /** It remembers the last quarter of an hour, because a Date for each row would triple an export. */
@@ -13,6 +14,7 @@ export class TimeFormat {
   #hour = ''
   #minute = 0
   #offset = ''
+  #offsetMs = 0
 
   /**
    * @param timeZone Default: that of this machine.
@@ -32,18 +34,27 @@ export class TimeFormat {
     return this.#hour + inHour + this.#offset
   }
 
+  /** The offset at a time, as text and in milliseconds. */
+  offsetAt(time: number): { readonly text: string; readonly ms: number } {
+    const periodAt = Math.floor(time / PERIOD_MS) * PERIOD_MS
+    if (periodAt !== this.#periodAt) this.#begin(periodAt)
+    return { text: this.#offset, ms: this.#offsetMs }
+  }
+
   #begin(periodAt: number): void {
     const minutes = Math.round(this.#offsetMinutesAt(periodAt) / 15) * 15
     const local = new Date(periodAt + minutes * MINUTE_MS)
     const size = Math.abs(minutes)
     this.#periodAt = periodAt
+    this.#offsetMs = minutes * MINUTE_MS
     this.#hour = local.toISOString().slice(0, -10)
     this.#minute = local.getUTCMinutes()
     this.#offset = `${minutes < 0 ? '-' : '+'}${TWO_DIGITS[Math.floor(size / 60)]}:${TWO_DIGITS[size % 60]}`
   }
 }
 
-function offsetsOf(timeZone: string | undefined): (time: number) => number {
+/** @returns a function that gives the minutes by which the zone is ahead of UTC at a time. */
+export function offsetsOf(timeZone: string | undefined): (time: number) => number {
   if (timeZone === undefined) return (time) => -new Date(time).getTimezoneOffset()
   // Intl takes megabytes of memory, which a logger should not spend on a warning.
   if (timeZone === 'UTC') return () => 0
@@ -64,9 +75,16 @@ export function parseDate(text: string, timeZone?: string): number | undefined {
   const time = Date.parse(whole)
   if (Number.isNaN(time) || new Date(day).getUTCDate() !== Number(day.slice(-2))) return undefined
   if (timeZone === undefined || !/^[T ][\d:.]+$/.test(whole.slice(day.length))) return time
+  return timeOfWall(Date.parse(`${whole}Z`), offsetsOf(timeZone))
+}
 
-  // The second step corrects a first guess that lies across a change of the offset.
-  const offsetAt = offsetsOf(timeZone)
-  const wall = Date.parse(`${whole}Z`)
-  return wall - MINUTE_MS * offsetAt(wall - MINUTE_MS * offsetAt(wall))
+/**
+ * When the clocks of a zone show a time. As with a Date, a repeated time means the first one, and
+ * a skipped time moves forward.
+ * @param wall that time, as if it were in UTC.
+ */
+export function timeOfWall(wall: number, offsetMinutesAt: (time: number) => number): number {
+  const offsets = [offsetMinutesAt(wall - DAY_MS), offsetMinutesAt(wall + DAY_MS)] as const
+  const fitting = offsets.find((minutes) => offsetMinutesAt(wall - minutes * MINUTE_MS) === minutes)
+  return wall - (fitting ?? offsets[0]) * MINUTE_MS
 }

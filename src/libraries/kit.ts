@@ -20,6 +20,7 @@ export {
 } from '../base/argument-checks.ts'
 export { isOn } from '../base/boolean-settings.ts'
 export { type BulkWriter, bulkWritersOf } from '../base/bulk-writer.ts'
+export { CALENDAR_UNITS, Calendar, type CalendarUnit } from '../base/calendar.ts'
 export { type CallSite, captureSite, withSite } from '../base/call-site.ts'
 export { type Closable, closable, type Subscription, subscription } from '../base/closable.ts'
 export { copyOptions } from '../base/copy-options.ts'
@@ -32,6 +33,7 @@ export { ResettableTimer } from '../base/resettable-timer.ts'
 export { hideSecrets } from '../base/secret-redaction.ts'
 export { SerialQueue } from '../base/serial-queue.ts'
 export { formatSize } from '../base/sizes.ts'
+export { sorted } from '../base/sort-order.ts'
 export {
   formatIssues,
   isPromise,

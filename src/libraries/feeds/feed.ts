@@ -134,6 +134,11 @@ export class OpenFeed extends ClosableEmitter<FeedEvents> implements Feed {
     return this.#readLoop?.fetchDriver.scheduler.watchUnread()
   }
 
+  /** See `FetchScheduler.owners`. Undefined while no read() runs. */
+  get owners(): ReadonlyMap<string, string> | undefined {
+    return this.#readLoop?.fetchDriver.scheduler.owners
+  }
+
   /** The logs have changed. */
   handleChange(): void {
     this.#router.handleChange()

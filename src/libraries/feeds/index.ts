@@ -19,11 +19,13 @@ export {
   type ExportTime,
   exportFeed,
   type FeedExport,
+  type FeedSummary,
 } from './archive/export-feed.ts'
 export { DeliveryError, FeedFullError, IncompleteExportError } from './errors.ts'
 export { findFeeds, listFeeds } from './status.ts'
 export type {
   AppendOptions,
+  ExportCoverage,
   ExportGap,
   Feed,
   FeedEntry,
@@ -33,9 +35,11 @@ export type {
   FeedStatus,
   FeedWaitOptions,
   FeedWithheld,
+  FieldSummary,
   PeerFeedStatus,
   ReadOptions,
   SaveFeedOptions,
+  SummaryRow,
 } from './types.ts'
 
 const calls: HandlerCalls = createAsyncStore<object>

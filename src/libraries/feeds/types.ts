@@ -143,6 +143,45 @@ export interface ExportGap extends ArchiveGap {
   readonly text: string
 }
 
+/** What an export has of one writer. Times are milliseconds since 1970. */
+export interface ExportCoverage {
+  readonly writer: string
+  readonly count: number
+  /** The time of its first entry. Undefined if it has none in the range. */
+  readonly firstAt?: number | undefined
+  /** The time of its last entry. */
+  readonly lastAt?: number | undefined
+  /** Its longest time without an entry, also at the ends of the range, but not beyond now. */
+  readonly silence: { readonly since: number; readonly until: number }
+  /** The same in words. */
+  readonly text: string
+}
+
+/** The values of one field in one row of a summary. A boolean counts as 0 or 1. */
+export interface FieldSummary {
+  /** How many entries have a number or a boolean in this field. */
+  readonly count: number
+  readonly min: number
+  readonly mean: number
+  readonly max: number
+  readonly sum: number
+  /** The share that was true, from 0 to 1. Only a field of booleans has it. */
+  readonly share?: number
+}
+
+/** The entries of one writer in one hour, day or month. */
+export interface SummaryRow {
+  /** The start of the interval, in milliseconds since 1970. */
+  readonly time: number
+  /** The start of the next one. */
+  readonly until: number
+  readonly writer: string
+  /** 0 if the writer was silent. */
+  readonly count: number
+  /** By names such as `probe.celsius`. A value that is itself a number has the name `value`. */
+  readonly fields: Readonly<Record<string, FieldSummary>>
+}
+
 /** Entries that this reader will never get. */
 export interface FeedGap {
   readonly writer: string

@@ -11,16 +11,19 @@ import { awaitAnswers, codeOf, type Lyre, pause, perNode, Scope, UsageError } fr
 import type { UseOptions } from '../../services/index.ts'
 import { OpenFeed } from '../feed.ts'
 import type { Feed } from '../types.ts'
-import { type ExportPart, readFolder, type TimeRange } from './folder-export.ts'
+import { writerNameOf } from './entry-table.ts'
+import { ExportDigest } from './export-digest.ts'
+import { type ArchiveQuery, checkEvery, type ExportPart, RETIRED_MS } from './export-parts.ts'
+import { readFolder } from './folder-export.ts'
 
 interface ArchiveMethods {
   /** Each value is an ExportPart as JSON, which is faster than the exact encoding of calls. */
-  read(range?: Partial<TimeRange>): AsyncIterable<Uint8Array>
+  read(query?: Partial<ArchiveQuery>): AsyncIterable<Uint8Array>
 }
 
 interface Served {
   readonly scope: Scope
-  read(range: TimeRange): AsyncGenerator<ExportPart>
+  read(query: ArchiveQuery): AsyncGenerator<ExportPart>
 }
 
 /** How long an export waits until the logger has saved what its writers had at the call. */
@@ -37,14 +40,22 @@ export async function serveArchive(lyre: Lyre, source: Feed, folder: string): Pr
   const served = servedBy(lyre)
   served.get(feed)?.scope.close()
 
-  async function* read(range: TimeRange): AsyncGenerator<ExportPart> {
+  async function* read(query: ArchiveQuery): AsyncGenerator<ExportPart> {
     const pending = await findPending(scope, source)
-    const present = new Set([lyre, ...lyre.peers()].map(({ name }) => name))
-    yield* readFolder(lyre.disk, folder, range, { pending, present })
+    const names = new Map([lyre, ...lyre.peers()].map(({ uuid, name }) => [uuid, name]))
+    const present = new Set(names.values())
+    const owners = new Map<string, string>()
+    for (const [epoch, uuid] of (source instanceof OpenFeed && source.owners) || []) {
+      const name = names.get(uuid)
+      if (name !== undefined) owners.set(epoch, name)
+    }
+    yield* readFolder(lyre, folder, query, { pending, present, owners })
   }
   const serving = serve(lyre, defineService<ArchiveMethods>(ARCHIVE_SERVICE + feed), {
-    async *read({ since = Number.NEGATIVE_INFINITY, until = Number.POSITIVE_INFINITY } = {}) {
-      for await (const part of read({ since, until })) yield utf8(JSON.stringify(part))
+    async *read(given = {}) {
+      const { since = Number.NEGATIVE_INFINITY, until = Number.POSITIVE_INFINITY, timeZone } = given
+      const query = { since, until, every: checkEvery(given.every), timeZone }
+      for await (const part of read(query)) yield utf8(JSON.stringify(part))
     },
   })
   const scope = new Scope(lyre)
@@ -70,15 +81,42 @@ async function findPending({ lyre, signal }: Scope, feed: Feed): Promise<Pending
   return unread?.() ?? 'all'
 }
 
-/** @throws UsageError if several loggers serve the feed; the errors of a call. */
+/**
+ * Asks the logger of a feed. One of release 0.7 sends only entries, so this side adds them up.
+ * @throws UsageError if several loggers serve the feed; the errors of a call.
+ */
 export async function* askLogger(
   lyre: Lyre,
   feed: string,
-  range: TimeRange,
+  query: ArchiveQuery,
+  options: UseOptions,
+): AsyncGenerator<ExportPart> {
+  let digest: ExportDigest | undefined
+  for await (const part of callLogger(lyre, feed, query, options)) {
+    if (part.fields && !part.isDigested) digest = new ExportDigest(part.fields, query)
+    if (part.absent) digest?.addWriter(part.absent.writer)
+    yield digest && part.entries ? digest.addEntries(part.entries) : part
+  }
+  if (digest === undefined) return
+
+  if (query.every && Number.isFinite(query.since)) {
+    const before = { since: query.since - RETIRED_MS, until: query.since }
+    for await (const { entries = [] } of callLogger(lyre, feed, before, options)) {
+      for (const entry of entries) digest.addWriter(writerNameOf(entry))
+      yield {}
+    }
+  }
+  yield* digest.finish(lyre.clock.wall())
+}
+
+async function* callLogger(
+  lyre: Lyre,
+  feed: string,
+  query: ArchiveQuery,
   { peer, signal }: UseOptions,
 ): AsyncGenerator<ExportPart> {
   const own = peer === undefined ? servedBy(lyre).get(feed) : undefined
-  if (own) return yield* own.read(range)
+  if (own) return yield* own.read(query)
 
   const { CallError, defineService, findServers, use } = await import('../../services/index.ts')
   const service = defineService<ArchiveMethods>(ARCHIVE_SERVICE + feed)
@@ -92,7 +130,7 @@ export async function* askLogger(
   }
 
   try {
-    for await (const bytes of use(lyre, service, { peer, signal }).read(range))
+    for await (const bytes of use(lyre, service, { peer, signal }).read(query))
       yield parseForeignJson(fromUtf8(bytes), lyre.limits.jsonBytesMax) as ExportPart
   } catch (error) {
     if (codeOf(error) !== 'unserved') throw error

@@ -10,9 +10,11 @@ import { ArchiveIds } from './archive-ids.ts'
 import { ArchiveIndex, type IndexedFile } from './archive-index.ts'
 import { loadLimit, saveLimit } from './archive-limit.ts'
 import type { ArchiveLock } from './archive-lock.ts'
+import { addJump, ClockWatch } from './clock-jumps.ts'
 import { DiskReserve } from './disk-reserve.ts'
 import { addAddressing, GAPS_PREFIX, unlessMissing } from './folder.ts'
 import { type LineFile, LineFiles } from './rotating-line-files.ts'
+import { TotalsWriter } from './saved-totals.ts'
 
 const UNLIMITED = Number.POSITIVE_INFINITY
 /** How often the free space is measured, because other programs fill the disk too. */
@@ -28,6 +30,8 @@ const GAPS_SHARE = 1 / 16
 const GAP_VERSION = 1
 /** How often saveFeed() checks that the recently written files still exist. */
 const WATCH_MS = 1_000
+/** How often an idle logger looks at its clock. */
+const CLOCK_MS = 10_000
 
 export class FeedArchive {
   readonly #lyre: Lyre
@@ -37,6 +41,9 @@ export class FeedArchive {
   readonly #gaps: LineFiles
   readonly #ids: ArchiveIds
   readonly #index: ArchiveIndex
+  readonly #totals: TotalsWriter
+  readonly #clockWatch: ClockWatch
+  readonly #clockTimer: ResettableTimer
   readonly #scope: Scope
   readonly #reserve: DiskReserve
   readonly #gapLines: string[] = []
@@ -60,6 +67,12 @@ export class FeedArchive {
     this.#ids = new ArchiveIds(lyre)
     this.#index = new ArchiveIndex(lyre.disk, folder)
     this.#scope = Scope.overRestarts(lyre)
+    this.#totals = new TotalsWriter(this.#scope, folder)
+    this.#clockWatch = new ClockWatch(lyre.clock)
+    this.#clockTimer = new ResettableTimer(lyre.clock, () => {
+      this.#noteJump()
+      this.#clockTimer.within(CLOCK_MS)
+    })
     this.#reserve = new DiskReserve(this.#scope, folder)
     this.#entries = new LineFiles(lyre, folder, '', ENTRY_LINE)
     this.#gaps = new LineFiles(lyre, folder, GAPS_PREFIX, GAP_LINE)
@@ -84,6 +97,8 @@ export class FeedArchive {
     this.#bytesMax = chosen ?? ((await this.#reserve.measure()) === undefined ? usual : UNLIMITED)
     if (!this.#isChosen) this.#entries.onDelete = (number) => this.#reportDeleted(number)
     await this.#saveLimit()
+    this.#totals.add(this.#entries.finished)
+    this.#clockTimer.within(CLOCK_MS)
   }
 
   /**
@@ -132,6 +147,7 @@ export class FeedArchive {
 
   /** Resolves when the entries, and all gaps so far, are on the disk. */
   save(entries: readonly FeedEntry[], addressing: readonly string[] = []): Promise<void> {
+    this.#noteJump()
     // The ages of the entries were measured just now.
     const savedAt = Math.round(this.#lyre.clock.wall())
     for (const writer of addressing)
@@ -143,9 +159,23 @@ export class FeedArchive {
   /** Resolves when no write is under way, and no file is open. */
   async close(): Promise<void> {
     this.#watchTimer.close()
+    this.#clockTimer.close()
     await this.#writing.catch(() => {})
     for (const files of [this.#gaps, this.#entries]) await files.close()
     this.#scope.close()
+    await this.#totals.settled
+  }
+
+  /**
+   * Records a jump of the clock after the earlier writes. If that fails, the next save() rejects.
+   */
+  #noteJump(): void {
+    const jump = this.#clockWatch.poll()
+    if (jump === undefined) return
+    this.#writing = this.#writing.then(() =>
+      addJump(this.#lyre.disk, this.#folder, { ...jump, file: this.#entries.used }),
+    )
+    this.#writing.catch(() => {})
   }
 
   async #write(entries: readonly FeedEntry[], savedAt: number): Promise<void> {
@@ -185,7 +215,8 @@ export class FeedArchive {
     if (!hasNewFile) return
 
     for (const file of finished) await this.#index.save(file)
-    await this.#index.keepOnly(this.#entries.finished)
+    for (const notes of [this.#index, this.#totals]) await notes.keepOnly(this.#entries.finished)
+    this.#totals.add(finished)
     // Renew the lock and the limit after starting a file, because the user may have moved the whole
     // folder away.
     await this.#lock.claim()

@@ -1,10 +1,10 @@
 // Writes saved entries as CSV, with a column for each field of their values.
 
-import { CSV_START, cellOf } from '../../../../protocol/base/csv.ts'
+import { cellOf, headOf } from '../../../../protocol/base/csv.ts'
 import { isNonArrayObject } from '../../../../protocol/base/plain-data.ts'
-import type { SavedEntry } from '../../../../protocol/feeds/archive-lines.ts'
+import type { EntryHead, SavedEntry } from '../../../../protocol/feeds/archive-lines.ts'
 import type { FieldPath } from '../../../../protocol/feeds/archive-summary.ts'
-import { FIELDS_MAX } from '../../../../protocol/feeds/archive-summary.ts'
+import { FIELDS_MAX, fieldAt } from '../../../../protocol/feeds/archive-summary.ts'
 import { TimeFormat } from '../../kit.ts'
 
 const OWN_COLUMNS = ['time', 'writtenAt', 'writer']
@@ -23,37 +23,54 @@ export class EntryTable {
   }
 
   get head(): string {
-    const names = new Set(OWN_COLUMNS)
-    for (const path of this.#fields) {
-      let name = path.join('.') || 'value'
-      while (names.has(name)) name = `value.${name}`
-      names.add(name)
-    }
-    const cells = [...names].map((name) => (/^[\w.]+$/.test(name) ? name : cellOf(name)))
-    return `${CSV_START}${cells.join()}\n`
+    return headOf([...OWN_COLUMNS, ...columnNamesOf(this.#fields)])
   }
 
   rowsOf(entries: readonly SavedEntry[]): string {
-    const hasAllFields = this.#fields.length <= FIELDS_MAX
     let text = ''
-    for (const { time, writtenAt, writer, isRevoked, value } of entries) {
-      const name = isRevoked ? `${writer} (revoked)` : writer
+    for (const entry of entries) {
+      const { time, writtenAt, value } = entry
+      const name = writerNameOf(entry)
       if (!this.#writerCells.has(name)) this.#writerCells.set(name, cellOf(name))
       text += `${this.#times.format(time)},${this.#writerTimes.format(writtenAt)},${this.#writerCells.get(name)}`
-      for (const path of this.#fields) text += `,${cellAt(value, path, hasAllFields)}`
+      for (const path of this.#fields) {
+        const cell = cellAt(value, path, this.#fields)
+        text += `,${typeof cell === 'string' ? cellOf(cell) : (cell ?? '')}`
+      }
       text += '\n'
     }
     return text
   }
 }
 
-function cellAt(value: unknown, path: FieldPath, hasAllFields: boolean): string {
-  let field = value
-  for (const key of path)
-    field =
-      isNonArrayObject(field) && Object.hasOwn(field, key) ? Reflect.get(field, key) : undefined
+export function writerNameOf({
+  writer,
+  isRevoked,
+}: Pick<EntryHead, 'writer' | 'isRevoked'>): string {
+  return isRevoked ? `${writer} (revoked)` : writer
+}
 
-  if (field === undefined || field === null || (hasAllFields && isNonArrayObject(field))) return ''
-  if (typeof field === 'object') return cellOf(JSON.stringify(field))
-  return typeof field === 'string' ? cellOf(field) : String(field)
+/** A distinct name for each field. */
+export function columnNamesOf(fields: readonly FieldPath[]): string[] {
+  const names = new Set(OWN_COLUMNS)
+  for (const path of fields) {
+    let name = path.join('.') || 'value'
+    while (names.has(name)) name = `value.${name}`
+    names.add(name)
+  }
+  return [...names].slice(OWN_COLUMNS.length)
+}
+
+/**
+ * What a table shows of a field. Lists are JSON.
+ * @param fields all columns. An object is left out if they have its fields.
+ */
+export function cellAt(
+  value: unknown,
+  path: FieldPath,
+  fields: readonly FieldPath[],
+): string | number | boolean | undefined {
+  const field = fieldAt(value, path)
+  if (field === null || (fields.length <= FIELDS_MAX && isNonArrayObject(field))) return undefined
+  return typeof field === 'object' ? JSON.stringify(field) : (field as string | number | boolean)
 }

@@ -1,5 +1,7 @@
 // Implements exportFeed(): gets a range of time from a folder or a logger.
 
+import { cellOf, headOf } from '../../../../protocol/base/csv.ts'
+import type { TimeRange } from '../../../../protocol/feeds/archive-coverage.ts'
 import type { SavedEntry } from '../../../../protocol/feeds/archive-lines.ts'
 import type { Peer } from '../../../../protocol/peers/peer-record.ts'
 import {
@@ -17,11 +19,13 @@ import {
   UsageError,
 } from '../../kit.ts'
 import { IncompleteExportError } from '../errors.ts'
-import type { ExportGap } from '../types.ts'
+import type { ExportCoverage, ExportGap, SummaryRow } from '../types.ts'
 import { askLogger } from './archive-service.ts'
 import { EntryTable } from './entry-table.ts'
-import { describeGap, warningOf } from './export-notes.ts'
-import { type ExportPart, readFolder, type TimeRange } from './folder-export.ts'
+import { describeCoverage, describeGap, warningOf } from './export-notes.ts'
+import { checkEvery, type ExportPart } from './export-parts.ts'
+import { readFolder } from './folder-export.ts'
+import { SummaryTable } from './summary-table.ts'
 
 /** Milliseconds since 1970, a Date, or a string such as `2026-06-01`, which is a local midnight. */
 // biome-ignore lint/style/noRestrictedGlobals: this is only the type of an option.
@@ -39,10 +43,14 @@ export interface ExportFeedOptions {
   readonly since?: ExportTime | undefined
   /** Exclusive. Default: up to the last entry. */
   readonly until?: ExportTime | undefined
-  /** For dates, and the times in CSV, such as `Europe/Berlin`. Default: the local one. */
+  /** Gives a summary for each interval of the calendar and each writer, in place of the entries. */
+  readonly every?: 'hour' | 'day' | 'month' | undefined
+  /** For dates, `every`, and the times in CSV, such as `Europe/Berlin`. Default: the local one. */
   readonly timeZone?: string | undefined
   /** Gets each gap that can touch the range. Without it, the loop throws after the last entry. */
   readonly onGap?: ((gap: ExportGap) => void) | undefined
+  /** Gets what the export has of each writer, after the last entry. */
+  readonly onCoverage?: ((coverage: ExportCoverage) => void) | undefined
   /** Gets each doubt, such as two clocks that disagree. Default: a warning of the node. */
   readonly onWarning?: ((text: string) => void) | undefined
   readonly signal?: AbortSignal | undefined
@@ -54,6 +62,12 @@ export interface FeedExport<Value = unknown> extends AsyncIterable<SavedEntry<Va
   csv(): AsyncIterable<string>
 }
 
+/** The rows of a summary, in the order of time, and then of their writers. */
+export interface FeedSummary extends AsyncIterable<SummaryRow> {
+  /** The same rows as pieces of a CSV file. */
+  csv(): AsyncIterable<string>
+}
+
 const OPTIONS = {
   feed: true,
   peer: true,
@@ -61,7 +75,9 @@ const OPTIONS = {
   since: true,
   until: true,
   timeZone: true,
+  every: true,
   onGap: true,
+  onCoverage: true,
   onWarning: true,
   signal: true,
 } as const
@@ -72,10 +88,21 @@ const OPTIONS = {
  * if a gap can touch the range, and a CallError if the logger is away or refuses.
  * @throws UsageError if an option is wrong.
  */
-export function exportFeed<Value = unknown>(
+export function exportFeed(
   lyre: Lyre,
-  given: ExportFeedOptions,
-): FeedExport<Value> {
+  given: ExportFeedOptions & { readonly every: 'hour' | 'day' | 'month' },
+): FeedSummary
+export function exportFeed<Value = unknown>(lyre: Lyre, given: ExportFeedOptions): FeedExport<Value>
+export function exportFeed(lyre: Lyre, given: ExportFeedOptions): FeedExport | FeedSummary {
+  const parts = openExport(lyre, given)
+  return given.every ? summaryOf(parts, given.timeZone) : entriesOf(parts, given.timeZone)
+}
+
+/**
+ * Checks the options of exportFeed().
+ * @returns a function that reads the parts of the export, and calls its callbacks.
+ */
+export function openExport(lyre: Lyre, given: ExportFeedOptions): () => AsyncGenerator<ExportPart> {
   checkNode(lyre, 'exportFeed()')
   if (typeof given === 'object') refuseUnknownOptions('exportFeed()', given, OPTIONS)
   if (!checkType('feed', given?.feed, 'string') === !checkType('folder', given?.folder, 'string'))
@@ -87,32 +114,39 @@ export function exportFeed<Value = unknown>(
   const { feed = '', folder, timeZone } = options
   const signal = checkSignal(options.signal)
   const times = timeFormatOf(timeZone)
-  const range = rangeOf(options)
+  const every = checkEvery(options.every)
+  // The logger may be in another zone.
+  const zone = every && (timeZone ?? (folder ? undefined : localZone()))
+  const query = { ...rangeOf(options), ...(every && { every, timeZone: zone }) }
   const site = captureSite()
   const {
     onGap,
+    onCoverage,
     onWarning = (text) => mistakesOf(lyre).warn('export-uncertain', text, site, text),
   } = options
 
-  async function* parts(): AsyncGenerator<ExportPart> {
+  return async function* parts(): AsyncGenerator<ExportPart> {
     const gaps: ExportGap[] = []
     for await (const part of folder
-      ? readFolder(lyre.disk, folder, range)
-      : askLogger(lyre, feed, range, options)) {
+      ? readFolder(lyre, folder, query)
+      : askLogger(lyre, feed, query, options)) {
       signal?.throwIfAborted()
       const warning = warningOf(part, times)
       if (warning) onWarning(warning)
       if (part.gap) gaps.push({ ...part.gap, text: describeGap(part.gap, times) })
+      const { coverage } = part
+      if (coverage) onCoverage?.({ ...coverage, text: describeCoverage(coverage, times) })
       yield part
     }
     if (gaps.length > 0 && onGap === undefined) throw new IncompleteExportError(gaps)
     for (const gap of gaps) onGap?.(gap)
   }
+}
 
+function entriesOf(parts: () => AsyncIterable<ExportPart>, timeZone?: string): FeedExport {
   return {
     async *[Symbol.asyncIterator]() {
-      for await (const { entries = [] } of parts())
-        for (const entry of entries) yield entry as SavedEntry<Value>
+      for await (const { entries = [] } of parts()) for (const entry of entries) yield entry
     },
     async *csv() {
       let table: EntryTable | undefined
@@ -123,6 +157,40 @@ export function exportFeed<Value = unknown>(
       }
     },
   }
+}
+
+function summaryOf(parts: () => AsyncIterable<ExportPart>, timeZone?: string): FeedSummary {
+  return {
+    async *[Symbol.asyncIterator]() {
+      let table = new SummaryTable([])
+      for await (const { columns, rows = [] } of parts()) {
+        if (columns) table = new SummaryTable(columns)
+        for (const row of rows) yield table.rowOf(row)
+      }
+    },
+    async *csv() {
+      const times = new TimeFormat(timeZone)
+      let table = new SummaryTable([])
+      for await (const { columns, rows = [] } of parts()) {
+        if (columns) table = new SummaryTable(columns)
+        if (columns) yield headOf(['time', 'writer', 'count', ...table.names])
+        const lines = rows.map((row) => {
+          const [time, , writer, count] = row
+          return `${[times.format(time), cellOf(writer), count, ...table.cellsOf(row)].join()}\n`
+        })
+        if (lines.length > 0) yield lines.join('')
+      }
+    },
+  }
+}
+
+/** @throws UsageError if this machine has only an offset, which a logger could not follow. */
+function localZone(): string {
+  const { timeZone } = new Intl.DateTimeFormat().resolvedOptions()
+  if (timeZone && timeZone !== 'Etc/Unknown') return timeZone
+  throw new UsageError(
+    "the time zone of this machine has no name: set the variable TZ, or the option timeZone, to one such as 'Europe/Berlin'",
+  )
 }
 
 function rangeOf({

@@ -1,9 +1,10 @@
-// Says in words what an export lacks, and where two clocks disagree.
+// Says in words what an export covers and lacks, and where two clocks disagree.
 
 import type { ArchiveGap } from '../../../../protocol/feeds/archive-gaps.ts'
 import type { TimeFormat } from '../../kit.ts'
+import type { ExportCoverage } from '../types.ts'
+import type { ClockMismatch, ExportPart } from './export-parts.ts'
 import { fileNameOf } from './folder.ts'
-import type { ClockMismatch, ExportPart } from './folder-export.ts'
 
 const CAUSES: ReadonlyMap<string, string> = new Map([
   ['retention', 'its feed has deleted them before the logger came'],
@@ -42,6 +43,17 @@ export function describeGap(
   return `${names} ${state}, so the archive lacks entries${bounds}`
 }
 
+export function describeCoverage(
+  { writer, count, firstAt, lastAt, silence }: Omit<ExportCoverage, 'text'>,
+  times: TimeFormat,
+): string {
+  const brief = (time: number): string => times.format(time).slice(0, 16).replace('T', ' ')
+  if (firstAt === undefined || lastAt === undefined)
+    return `${writer}: no entry from ${brief(silence.since)} to ${brief(silence.until)}`
+  const longest = `${durationOf(silence.until - silence.since)} from ${brief(silence.since)}`
+  return `${writer}: ${entriesOf(count)} from ${brief(firstAt)} to ${brief(lastAt)}, longest silence ${longest}`
+}
+
 /** The warning in a part, if it has one. */
 export function warningOf(
   { mismatch, unaged, edge, absent }: ExportPart,
@@ -64,10 +76,8 @@ function describeMismatch({
   exportedCount,
   leftOutCount,
 }: ClockMismatch): string {
-  const ms = Math.abs(offsetMs)
-  const [unit, unitMs] = UNITS.find(([, each]) => ms >= 2 * each) ?? ['seconds', 1_000]
   return [
-    `the clock of ${writer} was up to ${Math.round(ms / unitMs)} ${unit} ${offsetMs > 0 ? 'ahead of' : 'behind'} the logger's, and either may be the wrong one`,
+    `the clock of ${writer} was up to ${durationOf(Math.abs(offsetMs))} ${offsetMs > 0 ? 'ahead of' : 'behind'} the logger's, and either may be the wrong one`,
     ...(exportedCount > 0
       ? [`That concerns ${entriesOf(exportedCount)} of this export: compare time with writtenAt`]
       : []),
@@ -77,6 +87,12 @@ function describeMismatch({
         ]
       : []),
   ].join('. ')
+}
+
+function durationOf(ms: number): string {
+  const [unit, unitMs] = UNITS.find(([, each]) => ms >= 2 * each) ?? ['seconds', 1_000]
+  const count = Math.round(ms / unitMs)
+  return count === 1 ? '1 second' : `${count} ${unit}`
 }
 
 function entriesOf(count: number): string {

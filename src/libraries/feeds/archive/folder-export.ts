@@ -1,135 +1,161 @@
 // Reads a range of time from the folder of an archive. It changes nothing there.
 // Spec: storage.md.
 
+import { corrected } from '../../../../protocol/feeds/archive-clock.ts'
+import type { TimeRange } from '../../../../protocol/feeds/archive-coverage.ts'
 import {
   type ArchiveGap,
-  type ArchiveOutline,
   findGaps,
   type Pending,
   pendingGaps,
 } from '../../../../protocol/feeds/archive-gaps.ts'
-import {
-  clockOffsetOf,
-  ENTRY_ID,
-  readEntryLine,
-  readGapLine,
-  type SavedEntry,
-  type SavedGap,
-} from '../../../../protocol/feeds/archive-lines.ts'
+import { readEntryLine, type SavedEntry } from '../../../../protocol/feeds/archive-lines.ts'
+import { findRenames, type Rename } from '../../../../protocol/feeds/archive-renames.ts'
 import { FIELDS_MAX, type FieldPath, touches } from '../../../../protocol/feeds/archive-summary.ts'
-import { SavedIds } from '../../../../protocol/feeds/archived-id-set.ts'
-import { type Disk, forEachAtOnce, isMissing, UsageError } from '../../kit.ts'
-import { ArchiveIndex, type IndexedFile } from './archive-index.ts'
-import {
-  addressingIn,
-  fileNameOf,
-  GAPS_PREFIX,
-  linesIn,
-  seriesIn,
-  unlessMissing,
-  WITHOUT_MARKER_MAX,
-} from './folder.ts'
-
-/** From `since` to before `until`. Both may be infinite. */
-export interface TimeRange {
-  readonly since: number
-  readonly until: number
-}
-
-/** The entries of one writer whose clock disagreed with the logger's. */
-export interface ClockMismatch {
-  readonly writer: string
-  /** The largest difference. It is positive if the writer was ahead. */
-  offsetMs: number
-  exportedCount: number
-  /** These lie in the range only by the writer's clock. */
-  leftOutCount: number
-}
-
-/** An export is a series of these. `fields` comes first. */
-export interface ExportPart {
-  readonly fields?: readonly FieldPath[]
-  readonly entries?: readonly SavedEntry[]
-  readonly gap?: ArchiveGap
-  readonly mismatch?: ClockMismatch
-  /** Entries without an age that were written before the range, and saved after its start. */
-  readonly unaged?: { readonly writer: string; readonly count: number }
-  /** The range goes beyond this end of the folder, and the feed may have more entries there. */
-  readonly edge?: { readonly side: 'begins' | 'ends'; readonly at: number }
-  /** A writer that is offline, and can have more entries of the range than its last saved one. */
-  readonly absent?: { readonly writer: string; readonly lastAt: number }
-}
+import { type Disk, isMissing, type Lyre } from '../../kit.ts'
+import { ArchiveIndex } from './archive-index.ts'
+import { EntryFilter } from './entry-filter.ts'
+import { writerNameOf } from './entry-table.ts'
+import { ExportDigest } from './export-digest.ts'
+import { type ArchiveQuery, type ExportPart, RETIRED_MS } from './export-parts.ts'
+import { fileNameOf, linesIn } from './folder.ts'
+import { type FolderOutline, type OutlinedFile, readOutline } from './folder-outline.ts'
+import { totalsIn } from './saved-totals.ts'
 
 /** What a logger knows of the writers, beyond its folder. */
 interface LoggerView {
   readonly pending: Pending
   readonly present: ReadonlySet<string>
+  /** The names of the present writers, by their epochs. */
+  readonly owners: ReadonlyMap<string, string>
 }
 
-/** A writer that fell silent this long before a range counts as retired. */
-const RETIRED_MS = 31 * 86_400_000
-
-type OutlinedFile = Omit<IndexedFile, 'ids'>
-
-interface FolderOutline extends ArchiveOutline {
-  readonly files: readonly OutlinedFile[]
-  /** Whether it has only visible files, so that nothing says which was the last. */
-  readonly isCopy: boolean
+/** One export from a folder. */
+interface Reading {
+  readonly disk: Disk
+  readonly folder: string
+  readonly filter: EntryFilter
+  readonly digest: ExportDigest
 }
 
 /** @throws UsageError if the folder has no archive; the errors of the disk. */
 export async function* readFolder(
-  disk: Disk,
+  { disk, clock }: Lyre,
   folder: string,
-  range: TimeRange,
+  query: ArchiveQuery,
   logger?: LoggerView,
 ): AsyncGenerator<ExportPart> {
-  const { since, until } = range
-  const outline = await readOutline(disk, folder)
+  const { since, until, every } = query
+  const outline = await readOutline(disk, folder, query)
   const files = outline.files.filter((file) => touches(file, since, until))
   const gaps = [...findGaps(outline), ...pendingGaps(outline, logger?.pending ?? [])].filter(
     (gap) => (gap.since ?? since) < until && (gap.until ?? until) > since,
   )
-  yield { fields: fieldsOf(files) }
+  const fields = fieldsOf(files)
+  const filter = new EntryFilter(query, files)
+  const digest = new ExportDigest(fields, query)
+  const reading = { disk, folder, filter, digest }
+  yield { fields, isDigested: true }
 
-  const filter = new EntryFilter(range, files)
-  for (const { number, bytes, damage } of files) {
-    const place = { first: number, last: number }
-    let count = 0
-    try {
-      for await (const lines of linesIn(disk, disk.path.join(folder, fileNameOf(number)), bytes)) {
-        const entries: SavedEntry[] = []
-        for (const line of lines) {
-          const entry = readEntryLine(line)
-          if (entry === undefined) count++
-          else if (filter.admits(entry)) entries.push(entry)
-        }
-        if (entries.length > 0) yield { entries }
-      }
-    } catch (error) {
-      if (!isMissing(error)) throw error
-      gaps.push({ cause: 'missing-file', files: place })
-    }
-    // A card can spoil a file without changing its size, which the index does not notice.
-    if (count > (damage?.count ?? 0)) gaps.push({ cause: 'damaged-file', count, files: place })
+  for (const file of files) {
+    if (every && (await addTotals(reading, file))) continue
+    gaps.push(...(yield* readFile(reading, file)))
+    // A caller that has left is noticed only at a part.
+    if (every) yield {}
   }
+
+  const stretches = outline.files.flatMap((file) => file.stretches)
+  const renames = findRenames(stretches, logger?.owners ?? new Map())
+  await addSilentWriters(reading, outline, since)
+  yield* digest.finish(clock.wall(), renames)
 
   for (const mismatch of filter.mismatches.values()) yield { mismatch }
   for (const [writer, count] of filter.unaged) yield { unaged: { writer, count } }
   for (const gap of gaps) yield { gap }
-  if (gaps.length === 0) yield* edgesOf(outline, range)
-  if (logger) yield* absencesOf(outline, range, logger)
+  if (gaps.length === 0) yield* edgesOf(outline, query)
+  if (logger) yield* absencesOf(outline, query, logger, renames)
+}
+
+/** @returns false if the file has no totals that can stand for its entries. */
+async function addTotals(reading: Reading, file: OutlinedFile): Promise<boolean> {
+  const { disk, folder, filter, digest } = reading
+  const totals = await totalsIn(disk, folder).recall(file.number)
+  if (totals?.bundles === undefined || totals.bytes !== file.bytes || file.jumps.length > 0)
+    return false
+
+  const idsOf = async () => (await new ArchiveIndex(disk, folder).recall(file.number))?.ids
+  const bundles = await filter.select(totals.bundles, idsOf)
+  if (bundles) digest.addBundles(bundles, totals.fields)
+  return bundles !== undefined
+}
+
+/** @returns the gaps that the outline does not show. */
+async function* readFile(
+  reading: Reading,
+  file: OutlinedFile,
+): AsyncGenerator<ExportPart, ArchiveGap[]> {
+  const files = { first: file.number, last: file.number }
+  let count = 0
+  try {
+    for await (const read of entriesIn(reading, file)) {
+      count += read.damagedCount
+      const entries = read.entries.filter((entry) => reading.filter.admits(entry))
+      const part = reading.digest.addEntries(entries)
+      if (part.entries?.length) yield part
+    }
+  } catch (error) {
+    if (!isMissing(error)) throw error
+    return [{ cause: 'missing-file', files }]
+  }
+  // A card can spoil a file without changing its size, which the index does not notice.
+  return count > (file.damage?.count ?? 0) ? [{ cause: 'damaged-file', count, files }] : []
+}
+
+async function* entriesIn(
+  { disk, folder }: Reading,
+  { number, bytes, jumps }: OutlinedFile,
+): AsyncGenerator<{ readonly entries: SavedEntry[]; readonly damagedCount: number }> {
+  for await (const lines of linesIn(disk, disk.path.join(folder, fileNameOf(number)), bytes)) {
+    const entries: SavedEntry[] = []
+    for (const line of lines) {
+      const entry = readEntryLine(line)
+      if (entry) entries.push(corrected(entry, jumps))
+    }
+    yield { entries, damagedCount: lines.length - entries.length }
+  }
+}
+
+/** Lists the writers that have an entry in the month before the range, but none in it. */
+async function addSilentWriters(
+  reading: Reading,
+  { files }: FolderOutline,
+  until: number,
+): Promise<void> {
+  const { digest } = reading
+  const since = until - RETIRED_MS
+  for (const file of files.filter((one) => touches(one, since, until)).reverse()) {
+    if (file.stretches.every(({ writer }) => digest.hasWriter(writer))) continue
+    try {
+      for await (const { entries } of entriesIn(reading, file)) {
+        for (const entry of entries)
+          if (entry.time >= since && entry.time < until) digest.addWriter(writerNameOf(entry))
+      }
+    } catch (error) {
+      if (!isMissing(error)) throw error
+    }
+  }
 }
 
 function* absencesOf(
   { files }: FolderOutline,
   { since, until }: TimeRange,
   { present }: LoggerView,
+  renames: readonly Rename[],
 ): Generator<ExportPart> {
   const stretches = files.flatMap((file) => file.stretches)
   for (const [writer, lastAt] of new Map(stretches.map((one) => [one.writer, one.lastAt]))) {
-    if (!present.has(writer) && lastAt < until && lastAt > since - RETIRED_MS)
-      yield { absent: { writer, lastAt } }
+    if (present.has(writer) || renames.some(({ from }) => from === writer)) continue
+    if (lastAt < until && lastAt > since - RETIRED_MS) yield { absent: { writer, lastAt } }
   }
 }
 
@@ -144,55 +170,6 @@ function* edgesOf(
   if (isCopy && Number.isFinite(until - at) && until > at) yield { edge: { side: 'ends', at } }
 }
 
-async function readOutline(disk: Disk, folder: string): Promise<FolderOutline> {
-  const names = (await unlessMissing(disk.readdir(folder))) ?? []
-  const series = seriesIn(names)
-  const numbers = series.numbers.filter(
-    (number) => number < WITHOUT_MARKER_MAX || number <= (series.markers.at(-1) ?? 0),
-  )
-  const used = Math.max(numbers.at(-1) ?? 0, ...series.markers)
-  if (used === 0 && !names.includes('.lock'))
-    throw new UsageError(
-      `${folder} has no files of saveFeed(): name the folder with ${fileNameOf(1)}`,
-    )
-
-  const index = new ArchiveIndex(disk, folder)
-  const recalled = new Map<number, OutlinedFile | undefined>()
-  await forEachAtOnce(
-    numbers,
-    async (number) => void recalled.set(number, withoutIds(await index.recall(number))),
-  )
-  const files: OutlinedFile[] = []
-  for (const number of numbers) {
-    const file = recalled.get(number) ?? withoutIds(await unlessMissing(index.summarize(number)))
-    // Only the newest file can be empty by itself.
-    if (file && (file.bytes > 0 || number === used)) files.push(file)
-  }
-
-  const recorded: SavedGap[] = []
-  for (const number of seriesIn(names, GAPS_PREFIX).numbers) {
-    for await (const lines of linesIn(
-      disk,
-      disk.path.join(folder, fileNameOf(number, GAPS_PREFIX)),
-    ))
-      recorded.push(...lines.flatMap((line) => readGapLine(line) ?? []))
-  }
-  return {
-    files,
-    used,
-    recorded,
-    addressing: await addressingIn(disk, folder),
-    isCopy: series.markers.length === 0,
-  }
-}
-
-/** A writer that cron starts has a range of ids for each entry, which would fill the memory. */
-function withoutIds(file: IndexedFile | undefined): OutlinedFile | undefined {
-  if (file === undefined) return undefined
-  const { ids, ...rest } = file
-  return rest
-}
-
 function fieldsOf(files: readonly OutlinedFile[]): FieldPath[] {
   const all = [
     ...new Map(
@@ -202,58 +179,4 @@ function fieldsOf(files: readonly OutlinedFile[]): FieldPath[] {
   return all.length <= FIELDS_MAX
     ? all
     : [...all.filter((path) => path.length > 0).slice(0, FIELDS_MAX), []]
-}
-
-/** Admits each entry of a range once, and compares the two clocks. */
-class EntryFilter {
-  readonly mismatches = new Map<string, ClockMismatch>()
-  readonly unaged = new Map<string, number>()
-  readonly #range: TimeRange
-  /** Only for writers whose numbers go back, as in files that were moved away and put back. */
-  readonly #seen = new Map<string, SavedIds>()
-
-  constructor(range: TimeRange, files: readonly OutlinedFile[]) {
-    this.#range = range
-    const lasts = new Map<string, number>()
-    for (const { writer, first, last } of files.flatMap(({ stretches }) => stretches)) {
-      if (first <= (lasts.get(writer) ?? 0)) this.#seen.set(writer, new SavedIds())
-      lasts.set(writer, last)
-    }
-  }
-
-  admits(entry: SavedEntry): boolean {
-    const { time, writtenAt, savedAt = time, ageMs, writer } = entry
-    const isInside = this.#includes(time)
-    if (isInside && this.#seen.size > 0 && this.#isRepeated(entry)) return false
-
-    const { since } = this.#range
-    if (ageMs === undefined && time < since && savedAt >= since)
-      this.unaged.set(writer, (this.unaged.get(writer) ?? 0) + 1)
-
-    const offsetMs = clockOffsetOf(entry)
-    if (offsetMs === 0 || !(isInside || this.#includes(writtenAt))) return isInside
-    const mismatch = this.mismatches.get(writer) ?? {
-      writer,
-      offsetMs,
-      exportedCount: 0,
-      leftOutCount: 0,
-    }
-    this.mismatches.set(writer, mismatch)
-    if (Math.abs(offsetMs) > Math.abs(mismatch.offsetMs)) mismatch.offsetMs = offsetMs
-    mismatch[isInside ? 'exportedCount' : 'leftOutCount']++
-    return isInside
-  }
-
-  #includes(time: number): boolean {
-    return time >= this.#range.since && time < this.#range.until
-  }
-
-  #isRepeated({ id, writer }: SavedEntry): boolean {
-    const ids = this.#seen.get(writer)
-    const [, epoch, number] = ENTRY_ID.exec(id) ?? []
-    if (ids === undefined || epoch === undefined) return false
-    if (ids.has(epoch, Number(number))) return true
-    ids.add(epoch, Number(number), 1)
-    return false
-  }
 }

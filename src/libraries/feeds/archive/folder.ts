@@ -57,22 +57,24 @@ export async function* linesIn(
 }
 
 export async function addressingIn(disk: Disk, folder: string): Promise<string[]> {
-  const text =
-    (await unlessMissing(disk.readFile(disk.path.join(folder, ADDRESSED_FILE), 'utf8'))) ?? ''
-  return text
-    .split('\n')
-    .filter(isWholeLine)
-    .map((line) => JSON.parse(line))
+  const lines = await linesOfNote(disk, disk.path.join(folder, ADDRESSED_FILE))
+  return lines.map((line) => JSON.parse(line))
 }
 
 export async function addAddressing(disk: Disk, folder: string, writer: string): Promise<void> {
   if ((await addressingIn(disk, folder)).includes(writer)) return
+  await appendLine(disk, disk.path.join(folder, ADDRESSED_FILE), writer)
+}
+
+/** The whole lines of a file that appendLine() has written. It may be missing. */
+export async function linesOfNote(disk: Disk, path: string): Promise<string[]> {
+  const text = (await unlessMissing(disk.readFile(path, 'utf8'))) ?? ''
+  return text.split('\n').filter(isWholeLine)
+}
+
+export async function appendLine(disk: Disk, path: string, value: unknown): Promise<void> {
   // The line feed comes first, so that a torn line spoils no later one.
-  await unlessMissing(
-    disk.appendFile(disk.path.join(folder, ADDRESSED_FILE), `\n${JSON.stringify(writer)}`, {
-      flush: true,
-    }),
-  )
+  await unlessMissing(disk.appendFile(path, `\n${JSON.stringify(value)}`, { flush: true }))
 }
 
 /**

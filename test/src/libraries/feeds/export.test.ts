@@ -7,6 +7,7 @@ import '../../../../src/libraries/services/index.ts'
 import { Farm } from './farm.ts'
 
 const FIRST = '/log/00000001.ndjson'
+const DAY_MS = 86_400_000
 
 async function begin(values, options = { serve: true }, clockMs = 0) {
   const farm = new Farm()
@@ -27,7 +28,8 @@ async function begin(values, options = { serve: true }, clockMs = 0) {
   const get = (more = {}) => farm.until(collect(exportFeed(bed.lyre, { feed: 'farm', ...more })))
   const csv = async (more) =>
     (await farm.until(collect(exportFeed(logger.lyre, { folder: '/log', ...more }).csv()))).join('')
-  return { farm, bed, saving, get, csv, disk: farm.disk('logger') }
+  const setClock = (ms) => farm.simulation.setWallClock(logger.lyre, ms)
+  return { farm, bed, setClock, saving, get, csv, disk: farm.disk('logger') }
 }
 
 t.test('a logger answers for a range whose end is exclusive', async (t) => {
@@ -135,4 +137,88 @@ t.test('dates are in the chosen zone', async (t) => {
   const since = new Date((await get())[0].time).toISOString().slice(0, 16)
   t.has(await get({ since, timeZone: 'Asia/Tokyo' }), { length: 1 })
   t.same(await get({ since, timeZone: 'America/New_York' }), [])
+})
+
+t.test('a logger sums up each local day, also for a writer that was silent', async (t) => {
+  const { setClock, get, csv } = await begin(
+    [1, 2].map((warmth) => ({ warmth, isOpen: warmth > 1 })),
+  )
+  setClock(2 * DAY_MS)
+  const days = { every: 'day', timeZone: 'Asia/Tokyo' }
+  const [first, ...rest] = await get(days)
+  t.has(first, { count: 2, fields: { warmth: { min: 1, mean: 1.5, max: 2, sum: 3 } } })
+  t.same(
+    rest.map(({ count }) => count),
+    [0, 0],
+  )
+  t.same(
+    (await csv(days))
+      .replaceAll(/[-\d]{10}T/g, '')
+      .split('\n')
+      .slice(0, 3),
+    [
+      '\ufefftime,writer,count,warmth.min,warmth.mean,warmth.max,warmth.sum,isOpen.share',
+      '00:00:00.000+09:00,"bed",2,1,1.5,2,3,0.5',
+      '00:00:00.000+09:00,"bed",0,,,,,',
+    ],
+  )
+
+  const said = []
+  await get({ since: first.until, onCoverage: ({ text }) => said.push(text) })
+  t.match(said, [/^bed: no entry from /])
+  t.throws(() => get({ every: 'week' }), /hour, day or month/)
+})
+
+t.test('a renamed writer is not offline, and the rows of its former name end', async (t) => {
+  const { farm, setClock, get } = await begin([1])
+  const shed = await farm.open('shed')
+  await shed.append(2)
+  await shed.fetched()
+  await shed.stop()
+  await farm.open('shed', {}, { name: 'barn' })
+  await farm.run(5_000)
+  setClock(DAY_MS)
+  const rows = await get({ every: 'day', onWarning: (text) => t.fail(text) })
+  t.same(
+    rows.map(({ writer }) => writer),
+    ['bed', 'shed', 'bed'],
+  )
+})
+
+t.test('entries that a logger saved before its clock was set get their true times', async (t) => {
+  const { farm, bed, disk, setClock, get } = await begin([1])
+  const jump = async (ms, value) => {
+    setClock(ms)
+    await farm.run(11_000)
+    await bed.append(value)
+    await farm.run(1_000)
+  }
+  await jump(-400 * DAY_MS, 2)
+  const saved = disk.readFile(FIRST, 'utf8')
+  await jump(400 * DAY_MS, 3)
+
+  const entries = await get({
+    since: bed.lyre.clock.wall() - 60_000,
+    onWarning: (text) => t.fail(text),
+  })
+  t.same(
+    entries.map(({ time, writtenAt }) => Math.abs(time - writtenAt) < 100),
+    [true, true, true],
+  )
+  t.ok(disk.readFile(FIRST, 'utf8').startsWith(saved))
+})
+
+t.test('a logger fills in missing totals, and a summary then needs no line', async (t) => {
+  const farm = new Farm()
+  const disk = farm.disk('logger')
+  const line = '{"id":"aaaaaaaaaaaaaaaa-1","writer":"bed","writtenAt":5,"value":7}'
+  disk.writeFile(FIRST, `${line.padEnd(2 ** 20)}\n`)
+  disk.writeFile('/log/00000002.ndjson', '')
+  const { lyre, feed } = await farm.open('logger')
+  await farm.until(saveFeed(lyre, feed, { to: '/log', idleMs: 5_000 }))
+
+  disk.writeFile(FIRST, `${line.replace('7', '8').padEnd(2 ** 20)}\n`)
+  const rows = exportFeed(lyre, { folder: '/log', until: DAY_MS, every: 'month', timeZone: 'UTC' })
+  const { value } = await farm.until(rows[Symbol.asyncIterator]().next())
+  t.equal(value.fields.value.sum, 7)
 })

@@ -1,0 +1,72 @@
+// What an export asks of a folder or a logger, and the parts of the answer. Spec: storage.md.
+
+import type { TimeRange } from '../../../../protocol/feeds/archive-coverage.ts'
+import type { ArchiveGap } from '../../../../protocol/feeds/archive-gaps.ts'
+import type { SavedEntry } from '../../../../protocol/feeds/archive-lines.ts'
+import type { FieldPath } from '../../../../protocol/feeds/archive-summary.ts'
+import { CALENDAR_UNITS, type CalendarUnit, shown, UsageError } from '../../kit.ts'
+import type { ExportCoverage } from '../types.ts'
+
+export interface ArchiveQuery extends TimeRange {
+  /** Asks for a summary in place of the entries. */
+  readonly every?: CalendarUnit | undefined
+  /** That of `every`. */
+  readonly timeZone?: string | undefined
+}
+
+/** The entries of one writer whose clock disagreed with the logger's. */
+export interface ClockMismatch {
+  readonly writer: string
+  /** The largest difference. It is positive if the writer was ahead. */
+  offsetMs: number
+  exportedCount: number
+  /** These lie in the range only by the writer's clock. */
+  leftOutCount: number
+}
+
+/** A numeric field of a summary. */
+export interface SummaryColumn {
+  readonly name: string
+  /** Whether all its values in the range are booleans. */
+  readonly isBoolean: boolean
+}
+
+export type Figures = readonly [count: number, min: number, max: number, sum: number]
+
+/** One interval of one writer. A column without a value has null in place of its figures. */
+export type PackedRow = readonly [
+  since: number,
+  until: number,
+  writer: string,
+  count: number,
+  figures: readonly (Figures | null)[],
+]
+
+/** An export is a series of these. `fields` comes first, and `columns` before any `rows`. */
+export interface ExportPart {
+  readonly fields?: readonly FieldPath[]
+  /** Comes with `fields` if the source itself gives the coverage and the summary. */
+  readonly isDigested?: boolean
+  readonly entries?: readonly SavedEntry[]
+  readonly columns?: readonly SummaryColumn[]
+  readonly rows?: readonly PackedRow[]
+  readonly coverage?: Omit<ExportCoverage, 'text'>
+  readonly gap?: ArchiveGap
+  readonly mismatch?: ClockMismatch
+  /** Entries without an age that were written before the range, and saved after its start. */
+  readonly unaged?: { readonly writer: string; readonly count: number }
+  /** The range goes beyond this end of the folder, and the feed may have more entries there. */
+  readonly edge?: { readonly side: 'begins' | 'ends'; readonly at: number }
+  /** A writer that is offline, and can have more entries of the range than its last saved one. */
+  readonly absent?: { readonly writer: string; readonly lastAt: number }
+}
+
+/** A writer that fell silent this long before a range counts as retired. */
+export const RETIRED_MS = 31 * 86_400_000
+
+/** @throws UsageError if it is no unit of the calendar. */
+export function checkEvery(every: unknown): CalendarUnit | undefined {
+  const unit = CALENDAR_UNITS.find((one) => one === every)
+  if (every === undefined || unit) return unit
+  throw new UsageError(`every (--every) has to be hour, day or month, not ${shown(every)}`)
+}
