@@ -9,7 +9,7 @@ const ORDER = {
   'protocol/':
     'base < zre < zmtp, channels, descriptions, feeds, files, leaders, log, services, status < devices, updates < mqtt, security, peers, sockets < discovery, values < maps < former-names.ts < index.ts',
   'src/':
-    'errors.ts + base + host < node < libraries < create.ts < index.ts < json-lines, project < fleet',
+    'errors.ts + base + host < node < libraries < create.ts < index.ts < formats, json-lines, project < fleet',
   'src/fleet/': 'common < plan < survey < verdict < systemd < installer < laptop, updater < deploy',
   'src/host/': 'host.ts + socket-host.ts < saving < disk < system',
   'src/node/':
@@ -35,7 +35,7 @@ const FILES_ENTRY = 'src/libraries/files/index.ts'
  */
 const WITH_KIT = 'src/libraries/(?!devices/|zeromq/)'
 /** These give a node the real machine, or need Node.js. */
-const REAL = `src/index.ts src/create.ts src/host/system/ src/json-lines/ src/fleet/ ${ZEROMQ} ${LIBRARY_ENTRIES}`
+const REAL = `src/index.ts src/create.ts src/host/system/ src/formats/ src/json-lines/ src/fleet/ ${ZEROMQ} ${LIBRARY_ENTRIES}`
 
 /**
  * Gives the entries to programs that are files, with a simulated machine in place of the real one
@@ -56,8 +56,10 @@ const FIELDS = 'protocol/descriptions/fields.ts'
 const HELPERS =
   'protocol/base/short-lists.ts protocol/base/plain-data.ts src/base/sizes.ts src/base/sort-order.ts src/base/times.ts src/base/wording.ts src/base/nearest-name.ts'
 
-/** The project file and the lines of JSON, which are no part of the API. */
-const SHARED = 'src/project/ src/json-lines/'
+/**
+ * The project file, the lines of JSON and the formats of downloads, which are no part of the API.
+ */
+const SHARED = 'src/project/ src/json-lines/ src/formats/'
 
 /** Of Lyre, these folders import only their own files and what is listed. */
 const IMPORTS_ONLY = {
@@ -109,7 +111,7 @@ const PACKAGES = {
     'eventemitter3',
   'src/node/*.ts': 'eventemitter3 uuid',
   [WITH_KIT]: 'eventemitter3 ignore mqtt yjs y-protocols @automerge/automerge-repo',
-  [`src/json-lines/ src/fleet/ ${ZEROMQ}`]: 'node:*',
+  [`src/formats/ src/json-lines/ src/fleet/ ${ZEROMQ}`]: 'node:*',
   'src/project/': 'node:* dotenv ignore jsonc-parser',
   'sim/world/digest.ts sim/world/event-loop-turn.ts sim/world/standstill.ts': 'node:*',
   'sim/scenarios/ sim/sweeps/': 'node:* esbuild',

@@ -1,15 +1,19 @@
-// `lyre feed export`: prints a range of time from the archive of saveFeed().
+// `lyre feed export`: prints or saves a range of time from the archive of saveFeed().
 
 import { existsSync } from 'node:fs'
-import { isAbsolute } from 'node:path'
+import { extname, isAbsolute } from 'node:path'
+import { InvalidArgumentError, Option } from 'commander'
 import { TimeFormat } from '../../../src/base/times.ts'
 import { sanitize } from '../../../src/base/wording.ts'
+import { workbookOf } from '../../../src/formats/feed-workbook.ts'
 import { type Lyre, UsageError } from '../../../src/index.ts'
 import {
+  type ExportCoverage,
   type ExportFeedOptions,
   type ExportGap,
   exportFeed,
   type FeedExport,
+  type FeedSummary,
 } from '../../../src/libraries/feeds/index.ts'
 import {
   type NodeSettings,
@@ -23,16 +27,20 @@ import type { ProcessIo } from '../../shared/process-io.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
 import { perform, type VisitHooks, visit } from '../../shared/subcommand-runner.ts'
 import { control } from '../../terminal/control-characters.ts'
+import { writeWhole } from './whole-file.ts'
 
 /** The flags of `lyre feed export`. */
 interface ExportSettings extends NodeSettings {
   readonly since?: number
   readonly until?: number
+  readonly every?: 'hour' | 'day' | 'month'
+  readonly output?: string
   readonly peer?: string
 }
 
 /** Lines of JSON are written in pieces of about this length. */
 const PIECE_LENGTH = 32_768
+const EXTENSIONS = ['.csv', '.ndjson', '.xlsx']
 
 /** Declares the flags and the action of `lyre feed export`. */
 export function declareExport(subcommand: Subcommand): void {
@@ -44,6 +52,14 @@ export function declareExport(subcommand: Subcommand): void {
       parseTime,
     )
     .option('--until <time>', 'before this time; a date alone is the start of that day', parseTime)
+    .addOption(
+      new Option('--every <interval>', 'a summary for each interval and writer').choices([
+        'hour',
+        'day',
+        'month',
+      ]),
+    )
+    .option('--output <file>', 'write a file: .csv, .ndjson or .xlsx', parseOutput)
   withPeer(subcommand, 'the name of the logger, if there are several')
   withNetwork(withJson(withName(subcommand))).addHelpText(
     'after',
@@ -52,11 +68,15 @@ It prints CSV, or lines of JSON. For a name, it asks the logger, whose
 saveFeed() needs serve: true. For a path, it reads that folder.
 
 The column time is from the logger's clock where possible, and writtenAt from
-the writer's. The command names each gap that can touch the range, and then
-exits with 1.
+the writer's. A summary has the count of entries, the minimum, mean, maximum
+and sum of each number, and the share of each boolean that was true.
+
+Standard error says what the export has of each writer. The command names each
+gap that can touch the range, and then exits with 1.
 
 Examples:
-  lyre feed export readings --since 2026-06-01 --until 2026-07-01 > june.csv
+  lyre feed export readings --since 2026-06-01 --until 2026-07-01 --output june.xlsx
+  lyre feed export readings --since 2026-01-01 --every day
   lyre feed export ./readings --since 2d --json`,
   )
   subcommand.setAction(run)
@@ -67,10 +87,13 @@ function run(
   io: ProcessIo,
   word: string,
 ): Promise<number> {
+  const write = (lyre: Lyre, hooks: VisitHooks, source: ExportFeedOptions): Promise<number> =>
+    print(lyre, { ...hooks, errors: io.errors }, settings, source)
+
   if (isPath(word)) {
     if (settings.peer !== undefined) throw new UsageError(`${word} is a folder: leave out --peer`)
     return perform(settings, io, (hooks) =>
-      print(hooks.network.createLyre({ networkKey: false }), hooks, settings, { folder: word }),
+      write(hooks.network.createLyre({ networkKey: false }), hooks, { folder: word }),
     )
   }
 
@@ -78,7 +101,7 @@ function run(
     const { lyre, signal, printError } = context
     await lyre.start({ signal })
     try {
-      return await print(lyre, context, settings, { feed: word, peer: settings.peer })
+      return await write(lyre, context, { feed: word, peer: settings.peer })
     } catch (error) {
       if (!(error instanceof Error) || error instanceof UsageError) throw error
       const hints = existsSync(word)
@@ -97,33 +120,51 @@ function isPath(word: string): boolean {
   )
 }
 
+function parseOutput(path: string): string {
+  if (EXTENSIONS.includes(extname(path).toLowerCase())) return path
+  throw new InvalidArgumentError('Its name has to end in .csv, .ndjson or .xlsx.')
+}
+
 async function print(
   lyre: Lyre,
-  { output, signal, printJson, warn }: VisitHooks,
-  { since, until, json }: ExportSettings,
+  { output, errors, signal, printJson, warn }: VisitHooks & Pick<ProcessIo, 'errors'>,
+  { since, until, every, json, output: path }: ExportSettings,
   source: ExportFeedOptions,
 ): Promise<number> {
   const gaps: ExportGap[] = []
-  const entries = exportFeed(lyre, {
+  const coverages: ExportCoverage[] = []
+  const options: ExportFeedOptions = {
     ...source,
     since,
     until,
+    every,
     signal,
     onGap: (gap) => gaps.push(gap),
+    onCoverage: (coverage) => coverages.push(coverage),
     onWarning(text) {
       warn(sanitize(text))
       printJson({ event: 'warning', time: Date.now(), code: 'export-uncertain', text })
     },
-  })
-
-  let pieceCount = 0
-  for await (const text of json ? jsonOf(entries) : entries.csv()) {
-    pieceCount++
-    output.write(text.replaceAll('\r\n', control('\r\n')))
-    await output.ready()
   }
-  if (pieceCount === (json ? 0 : 1)) warn('the archive has no entry in this range')
 
+  if (path === undefined) {
+    for await (const text of textsOf(lyre, options, json === true)) {
+      output.write(text.replaceAll('\r\n', control('\r\n')))
+      await output.ready()
+    }
+  } else {
+    const extension = extname(path).toLowerCase()
+    const isWorkbook = extension === '.xlsx'
+    await writeWhole(
+      path,
+      isWorkbook
+        ? workbookOf(lyre, options, warn)
+        : textsOf(lyre, options, extension === '.ndjson'),
+    )
+  }
+
+  for (const { text } of coverages) errors.write(`${sanitize(text)}\n`)
+  if (coverages.every(({ count }) => count === 0)) warn('the archive has no entry in this range')
   for (const gap of gaps) {
     warn(sanitize(gap.text))
     printJson({ event: 'gap', time: Date.now(), ...gap })
@@ -131,11 +172,16 @@ async function print(
   return gaps.length === 0 ? 0 : 1
 }
 
-async function* jsonOf(entries: FeedExport): AsyncGenerator<string> {
+function textsOf(lyre: Lyre, options: ExportFeedOptions, isJson: boolean): AsyncIterable<string> {
+  const rows = exportFeed(lyre, options)
+  return isJson ? jsonOf(rows, options.every ? 'summary' : 'entry') : rows.csv()
+}
+
+async function* jsonOf(rows: FeedExport | FeedSummary, event: string): AsyncGenerator<string> {
   const times = new TimeFormat()
   let text = ''
-  for await (const entry of entries) {
-    text += `${JSON.stringify({ event: 'entry', localTime: times.format(entry.time), ...entry })}\n`
+  for await (const row of rows) {
+    text += `${JSON.stringify({ event, localTime: times.format(row.time), ...row })}\n`
     if (text.length < PIECE_LENGTH) continue
     yield text
     text = ''

@@ -30,7 +30,7 @@ Each of these has its own --help: lyre feed read --help.`,
     subcommand.command(name).description(what) as Subcommand
   declareAppend(add('append', 'add entries to a feed'))
   declareRead(add('read', 'print the entries that this reader has not had yet'))
-  declareExport(add('export', 'print a range of time from the archive of a logger'))
+  declareExport(add('export', 'print, save or sum up a range of time from an archive'))
   declareKeep(add('keep', 'store copies for readers that are absent'))
   declareStatus(add('status', 'show sizes, and the backlog of each reader'))
   declareForget(add('forget', 'remove a reader that will not return'))

@@ -1,9 +1,17 @@
 // Writes the files of an offer as a ZIP archive, without compression, so that its size is known
-// before it begins. The format is that of APPNOTE.TXT by PKWARE, section 4.3, without ZIP64.
+// before it begins.
 // Streaming readers find the end of an entry only with Deflate, so the content goes into its stored
 // blocks (RFC 1951, 3.2.4).
 
 import { crc32 } from 'node:zlib'
+import {
+  EARLIEST_DOS_TIME,
+  END_BYTES,
+  FILE_BYTES,
+  record,
+  type ZipContent,
+  ZipWriter,
+} from '../../../src/formats/zip.ts'
 import type { FileEntry, Offer } from '../../../src/libraries/files/index.ts'
 
 /** Limited because looking up a file in an offer gets slower with the number of files. */
@@ -12,22 +20,7 @@ const FILES_MAX = 10_000
 const BYTES_MAX = 4_000_000_000
 /** Each file takes a round trip to a holder, so small ones are read ahead. */
 const AHEAD = { filesMax: 32, fileBytesMax: 131_072 }
-const HEADER_BYTES = 30
-const DESCRIPTOR_BYTES = 16
-const ENTRY_BYTES = 46
-const END_BYTES = 22
-/** ZIP flags: the checksum follows the content (bit 3), and the file name is UTF-8 (bit 11). */
-const FLAGS = 0x0808
-const DEFLATE = 8
 const BLOCK = { headBytes: 5, bytesMax: 65_535 }
-const VERSION = 20
-const MADE_ON_UNIX = 0x0300 | VERSION
-const REGULAR_FILE = 0o100000
-/** 1 January 1980. */
-const EARLIEST_DOS_TIME = (1 << 21) | (1 << 16)
-
-/** A number, and how many bytes it takes. */
-type Slot = readonly [value: number, bytes: 1 | 2 | 4]
 
 /** Whether an archive can hold all files of an offer. */
 export function fitsArchive({ files, bytes }: Pick<Offer, 'files' | 'bytes'>): boolean {
@@ -36,9 +29,8 @@ export function fitsArchive({ files, bytes }: Pick<Offer, 'files' | 'bytes'>): b
 
 /** The size of the result of archiveOf(). */
 export function bytesOfArchive(files: readonly FileEntry[]): number {
-  const around = HEADER_BYTES + DESCRIPTOR_BYTES + ENTRY_BYTES
   const bytesOf = (file: FileEntry): number =>
-    around + 2 * (nameOf(file).length + timestampOf(file).length) + bytesInBlocks(file.bytes)
+    FILE_BYTES + 2 * (nameOf(file).length + timestampOf(file).length) + bytesInBlocks(file.bytes)
   return files.reduce((sum, file) => sum + bytesOf(file), END_BYTES)
 }
 
@@ -53,8 +45,7 @@ export async function* archiveOf(
   timeZone?: string,
 ): AsyncGenerator<Uint8Array> {
   const calendar = calendarOf(timeZone)
-  const directory: Uint8Array[] = []
-  let offset = 0
+  const zip = new ZipWriter()
   const early = new Map<FileEntry, Promise<Uint8Array[]>>()
 
   for (const [index, file] of files.entries()) {
@@ -66,57 +57,15 @@ export async function* archiveOf(
       early.set(next, pieces)
     }
 
-    const name = nameOf(file)
-    const timestamp = timestampOf(file)
-    const kind: Slot[] = [
-      [VERSION, 2],
-      [FLAGS, 2],
-      [DEFLATE, 2],
-      [dosTimeOf(file, calendar), 4],
-    ]
-    const sizes: Slot[] = [
-      [bytesInBlocks(file.bytes), 4],
-      [file.bytes, 4],
-    ]
-    const lengths: Slot[] = [
-      [name.length, 2],
-      [timestamp.length, 2],
-    ]
-
-    const header = record(
-      [[0x04034b50, 4], ...kind, [0, 4], [0, 4], [0, 4], ...lengths],
-      name,
-      timestamp,
-    )
-    yield header
-
-    const sum = yield* inBlocks((await early.get(file)) ?? read(file.name), file.bytes)
+    const content = inBlocks((await early.get(file)) ?? read(file.name), file.bytes)
     early.delete(file)
-    const content: Slot[] = [[sum, 4], ...sizes]
-    yield record([[0x08074b50, 4], ...content])
-
-    const mode = (REGULAR_FILE | (file.mode ?? 0o644)) * 0x10000
-    const place: Slot[] = [
-      [0, 2],
-      [0, 2],
-      [0, 2],
-      [mode, 4],
-      [offset, 4],
-    ]
-    directory.push(
-      record(
-        [[0x02014b50, 4], [MADE_ON_UNIX, 2], ...kind, ...content, ...lengths, ...place],
-        name,
-        timestamp,
-      ),
+    const dosTime = dosTimeOf(file, calendar)
+    yield* zip.add(
+      { name: nameOf(file), extra: timestampOf(file), dosTime, mode: file.mode },
+      content,
     )
-    offset += header.length + bytesInBlocks(file.bytes) + DESCRIPTOR_BYTES
   }
-
-  const entries = Buffer.concat(directory)
-  yield entries
-  const count: Slot = [files.length, 2]
-  yield record([[0x06054b50, 4], [0, 4], count, count, [entries.length, 4], [offset, 4], [0, 2]])
+  yield zip.end()
 }
 
 /**
@@ -127,11 +76,10 @@ function bytesInBlocks(bytes: number): number {
   return bytes + BLOCK.headBytes * Math.max(1, Math.ceil(bytes / BLOCK.bytesMax))
 }
 
-/** @returns the checksum of the content. */
 async function* inBlocks(
   pieces: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
   total: number,
-): AsyncGenerator<Uint8Array, number> {
+): ZipContent {
   let done = 0
   let sum = 0
   if (total === 0) yield blockHead(0)
@@ -146,7 +94,7 @@ async function* inBlocks(
       done += part.length
     }
   }
-  return sum
+  return { sum, bytes: total }
 }
 
 function blockHead(leftBytes: number): Buffer {
@@ -208,10 +156,4 @@ function dosTimeOf({ modifiedAt = 0 }: FileEntry, calendar: Intl.DateTimeFormat)
   const day = ((get('year') - 1980) << 9) | (get('month') << 5) | get('day')
   const time = (get('hour') << 11) | (get('minute') << 5) | (get('second') >> 1)
   return day * 0x10000 + time
-}
-
-function record(slots: readonly Slot[], ...tail: readonly Uint8Array[]): Buffer {
-  const head = Buffer.alloc(slots.reduce((sum, [, bytes]) => sum + bytes, 0))
-  slots.reduce((at, [value, bytes]) => head.writeUIntLE(value, at, bytes), 0)
-  return Buffer.concat([head, ...tail])
 }
