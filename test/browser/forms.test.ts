@@ -1,9 +1,8 @@
 /** The forms that the dashboard makes from validators, on a phone. */
 
-import { readFileSync } from 'node:fs'
 import t from 'tap'
 import { z } from 'zod'
-import { openFeed, saveFeed } from '../../src/libraries/feeds/index.ts'
+import { openFeed } from '../../src/libraries/feeds/index.ts'
 import { openMap } from '../../src/libraries/maps/index.ts'
 import { defineService, serve } from '../../src/libraries/services/index.ts'
 import { barriersOf } from '../support/barriers.ts'
@@ -101,25 +100,4 @@ t.test('staff operate a room without typing JSON', async (t) => {
     await shows(page, 'Feeds', 'The Owls have escaped')
     t.same(await barriersOf(page), [])
   })
-})
-
-t.test('some days of an archive are downloaded as CSV', async (t) => {
-  const { server, open, beaconPort } = await openSite(t)
-  const [{ lyre }] = await createNodes(t, ['room'], { beaconPort, state: newFolder(t) })
-  const feed = await openFeed(lyre, 'games')
-  void saveFeed(lyre, feed, { to: await lyre.stateFolder('log'), serve: true })
-  await feed.delivered(await feed.append('The Foxes are in'))
-
-  const page = await open(server.url)
-  const button = (name) => page.getByRole('button', { name })
-  await button('Operate').click()
-  await button(/^Feeds/).click()
-  await page.getByLabel('Last day').fill('2999-01-01')
-  const [download] = await Promise.all([
-    page.waitForEvent('download'),
-    button('Download CSV').click(),
-  ])
-  t.match(readFileSync(await download.path(), 'utf8'), /writer,value\n.*Foxes/)
-  await shows(page, 'Feeds', 'without gaps')
-  t.same(await barriersOf(page), [])
 })

@@ -487,9 +487,11 @@ t.test('a zoomed plot shows a past time in finer steps, and stays there', async 
 t.test('no text in a CSV file becomes a formula, and a negative number stays one', async (t) => {
   const lineOf = (node) =>
     csvOf([{ node, key: 'k', field: '', points: [[0, -1]] }], 1_000).split('unit\r\n')[1]
-  t.equal(lineOf('say "a,b"'), '1970-01-01T00:00:01.000Z,"say ""a,b""","k","",-1,""\r\n')
+  const [time, rest] = lineOf('say "a, -5"').split(/,(.*)/s)
+  t.same([Date.parse(time), rest], [1_000, '"say ""a, -5""","k","",-1,""\r\n'])
+  t.match(time, /[-+]\d\d:\d\d$/, 'the time is local')
   for (const node of ['=1', '+1', '-1+1', '-1,-A1', '@a', ' =1', '\t=1', '\r=1', '"=1', '＝1'])
-    t.match(lineOf(node), /Z,"'/, JSON.stringify(node))
+    t.match(lineOf(node), /\d,"'/, JSON.stringify(node))
   t.match(lineOf('a;=1'), `"a;'=1"`, 'for a spreadsheet that splits at semicolons')
 })
 

@@ -75,6 +75,10 @@ function buildPage() {
     '/lyre/plot.js': bundle({ entryPoints: ['web/page/values/chart.ts'], format: 'esm' }),
     '/lyre/graph.js': bundle({ entryPoints: ['web/page/graph/graph.ts'], format: 'esm' }),
     '/lyre/log.js': bundle({ entryPoints: ['web/page/log/log-view.tsx'], format: 'esm' }),
+    '/lyre/history.js': bundle({
+      entryPoints: ['web/page/history/history-view.tsx'],
+      format: 'esm',
+    }),
     '/lyre/calls.js': bundle({ entryPoints: ['web/page/operations/services.tsx'], format: 'esm' }),
     '/lyre/maps.js': bundle({ entryPoints: ['web/page/operations/map-view.tsx'], format: 'esm' }),
     '/lyre/controls.js': bundle({
@@ -82,6 +86,7 @@ function buildPage() {
       format: 'esm',
     }),
     '/lyre/controls.css': bundle({ entryPoints: ['web/page/controls/controls.css'] }),
+    '/lyre/history.css': bundle({ entryPoints: ['web/page/history/history.css'] }),
     '/lyre/log.css': bundle({ entryPoints: ['web/page/log/log.css'] }),
     '/lyre/page.css': bundle({ entryPoints: ['web/page/styles/index.css'] }),
     '/lyre/icon.svg': readFileSync('web/page/icon.svg', 'utf8'),

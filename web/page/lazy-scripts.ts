@@ -3,6 +3,7 @@
 import { ROOT } from '../client/server-url-and-token.ts'
 import type * as controls from './controls/controls-view.tsx'
 import type * as graph from './graph/graph.ts'
+import type * as history from './history/history-view.tsx'
 import { importScript } from './import-script.ts'
 import type * as log from './log/log-view.tsx'
 import type * as maps from './operations/map-view.tsx'
@@ -13,6 +14,7 @@ interface Scripts {
   'lyre/calls.js': typeof calls
   'lyre/controls.js': typeof controls
   'lyre/graph.js': typeof graph
+  'lyre/history.js': typeof history
   'lyre/log.js': typeof log
   'lyre/maps.js': typeof maps
   'lyre/plot.js': typeof chart

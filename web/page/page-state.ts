@@ -1,6 +1,7 @@
 // The UI state of the page, and the latest view model from the server.
 
 import { Connection } from '../client/connection.ts'
+import type { ArchiveRow } from '../shared/feeds.ts'
 import type { LogFilter } from '../shared/log.ts'
 import type { TabLine } from '../shared/tab-protocol.ts'
 import type { PageFacts, ViewModel, ViewQuery } from '../shared/view-model.ts'
@@ -9,7 +10,7 @@ import { Plots } from './values/plots.ts'
 import { SortedTable } from './values/table.ts'
 
 /** The main views. A large screen shows one of them in its middle. */
-export const VIEWS = ['overview', 'map', 'values', 'operate', 'log'] as const
+export const VIEWS = ['overview', 'map', 'values', 'history', 'operate', 'log'] as const
 export type View = (typeof VIEWS)[number]
 /** The side panes, which a large screen can show beside its main view. */
 export const SIDES = ['nodes', 'events', 'chat'] as const
@@ -44,6 +45,8 @@ export class PageState {
   group: string | undefined
   withMessages = true
   log: LogFilter = { level: 'info', search: '' }
+  /** The archive that the History view shows. */
+  archive: ArchiveRow | undefined
   readonly table: SortedTable = new SortedTable()
   readonly plots: Plots = new Plots(this.table)
   readonly sparklines: Sparklines = new Sparklines()
@@ -55,6 +58,8 @@ export class PageState {
   #place: RunPlace = { at: 0 }
   /** Whether the details of the chosen node lead back to the overview, instead of the list. */
   #isFromCard = false
+  /** Each ends a request of requestNow(). */
+  readonly #waiting = new Set<() => void>()
   #wake = (): void => {}
   readonly #update: () => void
   readonly #connection: Connection
@@ -64,7 +69,10 @@ export class PageState {
   constructor(update: () => void) {
     this.#update = update
     this.#connection = new Connection({
-      status: (isConnected, refusal) => this.change({ isConnected, refusal }),
+      status: (isConnected, refusal) => {
+        if (!isConnected) for (const fail of this.#waiting) fail()
+        this.change({ isConnected, refusal })
+      },
       forgotten: () => {
         this.table.clear()
         this.plots.clear()
@@ -78,6 +86,11 @@ export class PageState {
   /** The view that is on the screen. */
   get view(): View | undefined {
     return this.#large.matches || this.pane === this.middle ? this.middle : undefined
+  }
+
+  /** Whether the page offers the History view. */
+  get hasHistory(): boolean {
+    return this.viewModel?.canAct === true && Boolean(this.viewModel.archives?.length)
   }
 
   /**
@@ -111,6 +124,19 @@ export class PageState {
     if (!('invoke' in command || 'nextOf' in command)) return reply
     this.openCallCount++
     return reply.finally(() => this.openCallCount--)
+  }
+
+  /** Like request(), for a user who waits: it fails as soon as the connection is gone. */
+  requestNow<Result>(command: TabLine): Promise<Result> {
+    return new Promise((resolve, reject) => {
+      const fail = (): void =>
+        reject(new Error('the connection to the server is gone: try again when it is back'))
+      if (!this.isConnected) return fail()
+      this.#waiting.add(fail)
+      this.request<Result>(command)
+        .then(resolve, reject)
+        .finally(() => this.#waiting.delete(fail))
+    })
   }
 
   change(changes: Partial<PageState>): void {

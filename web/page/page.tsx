@@ -6,11 +6,11 @@ import { ChatPane } from './chat-pane.tsx'
 import { EventsPane } from './events-pane.tsx'
 import { MapPane } from './graph-pane.tsx'
 import { Invite } from './invite-dialog.tsx'
-import { LogPane } from './log/log-view-loader.tsx'
+import { LazyPane } from './lazy-pane.tsx'
 import { NodesPane } from './nodes-pane.tsx'
 import { OperationsPane } from './operations/operations-pane.tsx'
 import { OverviewPane } from './overview/overview-pane.tsx'
-import { type Pane, SIDES, type Side, VIEWS } from './page-state.ts'
+import { type PageState, type Pane, SIDES, type Side, VIEWS, type View } from './page-state.ts'
 import { Icon, type PaneProps } from './shared-components.tsx'
 import { StatusLine } from './status-line.tsx'
 import { counted } from './text-formatting.ts'
@@ -21,6 +21,7 @@ const TITLES: Readonly<Record<Pane, string>> = {
   overview: 'Overview',
   map: 'Graph',
   values: 'Values',
+  history: 'History',
   operate: 'Operate',
   log: 'Log',
   nodes: 'Nodes',
@@ -30,7 +31,7 @@ const TITLES: Readonly<Record<Pane, string>> = {
 
 /** A bar with more entries has only those for staff, and the others behind *More*. */
 const ENTRIES_MAX = 5
-const FOR_STAFF: readonly Pane[] = ['overview', 'values', 'operate', 'chat']
+const FOR_STAFF: readonly Pane[] = ['overview', 'values', 'history', 'operate', 'chat']
 
 export function Page({ pageState, chat }: Omit<PaneProps, 'viewModel'>): VNode {
   const { viewModel, refusal, isConnected } = pageState
@@ -50,7 +51,7 @@ export function Page({ pageState, chat }: Omit<PaneProps, 'viewModel'>): VNode {
   const { room } = viewModel
   if (room === null && pageState.pane === 'chat') pageState.pane = pageState.middle
   const sides = SIDES.filter((side) => side !== 'chat' || room !== null)
-  const panes: Pane[] = [...(viewModel.run ? (['map'] as const) : VIEWS), ...sides]
+  const panes: Pane[] = [...(viewModel.run ? (['map'] as const) : viewsOf(pageState)), ...sides]
 
   const { pane } = pageState
   const shown = sides.filter((side) => pageState.shows(side))
@@ -67,7 +68,8 @@ export function Page({ pageState, chat }: Omit<PaneProps, 'viewModel'>): VNode {
         <TimePane {...props} />
         {pageState.view === 'values' && <ValuesPane {...props} />}
         {pageState.view === 'operate' && <OperationsPane {...props} />}
-        {pageState.view === 'log' && <LogPane {...props} />}
+        {pageState.view === 'log' && <LazyPane name="log" pageState={pageState} />}
+        {pageState.view === 'history' && <LazyPane name="history" pageState={pageState} />}
         <NodesPane {...props} />
         <EventsPane {...props} />
         {room !== null && <ChatPane {...props} firstRoom={room} />}
@@ -75,6 +77,11 @@ export function Page({ pageState, chat }: Omit<PaneProps, 'viewModel'>): VNode {
       <Switch {...props} place="bar" panes={panes} current={pane} />
     </>
   )
+}
+
+/** History stays while it is shown, because its logger may only be restarting. */
+function viewsOf({ hasHistory, middle }: PageState): View[] {
+  return VIEWS.filter((view) => view !== 'history' || hasHistory || middle === view)
 }
 
 interface SwitchProps extends PaneProps {
@@ -161,7 +168,9 @@ function Head(props: SidesProps): VNode {
         </h1>
         <StatusLine {...props} />
       </div>
-      {!run && <Switch {...props} place="switch" panes={VIEWS} current={pageState.view} />}
+      {!run && (
+        <Switch {...props} place="switch" panes={viewsOf(pageState)} current={pageState.view} />
+      )}
       <Folds {...props} />
       {!run && <Seal isSealed={isSealed} />}
       {!run && <Invite {...props.viewModel} />}

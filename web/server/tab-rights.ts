@@ -1,7 +1,10 @@
 // What the list of devices allows the tabs of a server.
 
+import { ARCHIVE_SERVICE } from '../../protocol/feeds/archive-lines.ts'
+import { compareTexts } from '../../src/base/sort-order.ts'
 import type { Lyre } from '../../src/index.ts'
 import { Rights } from '../../src/node/devices/rights.ts'
+import type { ArchiveRow } from '../shared/feeds.ts'
 import type { DescriptionRow, Overview, ServiceRow } from '../shared/operations.ts'
 
 export function mayTab(lyre: Lyre, action: 'call' | 'write', subject: string): boolean {
@@ -25,4 +28,14 @@ export function forbiddenOf(lyre: Lyre, services: readonly ServiceRow[]): string
     nodes.flatMap(({ methods }) => methods.map((method) => `${name}.${method}`)),
   )
   return [...new Set(calls)].filter((call) => !mayTab(lyre, 'call', call))
+}
+
+export function readableArchives(lyre: Lyre, services: readonly ServiceRow[]): ArchiveRow[] {
+  return services
+    .filter(({ name }) => name.startsWith(ARCHIVE_SERVICE) && mayTab(lyre, 'call', `${name}.read`))
+    .flatMap(({ name, nodes }) => {
+      const feed = name.slice(ARCHIVE_SERVICE.length)
+      return nodes.map(({ uuid, name: node }) => ({ feed, uuid, node }))
+    })
+    .sort((one, other) => compareTexts(one.feed, other.feed) || compareTexts(one.node, other.node))
 }

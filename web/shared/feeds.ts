@@ -13,14 +13,72 @@ export interface FeedTail {
   readonly warnings: readonly string[]
 }
 
-/** `{ feedExport }` is answered with a ticket, and `{ exportNotes: TICKET }` with its warnings. */
-export interface ExportQuery {
+/** The longest month, with a change of the clocks. */
+export const MONTH_MS = 31 * 86_400_000 + 7_200_000
+
+/** An archive that a tab may read. */
+export interface ArchiveRow {
+  readonly feed: string
+  /** The uuid of its logger. */
+  readonly uuid: string
+  /** The name of its logger. */
+  readonly node: string
+}
+
+/** Some days of an archive. */
+export interface ArchiveRange {
   readonly feed: string
   /** The uuid of the logger. */
   readonly peer: string
   readonly since: number
   readonly until: number
   readonly timeZone: string
-  /** The name of the download. */
+}
+
+/** What an export has found, as sentences. */
+export interface Findings {
+  /** Its gaps and warnings. */
+  readonly notes: readonly string[]
+  /** What it has of each writer. */
+  readonly coverage: readonly string[]
+}
+
+/** `{ feedExport }` is answered with a ticket. */
+export interface ExportQuery extends ArchiveRange {
+  /** The name of the download. It is a workbook if that ends in `.xlsx`, and otherwise CSV. */
   readonly file: string
+}
+
+/** The reply to `{ exportNotes: TICKET }`, when that download has ended. */
+export interface ExportOutcome extends Findings {
+  readonly isWhole: boolean
+}
+
+export interface HistoryQuery extends ArchiveRange {
+  readonly every: 'hour' | 'day'
+}
+
+/** The figures of one writer for each interval. They are null where it has none. */
+export interface HistoryLine {
+  readonly writer: string
+  readonly mins: (number | null)[]
+  readonly means: (number | null)[]
+  readonly maxes: (number | null)[]
+}
+
+export interface HistoryField {
+  readonly name: string
+  /** Its figures are then the percentage that was true. */
+  readonly isBoolean: boolean
+  readonly lines: readonly HistoryLine[]
+}
+
+/** The reply to `{ feedHistory }`. */
+export interface History extends Findings, Pick<HistoryQuery, 'every'> {
+  /** Whether the logger is too old to give more than a month. */
+  readonly isLimited: boolean
+  /** The start of each interval, and the end of the last one. */
+  readonly times: readonly number[]
+  readonly writers: readonly string[]
+  readonly fields: readonly HistoryField[]
 }

@@ -6,6 +6,7 @@ import type {
   NodeCondition,
 } from '../../src/node/status/simulation-timeline.ts'
 import type { Control } from './controls.ts'
+import type { ArchiveRow } from './feeds.ts'
 import type { LinePart, LineQuery, TableChanges, TableCursor } from './values.ts'
 
 /** How many bars a timeline has. */
@@ -185,6 +186,8 @@ export interface ViewModel {
   readonly hasValues?: boolean
   /** The controls of all nodes. They come with the table. */
   readonly controls?: readonly Control[]
+  /** The archives that the list of devices lets a tab read. Undefined for a simulated run. */
+  readonly archives?: readonly ArchiveRow[]
   /** The problems that each node reports. Undefined for a simulated run. */
   readonly statuses?: readonly NodeStatus[]
   /**

@@ -1,10 +1,9 @@
 // The feeds that nodes hold, and the backlog of each reader.
 
 import type { VNode } from 'preact'
-import { ARCHIVE_SERVICE } from '../../../protocol/feeds/archive-lines.ts'
-import type { FeedRow, ServiceRow } from '../../shared/operations.ts'
+import type { ArchiveRow } from '../../shared/feeds.ts'
+import type { FeedRow } from '../../shared/operations.ts'
 import type { PageState } from '../page-state.ts'
-import { FeedDownload } from './feed-download.tsx'
 import { FeedEntries } from './feed-entries.tsx'
 import { Name, numberOf, Rows, sizeOf, Tag, type Trouble } from './list-components.tsx'
 
@@ -31,23 +30,18 @@ function troubleOfReader({ backlog, isPresent }: Reader, feed: FeedRow): Trouble
 
 export function Feeds({
   rows,
-  services,
   pageState,
 }: {
   readonly rows: readonly FeedRow[]
-  /** Those that this page may call. */
-  readonly services: readonly ServiceRow[]
   readonly pageState: PageState
 }): VNode {
-  const hasArchive = (row: FeedRow): boolean =>
-    services.some(
-      ({ name, nodes }) =>
-        name === ARCHIVE_SERVICE + row.name && nodes.some(({ uuid }) => uuid === row.uuid),
-    )
+  const archives = (pageState.hasHistory && pageState.viewModel?.archives) || []
+  const archiveOf = (row: FeedRow): ArchiveRow | undefined =>
+    archives.find(({ feed, uuid }) => feed === row.name && uuid === row.uuid)
 
   return (
     <Rows
-      rows={[...rows.filter(hasArchive), ...rows.filter((row) => !hasArchive(row))]}
+      rows={[...rows.filter(archiveOf), ...rows.filter((row) => !archiveOf(row))]}
       find="Find a feed or a node"
       textOf={({ name, node, readers }) =>
         [name, node, ...readers.map(({ name }) => name)].join(' ')
@@ -55,12 +49,7 @@ export function Feeds({
       troubleOf={troubleOfFeed}
     >
       {(row) => (
-        <Feed
-          key={row.uuid + row.name}
-          row={row}
-          hasArchive={hasArchive(row)}
-          pageState={pageState}
-        />
+        <Feed key={row.uuid + row.name} row={row} archive={archiveOf(row)} pageState={pageState} />
       )}
     </Rows>
   )
@@ -68,11 +57,11 @@ export function Feeds({
 
 function Feed({
   row,
-  hasArchive,
+  archive,
   pageState,
 }: {
   readonly row: FeedRow
-  readonly hasArchive: boolean
+  readonly archive: ArchiveRow | undefined
   readonly pageState: PageState
 }): VNode {
   const { name, node, roles, entries, bytes, bytesMax, readers } = row
@@ -107,7 +96,15 @@ function Feed({
       {trouble === 'bad' && (
         <p class="problem">The backlog nearly fills the feed, which then deletes unread entries.</p>
       )}
-      {hasArchive && <FeedDownload row={row} pageState={pageState} />}
+      {archive && (
+        <button
+          type="button"
+          class="feed-history"
+          onClick={() => pageState.change({ pane: 'history', archive })}
+        >
+          Plots and downloads
+        </button>
+      )}
       {entries > 0 && <FeedEntries name={name} pageState={pageState} />}
     </li>
   )

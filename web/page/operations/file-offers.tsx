@@ -170,7 +170,7 @@ function Files({ pageState, viewModel, row }: OfferProps): VNode {
 
     try {
       const { timeZone } = Intl.DateTimeFormat().resolvedOptions()
-      const ticket = await pageState.request<string>({ download: offer, file, timeZone })
+      const ticket = await pageState.requestNow<string>({ download: offer, file, timeZone })
       // The attribute `download` keeps the browser on this page even if the server refuses.
       Object.assign(document.createElement('a'), {
         href: DOWNLOAD_PATH + ticket,

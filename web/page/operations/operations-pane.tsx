@@ -67,9 +67,7 @@ export function OperationsPane(props: PaneProps): VNode {
     ),
     maps: maps.length > 0 && <Maps {...props} rows={maps} />,
     roles: roles.length > 0 && <Roles rows={roles} />,
-    feeds: feeds.length > 0 && (
-      <Feeds rows={feeds} services={canAct ? services : []} pageState={props.pageState} />
-    ),
+    feeds: feeds.length > 0 && <Feeds rows={feeds} pageState={props.pageState} />,
     offers: troubles.offers.length > 0 && (
       <>
         <ul class="cards">

@@ -9,13 +9,23 @@ const DAY_MS = 86_400_000
 const FONT = '11px Inter, system-ui, sans-serif'
 /** With more lines than this, a plot draws thin lines and no markers at the cursor. */
 const FEW = 12
+const BAND_OPACITY = 0.18
 /** A shorter drag is a click. */
 const DRAG_PIXELS_MIN = 8
 
 export interface ChartLine {
   /** The name of a variable in the style sheet. */
   readonly colour: string
-  readonly numbers: readonly (number | null)[]
+  readonly numbers: Numbers
+  /** The area behind the line. */
+  readonly band?: Band
+}
+
+type Numbers = readonly (number | null)[]
+
+interface Band {
+  readonly lows: Numbers
+  readonly highs: Numbers
 }
 
 export interface ChartData {
@@ -41,6 +51,8 @@ export class Chart {
   #plot: UPlot | undefined
   #colours = ''
   #labels: readonly string[] = []
+  /** For each line, as positions on the axis. */
+  #bands: readonly (Band | undefined)[] = []
 
   constructor(element: HTMLElement, handlers: ChartHandlers) {
     this.#element = element
@@ -61,7 +73,9 @@ export class Chart {
   draw({ times, lines, states }: ChartData): void {
     let least = Number.POSITIVE_INFINITY
     let most = Number.NEGATIVE_INFINITY
-    for (const { numbers } of lines) {
+    for (const numbers of lines.flatMap(({ numbers, band }) =>
+      band ? [band.lows, band.highs] : [numbers],
+    )) {
       for (const number of numbers) {
         if (number === null) continue
         least = Math.min(least, number)
@@ -76,8 +90,11 @@ export class Chart {
         ? { labels: ['', ''], heightOf: Number }
         : ticksFor(least, most)
     this.#labels = labels
-    const heights = lines.map(({ numbers }) =>
-      numbers.map((number) => (number === null ? null : heightOf(number))),
+    const heightsOf = (numbers: Numbers): (number | null)[] =>
+      numbers.map((number) => (number === null ? null : heightOf(number)))
+    const heights = lines.map(({ numbers }) => heightsOf(numbers))
+    this.#bands = lines.map(
+      ({ band }) => band && { lows: heightsOf(band.lows), highs: heightsOf(band.highs) },
     )
 
     const style = getComputedStyle(this.#element)
@@ -142,6 +159,7 @@ export class Chart {
         },
       ],
       hooks: {
+        drawAxes: [(plot) => drawBands(plot, this.#bands, colours)],
         setCursor: [({ cursor }) => this.#handlers.point(cursor.idx ?? undefined)],
         setSelect: [(plot) => this.#handleSelect(plot)],
       },
@@ -176,6 +194,34 @@ function stepsOf(plot: UPlot, series: number): UPlot.Series.Paths {
     held = height
   }
   return { stroke }
+}
+
+function drawBands(
+  plot: UPlot,
+  bands: readonly (Band | undefined)[],
+  colours: readonly string[],
+): void {
+  const { ctx } = plot
+  const times = plot.data[0]
+  const xOf = (index: number): number =>
+    Math.round(plot.valToPos(times[Math.min(index, times.length - 1)]!, 'x', true))
+
+  ctx.save()
+  ctx.globalAlpha = BAND_OPACITY
+  for (const [line, band] of bands.entries()) {
+    ctx.fillStyle = colours[line] ?? ''
+    for (const [index, low] of band?.lows.entries() ?? []) {
+      if (low === null) continue
+      const top = plot.valToPos(band?.highs[index] ?? low, 'y', true)
+      ctx.fillRect(
+        xOf(index),
+        top,
+        xOf(index + 1) - xOf(index),
+        plot.valToPos(low, 'y', true) - top,
+      )
+    }
+  }
+  ctx.restore()
 }
 
 function timeLabel(at: number, stepMs: number): string {

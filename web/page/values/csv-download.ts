@@ -10,14 +10,14 @@ const BLOB_MS = 60_000
 
 /**
  * Saves the lines that are shown.
- * @throws Error if the server has forgotten the tab.
+ * @throws Error if the connection to the server is gone.
  */
 export async function savePoints(pageState: PageState, plot: Plot, period: Period): Promise<void> {
   const lines: CsvLine[] = []
   for (const row of plot.rows) {
     const node = pageState.table.nameOf(row)
     if (!plot.shows(node)) continue
-    const points = await pageState.request<Point[]>({ points: { row: row.id, ...period } })
+    const points = await pageState.requestNow<Point[]>({ points: { row: row.id, ...period } })
     lines.push(csvLineOf(row, node, points))
   }
   const blob = new Blob([csvOf(lines, pageState.clockOffsetMs)], { type: 'text/csv' })

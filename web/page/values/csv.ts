@@ -1,6 +1,7 @@
 // Writes the points of a plot for a spreadsheet (RFC 4180).
 
 import { CSV_START, cellOf } from '../../../protocol/base/csv.ts'
+import { TimeFormat } from '../../../src/base/times.ts'
 import type { Point, ValueRow } from '../../shared/values.ts'
 
 /** The points of one node. */
@@ -26,10 +27,11 @@ export function csvLineOf(
 }
 
 /**
- * One row for each point, the oldest first.
+ * One row for each point, the oldest first, with the local time and its offset.
  * @param offsetMs turns the time of a point into the time of day.
  */
 export function csvOf(lines: readonly CsvLine[], offsetMs: number): string {
+  const times = new TimeFormat()
   const rows = lines
     .flatMap(({ node, key, field, points }) => {
       const names = [node, key, field].map(cellOf).join()
@@ -39,6 +41,6 @@ export function csvOf(lines: readonly CsvLine[], offsetMs: number): string {
       }))
     })
     .sort((one, other) => one.at - other.at)
-    .map(({ at, cells }) => `${new Date(at + offsetMs).toISOString()},${cells}\r\n`)
+    .map(({ at, cells }) => `${times.format(at + offsetMs)},${cells}\r\n`)
   return `${CSV_START}time,node,key,field,value,unit\r\n${rows.join('')}`
 }

@@ -6,13 +6,9 @@ import type { ValueRow } from '../../shared/values.ts'
 import { load } from '../lazy-scripts.ts'
 import { Clipped, IconButton, type PaneProps, Quantity } from '../shared-components.tsx'
 import { counted, dayTime, label, plain } from '../text-formatting.ts'
-import type { Chart } from './chart.ts'
+import { AllLines, ChartBox, colourOf, Legend, SHORT_LEGEND } from './plot-parts.tsx'
 import type { Plot } from './plots.ts'
 
-/** How many colours the style sheet has for lines. */
-const COLOURS = 8
-/** A legend with more entries than this gets a button that toggles all lines. */
-const SHORT_LEGEND = 3
 const STATES = [
   ['false', 'true'],
   ['off', 'on'],
@@ -24,8 +20,7 @@ export function PlotCard({
   plot,
 }: PaneProps & { readonly plot: Plot }): VNode {
   const { table, plots } = pageState
-  const element = useRef<HTMLDivElement>(null)
-  const [chart, setChart] = useState<Chart | 'failed'>()
+  const element = useRef<HTMLElement>(null)
   const [pointed, setPointed] = useState<number>()
 
   const select = (fromAt: number, toAt: number): void => {
@@ -33,17 +28,6 @@ export function PlotCard({
     plots.zoomTo({ fromAt: fromAt - offsetMs, toAt: toAt - offsetMs }, pageState.viewModel!.now)
     pageState.change({})
   }
-
-  useEffect(() => {
-    if (chart !== undefined) return () => chart !== 'failed' && chart.close()
-    load('lyre/plot.js').then(
-      (module) =>
-        element.current &&
-        setChart(new module.Chart(element.current, { point: setPointed, select })),
-      () => setChart('failed'),
-    )
-    return undefined
-  }, [chart])
 
   // Scrolls to the top, where a new plot appears. Which of these two elements scrolls depends on
   // the screen size.
@@ -59,16 +43,22 @@ export function PlotCard({
     (words) => texts.length > 0 && texts.every((text) => words.includes(text)),
   )
 
-  useEffect(() => {
-    if (chart === undefined || chart === 'failed') return
-    chart.draw({
+  const data = useMemo(
+    () => ({
       times: times.map((at) => at + pageState.clockOffsetMs),
       lines: lines.flatMap((numbers, index) =>
-        shown[index] ? { colour: `line-${index % COLOURS}`, numbers } : [],
+        shown[index] ? { colour: colourOf(index), numbers } : [],
       ),
       states,
-    })
-  }, [chart, times, shown.join()])
+    }),
+    [times, shown.join()],
+  )
+  const first = times.findIndex((_, index) => lines.some((numbers) => numbers[index] !== null))
+
+  const toggle = (name: string): void => {
+    if (!plot.exceptions.delete(name)) plot.exceptions.add(name)
+    pageState.change({})
+  }
 
   const textOf = (row: ValueRow, index: number): string => {
     if (pointed === undefined) return table.nodes.get(row.node)?.death ? 'gone' : row.text
@@ -77,30 +67,44 @@ export function PlotCard({
   }
 
   return (
-    <section class="plot" aria-label={`Plot of ${label(key)}`}>
+    <section ref={element} class="plot" aria-label={`Plot of ${label(key)}`}>
       <Title
         pageState={pageState}
         viewModel={viewModel}
         plot={plot}
         pointedAt={times[pointed ?? -1]}
       />
-      {chart === 'failed' ? (
-        <p class="empty" role="alert">
-          The plot could not be loaded.{' '}
-          <button type="button" onClick={() => setChart(undefined)}>
-            Try again
-          </button>
-        </p>
-      ) : (
-        <div
-          ref={element}
-          class="chart"
-          role="img"
-          aria-label="A line for each node of the legend"
-        />
-      )}
-      <Legend pageState={pageState} plot={plot} texts={rows.map(textOf)} />
+      <ChartBox data={data} point={setPointed} select={select} />
+      <Legend
+        entries={rows.map((row, index) => ({
+          key: row.id,
+          name: table.nameOf(row),
+          colour: colourOf(index),
+          isShown: shown[index] === true,
+          value: <Quantity text={plain(textOf(row, index), 32)} format={row} />,
+        }))}
+        toggle={toggle}
+      />
+      <Since pageState={pageState} at={first > 0 ? data.times[first] : undefined} />
     </section>
+  )
+}
+
+/** @param props `at` is the time of the first point, unless the plot is filled from its start. */
+function Since(
+  props: Pick<PaneProps, 'pageState'> & { readonly at: number | undefined },
+): VNode | null {
+  const { pageState, at } = props
+  if (at === undefined && !pageState.hasHistory) return null
+  return (
+    <p class="since">
+      {at !== undefined && `This plot has data since ${dayTime(at)}. `}
+      {pageState.hasHistory && (
+        <button type="button" onClick={() => pageState.change({ pane: 'history' })}>
+          Saved readings are in History
+        </button>
+      )}
+    </p>
   )
 }
 
@@ -129,6 +133,13 @@ function Title({ pageState, viewModel, plot, pointedAt }: TitleProps): VNode {
       .catch(({ message }) => setFailure(message))
   }
 
+  const isWhole = rows.every((row) => plot.shows(table.nameOf(row)))
+  const toggleAll = (): void => {
+    plot.showsAll = !isWhole
+    plot.exceptions.clear()
+    pageState.change({})
+  }
+
   const units = new Set(rows.map(({ unit }) => unit))
   const [unit] = units.size === 1 ? units : []
 
@@ -145,13 +156,7 @@ function Title({ pageState, viewModel, plot, pointedAt }: TitleProps): VNode {
               (plot.restCount > 0 ? ` of ${rows.length + plot.restCount}` : '')
             : dayTime(pointedAt + pageState.clockOffsetMs)}
         </small>
-        {rows.length > SHORT_LEGEND && (
-          <AllLines
-            pageState={pageState}
-            plot={plot}
-            isWhole={rows.every((row) => plot.shows(table.nameOf(row)))}
-          />
-        )}
+        {rows.length > SHORT_LEGEND && <AllLines isWhole={isWhole} toggle={toggleAll} />}
         <IconButton name="closer" title="Zoom in" onClick={zoomIn} />
         <IconButton name="download" title="Save as CSV" onClick={save} />
         <IconButton
@@ -171,63 +176,4 @@ function Title({ pageState, viewModel, plot, pointedAt }: TitleProps): VNode {
       )}
     </>
   )
-}
-
-function AllLines({ pageState, plot, isWhole }: PlotProps & { readonly isWhole: boolean }): VNode {
-  const toggle = (): void => {
-    plot.showsAll = !isWhole
-    plot.exceptions.clear()
-    pageState.change({})
-  }
-  return (
-    <button type="button" class="all" onClick={toggle}>
-      {isWhole ? 'Hide all' : 'Show all'}
-    </button>
-  )
-}
-
-interface LegendProps extends PlotProps {
-  /** The value of each line, now or under the pointer. */
-  readonly texts: readonly string[]
-}
-
-function Legend({ pageState, plot, texts }: LegendProps): VNode {
-  const { table } = pageState
-  const { rows } = plot
-  const shown = rows.map((row) => plot.shows(table.nameOf(row)))
-
-  const toggle = (name: string): void => {
-    if (!plot.exceptions.delete(name)) plot.exceptions.add(name)
-    pageState.change({})
-  }
-
-  return (
-    <div class="lines" role="toolbar" aria-label="Nodes in the plot" onKeyDown={moveFocus}>
-      {rows.map((row, index) => (
-        <button
-          key={row.id}
-          type="button"
-          style={{ '--line': `var(--line-${index % COLOURS})` }}
-          tabIndex={index === 0 || rows.length <= SHORT_LEGEND ? 0 : -1}
-          aria-pressed={shown[index]}
-          onClick={() => toggle(table.nameOf(row))}
-        >
-          <bdi>{label(table.nameOf(row), 20)}</bdi>{' '}
-          <b>
-            <Quantity text={plain(texts[index] ?? '', 32)} format={row} />
-          </b>
-        </button>
-      ))}
-    </div>
-  )
-}
-
-/**
- * Moves the focus between entries with the arrow keys, so that the whole legend needs only one tab
- * stop.
- */
-function moveFocus({ key, target }: KeyboardEvent): void {
-  const { previousElementSibling, nextElementSibling } = target as Element
-  const next = { ArrowLeft: previousElementSibling, ArrowRight: nextElementSibling }[key]
-  if (next instanceof HTMLElement) next.focus()
 }

@@ -1,43 +1,65 @@
-// Turns a range of a logger's archive into a download, and tells the page how that has ended.
+// Reads a range of a logger's archive for one tab: as plots, or as a download whose end it reports.
 
-import { UsageError } from '../../../src/index.ts'
+import { workbookOf } from '../../../src/formats/feed-workbook.ts'
+import { type Lyre, UsageError } from '../../../src/index.ts'
 import { exportFeed } from '../../../src/libraries/feeds/index.ts'
-import type { ExportQuery } from '../../shared/feeds.ts'
+import type {
+  ArchiveRange,
+  ExportOutcome,
+  ExportQuery,
+  History,
+  HistoryQuery,
+} from '../../shared/feeds.ts'
 import type { Downloads } from './downloads.ts'
+import { ExportFindings } from './export-findings.ts'
+import { readHistory } from './feed-history.ts'
 import type { OwnCaller } from './page-calls.ts'
 
-const NOTES_MAX = 50
 const BROKEN = 'the download has stopped, so the file is incomplete'
 
 /** The exports of one tab. */
 export class FeedExports {
   readonly #downloads: Downloads
   readonly #ownCaller: OwnCaller
-  readonly #notes = new Map<string, Promise<string[]>>()
+  readonly #outcomes = new Map<string, Promise<ExportOutcome>>()
+  #asking = new AbortController()
 
   constructor(downloads: Downloads, ownCaller: OwnCaller) {
     this.#downloads = downloads
     this.#ownCaller = ownCaller
   }
 
+  /** It ends the last such request, because a tab shows only the latest. */
+  async historyOf(query: HistoryQuery): Promise<History> {
+    this.close()
+    const asking = new AbortController()
+    this.#asking = asking
+    try {
+      const caller = await this.#ownCaller.borrow(query.peer, asking.signal)
+      return await readHistory(caller, query, asking.signal)
+    } finally {
+      asking.abort()
+    }
+  }
+
   /**
    * @returns the ticket of the download.
    * @throws the error of the call, which a browser would not show for a download.
    */
-  async begin(query: ExportQuery): Promise<string> {
-    const probe = this.#read(query, [])
+  async begin({ file, ...range }: ExportQuery): Promise<string> {
+    const probe = this.#from(range, (caller) => exportFeed(caller, range).csv())
     await probe.next()
     await probe.return(undefined)
 
-    let end = (_notes: string[]): void => {}
+    let end = (_outcome: ExportOutcome): void => {}
     const ticket = this.#downloads.add({
       source: this,
-      name: query.file,
+      name: file,
       bytes: undefined,
       etag: undefined,
-      read: (signal) => this.#download(query, signal, end),
+      read: (signal) => this.#download({ file, ...range }, signal, end),
     })
-    this.#notes.set(
+    this.#outcomes.set(
       ticket,
       new Promise((resolve) => {
         end = resolve
@@ -46,52 +68,51 @@ export class FeedExports {
     return ticket
   }
 
-  /** Waits for the end of a download. An empty list means that its file is complete. */
-  notesOf(ticket: string): Promise<string[]> {
-    const notes = this.#notes.get(ticket)
-    if (notes === undefined) throw new UsageError('this tab has begun no such download')
-    this.#notes.delete(ticket)
-    return notes
+  /** Waits for the end of a download. */
+  outcomeOf(ticket: string): Promise<ExportOutcome> {
+    const outcome = this.#outcomes.get(ticket)
+    if (outcome === undefined) throw new UsageError('this tab has begun no such download')
+    this.#outcomes.delete(ticket)
+    return outcome
+  }
+
+  /** Downloads go on without their tab. */
+  close(): void {
+    this.#asking.abort(new UsageError('the tab no longer shows this time'))
   }
 
   async *#download(
-    query: ExportQuery,
+    { file, ...range }: ExportQuery,
     signal: AbortSignal,
-    end: (notes: string[]) => void,
+    end: (outcome: ExportOutcome) => void,
   ): AsyncGenerator<Uint8Array> {
-    const notes: string[] = []
-    let result = [BROKEN]
-    let pieceCount = 0
+    const findings = new ExportFindings()
+    const options = { ...range, ...findings.callbacks, signal }
+    const pieces = this.#from<string | Uint8Array>(range, (caller) =>
+      file.endsWith('.xlsx')
+        ? workbookOf(caller, options, (text) => findings.addNote(text))
+        : exportFeed(caller, options).csv(),
+    )
+
+    let outcome: ExportOutcome = { isWhole: false, notes: [BROKEN], coverage: [] }
     try {
-      for await (const text of this.#read(query, notes, signal)) {
-        pieceCount++
-        yield Buffer.from(text)
-      }
-      if (pieceCount === 1) notes.unshift('the archive has no entry for these days')
-      result =
-        notes.length > NOTES_MAX ? [...notes.slice(0, NOTES_MAX), 'there are more gaps'] : notes
+      for await (const piece of pieces) yield typeof piece === 'string' ? Buffer.from(piece) : piece
+      outcome = { isWhole: true, ...findings.get() }
     } catch (error) {
-      if (!signal.aborted) result.push((error as Error).message)
+      if (!signal.aborted) outcome = { ...outcome, notes: [BROKEN, (error as Error).message] }
       throw error
     } finally {
-      end(result)
+      end(outcome)
     }
   }
 
-  async *#read(
-    { file, ...options }: ExportQuery,
-    notes: string[],
-    signal?: AbortSignal,
-  ): AsyncGenerator<string> {
+  async *#from<Piece>(
+    { peer }: ArchiveRange,
+    read: (caller: Lyre) => AsyncIterable<Piece>,
+  ): AsyncGenerator<Piece> {
     const borrowed = new AbortController()
     try {
-      const caller = await this.#ownCaller.borrow(options.peer, borrowed.signal)
-      yield* exportFeed(caller, {
-        ...options,
-        signal,
-        onGap: ({ text }) => notes.push(text),
-        onWarning: (text) => notes.push(text),
-      }).csv()
+      yield* read(await this.#ownCaller.borrow(peer, borrowed.signal))
     } finally {
       borrowed.abort()
     }

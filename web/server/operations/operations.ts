@@ -12,7 +12,7 @@ import {
   TEXT,
   TRUE,
 } from '../../../src/json-lines/command-schemas.ts'
-import type { ExportQuery } from '../../shared/feeds.ts'
+import type { ExportQuery, HistoryQuery } from '../../shared/feeds.ts'
 import type { Invocation, OfferKey } from '../../shared/operations.ts'
 import type { Point, PointsQuery } from '../../shared/values.ts'
 import {
@@ -36,6 +36,7 @@ import { readValue } from './value-texts.ts'
 const ARGUMENTS_MAX = 64
 const OFFER = objectOf({ needed: { id: NAME, group: NAME }, optional: { name: TEXT, from: TEXT } })
 const TIME = field('a number', Number.isFinite)
+const RANGE = { feed: NAME, peer: NAME, since: TIME, until: TIME, timeZone: NAME }
 const WORDS = field(
   `an array of up to ${ARGUMENTS_MAX} strings`,
   (value) =>
@@ -72,13 +73,8 @@ export const OPERATION_COMMANDS: Readonly<Record<string, Shape>> = {
   nextOf: { needed: { nextOf: COUNT } },
   cancelCall: { needed: { cancelCall: COUNT } },
   download: { needed: { download: OFFER }, optional: { file: TEXT, timeZone: TEXT } },
-  feedExport: {
-    needed: {
-      feedExport: objectOf({
-        needed: { feed: NAME, peer: NAME, since: TIME, until: TIME, timeZone: NAME, file: NAME },
-      }),
-    },
-  },
+  feedExport: { needed: { feedExport: objectOf({ needed: { ...RANGE, file: NAME } }) } },
+  feedHistory: { needed: { feedHistory: objectOf({ needed: { ...RANGE, every: NAME } }) } },
   exportNotes: { needed: { exportNotes: NAME } },
   dismiss: { needed: { dismiss: TEXT } },
   readValue: { needed: { readValue: TEXT, expires: TEXT } },
@@ -147,7 +143,9 @@ export function createOperations(options: OperationsOptions): () => TabOperation
         case 'feedExport':
           return feedExports.begin(value as ExportQuery)
         case 'exportNotes':
-          return feedExports.notesOf(value as string)
+          return feedExports.outcomeOf(value as string)
+        case 'feedHistory':
+          return feedExports.historyOf(value as HistoryQuery)
         case 'mapCheck':
         case 'mapChanges':
         case 'mapStranded':
@@ -172,6 +170,10 @@ export function createOperations(options: OperationsOptions): () => TabOperation
       }
     }
 
-    return { run, close: () => calls.close() }
+    const close = (): void => {
+      calls.close()
+      feedExports.close()
+    }
+    return { run, close }
   }
 }

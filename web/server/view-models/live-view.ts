@@ -29,7 +29,9 @@ import {
   type ViewModel,
   type ViewQuery,
 } from '../../shared/view-model.ts'
+import { servicesOf } from '../operations/overview.ts'
 import { SyncMonitor } from '../sync-monitor.ts'
+import { readableArchives } from '../tab-rights.ts'
 import { CardControls } from './card-controls.ts'
 import { Elections } from './elections.ts'
 import { deviceDetails, MissingDevices } from './missing-devices.ts'
@@ -186,6 +188,7 @@ export class LiveView {
 
     const { statuses, crashes } = this.#statuses.get(now)
     const answers = this.#syncMonitor.renew()
+    const services = listsOf(this.#lyre).peek(() => servicesOf(this.#lyre))
 
     return {
       now,
@@ -195,6 +198,7 @@ export class LiveView {
         table: this.#table.changes(query.table),
       }),
       ...(query.lines && { lines: this.#table.lines(query.lines, now) }),
+      archives: readableArchives(this.#lyre, services),
       statuses,
       crashes: this.#missingNodeFilter.select(crashes, this.#nodeTable.absences()),
       failedUpdates: this.#updates.failures(),

@@ -1,0 +1,68 @@
+/** The History view, on a phone. */
+
+import { readFileSync, writeFileSync } from 'node:fs'
+import t from 'tap'
+import { openFeed, saveFeed } from '../../src/libraries/feeds/index.ts'
+import { barriersOf } from '../support/barriers.ts'
+import { openSite, shows } from '../support/browser.ts'
+import { newFolder } from '../support/folders.ts'
+import { createNodes } from '../support/nodes.ts'
+import { sheetsOf } from '../support/workbooks.ts'
+
+/** Two rooms in June, of which the store is silent from the 11th to the 20th. */
+function linesOfJune() {
+  const days = Array.from({ length: 30 }, (_, index) => index + 1)
+  const linesOf = (writer, digit, own) =>
+    own.map((day, index) => {
+      const writtenAt = new Date(2026, 5, day, 12).getTime()
+      const id = `${digit.repeat(16)}-${index + 1}`
+      return `${JSON.stringify({ id, writer, writtenAt, value: { humidity: 40 + day } })}\n`
+    })
+  const someDays = days.filter((day) => day < 11 || day > 20)
+  return [...linesOf('hall', 'a', days), ...linesOf('store', 'b', someDays)].join('')
+}
+
+t.test('staff see a month of an archive, and download it', async (t) => {
+  const { server, open, beaconPort } = await openSite(t)
+  const [{ lyre }] = await createNodes(t, ['logger'], { beaconPort, state: newFolder(t) })
+  const page = await open(server.url)
+  const button = (name) => page.getByRole('button', { name })
+  await button('Overview').waitFor()
+  t.equal(await button('History').count(), 0, 'the view needs a logger')
+
+  const to = newFolder(t)
+  writeFileSync(`${to}/00000001.ndjson`, linesOfJune())
+  void saveFeed(lyre, await openFeed(lyre, 'rooms'), { to, serve: true })
+  await button('History').click()
+  await page.getByLabel('First day').fill('2026-06-01')
+  await page.getByLabel('Last day').fill('2026-06-30')
+
+  await t.test('each number has a plot, in which a writer can be hidden', async (t) => {
+    await shows(page, 'Plot of humidity', /by hours.*hall 41 to 70.*store/s)
+    await shows(page, 'What the archive has', /store: 20 entries.*silence 11 days/)
+    await button(/^store/).click()
+    await page.getByRole('button', { name: /^store/, pressed: false }).waitFor()
+    t.same(await barriersOf(page), [])
+  })
+
+  await t.test('a download says what it has', async (t) => {
+    const save = async (name) => {
+      const [download] = await Promise.all([page.waitForEvent('download'), button(name).click()])
+      return readFileSync(await download.path())
+    }
+    t.equal(sheetsOf(await save('Download workbook')).Days.length, 1 + 2 * 30)
+    await shows(page, 'Download rooms', /Downloaded.*store: 20 entries.*silence 11 days/s)
+    t.match(String(await save('Download CSV')), /writer,humidity\n.*"hall",41/)
+  })
+
+  await t.test('a year is drawn by days', async () => {
+    await button('Year').click()
+    await shows(page, 'Plot of humidity', 'by days')
+  })
+
+  await t.test('without a connection, a download fails at once', async () => {
+    await server.close()
+    await button('Download CSV').click()
+    await shows(page, 'Download rooms', /has failed.*connection to the server is gone/is)
+  })
+})

@@ -1,0 +1,153 @@
+// The History view. It is a separate bundle, with its own copy of Preact, because a first visit
+// does not need it.
+
+import { render, type VNode } from 'preact'
+import { useEffect, useState } from 'preact/hooks'
+import type { ArchiveRange, ArchiveRow, History } from '../../shared/feeds.ts'
+import type { PageState } from '../page-state.ts'
+import { label, plain } from '../text-formatting.ts'
+import { type DayRange, dayAt, isUpToMonth, rangeAround, timesOf } from './day-range.ts'
+import { Downloads, FindingList } from './history-downloads.tsx'
+import { HistoryPlot } from './history-plot.tsx'
+import { RangePicker } from './range-picker.tsx'
+
+/** A time that has not ended is asked for again this often. */
+const REFRESH_MS = 300_000
+
+/** The choices of the user, which outlive the view. */
+const chosen = {
+  range: rangeAround('month', dayAt(Date.now())),
+  hidden: new Set() as ReadonlySet<string>,
+}
+
+/** Draws the view into an element, or removes it if there is no page state. */
+export function draw(element: Element, pageState: PageState | undefined): void {
+  render(pageState && <HistoryView pageState={pageState} />, element)
+}
+
+function HistoryView({ pageState }: { readonly pageState: PageState }): VNode {
+  const archives = pageState.viewModel?.archives ?? []
+  // Without a choice, the first one stays, also while its logger restarts.
+  pageState.archive ??= archives[0]
+  const archive = archives.find((one) => nameOf(one) === nameOf(pageState.archive))
+
+  const choose = (name: string): void =>
+    pageState.change({ archive: archives.find((one) => nameOf(one) === name) })
+  const options = archive || !pageState.archive ? archives : [pageState.archive, ...archives]
+  const picker =
+    options.length > 1 ? (
+      <select
+        aria-label="Archive"
+        value={nameOf(pageState.archive)}
+        onChange={({ currentTarget }) => choose(currentTarget.value)}
+      >
+        {options.map((one) => (
+          <option key={one.uuid + one.feed} value={nameOf(one)}>
+            {nameOf(one)}
+          </option>
+        ))}
+      </select>
+    ) : undefined
+
+  return (
+    <>
+      <h2 class="spoken">History</h2>
+      {archive ? (
+        <Archive key={archive.uuid + archive.feed} {...{ pageState, archive, picker }} />
+      ) : (
+        <>
+          {picker && <div class="choices">{picker}</div>}
+          <p class="empty">
+            {pageState.archive
+              ? `The logger ${label(pageState.archive.node)} is not here.`
+              : 'No logger serves an archive that this page may read.'}
+          </p>
+        </>
+      )}
+    </>
+  )
+}
+
+function nameOf(archive: ArchiveRow | undefined): string {
+  return archive ? `${label(archive.feed)} on ${label(archive.node)}` : ''
+}
+
+function Archive(props: {
+  readonly pageState: PageState
+  readonly archive: ArchiveRow
+  readonly picker: VNode | undefined
+}): VNode {
+  const { pageState, archive, picker } = props
+  const { range, hidden } = chosen
+  const { timeZone } = Intl.DateTimeFormat().resolvedOptions()
+  const query = { feed: archive.feed, peer: archive.uuid, timeZone, ...timesOf(range) }
+  const name = `${archive.feed}_${range.first}_${range.last}`
+  const { answer, isLimited } = useHistory(pageState, query, isUpToMonth(range) ? 'hour' : 'day')
+
+  const change = (changes: Partial<typeof chosen>): void => {
+    Object.assign(chosen, changes)
+    pageState.change({})
+  }
+  const choose = (range: DayRange): void => change({ range })
+
+  return (
+    <>
+      <div class="choices">
+        {picker}
+        <RangePicker range={range} isLimited={isLimited} choose={choose} />
+      </div>
+      <div class="scroll">
+        <Downloads key={name} pageState={pageState} query={query} name={name} />
+        {typeof answer === 'object' ? (
+          <>
+            {answer.fields.map((field) => (
+              <HistoryPlot
+                key={field.name}
+                {...{ history: answer, field, hidden }}
+                setHidden={(hidden) => change({ hidden })}
+                select={(fromAt, toAt) => choose({ first: dayAt(fromAt), last: dayAt(toAt) })}
+              />
+            ))}
+            {answer.fields.length === 0 && <p class="empty">These days have no number to plot.</p>}
+            <section class="covered" aria-label="What the archive has">
+              <FindingList {...answer} />
+            </section>
+          </>
+        ) : (
+          <p class={answer ? 'empty warn sentence' : 'empty'} role={answer ? 'alert' : undefined}>
+            {plain(answer ?? 'Asking the logger…')}
+          </p>
+        )}
+      </div>
+    </>
+  )
+}
+
+/** The answer is undefined while it is on its way, and a string if it has failed. */
+function useHistory(
+  pageState: PageState,
+  query: ArchiveRange,
+  every: History['every'],
+): { readonly answer: History | string | undefined; readonly isLimited: boolean } {
+  const key = `${query.since} ${query.until}`
+  const [last, setLast] = useState<{ key: string; answer: History | string }>()
+  const [isLimited, setLimited] = useState(false)
+  const now = Date.now()
+  const round = query.until > now ? Math.floor(now / REFRESH_MS) : 0
+
+  useEffect(() => {
+    let isWanted = true
+    pageState.requestNow<History>({ feedHistory: { ...query, every } }).then(
+      (answer) => {
+        setLimited(answer.isLimited)
+        if (isWanted) setLast({ key, answer })
+      },
+      ({ message }) => isWanted && setLast({ key, answer: message }),
+    )
+    return () => {
+      isWanted = false
+    }
+  }, [key, round, pageState.isConnected])
+
+  return { answer: last?.key === key ? last.answer : undefined, isLimited }
+}

@@ -1,0 +1,83 @@
+// Lets staff choose a day, a week, a month, a year or two dates.
+
+import type { VNode } from 'preact'
+import { IconButton } from '../shared-components.tsx'
+import {
+  type DayRange,
+  dayAt,
+  EARLIEST_DAY,
+  rangeAround,
+  shifted,
+  UNITS,
+  type Unit,
+  unitOf,
+} from './day-range.ts'
+
+const TITLES = { day: 'Day', week: 'Week', month: 'Month', year: 'Year' } as const
+
+export function RangePicker(props: {
+  readonly range: DayRange
+  /** Whether the logger gives at most a month. */
+  readonly isLimited: boolean
+  readonly choose: (range: DayRange) => void
+}): VNode {
+  const { range, isLimited, choose } = props
+  const today = dayAt(Date.now())
+  const chooseUnit = (unit: Unit): void =>
+    choose(rangeAround(unit, range.last < today ? range.last : today))
+
+  return (
+    <>
+      <fieldset aria-label="Length of time">
+        {UNITS.filter((unit) => unit !== 'year' || !isLimited).map((unit) => (
+          <button
+            key={unit}
+            type="button"
+            aria-pressed={unit === unitOf(range)}
+            onClick={() => chooseUnit(unit)}
+          >
+            {TITLES[unit]}
+          </button>
+        ))}
+      </fieldset>
+      <div class="days">
+        <IconButton name="earlier" title="Earlier" onClick={() => choose(shifted(range, -1))} />
+        <Day
+          name="First day"
+          day={range.first}
+          choose={(first) => choose({ first, last: first > range.last ? first : range.last })}
+        />
+        <Day
+          name="Last day"
+          day={range.last}
+          min={range.first}
+          choose={(last) => choose({ ...range, last })}
+        />
+        <IconButton name="later" title="Later" onClick={() => choose(shifted(range, 1))} />
+      </div>
+    </>
+  )
+}
+
+/** The page draws often, so the field gets its day only when that changes, and when it is left. */
+function Day(props: {
+  readonly name: string
+  readonly day: string
+  readonly min?: string
+  readonly choose: (day: string) => void
+}): VNode {
+  const { name, day, min = EARLIEST_DAY, choose } = props
+  return (
+    <input
+      ref={(input) => {
+        if (input && input !== document.activeElement && input.value !== day) input.value = day
+      }}
+      type="date"
+      aria-label={name}
+      required
+      min={min}
+      max="9999-12-30"
+      onInput={({ currentTarget }) => currentTarget.validity.valid && choose(currentTarget.value)}
+    />
+  )
+}

@@ -1,0 +1,85 @@
+// Turns the summary of a logger's archive into the plots of the History view.
+
+import { sorted } from '../../../src/base/sort-order.ts'
+import { type Lyre, UsageError } from '../../../src/index.ts'
+import { openExport } from '../../../src/libraries/feeds/archive/export-feed.ts'
+import type { PackedRow, SummaryColumn } from '../../../src/libraries/feeds/archive/export-parts.ts'
+import { type History, type HistoryLine, type HistoryQuery, MONTH_MS } from '../../shared/feeds.ts'
+import { ExportFindings } from './export-findings.ts'
+
+/** More cells would take a phone too long to load and to draw. */
+const CELLS_MAX = 300_000
+/** Enough for a plot, and for the figures in its legend. */
+const DIGITS = 7
+
+/**
+ * @param caller the node that asks the logger.
+ * @throws UsageError if the answer would be too large; the errors of exportFeed().
+ */
+export async function readHistory(
+  caller: Lyre,
+  query: HistoryQuery,
+  signal: AbortSignal,
+): Promise<History> {
+  const findings = new ExportFindings()
+  const rows: PackedRow[] = []
+  let columns: readonly SummaryColumn[] = []
+  let isLimited = false
+  let cellCount = 0
+
+  for await (const part of openExport(caller, { ...query, ...findings.callbacks, signal })()) {
+    if (part.fields) isLimited = !part.isDigested
+    if (isLimited && query.until - query.since > MONTH_MS) {
+      throw new UsageError(
+        'this logger runs an earlier Lyre, which gives at most a month: choose a shorter time, or update it',
+      )
+    }
+    columns = part.columns ?? columns
+    for (const row of part.rows ?? []) {
+      rows.push(row)
+      cellCount += Math.max(1, row[4].filter(Boolean).length)
+    }
+    if (cellCount > CELLS_MAX)
+      throw new UsageError('this is too much to draw: choose a shorter time, or download it')
+  }
+
+  const starts = [...new Set(rows.map(([since]) => since))]
+  const times = rows.length === 0 ? [] : [...starts, (rows.at(-1) as PackedRow)[1]]
+  const places = new Map(starts.map((since, index) => [since, index]))
+  return {
+    every: query.every,
+    isLimited,
+    times,
+    writers: [...new Set(rows.map(([, , writer]) => writer))],
+    fields: columns.map((column, index) => ({
+      ...column,
+      lines: linesOf(rows, places, index, column.isBoolean ? 100 : 1),
+    })),
+    ...findings.get(),
+  }
+}
+
+/** @param places the index of each interval, by its start. */
+function linesOf(
+  rows: readonly PackedRow[],
+  places: ReadonlyMap<number, number>,
+  column: number,
+  factor: number,
+): HistoryLine[] {
+  const empty = (): (number | null)[] => Array(places.size).fill(null)
+  const brief = (number: number): number => Number((number * factor).toPrecision(DIGITS))
+  const lines = new Map<string, HistoryLine>()
+
+  for (const [since, , writer, , figures] of rows) {
+    const found = figures[column]
+    if (!found) continue
+    const [count, min, max, sum] = found
+    const line = lines.get(writer) ?? { writer, mins: empty(), means: empty(), maxes: empty() }
+    const place = places.get(since) as number
+    lines.set(writer, line)
+    line.mins[place] = brief(min)
+    line.means[place] = brief(sum / count)
+    line.maxes[place] = brief(max)
+  }
+  return sorted([...lines.keys()]).map((writer) => lines.get(writer) as HistoryLine)
+}
