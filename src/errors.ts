@@ -11,11 +11,12 @@ export abstract class LyreError extends Error {
   /** The kind of error, for programs. The message may change, but the code does not. */
   abstract readonly code: string
   /**
-   * The thing that could not be used: the list of interfaces, a subnet that `scan` refuses, a port,
-   * or a folder that another process has locked. Later versions may add types.
+   * The thing that could not be used: the list of interfaces, an interface that is not up, a subnet
+   * that `scan` refuses, a port, or a folder that another process has locked. Later versions may
+   * add types.
    */
   declare readonly resource?:
-    | { readonly type: 'interfaces' | 'subnet' }
+    | { readonly type: 'interfaces' | 'interface' | 'subnet' }
     | { readonly type: 'udp-port' | 'tcp-port'; readonly address: string; readonly port: number }
     | { readonly type: 'locked-folder'; readonly pid?: number }
 

@@ -66,7 +66,7 @@ t.test('a person looks after a network', async (t) => {
     ])
     t.match(
       await readFile(await download.path(), 'utf8'),
-      /unit\r\n\S+Z,"ada","moisture","",41\.5,"%"\r\n$/,
+      /unit\r\n\S+[-+]\d\d:\d\d,"ada","moisture","",41\.5,"%"\r\n$/,
     )
     await button('Now').click()
     await button('Zoom out').waitFor({ state: 'detached' })
@@ -90,4 +90,18 @@ t.test('a phone shows what is wrong, until the person dismisses it', async (t) =
   await shows(page, 'What is wrong', 'No other node')
   await server.close()
   await shows(page, 'What is wrong', 'No connection')
+})
+
+t.test('an alarm leads the line at the top, and a tap there goes to its card', async (t) => {
+  const { host, ada, server, open } = await openSite(t)
+  ada.lyre.set('humidity', 71.0312)
+  const page = await open(server.url)
+  await page.setViewportSize({ width: 390, height: 700 })
+  host.lyre.report('probe-unplugged', 'check the cable')
+  host.lyre.report('too-humid', 'is too humid', { subject: 'ada', severity: 'warning' })
+
+  await page.getByRole('button', { name: 'Values' }).click()
+  await page.getByRole('button', { name: 'ada: is too humid · 1 more' }).click()
+  await page.locator('.card.is-bad:focus', { hasText: /is too humid.*71\.03(?!\d)/ }).waitFor()
+  t.same(await barriersOf(page), [])
 })

@@ -11,6 +11,7 @@ import { barriersOf } from '../support/barriers.ts'
 import { openBrowser, openSite, shows, type } from '../support/browser.ts'
 import { serveOverWeakLink } from '../support/cut-reload.ts'
 import { newFolder } from '../support/folders.ts'
+import { eventually } from '../support/heard.ts'
 import { createNodes } from '../support/nodes.ts'
 
 const keys = {
@@ -34,6 +35,13 @@ t.test('staff change settings on the overview', async (t) => {
   const page = await open(server.url)
   await page.setViewportSize({ width: 390, height: 700 })
 
+  await t.test('a phone folds more than two settings into one row', async (t) => {
+    const fold = page.getByRole('button', { name: '4 settings', expanded: false })
+    await fold.waitFor()
+    t.equal(await page.getByRole('slider').count(), 0)
+    await fold.press('Enter')
+  })
+
   await t.test('a refused value stays in its field, and the setting as it was', async (t) => {
     await type(page, 'code', '835')
     await shows(page, 'Settings', /code 8351.*Not saved: enter four digits/)
@@ -47,6 +55,15 @@ t.test('staff change settings on the overview', async (t) => {
     await page.getByRole('slider').press('End')
     t.same(await stored('fan'), { speed: 2_500, isOn: true })
     t.same(await barriersOf(page), [])
+  })
+
+  await t.test('Undo returns to the value before the last changes', async (t) => {
+    await page.getByRole('slider').press('ArrowLeft')
+    await shows(page, 'Settings', /Was 5Undo/)
+    const undo = page.getByRole('button', { name: 'Undo fan: speed' })
+    await undo.click()
+    await eventually('it is undone', () => map.get('fan').speed === 5)
+    await t.resolves(undo.waitFor({ state: 'detached' }))
   })
 
   await t.test('a text control starts with all of its text', async (t) => {

@@ -81,6 +81,17 @@ t.test('an open door rings no alarm, and a store that hovers at the limit rings 
   }),
 )
 
+t.test('a store that stays warm is an alarm for the dashboard, and fails no check', (t) =>
+  playStore(t, async ({ sleep, lyre }, store) => {
+    const watch = lyre.watchStatus()
+    store.celsius = 9
+    await sleep(3 * MINUTE)
+    const problems = watch.list().flatMap(({ problems }) => problems)
+    const alarms = problems.map(({ subject, text, severity }) => `${severity} ${subject} ${text}`)
+    assert.ok(alarms.includes('warning pi-2/sensor is too warm'))
+  }),
+)
+
 t.test('a machine that was dead before the alarm started is reported, also its own', (t) =>
   playStore(t, async ({ off, on, sleep }, store) => {
     off('pi-3')

@@ -8,7 +8,7 @@ import { defineService, serve } from '../../src/libraries/services/index.ts'
 import { ControlCalls } from '../../web/page/controls/control-calls.ts'
 import { RecentControls } from '../../web/page/controls/recent-controls.ts'
 import { isOverdue, START_MS, startDeadline } from '../../web/page/operations/start-deadline.ts'
-import { cardsOf } from '../../web/page/overview/cards.ts'
+import { programsOf } from '../../web/page/overview/programs.ts'
 import { adviceOn } from '../../web/server/form-advice.ts'
 import { OwnCaller, PageCalls } from '../../web/server/operations/page-calls.ts'
 import { LiveView } from '../../web/server/view-models/live-view.ts'
@@ -190,18 +190,6 @@ t.test('without an answer, the page drops a waiting tap and notices a silent ser
   t.equal(replies.length, 1)
 })
 
-t.test('no trouble changes the order of cards with controls', async (t) => {
-  const nodes = ['alarm', 'door', 'lamp'].map((name) => ({ id: name, name }))
-  const controls = [{ node: 'door' }, { node: 'lamp' }]
-  for (const node of nodes) {
-    const cards = cardsOf({ nodes, controls }, { troubles: [{ node }], readings: new Map() })
-    t.same(
-      cards.map((card) => card.node.name),
-      ['door', 'lamp', 'alarm'],
-    )
-  }
-})
-
 t.test('a refusal does not name the only argument of a control', async (t) => {
   const [, failure] = await drag(['1'], new Error('arguments[0]: enter four digits'))
   t.equal(failure, 'Failed: enter four digits')
@@ -213,7 +201,7 @@ t.test('the helper node of the page has no card, unlike a program of that name',
     { id: 'program', name: 'page', kind: 'program' },
     { id: 'tab', name: 'phone', kind: 'browser' },
   ]
-  const cards = cardsOf({ nodes }, { troubles: [], readings: new Map() })
+  const cards = programsOf({ nodes }, { readings: new Map() })
   t.same(
     cards.map(({ node }) => node.id),
     ['program', 'tab'],
@@ -225,7 +213,7 @@ t.test('a card keeps its key and its controls, disabled, while its program resta
   const look = (now, id, declared) => {
     const nodes = [{ id, name: 'door' }]
     const controls = recent.update({ nodes, controls: declared, now })
-    return cardsOf({ nodes, controls }, { troubles: [], readings: new Map() })[0]
+    return programsOf({ nodes, controls }, { readings: new Map() })[0]
   }
   const before = look(0, 'first', [{ node: 'first', key: 'lock', target: {} }])
   const after = look(1_000, 'second', [])

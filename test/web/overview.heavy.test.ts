@@ -2,6 +2,7 @@
 
 import t from 'tap'
 import { statusKey } from '../../protocol/files/fleet.ts'
+import { FORMER_ROLE } from '../../src/fleet/common/device-listing.ts'
 import { devices } from '../../src/libraries/devices/index.ts'
 import { publish } from '../../src/libraries/files/index.ts'
 import { whileLeader } from '../../src/libraries/leaders/index.ts'
@@ -197,6 +198,7 @@ t.test('nodes have their devices, and a device without a node is wrong', async (
   const { simulation } = await startNodes(t)
   const network = await simulatedDevices(simulation)
   for (const name of ['shed', 'host', 'door']) network.admit(name, { roles: [`${name}s`] })
+  network.admit('left-lyre-dev', { roles: [FORMER_ROLE] })
   const [host, door, laptop] = ['host', 'door', 'laptop'].map((name) => network.node(name))
   const view = new LiveView(host)
   t.teardown(() => view.close())

@@ -98,8 +98,11 @@ function buildPage() {
     name,
     readFileSync(`cli/subcommands/dev/injected/${name}`, 'utf8'),
   ])
+  const declared = readFileSync('src/node/reporting/codes.ts', 'utf8')
+  const codes = [...declared.matchAll(/^ {2}'?([\w-]+)'?: Code</gm)].map(([, name]) => name)
   const code = `export const FILES = ${JSON.stringify(files, null, 2)}
 export const RELOAD_GUARD = ${JSON.stringify(guard)}
+export const CODES = new Set(${JSON.stringify(codes)})
 export const DEV_SCRIPTS = ${JSON.stringify(Object.fromEntries(scripts), null, 2)}`
   return { code, map: { mappings: '' }, meta: { inlinedPaths } }
 }

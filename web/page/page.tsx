@@ -93,7 +93,8 @@ interface SwitchProps extends PaneProps {
 
 function Switch({ pageState, chat, panes, current, place }: SwitchProps): VNode {
   const [isOpen, setIsOpen] = useState(false)
-  const rest = panes.length > ENTRIES_MAX ? panes.filter((each) => !FOR_STAFF.includes(each)) : []
+  const isCrowded = place === 'bar' && panes.length > ENTRIES_MAX
+  const rest = isCrowded ? panes.filter((each) => !FOR_STAFF.includes(each)) : []
   const choose = (pane: Pane): void => {
     setIsOpen(false)
     pageState.change({ pane })

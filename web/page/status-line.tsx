@@ -11,13 +11,15 @@ import { CONDITIONS, counted, label, plain } from './text-formatting.ts'
 export function StatusLine(props: PaneProps): VNode {
   const { pageState, viewModel } = props
   const { nodes, run, canAct } = viewModel
-  const [kind, text] = statusOf(props)
-  const openList = (): void => {
+  const [kind, text, alarmed] = statusOf(props)
+  const open = (): void => {
     pageState.change({ pane: 'overview' })
     requestAnimationFrame(() => {
-      const list = document.querySelector<HTMLElement>('.verdict')
-      list?.focus({ preventScroll: true })
-      list?.scrollIntoView()
+      const alarms = [...document.querySelectorAll<HTMLElement>('.card .alarm')]
+      const card = alarms.find((one) => one.getAttribute('data-alarm') === alarmed)?.parentElement
+      const place = card ?? document.querySelector<HTMLElement>('.verdict')
+      place?.focus({ preventScroll: true })
+      place?.scrollIntoView()
     })
   }
 
@@ -27,7 +29,7 @@ export function StatusLine(props: PaneProps): VNode {
         {run || kind === 'good' ? (
           text
         ) : (
-          <button type="button" onClick={openList}>
+          <button type="button" onClick={open}>
             {text}
           </button>
         )}
@@ -45,7 +47,8 @@ export function StatusLine(props: PaneProps): VNode {
   )
 }
 
-function statusOf(props: PaneProps): [kind: string, text: string] {
+/** `alarmed` is the subject of the alarm that leads the text. */
+function statusOf(props: PaneProps): [kind: string, text: string, alarmed?: string] {
   const { pageState, viewModel } = props
   if (!pageState.isConnected) return ['warn', 'No connection. Trying again…']
 
@@ -54,6 +57,8 @@ function statusOf(props: PaneProps): [kind: string, text: string] {
   const [worst] = troubles
   if (worst !== undefined) {
     const sentence = `${label(worst.who)}${worst.isQuote ? ':' : ''} ${plain(worst.text, 200)}`
+    const more = troubles.length > 1 ? ` · ${troubles.length - 1} more` : ''
+    if (worst.isAlarm) return [worst.kind, sentence + more, worst.who]
     return [worst.kind, `${counted(troubles.length, 'problem')} · ${sentence}`]
   }
 

@@ -30,7 +30,13 @@ export interface ValueRow extends Format {
   readonly keyLength: number
   /** The title in the metadata of its validator. */
   readonly title?: string | undefined
+  /** Its place in the declaration of the node's validators. Missing if it has no validator. */
+  readonly place?: number | undefined
+  /** Its validator takes only multiples of this. */
+  readonly step?: number | undefined
   readonly text: string
+  /** Whether the value is a number, and not a string or a boolean that stands for one. */
+  readonly isNumber?: true | undefined
   /** What staff call the value, such as `Off` or the title of its option. */
   readonly wording?: string | undefined
   /** Missing if the present value is no number. */

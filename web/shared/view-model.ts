@@ -37,6 +37,8 @@ export interface ViewDevice {
   readonly id: string
   readonly name: string
   readonly roles: readonly string[]
+  /** Set if the node stands for a tab, or for a node behind a bridge, on that machine. */
+  readonly via?: string
 }
 
 /** A node in the picture. */
@@ -58,6 +60,8 @@ export interface ViewNode {
 /** Something that a node reports as wrong. */
 export interface ViewProblem {
   readonly code: string
+  /** Whether the code is one of the program, and none of Lyre's. */
+  readonly hasOwnCode: boolean
   readonly subject: string
   readonly text: string
   readonly severity: 'problem' | 'warning'

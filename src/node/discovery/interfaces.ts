@@ -216,7 +216,7 @@ export function withAdviceToWait(error: Error): Error {
   const text = `${error.message}. If the interface is not up yet or has no address yet, awaitInterface: true (--await-interface) lets a node wait for it`
   return error instanceof NetworkError
     ? new NetworkError(text, { cause: error.cause })
-    : new UsageError(text)
+    : new UsageError(text, { resource: { type: 'interface' } })
 }
 
 /**

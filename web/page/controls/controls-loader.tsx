@@ -29,21 +29,28 @@ export function withRecentControls(viewModel: ViewModel): ViewModel {
 
 export function Controls(props: script.ControlsProps): VNode {
   return (
-    <div ref={usePlace((place, isShown) => view?.draw(place, isShown ? props : undefined), true)} />
+    <div
+      ref={usePlace<HTMLDivElement>(
+        (place, isShown) => view?.draw(place, isShown ? props : undefined),
+        true,
+      )}
+    />
   )
 }
 
 export function Settings(props: SettingsProps): VNode {
   const draw = (place: Element, isShown: boolean): void =>
     view?.drawSettings(place, isShown ? props : undefined)
-  return <div class="settings" ref={usePlace(draw, props.overview.writable.length > 0)} />
+  return (
+    <li class="settings" ref={usePlace<HTMLLIElement>(draw, props.overview.writable.length > 0)} />
+  )
 }
 
-function usePlace(
+function usePlace<Place extends Element>(
   draw: (place: Element, isShown: boolean) => void,
   isNeeded: boolean,
-): Ref<HTMLDivElement> {
-  const place = useRef<HTMLDivElement>(null)
+): Ref<Place> {
+  const place = useRef<Place>(null)
   useLayoutEffect(() => {
     if (isNeeded && !isRequested) void loadView()
     draw(place.current!, true)

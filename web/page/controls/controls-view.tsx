@@ -1,11 +1,11 @@
-// The controls of one card. The page loads this script when the first node has a control.
+// The controls of one program. The page loads this script when the first node has a control.
 
 import { render, type VNode } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import type { Control } from '../../shared/controls.ts'
 import { isOverdue, startDeadline, UNREACHABLE } from '../operations/start-deadline.ts'
-import { cardKeysOf } from '../overview/card-keys.ts'
-import type { Card } from '../overview/cards.ts'
+import { programKeysOf } from '../overview/program-keys.ts'
+import type { Program } from '../overview/programs.ts'
 import type { PageState } from '../page-state.ts'
 import { label, plain } from '../text-formatting.ts'
 import { ControlCalls } from './control-calls.ts'
@@ -19,41 +19,43 @@ const PATIENCE_MS = 3_000
 
 export interface ControlsProps {
   readonly pageState: PageState
-  readonly card: Card
+  readonly program: Program
 }
 
 type ControlProps = ControlsProps & { readonly control: Control }
 
-/** By card and key. They outlive their cards, so that a look at another view loses no failure. */
+/**
+ * By program and key. They outlive their cards, so that a look at another view loses no failure.
+ */
 const allCalls = new Map<string, Map<string, ControlCalls>>()
 
 export const recent: RecentControls = new RecentControls()
 
 /** Draws the controls, or removes them if `props` is undefined. */
 export function draw(place: Element, props: ControlsProps | undefined): void {
-  const controls = props?.card.controls.map((control) => (
+  const controls = props?.program.controls.map((control) => (
     <ControlRow key={control.key} {...props} control={control} />
   ))
   render(controls, place)
 }
 
-function callsOf({ pageState, card, control }: ControlProps): ControlCalls {
-  const ofNode = allCalls.get(card.key) ?? new Map<string, ControlCalls>()
+function callsOf({ pageState, program, control }: ControlProps): ControlCalls {
+  const ofNode = allCalls.get(program.key) ?? new Map<string, ControlCalls>()
   const known = ofNode.get(control.key)
   if (known !== undefined) return known
 
-  const present = new Set(cardKeysOf(pageState.viewModel?.nodes ?? []).values())
+  const present = new Set(programKeysOf(pageState.viewModel?.nodes ?? []).values())
   for (const key of allCalls.keys()) if (!present.has(key)) allCalls.delete(key)
   const calls = new ControlCalls(
     (command) => pageState.request(command),
     () => pageState.change({}),
   )
-  allCalls.set(card.key, ofNode.set(control.key, calls))
+  allCalls.set(program.key, ofNode.set(control.key, calls))
   return calls
 }
 
 function ControlRow(props: ControlProps): VNode {
-  const { pageState, card, control } = props
+  const { pageState, program, control } = props
   const { node, target, key, title } = control
   const calls = callsOf(props)
   const isBusy = calls.openId !== undefined
@@ -67,7 +69,7 @@ function ControlRow(props: ControlProps): VNode {
     control.input.kind === 'slider' && pageState.isConnected ? startDeadline(pageState) : undefined
 
   // A door must not open minutes after the tap, when its node returns.
-  const isGone = card.node.condition === 'gone'
+  const isGone = program.node.condition === 'gone'
   useEffect(() => {
     if (isGone) calls.cancel()
   }, [isGone])
@@ -77,7 +79,7 @@ function ControlRow(props: ControlProps): VNode {
       <fieldset aria-label={label(title)} disabled={obstacle !== undefined}>
         <Input
           control={control}
-          row={card.rows.find((row) => row.key === key)}
+          row={program.rows.find((row) => row.key === key)}
           isBusy={isBusy}
           send={(...args) =>
             target &&
@@ -111,7 +113,7 @@ function useIsSlow(openId: number | undefined): boolean {
 }
 
 /** Why the control is disabled. */
-function obstacleOf({ pageState, card: { node }, control }: ControlProps): string | undefined {
+function obstacleOf({ pageState, program: { node }, control }: ControlProps): string | undefined {
   const name = label(control.call)
   if (!pageState.viewModel?.canAct) return 'This page only shows.'
   if (!pageState.isConnected) return 'No connection to the server.'

@@ -3,18 +3,18 @@
 import type { Control } from '../../shared/controls.ts'
 import type { ViewModel } from '../../shared/view-model.ts'
 import { groupBy } from '../group-by.ts'
-import { cardKeysOf } from '../overview/card-keys.ts'
+import { programKeysOf } from '../overview/program-keys.ts'
 
 /** How long a restarted program has to declare its controls again. */
 const GRACE_MS = 5_000
 
 export class RecentControls {
-  /** By the key of the card. */
+  /** By the key of the program. */
   #seen = new Map<string, { readonly controls: readonly Control[]; readonly at: number }>()
 
   /** The present controls, and those that have just vanished, which have no target. */
   update({ nodes, controls = [], now }: ViewModel): Control[] {
-    const keys = cardKeysOf(nodes)
+    const keys = programKeysOf(nodes)
     const byNode = groupBy(controls, ({ node }) => node)
     const seen = this.#seen
     this.#seen = new Map()

@@ -9,10 +9,15 @@ import { failureOf, listNodes, type Outcome, refusalOf, write } from '../operati
 import type { Setting } from '../operations/map-settings.ts'
 import { START_MS } from '../operations/start-deadline.ts'
 
+/** How long a change can be undone. */
+const UNDO_MS = 60_000
+
 export class SettingSaves {
   /** By the property that a control changes, or undefined for the whole value. */
   readonly #outcomes = new Map<string | undefined, Outcome & { readonly version?: unknown }>()
   readonly #waiting = new Map<string | undefined, () => Promise<Outcome>>()
+  /** For each control, its value before the changes that have followed each other closely. */
+  readonly #formers = new Map<string | undefined, { value: unknown; readonly at: number }>()
   readonly #update: () => void
   #isSaving = false
 
@@ -26,12 +31,27 @@ export class SettingSaves {
     return outcome?.kind === 'waiting' || outcome?.version === version ? outcome : undefined
   }
 
+  /**
+   * The value to which Undo returns. Undefined after a while, or after a change by somebody else.
+   */
+  formerOf(property: string | undefined, version: number | undefined): unknown {
+    const { value, at = Number.NEGATIVE_INFINITY } = this.#formers.get(property) ?? {}
+    const isRecent = performance.now() - at < UNDO_MS
+    return isRecent && this.outcomeOf(property, version) ? value : undefined
+  }
+
+  /** @param shown the value that the control shows now. */
   async send(
     copy: MapCopy,
     setting: Setting,
     property: string | undefined,
-    value: ControlValue,
+    { shown, value }: { readonly shown: unknown; readonly value: ControlValue },
   ): Promise<void> {
+    const former = this.formerOf(property, copy.get(setting.key)?.writtenAt)
+    this.#formers.set(property, {
+      value: former === undefined ? shown : former,
+      at: performance.now(),
+    })
     this.#waiting.set(property, () => {
       const others = Object(valueIn(copy, setting))
       return save(

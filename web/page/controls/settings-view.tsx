@@ -5,17 +5,21 @@ import { useMemo, useState } from 'preact/hooks'
 import type { Field } from '../../../protocol/descriptions/fields.ts'
 import type { MapCopy } from '../../client/map-replica.ts'
 import { inputOf } from '../../shared/control-kinds.ts'
+import type { ControlValue } from '../../shared/controls.ts'
 import type { Overview } from '../../shared/operations.ts'
 import { groupBy } from '../group-by.ts'
 import { useCopy, useRefused } from '../operations/map-hooks.ts'
-import type { PaneProps } from '../shared-components.tsx'
-import { label, plain } from '../text-formatting.ts'
+import { Icon, type PaneProps } from '../shared-components.tsx'
+import { formatted, label, plain } from '../text-formatting.ts'
 import { Input } from './control-inputs.tsx'
 import { presentSettings, RecentSettings, type ShownSetting } from './recent-settings.ts'
 import { SettingSaves, valueIn } from './setting-saves.ts'
 
-/** How many settings are shown at first. More would push all readings far down. */
+/** How many settings are shown at first. */
 const SHORT_LIST = 12
+/** A phone folds more settings than these into one row. */
+const UNFOLDED_MAX = 2
+const PHONE = matchMedia('(max-width: 32em), (max-height: 30em)')
 
 export interface SettingsProps extends PaneProps {
   readonly overview: Overview
@@ -38,6 +42,8 @@ interface Part {
   readonly value: unknown
 }
 
+/** Whether the user of a phone has opened the settings. It outlives the view. */
+let isOpen = false
 const recent = new RecentSettings()
 /** They outlive their cards, so that a look at another view loses no failure. */
 const allSaves = new Map<string, SettingSaves>()
@@ -48,7 +54,7 @@ export function drawSettings(place: Element, props: SettingsProps | undefined): 
 }
 
 function Settings(props: SettingsProps): VNode {
-  const { overview, viewModel, wanted } = props
+  const { pageState, overview, viewModel, wanted } = props
   const [isLong, setIsLong] = useState(false)
   const present = useMemo(
     () => presentSettings(overview),
@@ -59,8 +65,27 @@ function Settings(props: SettingsProps): VNode {
     .filter(({ map, key, field }) => `${map} ${field.title ?? key}`.toLowerCase().includes(wanted))
   const shown = isLong ? found : found.slice(0, SHORT_LIST)
 
+  const count = found.reduce(
+    (sum, { field }) => sum + (field.kind === 'object' ? field.properties.length : 1),
+    0,
+  )
+  const toggle = ({ currentTarget }: Event): void => {
+    isOpen = !isOpen
+    pageState.change({})
+    // The settings open below the edge of the screen.
+    if (isOpen) requestAnimationFrame(() => (currentTarget as Element).scrollIntoView())
+  }
+  const fold = PHONE.matches && count > UNFOLDED_MAX && wanted === '' && (
+    <button type="button" class="fold" aria-expanded={isOpen} onClick={toggle}>
+      {count} settings
+      <Icon name="later" />
+    </button>
+  )
+  if (fold && !isOpen) return <>{fold}</>
+
   return (
     <>
+      {fold}
       {Array.from(
         groupBy(shown, ({ map }) => map),
         ([map, settings]) => (
@@ -129,12 +154,18 @@ function Row(props: RowProps & { readonly part: Part }): VNode {
   const saves = allSaves.get(id) ?? new SettingSaves(() => pageState.change({}))
   allSaves.set(id, saves)
 
-  const outcome = saves.outcomeOf(property, copy.get(setting.key)?.writtenAt)
+  const version = copy.get(setting.key)?.writtenAt
+  const outcome = saves.outcomeOf(property, version)
   const isBusy = outcome?.kind === 'waiting'
   const obstacle = obstacleOf(props)
   const input = inputOf(field)
   const { unit, description } = field
   const number = ['number', 'boolean'].includes(typeof value) ? Number(value) : undefined
+  const send = (next: ControlValue): void =>
+    void saves.send(copy, setting, property, { shown: value, value: next })
+
+  const former = isBusy || obstacle ? undefined : saves.formerOf(property, version)
+  const canUndo = former !== undefined && JSON.stringify(former) !== JSON.stringify(value)
 
   return (
     <div class={isBusy ? 'control busy' : 'control'}>
@@ -144,7 +175,7 @@ function Row(props: RowProps & { readonly part: Part }): VNode {
             control={{ title, unit, input, value }}
             row={value === undefined ? undefined : { text: String(value), number, unit }}
             isBusy={isBusy}
-            send={(next) => void saves.send(copy, setting, property, next)}
+            send={send}
           />
         ) : (
           <button type="button" onClick={props.openMaps}>
@@ -154,7 +185,19 @@ function Row(props: RowProps & { readonly part: Part }): VNode {
       </fieldset>
       {description && <small>{plain(description, 255)}</small>}
       <small class="progress">
-        <span aria-live="polite">{obstacle ?? (isBusy && outcome.text)}</span>
+        <span aria-live="polite">
+          {canUndo ? `Was ${wordsOf(former, field)}` : (obstacle ?? (isBusy && outcome.text))}
+        </span>
+        {canUndo && (
+          <button
+            type="button"
+            class="undo"
+            aria-label={`Undo ${label(title)}`}
+            onClick={() => send(former as ControlValue)}
+          >
+            Undo
+          </button>
+        )}
       </small>
       {outcome?.kind === 'failed' && <p role="alert">{plain(outcome.text, 500)}</p>}
       {isRefused && (
@@ -167,6 +210,16 @@ function Row(props: RowProps & { readonly part: Part }): VNode {
       )}
     </div>
   )
+}
+
+/** A value as its control shows it. */
+function wordsOf(value: unknown, field: Field): string {
+  if (Array.isArray(value)) return value.map((item) => wordsOf(item, field)).join(', ') || 'empty'
+  const choices =
+    field.kind === 'choice' ? field.choices : field.kind === 'other' ? field.options : []
+  const title = choices?.find((choice) => choice.value === value)?.title
+  const text = title ?? (typeof value === 'boolean' ? (value ? 'On' : 'Off') : String(value))
+  return text === '' ? 'empty' : formatted(label(text), field).join(' ').trim()
 }
 
 /** Why the control is disabled. */

@@ -1,133 +1,133 @@
-// Gathers what the card of each node shows.
+// Puts the programs of each machine on one card.
 
-import { ARCHIVE_SERVICE } from '../../../protocol/feeds/archive-lines.ts'
-import type { Control } from '../../shared/controls.ts'
-import type { Overview } from '../../shared/operations.ts'
+import { OWNER } from '../../../protocol/devices/rights.ts'
 import type { ValueRow } from '../../shared/values.ts'
-import type { NodeStatus, ViewModel, ViewNode } from '../../shared/view-model.ts'
+import type { ViewDevice, ViewNode } from '../../shared/view-model.ts'
 import { groupBy } from '../group-by.ts'
-import { rowsOf } from '../operations/operations-state.ts'
 import { inOrder } from '../text-formatting.ts'
-import { cardKeysOf } from './card-keys.ts'
 import type { Trouble } from './problems.ts'
+import { isPlain, machineOf, type Program } from './programs.ts'
 
-/** The most values on a card. The Values view shows the others. */
-export const READINGS_MAX = 4
+/** The most readings of one program on a card. The Values view shows the others. */
+const READINGS_MAX = 4
+/** A program that has ended keeps its place for this long, because it may only be restarting. */
+const RESTART_MS = 5_000
 
-/** A node's involvement in a leader role, a feed or an offer. */
-export interface Duty {
-  readonly text: string
-  readonly isLeading: boolean
+export interface Reading {
+  readonly row: ValueRow
+  /** No other reading of its card has the same. */
+  readonly title: string
 }
 
+/** A machine, or a node without one. */
 export interface Card {
-  /** Stays the same when the node restarts. */
+  /** Stays the same when its programs restart. */
   readonly key: string
-  readonly node: ViewNode
-  readonly status: NodeStatus | undefined
+  readonly name: string
+  /** Undefined for a node without a machine. */
+  readonly machine: ViewDevice | undefined
+  /** Those whose readings and controls the card shows. */
+  readonly programs: readonly Program[]
+  /** The programs of a machine that are gone. */
+  readonly gone: readonly Program[]
+  readonly readings: readonly Reading[]
+  /** How many further readings its programs have. */
+  readonly hiddenCount: number
+  /** The worst first. */
   readonly troubles: readonly Trouble[]
-  readonly controls: readonly Control[]
-  readonly rows: readonly ValueRow[]
-  /** The rows that no control shows. */
-  readonly readings: readonly ValueRow[]
-  readonly duties: Duty[]
-  /** Why validators of the node give no form. */
-  readonly advice: readonly string[]
-  /** The methods without a control. A service that lists none has one entry without `method`. */
-  readonly methods: { readonly service: string; readonly method?: string }[]
 }
 
-/** Whether a node is healthy, and has nothing to show or to operate. */
-export function isPlain({ node, troubles, controls, rows, methods, advice }: Card): boolean {
-  return (
-    !node.death && [troubles, controls, rows, methods, advice].every(({ length }) => length === 0)
-  )
+/** The name of a program without that of its machine. */
+export function shortNameOf(node: ViewNode): string {
+  const prefix = `${machineOf(node)?.name}/`
+  return node.name.startsWith(prefix) ? node.name.slice(prefix.length) : node.name
 }
 
-/** Groups value rows by node, and sorts each group by key. */
-export function readingsByNode(rows: Iterable<ValueRow>): Map<string, ValueRow[]> {
-  const byNode = groupBy(rows, ({ node }) => node)
-  for (const own of byNode.values()) own.sort((one, other) => inOrder(one.key, other.key))
-  return byNode
-}
-
-interface Sources {
-  readonly overview: Overview | undefined
-  readonly troubles: readonly Trouble[]
-  readonly readings: ReadonlyMap<string, readonly ValueRow[]>
+export function hasValues({ programs, gone }: Card): boolean {
+  return [...programs, ...gone].some(({ rows, controls }) => rows.length + controls.length > 0)
 }
 
 /**
- * The order is: nodes with controls, with trouble, with readings, other programs, the rest.
- * Controls come first, so that no trouble moves them under the user's finger.
+ * The cards with readings or controls come first, and each kind by name. No trouble changes that
+ * order, so nothing moves away under a finger.
+ * @returns also the programs that need no card.
  */
-export function cardsOf(viewModel: ViewModel, sources: Sources): Card[] {
-  const { nodes, statuses = [] } = viewModel
-  const controlsOf = groupBy(viewModel.controls ?? [], ({ node }) => node)
-  const troubles = groupBy(sources.troubles, ({ node }) => node?.id ?? '')
-  const statusOf = new Map(statuses.map((status) => [status.node, status]))
-  const keys = cardKeysOf(nodes)
-
-  const cards = nodes
-    .filter(({ condition, death }) => condition !== 'gone' || death)
-    // The server acts for the page through nodes of this name, which are no devices.
-    .filter(({ name, kind }) => !/(^|\/tab\/)page$/.test(name) || kind === 'program')
-    .map((node): Card => {
-      const controls = controlsOf.get(node.id) ?? []
-      const rows = sources.readings.get(node.id) ?? []
-      return {
-        key: keys.get(node.id)!,
-        node,
-        status: statusOf.get(node.id),
-        troubles: troubles.get(node.id) ?? [],
-        controls,
-        rows,
-        readings: rows.filter((row) => !controls.some(({ key }) => key === row.key)),
-        duties: [],
-        advice: sources.overview?.formless?.[node.id] ?? [],
-        methods: [],
-      }
-    })
-  addWork(
-    cards.filter(({ node }) => !node.death),
-    sources.overview,
+export function cardsOf(
+  programs: readonly Program[],
+  troubles: readonly Trouble[],
+  now: number,
+): { readonly cards: Card[]; readonly plain: Program[] } {
+  const byKey = groupBy(programs, ({ node, key }) => machineOf(node)?.id ?? key)
+  const keysOf = new Map(
+    [...byKey].flatMap(([key, own]) => own.map(({ node }) => [node.id, key] as const)),
   )
-
-  const rank = ({ node, troubles, controls, rows }: Card): number =>
-    [controls[0], troubles[0], rows[0], node.kind === 'program', true].findIndex(Boolean)
-  return cards.sort(
-    (one, other) => rank(one) - rank(other) || inOrder(one.node.name, other.node.name),
+  const troublesOf = groupBy(troubles, ({ node, machine }) =>
+    machine ? machine.id : (keysOf.get(node?.id ?? '') ?? ''),
   )
+  // An alarm needs a card even if no program of its machine was ever seen.
+  const alarmed = troubles.flatMap(({ isAlarm, machine }) => (isAlarm && machine ? machine.id : []))
+
+  const cards: Card[] = []
+  const plain: Program[] = []
+  for (const key of new Set([...byKey.keys(), ...alarmed])) {
+    const own = (byKey.get(key) ?? []).sort((one, other) => inOrder(one.node.name, other.node.name))
+    const card = cardOf(key, own, troublesOf.get(key) ?? [], now)
+    // Owners are laptops, which come and go.
+    const isInstalled = card.machine !== undefined && !card.machine.roles.includes(OWNER)
+    if (isInstalled || card.troubles.length > 0 || !own.every(isPlain)) cards.push(card)
+    else plain.push(...own)
+  }
+
+  const rank = (card: Card): number => Number(!hasValues(card))
+  const isProgram = ({ node }: Program): number => Number(node.kind === 'program')
+  return {
+    cards: cards.sort((one, other) => rank(one) - rank(other) || inOrder(one.name, other.name)),
+    plain: plain.sort(
+      (one, other) => isProgram(other) - isProgram(one) || inOrder(one.node.name, other.node.name),
+    ),
+  }
 }
 
-function addWork(cards: readonly Card[], overview: Overview | undefined): void {
-  const byId = new Map(cards.map((card) => [card.node.id, card]))
-  const byName = groupBy(cards, ({ node }) => node.name)
-  const add = (card: Card | undefined, text: string, isLeading = false): unknown =>
-    card?.duties.push({ text, isLeading })
+function cardOf(
+  key: string,
+  all: readonly Program[],
+  troubles: readonly Trouble[],
+  now: number,
+): Card {
+  const [first] = all
+  const machine = first ? machineOf(first.node) : troubles[0]?.machine
+  const gone = all.filter(({ node: { death } }) => machine && death && now - death.at > RESTART_MS)
+  const present = all.filter((program) => !gone.includes(program))
 
-  for (const { name: service, nodes } of rowsOf(overview?.services)) {
-    // The view of its feed has a form for an archive.
-    if (service.startsWith(ARCHIVE_SERVICE)) continue
-    for (const { uuid, methods } of nodes) {
-      const card = byId.get(uuid)
-      const listed = methods
-        .filter((method) => !card?.controls.some(({ call }) => call === `${service}.${method}`))
-        .filter((method) => !overview?.forbidden?.includes(`${service}.${method}`))
-        .map((method) => ({ service, method }))
-      card?.methods.push(...(methods.length > 0 ? listed : [{ service }]))
-    }
+  const titleOf = distinctTitles(present)
+  const readings = present.flatMap((program) =>
+    program.readings.slice(0, READINGS_MAX).map((row) => ({ row, title: titleOf(program, row) })),
+  )
+  const programs = present.map((program) => ({
+    ...program,
+    controls: program.controls.map((one) => ({ ...one, title: titleOf(program, one) })),
+  }))
+  const hiddenCount = present.flatMap((program) => program.readings).length - readings.length
+  const name = machine?.name ?? first?.node.name ?? ''
+  return { key, name, machine, programs, gone, readings, hiddenCount, troubles }
+}
+
+type Titled = Pick<ValueRow, 'key' | 'title'>
+
+/** Adds the key to a title that a program has twice, and the program to one that another has. */
+function distinctTitles(programs: readonly Program[]): (program: Program, item: Titled) => string {
+  const items = programs.flatMap(({ node, readings, controls }) =>
+    [...readings.slice(0, READINGS_MAX), ...controls].map(({ key, title = key }) => ({
+      node,
+      title,
+    })),
+  )
+  const byTitle = groupBy(items, ({ title }) => title)
+
+  return ({ node }, { key, title = key }) => {
+    const same = byTitle.get(title) ?? []
+    const ownCount = same.filter((item) => item.node === node).length
+    const names = [ownCount < same.length && shortNameOf(node), ownCount > 1 && key].filter(Boolean)
+    return names.length === 0 ? title : `${title} (${names.join(', ')})`
   }
-
-  for (const { role, leader, contenders, voters } of rowsOf(overview?.roles)) {
-    const names = new Set([...contenders, ...(voters === 'none' ? [] : voters)])
-    for (const card of [...names].flatMap((name) => byName.get(name) ?? [])) {
-      if (card.node.id === leader?.uuid) add(card, `leads ${role}`, true)
-      else add(card, `${contenders.includes(card.node.name) ? 'stands by' : 'votes'} for ${role}`)
-    }
-  }
-
-  for (const { name, uuid } of rowsOf(overview?.feeds)) add(byId.get(uuid), `feed ${name}`)
-  for (const { name, from } of rowsOf(overview?.offers))
-    add(byName.get(from)?.[0], `offers ${name}`)
 }

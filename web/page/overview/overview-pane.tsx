@@ -1,19 +1,21 @@
-// The Overview view: what is wrong, the settings, and a card for each node.
+// The Overview view: what is wrong, a card for each machine, and the settings.
 
 import type { VNode } from 'preact'
 import { useMemo, useState } from 'preact/hooks'
+import type { ViewNode } from '../../shared/view-model.ts'
 import { Settings, withRecentControls } from '../controls/controls-loader.tsx'
 import { Search } from '../operations/list-components.tsx'
 import { useOperator } from '../operations/operations-state.ts'
 import type { PaneProps } from '../shared-components.tsx'
-import { cardsOf, isPlain, READINGS_MAX, readingsByNode } from './cards.ts'
-import { NodeCard } from './node-card.tsx'
+import { CardView } from './card-view.tsx'
+import { type Card, cardsOf, hasValues } from './cards.ts'
 import { PlainNodes } from './plain-nodes.tsx'
 import { TroubleList } from './problem-list.tsx'
 import { troublesOf } from './problems.ts'
+import { programsOf, readingsByNode } from './programs.ts'
 
-/** More nodes than these get a search field. */
-const FEW_NODES = 12
+/** More cards and other nodes than these get a search field. */
+const FEW_CARDS = 12
 /** How many cards are shown at first, and are added by each click on "Show more". */
 const CARDS_MAX = 60
 
@@ -28,43 +30,50 @@ export function OverviewPane(props: PaneProps): VNode {
   const readings = useMemo(() => readingsByNode(table.rows.values()), [table.shape])
   const troubles = troublesOf(viewModel, overview)
   const wanted = search.trim().toLowerCase()
-  const steady = withRecentControls(viewModel)
-  const found = cardsOf(steady, { overview, troubles, readings }).filter(({ node }) =>
-    [node.name, node.device?.name, ...(node.device?.roles ?? [])].some((word) =>
+  const programs = programsOf(withRecentControls(viewModel), { overview, readings })
+  const all = cardsOf(programs, troubles, viewModel.now)
+
+  const isWanted = ({ name, device }: Pick<ViewNode, 'name' | 'device'>): boolean =>
+    [name, device?.name, ...(device?.roles ?? [])].some((word) =>
       word?.toLowerCase().includes(wanted),
-    ),
-  )
-
-  const full = found.filter((card) => !isPlain(card))
-  const cards = full.slice(0, countMax)
+    )
+  const isFound = (card: Card): boolean =>
+    isWanted(card) || [...card.programs, ...card.gone].some(({ node }) => isWanted(node))
+  // The line at the top leads to the card of an alarm, so no search and no limit hides that.
+  const hasAlarm = (card: Card): boolean => card.troubles.some(({ isAlarm }) => isAlarm)
+  const found = all.cards.filter((card) => isFound(card) || hasAlarm(card))
+  const cards = found.filter((card, index) => index < countMax || hasAlarm(card))
+  const plain = all.plain.filter(({ node }) => isWanted(node))
   sparklines.wanted = cards
-    .flatMap((card) => card.readings.slice(0, READINGS_MAX))
-    .flatMap(({ id, number }) => (number === undefined ? [] : id))
+    .flatMap((card) => card.readings)
+    .flatMap(({ row }) => (row.number === undefined ? [] : row.id))
 
+  const viewOf = (card: Card): VNode => <CardView key={card.key} {...props} card={card} />
+
+  // A problem can give a node a card. That comes after the settings, so that it moves none.
   return (
     <section class="overview" aria-label="Overview">
       <TroubleList {...props} troubles={troubles} />
-      {(viewModel.nodes.length > FEW_NODES || search !== '') && (
+      {(all.cards.length + all.plain.length > FEW_CARDS || search !== '') && (
         <Search name="Find a card" value={search} onInput={setSearch} />
       )}
-      {overview?.writable && viewModel.canAct && (
-        <Settings
-          {...props}
-          overview={overview}
-          wanted={wanted}
-          openMaps={() => operator.open('maps')}
-        />
-      )}
       <ul class="node-cards" aria-label="Cards">
-        {cards.map((card) => (
-          <NodeCard key={card.key} {...props} card={card} />
-        ))}
-        <PlainNodes {...props} cards={found.filter(isPlain)} />
+        {cards.filter(hasValues).map(viewOf)}
+        {overview?.writable && viewModel.canAct && (
+          <Settings
+            {...props}
+            overview={overview}
+            wanted={wanted}
+            openMaps={() => operator.open('maps')}
+          />
+        )}
+        {cards.filter((card) => !hasValues(card)).map(viewOf)}
+        <PlainNodes {...props} programs={plain} />
       </ul>
-      {found.length === 0 && <p class="empty">No node has such a name.</p>}
-      {full.length > countMax && (
+      {found.length + plain.length === 0 && <p class="empty">No node has such a name.</p>}
+      {found.length > cards.length && (
         <button type="button" onClick={() => setCountMax(countMax + CARDS_MAX)}>
-          Show more ({full.length - countMax})
+          Show more ({found.length - cards.length})
         </button>
       )}
       {viewModel.nodes.length === 1 && (

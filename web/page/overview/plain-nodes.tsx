@@ -4,18 +4,18 @@ import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
 import { Dot, type PaneProps } from '../shared-components.tsx'
 import { label } from '../text-formatting.ts'
-import type { Card } from './cards.ts'
+import type { Program } from './programs.ts'
 
 const SHORT_ROW = 8
 
 export function PlainNodes({
   pageState,
-  cards,
-}: PaneProps & { readonly cards: readonly Card[] }): VNode | null {
+  programs,
+}: PaneProps & { readonly programs: readonly Program[] }): VNode | null {
   const [isLong, setIsLong] = useState(false)
-  if (cards.length === 0) return null
+  if (programs.length === 0) return null
 
-  const shown = isLong ? cards : cards.slice(0, SHORT_ROW)
+  const shown = isLong ? programs : programs.slice(0, SHORT_ROW)
   return (
     <li class="plain-nodes">
       <small>Also running</small>
@@ -31,9 +31,9 @@ export function PlainNodes({
           </bdi>
         </button>
       ))}
-      {shown.length < cards.length && (
+      {shown.length < programs.length && (
         <button type="button" class="link" onClick={() => setIsLong(true)}>
-          and {cards.length - shown.length} more
+          and {programs.length - shown.length} more
         </button>
       )}
     </li>

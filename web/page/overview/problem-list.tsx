@@ -77,7 +77,9 @@ function Line({ pageState, viewModel, trouble }: PaneProps & { readonly trouble:
 
   return (
     <li class={`is-${kind}`}>
-      <span class="severity">{{ bad: 'Problem', warn: 'Warning', note: 'Note' }[kind]}</span>
+      <span class="severity">
+        {trouble.isAlarm ? 'Alarm' : { bad: 'Problem', warn: 'Warning', note: 'Note' }[kind]}
+      </span>
       <p>
         {topic || node ? (
           <button type="button" class="link" onClick={open}>

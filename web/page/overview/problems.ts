@@ -8,11 +8,12 @@ import {
 import { wholeTextOf } from '../../../protocol/status/status.ts'
 import type { RoleStatus } from '../../../src/libraries/leaders/types.ts'
 import type { Overview } from '../../shared/operations.ts'
-import type { ViewModel, ViewNode, ViewProblem } from '../../shared/view-model.ts'
+import type { ViewDevice, ViewModel, ViewNode, ViewProblem } from '../../shared/view-model.ts'
 import { troubleOfFeed } from '../operations/feeds.tsx'
 import { troubleOfRole, whyNoLeader } from '../operations/leader-roles.tsx'
 import { rowsOf, type Topic } from '../operations/operations-state.ts'
 import { counted, inOrder, rolesOf } from '../text-formatting.ts'
+import { machineOf } from './programs.ts'
 
 /** One line of the list. */
 export interface Trouble {
@@ -22,6 +23,10 @@ export interface Trouble {
   readonly who: string
   readonly text: string
   readonly node?: ViewNode | undefined
+  /** The machine that it is about, if it has no node. */
+  readonly machine?: ViewDevice | undefined
+  /** Whether a program has reported it about this node or machine, with a code of its own. */
+  readonly isAlarm?: true
   readonly beganAt?: number
   /**
    * Whether the text is quoted from the node, instead of continuing a sentence that begins with its
@@ -36,11 +41,11 @@ export interface Trouble {
   readonly topic?: Topic
 }
 
-/** The worst come first. */
+/** The worst come first, and alarms before all. */
 export function troublesOf(viewModel: ViewModel, overview: Overview | undefined): Trouble[] {
   // Only what is dead or missing has a dismissal.
-  const rank = ({ kind, dismissal }: Trouble): number =>
-    2 * ['bad', 'warn', 'note'].indexOf(kind) + Number(dismissal === undefined)
+  const rank = ({ kind, dismissal, isAlarm }: Trouble): number =>
+    isAlarm ? -1 : 2 * ['bad', 'warn', 'note'].indexOf(kind) + Number(dismissal === undefined)
   return [
     ...viewModel.nodes.filter((node) => !isGoneWithDevice(viewModel, node)).flatMap(absenceOf),
     ...reportedTroubles(viewModel),
@@ -99,13 +104,14 @@ function missingDevicesOf(viewModel: ViewModel): Trouble[] {
   ])
   return missingDevices
     .filter(({ name }) => !reported.has(name))
-    .map(({ id, name, roles }) => {
+    .map((machine) => {
+      const { id, name, roles } = machine
       const gone = nodes.filter(
         (node) => node.device?.id === id && isGoneWithDevice(viewModel, node),
       )
       const names = gone.length === 0 ? '' : ` (${gone.map((node) => node.name).join(', ')})`
       const text = `is missing: no node of this device is here${names}. It has ${rolesOf(roles)}`
-      return { kind: 'bad', who: name, text, dismissal: id }
+      return { kind: 'bad', who: name, machine, text, dismissal: id }
     })
 }
 
@@ -122,9 +128,13 @@ export function reportedTroubles(viewModel: ViewModel): Trouble[] {
   }
 
   const troubles = [...missingDevicesOf(viewModel), ...unreachableOf(viewModel)]
+  const alarms = new Map<string, Trouble>()
   for (const { node, problems, omittedCount } of statuses) {
-    for (const problem of problems.filter((one) => !isShared(one)))
-      troubles.push({ ...about(node), ...lineOf(problem), isQuote: true })
+    for (const problem of problems.filter((one) => !isShared(one))) {
+      const alarm = alarmOf(problem, viewModel)
+      if (alarm) addAlarm(alarms, alarm)
+      else troubles.push({ ...about(node), ...lineOf(problem), isQuote: true })
+    }
     const text = `has ${counted(omittedCount, 'more problem')}`
     if (omittedCount > 0) troubles.push({ ...about(node), kind: 'warn', text })
   }
@@ -153,7 +163,31 @@ export function reportedTroubles(viewModel: ViewModel): Trouble[] {
     troubles.push({ ...about(node), kind: 'bad', text, beganAt: at, topic: 'offers' })
   }
 
-  return troubles
+  return [...alarms.values(), ...troubles]
+}
+
+/** An alarm is red whatever its severity, which only decides whether commands fail. */
+function alarmOf(problem: ViewProblem, viewModel: ViewModel): Trouble | undefined {
+  const { subject: who, text, beganAt, hasOwnCode } = problem
+  if (!hasOwnCode || who === '') return undefined
+
+  const { nodes, missingDevices = [] } = viewModel
+  const node = nodes.findLast(
+    ({ name, condition, death }) => name === who && (condition !== 'gone' || death),
+  )
+  // The page may never have seen the programs of a machine that is off.
+  const machine =
+    nodes.map(machineOf).find((one) => one?.name === who) ??
+    missingDevices.find(({ name }) => who === name || who.startsWith(`${name}/`))
+  if (node === undefined && machine === undefined) return undefined
+  const place = node ? { node } : { machine }
+  return { kind: 'bad', isAlarm: true, who, ...place, text, beganAt, isQuote: true }
+}
+
+/** Copies of a program on several machines report the same. The oldest report stands for all. */
+function addAlarm(alarms: Map<string, Trouble>, alarm: Trouble): void {
+  const key = JSON.stringify([alarm.who, alarm.text])
+  if (!(Number(alarms.get(key)?.beganAt) <= Number(alarm.beganAt))) alarms.set(key, alarm)
 }
 
 function lineOf({

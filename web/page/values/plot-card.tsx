@@ -142,12 +142,14 @@ function Title({ pageState, viewModel, plot, pointedAt }: TitleProps): VNode {
 
   const units = new Set(rows.map(({ unit }) => unit))
   const [unit] = units.size === 1 ? units : []
+  const titles = new Set(rows.map(({ title }) => title))
+  const [title = key] = titles.size === 1 ? titles : []
 
   return (
     <>
       <div class="title">
-        <h3>
-          <Clipped text={label(key, 700)} />
+        <h3 title={label(key, 700)}>
+          <Clipped text={label(title, 700)} />
           {unit && <span class="unit">{plain(unit)}</span>}
         </h3>
         <small>

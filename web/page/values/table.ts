@@ -28,6 +28,10 @@ const OPTIONAL_FIELDS = {
   unit: undefined,
   decimals: undefined,
   title: undefined,
+  place: undefined,
+  step: undefined,
+  isNumber: undefined,
+  wording: undefined,
 }
 
 export class SortedTable {
@@ -35,12 +39,12 @@ export class SortedTable {
   isFull = false
   column: Column = 'node'
   isDescending = false
-  /** The search text. A row matches if each word occurs in its node name, key or value. */
+  /** The search text. A row matches if each word occurs in its node name, key, title or value. */
   filter = ''
   /** A row stays the same object while its value changes. */
   readonly rows = new Map<number, ValueRow>()
   nodes: ReadonlyMap<string, ViewNode> = new Map()
-  /** A counter that increases whenever a row is added or removed. */
+  /** A counter that increases whenever a row is added, is removed, or gets another place. */
   shape = 0
   /** The ids of the nodes that have rows and share their name with another such node. */
   #twins: ReadonlySet<string> = new Set()
@@ -57,6 +61,7 @@ export class SortedTable {
     for (const id of removed) if (this.rows.delete(id)) this.shape++
     for (const row of rows) {
       const known = this.rows.get(row.id)
+      if (known !== undefined && known.place !== row.place) this.shape++
       if (known !== undefined) Object.assign(known, OPTIONAL_FIELDS, row)
       else {
         this.rows.set(row.id, row)
@@ -104,7 +109,9 @@ export class SortedTable {
       .sort((one, other) => this.#compare(one, other))
     const words = this.filter.toLowerCase().match(/\S+/g)
     this.#listed = this.#sorted.filter((row) => {
-      const text = words ? `${this.nameOf(row)} ${row.key} ${row.text}`.toLowerCase() : ''
+      const text = words
+        ? `${this.nameOf(row)} ${row.key} ${row.title ?? ''} ${row.text}`.toLowerCase()
+        : ''
       return words?.every((word) => text.includes(word)) ?? true
     })
     return this.#listed
@@ -121,13 +128,13 @@ export class SortedTable {
     return (
       this.#compareIn(this.column, first, second) ||
       this.#compareIn('node', one, other) ||
-      this.#compareIn('key', one, other)
+      compareRows(one, other)
     )
   }
 
   #compareIn(column: Column, one: ValueRow, other: ValueRow): number {
     if (column === 'age') return other.setAt - one.setAt
-    if (column === 'key') return compareTexts(one.key, other.key)
+    if (column === 'key') return compareTexts(one.title ?? one.key, other.title ?? other.key)
     if (column === 'node') {
       if (one.node === other.node) return 0
       return compareTexts(this.nameOf(one), this.nameOf(other)) || (one.node < other.node ? -1 : 1)
@@ -138,6 +145,12 @@ export class SortedTable {
     // largest number.
     return (one.number === undefined) === this.isDescending ? -1 : 1
   }
+}
+
+/** The order of one node's rows: as they are declared, and the others by their keys. */
+export function compareRows(one: ValueRow, other: ValueRow): number {
+  const placeOf = ({ place = Number.MAX_SAFE_INTEGER }: ValueRow): number => place
+  return placeOf(one) - placeOf(other) || compareTexts(one.key, other.key)
 }
 
 function compareTexts(one: string, other: string): number {

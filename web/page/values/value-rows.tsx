@@ -119,6 +119,13 @@ function Cells({
   const name = label(table.nameOf(row), 255)
   const key = label(row.key, 700)
   const text = plain(row.text)
+  const title = row.title === undefined ? key : label(row.title, 255)
+  const names = (
+    <>
+      {row.title === undefined ? <Clipped text={key} /> : <bdi>{title}</bdi>}
+      {title.toLowerCase() !== key.toLowerCase() && <bdi class="own-key">{key}</bdi>}
+    </>
+  )
 
   const plot = (): void => {
     plots.toggle(row.key)
@@ -141,16 +148,18 @@ function Cells({
       </td>
       <td title={key}>
         {row.line === undefined ? (
-          <Clipped text={key} />
+          names
         ) : (
           <button
             type="button"
             tabIndex={tabIndex}
-            aria-label={`Plot ${key}`}
+            aria-label={
+              title.toLowerCase() === key.toLowerCase() ? `Plot ${key}` : `Plot ${title} ${key}`
+            }
             aria-pressed={plots.has(row.key)}
             onClick={plot}
           >
-            <Clipped text={key} />
+            {names}
             <Icon name="values" />
           </button>
         )}

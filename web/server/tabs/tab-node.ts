@@ -96,7 +96,8 @@ export class TabNode {
         await this.#lyre.start({ signal })
         return
       } catch (error) {
-        if (!(error instanceof NetworkError) || signal.aborted) throw error
+        const lacksAddress = error instanceof UsageError && error.resource?.type === 'interface'
+        if (!(error instanceof NetworkError || lacksAddress) || signal.aborted) throw error
       }
       await pause(this.#parent.clock, BEAT_MS, signal)
     }

@@ -2,7 +2,8 @@
 
 import { SHORT_ID_DIGITS } from '../../../protocol/devices/effective-rights.ts'
 import { OWNER } from '../../../protocol/devices/rights.ts'
-import type { Lyre } from '../../../src/index.ts'
+import { FORMER_ROLE } from '../../../src/fleet/common/device-listing.ts'
+import type { Lyre, Peer } from '../../../src/index.ts'
 import { type DeviceListing, devices, hasDevices } from '../../../src/libraries/devices/index.ts'
 import type { ViewDetails, ViewDevice } from '../../shared/view-model.ts'
 
@@ -34,7 +35,7 @@ export class MissingDevices {
     this.#unwatch()
   }
 
-  handleEnter(device: ViewDevice | undefined): void {
+  handleEnter(device: Peer['device']): void {
     if (device !== undefined) this.#dismissed.delete(device.id)
   }
 
@@ -51,24 +52,28 @@ export class MissingDevices {
 
   /**
    * The listed devices without a node. Owners are left out, because they are usually laptops that
-   * come and go.
+   * come and go. So are the machines that `lyre dev` no longer runs.
    */
   #absent(): ViewDevice[] {
     if (this.#listing === undefined) return []
     const here = new Set([this.#lyre, ...this.#lyre.peers()].map(({ device }) => device?.id))
     return this.#listing.devices
-      .filter(({ id, roles }) => !here.has(id) && !roles.includes(OWNER))
+      .filter(
+        ({ id, roles }) => !here.has(id) && !roles.includes(OWNER) && !roles.includes(FORMER_ROLE),
+      )
       .map(({ id, name, roles }) => ({ id, name, roles }))
   }
 }
 
 /** The device of a node as a field of its view model. */
-export function deviceField(device: ViewDevice | undefined): { readonly device?: ViewDevice } {
-  return device ? { device: { id: device.id, name: device.name, roles: device.roles } } : {}
+export function deviceField(device: Peer['device']): { readonly device?: ViewDevice } {
+  if (device === undefined) return {}
+  const { id, name, roles, via } = device
+  return { device: { id, name, roles, ...(via && { via }) } }
 }
 
 /** The device of a node as a part of its details. */
-export function deviceDetails(device: ViewDevice | undefined): ViewDetails {
+export function deviceDetails(device: Peer['device']): ViewDetails {
   if (device === undefined) return {}
   const { id, name, roles } = device
   const rows = { Name: name, Roles: roles.join(', ') || 'none', Id: id.slice(0, SHORT_ID_DIGITS) }

@@ -1,5 +1,6 @@
 // What the nodes report as wrong. The server asks its peers only while a page is open.
 
+import { CODES } from '#built'
 import {
   type Lyre,
   type PeerStatus,
@@ -120,6 +121,7 @@ export class Statuses {
       ({ node, state, uptimeMs, version, problems, omittedCount }): NodeStatus => {
         const dated = problems.map(({ ageMs, ...problem }: Problem, index) => ({
           ...problem,
+          hasOwnCode: !CODES.has(problem.code),
           beganAt: steady(`${node} ${index}`, ageMs),
         }))
         crashes.push(...dated.filter(({ code }) => CRASH_CODES.includes(code)))

@@ -11,12 +11,24 @@ const KEYS_MAX = 2_000
 export class ValueFields {
   readonly description: Description
   readonly #entries: readonly (ValueDescription & { readonly field: Field })[]
+  /** The order of the declaration, with the properties of an object in its place. */
+  readonly #places: ReadonlyMap<Field, number>
   /** Saves matching the patterns for each new value. Null if none matches. */
   readonly #byKey = new RecentMap<string, Field | null>(KEYS_MAX)
 
   constructor(description: Description) {
     this.description = description
     this.#entries = description.values.map(({ key, schema }) => ({ key, field: readField(schema) }))
+    const fields = this.#entries.flatMap(({ field }): Field[] =>
+      field.kind === 'object' ? [field, ...field.properties.map((one) => one.field)] : [field],
+    )
+    this.#places = new Map(fields.map((field, index) => [field, index]))
+  }
+
+  /** See `ValueRow.place`. A nested field has the place of its value. */
+  placeOf(key: string, hintPath: string): number | undefined {
+    const field = this.get(key, hintPath) ?? this.get(key, '')
+    return field && this.#places.get(field)
   }
 
   /** @param hintPath empty for the value itself, or a property such as `/humidity`. */

@@ -21,6 +21,8 @@ const SWITCHES = new Map(Object.entries({ false: 0, true: 1, off: 0, on: 1 }))
 export interface Reading {
   readonly text: string
   readonly number: number | undefined
+  /** See `ValueRow.isNumber`. */
+  readonly isNumber: boolean
   /**
    * The suffix that is appended to the value's key to find this field's display hint, such as
    * `/humidity`.
@@ -99,11 +101,12 @@ function readingOf(value: unknown, hintPath: string): Reading {
     typeof value === 'string' ? cut(value, TEXT_LENGTH_MAX) : show(value, TEXT_LENGTH_MAX)
   // Larger numbers, such as serial numbers, stay strings, because they would lose digits.
   const fits = isDecimal(text) && Math.abs(Number(text)) <= Number.MAX_SAFE_INTEGER
-  const isNumber = Number.isFinite(value) || fits
+  const isNumber = Number.isFinite(value)
   return {
     text,
     hintPath,
-    number: isNumber ? Number(text) : SWITCHES.get(text.trim().toLowerCase()),
+    isNumber,
+    number: isNumber || fits ? Number(text) : SWITCHES.get(text.trim().toLowerCase()),
   }
 }
 

@@ -472,12 +472,17 @@ function rowOf(entry: Entry): ValueRow {
   const { text, number } = reading
   const line = points.length > 0 || number !== undefined ? revision : undefined
   const names = { node: owner.node, key: key + path, keyLength: key.length }
-  const wording = wordingOf(owner.fields?.get(key, reading.hintPath), text)
+  const field = owner.fields?.get(key, reading.hintPath)
+  const wording = wordingOf(field, text)
+  const place = owner.fields?.placeOf(key, reading.hintPath)
   return {
     id,
     ...names,
     text,
     ...(wording && { wording }),
+    ...(reading.isNumber && { isNumber: true }),
+    ...(place !== undefined && { place }),
+    ...(field?.kind === 'number' && field.step && { step: field.step }),
     number,
     line,
     ...formatFor(entry),

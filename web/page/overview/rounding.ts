@@ -1,0 +1,47 @@
+// Rounds the readings on cards for people.
+
+import type { ValueRow } from '../../shared/values.ts'
+import { formatted, plain } from '../text-formatting.ts'
+
+const DIGITS = 4
+/** A smaller number gets an exponent. */
+const PLAIN_MIN = 1e-4
+const DECIMALS_MAX = 12
+
+/** Making a format takes far longer than using it. */
+const formats = new Map<string, Intl.NumberFormat>()
+
+/**
+ * A number has the digits of its hint or its step, or else about four. Strings stay as they are.
+ * @param locale Default: that of the browser.
+ */
+export function forPeople(row: ValueRow, locale?: string): [value: string, unit: string] {
+  const { text, wording, number, isNumber, step, unit = '' } = row
+  const decimals = row.decimals ?? (step === undefined ? undefined : decimalsOf(step))
+  if (wording !== undefined || number === undefined || !isNumber)
+    return formatted(wording ?? text, row)
+  if (Number.isInteger(number) && !(decimals && Number.isSafeInteger(number)))
+    return [text, plain(unit)]
+
+  const options = optionsFor(Math.abs(number), decimals)
+  const key = JSON.stringify([locale, options])
+  const format =
+    formats.get(key) ?? new Intl.NumberFormat(locale, { useGrouping: false, ...options })
+  formats.set(key, format)
+  // A frost of -0.04 must not read as -0.0.
+  const isZero = decimals !== undefined && Number(number.toFixed(decimals)) === 0
+  return [format.format(isZero ? 0 : number), plain(unit)]
+}
+
+function optionsFor(size: number, decimals: number | undefined): Intl.NumberFormatOptions {
+  if (decimals !== undefined)
+    return { minimumFractionDigits: decimals, maximumFractionDigits: decimals }
+  if (size >= 10 ** DIGITS) return { maximumFractionDigits: 0 }
+  return { maximumSignificantDigits: DIGITS, ...(size < PLAIN_MIN && { notation: 'scientific' }) }
+}
+
+function decimalsOf(step: number): number {
+  let decimals = 0
+  while (decimals < DECIMALS_MAX && Number(step.toFixed(decimals)) !== step) decimals++
+  return decimals
+}
