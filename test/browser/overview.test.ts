@@ -53,6 +53,7 @@ t.test('a person looks after a network', async (t) => {
   await t.test('a reading leads to its plot, which can be zoomed and saved', async (t) => {
     await button('Overview').click()
     await button(/^Plot moisture/).click()
+    await shows(page, 'Plot of moisture', /Data since \d\d:\d\d/)
     const { x, y, width } = await page.locator('.u-over').boundingBox()
     await page.mouse.move(x + 0.5 * width, y + 20)
     await page.mouse.down()

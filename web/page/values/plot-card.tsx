@@ -54,6 +54,7 @@ export function PlotCard({
     [times, shown.join()],
   )
   const first = times.findIndex((_, index) => lines.some((numbers) => numbers[index] !== null))
+  const firstAt = first > 0 ? data.times[first] : undefined
 
   const toggle = (name: string): void => {
     if (!plot.exceptions.delete(name)) plot.exceptions.add(name)
@@ -74,6 +75,7 @@ export function PlotCard({
         plot={plot}
         pointedAt={times[pointed ?? -1]}
       />
+      {firstAt !== undefined && <p class="since">Data since {dayTime(firstAt)}</p>}
       <ChartBox data={data} point={setPointed} select={select} />
       <Legend
         entries={rows.map((row, index) => ({
@@ -85,26 +87,16 @@ export function PlotCard({
         }))}
         toggle={toggle}
       />
-      <Since pageState={pageState} at={first > 0 ? data.times[first] : undefined} />
-    </section>
-  )
-}
-
-/** @param props `at` is the time of the first point, unless the plot is filled from its start. */
-function Since(
-  props: Pick<PaneProps, 'pageState'> & { readonly at: number | undefined },
-): VNode | null {
-  const { pageState, at } = props
-  if (at === undefined && !pageState.hasHistory) return null
-  return (
-    <p class="since">
-      {at !== undefined && `This plot has data since ${dayTime(at)}. `}
       {pageState.hasHistory && (
-        <button type="button" onClick={() => pageState.change({ pane: 'history' })}>
+        <button
+          type="button"
+          class="to-history"
+          onClick={() => pageState.change({ pane: 'history' })}
+        >
           Saved readings are in History
         </button>
       )}
-    </p>
+    </section>
   )
 }
 
