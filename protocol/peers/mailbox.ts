@@ -257,7 +257,8 @@ export class Mailbox {
 
   /** @returns a function that gives the last work so far, until the peer has confirmed it. */
   watchWork(): () => object | undefined {
-    const [work, goal] = [this.#work, this.#workContents]
+    const work = this.#work
+    const goal = this.#workContents
     return () => (this.#known.contents < Math.min(goal, this.contentCount) ? work : undefined)
   }
 

@@ -75,8 +75,8 @@ Standard error says what the export has of each writer. The command names each
 gap that can touch the range, and then exits with 1.
 
 Examples:
-  lyre feed export readings --since 2026-06-01 --until 2026-07-01 --output june.xlsx
-  lyre feed export readings --since 2026-01-01 --every day
+  lyre feed export readings --since 2026-06-01 --until 2026-07-01
+  lyre feed export readings --since 2026-01-01 --every day --output year.xlsx
   lyre feed export ./readings --since 2d --json`,
   )
   subcommand.setAction(run)

@@ -23,7 +23,8 @@ export function dayAt(time: number): string {
 /** The day, the week from Monday, the month or the year that has a day. */
 export function rangeAround(unit: Unit, day: string): DayRange {
   const date = new Date(day)
-  const [year, month] = [date.getUTCFullYear(), date.getUTCMonth()]
+  const year = date.getUTCFullYear()
+  const month = date.getUTCMonth()
   const monday = date.getTime() - ((date.getUTCDay() + 6) % 7) * DAY_MS
   const [first, next] = {
     day: [date.getTime(), date.getTime() + DAY_MS],
@@ -44,7 +45,8 @@ export function unitOf({ first, last }: DayRange): Unit | undefined {
 
 /** The range of the same kind before or after one. */
 export function shifted(range: DayRange, step: 1 | -1): DayRange {
-  const [first, last] = [Date.parse(range.first), Date.parse(range.last)]
+  const first = Date.parse(range.first)
+  const last = Date.parse(range.last)
   const unit = unitOf(range)
   if (unit) return rangeAround(unit, textOf(step > 0 ? last + DAY_MS : first - DAY_MS))
   const ms = step * (last + DAY_MS - first)
