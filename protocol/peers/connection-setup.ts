@@ -376,8 +376,10 @@ export function enter(state: PeerMachineState, peer: PeerRecord): void {
 
   limitGroups(state, peer)
   // Drop dead peers now, or a program in a crash loop would be listed many times.
-  for (const other of state.peers.values())
+  for (const other of state.missing) {
     if (other.present && !other.isUp) endIfGone(state, other)
+    else state.missing.delete(other)
+  }
 }
 
 /** Another HELLO over the same connection means that the peer started again (harmony.md 5.1). */

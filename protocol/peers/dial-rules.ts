@@ -212,6 +212,7 @@ function handleAbsence(state: PeerMachineState, peer: PeerRecord, failure: DialF
   if (isMissing && (isForgotten || (isExpected && peer.inbound === undefined))) {
     state.end(peer, { cause, reason })
   } else if (!endIfGone(state, peer)) {
+    if (isMissing) state.missing.add(peer)
     state.dials.waitUntil(peer, state.now + (isMissing ? MISSING_WAIT_MS : ABSENT_WAIT_MS))
   }
 }

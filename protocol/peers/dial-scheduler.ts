@@ -364,12 +364,13 @@ export class Dials {
 
   #nextAt(queue: DialQueue): number {
     const { later, ready } = queue
+    const slotAt = this.#slotAt(queue)
     let at = later.first?.dialAt ?? NEVER
     for (const entry of ready.items) {
+      if (at <= slotAt) break
       at = Math.min(at, this.#readyAt(entry))
-      if (at === -NEVER) break
     }
-    return Math.max(at, this.#slotAt(queue))
+    return Math.max(at, slotAt)
   }
 
   /**

@@ -80,6 +80,8 @@ export class PeerMachineState {
   readonly endings = new Map<PeerRecord, Ending>()
   /** Peers that enter after the current input. */
   readonly entering = new Set<PeerRecord>()
+  /** Present peers that dials do not find. Each `enter` checks them, and removes the others. */
+  readonly missing = new Set<PeerRecord>()
   /** When to check all peers next. */
   sweepAt = NEVER
   /** The endpoint of this node; undefined while it is stopped. */
@@ -191,6 +193,7 @@ export class PeerMachineState {
     }
     this.peers.clear()
     this.endings.clear()
+    this.missing.clear()
     this.entering.clear()
     this.stalledSessions.clear()
     this.probes.clear()
