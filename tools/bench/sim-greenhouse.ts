@@ -1,7 +1,6 @@
 // The processor time that `lyre sim` takes for the greenhouse: for a seed within a sweep, for a
 // single run with its start, and for the tutorial's bug until it is shrunk and reported.
 
-import { spawnSync } from 'node:child_process'
 import {
   cpSync,
   mkdirSync,
@@ -14,8 +13,10 @@ import {
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { ROOT } from './paths.ts'
+import { timeSim } from './sim-command.ts'
 
 export const GREENHOUSE = 'examples/greenhouse'
+const SCENARIO = 'greenhouse.scenario.ts'
 const PACKAGES = ['.bin', '@types', 'esbuild', 'tsx', 'typescript', 'zod']
 const FIGURES = ['a seed within a sweep', 'a single run', 'a shrunk failure'] as const
 
@@ -51,16 +52,16 @@ function measure(lyre: string, example: string, seeds: number): Seconds {
   const folder = mkdtempSync(join(tmpdir(), 'lyre-bench-'))
   try {
     createProject(folder, lyre, example)
-    const sweep = timeSim(folder, 'passed', ['--seeds', `1..${1 + seeds}`, '--jobs', '1'])
-    const start = timeSim(folder, 'passed', ['--seeds', '1..1'])
-    const single = timeSim(folder, 'passed', ['--seed', '1'])
+    const sweep = timeSim(folder, 'passed', [SCENARIO, '--seeds', `1..${1 + seeds}`, '--jobs', '1'])
+    const start = timeSim(folder, 'passed', [SCENARIO, '--seeds', '1..1'])
+    const single = timeSim(folder, 'passed', [SCENARIO, '--seed', '1'])
 
     const controller = join(folder, 'controller.ts')
     writeFileSync(controller, readFileSync(controller, 'utf8').replace('ageMs < 5_000', 'true'))
     return {
       'a seed within a sweep': (sweep - start) / seeds,
       'a single run': single,
-      'a shrunk failure': timeSim(folder, 'failed', ['--seed', '1']),
+      'a shrunk failure': timeSim(folder, 'failed', [SCENARIO, '--seed', '1']),
     }
   } finally {
     rmSync(folder, { recursive: true })
@@ -75,23 +76,4 @@ function createProject(folder: string, lyre: string, example: string): void {
   mkdirSync(modules)
   symlinkSync(lyre, join(modules, 'lyre'))
   for (const name of PACKAGES) symlinkSync(join(ROOT, 'node_modules', name), join(modules, name))
-}
-
-/** @returns seconds. The shell's `times` also counts child processes, such as esbuild and tsc. */
-function timeSim(cwd: string, verdict: string, flags: readonly string[]): number {
-  const main = 'node_modules/lyre/dist/src/cli/main.js'
-  const command = [process.execPath, main, 'sim', 'greenhouse.scenario.ts', '--json', ...flags]
-  const { stdout, stderr, error } = spawnSync('sh', ['-c', '"$@"; times', 'sh', ...command], {
-    cwd,
-    encoding: 'utf8',
-    maxBuffer: 2 ** 30,
-  })
-  if (error !== undefined) throw error
-
-  const [result = '', , ofChildren = ''] = stdout.trimEnd().split('\n').slice(-3)
-  if (!result.startsWith('{') || JSON.parse(result).verdict !== verdict) {
-    throw new Error(`lyre sim ${flags.join(' ')} should have ${verdict}: ${result}\n${stderr}`)
-  }
-  const times = [...ofChildren.replaceAll(',', '.').matchAll(/(\d+)m([\d.]+)s/g)]
-  return times.reduce((sum, [, minutes, rest]) => sum + 60 * Number(minutes) + Number(rest), 0)
 }

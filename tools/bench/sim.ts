@@ -17,6 +17,7 @@ import { fileURLToPath, pathToFileURL } from 'node:url'
 import { parseArgs, promisify } from 'node:util'
 import type { Lyre } from 'lyre'
 import type { Observer, Random, Simulation } from 'lyre/sim'
+import { benchCosts } from './sim-costs.ts'
 import { benchGreenhouse, GREENHOUSE } from './sim-greenhouse.ts'
 import { benchSweeps } from './sweeps.ts'
 
@@ -30,7 +31,8 @@ const HELP = `npm run bench -- sim [options]
   --mesh           a full mesh
   --scenarios      only lyre sim FILE: speed, memory, shrinking and repro files
   --greenhouse     processor time of a seed, a single run and a shrunk failure
-  --seeds N        how many seeds each scenario plays; default: 200, greenhouse 10
+  --costs          processor time of the starter, the cold store and 200 nodes; installs from npm
+  --seeds N        how many seeds each scenario plays; default: 200, greenhouse 10, costs 100
   --lyre DIR       compares this build with another one: a package or its dist/
   --help           this`
 
@@ -46,6 +48,7 @@ function readOptions() {
         bare: { type: 'boolean', default: false },
         scenarios: { type: 'boolean', default: false },
         greenhouse: { type: 'boolean', default: false },
+        costs: { type: 'boolean', default: false },
         seeds: { type: 'string' },
         mesh: { type: 'boolean', default: false },
         lyre: { type: 'string' },
@@ -66,8 +69,9 @@ function readOptions() {
       throw new Error(
         `--lyre has to be a package or its dist/; there is no ${entryOf(values.lyre)}`,
       )
-    if (values.greenhouse && values.lyre && !existsSync(join(values.lyre, GREENHOUSE)))
-      throw new Error(`with --greenhouse, --lyre has to be a built checkout with ${GREENHOUSE}`)
+    const needsCheckout = values.greenhouse || values.costs
+    if (needsCheckout && values.lyre && !existsSync(join(values.lyre, GREENHOUSE)))
+      throw new Error('with --greenhouse or --costs, --lyre has to be a built checkout')
     return values
   } catch (error) {
     console.error(`${(error as Error).message}\n\n${HELP}`)
@@ -350,6 +354,8 @@ if (values.entry !== undefined && chosen !== undefined) {
 } else if (values.greenhouse) {
   const other = values.lyre && resolve(values.lyre)
   benchGreenhouse(Number(values.seeds ?? 10), Number(values.runs), other)
+} else if (values.costs) {
+  benchCosts(Number(values.seeds ?? 100), Number(values.runs), values.lyre && resolve(values.lyre))
 } else if (values.lyre !== undefined) {
   for (const one of cases) await compare(one, values.lyre)
 } else if (values.scenarios) {
