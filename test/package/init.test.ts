@@ -42,3 +42,8 @@ t.test('under lyre dev, its heater obeys the commands of the page', async (t) =>
   dev.process.kill()
   await dev.next('| resting')
 })
+
+t.test('the simulator understands what the newest esbuild prints', async (t) => {
+  await succeed(project, 'npm', ['install', '--save-dev', 'esbuild@latest'])
+  t.match(await succeed(project, 'npm', ['run', 'sim', '--', '--seeds', '1..2']), '2 passed')
+})
