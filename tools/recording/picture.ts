@@ -21,8 +21,13 @@ const VIEWPORT = { width: 1_360, height: 820 }
 const SPAN_MS = 60_000
 /** The dashboard may open long before the programs are built and started. */
 const TIMEOUT_MS = 300_000
-/** It is killed, so that the page has something to report. */
-const VICTIM = 'logger'
+/** A further node reports it, because the greenhouse has no alarm of its own. */
+const ALARM = {
+  report: 'bed-flooded',
+  text: 'stands in water',
+  subject: 'pi-2',
+  severity: 'warning',
+}
 
 async function readUrl(output: Readable): Promise<string> {
   for await (const line of createInterface({ input: output })) {
@@ -32,15 +37,24 @@ async function readUrl(output: Readable): Promise<string> {
   throw new Error('the greenhouse ended before it named its page')
 }
 
-async function showOverview(page: Page, demo: Writable): Promise<void> {
+async function showOverview(page: Page): Promise<void> {
   await page.getByRole('button', { name: 'Events' }).click()
   // A click on the background takes the focus and the pointer away.
   await page.mouse.click(0, 0)
   await page.getByText('leads gardener').waitFor()
   await page.getByRole('slider', { name: 'Flow' }).waitFor()
   await page.waitForTimeout(SPAN_MS)
-  demo.write(`off ${VICTIM}\n`)
-  await page.getByText(/lost \d\d s ago/).waitFor()
+  await page.getByText(ALARM.text).first().waitFor()
+}
+
+/** The node ends with its input. */
+function raiseAlarm(): Writable {
+  const { stdin } = spawn(process.execPath, [LYRE, 'pipe', '--dev', '--name', 'float-switch'], {
+    cwd: GREENHOUSE,
+    stdio: ['pipe', 'ignore', 'inherit'],
+  })
+  stdin.write(`${JSON.stringify(ALARM)}\n`)
+  return stdin
 }
 
 /** @throws Error if the page shows the name or a folder of this machine. */
@@ -65,19 +79,22 @@ const demo = spawn(process.execPath, [LYRE, 'dev', '--fresh', ...process.argv.sl
   stdio: ['pipe', 'pipe', 'inherit'],
 })
 const exited = once(demo, 'exit')
+let alarm: Writable | undefined
 try {
   const url = await readUrl(demo.stdout)
   demo.stdout.resume()
   const page = await browser.newPage({ viewport: VIEWPORT, locale: 'en-GB', timezoneId: 'UTC' })
   page.setDefaultTimeout(TIMEOUT_MS)
   await page.goto(url)
-  await showOverview(page, demo.stdin)
+  alarm = raiseAlarm()
+  await showOverview(page)
   await checkAnonymous(page)
   // The picture is part of the package, whose size has a limit.
   const png = execFileSync('pngquant', ['-'], { input: await page.screenshot() })
   writeFileSync(FILE, png)
   console.log(`docs/page.png: ${png.length} bytes`)
 } finally {
+  alarm?.end()
   demo.kill()
   await Promise.all([exited, browser.close()])
 }
