@@ -55,8 +55,10 @@ t.test('staff see a month of an archive, and download it', async (t) => {
     t.match(String(await save('Download CSV')), /writer,humidity\n.*"hall",41/)
   })
 
-  await t.test('a year is drawn by days', async () => {
+  await t.test('a year is drawn by days, also after a reload', async () => {
     await button('Year').click()
+    await page.waitForURL(/days=2026-01-01\.\.2026-12-31/)
+    await page.reload()
     await shows(page, 'Plot of humidity', 'by days')
   })
 

@@ -47,6 +47,8 @@ export class PageState {
   log: LogFilter = { level: 'info', search: '' }
   /** The archive that the History view shows. */
   archive: ArchiveRow | undefined
+  /** Its days, as in `2026-06-01..2026-06-30`. Undefined stands for this month. */
+  days: string | undefined
   readonly table: SortedTable = new SortedTable()
   readonly plots: Plots = new Plots(this.table)
   readonly sparklines: Sparklines = new Sparklines()

@@ -15,8 +15,9 @@ export function StatusLine(props: PaneProps): VNode {
   const open = (): void => {
     pageState.change({ pane: 'overview' })
     requestAnimationFrame(() => {
-      const alarms = [...document.querySelectorAll<HTMLElement>('.card .alarm')]
-      const card = alarms.find((one) => one.getAttribute('data-alarm') === alarmed)?.parentElement
+      const alarms = [...document.querySelectorAll<HTMLElement>('[data-alarm]')]
+      const alarm = alarms.find((one) => one.getAttribute('data-alarm') === alarmed)
+      const card = alarm?.closest<HTMLElement>('.card')
       const place = card ?? document.querySelector<HTMLElement>('.verdict')
       place?.focus({ preventScroll: true })
       place?.scrollIntoView()
@@ -34,15 +35,19 @@ export function StatusLine(props: PaneProps): VNode {
           </button>
         )}
       </p>
-      {nodes.some(({ death }) => death) && canAct && pageState.isConnected && (
-        <button
-          type="button"
-          aria-label="Dismiss all nodes that are gone"
-          onClick={() => pageState.dismiss('*')}
-        >
-          Dismiss
-        </button>
-      )}
+      {/* Beside an alarm, the button would seem to confirm it, and would remove its card. */}
+      {alarmed === undefined &&
+        nodes.some(({ death }) => death) &&
+        canAct &&
+        pageState.isConnected && (
+          <button
+            type="button"
+            aria-label="Dismiss all nodes that are gone"
+            onClick={() => pageState.dismiss('*')}
+          >
+            Dismiss
+          </button>
+        )}
     </div>
   )
 }

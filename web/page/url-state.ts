@@ -97,6 +97,7 @@ export class UrlState {
     table.isDescending = fields.has('descending')
     plots.spanMs = SPANS.get(fields.get('span') ?? '') ?? SPANS.get(START.span)!
     plots.open(fields.getAll('plot'))
+    this.#pageState.days = fields.get('days') ?? undefined
   }
 
   #readLog(fields: URLSearchParams): void {
@@ -108,7 +109,7 @@ export class UrlState {
   }
 
   #fields(token: string | null): URLSearchParams {
-    const { pane, middle, sides, node, group, table, plots, log } = this.#pageState
+    const { pane, middle, sides, node, group, table, plots, days, log } = this.#pageState
     const fields = new URLSearchParams()
     for (const [name, value] of Object.entries({
       token,
@@ -122,6 +123,7 @@ export class UrlState {
       sort: table.column,
       descending: table.isDescending && '1',
       span: [...SPANS].find(([, ms]) => ms === plots.spanMs)?.[0],
+      days,
       level: log.level,
       from: log.node,
       search: log.search,

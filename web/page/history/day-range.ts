@@ -20,6 +20,15 @@ export function dayAt(time: number): string {
   return new TimeFormat().format(time).slice(0, 10)
 }
 
+/** Reads `2026-06-01..2026-06-30`. Any other text gives this month. */
+export function parseRange(text = ''): DayRange {
+  const [first = '', last = ''] = text.split('..')
+  const isDay = (day: string): boolean =>
+    day >= EARLIEST_DAY && new Date(day).toJSON()?.slice(0, 10) === day
+  const isRange = isDay(first) && isDay(last) && first <= last
+  return isRange ? { first, last } : rangeAround('month', dayAt(Date.now()))
+}
+
 /** The day, the week from Monday, the month or the year that has a day. */
 export function rangeAround(unit: Unit, day: string): DayRange {
   const date = new Date(day)

@@ -8,6 +8,8 @@ import type { PageState } from '../page-state.ts'
 import { Icon } from '../shared-components.tsx'
 import { plain } from '../text-formatting.ts'
 
+const DOWNLOADING = 'Downloading…'
+
 type Outcome = Partial<Findings> & { readonly status: string }
 
 export function Downloads(props: {
@@ -20,7 +22,9 @@ export function Downloads(props: {
   const [{ status, ...findings }, setOutcome] = useState<Outcome>({ status: '' })
 
   const download = async (extension: 'xlsx' | 'csv'): Promise<void> => {
-    setOutcome({ status: 'Downloading…' })
+    // Each export takes memory of the logger, and a long one invites further taps.
+    if (status === DOWNLOADING) return
+    setOutcome({ status: DOWNLOADING })
     try {
       const feedExport = { ...query, file: `${name}.${extension}` }
       const ticket = await pageState.requestNow<string>({ feedExport })

@@ -8,7 +8,11 @@ import { label } from '../text-formatting.ts'
 import type { ChartData } from '../values/chart.ts'
 import { AllLines, ChartBox, colourOf, Legend, SHORT_LEGEND } from '../values/plot-parts.tsx'
 
-const NUMBERS = new Intl.NumberFormat(undefined, { maximumSignificantDigits: 4 })
+const NUMBERS = new Intl.NumberFormat(undefined, {
+  maximumSignificantDigits: 4,
+  maximumFractionDigits: 2,
+  roundingPriority: 'morePrecision',
+})
 
 interface HistoryPlotProps {
   readonly history: History

@@ -6,7 +6,7 @@ import { useEffect, useState } from 'preact/hooks'
 import type { ArchiveRange, ArchiveRow, History } from '../../shared/feeds.ts'
 import type { PageState } from '../page-state.ts'
 import { label, plain } from '../text-formatting.ts'
-import { type DayRange, dayAt, isUpToMonth, rangeAround, timesOf } from './day-range.ts'
+import { type DayRange, dayAt, isUpToMonth, parseRange, timesOf } from './day-range.ts'
 import { Downloads, FindingList } from './history-downloads.tsx'
 import { HistoryPlot } from './history-plot.tsx'
 import { RangePicker } from './range-picker.tsx'
@@ -14,11 +14,8 @@ import { RangePicker } from './range-picker.tsx'
 /** A time that has not ended is asked for again this often. */
 const REFRESH_MS = 300_000
 
-/** The choices of the user, which outlive the view. */
-const chosen = {
-  range: rangeAround('month', dayAt(Date.now())),
-  hidden: new Set() as ReadonlySet<string>,
-}
+/** The writers without a line. The choice outlives the view. */
+let hidden: ReadonlySet<string> = new Set()
 
 /** Draws the view into an element, or removes it if there is no page state. */
 export function draw(element: Element, pageState: PageState | undefined): void {
@@ -78,17 +75,18 @@ function Archive(props: {
   readonly picker: VNode | undefined
 }): VNode {
   const { pageState, archive, picker } = props
-  const { range, hidden } = chosen
+  const range = parseRange(pageState.days)
   const { timeZone } = Intl.DateTimeFormat().resolvedOptions()
   const query = { feed: archive.feed, peer: archive.uuid, timeZone, ...timesOf(range) }
   const name = `${archive.feed}_${range.first}_${range.last}`
   const { answer, isLimited } = useHistory(pageState, query, isUpToMonth(range) ? 'hour' : 'day')
 
-  const change = (changes: Partial<typeof chosen>): void => {
-    Object.assign(chosen, changes)
+  const setHidden = (writers: ReadonlySet<string>): void => {
+    hidden = writers
     pageState.change({})
   }
-  const choose = (range: DayRange): void => change({ range })
+  const choose = ({ first, last }: DayRange): void =>
+    pageState.change({ days: `${first}..${last}` })
 
   return (
     <>
@@ -103,8 +101,7 @@ function Archive(props: {
             {answer.fields.map((field) => (
               <HistoryPlot
                 key={field.name}
-                {...{ history: answer, field, hidden }}
-                setHidden={(hidden) => change({ hidden })}
+                {...{ history: answer, field, hidden, setHidden }}
                 select={(fromAt, toAt) => choose({ first: dayAt(fromAt), last: dayAt(toAt) })}
               />
             ))}

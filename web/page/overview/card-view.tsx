@@ -8,6 +8,7 @@ import { Clipped, Dot, Icon, type PaneProps, Unbroken } from '../shared-componen
 import { age, CONDITIONS, counted, label, plain, rolesOf } from '../text-formatting.ts'
 import { CardReading } from './card-reading.tsx'
 import { type Card, shortNameOf } from './cards.ts'
+import type { Trouble } from './problems.ts'
 import type { Program } from './programs.ts'
 
 /** The most chips of each kind on a card. The node's details show the others. */
@@ -18,7 +19,6 @@ type CardProps = PaneProps & { readonly card: Card }
 export function CardView(props: CardProps): VNode {
   const { pageState, viewModel, card } = props
   const { name, machine, programs, gone, readings, hiddenCount, troubles } = card
-  const alarms = troubles.filter(({ isAlarm }) => isAlarm)
   const isDead = programs.every(({ node }) => node.death)
   const showAll = (): void => {
     pageState.table.filter = name
@@ -31,12 +31,6 @@ export function CardView(props: CardProps): VNode {
       tabIndex={-1}
     >
       <Heading {...props} />
-      {alarms.map(({ who, text }) => (
-        <p key={who + text} class="alarm" data-alarm={who}>
-          <Icon name="alert" />
-          <Unbroken text={plain(text, 1_000)} />
-        </p>
-      ))}
       {readings.length > 0 && (
         <div class="readings">
           {readings.map((reading) => (
@@ -91,10 +85,9 @@ function Heading({
   )
 
   const [worst] = troubles.filter(({ kind }) => !machine || kind !== 'note')
-  const noun = worst?.isAlarm ? 'alarm' : worst?.kind === 'bad' ? 'problem' : 'warning'
-  const count = troubles.filter(
-    ({ kind, isAlarm }) => kind === worst?.kind && isAlarm === worst.isAlarm,
-  ).length
+  const noun = worst?.kind === 'bad' ? 'problem' : 'warning'
+  const count = troubles.filter(({ kind }) => kind === worst?.kind).length
+  const alarms = troubles.filter(({ isAlarm }) => isAlarm)
 
   return (
     <div class="heading">
@@ -107,12 +100,34 @@ function Heading({
           </button>
         )}
       </h3>
-      {(worst || condition !== 'here') && (
+      {alarms.length > 0 && <Alarms alarms={alarms} cardName={name} />}
+      {alarms.length === 0 && (worst || condition !== 'here') && (
         <span class="severity">
           {condition === 'here' ? counted(count, noun) : CONDITIONS[condition]}
         </span>
       )}
     </div>
+  )
+}
+
+/** They share the line of the heading, so that no control moves under a finger. */
+function Alarms(props: { readonly alarms: readonly Trouble[]; readonly cardName: string }): VNode {
+  const { alarms, cardName } = props
+  const textOf = ({ who, text }: Trouble): string =>
+    plain(who === cardName ? text : `${who.replace(`${cardName}/`, '')}: ${text}`, 1_000)
+
+  return (
+    <p class="alarm" title={alarms.map(textOf).join('\n')}>
+      <Icon name="alert" />
+      <span>
+        {alarms.map((alarm, index) => (
+          <span key={alarm.who + alarm.text} data-alarm={alarm.who}>
+            {index > 0 && ' · '}
+            {textOf(alarm)}
+          </span>
+        ))}
+      </span>
+    </p>
   )
 }
 

@@ -213,12 +213,11 @@ function drawBands(
     for (const [index, low] of band?.lows.entries() ?? []) {
       if (low === null) continue
       const top = plot.valToPos(band?.highs[index] ?? low, 'y', true)
-      ctx.fillRect(
-        xOf(index),
-        top,
-        xOf(index + 1) - xOf(index),
-        plot.valToPos(low, 'y', true) - top,
-      )
+      // A step that is narrower than a pixel may be the peak, unless the last one has drawn it.
+      const isRepeated =
+        band?.lows[index - 1] === low && band.highs[index - 1] === band.highs[index]
+      const width = Math.max(xOf(index + 1) - xOf(index), isRepeated ? 0 : 1)
+      ctx.fillRect(xOf(index), top, width, plot.valToPos(low, 'y', true) - top)
     }
   }
   ctx.restore()
