@@ -1,7 +1,7 @@
 // Corrects the times of entries that a logger has saved before its clock was set.
 // Spec: storage.md, section 10.
 
-import { QUARTER_MS } from './archive-coverage.ts'
+import { QUARTER_MS, type TimeRange } from './archive-coverage.ts'
 import { clockOffsetOf, type EntryHead, fieldsOf, TOLERANCE_MS } from './archive-lines.ts'
 
 /** A jump of the logger's clock. Its times are those of the clock before the jump. */
@@ -13,12 +13,14 @@ export interface ClockJump {
   readonly byMs: number
   /** The number of the file that the logger was writing. */
   readonly file: number
+  /** How many entries the logger has saved before it that the jump does not correct. */
+  readonly doubtCount: number
 }
 
 /** @returns undefined if the line is damaged. */
 export function readJumpLine(line: string): ClockJump | undefined {
-  const { since, until, byMs, file } = fieldsOf<ClockJump>(line)
-  const jump = { since, until, byMs, file }
+  const { since, until, byMs, file, doubtCount = 0 } = fieldsOf<ClockJump>(line)
+  const jump = { since, until, byMs, file, doubtCount }
   return Object.values(jump).every(Number.isFinite) ? (jump as ClockJump) : undefined
 }
 
@@ -48,6 +50,25 @@ export function mayBeCorrected(sample: EntryHead, jumps: readonly ClockJump[]): 
   const { savedAt = Number.NaN } = sample
   const slackMs = TOLERANCE_MS + QUARTER_MS
   return clockOffsetOf(sample) !== 0 && jumps.some((jump) => isBefore(savedAt, jump, slackMs))
+}
+
+/**
+ * The jumps that have left entries with a doubtful time, which lie in the range or may belong
+ * there. Their `byMs` includes the later jumps of the same boot, so a clock that was set back is no
+ * doubt.
+ */
+export function doubtfulJumps(jumps: readonly ClockJump[], range: TimeRange): ClockJump[] {
+  return jumps.flatMap((jump, index) => {
+    let { byMs } = jump
+    for (const later of jumps.slice(index + 1)) {
+      if (Math.abs(later.since - jump.since - byMs) > TOLERANCE_MS) break
+      byMs += later.byMs
+    }
+    const isNear = [0, byMs].some(
+      (ms) => jump.since + ms < range.until && jump.until + ms >= range.since,
+    )
+    return jump.doubtCount > 0 && Math.abs(byMs) > TOLERANCE_MS && isNear ? { ...jump, byMs } : []
+  })
 }
 
 function isBefore(savedAt: number, { since, until }: ClockJump, slackMs: number): boolean {

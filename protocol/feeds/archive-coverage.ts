@@ -4,6 +4,9 @@
 /** Time zones change their offsets only at multiples of this, so it never spans two local days. */
 export const QUARTER_MS = 900_000
 
+/** A writer's coverage remembers at least this many of its longest silences. */
+const SILENCES_MIN = 256
+
 /** Some entries of one writer. */
 export interface Span {
   count: number
@@ -41,12 +44,12 @@ function noteSilence(span: Span, at: number, ms: number): void {
 }
 
 /**
- * The entries of one writer, which may come in any order. It remembers each silence from a quarter
- * of an hour, so that a late entry can still end it.
+ * The entries of one writer, which may come in any order. It remembers the longest silences from a
+ * quarter of an hour, so that a late entry can still end them.
  */
 export class Coverage {
   /** In the order of time. */
-  readonly #spans: Span[] = []
+  #spans: Span[] = []
 
   /** @param added has no silence of a quarter of an hour. */
   add(added: Readonly<Span>): void {
@@ -56,6 +59,7 @@ export class Coverage {
     if (span === undefined || span.lastAt + QUARTER_MS <= added.firstAt) {
       const { count, firstAt, lastAt, silentAt, silentMs } = added
       spans.splice(index + 1, 0, { count, firstAt, lastAt, silentAt, silentMs })
+      if (spans.length > 2 * SILENCES_MIN) this.#closeShortSilences()
       return
     }
 
@@ -75,6 +79,22 @@ export class Coverage {
     const whole = { ...first }
     for (const span of rest) extend(whole, span)
     return whole
+  }
+
+  #closeShortSilences(): void {
+    const spans = this.#spans
+    const silences = spans.map((span, index) => ({
+      span,
+      ms: span.firstAt - (spans[index - 1]?.lastAt ?? Number.NEGATIVE_INFINITY),
+    }))
+    const longest = silences.sort((one, other) => other.ms - one.ms).slice(0, 1 + SILENCES_MIN)
+    const kept = new Set(longest.map(({ span }) => span))
+
+    this.#spans = []
+    for (const span of spans) {
+      if (kept.has(span)) this.#spans.push(span)
+      else extend(this.#spans.at(-1) as Span, span)
+    }
   }
 
   /** The index of the first span that begins at this time or later. */

@@ -5,6 +5,9 @@ import { extend, QUARTER_MS, type Span, spanAt } from './archive-coverage.ts'
 import { clockOffsetOf, type EntryHead, type SavedEntry } from './archive-lines.ts'
 import { type FieldPath, fieldAt } from './archive-summary.ts'
 
+/** A reading from toFixed(). A leading zero or more digits make it a name. */
+const DECIMAL = /^-?(0|[1-9]\d{0,14})(\.\d+)?$/
+
 /** The figures of one field. A boolean counts as 0 or 1. */
 export type FieldTotals = [
   field: number,
@@ -46,7 +49,8 @@ export class Bundler {
     for (let field = 0; field < this.#fields.length; field++) {
       const value = fieldAt(entry.value, this.#fields[field] as FieldPath)
       const isBoolean = typeof value === 'boolean'
-      if (!isBoolean && !Number.isFinite(value)) continue
+      const isDecimal = typeof value === 'string' && DECIMAL.test(value)
+      if (!isBoolean && !isDecimal && !Number.isFinite(value)) continue
 
       const number = Number(value)
       totals[field] ??= [field, 0, number, number, 0, 0]

@@ -6,6 +6,7 @@ import { TimeFormat } from '../base/times.ts'
 import { UsageError } from '../errors.ts'
 import { cellAt, columnNamesOf, writerNameOf } from '../libraries/feeds/archive/entry-table.ts'
 import { type ExportFeedOptions, openExport } from '../libraries/feeds/archive/export-feed.ts'
+import { describePartialFields } from '../libraries/feeds/archive/export-notes.ts'
 import type { ExportPart } from '../libraries/feeds/archive/export-parts.ts'
 import { SummaryTable } from '../libraries/feeds/archive/summary-table.ts'
 import type { ExportCoverage } from '../libraries/feeds/types.ts'
@@ -122,24 +123,35 @@ class FeedWorkbook {
     }
     if (count !== expected)
       this.#note(
-        `the archive has changed meanwhile, so the days have ${expected} entries, and the sheet Entries has ${count}: export again`,
+        `the days count ${expected} entries, and the sheet Entries has ${count}, because late entries have arrived meanwhile or a file is damaged`,
       )
   }
 
   #coverage(): SheetPart {
     const dated = (time: number | undefined): Cell[] =>
       time === undefined ? [undefined, undefined] : this.#dated(time)
-    const writers = this.#coverages.map(({ writer, count, firstAt, lastAt, silence }) => [
-      writer,
-      count,
-      ...dated(firstAt),
-      ...dated(lastAt),
-      Math.round((1_000 * (silence.until - silence.since)) / HOUR_MS) / 1_000,
-      ...dated(silence.since),
-    ])
+    const writers = this.#coverages.map(
+      ({ writer, count, firstAt, lastAt, silence, partialFields = [] }) => [
+        writer,
+        count,
+        ...dated(firstAt),
+        ...dated(lastAt),
+        Math.round((1_000 * (silence.until - silence.since)) / HOUR_MS) / 1_000,
+        ...dated(silence.since),
+        describePartialFields(partialFields) || undefined,
+      ],
+    )
     const times = ['first', 'offset', 'last', 'offset']
     return {
-      head: ['writer', 'count', ...times, 'longest silence in hours', 'silent from', 'offset'],
+      head: [
+        'writer',
+        'count',
+        ...times,
+        'longest silence in hours',
+        'silent from',
+        'offset',
+        'fields',
+      ],
       rows: [...writers, [], ...[...this.#remarks].map(([text, kind]) => [kind, text])],
     }
   }

@@ -33,6 +33,8 @@ export class FeedAccessControl {
    */
   readonly #id: string | undefined
   readonly #authors = new RecentMap<string, string>(ORIGINS_MAX)
+  /** The peers that have offered entries of their own. */
+  readonly #writers = new RecentMap<Uuid, true>(ORIGINS_MAX)
 
   constructor(scope: Scope, reports: FeedReports) {
     const { lyre } = scope
@@ -115,8 +117,19 @@ export class FeedAccessControl {
   }
 
   /** @returns the part of a message that the peer is authorized to send, with verified names. */
-  admit(peer: Actor, message: FeedMessage): FeedMessage | undefined {
-    return this.rights.hasDevices ? admitMessage(this.senderOf(peer), message) : message
+  admit(peer: Actor & { readonly uuid: Uuid }, message: FeedMessage): FeedMessage | undefined {
+    if (!this.rights.hasDevices) return message
+    if (message.type === 'have' && message.logs.some((log) => log.isOwn && log.ranges.length > 0))
+      this.#writers.set(peer.uuid, true)
+    return admitMessage(this.senderOf(peer), message)
+  }
+
+  /** The names of the present peers whose entries wait for the right `append`. */
+  get refusedWriters(): string[] {
+    return this.#lyre
+      .peers()
+      .filter((peer) => this.#writers.get(peer.uuid) && !this.senderOf(peer).allows('append'))
+      .map(({ name }) => name)
   }
 
   /** Warns if this node appends an entry for a name that no device may use. */

@@ -139,6 +139,11 @@ export class OpenFeed extends ClosableEmitter<FeedEvents> implements Feed {
     return this.#readLoop?.fetchDriver.scheduler.owners
   }
 
+  /** See `FeedAccessControl.refusedWriters`. */
+  get refusedWriters(): string[] {
+    return this.#context.accessControl.refusedWriters
+  }
+
   /** The logs have changed. */
   handleChange(): void {
     this.#router.handleChange()

@@ -153,6 +153,8 @@ export interface ExportCoverage {
   readonly lastAt?: number | undefined
   /** Its longest time without an entry, also at the ends of the range, but not beyond now. */
   readonly silence: { readonly since: number; readonly until: number }
+  /** In a summary: the fields in which only `count` of its entries have a number or a boolean. */
+  readonly partialFields?: readonly { readonly name: string; readonly count: number }[] | undefined
   /** The same in words. */
   readonly text: string
 }

@@ -2,7 +2,12 @@
 
 import fc from 'fast-check'
 import t from 'tap'
-import { corrected, mayBeCorrected, readJumpLine } from '../../../protocol/feeds/archive-clock.ts'
+import {
+  corrected,
+  doubtfulJumps,
+  mayBeCorrected,
+  readJumpLine,
+} from '../../../protocol/feeds/archive-clock.ts'
 import {
   Coverage,
   longestSilence,
@@ -33,6 +38,14 @@ holds(t, 'a silence of a quarter of an hour is found in any order of entries', m
   return isRight && silentMs >= longestMs && count === all.length
 })
 
+t.test('among thousands of silences, a late entry still ends the longest', async (t) => {
+  const coverage = new Coverage()
+  for (let hour = 0; hour < 3_000; hour++)
+    if (![7, 8, 9, 2_000].includes(hour)) coverage.add(spanAt(hour * HOUR_MS))
+  for (const hour of [7, 8, 9]) coverage.add(spanAt(hour * HOUR_MS))
+  t.has(coverage.whole, { count: 2_999, silentAt: 1_999 * HOUR_MS, silentMs: 2 * HOUR_MS })
+})
+
 t.test('the ends of a range are silences too, unless they are infinite', async (t) => {
   const span = { count: 2, firstAt: 10, lastAt: 15, silentAt: 10, silentMs: 5 }
   const silenceIn = (since, until) => Object.values(longestSilence(span, { since, until }))
@@ -44,7 +57,7 @@ t.test('the ends of a range are silences too, unless they are infinite', async (
 
 t.test('a bundle has the numbers and booleans of one quarter of an hour', async (t) => {
   const bundler = new Bundler([['note'], ['warmth'], ['isOpen']])
-  bundler.add(entryAt(1, { value: { note: '7', warmth: 3, isOpen: true } }))
+  bundler.add(entryAt(1, { value: { note: '007', warmth: '3.0', isOpen: true } }))
   bundler.add(entryAt(2, { value: { warmth: -1, isOpen: false } }))
   bundler.add(entryAt(QUARTER_MS, { value: 5 }))
   const [first, second] = bundler.bundles
@@ -76,7 +89,7 @@ t.test('entries with a doubt have their own bundle, whose sample is the worst', 
 })
 
 t.test('a jump corrects an earlier entry only if the clocks then agree', async (t) => {
-  const jump = { since: 0, until: HOUR_MS, byMs: 2 * HOUR_MS, file: 1 }
+  const jump = { since: 0, until: HOUR_MS, byMs: 2 * HOUR_MS, file: 1, doubtCount: 0 }
   const hoursOf = (time, writtenHours, jumps = [jump]) =>
     corrected(entryAt(time, { writtenAt: writtenHours * HOUR_MS }), jumps).time / HOUR_MS
   t.equal(hoursOf(0, 2), 2)
@@ -96,6 +109,19 @@ t.test('a jump corrects an earlier entry only if the clocks then agree', async (
     jump,
     undefined,
   ])
+})
+
+t.test('a jump leaves a doubt at both of its ends, until the clock is set back', async (t) => {
+  const jump = { since: 0, until: HOUR_MS, byMs: 9 * HOUR_MS, file: 1, doubtCount: 3 }
+  const countAt = (hour, ...jumps) =>
+    doubtfulJumps(jumps, { since: hour * HOUR_MS, until: (hour + 1) * HOUR_MS }).length
+  t.same(
+    [0, 4, 9].map((hour) => countAt(hour, jump)),
+    [1, 0, 1],
+  )
+  const back = { ...jump, since: 9 * HOUR_MS, byMs: -9 * HOUR_MS, doubtCount: 0 }
+  t.equal(countAt(0, jump, back), 0)
+  t.equal(countAt(0, jump, { ...back, since: 20 * HOUR_MS }), 1, 'that was another boot')
 })
 
 t.test('a name ends when another continues its numbers, or owns its epoch', async (t) => {

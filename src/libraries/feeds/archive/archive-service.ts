@@ -49,7 +49,8 @@ export async function serveArchive(lyre: Lyre, source: Feed, folder: string): Pr
       const name = names.get(uuid)
       if (name !== undefined) owners.set(epoch, name)
     }
-    yield* readFolder(lyre, folder, query, { pending, present, owners })
+    const refused = source instanceof OpenFeed ? source.refusedWriters : []
+    yield* readFolder(lyre, folder, query, { pending, present, owners, refused })
   }
   const serving = serve(lyre, defineService<ArchiveMethods>(ARCHIVE_SERVICE + feed), {
     async *read(given = {}) {

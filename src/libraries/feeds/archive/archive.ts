@@ -150,6 +150,7 @@ export class FeedArchive {
     this.#noteJump()
     // The ages of the entries were measured just now.
     const savedAt = Math.round(this.#lyre.clock.wall())
+    for (const entry of entries) this.#clockWatch.handleSaved(entry, savedAt)
     for (const writer of addressing)
       this.#writing = this.#writing.then(() => addAddressing(this.#lyre.disk, this.#folder, writer))
     this.#writing = this.#writing.then(() => this.#write(entries, savedAt))

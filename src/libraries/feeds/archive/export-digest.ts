@@ -3,7 +3,7 @@
 import { Coverage, longestSilence, spanAt } from '../../../../protocol/feeds/archive-coverage.ts'
 import type { SavedEntry } from '../../../../protocol/feeds/archive-lines.ts'
 import type { Rename } from '../../../../protocol/feeds/archive-renames.ts'
-import type { FieldPath } from '../../../../protocol/feeds/archive-summary.ts'
+import { FIELDS_MAX, type FieldPath } from '../../../../protocol/feeds/archive-summary.ts'
 import { type Bundle, Bundler } from '../../../../protocol/feeds/archive-totals.ts'
 import { Calendar, sorted } from '../../kit.ts'
 import { columnNamesOf, writerNameOf } from './entry-table.ts'
@@ -68,6 +68,10 @@ export class ExportDigest {
    * The summary, and the coverage of each writer. Neither goes beyond now, unless an entry does.
    */
   *finish(now: number, renames: readonly Rename[] = []): Generator<ExportPart> {
+    // A silence after the last entry of a former name counts for the new one.
+    for (const { from, to, at } of renames)
+      if (this.#writers.has(from) && at < this.#query.until) this.addWriter(to)
+
     const spans = new Map([...this.#writers].map(([name, { whole }]) => [name, whole]))
     const filled = [...spans.values()].flatMap((span) => span ?? [])
     const { since } = this.#query
@@ -93,7 +97,9 @@ export class ExportDigest {
       const span = spans.get(writer)
       const silence = longestSilence(span, { since: Math.max(since, formerAt), until: end })
       const { count = 0, firstAt, lastAt } = span ?? {}
-      yield { coverage: { writer, count, firstAt, lastAt, silence } }
+      const partialFields = this.#intervals?.partialFieldsOf(writer)
+      yield { coverage: { writer, count, firstAt, lastAt, silence, partialFields } }
     }
+    if (this.#intervals && this.#fields.length > FIELDS_MAX) yield { hasMoreFields: true }
   }
 }

@@ -1,6 +1,8 @@
 // Says in words what an export covers and lacks, and where two clocks disagree.
 
+import type { ClockJump } from '../../../../protocol/feeds/archive-clock.ts'
 import type { ArchiveGap } from '../../../../protocol/feeds/archive-gaps.ts'
+import { FIELDS_MAX } from '../../../../protocol/feeds/archive-summary.ts'
 import type { TimeFormat } from '../../kit.ts'
 import type { ExportCoverage } from '../types.ts'
 import type { ClockMismatch, ExportPart } from './export-parts.ts'
@@ -44,22 +46,34 @@ export function describeGap(
 }
 
 export function describeCoverage(
-  { writer, count, firstAt, lastAt, silence }: Omit<ExportCoverage, 'text'>,
+  { writer, count, firstAt, lastAt, silence, partialFields = [] }: Omit<ExportCoverage, 'text'>,
   times: TimeFormat,
 ): string {
   const brief = (time: number): string => times.format(time).slice(0, 16).replace('T', ' ')
   if (firstAt === undefined || lastAt === undefined)
     return `${writer}: no entry from ${brief(silence.since)} to ${brief(silence.until)}`
   const longest = `${durationOf(silence.until - silence.since)} from ${brief(silence.since)}`
-  return `${writer}: ${entriesOf(count)} from ${brief(firstAt)} to ${brief(lastAt)}, longest silence ${longest}`
+  const partial = partialFields.length > 0 ? `; ${describePartialFields(partialFields)}` : ''
+  return `${writer}: ${entriesOf(count)} from ${brief(firstAt)} to ${brief(lastAt)}, longest silence ${longest}${partial}`
+}
+
+export function describePartialFields(
+  fields: NonNullable<ExportCoverage['partialFields']>,
+): string {
+  return fields.map(({ name, count }) => `only ${count} with a number in ${name}`).join(', ')
 }
 
 /** The warning in a part, if it has one. */
 export function warningOf(
-  { mismatch, unaged, edge, absent }: ExportPart,
+  { mismatch, jump, refused, hasMoreFields, unaged, edge, absent }: ExportPart,
   times: TimeFormat,
 ): string | undefined {
   if (mismatch) return describeMismatch(mismatch)
+  if (jump) return describeJump(jump, times)
+  if (refused !== undefined)
+    return `the archive lacks the entries of ${refused}, which wait until it has the right append: see lyre status`
+  if (hasMoreFields)
+    return `the values have over ${FIELDS_MAX} fields, and the summary leaves out the further ones: export the entries to get them`
   if (absent)
     return `${absent.writer} is offline, and its last saved entry is from ${times.format(absent.lastAt)}: later ones arrive when it returns`
   if (edge)
@@ -68,6 +82,11 @@ export function warningOf(
     unaged &&
     `a reboot has hidden the age of ${entriesOf(unaged.count)} of ${unaged.writer}, which its clock dates before this range. If that clock was behind, they may belong here: widen the range to get them`
   )
+}
+
+function describeJump({ until, byMs, doubtCount }: ClockJump, times: TimeFormat): string {
+  const shift = durationOf(Math.abs(byMs))
+  return `the logger's clock has jumped from ${times.format(until)} to ${times.format(until + byMs)}, so it has probably dated ${entriesOf(doubtCount)} before that ${shift} too ${byMs > 0 ? 'early' : 'late'}: widen the range to both times to get them`
 }
 
 function describeMismatch({

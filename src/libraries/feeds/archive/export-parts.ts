@@ -1,5 +1,6 @@
 // What an export asks of a folder or a logger, and the parts of the answer. Spec: storage.md.
 
+import type { ClockJump } from '../../../../protocol/feeds/archive-clock.ts'
 import type { TimeRange } from '../../../../protocol/feeds/archive-coverage.ts'
 import type { ArchiveGap } from '../../../../protocol/feeds/archive-gaps.ts'
 import type { SavedEntry } from '../../../../protocol/feeds/archive-lines.ts'
@@ -53,6 +54,12 @@ export interface ExportPart {
   readonly coverage?: Omit<ExportCoverage, 'text'>
   readonly gap?: ArchiveGap
   readonly mismatch?: ClockMismatch
+  /** It has left entries with a doubtful time. */
+  readonly jump?: ClockJump
+  /** The name of a writer that lacks the right to append. */
+  readonly refused?: string
+  /** The values have more fields than the summary has figures for. */
+  readonly hasMoreFields?: true
   /** Entries without an age that were written before the range, and saved after its start. */
   readonly unaged?: { readonly writer: string; readonly count: number }
   /** The range goes beyond this end of the folder, and the feed may have more entries there. */

@@ -1,7 +1,7 @@
 // Reads a range of time from the folder of an archive. It changes nothing there.
 // Spec: storage.md.
 
-import { corrected } from '../../../../protocol/feeds/archive-clock.ts'
+import { corrected, doubtfulJumps } from '../../../../protocol/feeds/archive-clock.ts'
 import type { TimeRange } from '../../../../protocol/feeds/archive-coverage.ts'
 import {
   type ArchiveGap,
@@ -26,6 +26,8 @@ import { totalsIn } from './saved-totals.ts'
 interface LoggerView {
   readonly pending: Pending
   readonly present: ReadonlySet<string>
+  /** The present writers that lack the right to append. */
+  readonly refused: readonly string[]
   /** The names of the present writers, by their epochs. */
   readonly owners: ReadonlyMap<string, string>
 }
@@ -71,6 +73,8 @@ export async function* readFolder(
 
   for (const mismatch of filter.mismatches.values()) yield { mismatch }
   for (const [writer, count] of filter.unaged) yield { unaged: { writer, count } }
+  for (const jump of doubtfulJumps(outline.jumps, query)) yield { jump }
+  for (const refused of logger?.refused ?? []) yield { refused }
   for (const gap of gaps) yield { gap }
   if (gaps.length === 0) yield* edgesOf(outline, query)
   if (logger) yield* absencesOf(outline, query, logger, renames)

@@ -32,6 +32,7 @@ export interface FolderOutline extends ArchiveOutline {
   readonly files: readonly OutlinedFile[]
   /** Whether it has only visible files, so that nothing says which was the last. */
   readonly isCopy: boolean
+  readonly jumps: readonly ClockJump[]
 }
 
 /**
@@ -54,8 +55,9 @@ export async function readOutline(
       `${folder} has no files of saveFeed(): name the folder with ${fileNameOf(1)}`,
     )
 
+  const jumps = await jumpsIn(disk, folder)
   // Only the newest file can be empty by itself.
-  const files = (await outlineFiles(disk, folder, numbers, range)).filter(
+  const files = (await outlineFiles(disk, folder, numbers, jumps, range)).filter(
     ({ bytes, number }) => bytes > 0 || number === used,
   )
 
@@ -73,6 +75,7 @@ export async function readOutline(
     recorded,
     addressing: await addressingIn(disk, folder),
     isCopy: series.markers.length === 0,
+    jumps,
   }
 }
 
@@ -80,6 +83,7 @@ async function outlineFiles(
   disk: Disk,
   folder: string,
   numbers: readonly number[],
+  allJumps: readonly ClockJump[],
   { since, until }: TimeRange,
 ): Promise<OutlinedFile[]> {
   const index = new ArchiveIndex(disk, folder)
@@ -89,7 +93,6 @@ async function outlineFiles(
     async (number) => void recalled.set(number, outlined(await index.recall(number), [])),
   )
 
-  const allJumps = await jumpsIn(disk, folder)
   async function isAffected(file: OutlinedFile, jumps: readonly ClockJump[]): Promise<boolean> {
     if (jumps.length === 0 || !touches(file, since - NEAR_MS, until + NEAR_MS)) return false
     const { bundles } = (await totalsIn(disk, folder).recall(file.number)) ?? {}

@@ -96,6 +96,17 @@ export class IntervalTotals {
     if (packed.length > 0) yield { rows: packed }
   }
 
+  /** The fields in which some, but not all entries of a writer have a number. */
+  partialFieldsOf(writer: string): { readonly name: string; readonly count: number }[] {
+    const { places, rows } = this.#totalsOf(writer)
+    const countAt = (at: number): number =>
+      [...rows.values()].reduce((sum, row) => sum + (row[at] ?? 0), 0)
+    const entryCount = countAt(0)
+    return [...places]
+      .map(([field, at]) => ({ name: this.#names[field] as string, count: countAt(at) }))
+      .filter(({ count }) => count < entryCount)
+  }
+
   #totalsOf(writer: string): WriterTotals {
     const totals = this.#writers.get(writer) ?? { places: new Map(), rows: new Map() }
     this.#writers.set(writer, totals)

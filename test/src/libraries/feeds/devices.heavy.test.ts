@@ -164,6 +164,7 @@ t.test('feeds.md 9.7: entries wait while their writer lacks the right', async (t
   await farm.run(2_000)
   t.same(logger.values, [1])
   for (const node of [bed, logger]) t.match(textsOf(node, 'forbidden'), [/allow bed append farm/])
+  t.same(logger.feed.refusedWriters, ['bed'], 'an export names it')
   t.same(
     listFeeds(laptop).flatMap(({ roles }) => roles),
     ['reader'],

@@ -169,7 +169,16 @@ t.test('a logger sums up each local day, also for a writer that was silent', asy
   t.throws(() => get({ every: 'week' }), /hour, day or month/)
 })
 
-t.test('a renamed writer is not offline, and the rows of its former name end', async (t) => {
+t.test('a summary names the fields that it has only in part', async (t) => {
+  const wide = Object.fromEntries(Array.from({ length: 300 }, (_, index) => [`r${index}`, 'text']))
+  const { get } = await begin([{ warmth: 1 }, { warmth: null }, wide])
+  const said = []
+  const say = (it) => said.push(it.text ?? it)
+  await get({ every: 'day', onCoverage: say, onWarning: say })
+  t.match(said, [/3 entries .*; only 1 with a number in warmth$/, /over 256 fields/])
+})
+
+t.test('a renamed writer is not offline, and its rows go on under the new name', async (t) => {
   const { farm, setClock, get } = await begin([1])
   const shed = await farm.open('shed')
   await shed.append(2)
@@ -181,7 +190,7 @@ t.test('a renamed writer is not offline, and the rows of its former name end', a
   const rows = await get({ every: 'day', onWarning: (text) => t.fail(text) })
   t.same(
     rows.map(({ writer }) => writer),
-    ['bed', 'shed', 'bed'],
+    ['barn', 'bed', 'shed', 'barn', 'bed'],
   )
 })
 
@@ -206,6 +215,16 @@ t.test('entries that a logger saved before its clock was set get their true time
     [true, true, true],
   )
   t.ok(disk.readFile(FIRST, 'utf8').startsWith(saved))
+})
+
+t.test('entries are named if the clocks of writer and logger were both set later', async (t) => {
+  const { farm, bed, setClock, get } = await begin([1, 2])
+  farm.simulation.setWallClock(bed.lyre, DAY_MS)
+  setClock(DAY_MS)
+  await farm.run(11_000)
+  const said = []
+  await get({ since: bed.lyre.clock.wall() - 60_000, onWarning: (text) => said.push(text) })
+  t.match(said, [/has probably dated 2 entries before that 24 hours too early/])
 })
 
 t.test('a logger fills in missing totals, and a summary then needs no line', async (t) => {
