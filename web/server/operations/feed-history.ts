@@ -11,6 +11,8 @@ import { ExportFindings } from './export-findings.ts'
 const CELLS_MAX = 300_000
 /** Enough for a plot, and for the figures in its legend. */
 const DIGITS = 7
+/** Such a number, as of a meter, keeps two decimals instead. */
+const LARGE = 10 ** (DIGITS - 2)
 
 /**
  * @param caller the node that asks the logger.
@@ -67,7 +69,8 @@ function linesOf(
   factor: number,
 ): HistoryLine[] {
   const empty = (): (number | null)[] => Array(places.size).fill(null)
-  const brief = (number: number): number => Number((number * factor).toPrecision(DIGITS))
+  const brief = (number: number): number =>
+    Number(Math.abs(number) < LARGE ? (number * factor).toPrecision(DIGITS) : number.toFixed(2))
   const lines = new Map<string, HistoryLine>()
 
   for (const [since, , writer, , figures] of rows) {
