@@ -11,7 +11,7 @@ import { freePort } from '../../support/nodes.ts'
 import { buildRelease } from '../release.ts'
 
 const load = createRequire(`${buildRelease('b544494c')}/`)
-const former = { ...load('lyre'), ...load('lyre/feeds') }
+const former = { ...load('./dist/src/index.js'), ...load('./dist/src/services/feeds/index.js') }
 const present = { createLyre, exportFeed, openFeed, saveFeed }
 const JUNE = { since: Date.UTC(2026, 5), until: Date.UTC(2026, 5, 3), timeZone: 'UTC' }
 
