@@ -375,8 +375,16 @@ export class Mailbox {
     this.#wire = undefined
   }
 
-  /** @returns whether the caller has to start a write. */
-  push(message: QueuedMessage): boolean {
+  /**
+   * @param work marks the message as markWork() does, without the cost of a call.
+   * @returns whether the caller has to start a write.
+   */
+  push(message: QueuedMessage, work?: object): boolean {
+    if (work !== undefined) {
+      this.#work = work
+      this.#workContents = this.#writtenContents + this.#contents + 1
+    }
+
     const wire = this.#wire
     const isNext = this.#waitingCount === 0 && this.#open && this.#hello === undefined
     if (isNext && wire !== undefined && wire.outputBytes < this.#wireBytesMax) {

@@ -22,9 +22,7 @@ export function whisper(
   const bytes = isOfLog(content[0]) ? 0 : sizeOf(content)
   const message: QueuedMessage = { type: 'whisper', content, bytes, holders: 0 }
   if (signal !== undefined) message.signal = signal
-  const count = post(state, peer, message)
-  if (work !== undefined) peer.mailbox.markWork(work)
-  return count
+  return post(state, peer, message, work)
 }
 
 /** @returns how many peers get the message. */
@@ -47,9 +45,8 @@ export function shout(
   let count = 0
   for (const peer of peers) {
     if (policy !== undefined && !applyOverflowPolicy(state, peer, { group, policy })) continue
-    count += post(state, peer, message)
     // A group with a policy expects losses.
-    if (work !== undefined && policy === undefined) peer.mailbox.markWork(work)
+    count += post(state, peer, message, policy === undefined ? work : undefined)
   }
   return count
 }
@@ -74,13 +71,18 @@ export function sendGroupChange(
  * @returns how many peers get the message: 1, or 0 if the peer does not have our HELLO or its queue
  *   is full.
  */
-export function post(state: PeerMachineState, peer: PeerRecord, message: QueuedMessage): number {
+export function post(
+  state: PeerMachineState,
+  peer: PeerRecord,
+  message: QueuedMessage,
+  work?: object,
+): number {
   // A peer that has our HELLO but no connection gets the message over its next connection.
   if (!peer.isUp && peer.mailbox.kept === undefined && !peer.present) return 0
   const slowest = state.mailboxLimiter.slowest(peer, message, state.peers)
   if (slowest !== undefined) endSlowest(state, slowest)
   if (slowest === peer) return 0
-  if (peer.mailbox.push(message)) {
+  if (peer.mailbox.push(message, work)) {
     write(state, peer)
     if (state.confirmations.isOccasional(peer, state.now)) measure(state, peer)
   }

@@ -117,7 +117,7 @@ export class NodeAssembly
   /** Undefined until the program has set a value. */
   valueWork: Work | undefined
   /** Undefined for a node without a state folder. */
-  deliverEarlierRun: (() => Promise<void>) | undefined
+  deliverEarlierRun: ((signal: AbortSignal) => Promise<void>) | undefined
   readonly metricSources = new Set<MetricSource>()
 
   // Features that depend on options.
@@ -371,7 +371,7 @@ export class NodeAssembly
         this.earlyShouts.poll()
       },
       changedBuffers: this.changedBuffers,
-      deliverEarlierRun: async () => this.deliverEarlierRun?.(),
+      deliverEarlierRun: async (signal) => this.deliverEarlierRun?.(signal),
       problemsChanged: (changes) => {
         this.statusReporter.handleChange()
         for (const change of changes) events.emitToHandlers(change)

@@ -10,6 +10,7 @@ import { handshakeMs } from '../../protocol/peers/liveness.ts'
 import type { SyncContacts } from '../../protocol/peers/member-sync.ts'
 import { ZMTP_LIMITS } from '../../protocol/zmtp/zmtp.ts'
 import type { Headers } from '../../protocol/zre/zre.ts'
+import { onAbort } from '../base/abort-signals.ts'
 import type { NodeClock } from '../base/node-clock.ts'
 import { SerialQueue } from '../base/serial-queue.ts'
 import type { Waiters } from '../base/waiters.ts'
@@ -58,7 +59,7 @@ export interface DriverHandlers {
   readonly checked: () => void
   readonly changedBuffers: ChangedBuffers
   /** Lets collectors get the records of the last run. It never rejects. */
-  readonly deliverEarlierRun: () => Promise<void>
+  readonly deliverEarlierRun: (signal: AbortSignal) => Promise<void>
 }
 
 /** Bytes that may wait in the operating system for one peer: enough to keep a fast network busy. */
@@ -70,7 +71,7 @@ export class Driver {
   /** How often start() was called. */
   startCount = 0
   readonly #node: NodeContext
-  readonly #deliverEarlierRun: () => Promise<void>
+  readonly #deliverEarlierRun: (signal: AbortSignal) => Promise<void>
   readonly #hooks: SimulationHooks | undefined
   readonly #waiters: Waiters
   readonly #emit: (event: LyreEvent) => void
@@ -89,7 +90,7 @@ export class Driver {
   /** How many calls of stop() wait in `#jobs`. */
   #stopCount = 0
   /** Set while the node looks for its first interface. */
-  #opening: AddressWatcher | undefined
+  #opening: Pick<AddressWatcher, 'abandon'> | undefined
   #isDraining = false
   /**
    * The earliest timeout of all parts. It is cached, so that they are not polled for each message.
@@ -284,7 +285,7 @@ export class Driver {
     let mesh: Links | undefined
 
     try {
-      if (this.#parts.log.takeEarlyEnd()) await this.#deliverEarlierRun()
+      if (this.#parts.log.takeEarlyEnd()) await this.#sendVisitor(call)
       for (const part of list) await part.prepare?.()
       mesh = this.#createMesh()
       const watcher = new AddressWatcher(host, settings, mesh)
@@ -318,6 +319,17 @@ export class Driver {
     }
 
     this.#started()
+  }
+
+  /** A stop, or the signal of the start, ends the visit. */
+  async #sendVisitor({ signal }: StartCall): Promise<void> {
+    const visit = new AbortController()
+    const abandon = (): void => visit.abort()
+    this.#opening = { abandon }
+    const unlisten = onAbort(signal, abandon)
+    await this.#deliverEarlierRun(visit.signal)
+    unlisten()
+    signal?.throwIfAborted()
   }
 
   /** Harmony starts only once the node has an address to announce to peers. */

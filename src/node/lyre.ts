@@ -110,9 +110,12 @@ export class Lyre extends EventEmitter<LyreEvents> {
     if (options.state === undefined) return
 
     const create = (all: LyreOptions): Lyre => new Lyre(all, host, hooks && hooksOfSibling(hooks))
-    this.#node.deliverEarlierRun = () =>
-      deliverEarlierRun(create, copyNodeOptions(options), (warning) =>
-        this.emit('warning', warning),
+    this.#node.deliverEarlierRun = (signal) =>
+      deliverEarlierRun(
+        create,
+        { ...copyNodeOptions(options), name: this.name },
+        (warning) => this.emit('warning', warning),
+        signal,
       )
   }
 

@@ -1,5 +1,6 @@
 /** What a collector learns when a process ends without stop(). */
 
+import { readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import t from 'tap'
 import { createCollector } from '../../src/index.ts'
@@ -107,6 +108,23 @@ t.test('a program that never lives long enough for a collector says so', async (
     said.push(/nor have those of 2 earlier runs/.test(job.errors))
   }
   t.same(said, [false, false, true])
+})
+
+t.test('a handler that logs the warning of unsent records gets it once', async (t) => {
+  const { run } = await create(t)
+  const job =
+    run(`lyre.on('warning', ({ text }) => { console.error(text); lyre.log('error', text) })
+    lyre.start().then(() => { lyre.log('error', 'no backup'); process.exit() })`)
+  await job.exited
+  t.equal(job.errors.match(/reached no collector/g).length, 1)
+})
+
+t.test('a run whose stop has searched for collectors does not delay the next start', async (t) => {
+  const { run } = await create(t)
+  const state = t.testdir()
+  const body = `lyre.start().then(() => { lyre.log('error', 'no backup'); lyre.stop() })`
+  await run(body, { state }).exited
+  t.notMatch(readFileSync(`${state}/lyre-log.json`, 'utf8'), 'hasEndedEarly')
 })
 
 t.test('a node that ends before it has searched does not say that a collector lacks', async (t) => {

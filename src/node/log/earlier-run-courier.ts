@@ -2,6 +2,7 @@
 // again. A visitor node does that, so that peers meet the program only when it is ready.
 // Spec: log.md 8.5.
 
+import type { LogLevel } from '../../../protocol/log/log.ts'
 import { VISITOR_HEADER } from '../../../protocol/zre/zre.ts'
 import type { LyreOptions } from '../options.ts'
 import type { WarningEvent } from '../reporting/warning-event.ts'
@@ -10,8 +11,9 @@ import type { WarningEvent } from '../reporting/warning-event.ts'
 const REPORT_MS = 2_000
 
 interface Courier {
-  start(): Promise<void>
-  stop(options: { readonly lingerMs: number }): Promise<void>
+  logLevel: LogLevel | 'off'
+  start(options: { readonly signal: AbortSignal }): Promise<void>
+  stop(options: { readonly lingerMs: number; readonly signal: AbortSignal }): Promise<void>
   on(type: 'warning', handler: (warning: WarningEvent) => void): unknown
 }
 
@@ -24,19 +26,25 @@ export async function deliverEarlierRun(
   create: (options: LyreOptions) => Courier,
   options: LyreOptions,
   warn: (warning: WarningEvent) => void,
+  signal: AbortSignal,
 ): Promise<void> {
+  let courier: Courier | undefined
   try {
-    const courier = create({
+    courier = create({
       ...options,
+      // With the name of the program, it would get messages for that.
+      name: `${options.name}/last-run`,
       headers: { ...options.headers, [VISITOR_HEADER]: 'yes' },
       log: { ...options.log, level: 'error' },
       want: [],
       awaitInterface: false,
     })
     courier.on('warning', (warning) => warning.code === 'log-unsent' && warn(warning))
-    await courier.start()
-    await courier.stop({ lingerMs: REPORT_MS })
+    await courier.start({ signal })
+    await courier.stop({ lingerMs: REPORT_MS, signal })
   } catch {
     // The records stay in the folder.
   }
+  // Otherwise it would also log the end of the process.
+  if (courier) courier.logLevel = 'off'
 }

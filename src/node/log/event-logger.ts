@@ -137,6 +137,9 @@ const STATUS_INTERVAL_MS = 30_000
 /** After a longer delay, peers may have noticed the silence. */
 const LATE_MIN_MS = 1_000
 
+/** Frameworks such as Next.js exit with 130 at SIGINT, and with 143 at SIGTERM. */
+const WANTED_EXIT_CODES: readonly number[] = [0, 130, 143]
+
 const UNSENT = 'the node has ended, and records in its log have reached no collector'
 const KEEP = 'set the option state (--state), which keeps them for the next start'
 /** From this many earlier runs in the state folder, the next start is no remedy any more. */
@@ -199,6 +202,8 @@ export class EventLogger implements NodePart<{ readonly log: LogDiagnostics }> {
   #hasImportant = false
   /** Whether records have reached no collector, and whether the node knows that none runs. */
   #unsent: { readonly lacksCollector: boolean } | undefined
+  /** Since the last start. A handler may log the warning, which leaves a further unsent record. */
+  #hasWarned = false
   /** A field keeps this handler alive, because the host holds it only weakly. */
   readonly #endHandler = (end: ProcessEnd): void => this.#handleEnd(end)
 
@@ -224,6 +229,7 @@ export class EventLogger implements NodePart<{ readonly log: LogDiagnostics }> {
     const { endpoint } = at
     this.#handleOwn(at)
     this.#endpoint = endpoint
+    this.#hasWarned = false
     this.#connect()
     const { name, stableId } = this.#options
     if (!this.#isWanted('info', 'start')) return
@@ -529,7 +535,8 @@ export class EventLogger implements NodePart<{ readonly log: LogDiagnostics }> {
     const { code } = end
     if (this.#endpoint !== undefined && !(this.#hasCrashed && code !== 0)) {
       const text = `the process has ended with exit code ${code}, without stop()`
-      this.#record(code === 0 ? 'info' : 'error', code === 0 ? 'stop' : 'crash', {
+      const isWanted = WANTED_EXIT_CODES.includes(code)
+      this.#record(isWanted ? 'info' : 'error', isWanted ? 'stop' : 'crash', {
         text,
         fields: { code },
       })
@@ -557,8 +564,9 @@ export class EventLogger implements NodePart<{ readonly log: LogDiagnostics }> {
     const runCount = this.#outlets?.waitingRunCount ?? 0
     const isMissed = this.#unsent !== undefined && this.#hasImportant
     this.#hasImportant = false
-    if (!isMissed || (isSaved && runCount < WAITING_RUNS_MAX)) return
+    if (!isMissed || this.#hasWarned || (isSaved && runCount < WAITING_RUNS_MAX)) return
 
+    this.#hasWarned = true
     const text = isSaved
       ? `${UNSENT}, nor have those of ${runCount} earlier runs in its state folder: check that lyre log --save runs, and that the program awaits start()`
       : this.#unsent?.lacksCollector

@@ -50,7 +50,9 @@ function partsOf(values: readonly unknown[]): Omit<OwnText, 'level'> {
   const others = given.filter((value) => !objects.includes(value))
   const error = others.find(isError)
 
-  const text = (others.length > 0 ? others : objects.slice(0, 1)).map(wordsOf).join(' ')
+  const [first = '', ...rest] = (others.length > 0 ? others : objects.slice(0, 1)).map(wordsOf)
+  const filled = first.replace(/%[sdif]/g, (place) => rest.shift() ?? place)
+  const text = [filled, ...rest].join(' ')
   const all = [...objects, ...(error ? [{ error }] : [])] as LogFields[]
   return { text, fields: all.length > 1 ? merged(all) : all[0] }
 }

@@ -56,6 +56,8 @@ export class LogOutlets {
   #isServing = false
   #isFinishing = false
   #isDeferred = false
+  /** Whether a next run of the same length could not deliver the records either (log.md 8.5). */
+  #isTooShort = false
 
   constructor(host: Host, options: LogSenderOptions, node: OutletsNode) {
     this.#host = host
@@ -195,6 +197,8 @@ export class LogOutlets {
   /** Sends the latest records, because there is no time to wait for collectors. */
   flush(): void {
     if (this.#startedAt === undefined || this.#isOff) return
+    // A stop has searched for collectors, while a crash may have come before the first chance.
+    this.#isTooShort = !this.#courier.isSaving && !this.#isFinishing
     this.#post(this.#courier.flush(this.sender.clock.read()))
   }
 
@@ -204,7 +208,9 @@ export class LogOutlets {
    *   them.
    */
   save(): boolean {
-    return this.#isOff || (this.#unsentRecords?.end(this.sender.clock.read()) ?? false)
+    if (this.#isOff) return true
+    const how = { isTooShort: this.#isTooShort }
+    return this.#unsentRecords?.end(this.sender.clock.read(), how) ?? false
   }
 
   async stop(lingerMs: number): Promise<void> {

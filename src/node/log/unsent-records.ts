@@ -159,9 +159,9 @@ export class UnsentRecords {
    * Saves at once, because the node stops or its process ends.
    * @returns whether the important records are safe now.
    */
-  end(instant: LogInstant): boolean {
+  end(instant: LogInstant, { isTooShort }: { readonly isTooShort: boolean }): boolean {
     this.#setTimer(NEVER)
-    const hasEndedEarly = endsEarly(this.#own, instant.at)
+    const hasEndedEarly = isTooShort && endsEarly(this.#own, instant.at)
     if (this.#isPending || hasEndedEarly) this.#saved = undefined
     const withOwn = this.#courier.hasUndelivered || urgentOf(this.#own).length > 0
     return this.#save(instant, { withOwn, isEnd: true, hasEndedEarly, canWait: false }) !== 'failed'

@@ -52,6 +52,7 @@ t.test('each habit of another logger gives a level, a text and fields', async (t
     [[error], [undefined, 'TypeError: no oven', { error }]],
   ])
     t.strictSame(Object.values(readLogArguments(level, values)), wanted)
+  t.equal(readLogArguments('info', ['%s has %d%', 'bob', 3, 'more']).text, 'bob has 3% more')
   for (const value of [circle, Object.create(null)])
     t.match(readLogArguments('info', [value]), { text: /^\{/ })
 })
