@@ -32,8 +32,7 @@ const TOOLS: Entries = {
   '@types/node': '^22.20.0',
   esbuild: '^0.28.2',
   tsx: '^4.23.16',
-  // Each dev, sim and deploy compiles, and version 7 needs a tenth of the time of 6.
-  typescript: '~7.1.2',
+  typescript: '~6.0.3',
 }
 
 /**
