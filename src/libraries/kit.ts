@@ -72,7 +72,7 @@ export { type Actor, quoted, Rights, type Signed } from '../node/devices/rights.
 export { type FindOptions, type Found, type List, listsOf } from '../node/list-queries.ts'
 export { warnOfDates } from '../node/mistakes/dates.ts'
 export { isOwnCall, Mistakes, mistakesOf } from '../node/mistakes/mistakes.ts'
-export { describeUnsent, meetChannel } from '../node/mistakes/unsent-work.ts'
+export { describeUnsent } from '../node/mistakes/unsent-work.ts'
 export { text, type ValueEvent } from '../node/reporting/events.ts'
 export { listen } from '../node/reporting/library-listeners.ts'
 export type { WarningEvent } from '../node/reporting/warning-event.ts'
@@ -93,6 +93,7 @@ export {
   validatorsOf,
 } from '../node/values/key-schemas.ts'
 export { VALUES_CHANNEL } from '../node/values/values.ts'
+export { meetChannel } from '../node/young-node-delivery.ts'
 export { awaitAnswers, doubtOf } from './await-answers.ts'
 export { ClosableEmitter } from './closable-emitter.ts'
 export { Scope } from './scope.ts'

@@ -41,7 +41,6 @@ import { EarlyShouts } from './mistakes/early-shouts.ts'
 import { Mistakes, type WithMistakes } from './mistakes/mistakes.ts'
 import { UnconfirmedWork, type Work } from './mistakes/unconfirmed-work.ts'
 import { UnreadValues } from './mistakes/unread-values.ts'
-import { deliverWork } from './mistakes/unsent-work.ts'
 import { repeat } from './periodic-loop.ts'
 import type { PublicNode } from './public-node.ts'
 import type { WithListeners } from './reporting/library-listeners.ts'
@@ -64,6 +63,7 @@ import { awaitStart, awaitSync } from './sync-waits.ts'
 import type { WithValues } from './values/hidden-subscriptions.ts'
 import { OWN_CHANGE } from './values/own-value-listeners.ts'
 import { isOfProgram, LIBRARY_PREFIX, VALUES_CHANNEL, Values } from './values/values.ts'
+import { deliverWork } from './young-node-delivery.ts'
 
 /**
  * The internals of one node. Libraries and features reach them with internalsOf(), each through its

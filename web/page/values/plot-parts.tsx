@@ -2,7 +2,7 @@
 
 import type { ComponentChildren, VNode } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
-import { load } from '../lazy-scripts.ts'
+import { importScript } from '../import-script.ts'
 import { label } from '../text-formatting.ts'
 import type { Chart, ChartData, ChartHandlers } from './chart.ts'
 
@@ -29,7 +29,8 @@ export function ChartBox(props: ChartHandlers & { readonly data: ChartData }): V
       point: (index) => handlers.current.point(index),
       select: (fromAt, toAt) => handlers.current.select(fromAt, toAt),
     }
-    load('lyre/plot.js').then(
+    // load() knows the History view, which imports this file.
+    importScript<typeof import('./chart.ts')>('lyre/plot.js').then(
       (module) => element.current && setChart(new module.Chart(element.current, latest)),
       () => setChart('failed'),
     )

@@ -132,6 +132,8 @@ t.test('of its own reading and that at the broker, a standby takes the later one
     await wake(region, { moisture: 1 })
     const [deaf, hearing] = isMissed ? [standby, first] : [first, standby]
     const garden = region.simulation.createLyre({ name: 'garden', want: [] }, { subnet: 'barn' })
+    // It warns of the bridge that it cannot reach.
+    garden.on('warning', () => {})
     garden.set('moisture', Number(expected), { keepMs: HOUR_MS })
     region.simulation.partition([[garden], [deaf.lyre]])
     await region.until(garden.start())

@@ -2,10 +2,10 @@
 // again. A visitor node does that, so that peers meet the program only when it is ready.
 // Spec: log.md 8.5.
 
-import type { LogLevel } from '../../../protocol/log/log.ts'
-import { VISITOR_HEADER } from '../../../protocol/zre/zre.ts'
-import type { LyreOptions } from '../options.ts'
-import type { WarningEvent } from '../reporting/warning-event.ts'
+import type { LogLevel } from '../../protocol/log/log.ts'
+import { VISITOR_HEADER } from '../../protocol/zre/zre.ts'
+import type { LyreOptions } from './options.ts'
+import type { WarningEvent } from './reporting/warning-event.ts'
 
 /** How long a start waits for collectors. */
 const REPORT_MS = 2_000
