@@ -22,9 +22,8 @@ const PAIRS = [
   ['a/1', 'b/2'],
 ] as const
 /** One of them suits each flag that takes a value. */
-const VALUES = '2 2048 2s 1..2 a=1 exit info n book wire refuse all show CAP_NET_RAW 8m 1G'.split(
-  ' ',
-)
+const VALUES =
+  '2 2048 2s 1..2 a=1 exit info n book wire refuse all show CAP_NET_RAW 8m 1G day a.csv'.split(' ')
 /** These take a list also on the command line. */
 const LISTS = [
   '--optional',

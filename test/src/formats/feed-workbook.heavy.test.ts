@@ -43,8 +43,9 @@ t.test('it has local dates, numbers and texts, and names each gap once', async (
     [...time, time[0], 'hall', '007'],
   ])
   t.match(said, { length: 1, 0: /lacks 1 entry of hall/ })
+  const partial = 'only 1 with a number in warmth, only 1 with a number in isOpen'
   t.strictSame(Coverage.slice(1), [
-    ['hall', 2, ...time, ...time, 47.5, ...time],
+    ['hall', 2, ...time, ...time, 47.5, ...time, partial],
     [],
     ['Gap', said[0]],
   ])
