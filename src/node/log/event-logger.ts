@@ -573,6 +573,8 @@ export class EventLogger implements NodePart<{ readonly log: LogDiagnostics }> {
         ? `${UNSENT}: run lyre log --save, or ${KEEP}`
         : `${UNSENT} in time: ${KEEP}, or await stop() with a longer lingerMs`
     this.#handlers.warn({ type: 'warning', code: 'log-unsent', text, causes: [] })
+    // The warning is a record too, which must not leave a timer behind.
+    this.#outlets?.save()
   }
 
   #recordTrace(trace: Trace): void {
