@@ -4,6 +4,7 @@ import type { ComponentChildren, VNode } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { importScript } from '../import-script.ts'
 import { label } from '../text-formatting.ts'
+import type * as chartModule from './chart.ts'
 import type { Chart, ChartData, ChartHandlers } from './chart.ts'
 
 /** How many colours the style sheet has for lines. */
@@ -30,7 +31,7 @@ export function ChartBox(props: ChartHandlers & { readonly data: ChartData }): V
       select: (fromAt, toAt) => handlers.current.select(fromAt, toAt),
     }
     // load() knows the History view, which imports this file.
-    importScript<typeof import('./chart.ts')>('lyre/plot.js').then(
+    importScript<typeof chartModule>('lyre/plot.js').then(
       (module) => element.current && setChart(new module.Chart(element.current, latest)),
       () => setChart('failed'),
     )
