@@ -19,7 +19,7 @@ import { dirname, join } from 'node:path'
 import { isRecord } from '../../../protocol/base/plain-data.ts'
 import { type LogLine, UsageError } from '../../../src/index.ts'
 import { parseSavedObject } from '../../../src/json-lines/saved-json.ts'
-import { DuplicateDetector } from './duplicate-records.ts'
+import { DuplicateDetector, type PresentNodes } from './duplicate-records.ts'
 import { syncName } from './fsync.ts'
 import { readTracks, writeTracks } from './saved-tracks.ts'
 import { type StoreCounts, type StoreHandlers, WriteFailures } from './write-failures.ts'
@@ -56,6 +56,7 @@ export class LogArchive {
   readonly #rotation: Rotation
   readonly #handlers: StoreHandlers
   readonly #writeFailures: WriteFailures
+  readonly #present: PresentNodes | undefined
   #file: File
   /** The lines that add() has saved. A failure empties it, so that they can be saved again. */
   #saved: DuplicateDetector
@@ -63,12 +64,13 @@ export class LogArchive {
   #hasSyncFailed = false
 
   /** @throws UsageError if the folder cannot be created or written. */
-  constructor(folder: string, rotation: Rotation, handlers: StoreHandlers) {
+  constructor(folder: string, rotation: Rotation, handlers: StoreHandlers, present?: PresentNodes) {
+    this.#present = present
     this.#folder = folder
     this.#rotation = rotation
     this.#handlers = handlers
     this.#writeFailures = new WriteFailures(handlers)
-    this.#saved = new DuplicateDetector(readTracks(folder))
+    this.#saved = new DuplicateDetector(present, readTracks(folder))
     try {
       makeFolder(folder)
       this.#file = begin(folder)
@@ -91,7 +93,7 @@ export class LogArchive {
     if (fresh.length === 0) return
     const { lost } = this.counts
     this.addTexts(fresh.map((line) => JSON.stringify(line)))
-    if (this.counts.lost > lost) this.#saved = new DuplicateDetector()
+    if (this.counts.lost > lost) this.#saved = new DuplicateDetector(this.#present)
   }
 
   /** Like add(), for lines that are already JSON, without a line feed. */
@@ -133,7 +135,7 @@ export class LogArchive {
       file.syncedBytes = file.bytes
     } catch (error) {
       this.#hasSyncFailed = true
-      this.#saved = new DuplicateDetector()
+      this.#saved = new DuplicateDetector(this.#present)
       this.#writeFailures.fail(0, error as Error)
     }
   }

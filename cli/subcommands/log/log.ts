@@ -166,7 +166,7 @@ async function collect(settings: LogSettings, io: ProcessIo): Promise<number> {
 
     const stores = new Stores(settings, collector, context)
     const printer = new LinePrinter(context, filterOf(settings))
-    const duplicates = new DuplicateDetector()
+    const duplicates = new DuplicateDetector(() => collector.lyre?.peers() ?? [])
 
     let batch: LogLine[] = []
     let known: ReturnType<typeof collector.diagnostics> = null

@@ -5,6 +5,7 @@
 import type { Collector, LogLine } from '../../../src/index.ts'
 import type { VisitHooks } from '../../shared/subcommand-runner.ts'
 import { LogArchive, ROTATION } from './archive.ts'
+import type { PresentNodes } from './duplicate-records.ts'
 import { LiveDatabase, type Timers } from './live-database.ts'
 import type { StoreCounts, StoreHandlers } from './write-failures.ts'
 
@@ -75,7 +76,8 @@ export class Stores {
         ageMaxMs: rotateTime ?? ROTATION.ageMaxMs,
       }
       // Write to the folder first, because the database can be filled from the folder later.
-      const store = new LogArchive(save, rotation, this.#handlersOf(save))
+      const present: PresentNodes = () => collector.lyre?.peers() ?? []
+      const store = new LogArchive(save, rotation, this.#handlersOf(save), present)
       this.#stores.unshift({ path: save, store })
     }
     this.#trustAll()

@@ -16,3 +16,14 @@ t.test('a record counts once, and as lost only if it has never arrived', async (
   for (const line of [...first, ...again]) repeats.isRepeat(line)
   t.same(repeats.countsOf(recordLine(1).node.uuid), { records: 3, lost: 1 })
 })
+
+t.test('short runs do not push out a quiet node that is still there', async (t) => {
+  const quiet = recordLine(1)
+  const job = { ...quiet.node, uuid: 'f'.repeat(32) }
+  const repeats = new DuplicateDetector(() => [quiet.node, job])
+  repeats.isRepeat(quiet)
+  for (let epoch = 1; epoch <= 10_000; epoch++)
+    repeats.isRepeat({ ...recordLine(1, { epoch }), node: job })
+
+  t.ok(new DuplicateDetector(() => [], repeats.tracks).isRepeat(quiet))
+})
