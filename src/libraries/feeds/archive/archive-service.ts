@@ -8,7 +8,7 @@ import type { Pending } from '../../../../protocol/feeds/archive-gaps.ts'
 import { ARCHIVE_SERVICE } from '../../../../protocol/feeds/archive-lines.ts'
 import { FEED_PREFIX } from '../../../../protocol/feeds/feeds.ts'
 import { awaitAnswers, codeOf, type Lyre, pause, perNode, Scope, UsageError } from '../../kit.ts'
-import type { UseOptions } from '../../services/index.ts'
+import type * as Services from '../../services/index.ts'
 import { OpenFeed } from '../feed.ts'
 import type { Feed } from '../types.ts'
 import { writerNameOf } from './entry-table.ts'
@@ -33,9 +33,17 @@ const POLL_MS = 50
 /** The archives that a node serves, by the names of their feeds. */
 const servedBy = perNode(() => new Map<string, Served>())
 
+let loading: Promise<typeof Services> | undefined
+
+/** Only the first call takes real time, for which a simulation does not wait. */
+export function loadServices(): Promise<typeof Services> {
+  loading ??= import('../../services/index.ts')
+  return loading
+}
+
 /** Serves a folder until the result closes, the node stops, or it serves that feed again. */
 export async function serveArchive(lyre: Lyre, source: Feed, folder: string): Promise<Scope> {
-  const { defineService, serve } = await import('../../services/index.ts')
+  const { defineService, serve } = await loadServices()
   const feed = source.name
   const served = servedBy(lyre)
   served.get(feed)?.scope.close()
@@ -90,7 +98,7 @@ export async function* askLogger(
   lyre: Lyre,
   feed: string,
   query: ArchiveQuery,
-  options: UseOptions,
+  options: Services.UseOptions,
 ): AsyncGenerator<ExportPart> {
   let digest: ExportDigest | undefined
   for await (const part of callLogger(lyre, feed, query, options)) {
@@ -114,12 +122,12 @@ async function* callLogger(
   lyre: Lyre,
   feed: string,
   query: ArchiveQuery,
-  { peer, signal }: UseOptions,
+  { peer, signal }: Services.UseOptions,
 ): AsyncGenerator<ExportPart> {
   const own = peer === undefined ? servedBy(lyre).get(feed) : undefined
   if (own) return yield* own.read(query)
 
-  const { CallError, defineService, findServers, use } = await import('../../services/index.ts')
+  const { CallError, defineService, findServers, use } = await loadServices()
   const service = defineService<ArchiveMethods>(ARCHIVE_SERVICE + feed)
   const servers = peer === undefined ? (await findServers(lyre, { signal })).items : []
   const loggers = servers.filter(({ services }) => services.includes(service.name))

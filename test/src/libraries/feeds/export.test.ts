@@ -1,13 +1,15 @@
 /** exportFeed() on simulated machines. */
 
 import t from 'tap'
+import { loadServices } from '../../../../src/libraries/feeds/archive/archive-service.ts'
 import { exportFeed, saveFeed } from '../../../../src/libraries/feeds/index.ts'
-// A simulation does not wait until a module is loaded.
-import '../../../../src/libraries/services/index.ts'
 import { Farm } from './farm.ts'
 
 const FIRST = '/log/00000001.ndjson'
 const DAY_MS = 86_400_000
+
+// A simulation does not wait until a module is loaded.
+await loadServices()
 
 async function begin(values, options = { serve: true }, clockMs = 0) {
   const farm = new Farm()
