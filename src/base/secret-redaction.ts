@@ -45,12 +45,14 @@ export const SECRETS_VARIABLE = 'LYRE_SECRETS'
 
 type Variable = readonly [name: string, value: string]
 
-let ownSecrets: readonly Variable[] = []
+/** A function, so that the bundle of a page, which has no such secrets, lacks hideValues(). */
+let withoutOwnSecrets = (text: string): string => text
 
 /** Lets hideSecrets() hide the secrets that this process has got from its project file. */
 export function hideOwnSecrets(variables: Readonly<Record<string, string | undefined>>): void {
   const names = variables[SECRETS_VARIABLE]?.split(',') ?? []
-  ownSecrets = names.map((name) => [name, variables[name] ?? ''])
+  const secrets = names.map((name): Variable => [name, variables[name] ?? ''])
+  withoutOwnSecrets = (text) => hideValues(text, secrets)
 }
 
 /**
@@ -77,7 +79,7 @@ export function hideSecrets(text: string, known: readonly string[] = []): string
   return known
     .reduce(
       (rest, secret) => (secret === '' ? rest : rest.replaceAll(secret, HIDDEN)),
-      hideValues(text, ownSecrets),
+      withoutOwnSecrets(text),
     )
     .replace(LABELLED, `$1${HIDDEN}`)
     .replace(WRAPPED, HIDDEN)
