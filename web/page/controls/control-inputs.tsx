@@ -1,7 +1,7 @@
 // The elements with which a user changes a value.
 
 import type { VNode } from 'preact'
-import { useEffect, useState } from 'preact/hooks'
+import { useEffect, useLayoutEffect, useState } from 'preact/hooks'
 import type { Control, ControlOption, ControlValue, NumberInput } from '../../shared/controls.ts'
 import type { ValueRow } from '../../shared/values.ts'
 import { Checkboxes } from '../fields/checkboxes.tsx'
@@ -198,7 +198,8 @@ function Entry(props: InputProps & { readonly range?: NumberInput }): VNode {
   const [typed, setTyped] = useState<string>()
   // What was sent stays in the field until the device has it, so that a typo can be corrected.
   const [sent, setSent] = useState<string>()
-  useEffect(() => {
+  // A later effect would erase what the user has typed since the new value was shown.
+  useLayoutEffect(() => {
     if (typed !== present && typed !== sent) return
     setTyped(undefined)
     setSent(undefined)
