@@ -86,8 +86,9 @@ export class Observer {
       return
     }
     if (event.type === 'warning') {
-      // The nodes shout at random moments on purpose, also while they still search for peers.
-      if (event.code === 'shout-early') return
+      // The nodes shout and stop at random moments on purpose: also while they still search for
+      // peers, and while a peer is suspended.
+      if (event.code === 'shout-early' || event.code === 'work-unsent') return
       if (this.contacts.size > 0) this.#fault(`${event.code}, and ${this.contacts.size} are here`)
       return
     }

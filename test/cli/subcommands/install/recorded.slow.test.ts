@@ -1,7 +1,7 @@
 /**
  * Installations leave the units, settings and lines that a3073eac has left. Only PYTHONUNBUFFERED,
- * MALLOC_ARENA_MAX and the ids of secrets are added. A recording that is missing is written, and
- * its test fails.
+ * MALLOC_ARENA_MAX, LYRE_SECRETS and the ids of secrets are added. A recording that is missing is
+ * written, and its test fails.
  */
 
 import * as fs from 'node:fs'
@@ -55,6 +55,7 @@ async function createSite(t: Test) {
     const seen = JSON.stringify({ code, lines, machines: roots.map(filesOf) }, undefined, 2)
       .replaceAll(top, 'TOP')
       .replaceAll(' PYTHONUNBUFFERED=1', '')
+      .replaceAll('LYRE_SECRETS=\\"PIN\\"\\n', '')
       .replaceAll(/# With one pool of memory.*?MALLOC_ARENA_MAX=1\\n/g, '')
       .replaceAll(RegExp(`\\b${env.LYRE_PORT}\\b`, 'g'), 'PORT')
       .replaceAll(/node \S+cli\/main\.js/g, 'lyre')
