@@ -78,5 +78,6 @@ if (sender !== undefined) {
     const { messages } = lyre.diagnostics()
     tell({ event: 'sent', rssMax, exits, messages })
   }
-  await lyre.stop()
+  // On a busy machine, the listeners need more than a second to confirm the last shouts.
+  await lyre.stop({ lingerMs: 60_000 })
 }
