@@ -28,7 +28,8 @@ exports.converse = async (
   const said = [text((await heard).content), text((await answered).content)]
   // An emulated processor may have no multicast, but this package must be found when it is loaded.
   const mdns = !/find|load|require|import/i.test(ada.diagnostics().mdns[0]?.lastError ?? '')
-  await Promise.all([ada.stop(), bob.stop()])
+  // On a busy emulated processor, the last confirmations can take longer than the default allows.
+  await Promise.all([ada, bob].map((lyre) => lyre.stop({ lingerMs: PATIENCE_MS })))
   return JSON.stringify({ said, mdns, error: refusal(createLyre) instanceof UsageError })
 }
 
