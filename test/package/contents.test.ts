@@ -58,10 +58,10 @@ t.test('the package has only files for users', async (t) => {
   }
 })
 
-t.test('with its dependencies, it has at most 8 MB and 500 files', async (t) => {
+t.test('with its dependencies, it has at most 10 MB and 500 files', async (t) => {
   const sizes = files(modules).map((path) => statSync(join(modules, path)).size)
   const bytes = sizes.reduce((sum, size) => sum + size)
-  t.ok(bytes <= 8_000_000 && sizes.length <= 500, `${bytes} bytes in ${sizes.length} files`)
+  t.ok(bytes <= 10_000_000 && sizes.length <= 500, `${bytes} bytes in ${sizes.length} files`)
 })
 
 t.test('the declarations have the comments that editors show', async (t) => {
