@@ -8,6 +8,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import t from 'tap'
 import { InputHistory } from '../../cli/subcommands/chat/input-history.ts'
+import { LogArchive, ROTATION } from '../../cli/subcommands/log/archive.ts'
 import { readHistory } from '../../cli/subcommands/log/history-reader.ts'
 import { runOfFile } from '../../cli/subcommands/sim/settings.ts'
 import { type Captured, readCapture } from '../../cli/subcommands/trace/capture.ts'
@@ -25,11 +26,16 @@ const fail = (message: string) => {
   throw new Error(message)
 }
 
-t.test('a folder of logs is read', async (t) => {
+async function linesIn(folder: string): Promise<LogLine[]> {
   const { signal } = new AbortController()
   const lines: LogLine[] = []
   const options = { signal, bar: new ProgressLine({ shown: false }), printError: fail }
-  for await (const some of readHistory(join(SAMPLES, 'log'), options)) lines.push(...some)
+  for await (const some of readHistory(folder, options)) lines.push(...some)
+  return lines
+}
+
+t.test('a folder of logs is read', async (t) => {
+  const lines = await linesIn(join(SAMPLES, 'log'))
   const records = lines.map((line) => (line.event === 'record' ? line : fail(line.event)))
   const events = (name: string) =>
     records.filter(({ node }) => node.name === name).map(({ record }) => record.event)
@@ -37,6 +43,19 @@ t.test('a folder of logs is read', async (t) => {
   t.same(events('ben'), [
     ...['join', 'start', 'enter', 'enter', 'join', 'enter', 'join', 'exit', 'stop'],
   ])
+})
+
+t.test('a new collector learns from the saved tracks which records its folder has', async (t) => {
+  const folder = t.testdir()
+  cpSync(join(SAMPLES, 'log-tracks'), folder, { recursive: true })
+  const lines = await linesIn(folder)
+  const last = lines.findLast((line) => line.record.text === 'the tank is low')
+  const next = { ...last, record: { ...last.record, sequence: last.record.sequence + 1 } }
+
+  const archive = new LogArchive(folder, ROTATION, { failed: t.error, recovered: () => {} })
+  archive.add([...lines, next])
+  archive.close()
+  t.same(archive.counts, { saved: 1, lost: 0 })
 })
 
 t.test('a capture is read', async (t) => {

@@ -1,4 +1,4 @@
-/** An archive that a release has written with its index is exported and continued. */
+/** Archives that releases have written are exported and continued. */
 
 import { readdirSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
@@ -8,32 +8,40 @@ import t from 'tap'
 import { exportFeed, saveFeed } from '../../../../src/libraries/feeds/index.ts'
 import { Farm, numbers } from './farm.ts'
 
-const SAMPLE = fileURLToPath(
-  new URL('../../../fixtures/samples/saved-feed-indexed', import.meta.url),
-)
+const SAMPLES = fileURLToPath(new URL('../../../fixtures/samples', import.meta.url))
 const INDEXED = '/saved/00000001.ndjson'
 const PIXELS = '0'.repeat(60_000)
 
-/** Copies a folder of the sample to a simulated disk, and unzips its gzipped files. */
+/** Copies a folder of the samples to a simulated disk, and unzips its gzipped files. */
 function unpack(part, disk, to) {
-  for (const name of readdirSync(join(SAMPLE, part), { recursive: true })) {
-    const path = join(SAMPLE, part, name)
+  for (const name of readdirSync(join(SAMPLES, part), { recursive: true })) {
+    const path = join(SAMPLES, part, name)
     if (statSync(path).isDirectory()) continue
     const bytes = name.endsWith('.gz') ? gunzipSync(readFileSync(path)) : readFileSync(path)
     disk.writeFile(`${to}/${name.replaceAll('\\', '/').replace(/\.gz$/, '')}`, bytes)
   }
 }
 
-t.test('the export is whole, and an order for another reader is no gap', async (t) => {
-  const farm = new Farm()
-  unpack('saved', farm.disk('logger'), '/saved')
+/** Removes the entries of a file, but keeps its size. */
+function blank(disk, path) {
+  disk.writeFile(path, `${' '.repeat(disk.readFile(path).length - 1)}\n`)
+}
+
+async function exportOf(t, farm, query = {}) {
   const lyre = farm.simulation.createLyre({}, { machine: 'logger' })
   const entries = []
   const exportAll = async () => {
-    const options = { folder: '/saved', onWarning: t.fail }
+    const options = { folder: '/saved', onWarning: t.fail, ...query }
     for await (const entry of exportFeed(lyre, options)) entries.push(entry)
   }
   await farm.until(exportAll())
+  return entries
+}
+
+t.test('the export is whole, and an order for another reader is no gap', async (t) => {
+  const farm = new Farm()
+  unpack('saved-feed-indexed/saved', farm.disk('logger'), '/saved')
+  const entries = await exportOf(t, farm)
 
   const frames = numbers(1, 19).map((frame) => ({ frame, pixels: PIXELS }))
   t.same(
@@ -51,10 +59,10 @@ t.test('the export is whole, and an order for another reader is no gap', async (
 t.test('a new logger learns from the index what is saved, and appends the rest', async (t) => {
   const farm = new Farm()
   const disk = farm.disk('spare')
-  unpack('saved', disk, '/saved')
-  unpack('door', farm.disk('door'), '/state')
-  // The file keeps its size but loses its entries, so only the index knows the cards 17 and 18.
-  disk.writeFile(INDEXED, `${' '.repeat(disk.readFile(INDEXED).length - 1)}\n`)
+  unpack('saved-feed-indexed/saved', disk, '/saved')
+  unpack('saved-feed-indexed/door', farm.disk('door'), '/state')
+  // Now only the index knows the cards 17 and 18.
+  blank(disk, INDEXED)
   await farm.run(60_000)
 
   const door = await farm.open('door')
@@ -68,4 +76,32 @@ t.test('a new logger learns from the index what is saved, and appends the rest',
     [{ frame: 19, pixels: PIXELS }, { card: 19 }, { card: 20 }],
   )
   t.same(logger.warnings, [])
+})
+
+t.test('a saved jump of the clock corrects the entries before it', async (t) => {
+  const farm = new Farm()
+  unpack('saved-feed-totals', farm.disk('logger'), '/saved')
+  const entries = await exportOf(t, farm)
+
+  t.same(
+    entries.map(({ value }) => value.frame),
+    numbers(1, 40),
+  )
+  t.hasStrict(entries[0], { time: 1_767_225_600_034, writtenAt: 1_767_225_600_035 })
+})
+
+t.test('a summary takes the saved totals in place of their file', async (t) => {
+  const farm = new Farm()
+  unpack('saved-feed-totals', farm.disk('logger'), '/saved')
+  blank(farm.disk('logger'), '/saved/00000002.ndjson')
+
+  t.same(await exportOf(t, farm, { every: 'day', timeZone: 'UTC' }), [
+    {
+      time: Date.UTC(2026, 0, 1),
+      until: Date.UTC(2026, 0, 2),
+      writer: 'camera',
+      count: 40,
+      fields: { frame: { count: 40, min: 1, mean: 20.5, max: 40, sum: 820 } },
+    },
+  ])
 })
