@@ -1,7 +1,9 @@
 // Converts any value of a program to a tree that JSON can hold: literals, strings, and branches
 // with more parts. It reads lazily, so a huge value costs little. It never throws, whatever the
 // getters and proxies of the program do.
-// Spec: log.md 4.4.
+// Spec: log.md 4.4 and 5.10.
+
+import { fromUtf8 } from '../base/bytes.ts'
 
 /** Limits for fields: bytes of JSON, number of values, and depth (log.md 4.3). */
 export const LOG_FIELDS_BYTES_MAX = 16_384
@@ -17,6 +19,9 @@ const ERROR_KEYS = ['name', 'message', 'stack', 'code', 'cause', 'errors', 'erro
 
 /** A value of the fields. */
 export type Part = string | number | boolean | null | Branch
+
+/** Replaces the secrets in a text. */
+export type Hide = (text: string) => string
 
 type Entry = readonly [key: string, value: unknown]
 
@@ -35,6 +40,7 @@ interface Path {
   readonly parents: readonly object[]
   /** Each object is read once, however many others refer to it. */
   readonly known: Map<object, Contents | string>
+  readonly hide: Hide | undefined
 }
 
 /** An object or a list. */
@@ -50,13 +56,26 @@ export class Branch {
 
   /** The value of one of its entries. */
   at(index: number): Part {
-    this.#parts[index] ??= partOf(this.contents.entries[index]?.[1], this.#path)
+    this.#parts[index] ??= partAt(this.contents.entries[index]?.[1], this.#path)
     return this.#parts[index]
   }
 }
 
 /** Reads a value. */
-export function partOf(value: unknown, path: Path = { parents: [], known: new Map() }): Part {
+export function partOf(value: unknown, hide?: Hide): Part {
+  return partAt(value, { parents: [], known: new Map(), hide })
+}
+
+function partAt(value: unknown, path: Path): Part {
+  const part = readPart(value, path)
+  if (path.hide === undefined || part instanceof Branch) return part
+  // A number can be a secret too, such as a PIN.
+  const text = String(part)
+  const hidden = path.hide(text)
+  return hidden === text ? part : hidden
+}
+
+function readPart(value: unknown, path: Path): Part {
   try {
     return convert(hasOwnJson(value) ? value.toJSON() : value, value, path)
   } catch (error) {
@@ -65,18 +84,18 @@ export function partOf(value: unknown, path: Path = { parents: [], known: new Ma
 }
 
 /** @param source the value before its toJSON(). */
-function convert(value: unknown, source: unknown, { parents, known }: Path): Part {
+function convert(value: unknown, source: unknown, { parents, known, hide }: Path): Part {
   if (value === undefined || value === null) return tagOf(source) === 'Date' ? String(source) : null
   if (typeof value === 'string' || typeof value === 'boolean') return value
   if (typeof value === 'number') return Number.isFinite(value) ? value : String(value)
   if (typeof value === 'function') return `[function ${value.name}]`
   if (typeof value !== 'object') return String(value)
   if (parents.includes(source as object)) return '[circular]'
-  const contents = known.get(value) ?? contentsOf(value)
+  const contents = known.get(value) ?? contentsOf(value, hide)
   known.set(value, contents)
   if (typeof contents === 'string') return contents
   if (parents.length >= FIELDS_DEPTH_MAX) return contents.summary
-  return new Branch(contents, { parents: [...parents, source as object], known })
+  return new Branch(contents, { parents: [...parents, source as object], known, hide })
 }
 
 /**
@@ -103,22 +122,22 @@ function tagOf(value: unknown): string {
   return Object.prototype.toString.call(value).slice('[object '.length, -1)
 }
 
-function contentsOf(value: object): Contents | string {
-  if (isError(value)) return contentsOfError(value)
+function contentsOf(value: object, hide: Hide | undefined): Contents | string {
+  if (isError(value)) return contentsOfError(value, hide)
   if (Array.isArray(value)) return listOf(value, value.length)
 
   switch (tagOf(value)) {
     case 'Map':
-      return contentsOfMap(value as Map<unknown, unknown>)
+      return contentsOfMap(value as Map<unknown, unknown>, hide)
     case 'Set':
       return listOf(firstOf(value as Set<unknown>), (value as Set<unknown>).size)
     case 'ArrayBuffer':
     case 'SharedArrayBuffer':
-      return describeBytes(new Uint8Array(value as ArrayBuffer))
+      return describeBytes(new Uint8Array(value as ArrayBuffer), hide)
     case 'Uint8Array':
     case 'DataView': {
       const { buffer, byteOffset, byteLength } = value as DataView
-      return describeBytes(new Uint8Array(buffer, byteOffset, byteLength))
+      return describeBytes(new Uint8Array(buffer, byteOffset, byteLength), hide)
     }
     case 'String':
     case 'Number':
@@ -130,7 +149,7 @@ function contentsOf(value: object): Contents | string {
   const keys = Object.keys(value)
   const { name = 'Object' } = Object.getPrototypeOf(value)?.constructor ?? {}
   if (keys.length > 0 || name === 'Object') {
-    return objectOf(entriesOf(value, keys), keys.length, `[${name} ${ELLIPSIS}]`)
+    return objectOf(entriesOf(value, keys), keys.length, `[${name} ${ELLIPSIS}]`, hide)
   }
 
   // An instance without public fields, such as a RegExp, may describe itself.
@@ -142,27 +161,33 @@ function contentsOf(value: object): Contents | string {
  * The fields of an error. If it has a toJSON(), that selects the extra fields, because it may hide
  * a secret.
  */
-function contentsOfError(error: Error): Contents {
+function contentsOfError(error: Error, hide: Hide | undefined): Contents {
   const own: object = Object(hasToJson(error) ? attempt(() => error.toJSON()) : error)
   const isList = Array.isArray(own) || own instanceof String
   const keys = isList ? [] : Object.keys(own).filter((key) => !ERROR_KEYS.includes(key))
   const entries = [...entriesOf(error, ERROR_KEYS), ...entriesOf(own, keys)]
   const summary = attempt(() => `${error.name}: ${error.message} ${ELLIPSIS}`) as string
-  return objectOf(entries, ERROR_KEYS.length + keys.length, summary)
+  return objectOf(entries, ERROR_KEYS.length + keys.length, hide?.(summary) ?? summary, hide)
 }
 
 /** An object if all keys are strings, or else a list of pairs. */
-function contentsOfMap(map: ReadonlyMap<unknown, unknown>): Contents {
+function contentsOfMap(map: ReadonlyMap<unknown, unknown>, hide: Hide | undefined): Contents {
   const pairs = firstOf(map)
   if (pairs.some(([key]) => typeof key !== 'string')) return listOf(pairs, map.size)
-  return objectOf(pairs as Entry[], map.size, `[Map ${ELLIPSIS}]`)
+  return objectOf(pairs as Entry[], map.size, `[Map ${ELLIPSIS}]`, hide)
 }
 
 /** Leaves out what is undefined, as JSON does. */
-function objectOf(all: readonly Entry[], count: number, summary: string): Contents {
+function objectOf(
+  all: readonly Entry[],
+  count: number,
+  summary: string,
+  hide: Hide | undefined,
+): Contents {
   const entries = all
     .filter(([, value]) => value !== undefined)
-    .map(([key, value]): Entry => {
+    .map(([given, value]): Entry => {
+      const key = hide?.(given) ?? given
       return [key.length > KEY_LENGTH_MAX ? key.slice(0, KEY_LENGTH_MAX) + ELLIPSIS : key, value]
     })
   return { isList: false, entries, count: count - all.length + entries.length, summary }
@@ -187,7 +212,12 @@ function firstOf<Item>(items: Iterable<Item>): Item[] {
   return first
 }
 
-function describeBytes(bytes: Uint8Array): string {
+function describeBytes(bytes: Uint8Array, hide: Hide | undefined): string {
+  if (hide !== undefined) {
+    // This reads beyond the bytes that are shown, because a secret may only begin in those.
+    const text = fromUtf8(bytes.subarray(0, LOG_FIELDS_BYTES_MAX))
+    if (hide(text) !== text) return `[${bytes.length} bytes with a secret]`
+  }
   const shown = [...bytes.subarray(0, HEX_BYTES_MAX)]
   const hex = shown.map((byte) => byte.toString(16).padStart(2, '0')).join('')
   return `[${bytes.length} bytes: ${hex}${bytes.length > HEX_BYTES_MAX ? ELLIPSIS : ''}]`

@@ -8,6 +8,7 @@ import {
   Branch,
   ELLIPSIS,
   FIELDS_VALUES_MAX,
+  type Hide,
   LOG_FIELDS_BYTES_MAX,
   type Part,
   partOf,
@@ -35,11 +36,17 @@ const ITEMS_MIN = 8
 /** Converts fields to JSON. It never throws, and shortens only what is too large (log.md 4.4). */
 export function jsonFor(fields: LogFields | undefined): string {
   if (fields === undefined) return ''
-  const plain = plainJsonOf(fields)
-  if (plain !== undefined) return plain
-  const part = partOf(fields)
+  return plainJsonOf(fields) ?? convertedJsonFor(fields)
+}
+
+/**
+ * jsonFor() without its fast path.
+ * @param hide gets each key and value before it is cut or escaped (log.md 5.10).
+ */
+export function convertedJsonFor(fields: LogFields, hide?: Hide): string {
+  const part = partOf(fields, hide)
   const isObject = part instanceof Branch && !part.contents.isList
-  return fit(isObject ? part : partOf({ value: fields }), BUDGET)
+  return fit(isObject ? part : partOf({ value: fields }, hide), BUDGET)
 }
 
 /**

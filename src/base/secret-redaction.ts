@@ -44,15 +44,21 @@ const VALUE_LENGTH_MIN = 6
 export const SECRETS_VARIABLE = 'LYRE_SECRETS'
 
 type Variable = readonly [name: string, value: string]
+type Hide = (text: string) => string
 
 /** A function, so that the bundle of a page, which has no such secrets, lacks hideValues(). */
-let withoutOwnSecrets = (text: string): string => text
+let withoutOwnSecrets: Hide | undefined
 
-/** Lets hideSecrets() hide the secrets that this process has got from its project file. */
+/** Lets errors and the log hide the secrets that this process has got from its project file. */
 export function hideOwnSecrets(variables: Readonly<Record<string, string | undefined>>): void {
-  const names = variables[SECRETS_VARIABLE]?.split(',') ?? []
+  const names = variables[SECRETS_VARIABLE]?.split(',').filter(Boolean) ?? []
   const secrets = names.map((name): Variable => [name, variables[name] ?? ''])
-  withoutOwnSecrets = (text) => hideValues(text, secrets)
+  withoutOwnSecrets = secrets.length > 0 ? hiderOf(secrets) : undefined
+}
+
+/** hideValues() for the secrets of this process. Undefined if it has none. */
+export function ownSecretsHider(): Hide | undefined {
+  return withoutOwnSecrets
 }
 
 /**
@@ -60,14 +66,19 @@ export function hideOwnSecrets(variables: Readonly<Record<string, string | undef
  * journal splits a PEM key.
  */
 export function hideValues(output: string, variables: readonly Variable[]): string {
-  return variables
+  return hiderOf(variables)(output)
+}
+
+function hiderOf(variables: readonly Variable[]): Hide {
+  const forms = variables
     .flatMap(([name, value]) => value.split('\n').map((line) => ({ name, line: line.trim() })))
     .flatMap(({ name, line }) =>
       [line, JSON.stringify(line).slice(1, -1)].map((form) => ({ name, form })),
     )
     .filter(({ form }) => form.length >= VALUE_LENGTH_MIN)
     .sort((one, other) => other.form.length - one.form.length)
-    .reduce((text, { name, form }) => text.replaceAll(form, () => `$${name}`), output)
+  return (output) =>
+    forms.reduce((text, { name, form }) => text.replaceAll(form, () => `$${name}`), output)
 }
 
 /**
@@ -79,7 +90,7 @@ export function hideSecrets(text: string, known: readonly string[] = []): string
   return known
     .reduce(
       (rest, secret) => (secret === '' ? rest : rest.replaceAll(secret, HIDDEN)),
-      withoutOwnSecrets(text),
+      withoutOwnSecrets?.(text) ?? text,
     )
     .replace(LABELLED, `$1${HIDDEN}`)
     .replace(WRAPPED, HIDDEN)

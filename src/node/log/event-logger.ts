@@ -25,6 +25,7 @@ import type { Membership } from '../security/membership.ts'
 import { messageOf } from './log-arguments.ts'
 import { LogOutlets, type OutletsNode } from './log-outputs.ts'
 import type { LogSenderDiagnostics } from './pub-socket-sender.ts'
+import { withoutSecrets } from './record-secrets.ts'
 import { StreamBackpressure } from './stream-backpressure.ts'
 import { Traces } from './trace-rate-limit.ts'
 
@@ -598,15 +599,20 @@ export class EventLogger implements NodePart<{ readonly log: LogDiagnostics }> {
 
   /** Call #isWanted() first if creating the text or the fields takes time. */
   #record(level: LogLevel, event: LogEventName, rest: Rest): void {
-    const { peer, group = '', text = '', fields } = rest
-    if (this.#isRecorded(level)) {
+    const channel = CHANNELS[event]
+    const isRecorded = this.#isRecorded(level)
+    const isObserved = this.#host.channels.hasSubscribers(channel)
+    if (!isRecorded && !isObserved) return
+
+    const { peer, group = '', text = '', fields } = withoutSecrets(rest)
+    if (isRecorded) {
       const number = LOG_LEVELS[level]
       const what = LOG_EVENTS[event]
       this.#hasImportant ||= level === 'error' || event === 'text'
       this.#outlets?.log({ level: number, event: what, peer, group, text, fields })
     }
-    const channel = CHANNELS[event]
-    if (!this.#host.channels.hasSubscribers(channel)) return
+
+    if (!isObserved) return
     const { uuid: node, name } = this.#options
     const whom = peer && { uuid: peer.uuid, endpoint: peer.endpoint }
     const observation: Observation = { node, name, level, event, peer: whom, group, text, fields }

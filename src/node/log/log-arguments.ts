@@ -2,8 +2,9 @@
 // console, pino and winston, so no argument is refused.
 
 import { isNonArrayObject } from '../../../protocol/base/plain-data.ts'
-import { jsonFor } from '../../../protocol/log/fields.ts'
+import { convertedJsonFor } from '../../../protocol/log/fields.ts'
 import { LOG_LEVELS, type LogFields, type LogLevel } from '../../../protocol/log/log.ts'
+import { ownSecretsHider } from '../../base/secret-redaction.ts'
 import { levelOf } from './foreign-levels.ts'
 
 /** A record of the application. */
@@ -66,9 +67,14 @@ function merged(all: readonly LogFields[]): LogFields {
   }
 }
 
+/** It hides secrets early, because a cut or a filled placeholder would leave a part of one. */
 function wordsOf(value: unknown): string {
-  if (typeof value !== 'object' || value === null || isError(value)) return messageOf(value)
-  return jsonFor({ value }).replace(/^\{"value":(.*)\}$/s, '$1')
+  const hide = ownSecretsHider()
+  if (typeof value !== 'object' || value === null || isError(value)) {
+    const text = messageOf(value)
+    return hide?.(text) ?? text
+  }
+  return convertedJsonFor({ value }, hide).replace(/^\{"value":(.*)\}$/s, '$1')
 }
 
 function isFields(value: unknown): value is LogFields | undefined {
