@@ -1,20 +1,26 @@
 // Delivers the records of a run that has ended right after its start, before the program can end
 // again. A visitor node does that, so that peers meet the program only when it is ready.
-// Spec: log.md 8.5.
+// Spec: log.md 8.5 and 8.6.
 
 import type { LogLevel } from '../../protocol/log/log.ts'
-import { VISITOR_HEADER } from '../../protocol/zre/zre.ts'
+import { type Headers, VISITOR_HEADER } from '../../protocol/zre/zre.ts'
 import type { LyreOptions } from './options.ts'
 import type { WarningEvent } from './reporting/warning-event.ts'
 
 /** How long a start waits for collectors. */
 const REPORT_MS = 2_000
+const NAME_SUFFIX = '/last-run'
 
 interface Courier {
   logLevel: LogLevel | 'off'
   start(options: { readonly signal: AbortSignal }): Promise<void>
   stop(options: { readonly lingerMs: number; readonly signal: AbortSignal }): Promise<void>
   on(type: 'warning', handler: (warning: WarningEvent) => void): unknown
+}
+
+/** Whether a peer is such a visitor. It has the stable id of its program only for collectors. */
+export function isCourier(peer: { readonly name: string; readonly headers: Headers }): boolean {
+  return peer.name.endsWith(NAME_SUFFIX) && Object.hasOwn(peer.headers, VISITOR_HEADER)
 }
 
 /**
@@ -32,9 +38,9 @@ export async function deliverEarlierRun(
   try {
     courier = create({
       ...options,
-      // With the name of the program, it would get messages for that.
-      name: `${options.name}/last-run`,
-      headers: { ...options.headers, [VISITOR_HEADER]: 'yes' },
+      // With the name or the headers of the program, it would get the program's messages.
+      name: `${options.name}${NAME_SUFFIX}`,
+      headers: { [VISITOR_HEADER]: 'yes' },
       log: { ...options.log, level: 'error' },
       want: [],
       awaitInterface: false,

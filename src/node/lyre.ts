@@ -39,7 +39,7 @@ import type { Channel } from './channels/channel.ts'
 import { type Commands, checkGroup } from './commands.ts'
 import type { Dispatcher } from './dispatcher.ts'
 import type { Driver } from './driver.ts'
-import { deliverEarlierRun } from './earlier-run-courier.ts'
+import { deliverEarlierRun, isCourier } from './earlier-run-courier.ts'
 import { LINGER_MS } from './lifecycle/shutdown.ts'
 import type { StopHook } from './lifecycle/stop-participant.ts'
 import type { FindOptions, Found, List } from './list-queries.ts'
@@ -675,7 +675,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
     const peers = this.peersByHeader(ID_HEADER, id)
     if (!this.#node.rights.trustsId(id, peers)) return undefined
     // On a tie the later peer wins, because a node on a read-only SD card cannot count its starts.
-    return peers.sort((a, b) => startsOf(a) - startsOf(b)).at(-1)
+    return peers.sort((a, b) => startsOf(a) - startsOf(b)).findLast((peer) => !isCourier(peer))
   }
 
   /** All peers in this group. The node itself need not be in it. */
