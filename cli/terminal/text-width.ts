@@ -70,7 +70,7 @@ export function breakRows(
   text: string,
   { columns, cursor }: { readonly columns: number; readonly cursor: number },
 ): Rows {
-  const starts = [0, ...rowStarts(text, { columns })]
+  const starts = [0, ...rowStarts(graphemes(text), { columns })]
   const rows = starts.map((start, index) => {
     const row = text.slice(start, starts[index + 1])
     return { text: row, width: textWidth(row) }
@@ -90,13 +90,20 @@ export function withoutStyles(text: string): string {
   return text.replaceAll(STYLE, '')
 }
 
-/** Breaks a line at words and indents the further rows. Keeps escape sequences for styles. */
+/**
+ * Breaks a line at words and indents the further rows. Keeps escape sequences for styles. A long
+ * URL is left for the terminal to wrap, which can then still open it.
+ */
 export function wrapLine(
   line: string,
   { columns, indent }: { readonly columns: number; readonly indent: number },
 ): string {
   if (line.length <= columns && ASCII.test(line)) return line
-  const starts = rowStarts(withoutStyles(line), { columns, indent })
+  const plain = withoutStyles(line)
+  // The space between a full row and a long word needs no row of its own.
+  const starts = rowStarts(unbreakablePieces(plain), { columns, indent }).filter(
+    (start, index, all) => plain.slice(all[index - 1] ?? start, start) !== ' ',
+  )
   if (starts.length === 0) return line
 
   const margin = `\n${' '.repeat(indent)}`
@@ -124,12 +131,21 @@ export function wrapLine(
   return wrapped
 }
 
+/** The characters of a text, in which a word with a URL counts as one. */
+function unbreakablePieces(text: string): Grapheme[] {
+  return [...text.matchAll(/[^ ]+| +/g)].flatMap(({ 0: word, index }) =>
+    word.includes('://')
+      ? [{ text: word, index, width: textWidth(word) }]
+      : graphemes(word).map((character) => ({ ...character, index: index + character.index })),
+  )
+}
+
 /**
  * The start index of each row after the first. Rows break at spaces and next to wide characters,
  * and inside words wider than a row.
  */
 function rowStarts(
-  text: string,
+  pieces: readonly Grapheme[],
   { columns, indent = 0 }: { readonly columns: number; readonly indent?: number },
 ): number[] {
   const starts: number[] = []
@@ -137,7 +153,7 @@ function rowStarts(
   let rowStart = 0
   /** The last place for a break, and the width of the row up to there. */
   let place = { index: 0, width: 0 }
-  for (const { text: character, index, width: own } of graphemes(text)) {
+  for (const { text: character, index, width: own } of pieces) {
     const isSpace = character === ' '
     if (isSpace || own === 2) place = { index, width }
     if (width + own > columns && index > rowStart) {

@@ -54,3 +54,14 @@ t.test('characters stay whole anywhere in a long text', async (t) => {
     t.equal(textWidth('x'.repeat(shift) + '👨‍👩‍👧🇩🇪e\u0301👍🏽'.repeat(100)), shift + 700)
   }
 })
+
+t.test('a printed URL stays one piece, unlike another long word', async (t) => {
+  const rowsOf = (line: string) => wrapLine(line, { columns: 14, indent: 2 }).split('\n  ')
+  const url = 'https://example.org/日本語?pump=1'
+  t.same(rowsOf(url), [url])
+  t.same(rowsOf(`see (${url}) for all of it`), ['see', `(${url})`, 'for all of', 'it'])
+  t.same(rowsOf(`${url} ${url}`), [url, url])
+  t.same(rowsOf(`\x1b[31mada\x1b[39m: ${url}`), ['\x1b[31mada\x1b[39m:', url])
+  t.same(rowsOf('a tcp://b c and more'), ['a tcp://b c', 'and more'])
+  t.same(rowsOf('x'.repeat(16)), ['x'.repeat(14), 'xx'])
+})
