@@ -111,8 +111,9 @@ export class Rooms {
     // Copy the line, because a substring keeps its whole parent string in memory.
     room.lines.push(structuredClone(line))
     room.length += line.text.length
+    // The unseen lines are counted from the end, so a shown line behind them is shown again.
+    if (!shown || room.unseenCount > 0) room.unseenCount++
     if (!shown) {
-      room.unseenCount++
       if (message) room.unreadCount++
       if (named) room.named = true
     }

@@ -61,3 +61,12 @@ t.test('leaving a room returns to the previous one', async (t) => {
   t.equal(rooms.current, undefined)
   t.same(rooms.list(), [])
 })
+
+t.test('an own line to another room hides none of the lines that wait there', async (t) => {
+  const rooms = startRooms('CHAT', 'OPS')
+  rooms.keep('OPS', line('greeting'), { shown: true })
+  rooms.keep('OPS', line('question'), MESSAGE)
+  rooms.keep('OPS', line('remark'), { shown: true })
+  t.equal(rooms.list()[1].unreadCount, 1)
+  t.same(rooms.enter('OPS').lines, [line('question'), line('remark')])
+})
