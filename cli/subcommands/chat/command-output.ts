@@ -36,6 +36,11 @@ export function peopleIn(lyre: Lyre, group?: string): Peer[] {
   return peers.filter((peer) => !isVisitor(peer)).sort(comparePeers)
 }
 
+/** The groups of the own node and of its peers. */
+export function knownGroups(lyre: Lyre): string[] {
+  return [...new Set([...lyre.ownGroups(), ...lyre.peerGroups()])]
+}
+
 /** The name, address and groups of the own node. */
 export function describeSelf(lyre: Lyre): string[] {
   const { interface: choice, beacon } = lyre.diagnostics()
@@ -49,9 +54,10 @@ export function describeSelf(lyre: Lyre): string[] {
 }
 
 /** `in CHAT: ada (you), bob` */
-export function describeNames({ lyre, formatter }: ChatContext, group: string): string {
+export function describeNames({ lyre, formatter, rooms }: ChatContext, group: string): string {
   const others = peopleIn(lyre, group).map((peer) => formatter.nameOf(peer))
-  return `in ${sanitize(group)}: ${listNames([`${sanitize(lyre.name)} (you)`, ...others])}`
+  const names = rooms.has(group) ? [`${sanitize(lyre.name)} (you)`, ...others] : others
+  return `in ${sanitize(group)}: ${listNames(names) || 'nobody'}`
 }
 
 /** A line for each person in a group, or in all groups. */
@@ -83,7 +89,10 @@ export function describeAway(reason: string | undefined): string {
 
 /** `topic of CHAT, set by ada: release on Friday` */
 export function describeTopic(group: string, topic: Topic | undefined): string {
-  if (topic === undefined) return `${sanitize(group)} has no topic; /topic TEXT sets one`
+  if (topic === undefined) {
+    const command = group.startsWith('#') ? `/topic ${sanitize(group)}` : '/topic'
+    return `${sanitize(group)} has no topic; ${command} TEXT sets one`
+  }
   if (topic.text === '')
     return `${sanitize(group)} has no topic: ${sanitize(topic.by)} has removed it`
   return `topic of ${sanitize(group)}, set by ${sanitize(topic.by)}: ${sanitize(topic.text)}`
@@ -95,7 +104,7 @@ export function describeTopic(group: string, topic: Topic | undefined): string {
  */
 export function describeLookalikes(lyre: Lyre, group: string): string[] {
   const fold = (name: string): string => name.replace(/^#/, '').normalize().toLowerCase()
-  return sorted([...new Set([...lyre.ownGroups(), ...lyre.peerGroups()])])
+  return sorted(knownGroups(lyre))
     .filter((other) => other !== group && fold(other) === fold(group))
     .slice(0, LOOKALIKES_MAX)
     .map((other) => {

@@ -7,7 +7,7 @@ import type { Completion } from '../../terminal/line-editor.ts'
 
 /** All commands: their arguments, and what they do. */
 export const COMMANDS = {
-  join: ['GROUP', 'join a group, or go back to its room'],
+  join: ['GROUP', 'join a group, or go back to its room; also /join #a,#b'],
   leave: ['[GROUP]', 'leave this room, or another one'],
   part: ['[GROUP]', 'the same as /leave; also /close'],
   query: ['NAME [TEXT]', 'open a private room with one person; /part closes it'],
@@ -63,6 +63,7 @@ export const HELP = [
     return `${`/${name} ${rest}`.padEnd(USAGE_WIDTH)} ${meaning}`
   }),
   `${'//TEXT'.padEnd(USAGE_WIDTH)} send a message that begins with a slash`,
+  '/topic, /names, /history, /msg and /send take a #room first: /topic #ops TEXT',
   'Commands can be shortened: /j, /w, /q. Tab completes them, names and groups.',
   'Up and Ctrl-R find what you typed before. Alt-Enter begins a new line.',
 ].join('\n')

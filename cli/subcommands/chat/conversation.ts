@@ -31,6 +31,7 @@ import {
   describeSelf,
   describeTopic,
   describeWho,
+  knownGroups,
   NO_GROUP,
   peopleIn,
 } from './command-output.ts'
@@ -52,6 +53,7 @@ import { addresseesOf, findPerson, matchPeople } from './name-lookup.ts'
 import { isPrivateRoom } from './private-rooms.ts'
 import { ReceivedFiles } from './received-files.ts'
 import { maySpeak } from './rights.ts'
+import { type RoomArgument, splitRoom, splitRoomList } from './room-argument.ts'
 import { SentFiles } from './sent-files.ts'
 import { ChatStatus } from './status.ts'
 import { Transcript } from './transcript.ts'
@@ -84,6 +86,14 @@ export interface ConversationOptions {
   /** Queues typed lines until `work` is done. */
   pause(work: Promise<void>): void
   quit(): void
+}
+
+/** The room that stores a line. */
+interface LinePlace {
+  /** For a line that waits until its room is the current one. */
+  readonly group?: string | undefined
+  /** For a line that is printed at once, such as a whisper or our own topic. */
+  readonly room?: string | undefined
 }
 
 export class Conversation {
@@ -136,7 +146,8 @@ export class Conversation {
 
     this.#status = new ChatStatus(lyre, {
       topic: (room, topic, from) => {
-        if (from === undefined || !isIgnored(from)) this.#announce(describeTopic(room, topic), room)
+        if (from === undefined) this.#announce(describeTopic(room, topic), { room })
+        else if (!isIgnored(from)) this.#announce(describeTopic(room, topic), { group: room })
       },
       away: (peer, reason) => {
         if (isIgnored(peer) || !this.#isRelevant(peer)) return
@@ -455,34 +466,35 @@ export class Conversation {
 
   #execute(name: CommandName, rest: string): void {
     const context = this.#context
+    const known = knownGroups(this.#lyre)
+    const argument = splitRoom(rest, known)
     const printAll = (lines: readonly string[]) => {
       for (const line of lines) this.notice(line)
     }
 
     const acts: Readonly<Record<CommandName, () => void>> = {
-      join: () => this.#join(this.#roomCalled(rest)),
-      leave: () => this.#leave(rest),
-      part: () => this.#leave(rest),
+      join: () => {
+        for (const room of splitRoomList(rest, known)) this.#join(this.#roomCalled(room))
+      },
+      leave: () => this.#leave(argument.room ?? rest),
+      part: () => this.#leave(argument.room ?? rest),
       query: () => this.#query(rest),
       next: () => this.#next(),
       rooms: () => printAll(describeRooms(context)),
-      names: () =>
-        this.#inRoom((room) =>
-          isPrivateRoom(room) ? this.#who('') : this.notice(describeNames(context, room)),
-        ),
+      names: () => this.#names(this.#roomOf(argument)),
       who: () => this.#who(rest),
-      topic: () => this.#inRoom((room) => this.#topic(room, rest)),
+      topic: () => this.#topic(this.#ownRoomOf(argument), argument.text),
       away: () => this.#away(rest),
       peers: () => printAll(describePeers(context, Date.now())),
-      whisper: () => this.#whispers.toName(rest),
+      whisper: () => this.#message(rest, argument),
       reply: () => this.#whispers.reply(rest),
       me: () =>
         rest === '' ? this.#refuse('type what you do: /me waves') : this.#sendLine(`/me ${rest}`),
-      send: () => this.#send(rest),
+      send: () => this.#send(rest, argument),
       get: () => this.#get(rest),
       ignore: () => this.#ignore(rest),
       nick: () => this.#nick(rest),
-      history: () => this.#showHistory(rest),
+      history: () => this.#showHistory(argument),
       transcript: () => this.#keep(unquote(rest)),
       clear: () => this.#display?.clear(),
       help: () => (this.#options.json ? this.notice(HELP) : this.#display?.print(HELP)),
@@ -492,10 +504,43 @@ export class Conversation {
     acts[name]()
   }
 
-  #inRoom(act: (group: string) => void): void {
-    const group = this.#rooms.current
-    if (group === undefined) this.#refuse(NO_GROUP)
-    else act(group)
+  /**
+   * The room that a command names, or else the current one.
+   * @throws UsageError if there is none, or if the only argument looks like a misspelt room.
+   */
+  #roomOf({ room, text }: RoomArgument): string {
+    if (room !== undefined) return room
+    if (/^#\S+$/.test(text))
+      throw new UsageError(`there is no room ${sanitize(text)}; /rooms lists them`)
+    return this.#currentRoom()
+  }
+
+  /** Like #roomOf(), for a command that only a member can use. */
+  #ownRoomOf(argument: RoomArgument): string {
+    const room = this.#roomOf(argument)
+    if (this.#rooms.has(room)) return room
+    throw new UsageError(`you are not in ${sanitize(room)}; type /join ${sanitize(room)} first`)
+  }
+
+  #currentRoom(): string {
+    const { current } = this.#rooms
+    if (current === undefined) throw new UsageError(NO_GROUP)
+    return current
+  }
+
+  /** Absent people count too, so that nothing private reaches a room that has their name. */
+  #beginsWithPerson(rest: string): boolean {
+    return (
+      matchPeople(this.#context, rest).peers.length > 0 ||
+      this.#absentPeers.gone(rest) !== undefined ||
+      this.unreached.nameIn(rest) !== undefined
+    )
+  }
+
+  #message(rest: string, argument: RoomArgument): void {
+    if (argument.room === undefined || this.#beginsWithPerson(rest)) this.#whispers.toName(rest)
+    else if (argument.text === '') this.#refuse('type the message, too: /msg #ROOM TEXT')
+    else this.#sendLine(argument.text, this.#ownRoomOf(argument))
   }
 
   #sendLine(body: string, group = this.#rooms.current): void {
@@ -618,10 +663,14 @@ export class Conversation {
     if (text !== '') this.#sendLine(text)
   }
 
+  #names(room: string): void {
+    if (isPrivateRoom(room)) this.#who('')
+    else this.notice(describeNames(this.#context, room))
+  }
+
   #who(rest: string): void {
     const room = rest === '' ? this.#rooms.current : rest
-    const groups = [...this.#lyre.ownGroups(), ...this.#lyre.peerGroups()]
-    if (room === undefined || groups.includes(room)) {
+    if (room === undefined || knownGroups(this.#lyre).includes(room)) {
       for (const line of describeWho(this.#context, room)) this.notice(line)
       return
     }
@@ -654,7 +703,12 @@ export class Conversation {
     this.#prompt()
   }
 
-  #send(rest: string): void {
+  #send(rest: string, argument: RoomArgument): void {
+    if (argument.room !== undefined && !this.#beginsWithPerson(rest) && !isPath(rest)) {
+      this.sent.toRoom(this.#ownRoomOf(argument), argument.text)
+      return
+    }
+
     // The argument is ambiguous if the name of a file begins with the name of a person.
     const { peers, text } = matchPeople(this.#context, rest)
     if (peers.length > 0 && text !== '' && isPath(rest) && isPath(text)) {
@@ -685,10 +739,9 @@ export class Conversation {
       )
     }
 
-    this.#inRoom((room) => {
-      if (isPrivateRoom(room)) this.#sendTo(this.#whispers.partnerIn(room), rest)
-      else this.sent.toRoom(room, rest)
-    })
+    const room = this.#currentRoom()
+    if (isPrivateRoom(room)) this.#sendTo(this.#whispers.partnerIn(room), rest)
+    else this.sent.toRoom(room, rest)
   }
 
   #sendTo(peer: Peer | undefined, typed: string): void {
@@ -731,9 +784,10 @@ export class Conversation {
     else this.#options.nick(name)
   }
 
-  #showHistory(rest: string): void {
-    const count = rest === '' ? HISTORY_LINES : /^\d{1,6}$/.test(rest) ? Number(rest) : 0
-    const group = this.#rooms.current
+  #showHistory(argument: RoomArgument): void {
+    const { room, text: typed } = argument
+    const count = typed === '' ? HISTORY_LINES : /^\d{1,6}$/.test(typed) ? Number(typed) : 0
+    const group = room === undefined ? this.#rooms.current : this.#ownRoomOf(argument)
     if (count === 0) {
       this.#refuse(`type a number up to ${ROOM_LINES_MAX}: /history N`)
       return
@@ -774,13 +828,7 @@ export class Conversation {
    */
   #post(
     text: string,
-    about: {
-      readonly group?: string | undefined
-      /**
-       * The private room that stores a whisper. Whispers are printed at once, whichever room is
-       * current.
-       */
-      readonly room?: string | undefined
+    about: LinePlace & {
       readonly message?: boolean
       readonly named?: boolean
       readonly at?: number
@@ -829,9 +877,9 @@ export class Conversation {
   }
 
   /** Shows a change that is not a node event, such as a new topic. */
-  #announce(line: string, group?: string): void {
+  #announce(line: string, place: LinePlace = {}): void {
     if (this.#options.json) this.notice(line)
-    else this.#post(this.#formatter.notice(line), { group })
+    else this.#post(this.#formatter.notice(line), place)
   }
 
   get #context(): ChatContext {

@@ -615,3 +615,51 @@ t.test('only the next line answers the question of /get', async (t) => {
     await t.resolves(ada.shows('YES'))
   }
 })
+
+t.test('a command acts on the #room that it names first', async (t) => {
+  const folder = t.testdir({ plan: 'x' })
+  const { type, shows, bob } = await startPair(t)
+  for (const group of ['#ops', '#theirs']) bob.lyre.join(group)
+  bob.lyre.shout('CHAT', 'ready')
+  await shows('ready')
+
+  for (const [line, answer] of [
+    ['/join #ops,#dev', 'you join #dev'],
+    ['/topic #1 is the pump', 'topic of #dev, set by ada: #1 is the pump'],
+    ['/topic #ops', '#ops has no topic; /topic #ops TEXT sets one'],
+    ['/topic #ops at five', 'topic of #ops, set by ada: at five'],
+    ['/topic #ops -', '#ops has no topic: ada has removed it'],
+    ['/topic #unknown', 'there is no room #unknown'],
+    ['/topic #theirs mine', 'you are not in #theirs'],
+    ['/topic #dev', 'topic of #dev, set by ada: #1 is the pump'],
+    ['/names #ops', 'in #ops: ada (you), bob'],
+    ['/names #theirs', 'in #theirs: bob'],
+    ['/names #unknown', 'there is no room #unknown'],
+    ['/msg #ops', 'type the message, too'],
+    ['/msg #theirs hello', 'you are not in #theirs'],
+    ['/msg #unknown hello', '#unknown is not here'],
+    ['/msg #ops hello', '[#ops] ada: hello'],
+    ['/history #ops 1', '[#ops] ada: hello'],
+    [`/send #ops ${folder}/plan`, '[#ops] * ada offers plan'],
+    ['/rooms', '#dev (here)'],
+    ['/part #ops good night', 'you leave #ops'],
+  ]) {
+    type(line)
+    await shows(answer)
+  }
+  const { group, content } = await bob.next('shout')
+  t.same([group, text(content)], ['#ops', 'hello'])
+})
+
+t.test('/msg means a person with the name of a room, also one who has left', async (t) => {
+  const { type, shows, beaconPort } = await startChat(t, { groups: ['#ops'] })
+  const person = await startChat(t, { name: '#ops', groups: ['#ops'], beaconPort })
+  await shows('#ops joins')
+  type('/msg #ops secret')
+  await person.shows('(whisper) ada: secret')
+
+  person.type('/quit')
+  await shows('#ops exits')
+  type('/msg #ops secret')
+  await t.resolves(shows('#ops left at'))
+})
