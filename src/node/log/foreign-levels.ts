@@ -19,8 +19,9 @@ const TEXT_LEVEL =
 /** The same for the format prettyPrint(). */
 const INSPECTED_LEVEL = /^\{.* level: '(\w+)'/
 const HEAD_LENGTH = 200
+/** Also matches a colour that prettyPrint() has spelled out. */
 // biome-ignore lint/suspicious/noControlCharactersInRegex: colours begin with this character.
-const COLOUR = /\x1b\[[\d;]*m/g
+const COLOUR = /(?:\x1b|\\x1B)\[[\d;]*m/g
 
 const WORDS: readonly (readonly [LogLevel, string])[] = [
   ['error', 'emergency emerg panic dpanic fatal ftl alert critical crit severe error err eror'],
@@ -82,15 +83,20 @@ export function levelKeyOf(line: Readonly<Record<string, unknown>>): string | un
  */
 export function levelOf(level: unknown): LogLevel | undefined {
   if (typeof level !== 'string' && typeof level !== 'number') return undefined
-  const word = String(level).trim().toLowerCase()
+  const word = withoutColours(String(level)).trim().toLowerCase()
   if (!/^\d+(\.\d+)?$/.test(word)) return levelOfName(word)
   const number = Number(word)
   return levelOfName(SYSLOG[number] ?? '') ?? NUMBERS.find(([from]) => number >= from)?.[1]
 }
 
+/** winston's colorize() colours the level, or the whole line. */
+export function withoutColours(text: string): string {
+  return text.includes('[') ? text.replace(COLOUR, '') : text
+}
+
 /** The level at the beginning of a line that is not JSON. */
 export function levelOfText(line: string): LogLevel | undefined {
-  const head = line.slice(0, HEAD_LENGTH).replace(COLOUR, '')
+  const head = withoutColours(line.slice(0, HEAD_LENGTH))
   return levelOf((TEXT_LEVEL.exec(head) ?? INSPECTED_LEVEL.exec(head))?.[1])
 }
 

@@ -7,6 +7,11 @@ import { LOG_LEVELS, type LogFields, type LogLevel } from '../../../protocol/log
 import { ownSecretsHider } from '../../base/secret-redaction.ts'
 import { levelOf } from './foreign-levels.ts'
 
+/** The placeholders of strings and numbers. */
+const WORD_PLACE = /%[sdif]/g
+const OTHER_PLACE = /%[joOc%]/
+const CONSOLE_PLACE = /%[sdifjoOc%]/g
+
 /** A record of the application. */
 export interface OwnText {
   /** Undefined if the program has given no known level. */
@@ -30,7 +35,7 @@ export function readLogArguments(given: unknown, values: readonly unknown[]): Ow
   }
   const isWord = typeof given === 'string' && values.length > 0 && /^\w+$/.test(given)
   if (level) return { level, ...partsOf(values) }
-  return { level, ...partsOf(isWord ? [...values, { level: given }] : [given, ...values]) }
+  return { level, ...(isWord ? partsOf(values, { level: given }) : partsOf([given, ...values])) }
 }
 
 /**
@@ -44,27 +49,107 @@ export function messageOf(error: unknown): string {
   }
 }
 
-/** Objects become fields, and all else the text. Without any text, the objects are shown there. */
-function partsOf(values: readonly unknown[]): Omit<OwnText, 'level'> {
+/**
+ * Objects become fields, and all else the text. Without any text, the first object is shown there.
+ * If that would lose or misplace an argument, the text has all of them.
+ * @param added fields that are no argument.
+ */
+function partsOf(values: readonly unknown[], ...added: LogFields[]): Omit<OwnText, 'level'> {
   const given = values.filter((value, index) => index === 0 || value !== undefined)
-  const objects = given.filter((value) => isFields(value) && value !== undefined && !isError(value))
-  const others = given.filter((value) => !objects.includes(value))
+  const objects = given.filter(becomesFields)
+  const others = given.filter((value) => !becomesFields(value))
   const error = others.find(isError)
+  const { fields, lost } = merge([...objects, ...added, ...(error ? [{ error }] : [])])
 
-  const [first = '', ...rest] = (others.length > 0 ? others : objects.slice(0, 1)).map(wordsOf)
-  const filled = first.replace(/%[sdif]/g, (place) => rest.shift() ?? place)
-  const text = [filled, ...rest].join(' ')
-  const all = [...objects, ...(error ? [{ error }] : [])] as LogFields[]
-  return { text, fields: all.length > 1 ? merged(all) : all[0] }
+  const shown = others.length > 0 ? others : objects.slice(0, 1)
+  const [first = '', ...rest] = shown.map(wordsOf)
+  const losesObject = objects.some((object) => lost.includes(object) && !shown.includes(object))
+  if (losesObject || losesUndefined(values, shown) || misplaces(first, values, shown)) {
+    return { text: consoleTextOf(values), fields }
+  }
+
+  const filled = first.replace(WORD_PLACE, (place) => rest.shift() ?? place)
+  return { text: [filled, ...rest].join(' '), fields }
 }
 
-function merged(all: readonly LogFields[]): LogFields {
+/** @returns the fields, and the objects whose content they lack. */
+function merge(all: readonly LogFields[]): {
+  readonly fields: LogFields | undefined
+  readonly lost: readonly LogFields[]
+} {
+  if (all.length <= 1) return { fields: all[0], lost: [] }
   try {
-    return Object.assign({}, ...all)
+    const fields: LogFields = Object.assign({}, ...all)
+    return { fields, lost: all.filter((object) => !contains(fields, object)) }
   } catch {
     // A getter has thrown. The conversion of fields copes with that.
-    return { values: all }
+    return { fields: { values: all }, lost: [] }
   }
+}
+
+/** A later object can replace a key, and the content of a Date or a Map is not in its keys. */
+function contains(fields: LogFields, object: LogFields): boolean {
+  if ('toJSON' in fields) return [wordsOf(fields), '{}'].includes(wordsOf(object))
+  const keys = Object.keys(object).filter((key) => object[key] !== undefined)
+  const isPlain = Object.getPrototypeOf(object) === Object.prototype
+  if (isPlain && keys.every((key) => fields[key] === object[key])) return true
+  return wordsOf(object) === wordsOf(Object.fromEntries(keys.map((key) => [key, fields[key]])))
+}
+
+/** After one text and its fields, `undefined` is only an optional argument that was left out. */
+function losesUndefined(values: readonly unknown[], shown: readonly unknown[]): boolean {
+  const index = values.indexOf(undefined, 1)
+  if (index < 0) return false
+  return shown.length > 1 || values.slice(index).some((value) => value !== undefined)
+}
+
+/** Whether `shown` would fill a placeholder in `first` with another argument than console does. */
+function misplaces(first: string, values: readonly unknown[], shown: readonly unknown[]): boolean {
+  if (shown.length <= 1 || !first.includes('%')) return false
+  const [format, ...rest] = shown
+  const isFormat = typeof format === 'string'
+  // Nearly all calls are of this kind, and need no search.
+  if (isFormat && shown.length === values.length && !OTHER_PLACE.test(first)) return false
+
+  const following = values.slice(values.indexOf(format) + 1)
+  const places = isFormat ? offsetsOf(CONSOLE_PLACE, first) : []
+  return offsetsOf(WORD_PLACE, first)
+    .slice(0, rest.length)
+    .some((offset, index) => !Object.is(rest[index], following[places.indexOf(offset)]))
+}
+
+/** The offsets of the placeholders that take an argument. */
+function offsetsOf(place: RegExp, text: string): number[] {
+  const offsets: number[] = []
+  for (let match = place.exec(text); match !== null; match = place.exec(text)) {
+    if (match[0] !== '%%') offsets.push(match.index)
+  }
+  return offsets
+}
+
+/** All arguments in their order. As in pino, objects may stand before the text. */
+function consoleTextOf(values: readonly unknown[]): string {
+  const words = values.map(unquotedWordsOf)
+  const formatIndex = values.findIndex((value) => !becomesFields(value))
+  if (typeof values[formatIndex] !== 'string') return words.join(' ')
+
+  const [format = '', ...rest] = words.slice(formatIndex)
+  // Unlike console, keep the argument of `%c`, because that also occurs in URLs.
+  const styles: string[] = []
+  const filled = format.replace(CONSOLE_PLACE, (place) => {
+    if (place === '%%') return '%'
+    const word = rest.shift()
+    if (word === undefined || place !== '%c') return word ?? place
+    styles.push(word)
+    return ''
+  })
+  return [...words.slice(0, formatIndex), filled, ...styles, ...rest].join(' ')
+}
+
+/** JSON puts a Date or a URL in quotes, and console does not. */
+function unquotedWordsOf(value: unknown): string {
+  const words = wordsOf(value)
+  return becomesFields(value) && words.startsWith('"') ? JSON.parse(words) : words
 }
 
 /** It hides secrets early, because a cut or a filled placeholder would leave a part of one. */
@@ -75,6 +160,10 @@ function wordsOf(value: unknown): string {
     return hide?.(text) ?? text
   }
   return convertedJsonFor({ value }, hide).replace(/^\{"value":(.*)\}$/s, '$1')
+}
+
+function becomesFields(value: unknown): value is LogFields {
+  return isNonArrayObject(value) && !isError(value)
 }
 
 function isFields(value: unknown): value is LogFields | undefined {

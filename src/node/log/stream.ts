@@ -16,6 +16,7 @@ import {
   levelOf,
   levelOfText,
   recordedLevelOf,
+  withoutColours,
 } from './foreign-levels.ts'
 import { JsonMembers } from './partial-json-parser.ts'
 import { StreamBackpressure } from './stream-backpressure.ts'
@@ -184,7 +185,7 @@ function recordOf(line: Line, messageKey: string | undefined, fallback?: LogLeve
   const { text } = line
   const whole = line.members === undefined ? recordOfJson(text, messageKey) : undefined
   if (whole !== undefined) return whole
-  const { json, parts } = line.members ?? membersOf(text, messageKey)
+  const { json, parts } = line.members ?? membersOf(withoutColours(text), messageKey)
   const isLong = line.members !== undefined || text.length > LINE_CHARS_MAX
   const shortened = isLong && json !== undefined ? recordOfJson(json, messageKey) : undefined
   if (shortened !== undefined) return shortened
