@@ -34,6 +34,8 @@ const NODES_MAX = 50_000
 const OPEN_RUNS = 4_096
 /** How many peers are remembered per node, to detect flapping. */
 const PEERS_MAX = 4_096
+/** Ends the name of the visitor that delivers the records of a crashed run (log.md 8.6). */
+const VISITOR_SUFFIX = '/last-run'
 
 /**
  * The flags of `lyre log stats`. It has no filter for events or groups, because filtered records
@@ -63,7 +65,7 @@ export function stats(settings: StatsSettings, io: ProcessIo, path: string): Pro
       warn,
       signal,
     })) {
-      for (const line of lines) {
+      for (const line of lines.flatMap(withoutVisitor)) {
         const id = idOf(line.node)
         // Read the stable id before filtering, because a record that is filtered out may still
         // contain it.
@@ -98,6 +100,17 @@ export function stats(settings: StatsSettings, io: ProcessIo, path: string): Pro
     print(reportOf(all.toSorted((one, other) => compareTexts(one.name, other.name))))
     return failures.code()
   })
+}
+
+/**
+ * The start of `NAME/last-run` is no restart of its program. Its records belong to the program,
+ * because they are the only trace of a crash during the visit.
+ */
+function withoutVisitor(line: LogLine): LogLine | [] {
+  const { node } = line
+  if (node.stableId === undefined || !node.name.endsWith(VISITOR_SUFFIX)) return line
+  if (line.event === 'restart') return []
+  return { ...line, node: { ...node, name: node.name.slice(0, -VISITOR_SUFFIX.length) } }
 }
 
 /** Merges older runs to free memory, because a cron job may add a run each minute. */

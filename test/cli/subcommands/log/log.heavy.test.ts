@@ -387,6 +387,26 @@ t.test('log stats counts saved gaps as lost, and each number once', async (t) =>
   t.match(JSON.parse(text).nodes, [{ records: 2, lost: 33 }])
 })
 
+t.test('log stats neither takes the name of NAME/last-run nor counts its start', async (t) => {
+  const nodeOf = (run: number, name: string): LogLine['node'] => {
+    return { uuid: String(run).repeat(32), stableId: PEER.uuid, name, address: '127.0.0.1' }
+  }
+  const visitor = nodeOf(3, 'valve/last-run')
+  const lines: LogLine[] = [
+    recordLine(1, {}, { node: nodeOf(1, 'valve') }),
+    recordLine(2, {}, { node: nodeOf(2, 'valve') }),
+    { event: 'restart', time: EPOCH + 3, node: visitor, epoch: EPOCH },
+  ]
+  const statsOf = async (all: readonly LogLine[]): Promise<unknown> => {
+    const { text } = await lyre(['log', 'stats', fileOf(t, all), '--json'])
+    return JSON.parse(text).nodes.map(({ name, records, restarts }) => [name, records, restarts])
+  }
+  t.same(await statsOf(lines), [['valve', 2, 1]])
+
+  const crash = recordLine(4, { level: 'error', event: 'crash' }, { node: visitor })
+  t.same(await statsOf([...lines, crash]), [['valve', 3, 1]], 'a crash during the visit counts')
+})
+
 t.test('records that only the clock of the collector excludes are counted', async (t) => {
   const behindMs = 3 * 86_400_000
   const file = fileOf(t, [
