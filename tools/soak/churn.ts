@@ -387,15 +387,25 @@ class Run {
         else this.#fault(fault)
       }
     }
+    for (const [observer, peer] of lines.flatMap((line) => line.unconfirming)) {
+      // A pause of the own process also uses up the time of a stop.
+      if ([peer, processOf(peer), processOf(observer)].some((name) => this.#disturbed.has(name)))
+        count(counts, 'work-unsent')
+      else this.#fault(`${observer}: work-unsent names ${peer}, and nothing had happened to it`)
+    }
     return counts
   }
 
   /** An exit needs a reason: a fault of one of the two nodes, or of their processes. */
   #unexplained(observer: string, peer: string, cause: string): string | undefined {
-    const names = [observer, peer].flatMap((name) => [name, name.split('/')[0] ?? ''])
+    const names = [observer, peer].flatMap((name) => [name, processOf(name)])
     if (names.some((name) => this.#disturbed.has(name))) return undefined
     return `${observer}: exit of ${peer}, cause ${cause}, and nothing had happened to either`
   }
+}
+
+function processOf(node: string): string {
+  return node.split('/')[0] ?? ''
 }
 
 function count(counts: Record<string, number>, key: string): void {

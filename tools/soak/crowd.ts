@@ -73,6 +73,8 @@ const baseDescriptors = descriptors()
 const stopped = new Set<string>()
 /** Dropped peers since the last report. */
 const forgotten: [observer: string, uuid: string][] = []
+/** The peers that `work-unsent` has named since the last report. */
+const unconfirming: [observer: string, peer: string][] = []
 const seats: Seat[] = Array.from({ length: told.count }, (_, index) => seatOf(index))
 const input = createInterface({ input: process.stdin })
 let goal: Goal | undefined
@@ -123,6 +125,8 @@ function stop(seat: Seat, options: { readonly lingerMs?: number } = {}): void {
   seat.turn = seat.turn.then(async () => {
     stopped.add(seat.lyre.name)
     await seat.lyre.stop(options)
+    for (const peer of seat.observer.unconfirming) unconfirming.push([seat.lyre.name, peer])
+    seat.observer.unconfirming.clear()
     const { peers, connections } = seat.lyre.diagnostics()
     if (peers.length > 0 || connections > 0) {
       const left = `${peers.length} peers and ${connections} connections`
@@ -258,7 +262,7 @@ function report(): object {
     observer.counts.clear()
     observer.exits.clear()
   }
-  return { counts, exits, forgotten: forgotten.splice(0) }
+  return { counts, exits, forgotten: forgotten.splice(0), unconfirming: unconfirming.splice(0) }
 }
 
 function measure(): void {

@@ -71,6 +71,12 @@ t.test('a run without a fault passes', async (t) => {
   t.same(faultsOf(ENTER, shout(1, 'BASS'), shout(7, 'BASS')), [])
 })
 
+t.test('work-unsent is a fault unless it names a peer, which the run then judges', async (t) => {
+  const warning = (text) => ({ type: 'warning', code: 'work-unsent', text, causes: [] })
+  t.same(faultsOf(ENTER, warning(`no confirmation from ${BOB.name}, so`)), [])
+  t.same(faultsOf(ENTER, warning('it is lost')), ['work-unsent names no peer: it is lost'])
+})
+
 t.test('events in an impossible order are found', async (t) => {
   const evasive: LyreEvent = { type: 'evasive', peer: BOB }
   t.match(faultsOf(JOIN), [/join of bob, expected events only between enter and exit/])

@@ -54,6 +54,8 @@ export class Observer {
   readonly counts = new Map<string, number>()
   /** Exits so far as `NAME CAUSE`, except those of our own stop. */
   readonly exits = new Map<string, number>()
+  /** The peers that `work-unsent` has named. Only a disturbed one may be among them. */
+  readonly unconfirming = new Set<string>()
   readonly #lyre: Pick<Lyre, 'shout' | 'whisper'>
   readonly #fault: (text: string) => void
   /**
@@ -86,10 +88,7 @@ export class Observer {
       return
     }
     if (event.type === 'warning') {
-      // The nodes shout and stop at random moments on purpose: also while they still search for
-      // peers, and while a peer is suspended.
-      if (event.code === 'shout-early' || event.code === 'work-unsent') return
-      if (this.contacts.size > 0) this.#fault(`${event.code}, and ${this.contacts.size} are here`)
+      this.#warn(event)
       return
     }
     const { type, peer } = event
@@ -103,6 +102,20 @@ export class Observer {
     if (contact === undefined) return
     if (contact.name !== peer.name) this.#fault(`${contact.name} became ${peer.name}`)
     this.#during(event, contact)
+  }
+
+  #warn({ code, text }: Extract<LyreEvent, { type: 'warning' }>): void {
+    // The nodes shout at random moments on purpose, also while they still search for peers.
+    if (code === 'shout-early') return
+    if (code !== 'work-unsent') {
+      if (this.contacts.size > 0) this.#fault(`${code}, and ${this.contacts.size} are here`)
+      return
+    }
+
+    const words = text.split(/,? /)
+    const named = [...this.contacts.values()].filter(({ name }) => words.includes(name))
+    if (named.length === 0) this.#fault(`${code} names no peer: ${text}`)
+    for (const { name } of named) this.unconfirming.add(name)
   }
 
   /** Sends the next whisper to a peer. It counts if it was queued. */
