@@ -350,6 +350,7 @@ export function enter(state: PeerMachineState, peer: PeerRecord): void {
   state.probes.withdraw(peer)
   state.evictionCandidates.handleEntered(peer)
   state.presentCount++
+  state.hasMetPeer = true
   peer.handleEntered(state.now)
 
   state.effects.push({ type: 'enter', peer: peer.view() })

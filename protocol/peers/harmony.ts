@@ -175,11 +175,12 @@ export class Harmony {
 
   /**
    * Asks peers to confirm the messages that were sent with a `work` (harmony.md 6.8).
+   * @param ignored a work of markWork() that does not count.
    * @returns a function that lists the present peers that have not, each with its last `work`.
    */
-  watchWork(): () => { readonly name: string; readonly work: object }[] {
+  watchWork(ignored?: object): () => { readonly name: string; readonly work: object }[] {
     const watches = [...this.#state.peers.values()]
-      .map((peer) => ({ peer, workLeft: peer.mailbox.watchWork() }))
+      .map((peer) => ({ peer, workLeft: peer.mailbox.watchWork(ignored) }))
       .filter(({ peer, workLeft }) => peer.present && workLeft())
     for (const { peer } of watches) askRead(this.#state, peer)
     return () =>
@@ -187,6 +188,33 @@ export class Harmony {
         const work = workLeft()
         return work && peer.present ? { name: peer.name, work } : []
       })
+  }
+
+  /**
+   * Like watchWork(), for a process that exits: lists the work that has not left it.
+   * @param isFlushed whether all that was written to a connection can arrive without the process.
+   */
+  unsentWork(
+    isFlushed: (connection: ConnectionId) => boolean,
+    ignored?: object,
+  ): { readonly name: string; readonly work: object }[] {
+    return [...this.#state.peers.values()].flatMap(({ name, present, outbound, mailbox }) => {
+      const hasLeft = outbound !== undefined && isFlushed(outbound)
+      const work = hasLeft ? mailbox.waitingWork(ignored) : mailbox.watchWork(ignored)()
+      return work && present ? { name, work } : []
+    })
+  }
+
+  /**
+   * Queues a GOODBYE for each Lyre peer, because the process exits without stop() (harmony.md 6.9).
+   * The caller writes all mailboxes at once.
+   * @param callees peers that would drop an unread message at a GOODBYE.
+   */
+  sayGoodbye(callees: ReadonlySet<Uuid>): void {
+    for (const { uuid, isUp, named, mailbox } of this.#state.peers.values()) {
+      const wouldDrop = !named || (callees.has(uuid) && mailbox.unconfirmed > 0)
+      if (isUp && !wouldDrop) mailbox.push({ type: 'goodbye', bytes: 0, holders: 0 })
+    }
   }
 
   /** Follows the last message to the peer `uuid`, or else to the members of `group`. */
@@ -578,6 +606,18 @@ export class Harmony {
   isSearching(now: number): boolean {
     const { clock, sweepAt, discoveryProgress } = this.#state
     return clock.peek(now, sweepAt) < discoveryProgress.endAt
+  }
+
+  /** Like isSearching(), but false once a Sync has searched for the members of this group. */
+  isSearchingFor(group: string, now: number): boolean {
+    const { discoveryProgress } = this.#state
+    const search = discoveryProgress.lastFor('') ?? discoveryProgress.lastFor(group)
+    return search === undefined && this.isSearching(now)
+  }
+
+  /** Whether any peer has entered since the last stop. */
+  get hasMetPeer(): boolean {
+    return this.#state.hasMetPeer
   }
 
   /** Whether a discovered node has not entered yet. */

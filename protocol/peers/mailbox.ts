@@ -84,6 +84,13 @@ export interface Mark {
   readonly contents: number
 }
 
+/** A message that a stop has to deliver. */
+interface MarkedWork {
+  readonly work: object | undefined
+  /** The count of the application's messages up to this one. */
+  readonly contents: number
+}
+
 /** A written ZRE PING: its number in the epoch, and the position just after it. */
 interface WrittenPing {
   readonly number: number
@@ -208,6 +215,8 @@ export class Mailbox {
   #work: object | undefined = undefined
   /** The count of the application's messages up to that one. */
   #workContents = 0
+  /** The other work that markWork() has replaced last. */
+  #formerWork: MarkedWork | undefined = undefined
   /** How many messages were written before this epoch. */
   #epochStart = 0
   /** By group, the index at which the search for its oldest message continues. */
@@ -251,15 +260,29 @@ export class Mailbox {
 
   /** The last message is one that a stop has to deliver. */
   markWork(work: object): void {
+    if (work !== this.#work) this.#formerWork = this.#lastWork()
     this.#work = work
     this.#workContents = this.#writtenContents + this.#contents
   }
 
-  /** @returns a function that gives the last work so far, until the peer has confirmed it. */
-  watchWork(): () => object | undefined {
-    const work = this.#work
-    const goal = this.#workContents
-    return () => (this.#known.contents < Math.min(goal, this.contentCount) ? work : undefined)
+  /**
+   * @param ignored a work of markWork() that does not count.
+   * @returns a function that gives the last work so far, until the peer has confirmed it.
+   */
+  watchWork(ignored?: object): () => object | undefined {
+    const { work, contents } = this.#lastWork(ignored)
+    return () => (this.#known.contents < Math.min(contents, this.contentCount) ? work : undefined)
+  }
+
+  /** The last work, if it still waits here. */
+  waitingWork(ignored?: object): object | undefined {
+    const { work, contents } = this.#lastWork(ignored)
+    return this.#writtenContents < Math.min(contents, this.contentCount) ? work : undefined
+  }
+
+  #lastWork(ignored?: object): MarkedWork {
+    if (this.#work === ignored && this.#formerWork !== undefined) return this.#formerWork
+    return { work: this.#work, contents: this.#workContents }
   }
 
   /** @returns a function that says whether the last message of the application still waits. */

@@ -92,6 +92,8 @@ export class PeerMachineState {
   headers: Headers
   /** How many peers are present. */
   presentCount = 0
+  /** Whether any peer has entered since the last stop. */
+  hasMetPeer = false
   /** How many peers were found as seeds. */
   seedCount = 0
 
@@ -191,6 +193,7 @@ export class PeerMachineState {
     ]) {
       part.clear()
     }
+    this.hasMetPeer = false
     this.peers.clear()
     this.endings.clear()
     this.missing.clear()

@@ -191,6 +191,11 @@ export class Caller {
     return this.#calls.size
   }
 
+  /** The calls that have not ended. */
+  get openCalls(): Iterable<OutgoingCall> {
+    return this.#calls.values()
+  }
+
   /** The application may call a service at any time, so the clocks of its servers stay current. */
   expect(service: string, timeoutMs: number, now: number): void {
     if (timeoutMs >= (this.#expected.get(service) ?? Number.POSITIVE_INFINITY)) return

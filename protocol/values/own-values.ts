@@ -99,11 +99,23 @@ export class OwnValues {
   }
 
   /** Whether the next take() for a peer has a key that `counts`. */
-  hasPending(uuid: Uuid, counts: (key: string) => boolean): boolean {
+  hasPending(uuid: Uuid, counts: (key: string, keepMs: number) => boolean): boolean {
     const reader = this.#readers.get(uuid)
-    for (const key of reader?.isNew ? this.#values.keys() : (reader?.changed ?? []))
-      if (counts(key) && this.#visible(uuid, key) !== undefined) return true
+    for (const key of reader?.isNew ? this.#values.keys() : (reader?.changed ?? [])) {
+      const value = this.#visible(uuid, key)
+      if (value !== undefined && counts(key, value.keepMs)) return true
+    }
     return false
+  }
+
+  /** Whether a present peer has been sent a value of this key. */
+  isShared(key: string): boolean {
+    return [...this.#readers.values()].some(({ held }) => held.has(key))
+  }
+
+  /** Whether a peer wants the value of this key, and has been sent none. */
+  isOwed(uuid: Uuid, key: string): boolean {
+    return this.#visible(uuid, key) !== undefined && !this.#readers.get(uuid)?.held.has(key)
   }
 
   /** Whether a peer has unsent changes. */

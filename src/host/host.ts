@@ -76,7 +76,15 @@ export interface Host {
 /** Either an uncaught exception, which usually ends the process, or the exit of the process. */
 export type ProcessEnd =
   | { readonly type: 'exception'; readonly error: unknown }
-  | { readonly type: 'exit'; readonly code: number }
+  | {
+      readonly type: 'exit'
+      readonly code: number
+      /**
+       * Calls back with the final code when the program's own handlers of the exit have run. It
+       * does not call back after an uncaught exception.
+       */
+      readonly afterHandlers?: (callback: (code: number) => void) => void
+    }
 
 /** A host whose optional `disk` and clock methods are all present, as in Lyre's own hosts. */
 export interface CompleteHost extends Host {

@@ -32,6 +32,7 @@ export { describeAbsence, nameOfNode } from '../base/peer-names.ts'
 export { ResettableTimer } from '../base/resettable-timer.ts'
 export { hideSecrets } from '../base/secret-redaction.ts'
 export { SerialQueue } from '../base/serial-queue.ts'
+export { isSignalCode } from '../base/signalled-stop.ts'
 export { formatSize } from '../base/sizes.ts'
 export { sorted } from '../base/sort-order.ts'
 export {
@@ -61,7 +62,15 @@ export {
   noteWork,
 } from '../base/work-observer.ts'
 export { LyreError, NetworkError, TimeoutError, UsageError } from '../errors.ts'
-export type { Disk, DiskFile, DiskFlags, DiskStats, Host, Storage } from '../host/host.ts'
+export type {
+  Disk,
+  DiskFile,
+  DiskFlags,
+  DiskStats,
+  Host,
+  ProcessEnd,
+  Storage,
+} from '../host/host.ts'
 export { saveFile } from '../host/saving/save-file.ts'
 export type { Channel, ChannelMessage } from '../node/channels/channel.ts'
 export { peerChannelsOf } from '../node/channels/peer-channels.ts'
@@ -69,10 +78,15 @@ export type { SlowPeers } from '../node/channels/slow-peers.ts'
 export { describerOf } from '../node/descriptions/describer.ts'
 export { type DescriptionWatch, watchDescriptions } from '../node/descriptions/description-watch.ts'
 export { type Actor, quoted, Rights, type Signed } from '../node/devices/rights.ts'
+export type { DeliveryLimits, Exit } from '../node/lifecycle/stop-participant.ts'
 export { type FindOptions, type Found, type List, listsOf } from '../node/list-queries.ts'
 export { warnOfDates } from '../node/mistakes/dates.ts'
 export { isOwnCall, Mistakes, mistakesOf } from '../node/mistakes/mistakes.ts'
-export { describeUnsent } from '../node/mistakes/unsent-work.ts'
+export {
+  describeEarlyStop,
+  describeExit,
+  describeUnconfirmed,
+} from '../node/mistakes/unsent-work.ts'
 export { text, type ValueEvent } from '../node/reporting/events.ts'
 export { listen } from '../node/reporting/library-listeners.ts'
 export type { WarningEvent } from '../node/reporting/warning-event.ts'

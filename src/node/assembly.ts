@@ -14,7 +14,6 @@ import type { SocketNode, WithSocketNode } from '../base/socket-node.ts'
 import type { WithTick } from '../base/tick-loops.ts'
 import { warnOfUnknownOptions } from '../base/unknown-options.ts'
 import { checkTimeout, Waiters } from '../base/waiters.ts'
-import { listNames } from '../base/wording.ts'
 import { noteRead } from '../base/work-observer.ts'
 import type { Host } from '../host/host.ts'
 import { Channels } from './channels/channels.ts'
@@ -31,7 +30,6 @@ import { Rights } from './devices/rights.ts'
 import { Dispatcher } from './dispatcher.ts'
 import { Driver } from './driver.ts'
 import type { Shutdown, WithShutdown } from './lifecycle/shutdown.ts'
-import type { DeliveryLimits } from './lifecycle/stop-participant.ts'
 import type { WithLists } from './list-queries.ts'
 import { Lists } from './list-queries.ts'
 import type { WithLogExchange } from './log/log-channel.ts'
@@ -39,7 +37,7 @@ import { LogExchange } from './log/log-channel.ts'
 import { ChangedBuffers } from './mistakes/changed-buffers.ts'
 import { EarlyShouts } from './mistakes/early-shouts.ts'
 import { Mistakes, type WithMistakes } from './mistakes/mistakes.ts'
-import { UnconfirmedWork, type Work } from './mistakes/unconfirmed-work.ts'
+import { UnconfirmedWork } from './mistakes/unconfirmed-work.ts'
 import { UnreadValues } from './mistakes/unread-values.ts'
 import { repeat } from './periodic-loop.ts'
 import type { PublicNode } from './public-node.ts'
@@ -62,8 +60,8 @@ import { VolatileFolders } from './status/volatile-folders.ts'
 import { awaitStart, awaitSync } from './sync-waits.ts'
 import type { WithValues } from './values/hidden-subscriptions.ts'
 import { OWN_CHANGE } from './values/own-value-listeners.ts'
-import { isOfProgram, LIBRARY_PREFIX, VALUES_CHANNEL, Values } from './values/values.ts'
-import { deliverWork } from './young-node-delivery.ts'
+import { ValueDelivery, type WithValueDelivery } from './values/value-delivery.ts'
+import { LIBRARY_PREFIX, Values } from './values/values.ts'
 
 /**
  * The internals of one node. Libraries and features reach them with internalsOf(), each through its
@@ -84,6 +82,7 @@ export class NodeAssembly
     WithShutdown,
     WithSocketNode,
     WithTick,
+    WithValueDelivery,
     WithValues
 {
   readonly host: Host
@@ -114,8 +113,7 @@ export class NodeAssembly
   readonly changedBuffers: ChangedBuffers
   readonly earlyShouts: EarlyShouts
   readonly unconfirmedWork: UnconfirmedWork
-  /** Undefined until the program has set a value. */
-  valueWork: Work | undefined
+  readonly valueDelivery: ValueDelivery
   /** Undefined for a node without a state folder. */
   deliverEarlierRun: ((signal: AbortSignal) => Promise<void>) | undefined
   readonly metricSources = new Set<MetricSource>()
@@ -223,7 +221,8 @@ export class NodeAssembly
     })
     this.shutdown = this.driver.shutdown
     this.shutdown.join(this.earlyShouts)
-    this.shutdown.join({ deliver: (limits) => this.#deliverValues(limits) })
+    this.valueDelivery = new ValueDelivery(lyre, this)
+    this.shutdown.join(this.valueDelivery)
     this.unconfirmedWork = new UnconfirmedWork(this)
     this.shutdown.join(this.unconfirmedWork)
     this.commands = new Commands(this)
@@ -269,7 +268,7 @@ export class NodeAssembly
       rights: this.rights,
       self: this.#lyre,
       channel: (name) => this.#lyre.channel(name),
-      markWork: (uuid) => this.valueWork && this.harmony.markWork(uuid, this.valueWork),
+      markWork: (uuid, isKept) => this.valueDelivery.handleSent(uuid, isKept),
       join: (group) => this.commands.join(group),
       leave: (group) => this.commands.leave(group),
       peerGroups: () => this.harmony.peerGroups(),
@@ -371,30 +370,13 @@ export class NodeAssembly
         this.earlyShouts.poll()
       },
       changedBuffers: this.changedBuffers,
+      mistakes: this.mistakes,
       deliverEarlierRun: async (signal) => this.deliverEarlierRun?.(signal),
       problemsChanged: (changes) => {
         this.statusReporter.handleChange()
         for (const change of changes) events.emitToHandlers(change)
       },
     })
-  }
-
-  /** A young node does not know its peers yet, and a new peer opens the channel a moment later. */
-  #deliverValues(limits: DeliveryLimits): Promise<void> | undefined {
-    const { valueWork, channels, values } = this
-    const isYoung = this.harmony.isSearching(this.host.clock.now())
-    if (valueWork === undefined || !(isYoung || channels?.awaitsOpening(VALUES_CHANNEL)))
-      return undefined
-
-    const keys = values
-      ?.own()
-      .map(({ key }) => key)
-      .filter(isOfProgram)
-    if (!keys?.length) return undefined
-    const what = `the value of ${listNames(keys)}`
-    const { site } = valueWork
-    const hasMetPeer = (): boolean => values?.hasMetPeer === true
-    return deliverWork(this.#lyre, { channel: VALUES_CHANNEL, what, site, hasMetPeer }, limits)
   }
 
   #createLogExchange(): LogExchange {

@@ -15,13 +15,16 @@ import type { NodeClock } from '../base/node-clock.ts'
 import { SerialQueue } from '../base/serial-queue.ts'
 import type { Waiters } from '../base/waiters.ts'
 import { UsageError } from '../errors.ts'
+import type { ProcessEnd } from '../host/host.ts'
 import { type AddressState, AddressWatcher } from './address-watcher.ts'
 import type { NodeContext } from './context.ts'
 import type { ConnectionChange, PeerChange } from './lifecycle/node-part.ts'
+import { endAtExit } from './lifecycle/process-exit.ts'
 import { type Linger, Shutdown, type Work } from './lifecycle/shutdown.ts'
 import type { EventLogger } from './log/event-logger.ts'
 import type { LogExchange } from './log/log-channel.ts'
 import type { ChangedBuffers } from './mistakes/changed-buffers.ts'
+import type { Mistakes } from './mistakes/mistakes.ts'
 import { NodeParts } from './node-parts.ts'
 import { NodeTimer } from './node-timer.ts'
 import type { LyreEvent } from './reporting/events.ts'
@@ -58,6 +61,7 @@ export interface DriverHandlers {
   /** The node has checked its timeouts. It does so at least once a second while it has peers. */
   readonly checked: () => void
   readonly changedBuffers: ChangedBuffers
+  readonly mistakes: Mistakes
   /** Lets collectors get the records of the last run. It never rejects. */
   readonly deliverEarlierRun: (signal: AbortSignal) => Promise<void>
 }
@@ -79,6 +83,10 @@ export class Driver {
   readonly #checked: () => void
   readonly #changedBuffers: ChangedBuffers
   readonly #parts: NodeParts
+  /** A field keeps this handler alive, because the host holds it only weakly. */
+  readonly #endHandler: (end: ProcessEnd) => void
+  /** Whether the process exits, so that no later turn can write a message. */
+  #isExiting = false
   #session: Session | undefined
   #phase: Diagnostics['state'] = 'stopped'
   /** The last call of start(). Undefined if it has failed, or if stop() was called after it. */
@@ -141,6 +149,9 @@ export class Driver {
       finishLog: () => this.#parts.log.finish(),
       warn: (text) => this.#warn({ type: 'warning', code: 'stop-hook-failed', text, causes: [] }),
     })
+
+    this.#endHandler = (end) => this.#handleEnd(end, handlers.mistakes)
+    node.host.watchEnd?.(this.#endHandler)
   }
 
   /**
@@ -368,6 +379,17 @@ export class Driver {
     this.#emit({ type: 'stop' })
   }
 
+  /** The log also hears of the end of a node that does not run, so that it can save its records. */
+  #handleEnd(end: ProcessEnd, mistakes: Mistakes): void {
+    this.#parts.log.handleEnd(end)
+    if (end.type !== 'exit' || this.state === 'stopped') return
+
+    this.#isExiting = true
+    const { harmony } = this.#node
+    const mesh = this.#session?.mesh
+    endAtExit({ harmony, shutdown: this.shutdown, mistakes, mesh, stops: this.#endings }, end)
+  }
+
   // Carrying out what Harmony decides.
 
   /** Carries out what Harmony has decided, and sets the timer. */
@@ -400,7 +422,8 @@ export class Driver {
         this.#emit(this.#node.settings.copy ? copied(effect) : effect)
         break
       case 'write':
-        mesh?.write(effect.connection)
+        if (this.#isExiting) mesh?.flush()
+        else mesh?.write(effect.connection)
         break
       case 'measure':
       case 'hold':

@@ -108,6 +108,11 @@ export class Lists {
     this.#node.setMember(idleGroupOf(groupOfChannel(channel)), isIdle)
   }
 
+  /** Whether the search has ended, and each member of a channel has opened it. */
+  isSettled(channel: string): boolean {
+    return this.#node.stateOf(channel) === 'settled'
+  }
+
   /** Waits for the complete list. */
   async find<Item>(list: List<Item>, options: FindOptions): Promise<Found<Item>> {
     checkObject('options', options)

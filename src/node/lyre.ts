@@ -359,7 +359,10 @@ export class Lyre extends EventEmitter<LyreEvents> {
         const canonical = canonicalEndpoint(endpoint)
         if (canonical !== undefined) sibling.#commands.dial(uuid, canonical)
       },
-      stop: (linger) => sibling.stop(linger),
+      stop: (linger) => {
+        sibling.#driver.shutdown.isSignalled = this.#driver.shutdown.isSignalled
+        return sibling.stop(linger)
+      },
     }
 
     sibling.#driver.shutdown.awaitsRequests = options.via === undefined
@@ -519,7 +522,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
     warnOfUnknownOptions(this, 'set()', options, { group: true, keepMs: true, ageMs: true })
     const dates: Path[] | undefined = typeof value === 'object' ? [] : undefined
     if (typeof key === 'string' && isOfProgram(key)) {
-      this.#node.valueWork ??= this.#node.unconfirmedWork.workOf(this.set, 'its last value')
+      this.#node.valueDelivery.handleSet(this.set)
       this.#noteIfLate()
     }
     this.#node.openValues().set(key, value, options, dates)

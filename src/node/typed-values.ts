@@ -3,6 +3,7 @@
 import type { Path } from '../../protocol/base/plain-data.ts'
 import type { PeerValue } from '../../protocol/values/peer-values.ts'
 import { decodeValue, encodeValueOrThrow } from '../../protocol/values/values.ts'
+import { internalsOf } from '../base/internals.ts'
 import { jsonSchemaOf } from '../base/json-schema.ts'
 import { warnOfMqttPattern } from '../base/unknown-options.ts'
 import { UsageError } from '../errors.ts'
@@ -26,6 +27,7 @@ import {
   type PatternOf,
   type PatternsAt,
 } from './values/key-schemas.ts'
+import type { WithValueDelivery } from './values/value-delivery.ts'
 import type { ValueOptions } from './values/values.ts'
 
 /** A peer's value that passed its validator. Checking `key` narrows the type of `value`. */
@@ -114,6 +116,7 @@ class NodeValues extends ValidatedValues {
     if (value === undefined) this.#validators.checkKey(key)
     else
       warnOfDates(this.#lyre, `the value of ${key}`, dates, this.#validators.check(key, received))
+    internalsOf<WithValueDelivery>(this.#lyre)?.valueDelivery.handleSet(this.set)
     // The node knows no validator, and would warn of each Date.
     this.#lyre.set(key, dates.length > 0 ? received : value, options)
     if (this.#isWriter) return

@@ -5,27 +5,56 @@ import type { ProcessEnd } from '../host.ts'
 
 type Callback = (end: ProcessEnd) => void
 
-const callbacks = new Set<WeakRef<Callback>>()
-const collected = new FinalizationRegistry<WeakRef<Callback>>((gone) => callbacks.delete(gone))
-let isListening = false
+interface EndingProcess {
+  /** Shared by all copies of Lyre, such as those that a development server loads at each edit. */
+  [CALLBACKS]?: Set<WeakRef<Callback>>
+  /** The last step of process.exit(). Node.js keeps it for packages that wrap it. */
+  reallyExit?: (code: number) => unknown
+}
+
+const CALLBACKS = Symbol.for('lyre.endCallbacks')
+const collected = new FinalizationRegistry<WeakRef<Callback>>((gone) => callbacks().delete(gone))
 
 /** See `Host.watchEnd()`. */
 export function watchEnd(callback: Callback): void {
   const reference = new WeakRef(callback)
-  callbacks.add(reference)
+  callbacks().add(reference)
   collected.register(callback, reference)
-  if (isListening) return
-  isListening = true
-  process.on('uncaughtExceptionMonitor', (error) => notify({ type: 'exception', error }))
-  process.on('exit', (code) => notify({ type: 'exit', code }))
+}
+
+/** The first call adds the listeners of the process. */
+function callbacks(): Set<WeakRef<Callback>> {
+  const own = process as EndingProcess
+  if (own[CALLBACKS] === undefined) {
+    own[CALLBACKS] = new Set()
+    process.on('uncaughtExceptionMonitor', (error) => notify({ type: 'exception', error }))
+    process.on('exit', handleExit)
+  }
+  return own[CALLBACKS]
+}
+
+/** No listener can make sure that it is the last one, so the last steps wrap reallyExit(). */
+function handleExit(code: number): void {
+  const lastSteps: ((code: number) => void)[] = []
+  notify({ type: 'exit', code, afterHandlers: (step) => lastSteps.push(step) })
+
+  const own = process as EndingProcess
+  const { reallyExit } = own
+  if (reallyExit === undefined || lastSteps.length === 0) return
+  own.reallyExit = (finalCode) => {
+    for (const step of lastSteps.splice(0)) ignoreError(() => step(Number(finalCode)))
+    return reallyExit.call(own, finalCode)
+  }
 }
 
 function notify(end: ProcessEnd): void {
-  for (const reference of [...callbacks]) {
-    try {
-      reference.deref()?.(end)
-    } catch {
-      // Ignore a callback's error, because it would hide the error that is ending the process.
-    }
+  for (const reference of [...callbacks()]) ignoreError(() => reference.deref()?.(end))
+}
+
+function ignoreError(step: () => void): void {
+  try {
+    step()
+  } catch {
+    // It would hide the error that is ending the process, or change the exit code.
   }
 }

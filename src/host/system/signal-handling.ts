@@ -1,6 +1,7 @@
 // Runs a node as the main part of a process: signals stop the node, and its warnings go to standard
 // error.
 
+import { noteSignal } from '../../base/signalled-stop.ts'
 import { LyreError } from '../../errors.ts'
 
 /** What a process needs of its node. */
@@ -81,6 +82,7 @@ export async function startAsProgram(
     // Without a handler, the next signal ends the process at once, also if a disk hangs.
     setTimeout(unlisten, REPEAT_MS).unref()
     endQuietly(own)
+    noteSignal(node)
     // The timer fires only if something else keeps the process alive, such as an interval of the
     // program.
     stopped = node.stop().finally(() => setTimeout(exit, exitMs).unref())

@@ -17,9 +17,14 @@ import {
   type CallSite,
   type Channel,
   captureSite,
-  describeUnsent,
+  type DeliveryLimits,
+  describeEarlyStop,
+  describeExit,
+  describeUnconfirmed,
+  isSignalCode,
   type Lyre,
   Mistakes,
+  type ProcessEnd,
   perNode,
   Scope,
   type SlowPeers,
@@ -88,8 +93,11 @@ export class DocumentChannel {
   readonly #channel: Channel
   readonly #traffic = new Map<Uuid, Traffic>()
   readonly #slowPeers: SlowPeers
-  /** Undefined after close(). */
+  readonly #site: CallSite
+  /** A field keeps this handler alive, because the host holds it only weakly. */
+  readonly #endHandler = (end: ProcessEnd): void => this.#handleEnd(end)
   #hasMetPeer: boolean
+  /** Undefined after close(). */
   #handlers: DocumentChannelHandlers | undefined
   #partsBytes = 0
 
@@ -130,10 +138,11 @@ export class DocumentChannel {
     })
     channel.on('message', ({ peer, content }) => this.#read(peer, content))
 
-    const site = captureSite()
-    scope.beforeStop(async ({ signal, timeoutMs }) => {
+    this.#site = captureSite()
+    lyre.host.watchEnd?.(this.#endHandler)
+    scope.beforeStop(async ({ signal, timeoutMs, isSignalled = false }) => {
       if (timeoutMs > 0 && lyre.isSearching() && this.#handlers?.hasContent())
-        await this.#meetPeers(site, signal, timeoutMs * MEETING_SHARE)
+        await this.#meetPeers({ signal, timeoutMs: timeoutMs * MEETING_SHARE, isSignalled })
       await this.#handlers?.stopping?.(signal)
       await this.sent()
     })
@@ -221,18 +230,36 @@ export class DocumentChannel {
 
   /**
    * Lets a young node find its peers before it stops. The adapters are bundles of their own, so
-   * they cannot reach the internals of the node, as deliverWork() does.
+   * they cannot reach the internals of the node, as meetChannel() does.
    */
-  async #meetPeers(site: CallSite, signal: AbortSignal, timeoutMs: number): Promise<void> {
+  async #meetPeers({ signal, timeoutMs, isSignalled }: DeliveryLimits): Promise<void> {
     const { lyre } = this.#scope
     const { name } = this.#channel
     const met = await lyre
       .synced({ group: groupOfChannel(name), signal, timeoutMs })
       .catch(() => undefined)
-    const node = { name: lyre.name, hasMetPeer: this.#hasMetPeer }
-    const text = met && describeUnsent(`the document ${name}`, met, node)
-    if (text)
-      new Mistakes(lyre, (error) => lyre.host.surface(error)).warn('work-unsent', text, site)
+    if (met === undefined) return
+
+    // Peers still list the former run of a program that has crashed.
+    const lacking = met.missing.map((peer) => peer.name).filter((other) => other !== lyre.name)
+    const what = `the document ${name}`
+    if (lacking.length > 0) this.#warnOfLoss(describeUnconfirmed(what, lacking))
+    else if (!met.isComplete && !this.#hasMetPeer && !isSignalled) {
+      this.#warnOfLoss(describeEarlyStop(what))
+    }
+  }
+
+  #handleEnd(end: ProcessEnd): void {
+    const { lyre } = this.#scope
+    if (end.type !== 'exit' || lyre.state !== 'started' || !this.#handlers?.hasContent()) return
+    const isEarly = !this.#hasMetPeer && lyre.isSearching() && !isSignalCode(end.code)
+    const isQueued = [...this.#traffic.values()].some(({ outbox }) => outbox.length > 0)
+    if (isEarly || isQueued) this.#warnOfLoss(describeExit([`the document ${this.#channel.name}`]))
+  }
+
+  #warnOfLoss(text: string): void {
+    const { lyre } = this.#scope
+    new Mistakes(lyre, (error) => lyre.host.surface(error)).warn('work-unsent', text, this.#site)
   }
 
   #write(uuid: Uuid, traffic: Traffic): void {

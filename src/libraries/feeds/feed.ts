@@ -104,7 +104,10 @@ export class OpenFeed extends ClosableEmitter<FeedEvents> implements Feed {
     scope.addMetrics(() => base.reports.samples(this.status()))
     base.reports.isPinned = () => base.store.isPinned
     base.reports.describeFull = () => this.#backlogWatch.describeFull()
-    scope.joinStop({ finishWork: () => this.#finishReading() })
+    scope.joinStop({
+      finishWork: () => this.#finishReading(),
+      exit: ({ isSignalled }) => isSignalled || this.#warnIfUnfetched(),
+    })
     // Ignore a failure here, because close() or the node's stop hook reports it.
     scope.own(() => this.#end().catch(() => {}))
   }
@@ -352,12 +355,16 @@ export class OpenFeed extends ClosableEmitter<FeedEvents> implements Feed {
     return this.#ending
   }
 
+  #warnIfUnfetched(): void {
+    const site = this.#firstAppendSite
+    if (site && this.#confirmations.isUnfetched()) this.#context.reports.handleUnfetched(site)
+  }
+
   async #shutDown(): Promise<void> {
-    const { scope, store, peerStates, reports } = this.#context
+    const { scope, store, peerStates } = this.#context
     try {
       await this.#file.close()
-      const site = this.#firstAppendSite
-      if (site && this.#confirmations.isUnfetched()) reports.handleUnfetched(site)
+      this.#warnIfUnfetched()
       this.#router.logServer.announce(undefined, true)
       scope.close()
       await peerStates.save()

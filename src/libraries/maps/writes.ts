@@ -6,7 +6,7 @@ import { NEVER } from '../../../protocol/base/time.ts'
 import { type Entry, headOf } from '../../../protocol/maps/entry.ts'
 import type { Change, Excess } from '../../../protocol/maps/pending-writes.ts'
 import type { Replica } from '../../../protocol/maps/replica.ts'
-import { noteDone, UsageError } from '../kit.ts'
+import { type CallSite, captureSite, type Exit, noteDone, UsageError } from '../kit.ts'
 import type { MapConfirmations } from './confirmations.ts'
 import type { MapContext } from './context.ts'
 import { MapError } from './errors.ts'
@@ -39,6 +39,10 @@ export class Writes {
   /** The keys whose last write has lost a conflict that no error has reported yet. */
   readonly #lost = new Set<string>()
   #isRetrying = false
+  /** How many calls of write() have not ended. */
+  #openCount = 0
+  /** The line of the first one. */
+  #site: CallSite | undefined
 
   constructor(context: MapContext, parts: WriteParts) {
     const { file, driver, replica } = parts
@@ -57,9 +61,20 @@ export class Writes {
    * @param contentOf called after the entries of all earlier writes were created.
    */
   async write(key: string, contentOf: () => Content): Promise<void> {
-    await this.#batches.add(() => this.#createPending(key, contentOf))
+    this.#site ??= captureSite()
+    this.#openCount++
+    try {
+      await this.#batches.add(() => this.#createPending(key, contentOf))
+    } finally {
+      this.#openCount--
+    }
     if (this.saver === undefined && this.#lost.delete(key)) throw this.#conflictError([key])
     noteDone('entries')
+  }
+
+  handleExit({ unsent }: Exit): void {
+    if (this.#site === undefined || this.#openCount === 0) return
+    unsent.push({ what: `an entry of the map ${this.#context.name}`, site: this.#site })
   }
 
   handleConflict(lost: Entry): void {

@@ -23,7 +23,6 @@ import {
   type Lyre,
   listsOf,
   type MetricSource,
-  meetChannel,
   perNode,
   type ResettableTimer,
   Scope,
@@ -36,6 +35,7 @@ import { CallRights } from './call-rights.ts'
 import { FinishingCalls } from './finishing-calls.ts'
 import { Runner } from './handler-runner.ts'
 import { JsonGuard } from './json-guard.ts'
+import { LastCalls } from './last-calls.ts'
 import { ServiceDiscoveryWait } from './service-discovery-wait.ts'
 
 /**
@@ -66,6 +66,7 @@ export class Hub {
   readonly runner: Runner
   readonly rights: CallRights
   readonly discoveryWait: ServiceDiscoveryWait
+  readonly lastCalls: LastCalls
   readonly meter = new CallMeter()
   /** How many bytes of one stream may wait for the application. */
   readonly streamBytesMax: number
@@ -153,15 +154,15 @@ export class Hub {
       this.#arm()
     })
 
+    this.lastCalls = new LastCalls(lyre, this.#caller)
     scope.joinStop({
       finishWork: () => this.#finishing.handleStopCall(this.runner.currentCall()),
       finishRequests: () => {
         const peers = this.#channel.peers().map(({ uuid }) => uuid)
         return this.#finishing.wait(this.#callee.beginStop(peers))
       },
-      // A call without an answer is rejected at the stop, so it needs no warning.
-      deliver: (limits) =>
-        this.#caller.openCount > 0 ? meetChannel(lyre, CALLS_CHANNEL, limits) : undefined,
+      deliver: (limits) => this.lastCalls.deliver(limits),
+      exit: (exit) => this.lastCalls.exit(exit),
     })
     scope.on(lyre, 'stop', () => {
       this.#caller.handleStop()

@@ -9,6 +9,7 @@ import { beginAttempt, type CallSite, Scope } from '../kit.ts'
 import { Call } from './call.ts'
 import type { Hub } from './call-hub.ts'
 import { CallError, errorOf, withOrigin } from './errors.ts'
+import type { OpenCallToAll } from './last-calls.ts'
 import type { CallTarget } from './remote-proxy.ts'
 import { ValueStream } from './value-stream.ts'
 
@@ -20,14 +21,14 @@ export interface Reply<Value> {
 }
 
 /** Calls the known servers at once, and the others as they announce themselves. */
-export class CallToAll {
+export class CallToAll implements OpenCallToAll {
   readonly replies = new ValueStream<Reply<unknown>>(() => this.#cancel())
   readonly #hub: Hub
   readonly #target: CallTarget
   readonly #args: readonly unknown[]
   readonly #site: CallSite
   readonly #calls = new Set<Call>()
-  readonly #called = new Set<Uuid>()
+  readonly #called = new Map<Uuid, { readonly name: string; readonly call: Call }>()
   /** Set while more servers may turn up. */
   #search: Scope | undefined
   /** Whether to wait beyond `findMs` for a first server, until all nodes have answered. */
@@ -52,9 +53,39 @@ export class CallToAll {
     this.#target = target
     this.#args = args
     this.#site = site
+    hub.lastCalls.toAll.add(this)
     const { service } = target
     if (hub.discoveryWait.isCurrent(service) && hub.serversOf(service).length > 0) this.#callNew()
     else this.#beginSearch()
+  }
+
+  get request(): CallTarget {
+    return this.#target
+  }
+
+  get site(): CallSite {
+    return this.#site
+  }
+
+  get isAttended(): boolean {
+    return this.replies.isRead || this.#target.signal?.aborted === true
+  }
+
+  get hasServer(): boolean {
+    return this.#called.size > 0
+  }
+
+  unreached(missing: Synced['missing']): string[] {
+    const isMissing = (uuid: Uuid): boolean => missing.some((peer) => peer.uuid === uuid)
+    const called = [...this.#called]
+      .filter(([uuid, { call }]) => !call.isAnswered && (!call.isSent || isMissing(uuid)))
+      .map(([, server]) => server)
+    return [...called, ...missing.filter((peer) => this.#mayServe(peer))].map(({ name }) => name)
+  }
+
+  /** Whether a node that has not been called may be a server. */
+  #mayServe({ uuid }: Peer): boolean {
+    return !this.#called.has(uuid) && !this.#hub.discoveryWait.hasHeard(uuid, this.#target.service)
   }
 
   #beginSearch(): void {
@@ -66,6 +97,7 @@ export class CallToAll {
     this.#search = scope
     scope.own(() => {
       this.#search = undefined
+      this.#forgetIfDelivered()
       // Report the abort only if no call is running, because each running call reports it itself.
       if (signal?.aborted && this.#calls.size === 0) this.replies.fail(signal.reason)
     })
@@ -127,7 +159,7 @@ export class CallToAll {
       this.#hub,
       { ...this.#target, uuid: peer.uuid },
       {
-        begin: () => {},
+        begin: () => this.#forgetIfDelivered(),
         offer: (wanted) => replies.offer(wanted),
         push: (value, taken) => replies.push({ peer, value }, taken),
         end,
@@ -138,7 +170,7 @@ export class CallToAll {
     )
 
     this.#calls.add(call)
-    this.#called.add(peer.uuid)
+    this.#called.set(peer.uuid, { name: peer.name, call })
     return call
   }
 
@@ -153,8 +185,7 @@ export class CallToAll {
     const { discoveryWait } = this.#hub
     const request = this.#target
     for (const peer of missing) {
-      if (this.#called.has(peer.uuid) || discoveryWait.hasHeard(peer.uuid, request.service))
-        continue
+      if (!this.#mayServe(peer)) continue
       const error = new CallError(
         'unreachable',
         `${peer.name} did not answer, and may serve it`,
@@ -165,7 +196,15 @@ export class CallToAll {
     if (!isComplete && missing.length === 0) discoveryWait.warnOfUnfinishedSearch(request.service)
   }
 
+  /** A stream that no loop reads never ends, and must not stay in the node's memory. */
+  #forgetIfDelivered(): void {
+    if (this.#search !== undefined) return
+    for (const { isAnswered } of this.#calls) if (!isAnswered) return
+    this.#hub.lastCalls.toAll.delete(this)
+  }
+
   #endIfDone(): void {
+    this.#forgetIfDelivered()
     if (this.#calls.size === 0 && this.#search === undefined) this.replies.end()
   }
 
@@ -187,6 +226,7 @@ export class CallToAll {
   }
 
   #cancel(): void {
+    this.#hub.lastCalls.toAll.delete(this)
     this.#search?.close()
     for (const call of this.#calls) call.cancel()
   }

@@ -31,6 +31,8 @@ import { validate } from './service.ts'
 
 /** A call of the application, from its arguments to its answer. */
 export class Call implements CallReceiver {
+  /** Whether a server has taken it and answered, even with an error. */
+  isAnswered = false
   readonly #hub: Hub
   readonly #target: CallTarget
   readonly #sink: AnswerSink
@@ -68,6 +70,15 @@ export class Call implements CallReceiver {
     this.#attempt = beginAttempt(site, target)
   }
 
+  get site(): CallSite {
+    return this.#site
+  }
+
+  /** Whether it has gone to a server, and has not ended. */
+  get isSent(): boolean {
+    return this.#call !== undefined && this.#call.places.length > 0
+  }
+
   start(args: readonly unknown[]): void {
     if (!this.#listen()) return
     try {
@@ -93,6 +104,7 @@ export class Call implements CallReceiver {
   }
 
   handleAnswer(message: CalleeMessage, uuid: Uuid): void {
+    this.isAnswered = true
     this.#peer ??= this.#hub.peer(uuid)
     if (this.#sample !== undefined) this.#checkArguments()
     switch (message.type) {
@@ -113,6 +125,7 @@ export class Call implements CallReceiver {
   }
 
   handleFailure(failure: CallFailure): void {
+    this.isAnswered ||= failure.type === 'error'
     const { name } = this.#target
     const uuid = ('uuid' in failure ? failure.uuid : undefined) ?? this.#target.uuid
     if (uuid !== undefined) this.#peer = this.#hub.peer(uuid)

@@ -21,10 +21,16 @@ export class ValueStream<Value> implements AsyncIterableIterator<Value> {
   }>()
   readonly #offers = new Queue<() => void>()
   #end: { readonly error?: unknown } | undefined
+  #isRead = false
 
   /** @param left called if the loop is left before the end. */
   constructor(left: () => void) {
     this.#left = left
+  }
+
+  /** Whether a loop has begun. */
+  get isRead(): boolean {
+    return this.#isRead
   }
 
   push(value: Value, taken?: () => void): void {
@@ -52,6 +58,7 @@ export class ValueStream<Value> implements AsyncIterableIterator<Value> {
   }
 
   next(): Promise<IteratorResult<Value>> {
+    this.#isRead = true
     return new Promise((resolve, reject) => {
       this.#readers.push({ resolve, reject })
       this.#settle()

@@ -3,7 +3,7 @@
 import type { Harmony } from '../../../protocol/peers/harmony.ts'
 import { internalsOf } from '../../base/internals.ts'
 import type { Waiters, WaitLimits } from '../../base/waiters.ts'
-import type { StopHook, StopParticipant } from './stop-participant.ts'
+import type { Exit, StopHook, StopParticipant } from './stop-participant.ts'
 
 /** How long stop() waits for peers that read slowly. */
 export interface Linger {
@@ -89,6 +89,8 @@ export function joinStop(node: object, participant: StopParticipant): () => void
 export class Shutdown {
   /** False for a node that stands for something else, and stops when that can no longer answer. */
   awaitsRequests = true
+  /** Whether a signal has asked for the end of this run. */
+  isSignalled = false
   readonly #node: StoppingNode
   readonly #participants: Set<StopParticipant>
 
@@ -179,11 +181,17 @@ export class Shutdown {
     return this.#flush({ signal, timeoutMs: lingerMs * READ_SHARE })
   }
 
+  /** Takes the place of all steps, because the process exits. */
+  exit(exit: Exit): void {
+    for (const participant of [...this.#participants]) participant.exit?.(exit)
+  }
+
   /** The last step: stops all participants in reverse order. Also needed after a failed start. */
   async stopAll(lingerMs: number): Promise<void> {
     for (const participant of [...this.#participants].reverse()) {
       if (participant.stop !== undefined) await participant.stop(lingerMs)
     }
+    this.isSignalled = false
   }
 
   /**
@@ -277,7 +285,7 @@ export class Shutdown {
     const answered = haveRequestsEnded()
       ? undefined
       : wait(leftMs * REQUESTS_SHARE, haveRequestsEnded).catch(() => {})
-    const context = { signal: patience.signal, timeoutMs: leftMs }
+    const context = { signal: patience.signal, timeoutMs: leftMs, isSignalled: this.isSignalled }
     const calls = [...this.#participants]
       .filter(({ flush }) => flush !== undefined)
       .map((participant) => this.#call(participant, context, answered))
@@ -297,9 +305,8 @@ export class Shutdown {
   /** A caller that allows no time expects losses. */
   #deliver({ signal, timeoutMs }: WaitLimits): Promise<unknown> | undefined {
     if (timeoutMs === 0 || signal?.aborted) return undefined
-    const waits = [...this.#participants].flatMap(
-      (one) => one.deliver?.({ signal, timeoutMs }) ?? [],
-    )
+    const limits = { signal, timeoutMs, isSignalled: this.isSignalled }
+    const waits = [...this.#participants].flatMap((one) => one.deliver?.(limits) ?? [])
     return waits.length === 0 ? undefined : Promise.all(waits)
   }
 

@@ -1,5 +1,8 @@
 // The one way to take part in stop(), for the parts of a node, for libraries and for loops.
-// shutdown.ts calls the steps.
+// shutdown.ts calls the steps, and process-exit.ts the one for an exit without a stop.
+
+import type { Uuid } from '../../../protocol/base/bytes.ts'
+import type { CallSite } from '../../base/call-site.ts'
 
 /**
  * Sends what a library has queued. If it returns a promise, stop() waits for that.
@@ -9,12 +12,30 @@ export type StopHook = (context: {
   readonly signal: AbortSignal
   /** How long the node waits for the hook, from the beginning of the first hook. */
   readonly timeoutMs: number
+  /** Whether startLyre() has got a signal, such as that of Ctrl-C. */
+  readonly isSignalled?: boolean
 }) => unknown
 
 /** How long a stop waits for the delivery of work. */
 export interface DeliveryLimits {
   readonly signal: AbortSignal | undefined
   readonly timeoutMs: number
+  /** Whether the stop follows a signal. */
+  readonly isSignalled: boolean
+}
+
+/** The exit of a process whose node has not stopped. */
+export interface Exit {
+  /** Whether the exit follows a signal. */
+  readonly isSignalled: boolean
+  /** Takes the work that cannot leave, such as `the value of level`, for the one warning. */
+  readonly unsent: { readonly what: string; readonly site: CallSite }[]
+  /** Takes the peers that may not have started a call of this node yet. */
+  readonly callees: Set<Uuid>
+  /** Writes all that is queued for peers. */
+  write(): void
+  /** Whether all that was written to a connection can arrive without the process. */
+  isFlushed(connection: number): boolean
 }
 
 /**
@@ -52,4 +73,9 @@ export interface StopParticipant {
   stop?(lingerMs: number): void | Promise<void>
   /** The caller of stop() waits no longer, so end the waits of leave() and stop(). */
   abort?(): void
+  /**
+   * The process exits before the other steps are done. Sends what can leave at once, and names the
+   * rest. It may be called twice.
+   */
+  exit?(exit: Exit): void
 }

@@ -16,6 +16,7 @@ import {
 import { LOG_CHANNEL_HEADER } from '../../../protocol/log/log-batches.ts'
 import type { PeerEvent, Trace } from '../../../protocol/peers/effects.ts'
 import { onAbort } from '../../base/abort-signals.ts'
+import { isSignalCode } from '../../base/signalled-stop.ts'
 import type { Host, ProcessEnd } from '../../host/host.ts'
 import type { Whereabouts } from '../lifecycle/node-addresses.ts'
 import type { AddressChange, Delay, NodePart, PeerChange } from '../lifecycle/node-part.ts'
@@ -138,9 +139,6 @@ const STATUS_INTERVAL_MS = 30_000
 /** After a longer delay, peers may have noticed the silence. */
 const LATE_MIN_MS = 1_000
 
-/** Frameworks such as Next.js exit with 130 at SIGINT, and with 143 at SIGTERM. */
-const WANTED_EXIT_CODES: readonly number[] = [0, 130, 143]
-
 const UNSENT = 'the node has ended, and records in its log have reached no collector'
 const KEEP = 'set the option state (--state), which keeps them for the next start'
 /** From this many earlier runs in the state folder, the next start is no remedy any more. */
@@ -205,8 +203,6 @@ export class EventLogger implements NodePart<{ readonly log: LogDiagnostics }> {
   #unsent: { readonly lacksCollector: boolean } | undefined
   /** Since the last start. A handler may log the warning, which leaves a further unsent record. */
   #hasWarned = false
-  /** A field keeps this handler alive, because the host holds it only weakly. */
-  readonly #endHandler = (end: ProcessEnd): void => this.#handleEnd(end)
 
   constructor(host: Host, options: EventLoggerOptions, handlers: EventLoggerHandlers) {
     this.#host = host
@@ -427,7 +423,6 @@ export class EventLogger implements NodePart<{ readonly log: LogDiagnostics }> {
       diagnostics: () => outlets.diagnostics(),
       isDelivered: () => outlets.isSent,
     })
-    this.#host.watchEnd?.(this.#endHandler)
     this.#connect()
   }
 
@@ -516,7 +511,8 @@ export class EventLogger implements NodePart<{ readonly log: LogDiagnostics }> {
    * Logs an uncaught exception or the exit of the process, so that the log shows why the program
    * died.
    */
-  #handleEnd(end: ProcessEnd): void {
+  handleEnd(end: ProcessEnd): void {
+    if (this.#outlets === undefined) return
     if (end.type === 'exception') {
       this.#backpressure?.flush()
       this.#hasCrashed = true
@@ -536,7 +532,7 @@ export class EventLogger implements NodePart<{ readonly log: LogDiagnostics }> {
     const { code } = end
     if (this.#endpoint !== undefined && !(this.#hasCrashed && code !== 0)) {
       const text = `the process has ended with exit code ${code}, without stop()`
-      const isWanted = WANTED_EXIT_CODES.includes(code)
+      const isWanted = code === 0 || isSignalCode(code)
       this.#record(isWanted ? 'info' : 'error', isWanted ? 'stop' : 'crash', {
         text,
         fields: { code },
@@ -544,7 +540,8 @@ export class EventLogger implements NodePart<{ readonly log: LogDiagnostics }> {
     }
 
     this.#hasEnded = true
-    this.#outlets?.flush()
+    this.#outlets.flush()
+    // The records leave before they are saved, because a disk can be slow.
     this.#handlers.write()
     this.#saveAtEnd()
   }

@@ -4,7 +4,7 @@
 import { isUuid } from '../../../protocol/base/bytes.ts'
 import { channelOfGroup } from '../../../protocol/channels/channels.ts'
 import { type CallSite, captureSite } from '../../base/call-site.ts'
-import type { StopParticipant } from '../lifecycle/stop-participant.ts'
+import type { Exit, StopParticipant } from '../lifecycle/stop-participant.ts'
 import { isOwnCall, type Mistakes } from './mistakes.ts'
 
 /** A program that shouts again within this time repeats its news, and so has lost nothing. */
@@ -77,6 +77,10 @@ export class EarlyShouts implements StopParticipant {
   leave(): void {
     this.poll()
     for (const [group, shout] of this.#unheard) this.#warn(group, shout)
+  }
+
+  exit({ isSignalled }: Exit): void {
+    if (!isSignalled) this.leave()
   }
 
   /** The next run searches again. */

@@ -483,7 +483,7 @@ interface Codes {
    */
   'shout-early': Code<'event'>
   /**
-   * The node stops before its peers have a value, a message or a document.
+   * The node stops before its peers have a value, a message, a call or a document.
    * @see docs/reference/api.md#traps
    */
   'work-unsent': Code<'event'>

@@ -179,6 +179,8 @@ export abstract class Link implements StreamHandlers, Wire, KeptMessages {
   #pings: Ping[] | undefined = undefined
   /** The position at which the last PING was queued. */
   #pingedTo = 0
+  /** The position of the last PING that was answered. */
+  #confirmedTo = 0
 
   /** Since when data has been arriving without any reply from us. */
   readingSince: number | undefined = undefined
@@ -272,6 +274,11 @@ export abstract class Link implements StreamHandlers, Wire, KeptMessages {
     return this.position - this.#pingedTo
   }
 
+  /** Bytes that were written to a Lyre node, and that it has not confirmed. */
+  get unconfirmedBytes(): number {
+    return this.resumable ? this.position - this.#confirmedTo : 0
+  }
+
   /**
    * A PONG arrived.
    * @returns the PING that it answers, if there is one.
@@ -284,6 +291,7 @@ export abstract class Link implements StreamHandlers, Wire, KeptMessages {
     if (this.#pings?.length === 0) this.#pings = undefined
     if (this.resumable) {
       this.confirmed = Math.max(this.confirmed, ping.count)
+      this.#confirmedTo = ping.position
       this.free(ping.position)
     }
     return ping

@@ -76,6 +76,11 @@ export const LATE_MS = 1_000
 const HELD_BYTES_MAX = 16_384
 /** The overhead, in bytes, that each message adds to its link's read cost for the current turn. */
 const MESSAGE_COST = 512
+/**
+ * A receiver's kernel takes this much at once, by the default of Linux. The rest waits in the
+ * sender's kernel, which drops it if a PONG arrives after the process has ended.
+ */
+const RECEIVE_BUFFER_BYTES = 131_072
 /** All meshes with nothing to write share this list, which never changes. */
 const NO_LINKS: Link[] = []
 
@@ -339,6 +344,12 @@ export class Mesh {
   backlogBytes(connection: ConnectionId): number {
     const link = this.#links.get(connection)
     return link === undefined ? 0 : link.outputBytes + link.stream.backlogBytes
+  }
+
+  /** Whether all that was written to a connection can still arrive if the process ends now. */
+  isFlushed(connection: ConnectionId): boolean {
+    const unconfirmedBytes = this.#links.get(connection)?.unconfirmedBytes ?? 0
+    return this.backlogBytes(connection) === 0 && unconfirmedBytes <= RECEIVE_BUFFER_BYTES
   }
 
   // Opening and closing connections.

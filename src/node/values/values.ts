@@ -93,7 +93,7 @@ export interface ValuesNode extends SubscriptionsNode, Queues {
   readonly self: Actor
   channel(name: string): Channel
   /** The last message to this peer has a value of the program. */
-  markWork(uuid: Uuid): void
+  markWork(uuid: Uuid, isKept: boolean): void
   /** All groups that peers are in, also those that the application does not see. */
   peerGroups(): string[]
   members(group: string): Peer[]
@@ -118,6 +118,9 @@ export const VALUES_CHANNEL = 'lyre/values'
 export const LIBRARY_PREFIX = 'lyre/'
 export function isOfProgram(key: string): boolean {
   return !key.startsWith(LIBRARY_PREFIX)
+}
+function isKeptByProgram(key: string, keepMs: number): boolean {
+  return keepMs > 0 && isOfProgram(key)
 }
 /** Seven days. */
 const KEEP_MAX_MS = 604_800_000
@@ -147,6 +150,8 @@ export class Values {
   readonly #unseenListeners = new Set<(change: ValueChange) => void>()
   readonly #changeCounts = { in: 0, out: 0 }
   #hasWarned = false
+  /** Whether any value has had `keepMs`. Most nodes have none, and need not look for one. */
+  #keepsValues = false
 
   /**
    * Opens the channel.
@@ -180,7 +185,7 @@ export class Values {
     })
     this.#channel.on('message', ({ peer, content }) => this.#read(peer, content))
 
-    node.beforeStop(() => this.#sendLast())
+    node.beforeStop(() => this.sendLast())
     node.addMetrics(() => this.#samples())
     for (const peer of this.#channel.peers()) this.#enter(peer)
   }
@@ -227,9 +232,15 @@ export class Values {
     }
 
     if (data !== undefined) this.#maySet(this.#node.self, key)
+    this.#keepsValues ||= keepMs > 0
     this.#changeCounts.out++
     this.#node.emitOwn({ key, data, ageMs })
     this.#writeAll()
+  }
+
+  /** The values of this node, and which peers have been sent them. */
+  get outgoing(): Pick<OwnValues, 'list' | 'isShared' | 'isOwed'> {
+    return this.#own
   }
 
   own(): OwnValue[] {
@@ -355,7 +366,7 @@ export class Values {
   }
 
   /** Ignores backpressure, because all values together are small. */
-  #sendLast(): void {
+  sendLast(): void {
     for (const uuid of this.#own.pending) this.#send(uuid)
   }
 
@@ -401,11 +412,12 @@ export class Values {
   }
 
   #send(uuid: Uuid): void {
-    const isWork = this.#own.hasPending(uuid, isOfProgram)
+    const isKept = this.#keepsValues && this.#own.hasPending(uuid, isKeptByProgram)
+    const isWork = isKept || this.#own.hasPending(uuid, isOfProgram)
     for (const message of this.#own.take(uuid, this.#node.clock.now(), { withScopes: true })) {
       this.#channel.send(uuid, message)
     }
-    if (isWork) this.#node.markWork(uuid)
+    if (isWork) this.#node.markWork(uuid, isKept)
   }
 
   /**

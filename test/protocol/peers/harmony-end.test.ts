@@ -326,3 +326,17 @@ t.test('a stop names the peers that lack work of the program (harmony.md 6.8)', 
   machine.say(-2, { type: 'goodbye' })
   t.same(unconfirmed(), [{ name: 'p3', work }])
 })
+
+t.test('an exit says goodbye only to peers that drop nothing then (harmony.md 6.9)', async (t) => {
+  const machine = new Machine()
+  const { harmony } = machine
+  for (const peer of [1, 2, 3]) machine.enterLyre(peer)
+  machine.enter(4)
+  for (const peer of [1, 2]) machine.whisper(peer, 'last')
+  machine.settle()
+
+  const callees = harmony.peers().filter(({ name }) => name === 'p2' || name === 'p3')
+  harmony.sayGoodbye(new Set(callees.map(({ uuid }) => uuid)))
+  const next = [1, 2, 3, 4].map((connection) => harmony.mailbox(connection).poll()?.type)
+  t.same(next, ['goodbye', undefined, 'goodbye', undefined])
+})

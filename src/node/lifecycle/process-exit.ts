@@ -1,0 +1,59 @@
+// Ends a node whose process exits without stop(). Nothing can wait then, so the node hands the
+// operating system what it takes at once, and names the rest in one warning.
+// Spec: harmony.md 6.9.
+
+import type { Harmony } from '../../../protocol/peers/harmony.ts'
+import { isSignalCode } from '../../base/signalled-stop.ts'
+import { userPlaceOf } from '../../base/stack-frames.ts'
+import type { ProcessEnd } from '../../host/host.ts'
+import type { Mistakes } from '../mistakes/mistakes.ts'
+import { describeExit } from '../mistakes/unsent-work.ts'
+import type { Links } from '../simulation-hooks.ts'
+import type { Linger, Shutdown } from './shutdown.ts'
+import type { Exit } from './stop-participant.ts'
+
+/** What an exit needs of its node. */
+interface ExitingNode {
+  readonly harmony: Harmony
+  readonly shutdown: Shutdown
+  readonly mistakes: Mistakes
+  /** Undefined while the node still starts. */
+  readonly mesh: Links | undefined
+  /** The calls of stop() that have not finished. */
+  readonly stops: ReadonlySet<Linger>
+}
+
+/** The goodbye follows the program's own handlers, which may still send, log or change the code. */
+export function endAtExit(
+  node: ExitingNode,
+  { code, afterHandlers = (step) => step(code) }: ProcessEnd & { readonly type: 'exit' },
+): void {
+  sendLastWork(node, code)
+  afterHandlers((finalCode) => {
+    const exit = sendLastWork(node, finalCode)
+    if (finalCode !== 0) return
+    node.harmony.sayGoodbye(exit.callees)
+    exit.write()
+  })
+}
+
+function sendLastWork({ shutdown, mistakes, mesh, stops }: ExitingNode, code: number): Exit {
+  const exit: Exit = {
+    isSignalled: shutdown.isSignalled || isSignalCode(code),
+    unsent: [],
+    callees: new Set(),
+    write: () => mesh?.flush(),
+    isFlushed: (connection) => mesh?.isFlushed(connection) === true,
+  }
+  // Write first, because a handler of a warning may end the process at once.
+  exit.write()
+  shutdown.exit(exit)
+
+  const expectsLosses = [...stops].some(({ lingerMs, signal }) => lingerMs === 0 || signal?.aborted)
+  const unsent = exit.unsent.filter(({ site }) => userPlaceOf(site.stack) !== undefined)
+  const [first] = unsent
+  if (first !== undefined && !expectsLosses) {
+    mistakes.warn('work-unsent', describeExit(unsent.map(({ what }) => what)), first.site)
+  }
+  return exit
+}
