@@ -19,13 +19,18 @@ async function follow(t: Test, path: string) {
     if (found === undefined) throw new Error(`${path} has nothing like ${pattern}`)
     return found
   }
+  const sourceOf = (name: string): string => find(`\`\`\`js\n// ${name}\\b.*?\n(.*?)\`\`\``, 's')
+  const start = (source: string, args: readonly string[]): Child =>
+    startProgram(t, process.execPath, ['--input-type=module', '--eval', source, ...args])
   return {
-    program(name: string): Child {
-      const source = find(`\`\`\`js\n// ${name}\\b.*?\n(.*?)\`\`\``, 's')
+    program(name: string, ...args: string[]): Child {
+      const source = sourceOf(name)
       const own = source.replace("interface: '127.0.0.1'", `$&, beaconPort: ${port}`)
       if (own === source) throw new Error(`${name} does not stay on this machine`)
-      return startProgram(t, process.execPath, ['--input-type=module', '--eval', own])
+      // With --eval, process.argv lacks the name of the file.
+      return start(own, [name, ...args])
     },
+    simulated: (name: string): Child => start(sourceOf(name), []),
     port,
   }
 }
@@ -34,8 +39,33 @@ function prints(child: Child, part: string): Promise<unknown> {
   return child.heard.next(part, ({ text }) => text?.includes(part))
 }
 
-t.test('the pump of the README waters for its sensor, and for a caller', async (t) => {
-  const { program, port } = await follow(t, 'README.md')
+t.test('two nodes of the README see each other enter, shout and whisper', async (t) => {
+  const { program } = await follow(t, 'README.md')
+  const ada = program('hello.mjs', 'ada')
+  const bob = program('hello.mjs', 'bob')
+  const printed = (node: Child): string[] => node.heard.items.map(({ text }) => text).toSorted()
+  for (const { heard } of [ada, bob]) await heard.until('3 lines', () => heard.items.length >= 3)
+  t.same(printed(ada), ['bob entered', 'bob shouts hello', 'bob whispers welcome'])
+  t.same(printed(bob), ['ada entered', 'ada shouts hello', 'ada whispers welcome'])
+
+  for (const node of [ada, bob]) {
+    node.kill('SIGINT')
+    t.equal(await node.exited, 0)
+    t.equal(node.errors, '')
+  }
+})
+
+for (const path of ['README.md', 'docs/guide/simulation.md']) {
+  t.test(`the test of a partition in ${path} passes`, async (t) => {
+    const { simulated } = await follow(t, path)
+    const test = simulated('partition.test.mjs')
+    await prints(test, 'pass 1')
+    t.equal(await test.exited, 0)
+  })
+}
+
+t.test('the pump of the guide waters for its sensor, and for a caller', async (t) => {
+  const { program, port } = await follow(t, 'docs/guide/values.md')
   const sensor = program('sensor.mjs')
   const pump = program('pump.mjs')
   await prints(pump, 'watering')
