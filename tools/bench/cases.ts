@@ -336,6 +336,9 @@ export const USUAL: readonly string[] = Object.keys(CASES).filter((name) => !(na
 /**
  * The goals of a commit. They compare only with the limit in the same run, so that a busy machine
  * does not make them fail. All margins are here.
+ *
+ * Rounds can differ by a factor of two, so a case that has a ratio in docs/guide/benchmarks.md
+ * needs at most half of it. The budgets of instructions guard against smaller losses.
  */
 const GATE: readonly {
   readonly name: string
@@ -343,9 +346,9 @@ const GATE: readonly {
   readonly metric: Metric
   readonly times: number
 }[] = [
-  { name: 'whisper', bytes: 20, metric: RATE, times: 0.2 },
-  { name: 'whisper', bytes: 100, metric: RATE, times: 0.25 },
-  { name: 'whisper', bytes: 1_024, metric: RATE, times: 0.4 },
+  { name: 'whisper', bytes: 20, metric: RATE, times: 0.12 },
+  { name: 'whisper', bytes: 100, metric: RATE, times: 0.19 },
+  { name: 'whisper', bytes: 1_024, metric: RATE, times: 0.39 },
   { name: 'whisper', bytes: 102_400, metric: RATE, times: 0.4 },
   { name: 'turn', bytes: 100, metric: RATE, times: 0.8 },
   { name: 'roundtrip', bytes: 100, metric: P50, times: 0.4 },
