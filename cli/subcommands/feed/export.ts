@@ -48,7 +48,7 @@ export function declareExport(subcommand: Subcommand): void {
     .argument('<feed>', 'the name of the feed, or a folder such as ./readings')
     .option(
       '--since <time>',
-      'from this local time: 2026-06-01, 2026-06-01T16:00, or 2d ago',
+      'from this local time: 2026-06-01, 2026-06-01T16:00, or an age such as 2d',
       parseTime,
     )
     .option('--until <time>', 'before this time; a date alone is the start of that day', parseTime)

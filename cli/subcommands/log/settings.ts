@@ -61,7 +61,7 @@ export function withNodes(command: Command, usual = 'all'): Command {
 
 /** Adds --since and --until. */
 export function withTimes(command: Command): Command {
-  const since = 'only records after a time: 2026-11-27T16:00, or 10m or 2d ago'
+  const since = 'only records after a time: 2026-11-27T16:00, or an age such as 10m or 2d'
   logOption(command, '--since <time>', since, parseTime)
   const until = 'only records before a time; a date alone is the start of that day'
   return logOption(command, '--until <time>', until, parseTime)
