@@ -1,6 +1,6 @@
 // Delivers the records of a run that has ended right after its start, before the program can end
 // again. A visitor node does that, so that peers meet the program only when it is ready.
-// Spec: log.md 8.5 and 8.6.
+// Spec: log.md 8.5.
 
 import type { LogLevel } from '../../protocol/log/log.ts'
 import { type Headers, VISITOR_HEADER } from '../../protocol/zre/zre.ts'

@@ -34,7 +34,7 @@ const NODES_MAX = 50_000
 const OPEN_RUNS = 4_096
 /** How many peers are remembered per node, to detect flapping. */
 const PEERS_MAX = 4_096
-/** Ends the name of the visitor that delivers the records of a crashed run (log.md 8.6). */
+/** Ends the name of the visitor that delivers the records of a crashed run (log.md 8.5). */
 const VISITOR_SUFFIX = '/last-run'
 
 /**

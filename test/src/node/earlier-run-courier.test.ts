@@ -1,4 +1,4 @@
-/** Peers do not take the visitor that delivers a crash log for its program (log.md 8.6). */
+/** Peers do not take the visitor that delivers a crash log for its program (log.md 8.5). */
 
 import t from 'tap'
 import { deliverEarlierRun } from '../../../src/node/earlier-run-courier.ts'
