@@ -10,11 +10,12 @@ export interface RoomArgument {
 
 /**
  * Only the exact name of a known room counts, because a text can also begin with `#`. The longest
- * name wins, because names can have spaces.
+ * name wins, because names can have spaces. A room without `#` counts only if nothing follows it.
  */
 export function splitRoom(typed: string, known: readonly string[]): RoomArgument {
   const isNamed = (room: string): boolean =>
-    room.startsWith('#') && typed.startsWith(room) && /^(\s|$)/.test(typed.slice(room.length))
+    room === typed ||
+    (room.startsWith('#') && typed.startsWith(room) && /^\s/.test(typed.slice(room.length)))
   const [room] = known.filter(isNamed).sort((one, other) => other.length - one.length)
   return { room, text: typed.slice(room?.length ?? 0).trimStart() }
 }

@@ -11,6 +11,10 @@ t.test('the longest known #room is split from the text behind it', async (t) => 
   t.same(splitRoom('#ops team at five', KNOWN), { room: '#ops team', text: 'at five' })
 })
 
+t.test('a room without # counts if it stands alone', async (t) => {
+  t.same(splitRoom('CHAT', KNOWN), { room: 'CHAT', text: '' })
+})
+
 t.test('any other beginning is text', async (t) => {
   for (const text of ['', '#1 is the pump', '#OPS x', '#ops: x', 'CHAT is open', 'see #ops'])
     t.strictSame(splitRoom(text, KNOWN), { room: undefined, text })
