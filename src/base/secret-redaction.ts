@@ -69,12 +69,22 @@ export function hideValues(output: string, variables: readonly Variable[]): stri
   return hiderOf(variables)(output)
 }
 
+/** JSON and the class URL escape a value without the program's doing. */
+function formsOf(value: string): string[] {
+  const { password, search } = Object.assign(new URL('http://host'), {
+    password: value,
+    search: value,
+  })
+  const parameter = String(new URLSearchParams({ '': value }))
+  const inUrls = [password, search.slice(1), parameter.slice(1)]
+  const escaped = value.length < VALUE_LENGTH_MIN ? [] : inUrls
+  return [...new Set([value, JSON.stringify(value).slice(1, -1), ...escaped])]
+}
+
 function hiderOf(variables: readonly Variable[]): Hide {
   const forms = variables
     .flatMap(([name, value]) => value.split('\n').map((line) => ({ name, line: line.trim() })))
-    .flatMap(({ name, line }) =>
-      [line, JSON.stringify(line).slice(1, -1)].map((form) => ({ name, form })),
-    )
+    .flatMap(({ name, line }) => formsOf(line).map((form) => ({ name, form })))
     .filter(({ form }) => form.length >= VALUE_LENGTH_MIN)
     .sort((one, other) => other.form.length - one.form.length)
   return (output) =>

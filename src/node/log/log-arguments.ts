@@ -25,7 +25,13 @@ export function readLogArguments(given: unknown, values: readonly unknown[]): Ow
   const isOwnLevel = typeof given === 'string' && Object.hasOwn(LOG_LEVELS, given)
   const level = isOwnLevel ? (given as LogLevel) : levelOf(given)
   const [text, fields] = values
-  if (level && typeof text === 'string' && values.length <= 2 && isFields(fields))
+  if (
+    level &&
+    typeof text === 'string' &&
+    values.length <= 2 &&
+    isFields(fields) &&
+    !fillsPlace(values)
+  )
     return { level, text, fields }
 
   // winston also takes one object with a level and a message.
@@ -100,7 +106,17 @@ function contains(fields: LogFields, object: LogFields): boolean {
 function losesUndefined(values: readonly unknown[], shown: readonly unknown[]): boolean {
   const index = values.indexOf(undefined, 1)
   if (index < 0) return false
-  return shown.length > 1 || values.slice(index).some((value) => value !== undefined)
+  return (
+    shown.length > 1 ||
+    fillsPlace(values) ||
+    values.slice(index).some((value) => value !== undefined)
+  )
+}
+
+/** Whether a text has a placeholder for the `undefined` after it, as from a dead sensor. */
+function fillsPlace(values: readonly unknown[]): boolean {
+  if (values.length < 2 || values[1] !== undefined) return false
+  return typeof values[0] === 'string' && values[0].search(WORD_PLACE) >= 0
 }
 
 /** Whether `shown` would fill a placeholder in `first` with another argument than console does. */

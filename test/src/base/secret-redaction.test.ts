@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs'
 import { inspect } from 'node:util'
 import t from 'tap'
 import { encodeZ85 } from '../../../protocol/index.ts'
-import { hideOwnSecrets } from '../../../src/base/secret-redaction.ts'
+import { hideOwnSecrets, hideValues } from '../../../src/base/secret-redaction.ts'
 import { createLyre, hideSecrets, NetworkError, UsageError } from '../../../src/index.ts'
 
 const HIDDEN = '[hidden: may be a secret]'
@@ -95,4 +95,10 @@ t.test('the secrets of an installed program are hidden by their names, also in J
     hideSecrets('1 kitchen hooks.example/a\\b {"url":"hooks.example/a\\\\b"}'),
     '1 kitchen $HOOK {"url":"$HOOK"}',
   )
+})
+
+t.test('a value is also hidden where a URL has escaped it', async (t) => {
+  const url = new URL('mqtt://app:Zk3v+Qp9==@broker')
+  url.searchParams.set('key', 'Zk3v+Qp9==')
+  t.equal(hideValues(url.href, [['KEY', 'Zk3v+Qp9==']]), 'mqtt://app:$KEY@broker?key=$KEY')
 })

@@ -77,6 +77,7 @@ t.test('no argument fills the placeholder of another', async (t) => {
   for (const [values, text] of [
     [['%s failed %d times', { id: 7 }, 3], '{"id":7} failed 3 times'],
     [['%j has %d%%', [1], 3], '[1] has 3%'],
+    [['it is %s', undefined], 'it is undefined'],
     [['%s and %s or %s', undefined, 2], 'undefined and 2 or %s'],
     [['%%s is %s', 'a place'], '%s is a place'],
     [['%chot %s', 'color: red', 'oven'], 'hot oven color: red'],
