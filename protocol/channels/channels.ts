@@ -26,6 +26,8 @@ const LOG_MARK = utf8(PREFIX + LOG_CHANNEL)
  * its name is not a valid channel name.
  */
 export const MEMBERS_GROUP = '~lyre/lyre/members\n'
+/** A SHOUT to this group says that its sender exits (harmony.md 6.10). No node joins it either. */
+export const EXIT_GROUP = '~lyre/lyre/exit\n'
 
 /**
  * What the first frame of a whisper says. `plain`: the rest is a whisper of the application itself.

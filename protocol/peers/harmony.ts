@@ -5,9 +5,10 @@
 // Spec: harmony.md, after 36/ZRE and the Harmony pattern of the ZeroMQ guide, chapter 8.
 
 import { isAddress } from '../base/addresses.ts'
-import type { Uuid } from '../base/bytes.ts'
+import { NO_BYTES, type Uuid } from '../base/bytes.ts'
 import { type OwnEndpoint, parseEndpoint } from '../base/endpoints.ts'
 import { isAlmostDue } from '../base/time.ts'
+import { EXIT_GROUP } from '../channels/channels.ts'
 import type { Claim } from '../devices/device.ts'
 import type { Roll, RollCall } from '../zmtp/indirect-heartbeat-commands.ts'
 import type { KnownContact } from '../zmtp/session-mechanism.ts'
@@ -208,12 +209,15 @@ export class Harmony {
   /**
    * Queues a GOODBYE for each Lyre peer, because the process exits without stop() (harmony.md 6.9).
    * The caller writes all mailboxes at once.
-   * @param callees peers that would drop an unread message at a GOODBYE.
+   * @param callees peers that would drop an unread call at a GOODBYE (harmony.md 6.10).
    */
   sayGoodbye(callees: ReadonlySet<Uuid>): void {
     for (const { uuid, isUp, named, mailbox } of this.#state.peers.values()) {
-      const wouldDrop = !named || (callees.has(uuid) && mailbox.unconfirmed > 0)
-      if (isUp && !wouldDrop) mailbox.push({ type: 'goodbye', bytes: 0, holders: 0 })
+      if (!isUp || !named) continue
+      if (callees.has(uuid) && mailbox.unconfirmed > 0) {
+        const content = [NO_BYTES]
+        mailbox.push({ type: 'shout', group: EXIT_GROUP, content, bytes: 0, holders: 0 })
+      } else mailbox.push({ type: 'goodbye', bytes: 0, holders: 0 })
     }
   }
 

@@ -1,13 +1,14 @@
 // Handles the messages of entered peers.
 // Spec: harmony.md 3.5, 4.1 to 4.3, 4.8 and 4.9; elections.md.
 
-import { MEMBERS_GROUP } from '../channels/channels.ts'
+import { EXIT_GROUP, MEMBERS_GROUP } from '../channels/channels.ts'
 import type { ZreMessage } from '../zre/zre.ts'
 import { answerTo, candidateOf, type ElectionMessage } from './elections.ts'
 import { handleMembers } from './member-list-responder.ts'
 import { post } from './outgoing-messages.ts'
 import type { PeerMachineState } from './peer-machine-state.ts'
 import type { PeerRecord } from './peer-record.ts'
+import { startProbe } from './probe-rules.ts'
 import { renew } from './quiet-peer-pings.ts'
 
 /**
@@ -33,6 +34,8 @@ export function handleCommand(
         state.effects.push({ type: 'shout', peer: peer.view(), group, content })
       } else if (message.group === MEMBERS_GROUP) {
         handleMembers(state, peer, message.content)
+      } else if (message.group === EXIT_GROUP) {
+        startProbe(state, peer, 'goodbye')
       } else {
         state.count('shout-after-leave')
       }

@@ -56,8 +56,8 @@ export interface Host {
    */
   surface(error: unknown): void
   /**
-   * Calls back at each uncaught exception, and when the process ends. It does not keep the callback
-   * alive.
+   * Calls back at a handled signal, at each uncaught exception, and when the process ends. It does
+   * not keep the callback alive.
    */
   watchEnd?(callback: (end: ProcessEnd) => void): void
   /**
@@ -73,8 +73,10 @@ export interface Host {
   ): () => void
 }
 
-/** Either an uncaught exception, which usually ends the process, or the exit of the process. */
+/** The exit of the process, or something that usually leads to it. */
 export type ProcessEnd =
+  /** SIGINT or SIGTERM, before the program's own handler of it runs. */
+  | { readonly type: 'signal' }
   | { readonly type: 'exception'; readonly error: unknown }
   | {
       readonly type: 'exit'

@@ -382,7 +382,9 @@ export class Driver {
   /** The log also hears of the end of a node that does not run, so that it can save its records. */
   #handleEnd(end: ProcessEnd, mistakes: Mistakes): void {
     this.#parts.log.handleEnd(end)
-    if (end.type !== 'exit' || this.state === 'stopped') return
+    if (this.state === 'stopped') return
+    if (end.type === 'signal') this.shutdown.isSignalled = true
+    if (end.type !== 'exit') return
 
     this.#isExiting = true
     const { harmony } = this.#node

@@ -6,6 +6,7 @@ import { createLyre, text } from '../../src/index.ts'
 import { startProgram } from '../support/child.ts'
 import { eventually } from '../support/heard.ts'
 import { freePort } from '../support/nodes.ts'
+import { NEEDS_SIGNALS } from '../support/platform.ts'
 
 const LIBRARY = JSON.stringify(fileURLToPath(new URL('../../dist/src/index.js', import.meta.url)))
 const SHOUT = "lyre.shout('ALARM', 'fire')"
@@ -51,3 +52,31 @@ t.test('all nodes of all copies of Lyre share one listener of the exit', async (
     process.exitCode = 10 + process.listenerCount('exit') - before`
   t.equal(await startProgram(t, process.execPath, ['-e', program]).exited, 11)
 })
+
+const RAISE = `function raise() {
+  if (process.listenerCount('SIGINT') === 1) process.off('SIGINT', raise).kill(process.pid, 'SIGINT')
+}`
+
+for (const [name, handling, ending] of [
+  ['exits', "process.on('SIGINT', () => process.exit(0))", 0],
+  [
+    'stops later',
+    "process.once('SIGINT', () => setImmediate(() => lyre.stop({ lingerMs: 9 })))",
+    0,
+  ],
+  ['raises it again', `process.prependListener('SIGINT', ${RAISE})`, 'SIGINT'],
+  [
+    'was removed',
+    "process.on('SIGINT', Boolean); await 0; process.off('SIGINT', Boolean)",
+    'SIGINT',
+  ],
+]) {
+  t.test(`a lone program is silent at Ctrl-C if its handler ${name}`, NEEDS_SIGNALS, async (t) => {
+    const network = JSON.stringify({ interface: '127.0.0.1', beaconPort: await freePort() })
+    const program = `const lyre = require(${LIBRARY}).createLyre(${network})
+      lyre.set('level', 1, { keepMs: 60_000 })
+      lyre.start().then(async () => { ${handling}; process.kill(process.pid, 'SIGINT') })`
+    const sensor = startProgram(t, process.execPath, ['-e', program])
+    t.same([await sensor.exited, sensor.errors], [ending, ''])
+  })
+}

@@ -1,7 +1,8 @@
-// Notifies nodes of uncaught exceptions and of the end of the process, without changing what
-// Node.js does about them.
+// Notifies nodes of signals, uncaught exceptions and of the end of the process, without changing
+// what Node.js does about them.
 
 import type { ProcessEnd } from '../host.ts'
+import { overhearSignals } from './signal-handling.ts'
 
 type Callback = (end: ProcessEnd) => void
 
@@ -29,6 +30,7 @@ function callbacks(): Set<WeakRef<Callback>> {
     own[CALLBACKS] = new Set()
     process.on('uncaughtExceptionMonitor', (error) => notify({ type: 'exception', error }))
     process.on('exit', handleExit)
+    overhearSignals(() => notify({ type: 'signal' }))
   }
   return own[CALLBACKS]
 }

@@ -13,7 +13,7 @@ export interface ProgramNode {
   listenerCount(type: 'warning'): number
 }
 
-type ProgramProcess = Pick<NodeJS.Process, 'on' | 'off' | 'exit' | 'listenerCount'>
+type ProgramProcess = Pick<NodeJS.Process, 'on' | 'off' | 'exit' | 'listenerCount' | 'listeners'>
 
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
 type Signal = (typeof SIGNALS)[number]
@@ -67,10 +67,9 @@ export async function startAsProgram(
     own.exit()
   }
 
-  const isHandled = (signal: Signal): boolean => own.listenerCount(signal) > countNodes(own, 0)
   // A handler from once() that comes before ours is already gone when ours runs.
-  const handled = SIGNALS.filter(isHandled)
-  const hasHandler = (signal: Signal): boolean => handled.includes(signal) || isHandled(signal)
+  const handled = SIGNALS.filter((signal) => isHandled(own, signal))
+  const hasHandler = (signal: Signal): boolean => handled.includes(signal) || isHandled(own, signal)
 
   const stop = (signal: Signal) => {
     const isDev = own === process && 'LYRE_DEV_NETWORK' in process.env
@@ -113,6 +112,39 @@ export async function startAsProgram(
 
 function describeCutOff(name: string, signal: Signal): string {
   return `${name}: Lyre stops the node and ends the process after ${signal}, although the program has its own handler, which may not have finished. To let the program decide, pass handleSignals: false to startLyre(), and call lyre.stop() in that handler`
+}
+
+/** Marks the listeners of overhearSignals(), also for other copies of Lyre. */
+const OVERHEARING = Symbol.for('lyre.overhearing')
+
+/**
+ * Calls back at the first SIGINT or SIGTERM that the program handles itself. That changes nothing
+ * for the program: the listener exists only beside one of its own, and is gone before that runs, as
+ * packages need that count the listeners and raise the signal again.
+ */
+export function overhearSignals(callback: () => void): void {
+  for (const signal of ['SIGINT', 'SIGTERM'] as const) {
+    const listener = Object.assign(() => callback(), { [OVERHEARING]: true })
+    const goFirst = (): void => {
+      process.off(signal, listener)
+      if (isHandled(process, signal)) process.prependOnceListener(signal, listener)
+    }
+
+    // This event comes before its listener is added.
+    process.on('newListener', (type: unknown, added: object) => {
+      if (type === signal && added !== listener) void Promise.resolve().then(goFirst)
+    })
+    process.on('removeListener', (type: unknown) => {
+      if (type === signal && !isHandled(process, signal)) process.off(signal, listener)
+    })
+    goFirst()
+  }
+}
+
+/** Whether the program has a handler of its own. */
+function isHandled(own: ProgramProcess, signal: Signal): boolean {
+  const handlers = own.listeners(signal).filter((listener) => !(OVERHEARING in listener))
+  return handlers.length > countNodes(own, 0)
 }
 
 /** For each process, how many nodes listen to its signals. */

@@ -96,6 +96,7 @@ export class DocumentChannel {
   readonly #site: CallSite
   /** A field keeps this handler alive, because the host holds it only weakly. */
   readonly #endHandler = (end: ProcessEnd): void => this.#handleEnd(end)
+  #isSignalled = false
   #hasMetPeer: boolean
   /** Undefined after close(). */
   #handlers: DocumentChannelHandlers | undefined
@@ -251,8 +252,9 @@ export class DocumentChannel {
 
   #handleEnd(end: ProcessEnd): void {
     const { lyre } = this.#scope
+    this.#isSignalled ||= end.type === 'signal' || (end.type === 'exit' && isSignalCode(end.code))
     if (end.type !== 'exit' || lyre.state !== 'started' || !this.#handlers?.hasContent()) return
-    const isEarly = !this.#hasMetPeer && lyre.isSearching() && !isSignalCode(end.code)
+    const isEarly = !this.#hasMetPeer && lyre.isSearching() && !this.#isSignalled
     const isQueued = [...this.#traffic.values()].some(({ outbox }) => outbox.length > 0)
     if (isEarly || isQueued) this.#warnOfLoss(describeExit([`the document ${this.#channel.name}`]))
   }

@@ -12,7 +12,7 @@ export type StopHook = (context: {
   readonly signal: AbortSignal
   /** How long the node waits for the hook, from the beginning of the first hook. */
   readonly timeoutMs: number
-  /** Whether startLyre() has got a signal, such as that of Ctrl-C. */
+  /** Whether the stop follows a signal, such as that of Ctrl-C. */
   readonly isSignalled?: boolean
 }) => unknown
 

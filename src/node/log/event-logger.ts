@@ -512,7 +512,7 @@ export class EventLogger implements NodePart<{ readonly log: LogDiagnostics }> {
    * died.
    */
   handleEnd(end: ProcessEnd): void {
-    if (this.#outlets === undefined) return
+    if (this.#outlets === undefined || end.type === 'signal') return
     if (end.type === 'exception') {
       this.#backpressure?.flush()
       this.#hasCrashed = true

@@ -279,6 +279,11 @@ export abstract class Link implements StreamHandlers, Wire, KeptMessages {
     return this.resumable ? this.position - this.#confirmedTo : 0
   }
 
+  /** Bytes behind the oldest PING that still waits for its answer. */
+  get bytesAfterPing(): number {
+    return this.position - (this.#pings?.[0]?.position ?? this.position)
+  }
+
   /**
    * A PONG arrived.
    * @returns the PING that it answers, if there is one.

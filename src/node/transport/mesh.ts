@@ -81,6 +81,8 @@ const MESSAGE_COST = 512
  * sender's kernel, which drops it if a PONG arrives after the process has ended.
  */
 const RECEIVE_BUFFER_BYTES = 131_072
+/** TCP sends ten segments before it waits for the other side (RFC 6928). */
+const FIRST_WINDOW_BYTES = 14_600
 /** All meshes with nothing to write share this list, which never changes. */
 const NO_LINKS: Link[] = []
 
@@ -348,8 +350,11 @@ export class Mesh {
 
   /** Whether all that was written to a connection can still arrive if the process ends now. */
   isFlushed(connection: ConnectionId): boolean {
-    const unconfirmedBytes = this.#links.get(connection)?.unconfirmedBytes ?? 0
-    return this.backlogBytes(connection) === 0 && unconfirmedBytes <= RECEIVE_BUFFER_BYTES
+    const link = this.#links.get(connection)
+    if (link === undefined || this.backlogBytes(connection) > 0) return false
+    const isLocal = link.stream.remoteAddress === link.stream.localAddress
+    const mayBeOvertaken = !isLocal && link.bytesAfterPing > FIRST_WINDOW_BYTES
+    return !mayBeOvertaken && link.unconfirmedBytes <= RECEIVE_BUFFER_BYTES
   }
 
   // Opening and closing connections.

@@ -144,14 +144,12 @@ for (const [name, { take, give, warning, isSaved }] of Object.entries(WORK)) {
           const giving = give(lyre, peer)
           if (giving instanceof Promise) await simulation.runUntil(giving)
           await end(run)
-          await simulation.run(1_000)
+          await simulation.run(2_000)
 
           const code = warning ?? (waits ? 'none, because it has to arrive' : 'work-unsent')
           const isSafe = seen.hasArrived || (isSaved && !waits && age === 'young')
           t.same(seen.codes, isSafe ? [] : [code], `${age}, log ${level}`)
-          // A goodbye would cancel a call that its server has not started.
-          const isWithheld = name.startsWith('a call') && !waits
-          if (age === 'settled') t.equal(seen.causes[0] === 'goodbye', saysGoodbye && !isWithheld)
+          if (age === 'settled') t.equal(seen.causes[0] === 'goodbye', saysGoodbye)
         }
       }
     })
@@ -324,3 +322,14 @@ for (const isRead of [false, true]) {
     t.match(run.seen.texts.join(), isRead ? /^$/ : /lamp\.set .* display: .* for await/)
   })
 }
+
+t.test('an exit names a burst that the answer to an earlier PING can cut off', async (t) => {
+  const { simulation, lyre, seen, exit } = await begin(t, WORK['a shout'].take)
+  simulation.setLinks({ latencyMs: 20 })
+  await simulation.run(5_000)
+  lyre.shout('ALL', 'first')
+  await simulation.run(1)
+  lyre.shout('ALL', new Uint8Array(40_000))
+  exit(0)
+  t.same(seen.codes, ['work-unsent'])
+})
