@@ -343,9 +343,8 @@ t.test('an exit says goodbye only to peers that drop nothing then (harmony.md 6.
 
 t.test('a peer that announces its exit leaves a moment later (harmony.md 6.10)', async (t) => {
   const machine = new Machine()
-  machine.enterLyre(1)
+  machine.enter(1)
   machine.say(-1, { type: 'shout', group: '~lyre/lyre/exit\n', content: [new Uint8Array()] })
   t.equal(machine.harmony.peerCount(), 1)
-  for (const connection of [1, -1]) machine.lost(connection)
   t.match(machine.at(2_000).join(), 'exit p1 goodbye')
 })
