@@ -114,7 +114,7 @@ const PACKAGES = {
   [`src/formats/ src/json-lines/ src/fleet/ ${ZEROMQ}`]: 'node:*',
   'src/project/': 'node:* dotenv ignore jsonc-parser',
   'sim/world/digest.ts sim/world/event-loop-turn.ts sim/world/standstill.ts': 'node:*',
-  'sim/scenarios/ sim/sweeps/': 'node:* esbuild',
+  'sim/scenarios/ sim/sweeps/': 'node:* acorn esbuild',
   'web/server/': 'node:* mrmime uqr',
   'web/shared/ web/client/ web/page/': 'eventemitter3 preact d3-force uplot',
   'cli/terminal/': 'node:* get-east-asian-width',

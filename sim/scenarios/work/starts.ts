@@ -54,7 +54,7 @@ export class Starts {
 
   /**
    * A process has come further.
-   * @param frame `TOP_LEVEL`, or the line of an async function in its bundle.
+   * @param frame `TOP_LEVEL`, or the offset of an async function in its bundle.
    * @param site that of the `await` at which the frame waits next. Undefined if it ends, or loops.
    */
   noteProgress(context: ExecutionContext, frame: number, site: string | undefined): void {

@@ -1,156 +1,100 @@
 // Lets a bundle say at which `await` it waits, because no stack shows that.
 
-import type { SourceMap, SourceMapping } from 'node:module'
-import { resolve } from 'node:path'
+import type { AnyNode } from 'acorn'
 import { TOP_LEVEL } from '../../execution-context.ts'
-import type { Built } from './build.ts'
-import { LOADER, quote } from './module-names.ts'
-
-const AWAIT = /\bawait /g
-/**
- * Matches the function in which esbuild wraps a module. Its body is the top level of that module.
- */
-const WRAPPER = /^ {2}async ".*"\(\) \{$/
-/** Matches the head of an async function or method that is no generator. */
-const HEAD = /\basync ?(function ?)?[\w$#]*\([^()]*\)( =>)? \{$/
-/** Matches a line after which a statement can begin: the end of another, or the head of a block. */
-const BEFORE_STATEMENT =
-  /[;}]$|^\s*(\} )?((else|try|catch|finally|do) )?\{$|^\s*(\} )?(else )?(if|catch|for|while) .*\) \{$/
-/** Matches a line that continues a statement. */
-const CONTINUATION = /^\s*([})\]]|(else|case|default)\b|$)/
-const LAST_COLUMN = 2 ** 20
-const SOURCE_FIELDS = ['originalSource', 'originalLine', 'originalColumn'] as const
+import type { Edits } from './edits.ts'
+import { isModuleWrapper } from './generated-code.ts'
+import { siteOf } from './mapped-text.ts'
+import { isOwn, LOADER, quote } from './module-names.ts'
+import type { ParsedBundle } from './parsed-bundle.ts'
+import { ancestorsOf, type FunctionSyntax, isFunction, lastNameOf, type Syntax } from './syntax.ts'
+import { moduleFunctionsIn } from './top-level-await.ts'
 
 /**
  * Calls noteAwait() before each statement with an `await` in the user's modules, and at the end of
- * its function. Lines and columns stay where they are, because each call ends the line before.
- * @param code has the same lines as the text of `built`.
+ * its function. Generators and the bodies of `for await` are left out, because they wait by design.
  */
-export function markAwaits(code: string, built: Built, folder: string): string {
-  const { text, map, files, own } = built
-  const lines = text.split('\n')
-  const marked = code.split('\n')
-  const headings = new Map(files.map((path) => [`// ${path}`, own.includes(path)]))
-  const output = { lines, map, headings }
-
-  const append = (at: number, added: string): void => {
-    marked[at] = `${headings.has(String(marked[at])) ? '' : marked[at]} ${added}`
-  }
-  const wrapped = new Set<number>()
-
-  let isOwn = false
-  for (const [at, line] of lines.entries()) {
-    isOwn = headings.get(line) ?? isOwn
-    if (!isOwn || !line.includes('await ')) continue
-    const frame = findFrame(output, at)
-    const mark = frame && findMark(output, at, folder)
-    const start = mark && findStatement(output, at, frame.head)
-    if (!start) continue
-
-    const { head, end } = frame
-    if (end !== undefined && !wrapped.has(head)) {
-      wrapped.add(head)
-      append(head, 'try {')
-      append(end - 1, `} finally { ${LOADER}.noteAwait(${head}) }`)
+export function markAwaits(bundle: ParsedBundle, edits: Edits): void {
+  for (const [frame, waits] of findWaits(bundle)) {
+    // The bundle itself is the function at offset 0.
+    const isTopLevel = frame.start === 0 || isModuleWrapper(frame)
+    const id = isTopLevel ? TOP_LEVEL : frame.start
+    if (!isTopLevel) {
+      if (frame.generator || redeclaresFunction(bundle, frame)) continue
+      edits.enclose(frame.body, ' try {', ` } finally { ${LOADER}.noteAwait(${id}) }`)
     }
-    append(start - 1, `${LOADER}.noteAwait(${head}${mark.site ? `, ${quote(mark.site)}` : ''});`)
+
+    for (const [statement, site] of waits) {
+      const mark = ` ${LOADER}.noteAwait(${id}${site ? `, ${quote(site)}` : ''});`
+      const offset = offsetBefore(bundle, statement)
+      if (offset === undefined) edits.enclose(statement, mark)
+      else edits.insert(offset, mark)
+    }
   }
-  return marked.join('\n')
 }
 
-/** What esbuild has printed. */
-interface Output {
-  readonly lines: readonly string[]
-  readonly map: SourceMap
-  /** The comments before the code of each file. */
-  readonly headings: ReadonlyMap<string, boolean>
-}
+/** The site of the first `await` in each statement. A `for await` has none. */
+type Waits = Map<Syntax, string | undefined>
 
-/** The first and last line of an async function, or only `TOP_LEVEL`. */
-interface Frame {
-  readonly head: number
-  readonly end?: number
-}
+function findWaits(bundle: ParsedBundle): Map<FunctionSyntax, Waits> {
+  const modules = moduleFunctionsIn(bundle.text)
+  const isImport = (awaited: AnyNode): boolean =>
+    awaited.type === 'CallExpression' && modules.has(lastNameOf(awaited.callee))
 
-/** @returns undefined within a `for await`, and in a function of an unknown form. */
-function findFrame(output: Output, at: number): Frame | undefined {
-  const { lines } = output
-  const head = enclosingLines(output, at).find((outer) =>
-    /\basync\b|\bfor await\b/.test(String(lines[outer])),
-  )
-  if (head === undefined || WRAPPER.test(String(lines[head]))) return { head: TOP_LEVEL }
-  if (!HEAD.test(String(lines[head])) || !isCode(output, head)) return undefined
+  const frames = new Map<FunctionSyntax, Waits>()
+  for (const node of bundle.nodesOf(isOwn)) {
+    const isAwait = node.type === 'AwaitExpression' && !isImport(node.argument)
+    const place = isAwait ? bundle.placeAt(node.start) : undefined
+    if (place === undefined && !isAwaitLoop(node)) continue
 
-  const indent = indentOf(lines[head])
-  for (let end = at + 1; end < lines.length; end++) {
-    if (indentOf(lines[end]) > indent || !isCode(output, end)) continue
-    return lines[end]?.startsWith(`${' '.repeat(indent)}}`) ? { head, end } : undefined
+    const ancestors = ancestorsOf(node)
+    const frame = ancestors.find((outer) => isFunction(outer) || isAwaitLoop(outer)) as Syntax
+    if (!isFunction(frame)) continue
+
+    const statement = [node, ...ancestors].find(
+      (outer) => outer === frame.body || isWholeStatement(outer),
+    ) as Syntax
+    const waits: Waits = frames.get(frame) ?? new Map()
+    if (!waits.has(statement)) waits.set(statement, place && siteOf(place))
+    frames.set(frame, waits)
   }
-  return undefined
+  return frames
 }
 
-/** @returns undefined if the line has no `await` of its frame, and no site for a loop. */
-function findMark(output: Output, at: number, folder: string): { site?: string } | undefined {
-  const line = String(output.lines[at])
-  if (/^\s*([\w$]+: )?for await\b/.test(line)) return isCode(output, at) ? {} : undefined
-
-  for (const { index } of line.matchAll(AWAIT)) {
-    if (/\basync\b/.test(line.slice(0, index))) break
-    const { originalSource, originalLine = 0, originalColumn = 0 } = mappingAt(output, at, index)
-    if (originalSource === undefined) continue
-    const file = resolve(folder, decodeURI(originalSource))
-    return { site: `${file}:${originalLine + 1}:${originalColumn + 1}` }
-  }
-  return undefined
+function isAwaitLoop(node: Syntax): boolean {
+  return node.type === 'ForOfStatement' && node.await
 }
 
-/** The lines that open the blocks and expressions around a line. */
-function enclosingLines(output: Output, at: number): number[] {
-  const found: number[] = []
-  let indent = indentOf(output.lines[at])
-  for (let above = at - 1; above >= 0 && indent > 0; above--) {
-    const line = String(output.lines[above])
-    if (line === '' || indentOf(line) >= indent) continue
-    found.push(above)
-    // The text of a template literal has any indentation.
-    if (isCode(output, above) || WRAPPER.test(line)) indent = indentOf(line)
-  }
-  return found
+/** A loop has to stay with its label, and with the declaration in its head. */
+function isWholeStatement({ type, parent }: Syntax): boolean {
+  if (parent.type === 'BlockStatement' || parent.type === 'SwitchCase')
+    return /(Statement|Declaration)$/.test(type)
+  return type.endsWith('Statement') && parent.type !== 'LabeledStatement'
 }
 
-/** The line at which the statement around a line begins. */
-function findStatement(output: Output, at: number, head: number): number | undefined {
-  const { lines, headings } = output
-  let indent = indentOf(lines[at])
-  for (let start = at; start > Math.max(0, head); start--) {
-    const line = String(lines[start])
-    const before = String(lines[start - 1])
-    if (indentOf(line) > indent || CONTINUATION.test(line) || !isCode(output, start)) continue
-    indent = indentOf(line)
-    if (start === head + 1 || headings.has(before) || WRAPPER.test(before)) return start
-    if (BEFORE_STATEMENT.test(before) && !/^\s*\/\//.test(before)) return start
-  }
-  return undefined
+/** Where another statement can precede this one. Undefined if it is a body without braces. */
+function offsetBefore(bundle: ParsedBundle, statement: Syntax): number | undefined {
+  const { parent, start } = statement
+  if (parent.type === 'SwitchCase') return start
+  if (parent.type !== 'BlockStatement') return undefined
+
+  const previous = parent.body.findLast(({ end }) => end <= start)
+  // Packages may stand between two statements of the top level.
+  return Math.max(previous?.end ?? parent.start + 1, bundle.sectionAt(start)?.start ?? 0)
 }
 
-function isCode(output: Output, at: number): boolean {
-  return mappingAt(output, at, indentOf(output.lines[at])).originalSource !== undefined
-}
+/** The body of a function may declare the name of an inner function twice, but a block may not. */
+function redeclaresFunction({ nodes }: ParsedBundle, { body }: FunctionSyntax): boolean {
+  const statements = body.type === 'BlockStatement' ? body.body : []
+  const names = statements.flatMap((one) => (one.type === 'FunctionDeclaration' ? one.id.name : []))
+  if (names.length === 0) return false
+  if (new Set(names).size < names.length) return true
 
-/** Empty unless a token of a source begins exactly there. */
-function mappingAt({ map, lines }: Output, line: number, column: number): Partial<SourceMapping> {
-  const entry: Partial<SourceMapping> = map.findEntry(line, column)
-  if (entry.generatedLine !== line) return {}
-  if (entry.generatedColumn === column && column > 0) return entry
-
-  // The mapping of a statement stands before its indentation. A line of a template literal has one
-  // there too, but that repeats the last one.
-  const last: Partial<SourceMapping> = map.findEntry(line - 1, LAST_COLUMN)
-  const isRepeated = SOURCE_FIELDS.every((field) => last[field] === entry[field])
-  const isFirst = WRAPPER.test(String(lines[line - 1]))
-  return column === indentOf(lines[line]) && (isFirst || !isRepeated) ? entry : {}
-}
-
-function indentOf(line = ''): number {
-  return line.length - line.trimStart().length
+  return nodes.some((node) => {
+    if (node.type !== 'Identifier' || !names.includes(node.name)) return false
+    const ancestors = ancestorsOf(node)
+    const declarator = ancestors.find((outer) => outer.type === 'VariableDeclarator')
+    const isDeclared = declarator !== undefined && node.end <= declarator.id.end
+    return isDeclared && ancestors.find(isFunction)?.body === body
+  })
 }

@@ -8,6 +8,7 @@ import type { Project } from '../project-paths.ts'
 import { coveredModules } from './coverage.ts'
 import { findMetadataRequest } from './decorator-metadata-check.ts'
 import { checkImportedNames } from './import-rules.ts'
+import { isFile, isOwn } from './module-names.ts'
 import { type BundleRequest, type Imported, ORIGINAL, programPlugin } from './plugin.ts'
 import { findWaiting } from './top-level-await.ts'
 import { ENTRY, type SpecialFiles } from './virtual-modules.ts'
@@ -29,6 +30,8 @@ export interface Built {
   readonly files: readonly string[]
   /** The files that are not part of a package. */
   readonly own: readonly string[]
+  /** The mocks among `own`, and the files that only they import. */
+  readonly mocks: readonly string[]
 }
 
 /** @throws Esbuild.BuildFailure or UsageError if the program cannot be loaded. */
@@ -107,17 +110,40 @@ async function buildOnce(
 
   const textOf = (ending: string) => outputFiles.find(({ path }) => path.endsWith(ending))?.text
   const files = Object.keys(metafile.inputs).filter(
-    (path) => !/^\w{2,}:/.test(path) && !path.endsWith(ORIGINAL),
+    (path) => isFile(path) && !path.endsWith(ORIGINAL),
   )
   const mapText = textOf('.map') as string
+  const main = relative(project.folder, request.file).replaceAll('\\', '/')
+  const own = files.filter(isOwn)
+  const named = own.filter((path) =>
+    request.app?.mocks.some(([, mock]) => mock === join(project.folder, path)),
+  )
   return {
     text: textOf('.js') as string,
     map: new SourceMap(JSON.parse(mapText)),
     mapText,
     inputs: metafile.inputs,
     imported,
-    main: relative(project.folder, request.file).replaceAll('\\', '/'),
+    main,
     files,
-    own: files.filter((path) => !path.includes('node_modules/')),
+    own,
+    mocks: withTheirImports(named, { inputs: metafile.inputs, main, own }),
   }
+}
+
+/** Adds the files that only these mocks import. */
+function withTheirImports(
+  mocks: readonly string[],
+  { inputs, main, own }: Pick<Built, 'inputs' | 'main' | 'own'>,
+): string[] {
+  const reach = (from: readonly string[], isFollowed: (path: string) => boolean): Set<string> => {
+    const reached = new Set(from)
+    for (const file of reached) {
+      for (const { path } of inputs[file]?.imports ?? []) if (isFollowed(path)) reached.add(path)
+    }
+    return reached
+  }
+  const ofProgram = reach([main], (path) => !mocks.includes(path))
+  const ofMocks = reach(mocks, (path) => own.includes(path))
+  return [...ofMocks].filter((path) => !ofProgram.has(path))
 }

@@ -9,35 +9,21 @@ import { UsageError } from '../../../../src/errors.ts'
 import { isDebugged } from '../../debugger.ts'
 import { noteCaught } from '../../errors/error-hooks.ts'
 import { noteAwait, noteTry } from '../../work/work-hooks.ts'
-import { guardCatchBlocks } from '../dead-process-unwinding.ts'
 import { builtInGlobalsIn, linkGlobals, share } from '../global-object.ts'
 import { Project } from '../project-paths.ts'
-import { markAwaits } from './await-marks.ts'
-import { askForModuleObjects, prepareModuleObjects } from './common-js.ts'
+import { prepareModuleObjects } from './common-js.ts'
 import { sourceMapComment } from './debug-source-map.ts'
-import { replaceGlobalIdioms } from './global-idioms.ts'
 import { findUndeclared } from './implicit-globals.ts'
-import {
-  createNoteCall,
-  findMockLines,
-  instrumentMocks,
-  type NoteCall,
-  sourcesOf,
-} from './mock-calls.ts'
+import { createNoteCall, findMockLines, type NoteCall, sourcesOf } from './mock-calls.ts'
 import { LOADER, quote } from './module-names.ts'
+import { ParsedBundle } from './parsed-bundle.ts'
 import type { BundleRequest } from './plugin.ts'
 import { resolveIn } from './require-resolve.ts'
-import { instrumentSchedulers, noteCatch } from './scheduler-catches.ts'
+import { rewrite } from './rewrites.ts'
+import { noteCatch } from './scheduler-catches.ts'
 import { buildOrReuse, keyOf } from './shared-builds.ts'
 import { nameWithSources } from './stack-source-maps.ts'
-import {
-  createLateScope,
-  restoreDeclarations,
-  withEarlyReads,
-  withoutLate,
-} from './temporal-dead-zone.ts'
-import { awaitImportsTogether } from './top-level-await.ts'
-import { watchTryBlocks } from './try-blocks.ts'
+import { createLateScope, withEarlyReads } from './temporal-dead-zone.ts'
 
 export type { BundleRequest }
 
@@ -159,37 +145,27 @@ async function bundle(esbuild: typeof Esbuild, request: BundleRequest): Promise<
   }
 
   const built = await buildOrReuse(esbuild, request, project).catch(refuse)
-  const { text, map, inputs, imported, main, files, own } = built
+  const { text, inputs, imported, main, files, own } = built
 
   // Strict mode also applies to nested code, so the bundle can be strict only if all its files are.
   const isStrict = files.every(
     (path) => inputs[path]?.format === 'esm' || path.endsWith('.json') || hasUseStrict(text, path),
   )
-  const guarded = guardCatchBlocks(
-    text,
-    map,
-    (error, isAroundLoop) =>
-      `${LOADER}.checkAlive();${LOADER}.noteCaught(${error || 0},${isAroundLoop});`,
-  )
-  const { code, late } = restoreDeclarations(guarded, map, folder)
-  const mockLines = findMockLines(built, request, folder)
-  const watched = instrumentSchedulers(instrumentMocks(code, map, mockLines), built)
-  const tried = watchTryBlocks(awaitImportsTogether(watched, files, main), built)
-  const marked = markAwaits(tried, built, folder)
-  const awaiting = isValid(marked, isStrict) ? marked : tried
-  const body = replaceGlobalIdioms(askForModuleObjects(awaiting, '__lyreModule'))
+  const parsed = orRefuse(request.file, () => new ParsedBundle(built, folder))
+  const { code, map, late } = rewrite(parsed, built)
+  const mockLines = findMockLines(parsed, built.mocks)
 
   const globals = [...new Set([...OWN_GLOBALS, ...builtInGlobalsIn(text)])].filter(
     (name) => name !== 'require',
   )
-  const script = functionOf(withoutLate({ code: body, late }), globals, isStrict)
+  const script = functionOf(code, globals, isStrict)
   const scoped = `(function () { with (arguments[0]) return ${script} })`
   const name = nameWithSources({ code: scoped, map, folder, file: request.file })
   const comment = isDebugged() ? sourceMapComment({ map, folder }) : ''
   const compiled = compile(scoped + comment, name, request.file)
   if (!isStrict) {
-    const whole = `run(${functionOf(body, globals, false)})`
-    for (const name of await findUndeclared(esbuild, whole).catch(refuse)) share(name)
+    const undeclared = await findUndeclared(esbuild, `run(${script})`).catch(refuse)
+    for (const name of undeclared) if (!late.includes(name)) share(name)
   }
 
   const realSources = new Set(map.payload.sources.map((path) => resolve(folder, decodeURI(path))))
@@ -204,7 +180,7 @@ async function bundle(esbuild: typeof Esbuild, request: BundleRequest): Promise<
     ]),
     modules: [...imported.modules],
     isCommonJs: inputs[main]?.format === 'cjs',
-    mockFiles: sourcesOf(mockLines, map, folder),
+    mockFiles: sourcesOf(mockLines, parsed),
     mayListen: imported.modules.has('node:http') && text.includes('.listen('),
     mayCompress: /\.create(Gzip|Deflate|BrotliCompress)\b/.test(text),
     has: (site) => realSources.has(site.replace(/:\d+:\d+$/, '')),
@@ -257,19 +233,13 @@ function hasUseStrict(bundled: string, path: string): boolean {
   return at >= 0 && /^\n.*\n\s*"use strict"/.test(bundled.slice(at))
 }
 
-/** The marks put the body of a function into a block, which allows fewer declarations of a name. */
-function isValid(body: string, isStrict: boolean): boolean {
-  try {
-    new Script(`(${functionOf(body, [], isStrict)})`)
-    return true
-  } catch {
-    return false
-  }
+function compile(code: string, filename: string, file: string): Compiled {
+  return orRefuse(file, () => new Script(code, { filename }).runInThisContext())
 }
 
-function compile(code: string, filename: string, file: string): Compiled {
+function orRefuse<Result>(file: string, load: () => Result): Result {
   try {
-    return new Script(code, { filename }).runInThisContext()
+    return load()
   } catch (error) {
     throw new UsageError(`${file} cannot be loaded: ${String(error)}`, { cause: error })
   }

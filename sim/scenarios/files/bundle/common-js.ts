@@ -3,6 +3,8 @@
 import { join, posix } from 'node:path'
 import type { Metafile } from 'esbuild'
 import type { Project } from '../project-paths.ts'
+import type { Edits } from './edits.ts'
+import type { MappedText } from './mapped-text.ts'
 import { VIRTUAL } from './virtual-modules.ts'
 
 /**
@@ -19,12 +21,10 @@ export interface ModuleObjects {
   create(path: string): object
 }
 
-/**
- * Rewrites a bundle so that a function creates each `module` object.
- * @param create the code of `ModuleObjects.create`.
- */
-export function askForModuleObjects(code: string, create: string): string {
-  return code.replace(NEW_MODULE, `${create}($1)`)
+/** Rewrites a bundle so that `ModuleObjects.create` creates each `module` object. */
+export function askForModuleObjects({ text }: MappedText, edits: Edits): void {
+  const found = NEW_MODULE.exec(text)
+  if (found !== null) edits.replace(found.index, found[0].length, `__lyreModule(${found[1]})`)
 }
 
 /**

@@ -4,11 +4,12 @@
 
 import { createHash } from 'node:crypto'
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
-import type { SourceMap, SourceMapping } from 'node:module'
+import type { SourceMapping } from 'node:module'
 import { extname, join, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import type { Metafile } from 'esbuild'
 import { readVariable } from '../../../../src/node/flag-options.ts'
+import type { Edited } from './edits.ts'
 
 const BASE64 = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/'
 
@@ -16,7 +17,7 @@ const BASE64 = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/
 export interface CoveredScript {
   /** The source of the script. The bundled code starts on the second line. */
   readonly code: string
-  readonly map: SourceMap
+  readonly map: Edited['map']
   /** The folder to which the paths in the source map are relative. */
   readonly folder: string
   /** The real path of the program. */
@@ -90,7 +91,7 @@ function ownPartOf({ map, folder }: CoveredScript, lineLengths: readonly number[
   return { version: 3, sources, names: [], mappings: lineLengths.map(encodeLine).join(';') }
 }
 
-function entriesOf(map: SourceMap, line: number, length: number): SourceMapping[] {
+function entriesOf(map: Edited['map'], line: number, length: number): SourceMapping[] {
   const entries: SourceMapping[] = []
   for (let column = length; column >= 0; ) {
     const entry = map.findEntry(line, column) as SourceMapping

@@ -1,13 +1,15 @@
 // Reports the calls of the mocks that a project file names. These files are part of the bundle, so
 // each of their functions gets a first statement. A proxy would change identities and bindings.
 
-import type { SourceMap, SourceMapping } from 'node:module'
-import { join, resolve } from 'node:path'
+import type { AnyNode } from 'acorn'
 import { describeInstance, memberOf, snapshotArguments } from '../../actions/descriptions.ts'
 import { currentExecutionContext } from '../../execution-context.ts'
-import type { Built } from './build.ts'
+import { type Edits, entranceOf } from './edits.ts'
+import { isGenerated } from './generated-code.ts'
+import type { MappedText } from './mapped-text.ts'
 import { LOADER } from './module-names.ts'
-import type { BundleRequest } from './plugin.ts'
+import type { ParsedBundle } from './parsed-bundle.ts'
+import { isFunction, lastNameOf, methodOf } from './syntax.ts'
 
 /**
  * Called by each function of a mock.
@@ -20,91 +22,67 @@ export type NoteCall = (
   readThis: () => unknown,
 ) => void
 
-/** Matches the head of a function or a method. esbuild ends the line after its brace. */
-const FUNCTION = /\bfunction\b[^(]*\(.*\) \{$|(^\s*|[{,] )((static|async|set) )*\*?[\w$]+\(.*\) \{$/
-/** Matches the heads of other blocks. Unlike after a method's name, esbuild prints a space. */
-const STATEMENT =
-  /^\s*(\} )?(else )?([\w$]+: )?(if|for|for await|while|switch|catch|with) \(|^\s*\}+\)+ \{$/
-/** Matches the head of an arrow function. Captures its parameters unless they have parentheses. */
-const ARROW = /(?:\(([^()]*))?\) => (\{$)?/g
-/** Matches the getters that esbuild generates for exports. */
-const EXPORT = /^\s+\S+: \(\) => [\w$.]+,?$/
-const SIMPLE_DEFAULT = / = (?:[\w$.-]+|"\w*"|\{\}|\[\])(?=,| \}|\]|$)/g
-
-/** The lines of esbuild's output that belong to mocks, or to files that only mocks import. */
-export function findMockLines(built: Built, { app }: BundleRequest, folder: string): number[] {
-  const { text, inputs, main, own } = built
-  const mocks = own.filter((path) => app?.mocks.some(([, mock]) => mock === join(folder, path)))
-  if (mocks.length === 0) return []
-
-  const reach = (from: readonly string[], isFollowed: (path: string) => boolean): Set<string> => {
-    const reached = new Set(from)
-    for (const file of reached) {
-      for (const { path } of inputs[file]?.imports ?? []) if (isFollowed(path)) reached.add(path)
-    }
-    return reached
-  }
-  const ofProgram = reach([main], (path) => !mocks.includes(path))
-  const ofMocks = reach(mocks, (path) => own.includes(path))
-
-  let file = ''
-  return text.split('\n').flatMap((line, index) => {
-    if (line.startsWith('// ') && Object.hasOwn(inputs, line.slice(3))) file = line.slice(3)
-    return ofMocks.has(file) && !ofProgram.has(file) ? index : []
-  })
+/** The lines of esbuild's output that belong to these files. */
+export function findMockLines(bundle: ParsedBundle, mocks: readonly string[]): number[] {
+  return bundle.sections
+    .filter(({ path }) => mocks.includes(path))
+    .flatMap(({ start, end }) => {
+      const first = bundle.lineAt(start)
+      return Array.from({ length: bundle.lineAt(end) - first }, (_, index) => first + index)
+    })
 }
 
 /** The real paths of the sources that these lines come from. */
-export function sourcesOf(lines: readonly number[], map: SourceMap, folder: string): string[] {
-  const paths = lines.flatMap((line) => {
-    const { generatedLine, originalSource }: Partial<SourceMapping> = map.findEntry(line, 2 ** 20)
-    return generatedLine === line && originalSource
-      ? resolve(folder, decodeURI(originalSource))
-      : []
-  })
+export function sourcesOf(lines: readonly number[], bundle: MappedText): string[] {
+  const paths = lines.flatMap((line) => bundle.placeAt(bundle.startOf(line + 1) - 1)?.file ?? [])
   return [...new Set(paths)]
 }
 
-/**
- * Begins each function in these lines with a call of `NoteCall`. Line numbers are preserved.
- * @param map distinguishes code from the text of strings, which has no mappings.
- */
+/** Begins each function of these files with a call of `NoteCall`. */
 export function instrumentMocks(
-  code: string,
-  map: SourceMap,
-  mockLines: readonly number[],
-): string {
-  if (mockLines.length === 0) return code
-  const lines = code.split('\n')
+  bundle: ParsedBundle,
+  edits: Edits,
+  mocks: readonly string[],
+): void {
+  for (const node of bundle.nodesOf((path) => mocks.includes(path)).filter(isFunction)) {
+    const method = methodOf(node)
+    // Getters and methods such as [Symbol.toPrimitive]() run when a program only looks at a mock.
+    if (method?.kind === 'get' || method?.computed) continue
+    if (isGenerated(node) || bundle.placeAt(node.body.start) === undefined) continue
 
-  for (const line of mockLines) {
-    const text = lines[line] as string
-    // A directive has to stay the first statement.
-    if (EXPORT.test(text) || lines[line + 1]?.trim() === '"use strict";') continue
-    const note = (args: string): string => `${LOADER}.noteCall(${line}, ${args}, () => this)`
-    const isCode = (column: number): boolean => {
-      const entry: Partial<SourceMapping> = map.findEntry(line, column)
-      return entry.generatedLine === line && entry.generatedColumn === column
-    }
-
-    lines[line] = text.replace(ARROW, (head: string, parameters, brace, at: number) => {
-      const bodyAt = at + head.length - (brace ? 1 : 0)
-      // Parentheses and annotations before an expression may have no mapping.
-      const [prefix = ''] = /^(\(|\/\* @__PURE__ \*\/ )*/.exec(text.slice(bodyAt)) ?? []
-      if (!isCode(bodyAt) && !isCode(bodyAt + prefix.length)) return head
-      return `${head}${note(argumentsOf(parameters))}${brace ? ';' : ' ? 0 : '}`
-    })
-    const isFunction = FUNCTION.test(text) && !STATEMENT.test(text) && !/\bextends\b/.test(text)
-    if (isFunction && isCode(text.length - 1)) lines[line] += `${note('arguments')};`
+    const line = bundle.lineAt(entranceOf(node.body))
+    const args = node.type === 'ArrowFunctionExpression' ? listOf(node.params, '[]') : 'arguments'
+    edits.enclose(node.body, `${LOADER}.noteCall(${line}, ${args ?? 'void 0'}, () => this);`)
   }
-  return lines.join('\n')
 }
 
-/** An arrow function has no `arguments`, but parameters without defaults are also expressions. */
-function argumentsOf(parameters: string | undefined): string {
-  const bare = parameters?.replace(SIMPLE_DEFAULT, '')
-  const isExpression = bare !== undefined && /^[\w$ ,.:{}[\]]*$/.test(bare) && !bare.includes(']:')
-  return isExpression ? `[${bare}]` : 'void 0'
+/**
+ * An arrow function has no `arguments`, so this puts a parameter together again.
+ * @returns undefined for a computed key, which must not be evaluated twice.
+ */
+function expressionOf(pattern: AnyNode): string | undefined {
+  switch (pattern.type) {
+    case 'AssignmentPattern':
+      return expressionOf(pattern.left)
+    case 'ArrayPattern':
+      return listOf(pattern.elements, '[]')
+    case 'ObjectPattern':
+      return listOf(pattern.properties, '{}')
+    case 'RestElement':
+      return pattern.argument.type === 'Identifier' ? `...${pattern.argument.name}` : undefined
+    case 'Property': {
+      const { key, computed } = pattern
+      const value = computed ? undefined : expressionOf(pattern.value)
+      return value && `${key.type === 'Literal' ? key.raw : lastNameOf(key)}: ${value}`
+    }
+    default:
+      return lastNameOf(pattern)
+  }
+}
+
+function listOf(patterns: readonly (AnyNode | null)[], brackets: '[]' | '{}'): string | undefined {
+  const items = patterns.map((pattern) => (pattern === null ? '' : expressionOf(pattern)))
+  return items.includes(undefined) ? undefined : `${brackets[0]}${items.join(', ')}${brackets[1]}`
 }
 
 /** Creates the function that the instrumented lines call. */

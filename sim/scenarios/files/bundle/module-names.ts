@@ -1,5 +1,6 @@
 // The names that the parts of the bundler and the modules of a process share.
 
+import { existsSync } from 'node:fs'
 import { isBuiltin } from 'node:module'
 import { isAbsolute } from 'node:path'
 
@@ -9,6 +10,22 @@ export const LOADER = '__lyreLoader'
 export const META_RESOLVE = 'import.meta.resolve'
 /** The bundle asks for this module to get the function that imports a JSON file from the disk. */
 export const IMPORT_JSON = 'import of JSON'
+/** Matches a path in a package such as `cron`, `croner`, `node-cron` or `node-schedule`. */
+export const SCHEDULER = /node_modules[/\\](?:[@\w-]+[-/\\])?(?:cron|schedule)[\w-]*[/\\]/
+
+/** Whether an input of esbuild is a file. The others begin with their namespace. */
+export function isFile(path: string): boolean {
+  return !/^\w{2,}:/.test(path)
+}
+
+/** Whether an input of esbuild is a file that is not part of a package. */
+export function isOwn(path: string): boolean {
+  return isFile(path) && !path.includes('node_modules/')
+}
+
+export function isScheduler(path: string): boolean {
+  return SCHEDULER.test(path)
+}
 
 /** `fs` and `node:fs` are one module. */
 export function nameOf(name: string): string {
@@ -18,6 +35,12 @@ export function nameOf(name: string): string {
 /** Whether a module specifier is a path. */
 export function isPath(name: string): boolean {
   return name.startsWith('.') || isAbsolute(name)
+}
+
+/** The file of an absolute path that may end with the query of its import. */
+export function withoutQuery(path: string): string {
+  const bare = path.replace(/[?#][^\\/]*$/, '')
+  return bare === path || existsSync(path) ? path : bare
 }
 
 /** Whether a file has a TypeScript extension. */

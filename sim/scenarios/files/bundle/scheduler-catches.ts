@@ -1,29 +1,27 @@
 // Reports the errors that schedulers catch from their jobs, because some of them print nothing.
 // Other packages are left alone: they usually hand an error back to the program.
 
+import type { AnyNode } from 'acorn'
 import { noteFailure } from '../../errors/error-hooks.ts'
 import { ownSites } from '../../stack-traces.ts'
-import type { Built } from './build.ts'
-import { LOADER } from './module-names.ts'
+import type { Edits } from './edits.ts'
+import { isScheduler, LOADER, SCHEDULER } from './module-names.ts'
+import type { ParsedBundle } from './parsed-bundle.ts'
+import { isFunction, lastNameOf, type Syntax } from './syntax.ts'
 
-/** Matches a path in a package such as `cron`, `croner`, `node-cron` or `node-schedule`. */
-const SCHEDULER = /node_modules[/\\](?:[@\w-]+[-/\\])?(?:cron|schedule)[\w-]*[/\\]/
-/** Matches the head of a catch block or of an arrow function in catch(), as esbuild prints them. */
-const HANDLER = /(?:^\s*\} catch |\.catch\((?:async )?)\(([\w$]+)\) (?:=> )?(\{)?/g
+/** Begins each error handler of a scheduler with noteCatch(). */
+export function instrumentSchedulers(bundle: ParsedBundle, edits: Edits): void {
+  const addNote = (body: AnyNode, error: AnyNode | null | undefined): void => {
+    if (error?.type === 'Identifier') edits.enclose(body, `${LOADER}.noteCatch(${error.name});`)
+  }
+  for (const node of bundle.nodesOf(isScheduler)) {
+    if (node.type === 'CatchClause') addNote(node.body, node.param)
+    else if (isFunction(node) && isCallOfCatch(node.parent)) addNote(node.body, node.params[0])
+  }
+}
 
-/** Begins each error handler of a scheduler with noteCatch(). Line numbers are preserved. */
-export function instrumentSchedulers(code: string, { files }: Built): string {
-  if (!files.some((path) => SCHEDULER.test(path))) return code
-  const headings = new Set(files.map((path) => `// ${path}`))
-  const addNote = (head: string, name: string, brace: string | undefined): string =>
-    `${head}${LOADER}.noteCatch(${name})${brace ? ';' : ' ? 0 : '}`
-
-  let isInScheduler = false
-  const lines = code.split('\n').map((line) => {
-    if (headings.has(line)) isInScheduler = SCHEDULER.test(line)
-    return isInScheduler ? line.replace(HANDLER, addNote) : line
-  })
-  return lines.join('\n')
+function isCallOfCatch(node: Syntax): boolean {
+  return node.type === 'CallExpression' && lastNameOf(node.callee) === 'catch'
 }
 
 /** Reports an error that came out of the user's code, unlike those of the scheduler's parser. */

@@ -6,27 +6,34 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import type * as Esbuild from 'esbuild'
 import { UsageError } from '../../../../src/errors.ts'
-import { guardCatchBlocks } from '../dead-process-unwinding.ts'
 import { Project } from '../project-paths.ts'
-import { markAwaits } from './await-marks.ts'
 import { type Built, build } from './build.ts'
-import { askForModuleObjects } from './common-js.ts'
-import { replaceGlobalIdioms } from './global-idioms.ts'
-import { instrumentMocks } from './mock-calls.ts'
-import { instrumentSchedulers } from './scheduler-catches.ts'
-import { restoreDeclarations, withoutLate } from './temporal-dead-zone.ts'
-import { awaitImportsTogether } from './top-level-await.ts'
-import { watchTryBlocks } from './try-blocks.ts'
+import { ParsedBundle } from './parsed-bundle.ts'
+import { rewrite } from './rewrites.ts'
 
 const SAMPLE = {
   'package.json': '{}',
-  'main.mjs': `import { late } from './late.mjs'; import 'cron'
+  'main.mjs': `import { late } from './late.mjs'; import 'cron'; import 'retry'
     export const early = (one) => late + one
     export function plain() { return Function('return this')() ?? Function('a', 'return import(a)') }`,
   'late.mjs':
     'await 1; export const late = 1; try { late() } catch {}; (async () => { await 2 })()',
   'node_modules/cron/index.js':
-    'try { for (;;) exports.run().catch((lost) => lost) } catch (error) { error() }',
+    'try { exports.run().catch((lost) => lost) } catch (error) { error() }',
+  'node_modules/retry/index.js': 'try { for (;;) exports.run() } catch (error) { error() }',
+}
+
+/** What each rewrite makes of the sample. */
+const WANTED: Readonly<Record<string, RegExp>> = {
+  'catch blocks': /noteCaught\(error,false\).*noteCaught\(error,true\)/s,
+  declarations: /__lyreUnused.*let early/s,
+  functions: /\[one\].*plain\(\) \{\S+noteCall/s,
+  'error handlers': /noteCatch\(lost\).*noteCatch\(error\)/s,
+  'top-level await': /Promise\.all\(\[init_late/,
+  awaits: /late\.mjs:1:1"\).*finally \{ \S+noteAwait/s,
+  'try blocks': /let __lyreThrown.*noteTry/s,
+  CommonJS: /__lyreModule\(/,
+  'Function()': /__lyreGlobal.*refuseImport/s,
 }
 
 const proven = new WeakSet<object>()
@@ -57,23 +64,6 @@ export async function testRewrites(esbuild: typeof Esbuild): Promise<void> {
 }
 
 function brokenIn(built: Built, folder: string): string[] {
-  const { text, map, files, main } = built
-  const declarations = restoreDeclarations(text, map, folder)
-  const allLines = text.split('\n').map((_, line) => line)
-  const results: [name: string, rewritten: string, wanted: RegExp][] = [
-    [
-      'catch blocks',
-      guardCatchBlocks(text, map, (...args) => `guard(${args})`),
-      /guard\(error,true\)/,
-    ],
-    ['declarations', withoutLate(declarations), /__lyreUnused.*let early/s],
-    ['functions', instrumentMocks(text, map, allLines), /\[one\].*plain\(\) \{\S+noteCall/s],
-    ['error handlers', instrumentSchedulers(text, built), /noteCatch\(lost\).*noteCatch\(error\)/s],
-    ['top-level await', awaitImportsTogether(text, files, main), /Promise\.all\(\[init_late/],
-    ['awaits', markAwaits(text, built, folder), /late\.mjs:1:1"\).*finally \{ \S+noteAwait/s],
-    ['try blocks', watchTryBlocks(text, built), /let __lyreThrown.*noteTry/s],
-    ['CommonJS', askForModuleObjects(text, 'createModule'), /createModule\(/],
-    ['Function()', replaceGlobalIdioms(text), /__lyreGlobal.*refuseImport/s],
-  ]
-  return results.flatMap(([name, rewritten, wanted]) => (wanted.test(rewritten) ? [] : name))
+  const { code } = rewrite(new ParsedBundle(built, folder), { ...built, mocks: [built.main] })
+  return Object.entries(WANTED).flatMap(([name, wanted]) => (wanted.test(code) ? [] : name))
 }

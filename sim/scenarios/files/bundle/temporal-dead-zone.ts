@@ -2,58 +2,64 @@
 // which is undefined where Node.js throws. The source map shows which declarations it has changed.
 
 import { readFileSync } from 'node:fs'
-import type { SourceMap, SourceMapping } from 'node:module'
-import { resolve } from 'node:path'
-import { VIRTUAL } from './virtual-modules.ts'
+import type { Edits } from './edits.ts'
+import { isModuleWrapper } from './generated-code.ts'
+import type { MappedText } from './mapped-text.ts'
+import { isOwn, withoutQuery } from './module-names.ts'
+import type { ParsedBundle } from './parsed-bundle.ts'
+import { ancestorsOf, isFunction } from './syntax.ts'
 
 const DECLARES = /^(export\s+)?(abstract\s+)?(const(?!\s+enum\b)|let|class)\b/
 const BEFORE_NAME = /\b(const|let|class)\s+$/
-/**
- * esbuild wraps a lazily loaded module in a function, which assigns to variables that are declared
- * outside of it.
- */
-const ASSIGNS = /^ {4}([\w$]+) = /
 const DECLARED_OUTSIDE = /^var [\w$, ]+;$/gm
 
-/** A bundle with its declarations restored. Line and column positions are unchanged. */
-export interface Declarations {
-  readonly code: string
-  /**
-   * The variables of the program's lazily loaded modules. `let` cannot give them a dead zone, so
-   * `createLateScope()` does.
-   */
-  readonly late: readonly string[]
+/** Turns each `var` that esbuild has made at the top level into a `let`, also in packages. */
+export function restoreDeclarations(bundle: MappedText, edits: Edits): void {
+  const sourceAt = createSourceReader(bundle)
+  for (const { index } of bundle.text.matchAll(/^var /gm)) {
+    if (DECLARES.test(sourceAt(index).after)) edits.replace(index, 'var'.length, 'let')
+  }
 }
 
-/** @param folder the paths of the source map are relative to it. */
-export function restoreDeclarations(code: string, map: SourceMap, folder: string): Declarations {
-  const sources = new Map<string, string[]>()
-  const late: string[] = []
-
-  const sourceAt = (line: number, column: number) => {
-    const entry: Partial<SourceMapping> = map.findEntry(line, column)
-    const { originalSource: path = '', originalLine = 0, originalColumn } = entry
-    const isExact = entry.generatedLine === line && entry.generatedColumn === column
-    if (!isExact || path.startsWith(`${VIRTUAL}:`)) return { path, before: '', after: '' }
-    if (!sources.has(path))
-      sources.set(path, linesOf(resolve(folder, decodeURI(path.replace(/[?#].*/, '')))))
-    const text = sources.get(path)?.[originalLine] ?? ''
-    return { path, before: text.slice(0, originalColumn), after: text.slice(originalColumn) }
+/**
+ * esbuild wraps a lazily loaded module in a function, and declares its variables outside of it.
+ * `let` cannot give those a dead zone. Without a declaration, they resolve to the object of
+ * `createLateScope()` in an enclosing `with` statement.
+ * @returns their names.
+ */
+export function removeLateDeclarations(bundle: ParsedBundle, edits: Edits): string[] {
+  const sourceAt = createSourceReader(bundle)
+  const late = new Set<string>()
+  for (const node of bundle.nodesOf(isOwn)) {
+    if (node.type !== 'AssignmentExpression' || node.left.type !== 'Identifier') continue
+    const frame = ancestorsOf(node).find(isFunction)
+    if (frame === undefined || !isModuleWrapper(frame)) continue
+    const { before, after } = sourceAt(node.start)
+    if (BEFORE_NAME.test(before) || DECLARES.test(after)) late.add(node.left.name)
   }
 
-  const restore = (text: string, line: number) => {
-    if (text.startsWith('var ')) {
-      return DECLARES.test(sourceAt(line, 0).after) ? `let${text.slice(3)}` : text
+  for (const line of bundle.text.matchAll(DECLARED_OUTSIDE)) {
+    for (const { 0: name, index } of line[0].matchAll(/[\w$]+/g)) {
+      if (late.has(name)) edits.replace(line.index + index, name.length, `__lyreUnused_${name}`)
     }
-    const [, name] = ASSIGNS.exec(text) ?? []
-    if (name === undefined) return text
-    const { path, before, after } = sourceAt(line, 4)
-    const isDeclared = BEFORE_NAME.test(before) || DECLARES.test(after)
-    if (isDeclared && !path.includes('node_modules/')) late.push(name)
-    return text
   }
+  return [...late]
+}
 
-  return { code: code.split('\n').map(restore).join('\n'), late }
+/** Creates a function that splits the source line of a token at that token. */
+function createSourceReader(
+  bundle: MappedText,
+): (offset: number) => { before: string; after: string } {
+  const sources = new Map<string, string[]>()
+  return (offset) => {
+    const place = bundle.isToken(offset) ? bundle.placeAt(offset) : undefined
+    if (place === undefined) return { before: '', after: '' }
+
+    const { file, line, column } = place
+    if (!sources.has(file)) sources.set(file, linesOf(withoutQuery(file)))
+    const text = sources.get(file)?.[line - 1] ?? ''
+    return { before: text.slice(0, column - 1), after: text.slice(column - 1) }
+  }
 }
 
 /**
@@ -69,19 +75,8 @@ function linesOf(path: string): string[] {
 }
 
 /**
- * Removes the declarations of the `late` variables, so that they resolve to the scope object of an
- * enclosing `with` statement.
- */
-export function withoutLate({ code, late }: Declarations): string {
-  const names = new Set(late)
-  return code.replace(DECLARED_OUTSIDE, (line) =>
-    line.replace(/[\w$]+/g, (name) => (names.has(name) ? '__lyreUnused' : name)),
-  )
-}
-
-/**
- * Creates the scope object for the `late` variables. Reading a property throws until it has been
- * assigned.
+ * Creates the scope object for the variables of lazily loaded modules. Reading a property throws
+ * until it has been assigned.
  */
 export function createLateScope(names: readonly string[]): object {
   const scope: object = Object.create(null)

@@ -2,12 +2,14 @@
 // all later modules. The fix: esbuild wraps each target of an import() in a function, and these
 // functions can run concurrently.
 
-import { existsSync, readFileSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type * as Esbuild from 'esbuild'
-import { isTypeScript } from './module-names.ts'
+import type { Edits } from './edits.ts'
+import type { MappedText } from './mapped-text.ts'
+import { isTypeScript, withoutQuery } from './module-names.ts'
 
-const FUNCTION_OF_MODULE = /(?<=^var )[\w$]+(?= = __esm\d*\()/gm
+const FUNCTION_OF_MODULE = /^var ([\w$]+) = __esm\d*\(/gm
 const CALL = /^( {4})?(await )?([\w$]+)\(\);$/
 const OTHER_IMPORT = /^ *((var )?[\w$]+ = __toESM\d*\(require_|__reExport\d*\()/
 
@@ -37,7 +39,7 @@ export async function findWaiting(
 
 /** @param path may end with the query of its import. */
 async function hasAwait(esbuild: typeof Esbuild, path: string): Promise<boolean> {
-  const file = existsSync(path) ? path : path.replace(/[?#][^\\/]*$/, '')
+  const file = withoutQuery(path)
   const text = readFileSync(file, 'utf8')
   if (!/\bawait\b/.test(text)) return false
   const loader = isTypeScript(file) ? 'ts' : 'js'
@@ -49,14 +51,23 @@ async function hasAwait(esbuild: typeof Esbuild, path: string): Promise<boolean>
     )
 }
 
+/** The names of the functions that run the modules which esbuild has wrapped. */
+export function moduleFunctionsIn(text: string): Set<string> {
+  return new Set(Array.from(text.matchAll(FUNCTION_OF_MODULE), ([, name = '']) => name))
+}
+
 /**
- * Rewrites a bundle so that each module starts all its imports before it awaits them. Line numbers
- * are preserved.
+ * Rewrites a bundle so that each module starts all its imports before it awaits them.
  * @param files the paths of all files. esbuild prints each in a comment before its code.
  */
-export function awaitImportsTogether(code: string, files: readonly string[], main: string): string {
-  const functions = new Set(code.match(FUNCTION_OF_MODULE))
-  const lines = code.split('\n')
+export function awaitImportsTogether(
+  bundle: MappedText,
+  edits: Edits,
+  files: readonly string[],
+  main: string,
+): void {
+  const functions = moduleFunctionsIn(bundle.text)
+  const lines = bundle.text.split('\n')
   const isImport = (line = '') =>
     functions.has(CALL.exec(line)?.[3] as string) || OTHER_IMPORT.test(line)
 
@@ -67,7 +78,8 @@ export function awaitImportsTogether(code: string, files: readonly string[], mai
     const all = `[${calls.join()}]`
     // Await only if an import returned a promise. A cyclic import returns nothing, and must not
     // delay the importing module.
-    lines[last] = `${kept} if (${all}.some((one) => one)) await Promise.all(${all});`
+    const wait = ` if (${all}.some((one) => one)) await Promise.all(${all});`
+    edits.insert(bundle.startOf(last) + kept.length, wait)
   }
 
   const ofMain: string[] = []
@@ -79,7 +91,7 @@ export function awaitImportsTogether(code: string, files: readonly string[], mai
     if (headings.has(line)) mainAt = line === `// ${main}` ? at : lines.length - 1
     const [, indent, awaits, name = ''] = CALL.exec(line) ?? []
     if (awaits !== undefined && functions.has(name)) {
-      lines[at] = line.replace('await ', '')
+      edits.replace(bundle.startOf(at) + line.indexOf(awaits), awaits.length, '')
       if (indent === undefined) mainAt = Math.max(mainAt, at)
       ;(indent === undefined ? ofMain : ofFunction).push(`${name}()`)
     }
@@ -90,5 +102,4 @@ export function awaitImportsTogether(code: string, files: readonly string[], mai
   }
 
   if (ofMain.length > 0) waitAfter(mainAt, ofMain)
-  return lines.join('\n')
 }
