@@ -88,7 +88,7 @@ export type {
   ProgramFiles,
   RunningFile,
 } from './scenarios/files/types.ts'
-export type { UnreachedTimer } from './scenarios/plan-and-result-types.ts'
+export type { NeverRan, UnreachedTimer } from './scenarios/plan-and-result-types.ts'
 export type {
   FetchHandler,
   ProgramContext,

@@ -200,6 +200,10 @@ export interface ScenarioVerdict {
   readonly timers?: readonly TimerResult[]
   /** What the programs have got done, and what not. */
   readonly work?: RunWork
+  /**
+   * What has run in the thread so far. Missing outside of sweeps, and in earlier copies of Lyre.
+   */
+  readonly functions?: FunctionCoverage | 'no inspector'
   /** Missing if all programs are functions. */
   readonly hasFiles?: true
   /**
@@ -246,4 +250,31 @@ export interface ScenarioWatch {
   record?(record: ScenarioRecord): void
   /** Receives what programs print. Without it, they print nothing. */
   output?(output: ScenarioOutput): void
+}
+
+/** A function of a program file that no run has called. */
+export interface NeverRan {
+  /** The absolute path of its source. */
+  readonly file: string
+  readonly line: number
+  readonly column: number
+  /** Empty if it has none. */
+  readonly name: string
+  /** False if it lies within another function that never ran. */
+  readonly isOutermost: boolean
+}
+
+/** A function in the source of a program file. */
+export interface ProgramFunction extends Omit<NeverRan, 'isOutermost'> {
+  /** The same in all bundles and threads. */
+  readonly id: string
+  /** The id of the function around it. */
+  readonly outerId: string | undefined
+}
+
+/** The functions of the program files in one thread. */
+export interface FunctionCoverage {
+  /** The ids of those that have run. */
+  readonly ran: readonly string[]
+  readonly others: readonly ProgramFunction[]
 }

@@ -34,6 +34,8 @@ const TELLING_MS = 30_000
 interface RunOptions {
   /** The result of probeScenario(). */
   readonly probed?: readonly JobTimes[]
+  /** Whether the run counts as coverage. Default: true. */
+  readonly isCounted?: boolean
   /** The virtual time at which to stop early. */
   readonly untilMs?: number
   /**
@@ -53,9 +55,9 @@ export function runScenario(
   watch: ScenarioWatch = {},
   options: RunOptions = {},
 ): Promise<ScenarioVerdict> {
-  const { untilMs = Number.POSITIVE_INFINITY, begin, probed = [] } = options
+  const { untilMs = Number.POSITIVE_INFINITY, begin, probed = [], isCounted = true } = options
   return outside(async () => {
-    const world = new ScenarioWorld(scenario, plan, watch)
+    const world = new ScenarioWorld(scenario, plan, watch, isCounted)
     const trial = plan.capacity && new TrialStart(world)
 
     const play = async (): Promise<ScenarioVerdict> => {

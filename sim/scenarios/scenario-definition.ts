@@ -93,10 +93,11 @@ export class ScenarioDefinition {
    * Loads the programs that are files.
    * @throws UsageError if one cannot be loaded.
    */
-  async load(): Promise<void> {
+  async load(isCounted: boolean): Promise<void> {
     // The updaters of a project need it.
     if (this.#shared.hasWifi) await loadEntries(['lyre/files'])
-    await FileCopy.load([...this.copies.values()].filter((copy) => copy instanceof FileCopy))
+    const files = [...this.copies.values()].filter((copy) => copy instanceof FileCopy)
+    await FileCopy.load(files, isCounted)
   }
 
   /**

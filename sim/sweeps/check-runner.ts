@@ -92,6 +92,7 @@ export async function checkFile(file: unknown, options: CheckOptions): Promise<C
   const { ran, sometimes, warningTexts: warnings, work, unreached, digest } = totals
   for (const warning of warnings) process.emitWarning(`${scenario}: ${warning}`)
   if (totals.hint !== undefined) process.stderr.write(`${scenario}: hint: ${totals.hint}\n`)
+  for (const line of totals.functions.lines) process.stderr.write(`${scenario}: ${line}\n`)
   for (const line of unreachedLines(unreached)) process.stderr.write(`${scenario}: ${line}\n`)
   return {
     ran,
@@ -100,6 +101,7 @@ export async function checkFile(file: unknown, options: CheckOptions): Promise<C
     neverWorked: work.neverWorked,
     warnings,
     unreached,
+    neverRan: totals.functions.neverRan,
     digest,
   }
 }

@@ -1,7 +1,7 @@
 // The options and the result of check().
 
 import type { RunWifi } from '../runs/wifi.ts'
-import type { UnreachedTimer } from '../scenarios/plan-and-result-types.ts'
+import type { NeverRan, UnreachedTimer } from '../scenarios/plan-and-result-types.ts'
 import type { NeverWorked, ProgramWork } from '../scenarios/work/types.ts'
 
 /** The options of check(). */
@@ -59,6 +59,8 @@ export interface CheckResult {
   readonly warnings: readonly string[]
   /** The timers of the programs whose work no run has reached. */
   readonly unreached: readonly UnreachedTimer[]
+  /** The functions of program files that no run has called. Undefined without an inspector. */
+  readonly neverRan?: readonly NeverRan[] | undefined
   /** A hash of everything that happened in all runs. */
   readonly digest: string
 }

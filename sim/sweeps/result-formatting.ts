@@ -209,6 +209,7 @@ export function checkLines(totals: Totals): string[] {
     ...(totals.passed === 0 ? [] : [...totals.sometimes.keys()]).map((name) =>
       describeSometimes(totals, name),
     ),
+    ...totals.functions.lines,
     ...unreachedLines(totals.unreached),
     ...totals.warningTexts.map((warning) => `warning: ${warning}`),
     ...(totals.warnings.errors.length === 0

@@ -185,7 +185,8 @@ export class SeedRunner {
       { schedule, failure: failed(verdict) as Failure & { readonly verdict: AnyVerdict } },
       async (fewer) => {
         try {
-          const played = await this.#play({ plan: { ...verdict.plan, schedule: fewer } }, {})
+          const plan = { ...verdict.plan, schedule: fewer }
+          const played = await this.#play({ plan, isShrinking: true }, {})
           steps += played.steps
           return failed(played)
         } catch (error) {

@@ -60,7 +60,11 @@ export interface ScenarioSettings {
  * because only it knows the machines.
  */
 export type Job =
-  | { readonly plan: Plan | ScenarioPlan }
+  | {
+      readonly plan: Plan | ScenarioPlan
+      /** Marks an attempt to shrink a failure, which does not count as coverage. */
+      readonly isShrinking?: true
+    }
   | { readonly settings: ScenarioSettings & { readonly seed: number } }
 
 /**

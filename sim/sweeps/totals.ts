@@ -2,6 +2,7 @@
 
 import { createHash } from 'node:crypto'
 import type { UnreachedTimer } from '../scenarios/plan-and-result-types.ts'
+import { FunctionTotals } from './function-totals.ts'
 import { type Ending, endingOf, failureOf, isOfScenario, type Outcome } from './outcome.ts'
 import type { AnyProgress } from './thread-messages.ts'
 import { TimerTotals } from './unreached-timers.ts'
@@ -39,6 +40,7 @@ export class Totals {
   readonly sometimes = new Map<string, number>()
   readonly warnings = new WarningTotals()
   readonly work = new WorkTotals()
+  readonly functions = new FunctionTotals()
   hint: string | undefined
   ran = 0
   passed = 0
@@ -84,6 +86,7 @@ export class Totals {
 
     if (isOfScenario(verdict)) {
       this.#timers.add(verdict.timers ?? [])
+      this.functions.add(verdict)
       this.hint ??= verdict.hint
       for (const name of verdict.checks) this.#seedsOfCheck(name)
       for (const [name, wasTrue] of Object.entries(verdict.sometimes)) {

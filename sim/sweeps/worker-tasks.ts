@@ -5,6 +5,7 @@ import { isMainThread, parentPort, workerData } from 'node:worker_threads'
 import type { Moment } from '../../src/node/status/simulation-timeline.ts'
 import type { WireEvent } from '../../src/node/status/wire-reporter.ts'
 import { type Plan, run } from '../runs/run.ts'
+import { functionRecord, recordFunctions } from '../scenarios/files/bundle/function-coverage.ts'
 import { shareBuilds } from '../scenarios/files/bundle/shared-builds.ts'
 import type { ScenarioPlan } from '../scenarios/plan-and-result-types.ts'
 import { BuildNeeded, setProjectLookup } from '../scenarios/project/lookup.ts'
@@ -62,7 +63,8 @@ export async function playTasks(formatWire?: (event: WireEvent) => string): Prom
         ? playWorkload(task, output, formatWire)
         : playScenario(scenario, task, output))
       output.flush()
-      send({ type: 'verdict', verdict })
+      const functions = functionRecord()?.read()
+      send({ type: 'verdict', verdict: { ...verdict, ...(functions && { functions }) } })
     } catch (error) {
       output.flush()
       if (scenario === undefined || (error as Error)?.name !== 'UsageError') throw error
@@ -91,6 +93,7 @@ async function load(file: string): Promise<Scenario | null> {
   }
   installVirtualGlobals()
   setProjectLookup(setup)
+  recordFunctions()
   shareBuilds(setup.bundled ?? [], (build) => send({ type: 'bundled', build }))
   if (file === setup.project) return PROJECT_ALONE
   try {
@@ -152,7 +155,7 @@ async function playScenario(
           printed(`${(at / 1_000).toFixed(3).padStart(8)} s  ${name}: ${text.trimEnd()}\n`),
       }),
     },
-    { untilMs, probed },
+    { untilMs, probed, isCounted: !('isShrinking' in job) },
   )
   if ('plan' in job || verdict.timers === undefined) return verdict
 

@@ -14,6 +14,12 @@ const SERVICES = "import { defineService, use } from 'lyre/services';"
 const HTTP = "import { createServer } from 'node:http';"
 const quietly = (work: string) => `void lyre.every(5_000, async () => { try { ${work} } catch {} })`
 const append = (code: string) => [/$/, `\n${code}`]
+/** Gives the heater two more handlers, which run unless a name is misspelt. */
+const listen = ({ map = 'settings', pattern = 'target*', event = 'value' }) => ({
+  heater: append(`const watched = ${map === 'settings' ? map : `await openMap(lyre, '${map}')`}
+    watched.watch('${pattern}', function onSetting() {})
+    lyre.on('${event}', function onValue() {})`),
+})
 
 /** Each has a project, the edits of its built files, and what the sweep has to say. */
 const BREAKS = {
@@ -49,6 +55,21 @@ const BREAKS = {
     starter,
     { heater: append("lyre.on('shout', regulate).join('ALRAMS')") },
     /heater subscribes to the group ALRAMS/,
+  ],
+  'a misspelt map': [
+    starter,
+    listen({ map: 'setings' }),
+    /never called: .*heater\.js:\d+ \(onSetting\)$/m,
+  ],
+  'a misspelt pattern': [
+    starter,
+    listen({ pattern: 'targets*' }),
+    /never called: .*heater\.js:\d+ \(onSetting\)$/m,
+  ],
+  'a misspelt event': [
+    starter,
+    listen({ event: 'values' }),
+    /never called: .*\(enable\), \S*heater\.js:\d+ \(onValue\)$/m,
   ],
   'a server that listens only on localhost': [
     starter,
@@ -126,7 +147,7 @@ for (const [name, [file, edits, expected]] of Object.entries(BREAKS)) {
 t.test('the projects as they are get a line for each program, and no warning', async (t) => {
   t.match(
     await simulate(t, starter),
-    /^PASSED .* 3 passed\n {2}sensor .* values\n {2}heater .*\n {2}\d\d:/m,
+    /^PASSED .* 3 passed\n {2}sensor .* values\n {2}heater .*\n {2}never called: \S+, \S+ \(enable\)\n {2}\d\d:/m,
   )
   t.notMatch(await simulate(t, coldStore), /never worked|warning/)
 })

@@ -78,6 +78,7 @@ export class ScenarioSubject implements Subject {
       ...this.#jsonOf(seed, outcome, story),
       verdict: endingAlone(outcome, totals),
       unreached: totals.unreached,
+      neverRan: totals.functions.neverRan,
       programs,
       neverWorked,
       ...(outcome.type === 'ended' && {

@@ -117,6 +117,7 @@ export function totalsJson(totals: Totals, { subject, isInterrupted, wallSeconds
       sometimes: Object.fromEntries(totals.sometimes),
       missed,
       unreached: totals.unreached,
+      neverRan: totals.functions.neverRan,
       errors: totals.warnings.errors,
       programs: totals.work.programs,
       neverWorked: totals.work.neverWorked,

@@ -43,10 +43,14 @@ export class FileCopy implements ProgramFileCopy<unknown> {
 
   /**
    * Loads the code of these copies. Call it before they start.
+   * @param isCounted whether the run counts as coverage.
    * @throws UsageError if a file cannot be loaded.
    */
-  static async load(copies: readonly FileCopy[]): Promise<void> {
-    const bundles = await bundleAll(copies.map(({ settings }) => settings))
+  static async load(copies: readonly FileCopy[], isCounted: boolean): Promise<void> {
+    const bundles = await bundleAll(
+      copies.map(({ settings }) => settings),
+      isCounted,
+    )
     await loadEntries(bundles.flatMap(({ modules }) => modules))
     const settled = new Map(copies.map(({ settings }) => [settings.machine, new Set<string>()]))
     for (const [index, copy] of copies.entries()) {

@@ -77,6 +77,7 @@ export class ScenarioWorld {
   readonly notes = new RunNotes()
   readonly jobs = new JobTracker()
   probe: Probe | undefined
+  readonly #isCounted: boolean
   readonly #simulatedFetch: SimulatedFetch
   readonly #crashLosses = new CrashLosses()
   readonly #caughtErrors = new CaughtErrors({
@@ -91,8 +92,11 @@ export class ScenarioWorld {
   #failure: ScenarioFailure | undefined
   #refusal: UsageError | undefined
 
-  /** @throws UsageError if the plan or the scenario is wrong. */
-  constructor(scenario: Scenario, plan: ScenarioPlan, watch: ScenarioWatch) {
+  /**
+   * @param isCounted whether the run counts as coverage, which a probe never does.
+   * @throws UsageError if the plan or the scenario is wrong.
+   */
+  constructor(scenario: Scenario, plan: ScenarioPlan, watch: ScenarioWatch, isCounted = false) {
     checkDurations(plan)
     checkSchedule(plan.schedule)
     installVirtualGlobals()
@@ -110,6 +114,7 @@ export class ScenarioWorld {
     })
     const handlers = this.#handlers(zone, scenario.options.time !== undefined)
     this.plan = plan
+    this.#isCounted = isCounted
     this.simulation = simulation
     this.reporter = new Reporter(simulation, watch)
     this.storm = new Storm(plan)
@@ -170,7 +175,7 @@ export class ScenarioWorld {
     const unwatch = watchRealIo()
     try {
       checkSchedule(this.plan.schedule, this.machines.targets)
-      await this.definition.load()
+      await this.definition.load(this.#isCounted)
       const { deviceList } = this.shared
       if (deviceList.isWanted) await deviceList.install(this.machines.names)
 

@@ -390,6 +390,32 @@ t.test('a key that a program reads and does not want is named', async (t) => {
   t.match(text, /warning: values\('level'\) is always empty/)
 })
 
+t.test('an await is named whatever the form of its function and its statement', async (t) => {
+  const stuck = '\nawait new Promise(() => {})'
+  const { found } = await sweep(t, {
+    arrow: `const main = async () => console.log(${stuck}); main()`,
+    branch: `async function main() { if (!lyre) await 1; else ${stuck} }; main()`,
+    choice: `async function main(word) { switch (word) { case 'run': ${stuck} } }; main('run')`,
+    computed: `new (class { async ['st' + 'art']() { ${stuck} } })().start()`,
+    defaults: `async function main(argv = process.argv.slice(2)) { ${stuck} }; main()`,
+  })
+  const names = ['arrow', 'branch', 'choice', 'computed', 'defaults']
+  t.same(
+    found,
+    names.map((name) => `await ${name}.mjs:3`),
+  )
+})
+
+t.test('an await that ends is not named, whatever its form', async (t) => {
+  const { found, totals } = await sweep(t, {
+    curried:
+      'const add = async (a) => (await a) && (async (b) => ({ sum: a + await b })); (await add(1))(2)',
+    labelled: 'again: for (let at = await 0; ; at++) { await sleep(500); continue again }',
+    loop: 'async function main(ms = Number(500)) { for (;;) await sleep(ms) }; main()',
+  })
+  t.same([found, totals.ending], [[], 'passed'])
+})
+
 t.test('a function whose awaits cannot be marked still runs', async (t) => {
   const twice = `async function main() { await 1; var set; function set() { lyre.set('level', 1) }; set() }; await main()`
   t.match((await sweep(t, { twice })).text, 'twice  1 start, 1 value')

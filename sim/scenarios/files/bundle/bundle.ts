@@ -12,7 +12,9 @@ import { noteAwait, noteTry } from '../../work/work-hooks.ts'
 import { builtInGlobalsIn, linkGlobals, share } from '../global-object.ts'
 import { Project } from '../project-paths.ts'
 import { prepareModuleObjects } from './common-js.ts'
+import type { CoveredScript } from './coverage.ts'
 import { sourceMapComment } from './debug-source-map.ts'
+import { functionRecord, locateFunctions } from './function-coverage.ts'
 import { findUndeclared } from './implicit-globals.ts'
 import { createNoteCall, findMockLines, type NoteCall, sourcesOf } from './mock-calls.ts'
 import { LOADER, quote } from './module-names.ts'
@@ -96,13 +98,19 @@ type Compiled = (lateScope: object) => (
   createModule: (path: string) => object,
 ) => [globals: object, run: () => Promise<void>]
 
-const bundles = new Map<string, Bundle>()
+type BundleFor = (isCounted: boolean) => Bundle
+
+const bundles = new Map<string, BundleFor>()
 
 /**
  * Bundles the programs that this thread has not bundled yet.
+ * @param isCounted whether the run counts as coverage.
  * @throws UsageError if esbuild is missing, or refuses a file.
  */
-export async function bundleAll(requests: readonly BundleRequest[]): Promise<Bundle[]> {
+export async function bundleAll(
+  requests: readonly BundleRequest[],
+  isCounted: boolean,
+): Promise<Bundle[]> {
   const used = new Set<typeof Esbuild>()
   try {
     const all: Bundle[] = []
@@ -113,7 +121,8 @@ export async function bundleAll(requests: readonly BundleRequest[]): Promise<Bun
         used.add(esbuild)
         bundles.set(key, await bundle(esbuild, request))
       }
-      all.push(bundles.get(key) as Bundle)
+      const bundleFor = bundles.get(key) as BundleFor
+      all.push(bundleFor(isCounted))
     }
     return all
   } finally {
@@ -137,7 +146,7 @@ function findEsbuild(file: string): typeof Esbuild {
   )
 }
 
-async function bundle(esbuild: typeof Esbuild, request: BundleRequest): Promise<Bundle> {
+async function bundle(esbuild: typeof Esbuild, request: BundleRequest): Promise<BundleFor> {
   const project = new Project(request.file, request.app?.folder, request.app?.root)
   const { folder } = project
   const refuse = (error: unknown): never => {
@@ -152,7 +161,7 @@ async function bundle(esbuild: typeof Esbuild, request: BundleRequest): Promise<
     (path) => inputs[path]?.format === 'esm' || path.endsWith('.json') || hasUseStrict(text, path),
   )
   const parsed = orRefuse(request.file, () => new ParsedBundle(built, folder))
-  const { code, map, late } = rewrite(parsed, built)
+  const { code, map, late, offsetOf } = rewrite(parsed, built)
   const mockLines = findMockLines(parsed, built.mocks)
 
   const globals = [...new Set([...OWN_GLOBALS, ...builtInGlobalsIn(text)])].filter(
@@ -160,9 +169,11 @@ async function bundle(esbuild: typeof Esbuild, request: BundleRequest): Promise<
   )
   const script = functionOf(code, globals, isStrict)
   const scoped = `(function () { with (arguments[0]) return ${script} })`
-  const name = nameWithSources({ code: scoped, map, folder, file: request.file })
-  const comment = isDebugged() ? sourceMapComment({ map, folder }) : ''
-  const compiled = compile(scoped + comment, name, request.file)
+  const bodyAt = scoped.indexOf('\n') + 1
+  const ids = locateFunctions(parsed, (offset) => bodyAt + offsetOf(offset))
+  const compileFor = prepareScripts({ code: scoped, map, folder, file: request.file }, (name) =>
+    functionRecord()?.add({ name, functions: built.functions, ids }),
+  )
   if (!isStrict) {
     const undeclared = await findUndeclared(esbuild, `run(${script})`).catch(refuse)
     for (const name of undeclared) if (!late.includes(name)) share(name)
@@ -170,7 +181,7 @@ async function bundle(esbuild: typeof Esbuild, request: BundleRequest): Promise<
 
   const realSources = new Set(map.payload.sources.map((path) => resolve(folder, decodeURI(path))))
   const createModuleObjects = prepareModuleObjects(inputs, main, project)
-  return {
+  const facts: Omit<Bundle, 'start'> = {
     project,
     app: request.app,
     main: project.simulatedPathOf(request.file),
@@ -184,6 +195,10 @@ async function bundle(esbuild: typeof Esbuild, request: BundleRequest): Promise<
     mayListen: imported.modules.has('node:http') && text.includes('.listen('),
     mayCompress: /\.create(Gzip|Deflate|BrotliCompress)\b/.test(text),
     has: (site) => realSources.has(site.replace(/:\d+:\d+$/, '')),
+  }
+
+  const bundleOf = (compiled: Compiled): Bundle => ({
+    ...facts,
     start(loader, { require, global }) {
       resolveIn(project)
       const { main, create } = createModuleObjects((file) =>
@@ -209,7 +224,8 @@ async function bundle(esbuild: typeof Esbuild, request: BundleRequest): Promise<
       linkGlobals(global as object, accessors)
       return run()
     },
-  }
+  })
+  return (isCounted) => bundleOf(compileFor(isCounted))
 }
 
 /** Generates the source of the inner function of `Compiled`. `body` starts on the second line. */
@@ -231,6 +247,32 @@ function functionOf(body: string, globals: readonly string[], isStrict: boolean)
 function hasUseStrict(bundled: string, path: string): boolean {
   const at = bundled.indexOf(`\n  ${quote(path)}(`)
   return at >= 0 && /^\n.*\n\s*"use strict"/.test(bundled.slice(at))
+}
+
+/**
+ * Creates a function that compiles each of the two scripts of a bundle when a run first needs it.
+ * @param onCounted gets the name of the script that counts as coverage, before it is compiled.
+ */
+function prepareScripts(
+  script: CoveredScript,
+  onCounted: (name: string) => void,
+): (isCounted: boolean) => Compiled {
+  const { code, file } = script
+  const names = nameWithSources(script)
+  let counted: Compiled | undefined
+  let uncounted: Compiled | undefined
+
+  return (isCounted) => {
+    if (!isCounted) {
+      uncounted ??= compile(code, names.uncounted, file)
+      return uncounted
+    }
+    if (counted === undefined) {
+      onCounted(names.counted)
+      counted = compile(code + (isDebugged() ? sourceMapComment(script) : ''), names.counted, file)
+    }
+    return counted
+  }
 }
 
 function compile(code: string, filename: string, file: string): Compiled {

@@ -3,13 +3,20 @@
 
 import { SourceMap } from 'node:module'
 import type * as Esbuild from 'esbuild'
+import type { ProgramFunction } from '../../plan-and-result-types.ts'
 import type { Project } from '../project-paths.ts'
 import { type Built, build } from './build.ts'
+import { listFunctions } from './function-catalogue.ts'
 import type { BundleRequest } from './plugin.ts'
 import { testRewrites } from './self-test.ts'
 
+/** A build, and the functions that its files had at that time. */
+interface Catalogued extends Built {
+  readonly functions: readonly ProgramFunction[]
+}
+
 /** A build in a form that threads can send. */
-export interface SharedBuild extends Omit<Built, 'map'> {
+export interface SharedBuild extends Omit<Catalogued, 'map'> {
   readonly key: string
   readonly outsideFiles: readonly string[]
 }
@@ -31,12 +38,12 @@ export function keyOf({ file, replaced, app }: BundleRequest): string {
   return JSON.stringify([file, replaced, app])
 }
 
-/** Like build(), unless an earlier thread has done the work. */
+/** Builds a program and lists its functions, unless an earlier thread has done the work. */
 export async function buildOrReuse(
   esbuild: typeof Esbuild,
   request: BundleRequest,
   project: Project,
-): Promise<Built> {
+): Promise<Catalogued> {
   const key = keyOf(request)
   const shared = known.find((one) => one.key === key)
   if (shared !== undefined) {
@@ -46,7 +53,9 @@ export async function buildOrReuse(
   }
 
   await testRewrites(esbuild)
-  const { map, ...rest } = await build(esbuild, request, project)
-  publish?.({ ...rest, key, outsideFiles: [...project.outsideFiles] })
-  return { ...rest, map }
+  const built = await build(esbuild, request, project)
+  const functions = await listFunctions(esbuild, built, project.folder)
+  const { map: _, ...rest } = built
+  publish?.({ ...rest, functions, key, outsideFiles: [...project.outsideFiles] })
+  return { ...built, functions }
 }

@@ -11,19 +11,29 @@ import { VIRTUAL } from './virtual-modules.ts'
 /** Matches `name:line:column` in one of the bundles. */
 let places: RegExp
 
-/** The source map and folder of each bundle, by script name. */
-const bundles = new Map<string, Pick<CoveredScript, 'map' | 'folder'>>()
+/** The file names of the two scripts of a bundle. V8 keeps their counters apart. */
+export interface ScriptNames {
+  readonly counted: string
+  /** It is no path, so coverage tools ignore it. */
+  readonly uncounted: string
+}
 
-/** The file name for the script of a bundle. */
-export function nameWithSources(script: CoveredScript): string {
-  if (bundles.size === 0) translateStacks()
-  const id = `lyre-bundle-${bundles.size}`
+/** The source map and folder of each bundle, by both of its names. */
+const bundles = new Map<string, Pick<CoveredScript, 'map' | 'folder'> & { counted: string }>()
+let bundleCount = 0
+
+export function nameWithSources(script: CoveredScript): ScriptNames {
+  if (bundleCount === 0) translateStacks()
+  const id = `lyre-bundle-${bundleCount++}`
   // Editors use the source map of a script only if it lies in their workspace.
-  const name = prepareCoverage(script) ?? (isDebugged() ? `${script.file}.${id}.js` : id)
-  bundles.set(name, { map: script.map, folder: script.folder })
+  const counted = prepareCoverage(script) ?? (isDebugged() ? `${script.file}.${id}.js` : id)
+  const uncounted = `${id}-uncounted`
+
+  const bundle = { map: script.map, folder: script.folder, counted }
+  bundles.set(counted, bundle).set(uncounted, bundle)
   const names = [...bundles.keys()].map((one) => one.replace(/\W/g, '\\$&'))
   places = RegExp(`(${names.join('|')}):(\\d+):(\\d+)`, 'g')
-  return name
+  return { counted, uncounted }
 }
 
 function translateStacks(): void {
@@ -36,7 +46,7 @@ function translateStacks(): void {
   }
 }
 
-function sourceOf(place: string, name: string, line: string, column: string): string {
+function sourceOf(_place: string, name: string, line: string, column: string): string {
   const bundle = bundles.get(name)
   // The bundled code starts on the second line.
   const index = Number(line) - 2
@@ -44,6 +54,9 @@ function sourceOf(place: string, name: string, line: string, column: string): st
   const { generatedLine, originalSource: source, originalLine = 0, originalColumn = 0 } = found
   // The helpers of esbuild have no source.
   const isVirtual = generatedLine !== index || source?.startsWith(`${VIRTUAL}:`)
-  if (bundle === undefined || source === undefined || isVirtual) return `${VIRTUAL}:${place}`
+  if (bundle === undefined || source === undefined || isVirtual) {
+    // A program may send or save a stack, so both scripts have to give the same one.
+    return `${VIRTUAL}:${bundle?.counted}:${line}:${column}`
+  }
   return `${resolve(bundle.folder, decodeURI(source))}:${originalLine + 1}:${originalColumn + 1}`
 }

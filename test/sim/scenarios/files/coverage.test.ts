@@ -12,14 +12,15 @@ const SIM = new URL('../../../../dist/sim/index.mjs', import.meta.url)
 const LYRE = fileURLToPath(new URL('../src/cli/main.js', SIM))
 const C8 = createRequire(import.meta.url).resolve('c8/bin/c8.js')
 
-t.test('c8 reports the lines of the program that did not run, and no package', async (t) => {
+t.test('c8 reports the lines of the program that no seed ran, and no package', async (t) => {
   const scenario = writeProject(t, {
     'scenario.mjs': `import { scenario } from '${SIM}'
       export default scenario(({ program, always }) => {
         program('ada', new URL('./main.mjs', import.meta.url), { node: false })
         always('nothing', () => true)
-      }, { faults: 'none', stormMs: 1_000, calmMs: 0 })`,
-    'main.mjs': "import 'dry'\nimport { water } from './part.ts'\nsetInterval(() => water(1), 500)",
+      }, { faults: 'none', stormMs: 1_000, calmMs: 0, time: 'random' })`,
+    'main.mjs':
+      "import 'dry'\nimport { water } from './part.ts'\nsetInterval(() => water(1), 500)\nsetInterval(() => water(9), 3_600_000)",
     'part.ts': `export function water(litres: number) {
         if (litres > 5) {
           console.log('too much')
@@ -32,8 +33,10 @@ t.test('c8 reports the lines of the program that did not run, and no package', a
   })
 
   const cwd = dirname(scenario)
-  const args = [C8, '--reporter=json', process.execPath, LYRE, 'sim', scenario, '--seed', '1']
-  execFileSync(process.execPath, args, { cwd, env: { PATH: process.env.PATH } })
+  // This seed begins with a probe, which calls the hourly job.
+  const args = [C8, '--reporter=json', process.execPath, LYRE, 'sim', scenario, '--seed', '34']
+  const text = execFileSync(process.execPath, args, { cwd, env: { PATH: process.env.PATH } })
+  t.match(String(text), 'never called: main.mjs:4\n  never called: part.ts:6 (drain)\n')
 
   const report = JSON.parse(readFileSync(join(cwd, 'coverage/coverage-final.json'), 'utf8'))
   const files = Object.fromEntries(

@@ -147,3 +147,18 @@ t.test('a wrong file or option is refused, and says what is wrong', async (t) =>
     await t.rejects(playFile(given, options), { name: 'UsageError', message })
   }
 })
+
+t.test(
+  'a stack has the column of the source, also behind code that the simulator adds',
+  async (t) => {
+    const code =
+      'const fail = async () => [await 1, new Error().stack, 2, 3]; setTimeout(console.log, 1, ...await fail())'
+    t.match((await printedBy(t, code)).join(), `main.mjs:1:${code.indexOf('new') + 1})`)
+  },
+)
+
+t.test('text that looks like code stays as it is', async (t) => {
+  const text = '\n// main.mjs\ntry {\n  await Function("return this")();\n} catch (error) {\n}'
+  const code = `setTimeout(console.log, 1, JSON.stringify(\`${text}\`))`
+  t.same(await printedBy(t, code), [JSON.stringify(text)])
+})
