@@ -4,6 +4,8 @@ import { existsSync, readFileSync } from 'node:fs'
 import { UsageError } from '../../../src/index.ts'
 
 export const SCENARIO = 'test/heating.scenario.ts'
+/** The placeholder of `npm init` prints this, and fails. */
+const NO_TEST = 'Error: no test specified'
 
 type Entries = Readonly<Record<string, string>>
 
@@ -20,7 +22,7 @@ export interface Manifest {
   readonly packageManager?: string
   readonly devEngines?: { readonly packageManager?: Engine | Engine[] }
   readonly workspaces?: unknown
-  readonly scripts?: Entries & { readonly build?: string }
+  readonly scripts?: Entries & { readonly build?: string; readonly test?: string }
   readonly dependencies?: Entries
   readonly devDependencies?: Entries
 }
@@ -58,7 +60,7 @@ export function rangeOf(manifest: Manifest, name: string): string | undefined {
 }
 
 /**
- * Scripts and packages that the project has stay as they are.
+ * Scripts and packages that the project has stay as they are, except for npm's placeholder.
  * @param lyre Lyre's range.
  */
 export function extendManifest(manifest: Manifest, build: string, lyre: string): Manifest {
@@ -66,11 +68,12 @@ export function extendManifest(manifest: Manifest, build: string, lyre: string):
     Object.fromEntries(Object.entries(packages).filter(([name]) => !rangeOf(manifest, name)))
   // A script named install would run at each `npm install`.
   const scripts = { build, dev: 'lyre dev', sim: `lyre sim ${SCENARIO}`, deploy: 'lyre deploy' }
+  const isUntested = manifest.scripts?.test?.includes(NO_TEST) === true
   return {
     ...manifest,
     // `npm init` writes "commonjs", but the project has no program yet that relies on it.
     type: 'module',
-    scripts: { ...scripts, ...manifest.scripts },
+    scripts: { ...scripts, ...manifest.scripts, ...(isUntested && { test: scripts.sim }) },
     dependencies: { ...manifest.dependencies, ...missing({ lyre, ...PACKAGES }) },
     devDependencies: { ...manifest.devDependencies, ...missing(TOOLS) },
   }

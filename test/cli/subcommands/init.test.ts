@@ -49,12 +49,22 @@ t.test('a new project has the name of its package, and the tools of these tests'
 })
 
 t.test('files, scripts and packages that exist stay as they are', async (t) => {
-  const own = { ...MANIFEST, scripts: { dev: 'vite' }, devDependencies: { typescript: '5.9.0' } }
+  const own = {
+    ...MANIFEST,
+    scripts: { dev: 'vite', test: 'vitest' },
+    devDependencies: { typescript: '5.9.0' },
+  }
   const files = { 'tsconfig.json': '{}', 'test/heating.scenario.ts': 'mine' }
   const { read, project } = await init(t, { ...files, 'package.json': own })
   for (const [path, text] of Object.entries(files)) t.equal(read(path), text)
   t.has(JSON.parse(read('package.json')), own)
   t.equal(project().build, 'tsc -p tsconfig.lyre.json')
+})
+
+t.test("the scenario replaces npm's placeholder for the tests", async (t) => {
+  const test = 'echo "Error: no test specified" && exit 1'
+  const { read } = await init(t, { 'package.json': { ...MANIFEST, scripts: { test } } })
+  t.equal(JSON.parse(read('package.json')).scripts.test, 'lyre sim test/heating.scenario.ts')
 })
 
 t.test('nothing is written beside a project file or a damaged package.json', async (t) => {
