@@ -91,7 +91,8 @@ export class SeedRunner {
     try {
       verdict = await this.#play(job, { ...listener, progress: watch })
       if (!twice) return { type: 'ended', verdict }
-      return { type: 'ended', verdict, twin: await this.#play(job, { progress: watch }) }
+      const twin = await this.#play({ ...job, skipsLateWork: true }, { progress: watch })
+      return { type: 'ended', verdict, twin }
     } catch (error) {
       if (!(error instanceof ThreadEnded)) throw error
       if (isCut && verdict !== undefined) return { type: 'ended', verdict }

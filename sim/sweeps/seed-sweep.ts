@@ -3,6 +3,7 @@
 
 import { formatAsSeconds } from '../../src/base/durations.ts'
 import type { Failure } from '../runs/schedule-shrinker.ts'
+import { hasSearchedLateWork } from '../scenarios/jobs/late-seeds.ts'
 import { endingOf, failureOf, type Outcome } from './outcome.ts'
 import { SeedRunner } from './seed-runner.ts'
 import type { Job } from './thread-messages.ts'
@@ -130,7 +131,7 @@ class Sweep {
 
     running.set(seed, undefined)
     const playing = seedRunner.play(
-      jobOf(seed),
+      { ...jobOf(seed), skipsLateWork: hasSearchedLateWork(seed, seeds.first) },
       {
         progress: (seen) => {
           running.set(seed, seen)

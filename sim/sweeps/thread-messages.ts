@@ -65,7 +65,11 @@ export type Job =
       /** Marks an attempt to shrink a failure, which does not count as coverage. */
       readonly isShrinking?: true
     }
-  | { readonly settings: ScenarioSettings & { readonly seed: number } }
+  | {
+      readonly settings: ScenarioSettings & { readonly seed: number }
+      /** Whether another run of the sweep searches for late work. */
+      readonly skipsLateWork?: boolean
+    }
 
 /**
  * Lines that a run can write. `trace`: everything that happens. `capture`: the messages between

@@ -157,7 +157,7 @@ async function playScenario(
     },
     { untilMs, probed, isCounted: !('isShrinking' in job) },
   )
-  if ('plan' in job || verdict.timers === undefined) return verdict
+  if ('plan' in job || job.skipsLateWork || verdict.timers === undefined) return verdict
 
   const late = await findLateWork(scenario, job.settings, output.watch().progress)
   return { ...verdict, timers: [...verdict.timers, ...late] }

@@ -14,23 +14,16 @@ import { type Job, type JobTimer, jobKey } from './job.ts'
 import { finishRounds } from './probe.ts'
 import { flagsToReach } from './reached.ts'
 
-/** The search is the same for all seeds, so one seed of each hundred makes it. */
-const SEEDS = { first: 50, period: 100 }
 /** Enough lines to get from a helper to its caller. */
 const SITES_MAX = 2
 /** An hour for a loop of each second. */
 const ROUNDS_MAX = 3_600
-/** The steps of the simulation for each loop. */
-const STEPS_MAX = 200_000
+/** The whole search takes as many steps as this many runs. Its own run is the first of them. */
+const RUNS_MAX = 3
 /** An HTTP request takes as long as about this many steps. */
 const CONNECTION_STEPS = 400
 /** How long the asynchronous round of an interval gets, because nothing shows its end. */
 const OPEN_ROUND_MS = 1_000
-
-/** Whether a sweep searches for late work after this seed has passed. */
-export function isSeedOfLateWork(seed: number): boolean {
-  return seed % SEEDS.period === SEEDS.first
-}
 
 /** The search in one run. */
 export class LateWorkSearch {
@@ -52,17 +45,21 @@ export class LateWorkSearch {
 
   /** Hurries each loop of the user, in one copy of its program. */
   async hurryLoops(run: ProbedRun): Promise<void> {
-    const searched = new Set<string>()
-    for (const job of [...run.tracker.jobs]) {
+    const lastStep = RUNS_MAX * stepsOf(run)
+    const loops = [...run.tracker.jobs].filter(isOwnLoop).flatMap((job) => {
       const copy = run.copyOf(job)
-      if (copy === undefined || !isOwnLoop(job)) continue
-      const key = jobKey(copy.program, job.sites)
-      if (searched.has(key)) continue
+      return copy === undefined ? [] : { job, copy, key: jobKey(copy.program, job.sites) }
+    })
+    const unsearched = new Set(loops.map(({ key }) => key))
 
+    for (const { job, copy, key } of loops) {
+      if (!unsearched.has(key) || job.context.isOver) continue
       if (job.pending === undefined) await finishRounds(run)
       if (job.pending === undefined) continue
-      searched.add(key)
-      await this.#hurry(run, job, copy)
+
+      // A loop leaves the steps that it has not needed to the later ones.
+      await this.#hurry(run, job, copy, (lastStep - stepsOf(run)) / unsearched.size)
+      unsearched.delete(key)
     }
   }
 
@@ -70,6 +67,7 @@ export class LateWorkSearch {
     run: ProbedRun,
     job: Job,
     copy: { program: string; machine: string },
+    stepsMax: number,
   ): Promise<void> {
     const { context, firedCount } = job
     const passedMs = job.renewedAt - context.beganAt
@@ -86,7 +84,7 @@ export class LateWorkSearch {
     job.pending?.hold()
 
     const stillAt = context.clock.wall()
-    const lastStep = stepsOf(run) + STEPS_MAX
+    const lastStep = stepsOf(run) + stepsMax
     while (job.pending !== undefined && !context.isOver) {
       if (hurriedCount() >= ROUNDS_MAX || stepsOf(run) > lastStep) break
       run.simulation.setWallClock(copy.machine, stillAt - context.clock.wall())

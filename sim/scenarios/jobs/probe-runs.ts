@@ -9,7 +9,8 @@ import { isRandomTime, planTime } from '../time/start.ts'
 import { isSeedOfJobs } from './aim.ts'
 import type { ProbedRun } from './calendar-walk.ts'
 import type { JobTimes } from './job-times.ts'
-import { isSeedOfLateWork, LateWorkSearch } from './late-work.ts'
+import { isSeedOfLateWork } from './late-seeds.ts'
+import { LateWorkSearch } from './late-work.ts'
 import { followingRounds, PROBE_START, probeJobs, type StartRun } from './probe.ts'
 
 type ProbeProgress = (progress: { virtualMs: number; ofMs: number; isProbing: true }) => void

@@ -2,6 +2,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import t from 'tap'
+import { hasSearchedLateWork, isSeedOfLateWork } from '../../../sim/scenarios/jobs/late-seeds.ts'
 import { findLateWork, planScenario, runScenario } from '../../../sim/scenarios/run.ts'
 import { scenario } from '../../../sim/scenarios/scenario.ts'
 import { unreachedLines } from '../../../sim/sweeps/unreached-timers.ts'
@@ -73,4 +74,28 @@ t.test('work is not named if a run reaches it, or a clock or another timer does'
     setTimeout(() => console.log('by a timeout'), 200_000)
   })
   t.same(await findLateWork(played, { seed: 50 }), [])
+})
+
+t.test('all loops together get the steps of about three runs', async (t) => {
+  let roundCount = 0
+  const played = scenarioOf(({ lyre }) => {
+    const round = async () => {
+      roundCount++
+      for (let count = 0; count < 20; count++) await sleep(1)
+    }
+    lyre.every(1_000, round)
+    lyre.every(1_000, round)
+  })
+  await runScenario(played, planScenario(played, { seed: 50, faults: 'none' }))
+  const ofRun = roundCount
+  await findLateWork(played, { seed: 50 })
+  t.equal(Math.round((roundCount - ofRun) / ofRun), 3)
+})
+
+t.test('a sweep searches only after its first such seed', async (t) => {
+  const seeds = Array.from({ length: 400 }, (_, index) => 51 + index)
+  t.same(
+    seeds.filter((seed) => isSeedOfLateWork(seed) && !hasSearchedLateWork(seed, 51)),
+    [150],
+  )
 })
