@@ -50,7 +50,9 @@ export interface ErrorObserver {
    * Its HTTP server gets a request.
    * @returns the function that gets the status of the answer, or 0 if there is none.
    */
-  watchRequest(context: ExecutionContext): (status: number) => void
+  watchRequest(context: ExecutionContext, route: string): (status: number) => void
+  /** A try block, a watched promise or a handler has ended without an error. */
+  handlePassed(context: ExecutionContext, place: unknown): void
   /**
    * Its request meets a fault, a mock's status from 400 on, or a program's from 500 on. Or an
    * answer that it sends or reads is cut.

@@ -62,6 +62,8 @@ export interface ScenarioFailure {
    * The lines of the stack that are outside of Node.js and the simulator, if something was thrown.
    */
   readonly stack?: string
+  /** The faults and repairs of the script, and the calls of kill(), if there were any. */
+  readonly chosen?: readonly { readonly at: number; readonly text: string }[]
   /** The problems that nodes had at that time, if there were any. */
   readonly problems?: readonly ProgramProblem[]
   /** The latest crashes that lost data or interrupted a call, if there were any. */
@@ -165,6 +167,13 @@ export interface CaughtError {
   /** A sentence with the copy, the line and the error. */
   readonly text: string
   readonly count: number
+  /** A part of its message for `tolerate`. Missing for a bug, such as an error of the language. */
+  readonly pattern?: string
+  /**
+   * The line only handles an outage if the runs of a sweep have all these in `recoveries`. Missing
+   * if nothing can excuse it.
+   */
+  readonly excusedBy?: readonly string[]
 }
 
 /** The result of one run. */
@@ -191,6 +200,8 @@ export interface ScenarioVerdict {
   readonly warnings: readonly string[]
   /** The caught errors that no fault or mock explains, if any. `warnings` has them too. */
   readonly errors?: readonly CaughtError[]
+  /** See `CaughtError.excusedBy`. Missing if there were none. */
+  readonly recoveries?: readonly string[]
   /**
    * A tip on how the scenario could cover more of its programs' code. It is not a warning, because
    * nothing is wrong.

@@ -126,7 +126,7 @@ function verdictOf(
 ): ScenarioVerdict {
   const { checks, copies } = definition
   const { hint, realRandomness } = notes
-  const errors = shared.caughtErrors.found
+  const { found: errors, recoveries } = shared.caughtErrors
   const isPassed = failure === undefined && !isStopped && plan.capacity === undefined
   const hasLasted = isPassed || failure?.kind === 'eventually' || (failure?.at ?? 0) >= TELLING_MS
   const programs = [...copies.values()].filter(({ settings }) => settings.program !== UPDATER)
@@ -147,6 +147,7 @@ function verdictOf(
       ...(isPassed ? definition.failingLoops() : []),
     ],
     ...(errors.length > 0 && { errors }),
+    ...(recoveries.length > 0 && { recoveries }),
     ...(hint !== undefined && { hint }),
     ...(definition.hasFiles && { hasFiles: true }),
     ...(realRandomness.length > 0 && { realRandomness }),

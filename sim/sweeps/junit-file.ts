@@ -7,7 +7,6 @@ import { formatJunit, type TestCase } from './junit-xml.ts'
 import { endingOf, failureOf, type Outcome } from './outcome.ts'
 import { counted, describeSometimes, figure, listSeeds, workLines } from './result-formatting.ts'
 import type { Totals } from './totals.ts'
-import { describeNeverWorked } from './warning-totals.ts'
 
 const FINISH = 'the runs come to their end'
 const REPEAT = 'the same seed gives the same run'
@@ -54,7 +53,7 @@ export class JunitFile {
     })
     // Report warnings as skipped tests, because CI services show those, while most hide the output
     // of passed tests.
-    const failures = totals.work.neverWorked.filter((one) => one.isFailure).map(describeNeverWorked)
+    const failures = totals.failureTexts
     const warnings = totals.warningTexts.map((text): TestCase => {
       const type = failures.includes(text) ? 'failure' : 'skipped'
       return { name: `warning: ${text}`, problem: { type, text } }

@@ -31,6 +31,7 @@ import {
 import type { AnyVerdict } from './thread-messages.ts'
 import type { Totals } from './totals.ts'
 import { unreachedLines } from './unreached-timers.ts'
+import { withCount } from './warning-totals.ts'
 
 export { formatAsSeconds }
 
@@ -116,10 +117,12 @@ export function listSeeds(seeds: readonly number[]): string {
 
 /** The faults that began before a run failed, one a line. */
 export function faultLines(verdict: AnyVerdict): string[] {
-  const faults = playedOf(verdict)
+  const drawn = playedOf(verdict).map((fault) => ({ at: fault.at, text: describeFault(fault) }))
+  const chosen = isOfScenario(verdict) ? (verdict.failure?.chosen ?? []) : []
+  const faults = [...drawn, ...chosen].sort((one, other) => one.at - other.at)
   if (faults.length === 0) return ['no fault had happened']
   const hidden = faults.length - FAULTS_SHOWN_MAX
-  const lines = faults.slice(-FAULTS_SHOWN_MAX).map((fault) => describeFault(fault))
+  const lines = faults.slice(-FAULTS_SHOWN_MAX).map(({ text }) => text)
   return hidden > 0 ? [`after ${counted(hidden, 'earlier fault')}:`, ...lines] : lines
 }
 
@@ -211,12 +214,9 @@ export function checkLines(totals: Totals): string[] {
     ),
     ...totals.functions.lines,
     ...unreachedLines(totals.unreached),
+    ...totals.warnings.handled.map((error) => `handled: ${withCount(error)}`),
     ...totals.warningTexts.map((warning) => `warning: ${warning}`),
-    ...(totals.warnings.errors.length === 0
-      ? []
-      : [
-          'hint: --fail-on-errors fails on such errors, unless their cause is that of a fault, or their text is in "tolerate" of the project file, or in tolerate() of a scenario',
-        ]),
+    ...errorHints(totals),
     ...(totals.work.neverWorked.length === 0
       ? []
       : [
@@ -224,6 +224,28 @@ export function checkLines(totals: Totals): string[] {
         ]),
     ...(totals.hint === undefined ? [] : [`hint: ${totals.hint}`]),
   ])
+}
+
+/** Why caught errors fail a sweep, and how to accept them. */
+function errorHints({ warnings: { errors, failures, patterns } }: Totals): string[] {
+  if (errors.length === 0) return []
+  const reasons = failures.map(
+    ({ site, seed }) =>
+      `hint: no run has recovered from the error at ${site}, so it fails the sweep. --seed ${seed} shows it`,
+  )
+  if (patterns.length === 0) {
+    return [
+      'hint: --fail-on-errors fails on such errors, unless their cause is that of a fault, or their text is in "tolerate" of the project file, or in tolerate() of a scenario',
+    ]
+  }
+
+  const quoted = patterns.map((pattern) => JSON.stringify(pattern))
+  return [
+    ...reasons,
+    'hint: if such an error is no bug, paste the first line into the project file, or the second into a scenario:',
+    `  "tolerate": [${quoted.join(', ')}],`,
+    `  ${quoted.map((pattern) => `tolerate(${pattern})`).join('; ')}`,
+  ]
 }
 
 /** How often a `sometimes` check was true. */

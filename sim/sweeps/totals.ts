@@ -6,7 +6,7 @@ import { FunctionTotals } from './function-totals.ts'
 import { type Ending, endingOf, failureOf, isOfScenario, type Outcome } from './outcome.ts'
 import type { AnyProgress } from './thread-messages.ts'
 import { TimerTotals } from './unreached-timers.ts'
-import { describeNeverWorked, WARNINGS_MAX, WarningTotals } from './warning-totals.ts'
+import { describeNeverWorked, WARNINGS_MAX, WarningTotals, withCount } from './warning-totals.ts'
 import { WorkTotals } from './work-totals.ts'
 
 /** A range of seeds. */
@@ -92,8 +92,9 @@ export class Totals {
       for (const [name, wasTrue] of Object.entries(verdict.sometimes)) {
         this.sometimes.set(name, (this.sometimes.get(name) ?? 0) + Number(wasTrue))
       }
-      this.warnings.add(seed, verdict)
-      if (verdict.work) this.work.add(seed, verdict.work, verdict.plan.failOnErrors === true)
+      const failOnErrors = verdict.plan.failOnErrors === true
+      this.warnings.add(seed, verdict, failOnErrors)
+      if (verdict.work) this.work.add(seed, verdict.work, failOnErrors)
     } else this.events += verdict.events
 
     const failure = failureOf(verdict)
@@ -128,10 +129,16 @@ export class Totals {
     return [...this.warnings, ...neverWorked.map(describeNeverWorked)]
   }
 
+  /** Those of `warningTexts` that fail the sweep, although they have failed no run. */
+  get failureTexts(): string[] {
+    const neverWorked = this.work.neverWorked.filter((one) => one.isFailure)
+    return [...this.warnings.failures.map(withCount), ...neverWorked.map(describeNeverWorked)]
+  }
+
   /** The worst result. */
   get ending(): 'passed' | (typeof BAD_ENDINGS)[number] {
     const worst = BAD_ENDINGS.find((ending) => this.#bad.get(ending)?.length !== 0)
-    const isFailed = this.missed.length > 0 || this.work.neverWorked.some((one) => one.isFailure)
+    const isFailed = this.missed.length > 0 || this.failureTexts.length > 0
     return worst ?? (isFailed ? 'failed' : 'passed')
   }
 

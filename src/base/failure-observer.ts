@@ -4,6 +4,8 @@
 /** A handler of a program that has thrown. */
 export interface HandlerFailure {
   readonly error: unknown
+  /** What stands for the handler in noteDone(), if it can run again. */
+  readonly handler?: unknown
   /** For a round of every(): the text of its `round-failed`. */
   readonly roundText?: string
   /** Whether it ends the read() of a feed. */

@@ -6,6 +6,12 @@ import { UsageError } from '../errors.ts'
 import { shown } from './argument-checks.ts'
 
 const LISTED_MAX = 10
+const absences = new WeakSet<Error>()
+
+/** Whether peerNamed() has found no such peer, which a correct program also meets in an outage. */
+export function isAbsence(error: Error): boolean {
+  return absences.has(error)
+}
 
 /** @throws UsageError unless exactly one of the peers has this name. */
 export function peerNamed(peers: readonly Peer[], name: unknown): Peer {
@@ -13,7 +19,11 @@ export function peerNamed(peers: readonly Peer[], name: unknown): Peer {
     throw new UsageError(`a node is a peer, its uuid or its name, not ${shown(name)}`)
   }
   const [found, ...others] = peers.filter((peer) => peer.name === name)
-  if (found === undefined) throw new UsageError(describeAbsence(peers, name))
+  if (found === undefined) {
+    const error = new UsageError(describeAbsence(peers, name))
+    absences.add(error)
+    throw error
+  }
   if (others.length === 0) return found
   const uuids = [found, ...others].map(({ uuid }) => uuid)
   throw new UsageError(

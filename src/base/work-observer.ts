@@ -25,7 +25,7 @@ export type NamedKind = 'key' | 'group' | 'feed' | 'service'
 /** Each method receives the arguments of the function below that calls it. */
 export interface WorkWatcher {
   begun(result: unknown, method: unknown, describe: () => string): void
-  done(kind: DoneKind): void
+  done(kind: DoneKind, handler: unknown): void
   attempt(site: CallSite | undefined, called?: CalledMethod): Attempt | undefined
   read(kind: 'key' | 'feed', name: string): void
   offer(kind: NamedKind, name: string): void
@@ -50,8 +50,9 @@ export function noteWork<Result>(result: Result, method: unknown, describe: () =
   return result
 }
 
-export function noteDone(kind: DoneKind): void {
-  watcher?.done(kind)
+/** @param handler the function or the name of the program's handler that has done it. */
+export function noteDone(kind: DoneKind, handler?: unknown): void {
+  watcher?.done(kind, handler)
 }
 
 /**

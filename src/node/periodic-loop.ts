@@ -130,7 +130,7 @@ async function run(node: LoopNode, loop: Loop, round: Round, signal: AbortSignal
     try {
       await round(context)
       hasSucceeded = true
-      noteDone('rounds')
+      noteDone('rounds', round)
       warnings.clear('round-stuck')
       warnings.end('round-failed')
     } catch (error) {
@@ -139,8 +139,9 @@ async function run(node: LoopNode, loop: Loop, round: Round, signal: AbortSignal
       const options = { subject, topic: '', cause, error, afterMs: FAILING_MS }
       if (!signal.aborted) {
         const text = textOf(error, subject)
+        // A simulation has to know the round of the error before the warning reports it.
+        noteHandlerFailure({ error, handler: round, roundText: text })
         warnings.raise('round-failed', text, options)
-        noteHandlerFailure({ error, roundText: text })
       }
     }
 

@@ -81,6 +81,7 @@ export class ScenarioSubject implements Subject {
       neverRan: totals.functions.neverRan,
       programs,
       neverWorked,
+      handled: totals.warnings.handled,
       ...(outcome.type === 'ended' && {
         warnings: [...outcome.verdict.warnings, ...neverWorked.map(({ text }) => text)],
       }),

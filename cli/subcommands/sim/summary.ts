@@ -119,6 +119,7 @@ export function totalsJson(totals: Totals, { subject, isInterrupted, wallSeconds
       unreached: totals.unreached,
       neverRan: totals.functions.neverRan,
       errors: totals.warnings.errors,
+      handled: totals.warnings.handled,
       programs: totals.work.programs,
       neverWorked: totals.work.neverWorked,
       warnings: totals.warningTexts,

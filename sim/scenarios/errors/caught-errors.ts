@@ -1,6 +1,7 @@
 // Collects the errors that fail no run by themselves, because a program has printed them, or Lyre
 // or a package has caught them from a handler. Those of mocks are left out, and those that a fault
-// can explain go to the attempts of the run.
+// can explain go to the attempts of the run. The sweep decides about those that may be a program's
+// own words for an outage.
 
 import { type CallSite, captureSite } from '../../../src/base/call-site.ts'
 import type { HandlerFailure } from '../../../src/base/failure-observer.ts'
@@ -13,8 +14,16 @@ import type { CaughtError, LastError } from '../plan-and-result-types.ts'
 import { beginsAtUser, describeError, ownSites } from '../stack-traces.ts'
 import { deepTrace, type Showing } from '../work/attempts.ts'
 import { type CatchPlace, hasEndedWork } from './ended-work.ts'
-import { isCausedByMock, mayComeFromFault } from './expected-errors.ts'
+import {
+  isAssertedByMock,
+  isBug,
+  isCausedByMock,
+  mayComeFromFault,
+  missingPathOf,
+} from './expected-errors.ts'
+import { MissingFiles } from './missing-files.ts'
 import { errorIn } from './printed-errors.ts'
+import { Recoveries } from './recoveries.ts'
 
 const TEXT_LENGTH_MAX = 200
 const THROWN_AT = 'thrown at '
@@ -29,12 +38,20 @@ const START_MS = 1_000
 const BAD_REQUEST = 400
 const SERVER_ERROR = 500
 
+/** A copy of a program. */
+interface Copy {
+  readonly nodes: readonly Lyre[]
+  readonly restarts: number
+  readonly settings: { readonly machine: string }
+  /** Only files have it. */
+  readonly mockFiles?: readonly string[]
+}
+
 /** What the errors need of their run. */
 interface RunContext {
-  /** Undefined for the scenario itself. Only files have `mockFiles`. */
-  copyOf(
-    name: string,
-  ): { readonly nodes: readonly Lyre[]; readonly mockFiles?: readonly string[] } | undefined
+  /** Undefined for the scenario itself. */
+  copyOf(name: string): Copy | undefined
+  /** Gets each error that nothing can excuse. */
   onFound(found: CaughtError, error: Error): void
   /** See `Attempts.noteShown()`. */
   onDoubtful(
@@ -42,6 +59,10 @@ interface RunContext {
     errors: readonly [Error, ...Error[]],
     showing: Showing,
   ): void
+  /** Whether a fault is active, or the run has just begun. */
+  mayBeInOutage(): boolean
+  /** See `Catchers.watchPlaces()`. */
+  watchPlaces(errors: readonly Error[]): unknown[]
   /** See `Counts.resultCountOf()`. */
   resultCountOf(name: string): number
   schedule(ms: number, act: () => void): void
@@ -54,6 +75,8 @@ interface Seen {
   place: CatchPlace | undefined
   /** If it has left an endless loop: how many results its program had by then. */
   loopLeftAt?: number
+  /** See `HandlerFailure.handler`. For an HTTP server, it is the route. */
+  handler?: unknown
   hasEndedRead: boolean
   isJudged: boolean
   /**
@@ -80,6 +103,8 @@ interface ProcessErrors {
 
 /** The caught errors of one run. */
 export class CaughtErrors implements ErrorObserver {
+  readonly missingFiles = new MissingFiles()
+  readonly #recoveries = new Recoveries()
   readonly #run: RunContext
   readonly #processes = new Map<ExecutionContext, ProcessErrors>()
   readonly #found = new Map<string, CaughtError>()
@@ -102,6 +127,11 @@ export class CaughtErrors implements ErrorObserver {
   /** One for each line that threw. */
   get found(): CaughtError[] {
     return [...this.#found.values()]
+  }
+
+  /** See `CaughtError.excusedBy`. */
+  get recoveries(): string[] {
+    return [...this.#recoveries.proofs, ...this.missingFiles.proofs]
   }
 
   tolerate(pattern: string | RegExp): void {
@@ -171,6 +201,12 @@ export class CaughtErrors implements ErrorObserver {
     seen.loopLeftAt = this.#run.resultCountOf(context.name)
   }
 
+  handlePassed(context: ExecutionContext, place: unknown): void {
+    this.#recoveries.notePassed(context, place)
+    for (const seen of this.#processes.get(context)?.expected ?? [])
+      if (seen.handler === place) seen.hasEndedRead = false
+  }
+
   handlePrinted(context: ExecutionContext, error: unknown, isHandler: boolean): void {
     const seen = this.#see(context, error)
     if (seen && isHandler) seen.hasReachedConsole = true
@@ -185,10 +221,11 @@ export class CaughtErrors implements ErrorObserver {
 
   handleFailure(
     context: ExecutionContext,
-    { error, roundText, hasEndedRead = false }: HandlerFailure,
+    { error, handler, roundText, hasEndedRead = false }: HandlerFailure,
   ): void {
     const seen = this.#see(context, error)
     if (seen === undefined) return
+    seen.handler ??= handler
     seen.hasEndedRead ||= hasEndedRead
     const [site] = roundText ? ownSites(seen.error) : []
     if (roundText && site) this.#roundSites.set(roundText, site)
@@ -200,7 +237,7 @@ export class CaughtErrors implements ErrorObserver {
     if (seen) this.#judge(context, seen)
   }
 
-  watchRequest(context: ExecutionContext): (status: number) => void {
+  watchRequest(context: ExecutionContext, route: string): (status: number) => void {
     const process = this.#processOf(context)
     const beganAt = context.clock.now()
     process.openCount++
@@ -209,13 +246,14 @@ export class CaughtErrors implements ErrorObserver {
       const recent = this.#recentOf(context)
       if (status >= SERVER_ERROR) {
         this.#lastServerError = recent.at(-1)?.error.message
-        for (const seen of recent.slice(-1)) this.#judge(context, Object.assign(seen, { status }))
+        for (const seen of recent.slice(-1))
+          this.#judge(context, Object.assign(seen, { status, handler: route }))
       } else if (status >= BAD_REQUEST) {
         process.rejectedAt = context.clock.now()
         const causes = recent.filter(({ at }) => at >= beganAt)
         for (const seen of causes) seen.status ||= status
         this.#rejections.set(`${context.hostname} ${status}`, describeLastOwn(causes, context))
-      }
+      } else if (status > 0) this.handlePassed(context, route)
     }
   }
 
@@ -296,8 +334,7 @@ export class CaughtErrors implements ErrorObserver {
     const isTolerated = this.isTolerated(describeError(error))
     if (isOfMock || isTolerated) this.#accepted.add(error.message)
     const isDoubtful = isForStatus || origins.some((one) => mayComeFromFault(one.error))
-    if (isOfMock || isDoubtful)
-      process.expected = [...process.expected.filter(({ place }) => place), seen]
+    if (isOfMock || isDoubtful) expect(process, seen)
     if (isTolerated) return
 
     // An error of a package may lack the user's frames, so the line that prints it stands in.
@@ -310,16 +347,42 @@ export class CaughtErrors implements ErrorObserver {
       // No request is to blame for a misspelt variable. A bad one, or a mock, can cause the
       // engine's other errors, but then the line works at other times.
       const isRejection = seen.status >= BAD_REQUEST && seen.status < SERVER_ERROR
-      if (isOfMock || (isRejection && error.name !== 'ReferenceError')) {
+      if (errors.some((one) => isAssertedByMock(one, copy.mockFiles ?? []))) {
+        this.#add(context, error, site, 'went on')
+      } else if (isOfMock || (isRejection && error.name !== 'ReferenceError')) {
         if (isOfEngine && !isDoubtful)
           this.#run.onDoubtful(context, errors, { ...showing, isExcused: true })
-      } else if (!isDoubtful) this.#add(context, error, site, 'went on')
-      else if (!this.#isPassedOn(errors, isForStatus))
+      } else if (!isDoubtful) {
+        const excuse = site && this.#awaitExcuse(context, copy, { seen, errors, site })
+        if (excuse) expect(process, seen)
+        this.#add(context, error, site, 'went on', excuse)
+      } else if (!this.#isPassedOn(errors, isForStatus))
         this.#run.onDoubtful(context, errors, showing)
     }
     // A server may be about to turn the error into an answer with 4xx.
     if (process.openCount > 0 && seen.status === 0) this.#run.schedule(RECENT_MS, report)
     else report()
+  }
+
+  /**
+   * Begins to look for the proof that an error is only the sign of an outage, or of a first start.
+   * @returns that proof, or undefined if there can be none.
+   */
+  #awaitExcuse(
+    context: ExecutionContext,
+    { restarts, settings }: Copy,
+    { seen, errors, site }: { seen: Seen; errors: readonly Error[]; site: string },
+  ): string | undefined {
+    if (seen.place === 'main' || errors.some(isBug)) return undefined
+    const [missing] = errors.flatMap((error) => missingPathOf(error) ?? [])
+    if (missing !== undefined) return this.missingFiles.watch(settings.machine, site, missing)
+    if (!this.#run.mayBeInOutage()) return undefined
+
+    const places = seen.handler === undefined ? this.#run.watchPlaces(errors) : [seen.handler]
+    // A start may load a damaged file through a helper or a handler that other work passes too.
+    const isRestarting = restarts > 0 && seen.at < context.beganAt + START_MS
+    if (!isRestarting) this.#recoveries.watch(context, places, site)
+    return places.length > 0 ? site : undefined
   }
 
   /** Whether the handler of a call or of a request has failed with an accepted error. */
@@ -328,13 +391,29 @@ export class CaughtErrors implements ErrorObserver {
     return errors.some((error) => error instanceof CallError && this.#accepted.has(error.reason))
   }
 
-  #add(context: ExecutionContext, error: Error, site: string | undefined, deed: string): void {
+  #add(
+    context: ExecutionContext,
+    error: Error,
+    site: string | undefined,
+    deed: string,
+    excuse?: string,
+  ): void {
     if (site === undefined) return
     const { name } = context
     const text = `${name} ${deed} after an error, ${THROWN_AT}${site}: ${shownOf(error, context)}`
-    const found = this.#found.get(site) ?? { name, site, text, count: 0 }
-    this.#found.set(site, { ...found, count: found.count + 1 })
-    this.#run.onFound(found, error)
+    const known = this.#found.get(site)
+    const count = (known?.count ?? 0) + 1
+    const fresh = { name, site, text, ...(!isBug(error) && { pattern: patternOf(error, context) }) }
+
+    // The line keeps the words of its first error that nothing can excuse.
+    let found: CaughtError = { ...fresh, count }
+    if (known !== undefined && known.excusedBy === undefined) found = { ...known, count }
+    else if (excuse !== undefined) {
+      const excusedBy = [...new Set(known?.excusedBy).add(excuse)]
+      found = { ...(known ?? fresh), count, excusedBy }
+    }
+    this.#found.set(site, found)
+    if (excuse === undefined) this.#run.onFound(found, error)
   }
 
   #recentOf(context: ExecutionContext): Seen[] {
@@ -353,6 +432,17 @@ export class CaughtErrors implements ErrorObserver {
     this.#processes.set(context, process)
     return process
   }
+}
+
+function expect(process: ProcessErrors, seen: Seen): void {
+  process.expected = [...process.expected.filter(({ place }) => place), seen]
+}
+
+/** The longest part of its first sentence without a number, which may differ the next time. */
+function patternOf(error: Error, { variables }: ExecutionContext): string {
+  const [sentence = ''] = withoutSecrets(String(error.message), variables).split(/\. |\n/)
+  const [longest = ''] = sentence.split(/\d+/).sort((one, other) => other.length - one.length)
+  return longest.trim().slice(0, TEXT_LENGTH_MAX) || error.name
 }
 
 function describeLastOwn(all: readonly Seen[], context: ExecutionContext): string | undefined {

@@ -1,5 +1,6 @@
 // Decides whether a mock explains an error, or a fault can, so that a correct program has it too.
 
+import { isAbsence } from '../../../src/base/peer-names.ts'
 import { LyreError, UsageError } from '../../../src/errors.ts'
 import { causesOf, ownSites } from '../stack-traces.ts'
 
@@ -13,6 +14,7 @@ const FETCH_FAILURES: readonly string[] = ['fetch failed', 'terminated']
 const OWN_TIMEOUT = /\btimed? ?out\b/i
 /** No fault makes a call fail with these. */
 const WRONG_CALL: readonly unknown[] = ['method', 'arguments', 'result']
+const OF_LANGUAGE = /^(Type|Reference|Range|Syntax|URI|Eval)Error$/
 
 const ofMocks = new WeakSet<object>()
 
@@ -23,12 +25,42 @@ export function noteMockError(error: unknown): void {
 
 /** @param mockFiles the sources of the mocks that a project file names. */
 export function isCausedByMock(error: Error, mockFiles: readonly string[]): boolean {
-  return [error, ...causesOf(error)].some((one) => one instanceof Error && isOfMock(one, mockFiles))
+  return withCauses(error).some((one) => isOfMock(one, mockFiles))
 }
 
 /** Its class alone excuses no error: a fault has to be active, or its line has to work at times. */
 export function mayComeFromFault(error: Error): boolean {
-  return [error, ...causesOf(error)].some((one) => one instanceof Error && isOfFault(one))
+  return withCauses(error).some(isOfFault)
+}
+
+/** Whether no outage excuses it: an error of the language, a wrong use of Lyre, or an assertion. */
+export function isBug(error: Error): boolean {
+  return withCauses(error).some(
+    (one) =>
+      OF_LANGUAGE.test(one.name) ||
+      (one.name === 'UsageError' && !isAbsence(one)) ||
+      WRONG_CALL.includes(Object(one).code) ||
+      isAssertion(one),
+  )
+}
+
+/** A mock asserts what a program must never do. */
+export function isAssertedByMock(error: Error, mockFiles: readonly string[]): boolean {
+  return withCauses(error).some((one) => isAssertion(one) && isOfMock(one, mockFiles))
+}
+
+/** The path of an `ENOENT` among an error and its causes. */
+export function missingPathOf(error: Error): string | undefined {
+  const { path } = Object(withCauses(error).find((one) => Object(one).code === 'ENOENT'))
+  return typeof path === 'string' ? path : undefined
+}
+
+function withCauses(error: Error): Error[] {
+  return [error, ...causesOf(error)].filter((one) => one instanceof Error)
+}
+
+function isAssertion({ name }: Error): boolean {
+  return name === 'AssertionError'
 }
 
 function isOfFault(error: Error & { readonly code?: unknown }): boolean {

@@ -119,7 +119,8 @@ class SimulatedServer extends RealServer {
     response.sendDate = false
 
     const { errors, work } = executionContext.handlers
-    const noteStatus = errors.watchRequest(executionContext)
+    const route = `${request.method} ${request.url?.replace(/\?.*/, '')}`
+    const noteStatus = errors.watchRequest(executionContext, route)
     const end = (): void => {
       response.off('finish', end).off('close', end)
       const status = response.headersSent ? response.statusCode : 0

@@ -111,6 +111,7 @@ export class FileCopy implements ProgramFileCopy<unknown> {
   kill(signal = 'SIGTERM'): boolean {
     const current = this.#current
     this.#shared.faults.add()
+    this.#shared.faults.noteCall(`kill('${signal}') of ${this.name}`)
     current?.signal(signal)
     return current !== undefined
   }

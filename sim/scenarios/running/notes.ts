@@ -1,9 +1,20 @@
 // What a run notices about its programs that fails nothing: warnings, a hint, and real randomness.
 
 import { isOptionWarning } from '../../../src/base/unknown-options.ts'
+import { isMistake } from '../../../src/node/mistakes/mistakes.ts'
+import type { WarningEvent } from '../../../src/node/reporting/warning-event.ts'
 import type { ScenarioOutput } from '../plan-and-result-types.ts'
 import { describeRealIo } from '../real-io-detector.ts'
 import { userSite } from '../stack-traces.ts'
+
+/** The warning of a run for that of a node, because a sweep hides what programs print. */
+export function describeMistake({ code, text }: WarningEvent): string | undefined {
+  // A node without a listener prints it in this form, and the run must not have it twice.
+  if (code === 'option-unknown') return `lyre: ${text}`
+  // The error of a feed's handler is named by its line, and unsent work is the result of a fault.
+  if (code === 'entry-failed' || code === 'work-unsent') return undefined
+  return isMistake({ code }) || code === 'value-unwanted' ? text : undefined
+}
 
 export class RunNotes {
   hint: string | undefined
@@ -29,8 +40,8 @@ export class RunNotes {
 
   noteOutput(output: ScenarioOutput): void {
     const { text } = output
-    // Report misspelt options as warnings of the run, because a sweep hides what programs print.
-    if (isOptionWarning(text)) this.#warnings.set(text, text.trimEnd())
+    // A function without a node can only print its warning.
+    if (isOptionWarning(text)) this.warn(text.trimEnd())
     if (/\n\s+at /.test(text)) this.printed = output
   }
 

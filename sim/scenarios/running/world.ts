@@ -2,7 +2,6 @@
 // Ordinary runs, probes and capacity trials each drive it in their own way.
 
 import { UsageError } from '../../../src/errors.ts'
-import { isMistake } from '../../../src/node/mistakes/mistakes.ts'
 import { checkSchedule } from '../../runs/faults/schedule.ts'
 import { Simulation } from '../../simulation.ts'
 import { turn } from '../../world/event-loop-turn.ts'
@@ -46,7 +45,7 @@ import type { TimeZone } from '../time/zone.ts'
 import { installVirtualGlobals } from '../virtual-globals.ts'
 import { FaultActivity } from '../work/fault-activity.ts'
 import { WorkRecord } from '../work/work-record.ts'
-import { RunNotes } from './notes.ts'
+import { describeMistake, RunNotes } from './notes.ts'
 import { checkDurations, Storm } from './storm.ts'
 import { VirtualTime } from './virtual-time.ts'
 
@@ -84,6 +83,8 @@ export class ScenarioWorld {
     copyOf: (name) => this.definition?.copies.get(name),
     onFound: (found, error) => this.#failOnError(found, error),
     onDoubtful: (...shown) => this.#work.attempts.noteShown(...shown),
+    mayBeInOutage: (): boolean => this.#faults.isActiveOrStarting,
+    watchPlaces: (errors): unknown[] => this.#work.catchers.watchPlaces(errors),
     resultCountOf: (name): number => this.#work.resultCountOf(name),
     schedule: (ms, act) => this.simulation.schedule(ms, act),
   })
@@ -124,6 +125,7 @@ export class ScenarioWorld {
       progress: () => this.#reportProgress(),
     })
     simulation.observe(this.#crashLosses)
+    simulation.observe(this.#caughtErrors.missingFiles)
 
     const random = simulation.random.fork('scenario')
     const clock = trueClock(simulation, startMs)
@@ -219,6 +221,7 @@ export class ScenarioWorld {
 
     // The function of the scenario can throw before `definition` is assigned.
     const problems = this.definition?.problems() ?? []
+    const chosen = [...this.#faults.chosen]
     const deaths = this.#crashLosses.harmful
     const requests = this.#simulatedFetch.hits
     const actions = this.reporter.actions.latest
@@ -227,6 +230,7 @@ export class ScenarioWorld {
     this.#failure = {
       ...broken,
       at: this.simulation.now,
+      ...(chosen.length > 0 && { chosen }),
       ...(problems.length > 0 && { problems }),
       ...(deaths.length > 0 && { deaths }),
       ...(requests.length > 0 && { requests }),
@@ -265,16 +269,10 @@ export class ScenarioWorld {
       // Code still unwinds after a failure such as process.exit(1), unlike in a real process.
       if (this.#failure === undefined) this.notes.warn(text)
     }
-    // A sweep hides what programs print. The error of a feed's handler is named by its line, and
-    // work that a stop cannot deliver is the result of a fault.
-    simulation.react(
-      (_, event) =>
-        event.type === 'warning' &&
-        (isMistake(event) || event.code === 'value-unwanted') &&
-        event.code !== 'entry-failed' &&
-        event.code !== 'work-unsent' &&
-        warn(event.text),
-    )
+    simulation.react((_, event) => {
+      const text = event.type === 'warning' ? describeMistake(event) : undefined
+      if (text !== undefined) warn(text)
+    })
 
     const http = new SimulatedHttp({
       simulation,

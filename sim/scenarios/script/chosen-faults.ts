@@ -24,7 +24,7 @@ export class ChosenFaults {
       // The restart waits for the end of the outage.
       if (copy.lyre !== undefined) copy.crash('power')()
     }
-    this.#report()
+    this.#report(`off('${name}')`)
   }
 
   on(name: string): void {
@@ -33,7 +33,7 @@ export class ChosenFaults {
       if (repair) this.#shared.simulation.schedule(0, repair)
       this.#off.delete(copy)
     }
-    this.#report()
+    this.#report(`on('${name}')`)
   }
 
   unplug(name: string): void {
@@ -41,13 +41,13 @@ export class ChosenFaults {
       this.#shared.simulation.unplug(machine)
       this.#unplugged.add(machine)
     }
-    this.#report()
+    this.#report(`unplug('${name}')`)
   }
 
   plug(name: string): void {
     for (const machine of this.#machinesOf(name))
       if (this.#unplugged.delete(machine)) this.#shared.simulation.plug(machine)
-    this.#report()
+    this.#report(`plug('${name}')`)
   }
 
   partition(sides: readonly (readonly string[])[], options?: { readonly oneWay?: boolean }): void {
@@ -55,16 +55,18 @@ export class ChosenFaults {
       throw new UsageError("partition() needs a list of sides: partition([['pi-1'], ['pi-2']])")
     const machines = sides.map((side) => side.flatMap((name) => this.#machinesOf(name)))
     this.#partitions.push(this.#shared.simulation.partition(machines, options))
-    this.#report()
+    this.#report(`partition(${JSON.stringify(sides)})`)
   }
 
   heal(): void {
     for (const repair of this.#partitions.splice(0)) repair()
-    for (const machine of this.#unplugged) this.plug(machine)
-    this.#report()
+    for (const machine of this.#unplugged) this.#shared.simulation.plug(machine)
+    this.#unplugged.clear()
+    this.#report('heal()')
   }
 
-  #report(): void {
+  #report(call: string): void {
+    this.#shared.faults.noteCall(call)
     const count = this.#off.size + this.#unplugged.size + this.#partitions.length
     this.#shared.faults.setChosen(count > 0)
   }

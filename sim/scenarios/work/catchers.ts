@@ -24,14 +24,31 @@ export class Catchers {
 
   /** The proofs that refute a suspicion of these errors. From now on, a run looks for them. */
   watch(program: string, errors: readonly Error[]): string[] {
-    // Promise.race() and its relatives pass errors on with functions that all look the same.
-    const catchers = errors
-      .flatMap((error) => this.#ofErrors.get(error) ?? [])
-      .filter((catcher) => !String(catcher).includes('[native code]'))
+    const catchers = this.#of(errors).filter(isDistinct)
+    return this.#watchAll(catchers).map((catcher) => proofOfCatcher(program, catcher))
+  }
+
+  /** The places that have caught these errors. From now on, a run reports when they are passed. */
+  watchPlaces(errors: readonly Error[]): Catcher[] {
+    const all = this.#of(errors)
+    // Promise.allSettled() may be the only one.
+    return this.#watchAll(all.some(isDistinct) ? all.filter(isDistinct) : all)
+  }
+
+  #of(errors: readonly Error[]): Catcher[] {
+    return errors.flatMap((error) => this.#ofErrors.get(error) ?? [])
+  }
+
+  #watchAll(catchers: Catcher[]): Catcher[] {
     for (const catcher of catchers)
       if (typeof catcher === 'function') this.#watched.add(String(catcher))
-    return catchers.map((catcher) => proofOfCatcher(program, catcher))
+    return catchers
   }
+}
+
+/** Promise.race() and its relatives pass errors on with functions that all look the same. */
+function isDistinct(catcher: Catcher): boolean {
+  return !String(catcher).includes('[native code]')
 }
 
 export function proofOfCatcher(program: string, catcher: Catcher): string {

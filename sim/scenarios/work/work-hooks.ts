@@ -7,7 +7,11 @@ import { currentExecutionContext, type ExecutionContext } from '../execution-con
 export function installWorkHooks(): void {
   watchWorkWith({
     begun: (...work) => withProcess((context) => context.handlers.begin(context, ...work)),
-    done: (kind) => withProcess((context) => context.handlers.work.noteDone(context, kind)),
+    done: (kind, handler) =>
+      withProcess((context) => {
+        context.handlers.work.noteDone(context, kind)
+        if (handler !== undefined) context.handlers.errors.handlePassed(context, handler)
+      }),
     attempt: (site, called) =>
       withProcess((context) => context.handlers.work.beginCall(context, site, called)),
     read: (kind, name) =>

@@ -77,6 +77,7 @@ export class WorkRecord implements WorkObserver {
 
   noteUncaught(context: ExecutionContext, catcher: Catcher): void {
     this.attempts.noteUncaught(context, catcher)
+    context.handlers.errors.handlePassed(context, catcher)
   }
 
   noteDone({ name }: ExecutionContext, kind: keyof WorkCounts): void {

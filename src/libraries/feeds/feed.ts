@@ -245,7 +245,7 @@ export class OpenFeed extends ClosableEmitter<FeedEvents> implements Feed {
       await readLoop.run()
       return isRenamed
     } catch (error) {
-      noteHandlerFailure({ error, hasEndedRead: true })
+      noteHandlerFailure({ error, handler: this.name, hasEndedRead: true })
       throw error
     } finally {
       unwatch()

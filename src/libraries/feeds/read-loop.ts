@@ -348,7 +348,7 @@ export class ReadLoop {
 
           if (given !== undefined) {
             reports.entries.read++
-            noteDone('entries')
+            noteDone('entries', reports.feed)
             this.#handledAt = clock.now()
           } else if (isDue) this.#handleUseless(remote, number)
 

@@ -21,7 +21,7 @@ export class HandlerFailures {
   }
 
   report(error: unknown, { service, onError }: ServedService, method: string, peer: Peer): void {
-    noteHandlerFailure({ error })
+    noteHandlerFailure({ error, handler: method })
     if (onError !== undefined) {
       this.#scope.defer(() => onError(error, { service: service.name, method, peer }))
       return

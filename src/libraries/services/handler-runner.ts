@@ -324,7 +324,7 @@ export class Runner {
     if (!call.isAborted) {
       const isFailed = (failure ?? outcome).type === 'error'
       this.#meter.count('in', call, isFailed ? 'failed' : 'ok')
-      if (!isFailed) noteDone('calls')
+      if (!isFailed) noteDone('calls', call.method)
     }
     if (!call.isStream) this.#meter.time('in', now - beganAt)
     this.#changed()
