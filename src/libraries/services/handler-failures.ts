@@ -1,7 +1,9 @@
-// Reports to the serving program that a handler has thrown, or blocks its method.
+// Reports to the serving program that a handler has thrown, is missing, or blocks its method.
 
+import { ARCHIVE_SERVICE } from '../../../protocol/feeds/archive-lines.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import type { IncomingCall } from '../../../protocol/services/callee.ts'
+import { sanitize } from '../../base/wording.ts'
 import { noteHandlerFailure, type Scope } from '../kit.ts'
 import { describeError } from './errors.ts'
 import type { ServedService } from './handlers.ts'
@@ -33,6 +35,15 @@ export class HandlerFailures {
       `the handler of ${topic} failed for ${peer.name}: ${reason}`,
       { subject: topic, topic, severity: 'warning' },
     )
+  }
+
+  /** Warns here, because the caller may catch its error. `onError` is only for handlers. */
+  reportUnknown({ service, method }: IncomingCall, peer: Peer): void {
+    // A later release may try a new method of Lyre's own service, and do without it.
+    if (service.startsWith(ARCHIVE_SERVICE)) return
+    const topic = sanitize(`${service}.${method}`)
+    const text = `${peer.name} has called ${topic}, which does not exist: check its name, and that both programs have the same version`
+    this.#scope.warn('method-unknown', text, { subject: topic, topic, severity: 'warning' })
   }
 
   /**

@@ -124,6 +124,11 @@ interface Codes {
    */
   'handler-failed': Code<'status' | 'event', 'warning'>
   /**
+   * A peer has called a method that its service does not have, in the last 50 s.
+   * @see docs/guide/services.md#when-something-fails
+   */
+  'method-unknown': Code<'status' | 'event', 'warning'>
+  /**
    * Calls of a method with `oneAtATime` wait for the handler of a cancelled call, or for a stream
    * that its caller does not read.
    * @see docs/reference/services.md#one-call-at-a-time

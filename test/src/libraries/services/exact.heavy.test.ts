@@ -149,7 +149,8 @@ t.test('the serving program learns of its errors', async (t) => {
     errors.map(({ method, peer }) => `${method} ${peer.name}`),
     ['set ada', 'odd ada', 'level ada'],
   )
-  t.same([ends, warnings], [['level'], []])
+  t.same(ends, ['level'])
+  t.match(warnings.splice(0), { length: 1, 0: /^method-unknown: ada has called lamp.missing/ })
 
   serve(bob, defineService('fan'), handlers)
   for (const pauseMs of [0, 60_000, 0]) {
@@ -160,6 +161,20 @@ t.test('the serving program learns of its errors', async (t) => {
     warnings,
     new Array(2).fill('handler-failed: the handler of fan.set failed for ada: too hot'),
   )
+})
+
+t.test("an unknown method warns once a minute, except in Lyre's own services", async (t) => {
+  const { simulation, ada, bob, failure } = await connect(t)
+  const codes = []
+  bob.on('warning', ({ code }) => codes.push(code))
+  for (const service of [lamp, defineService('archive/sales')]) {
+    serve(bob, service, {})
+    for (let count = 0; count < 3; count++) await failure(use(ada, service).missing())
+  }
+  t.same(codes, ['method-unknown'])
+  t.match(bob.problems(), { length: 1, 0: { subject: 'lamp.missing', severity: 'warning' } })
+  await simulation.run(60_000)
+  t.same(bob.problems(), [])
 })
 
 t.test('logging the result of use() makes no call', async (t) => {
