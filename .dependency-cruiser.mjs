@@ -112,7 +112,7 @@ const PACKAGES = {
   'src/node/*.ts': 'eventemitter3 uuid',
   [WITH_KIT]: 'eventemitter3 ignore mqtt yjs y-protocols @automerge/automerge-repo',
   [`src/formats/ src/json-lines/ src/fleet/ ${ZEROMQ}`]: 'node:*',
-  'src/project/': 'node:* dotenv ignore jsonc-parser',
+  'src/project/': 'node:* dotenv ignore jsonc-parser yaml',
   'sim/world/digest.ts sim/world/event-loop-turn.ts sim/world/standstill.ts': 'node:*',
   'sim/scenarios/ sim/sweeps/': 'node:* acorn esbuild',
   'web/server/': 'node:* mrmime uqr',

@@ -6,14 +6,6 @@ import { dirname, join, posix, relative, sep } from 'node:path'
 /** npm prefers the first. */
 const LOCK_FILES = ['npm-shrinkwrap.json', 'package-lock.json']
 const RECORD_OF_INSTALL = 'node_modules/.package-lock.json'
-/** pnpm, Yarn and Bun do not keep a lock file of npm up to date. */
-const OF_OTHER_MANAGERS = [
-  'node_modules/.modules.yaml',
-  'node_modules/.yarn-integrity',
-  'node_modules/.yarn-state.yml',
-  'bun.lock',
-  'bun.lockb',
-]
 
 export interface LockEntry {
   readonly version?: string
@@ -41,7 +33,6 @@ export interface NpmLock {
  */
 export function findNpmLock(root: string, folder = root): NpmLock | undefined {
   const has = (name: string): boolean => existsSync(join(folder, name))
-  if (!has(RECORD_OF_INSTALL) && OF_OTHER_MANAGERS.some(has)) return undefined
   const name = LOCK_FILES.find(has)
   if (name === undefined)
     return dirname(folder) === folder ? undefined : findNpmLock(root, dirname(folder))

@@ -10,10 +10,11 @@ import {
   type Package,
   readProject,
 } from '../../libraries/updates/deploy/project-dependencies.ts'
+import { findLastInstall } from '../../project/last-install.ts'
 import { isInstalled } from '../../project/linked-packages.ts'
 import { findNpmLock, type NpmLock, resolveInLock } from '../../project/npm-lock.ts'
 import { readPackageJson } from '../../project/package-json.ts'
-import { findPnpmVersions, PNPM_LOCK } from '../../project/pnpm-lock.ts'
+import { PNPM_LOCK, type PnpmLock, readPnpmLock } from '../../project/pnpm-lock.ts'
 import { isOutsideRange } from '../../project/version-range.ts'
 import { localStore } from './versions.ts'
 
@@ -50,27 +51,31 @@ export async function checkPackages(
     return place !== undefined && !isExcluded(place) && !one.isLocal && isInstalled(one.folder)
   }
 
+  const installed = [...project.dependencies.values()].map((one) => one.folder).filter(isInstalled)
+  const last = findLastInstall(project.folder, installed)
   const warnings: string[] = []
   let lock: NpmLock | undefined
+  let pnpmLock: PnpmLock | undefined
   try {
-    lock = findNpmLock(project.folder)
+    if (last === undefined || last.manager === 'npm') lock = findNpmLock(project.folder)
+    else if (last.manager === 'pnpm') pnpmLock = await readPnpmLock(last.folder, project.folder)
   } catch (error) {
     const { message } = error as Error
     warnings.push(`packages were not compared with the lock file, because ${message}: repair it`)
   }
 
   const stale = new Map([
-    ...(lock
-      ? compareWithLock(project, lock)
-      : compareWithPnpm(project.folder, [...places.keys()])),
-    ...compareRanges(project),
+    ...(lock ? compareWithLock(project, lock) : []),
+    ...(pnpmLock ? compareWithPnpm([...places.keys()], pnpmLock) : []),
+    ...(pnpmLock ? compareWithImporter(project, pnpmLock) : []),
+    ...compareRanges(project, pnpmLock?.overridden ?? []),
   ])
   const lines = [...stale].flatMap(([one, line]) => (counts(one) ? line : []))
   if (lines.length === 0) return warnings
 
   const rest = lines.length > NAMED_MAX ? [`${lines.length - NAMED_MAX} more differ`] : []
   const named = [...lines.slice(0, NAMED_MAX), ...rest].join('; ')
-  const command = `${lock ? 'npm' : managerOf(project.folder)} install`
+  const command = `${lock ? 'npm' : (last?.manager ?? managerOf(project.folder))} install`
   const text = `this computer has ${named}: run ${command} in ${project.folder}, and then this command again`
   if (isAccepted) return [...warnings, text]
   throw new UsageError(
@@ -88,10 +93,15 @@ async function readTravelling(folder: string): Promise<Package | undefined> {
 }
 
 /** Only the project's own ranges count, because it may override those of its packages. */
-function compareRanges({ folder, fields, dependencies }: Package): [Package, string][] {
+function compareRanges(
+  { folder, fields, dependencies }: Package,
+  overriddenInLock: readonly string[],
+): [Package, string][] {
   const { dependencies: required, optionalDependencies: optional } = fields
   const ranges = new Map(Object.entries({ ...Object(required), ...Object(optional) }))
-  const overridden = foldersUpFrom(folder).flatMap((one) => readPackageJson(one)?.overridden ?? [])
+  const overridden = foldersUpFrom(folder)
+    .flatMap((one) => readPackageJson(one)?.overridden ?? [])
+    .concat(overriddenInLock)
 
   return [...dependencies].flatMap(([name, one]): [Package, string][] => {
     const { version } = one.fields
@@ -123,22 +133,39 @@ function compareWithLock(project: Package, lock: NpmLock): Map<Package, string> 
 }
 
 /** A package from a repository or a file has no version in the lock file, and is not compared. */
-function compareWithPnpm(folder: string, packages: readonly Package[]): [Package, string][] {
-  const locked = findPnpmVersions(folder)
+function compareWithPnpm(
+  packages: readonly Package[],
+  { versions }: PnpmLock,
+): [Package, string][] {
   return packages.flatMap((one): [Package, string][] => {
     const { name, version } = one.fields
-    const wanted = locked.get(String(name)) ?? []
+    const wanted = versions.get(String(name)) ?? []
     const isComparable = wanted.length > 0 && wanted.every((text) => /^\d/.test(text))
-    if (!isComparable || wanted.includes(String(version).replace(/^[v=]/, ''))) return []
+    if (!isComparable || wanted.includes(plainVersionOf(one))) return []
     return [[one, `${name} ${version}, but ${PNPM_LOCK} has ${wanted.join(' and ')}`]]
   })
+}
+
+/** The former version of a direct dependency may stay in the lock file, because a tool uses it. */
+function compareWithImporter({ dependencies }: Package, { direct }: PnpmLock): [Package, string][] {
+  return [...dependencies].flatMap(([name, one]): [Package, string][] => {
+    const version = plainVersionOf(one)
+    const wanted = direct.get(name) ?? version
+    // A registry drops the metadata of a build from a version.
+    if (wanted.split('+')[0] === version.split('+')[0]) return []
+    return [[one, `${name} ${version}, but ${PNPM_LOCK} has ${wanted}`]]
+  })
+}
+
+function plainVersionOf({ fields: { version } }: Package): string {
+  return String(version).replace(/^[v=]/, '')
 }
 
 /** @returns undefined if the lock file has this very package at the path. */
 function describeLocked(one: Package, lock: NpmLock, path: string): string | undefined {
   const { version: own } = one.fields
   const { version = '', resolved, integrity } = lock.wanted.get(path) ?? {}
-  if (/^\d/.test(version) && version !== String(own).replace(/^[v=]/, '')) return version
+  if (/^\d/.test(version) && version !== plainVersionOf(one)) return version
 
   // A repository or a packed file can change under the same version.
   const noted = lock.installed.get(pathIn(lock, one)) ?? {}

@@ -1,6 +1,6 @@
 /** Packages that differ from package.json or from the lock file do not travel. */
 
-import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
+import { mkdirSync, symlinkSync, utimesSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import t from 'tap'
 import { checkPackages } from '../../../src/fleet/common/stale-packages.ts'
@@ -106,5 +106,64 @@ t.test('a linked package does not count', NEEDS_LINKS, async (t) => {
     'own/package.json': ONE,
   })
   symlinkSync(join(root, 'own'), join(root, 'node_modules/own'))
+  t.same(await checkPackages(root), [])
+})
+
+const importing = (version, importer = '.') =>
+  `importers:\n  ${importer}:\n    dependencies:\n      dates:\n        version: ${version}\n`
+const withPnpm = (lock) => ({ 'node_modules/.modules.yaml': '', 'pnpm-lock.yaml': lock })
+
+t.test('a direct package of pnpm is stale even if a tool still uses its version', async (t) => {
+  const packages = 'packages:\n  dates@1.0.0: {}\n  dates@1.0.1: {}\n'
+  for (const lock of [
+    importing('1.0.1') + packages,
+    importing("'@real/dates@1.0.1(peer@1.0.0)'").replaceAll('\n', '\r\n'),
+    `---\n${importing('1.0.0')}${packages}---\n${importing('1.0.1')}`,
+    'dependencies:\n  dates:\n    version: 1.0.1\n',
+  ])
+    await t.rejects(check(t, withPnpm(lock)), /dates 1.0.0, but pnpm-lock.yaml has 1.0.1: run pnpm/)
+
+  const member = { 'apps/shed/package.json': { dependencies: { dates: '^1' } } }
+  const root = createSite(t, { ...member, ...withPnpm(importing('1.0.1', 'apps/shed')) })
+  await t.rejects(checkPackages(join(root, 'apps/shed')), /has 1.0.1/)
+  t.same(await checkPackages(root), [])
+})
+
+t.test('each form in which pnpm notes a right package passes', async (t) => {
+  for (const version of ['1.0.0(peer@2.0.0)', 'real@1.0.0', 'file:a@2.0.0.tgz', 'link:../dates'])
+    t.same(await check(t, withPnpm(importing(version))), [], version)
+})
+
+t.test('the range of a name that pnpm overrides does not count', async (t) => {
+  const overriding = (key) => ({
+    'package.json': { dependencies: { dates: '^2' } },
+    ...withPnpm(`overrides:\n  '${key}': 1.0.0\n${importing('1.0.0')}`),
+  })
+  for (const key of ['dates', 'dates@<3', 'dates@>=2 <3 || >4', 'site@>1>dates'])
+    t.same(await check(t, overriding(key)), [], key)
+  await t.rejects(check(t, overriding('dates>zones')), /asks for \^2/)
+})
+
+t.test('only the manager that has installed last is believed', async (t) => {
+  const files = { ...STALE_ZONES, ...withPnpm(importing('1.0.1')) }
+  for (const [older, said] of [
+    ['.package-lock.json', /has dates [^;]*: run pnpm/],
+    ['.modules.yaml', /has zones [^;]*: run npm/],
+  ]) {
+    const root = createSite(t, { ...files, 'node_modules/.package-lock.json': {} })
+    utimesSync(join(root, 'node_modules', older), 1, 1)
+    await t.rejects(checkPackages(root), said)
+  }
+})
+
+t.test("packages in pnpm's store outweigh a later record of npm", NEEDS_LINKS, async (t) => {
+  const stored = 'node_modules/.pnpm/own@1.0.0/node_modules/own'
+  const root = createSite(t, {
+    'package.json': { dependencies: { own: '^1' } },
+    'package-lock.json': lockWith({ 'node_modules/own': NEXT }),
+    'node_modules/.package-lock.json': {},
+    [`${stored}/package.json`]: ONE,
+  })
+  symlinkSync(join(root, stored), join(root, 'node_modules/own'))
   t.same(await checkPackages(root), [])
 })
