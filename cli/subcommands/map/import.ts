@@ -1,13 +1,16 @@
 // `lyre map import`: writes the entries that `lyre map get --json` has printed.
 
 import { createReadStream } from 'node:fs'
+import { Readable } from 'node:stream'
 import { isDeepStrictEqual } from 'node:util'
 import { listNames, pluralize, sanitize } from '../../../src/base/wording.ts'
+import { withinKeyLimit } from '../../../src/formats/map-backup-limit.ts'
 import { UsageError } from '../../../src/index.ts'
 import { parseJson } from '../../../src/json-lines/json-reader.ts'
 import { parseText } from '../../shared/flags.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
+import { decodeStream } from '../../terminal/text-decoding.ts'
 import { type Backup, backupOf } from './backup.ts'
 import { reachMap } from './shared.ts'
 import {
@@ -100,11 +103,14 @@ async function readBackup(
   const source = file === '-' ? input : createReadStream(file)
   let line: unknown
   try {
-    const text = await readText(source, { name, lengthMax: BACKUP_LENGTH_MAX, signal })
+    const counted = Readable.from(withinKeyLimit(decodeStream(source, name), name))
+    const text = await readText(counted, { name, lengthMax: BACKUP_LENGTH_MAX, signal })
     line = parseJson(Buffer.from(text), BACKUP_LENGTH_MAX)
   } catch (error) {
     if (error instanceof UsageError || signal.aborted) throw error
     throw new UsageError(sanitize(`cannot read ${name}: ${(error as Error).message}`))
+  } finally {
+    source.destroy()
   }
   const backup = backupOf(line)
   if (backup !== undefined) return backup
