@@ -112,6 +112,11 @@ export function readField(schema: unknown): Field {
   return new FieldReader(schema).field(schema)
 }
 
+/** The notes of the property to which these keys lead, whatever its type. */
+export function readNotesAt(schema: unknown, path: readonly string[]): FieldNotes {
+  return new FieldReader(schema).notesAt(schema, path)
+}
+
 /** A field for each argument of a method. Undefined unless the schema lists all of them. */
 export function readArguments(schema: unknown): Field[] | undefined {
   const reader = new FieldReader(schema)
@@ -151,6 +156,19 @@ class FieldReader {
     }
     const properties = type === 'object' && !isNested ? this.#properties(schema) : undefined
     return properties ? { ...notes, kind: 'object', properties } : { ...notes, kind: 'other' }
+  }
+
+  /** Of several alternatives, the first one with a note gives it. */
+  notesAt(given: unknown, path: readonly string[]): FieldNotes {
+    const schema = this.#withoutNull(this.resolve(given))
+    const [key, ...rest] = path
+    if (key === undefined) return notesOf(schema)
+
+    const alternatives = alternativesOf(schema)
+    let notes = this.notesAt(schemaOf(schema.properties)[key], rest)
+    for (const option of Array.isArray(alternatives) ? alternatives : [])
+      notes = { ...this.notesAt(option, path), ...notes }
+    return notes
   }
 
   /** Merges a schema with those that it refers to. Its own keywords win. */

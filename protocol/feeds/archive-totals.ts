@@ -6,7 +6,7 @@ import { clockOffsetOf, type EntryHead, type SavedEntry } from './archive-lines.
 import { type FieldPath, fieldAt } from './archive-summary.ts'
 
 /** A reading from toFixed(). A leading zero or more digits make it a name. */
-const DECIMAL = /^-?(0|[1-9]\d{0,14})(\.\d+)?$/
+export const DECIMAL = /^-?(0|[1-9]\d{0,14})(\.\d+)?$/
 
 /** The figures of one field. A boolean counts as 0 or 1. */
 export type FieldTotals = [

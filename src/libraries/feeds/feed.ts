@@ -18,6 +18,7 @@ import {
   noteWork,
   onAbort,
   ResettableTimer,
+  type StandardSchema,
   UsageError,
   Waiters,
   warnOfDates,
@@ -145,6 +146,11 @@ export class OpenFeed extends ClosableEmitter<FeedEvents> implements Feed {
   /** See `FeedAccessControl.refusedWriters`. */
   get refusedWriters(): string[] {
     return this.#context.accessControl.refusedWriters
+  }
+
+  /** The option `schema`. */
+  get schema(): StandardSchema | undefined {
+    return this.#context.settings.validators?.declaredFor('*')
   }
 
   /** The logs have changed. */

@@ -7,7 +7,16 @@ import { groupOfChannel } from '../../../../protocol/channels/channels.ts'
 import type { Pending } from '../../../../protocol/feeds/archive-gaps.ts'
 import { ARCHIVE_SERVICE } from '../../../../protocol/feeds/archive-lines.ts'
 import { FEED_PREFIX } from '../../../../protocol/feeds/feeds.ts'
-import { awaitAnswers, codeOf, type Lyre, pause, perNode, Scope, UsageError } from '../../kit.ts'
+import {
+  awaitAnswers,
+  codeOf,
+  jsonSchemaOf,
+  type Lyre,
+  pause,
+  perNode,
+  Scope,
+  UsageError,
+} from '../../kit.ts'
 import type * as Services from '../../services/index.ts'
 import { OpenFeed } from '../feed.ts'
 import type { Feed } from '../types.ts'
@@ -15,6 +24,7 @@ import { writerNameOf } from './entry-table.ts'
 import { ExportDigest } from './export-digest.ts'
 import { type ArchiveQuery, checkEvery, type ExportPart, RETIRED_MS } from './export-parts.ts'
 import { readFolder } from './folder-export.ts'
+import { SummaryTurn } from './summary-turn.ts'
 
 interface ArchiveMethods {
   /** Each value is an ExportPart as JSON, which is faster than the exact encoding of calls. */
@@ -58,7 +68,10 @@ export async function serveArchive(lyre: Lyre, source: Feed, folder: string): Pr
       if (name !== undefined) owners.set(epoch, name)
     }
     const refused = source instanceof OpenFeed ? source.refusedWriters : []
-    yield* readFolder(lyre, folder, query, { pending, present, owners, refused })
+    const schema = source instanceof OpenFeed ? jsonSchemaOf(source.schema) : undefined
+    const turn = new SummaryTurn(scope)
+    const view = { pending, present, owners, refused, schema, turn }
+    yield* turn.during(readFolder(lyre, folder, query, view))
   }
   const serving = serve(lyre, defineService<ArchiveMethods>(ARCHIVE_SERVICE + feed), {
     async *read(given = {}) {

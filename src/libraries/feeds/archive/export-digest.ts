@@ -25,6 +25,11 @@ export class ExportDigest {
       every && new IntervalTotals(new Calendar(every, timeZone), columnNamesOf(fields))
   }
 
+  /** Whether the summary takes much memory. */
+  get isLarge(): boolean {
+    return this.#intervals?.isLarge ?? false
+  }
+
   hasWriter(writer: string): boolean {
     return [writer, writerNameOf({ writer, isRevoked: true })].some((it) => this.#writers.has(it))
   }
@@ -66,8 +71,13 @@ export class ExportDigest {
 
   /**
    * The summary, and the coverage of each writer. Neither goes beyond now, unless an entry does.
+   * @param beginnings the time of each writer's very first entry, where that is known.
    */
-  *finish(now: number, renames: readonly Rename[] = []): Generator<ExportPart> {
+  *finish(
+    now: number,
+    renames: readonly Rename[] = [],
+    beginnings?: ReadonlyMap<string, number>,
+  ): Generator<ExportPart> {
     // A silence after the last entry of a former name counts for the new one.
     for (const { from, to, at } of renames)
       if (this.#writers.has(from) && at < this.#query.until) this.addWriter(to)
@@ -92,10 +102,11 @@ export class ExportDigest {
     yield* this.#intervals?.parts(Number.isFinite(since) ? since : firstAt, ends) ?? []
 
     for (const [writer, end] of ends) {
-      // The time under a former name is no silence.
-      const formerAt = renames.find(({ to }) => to === writer)?.at ?? since
+      // The time under a former name is no silence, nor is that before the very first entry.
+      const formerAt = renames.find(({ to }) => to === writer)?.at
       const span = spans.get(writer)
-      const silence = longestSilence(span, { since: Math.max(since, formerAt), until: end })
+      const beganAt = formerAt ?? (span && beginnings?.get(writer)) ?? since
+      const silence = longestSilence(span, { since: Math.max(since, beganAt), until: end })
       const { count = 0, firstAt, lastAt } = span ?? {}
       const partialFields = this.#intervals?.partialFieldsOf(writer)
       yield { coverage: { writer, count, firstAt, lastAt, silence, partialFields } }

@@ -32,6 +32,13 @@ export interface SummaryColumn {
   readonly isBoolean: boolean
 }
 
+/** How people know a column. */
+export interface ColumnLabel {
+  readonly name: string
+  readonly title: string
+  readonly unit?: string | undefined
+}
+
 export type Figures = readonly [count: number, min: number, max: number, sum: number]
 
 /** One interval of one writer. A column without a value has null in place of its figures. */
@@ -48,6 +55,8 @@ export interface ExportPart {
   readonly fields?: readonly FieldPath[]
   /** Comes with `fields` if the source itself gives the coverage and the summary. */
   readonly isDigested?: boolean
+  /** Comes with `fields` from a logger. */
+  readonly labels?: readonly ColumnLabel[]
   readonly entries?: readonly SavedEntry[]
   readonly columns?: readonly SummaryColumn[]
   readonly rows?: readonly PackedRow[]

@@ -40,6 +40,19 @@ export class FileNotes<Note extends NotedFile> {
     }
   }
 
+  /** Whether a file has a note, and has not changed since that was written. */
+  protected async isUpToDate(number: number): Promise<boolean> {
+    try {
+      const [file, note] = await Promise.all([
+        this.#disk.stat(this.fileOf(number)),
+        this.#disk.stat(this.#noteOf(number)),
+      ])
+      return file.mtimeMs <= note.mtimeMs
+    } catch {
+      return false
+    }
+  }
+
   /** Saves the note of a file that gets no more lines. */
   async write(file: NotedFile, make: () => Promise<Note> | Note): Promise<void> {
     if (file.bytes < NOTED_BYTES_MIN) return

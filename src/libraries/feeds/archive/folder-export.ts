@@ -14,6 +14,7 @@ import { findRenames, type Rename } from '../../../../protocol/feeds/archive-ren
 import { FIELDS_MAX, type FieldPath, touches } from '../../../../protocol/feeds/archive-summary.ts'
 import { type Disk, isMissing, type Lyre } from '../../kit.ts'
 import { ArchiveIndex } from './archive-index.ts'
+import { labelsOf } from './column-labels.ts'
 import { EntryFilter } from './entry-filter.ts'
 import { writerNameOf } from './entry-table.ts'
 import { ExportDigest } from './export-digest.ts'
@@ -21,8 +22,9 @@ import { type ArchiveQuery, type ExportPart, RETIRED_MS } from './export-parts.t
 import { fileNameOf, linesIn } from './folder.ts'
 import { type FolderOutline, type OutlinedFile, readOutline } from './folder-outline.ts'
 import { totalsIn } from './saved-totals.ts'
+import type { SummaryTurn } from './summary-turn.ts'
 
-/** What a logger knows of the writers, beyond its folder. */
+/** What a logger knows beyond its folder. */
 interface LoggerView {
   readonly pending: Pending
   readonly present: ReadonlySet<string>
@@ -30,6 +32,9 @@ interface LoggerView {
   readonly refused: readonly string[]
   /** The names of the present writers, by their epochs. */
   readonly owners: ReadonlyMap<string, string>
+  /** That of its feed, as JSON Schema. */
+  readonly schema: unknown
+  readonly turn: SummaryTurn
 }
 
 /** One export from a folder. */
@@ -38,6 +43,7 @@ interface Reading {
   readonly folder: string
   readonly filter: EntryFilter
   readonly digest: ExportDigest
+  readonly turn: SummaryTurn | undefined
 }
 
 /** @throws UsageError if the folder has no archive; the errors of the disk. */
@@ -53,13 +59,14 @@ export async function* readFolder(
   const gaps = [...findGaps(outline), ...pendingGaps(outline, logger?.pending ?? [])].filter(
     (gap) => (gap.since ?? since) < until && (gap.until ?? until) > since,
   )
-  const fields = fieldsOf(files)
+  const fields = fieldsOf(files, outline)
   const filter = new EntryFilter(query, files)
   const digest = new ExportDigest(fields, query)
-  const reading = { disk, folder, filter, digest }
-  yield { fields, isDigested: true }
+  const reading = { disk, folder, filter, digest, turn: logger?.turn }
+  yield { fields, isDigested: true, ...(logger && { labels: labelsOf(fields, logger.schema) }) }
 
   for (const file of files) {
+    yield* awaitMemory(reading)
     if (every && (await addTotals(reading, file))) continue
     gaps.push(...(yield* readFile(reading, file)))
     // A caller that has left is noticed only at a part.
@@ -69,7 +76,7 @@ export async function* readFolder(
   const stretches = outline.files.flatMap((file) => file.stretches)
   const renames = findRenames(stretches, logger?.owners ?? new Map())
   await addSilentWriters(reading, outline, since)
-  yield* digest.finish(clock.wall(), renames)
+  yield* digest.finish(clock.wall(), renames, beginningsOf(outline))
 
   for (const mismatch of filter.mismatches.values()) yield { mismatch }
   for (const [writer, count] of filter.unaged) yield { unaged: { writer, count } }
@@ -78,6 +85,10 @@ export async function* readFolder(
   for (const gap of gaps) yield { gap }
   if (gaps.length === 0) yield* edgesOf(outline, query)
   if (logger) yield* absencesOf(outline, query, logger, renames)
+}
+
+async function* awaitMemory({ digest, turn }: Reading): AsyncGenerator<ExportPart> {
+  if (turn && digest.isLarge) yield* turn.take()
 }
 
 /** @returns false if the file has no totals that can stand for its entries. */
@@ -106,6 +117,7 @@ async function* readFile(
       const entries = read.entries.filter((entry) => reading.filter.admits(entry))
       const part = reading.digest.addEntries(entries)
       if (part.entries?.length) yield part
+      yield* awaitMemory(reading)
     }
   } catch (error) {
     if (!isMissing(error)) throw error
@@ -174,13 +186,29 @@ function* edgesOf(
   if (isCopy && Number.isFinite(until - at) && until > at) yield { edge: { side: 'ends', at } }
 }
 
-function fieldsOf(files: readonly OutlinedFile[]): FieldPath[] {
-  const all = [
-    ...new Map(
-      files.flatMap(({ fields }) => fields.map((path) => [JSON.stringify(path), path])),
-    ).values(),
-  ]
-  return all.length <= FIELDS_MAX
-    ? all
-    : [...all.filter((path) => path.length > 0).slice(0, FIELDS_MAX), []]
+/**
+ * When each writer began. Behind a missing file that is unknown, because it may have been there.
+ */
+function beginningsOf({ files }: FolderOutline): Map<string, number> {
+  const unbroken = files.filter(({ number }, index) => number === index + 1)
+  const latestFirst = unbroken.flatMap(({ stretches }) => stretches).reverse()
+  return new Map(latestFirst.map(({ writer, firstAt }) => [writer, firstAt]))
+}
+
+/**
+ * The fields of some files, in the order of the whole archive, which is the same for each range.
+ */
+function fieldsOf(files: readonly OutlinedFile[], outline: FolderOutline): FieldPath[] {
+  const found = [...fieldsByKey(files)]
+  const hasMore = found.length > FIELDS_MAX
+  const chosen = new Map(
+    hasMore ? found.filter(([, path]) => path.length > 0).slice(0, FIELDS_MAX) : found,
+  )
+  const ordered = [...fieldsByKey(outline.files)].filter(([key]) => chosen.has(key))
+  const paths = ordered.map(([, path]) => path)
+  return hasMore ? [...paths, []] : paths
+}
+
+function fieldsByKey(files: readonly OutlinedFile[]): Map<string, FieldPath> {
+  return new Map(files.flatMap(({ fields }) => fields.map((path) => [JSON.stringify(path), path])))
 }

@@ -6,9 +6,14 @@ import type { ExportPart, Figures, PackedRow } from './export-parts.ts'
 
 /** They take 64 MB, which a logger with a small heap can spare. */
 const NUMBERS_MAX = 8_000_000
+/** Many summaries of this size fit beside the largest. */
+const SMALL_NUMBERS_MAX = NUMBERS_MAX / 16
 /** The memory of a row without its figures, as a count of numbers. */
 const ROW_NUMBERS = 12
 const PART_CELLS_MAX = 1_000
+
+/** A caller recognizes the refusal by these words, which every release sends. */
+export const TOO_LARGE = 'this summary is too large'
 
 interface WriterTotals {
   /** Where the figures of each field begin in a row. Most writers have few of the fields. */
@@ -29,6 +34,10 @@ export class IntervalTotals {
   constructor(calendar: Calendar, names: readonly string[]) {
     this.#calendar = calendar
     this.#names = names
+  }
+
+  get isLarge(): boolean {
+    return this.#numberCount > SMALL_NUMBERS_MAX
   }
 
   /**
@@ -61,7 +70,7 @@ export class IntervalTotals {
 
     this.#numberCount += row.length - (known?.length ?? -ROW_NUMBERS)
     if (this.#numberCount > NUMBERS_MAX)
-      throw new UsageError('this summary is too large: choose a shorter range, or days for hours')
+      throw new UsageError(`${TOO_LARGE}: choose a shorter range, or days for hours`)
   }
 
   /**

@@ -18,8 +18,15 @@ export interface FileTotals extends NotedFile {
   readonly bundles?: readonly Bundle[]
 }
 
+class SavedTotals extends FileNotes<FileTotals> {
+  /** A reading that somebody has corrected often leaves the size of its file as it was. */
+  override async recall(number: number): Promise<FileTotals | undefined> {
+    return (await this.isUpToDate(number)) ? super.recall(number) : undefined
+  }
+}
+
 export function totalsIn(disk: Disk, folder: string): FileNotes<FileTotals> {
-  return new FileNotes(disk, folder, '.totals')
+  return new SavedTotals(disk, folder, '.totals')
 }
 
 /** Writes missing totals in the background, while a logger saves. */

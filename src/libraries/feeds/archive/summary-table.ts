@@ -36,11 +36,15 @@ export class SummaryTable {
   }
 }
 
-function keysOf({ isBoolean }: SummaryColumn): (keyof FieldSummary)[] {
+/** The figures that a table has of a field. */
+export function keysOf({ isBoolean }: SummaryColumn): (keyof FieldSummary)[] {
   return isBoolean ? ['share'] : ['min', 'mean', 'max', 'sum']
 }
 
-function summaryOf([count, min, max, sum]: Figures, { isBoolean }: SummaryColumn): FieldSummary {
+export function summaryOf(
+  [count, min, max, sum]: Figures,
+  { isBoolean }: SummaryColumn,
+): FieldSummary {
   const mean = Math.min(max, Math.max(min, withoutNoise(sum / count)))
   return { count, min, mean, max, sum: withoutNoise(sum), ...(isBoolean && { share: mean }) }
 }

@@ -105,3 +105,17 @@ t.test('a summary takes the saved totals in place of their file', async (t) => {
     },
   ])
 })
+
+t.test(
+  'a reading that is corrected later reaches the summary, also at the same size',
+  async (t) => {
+    const farm = new Farm()
+    const disk = farm.disk('logger')
+    unpack('saved-feed-totals', disk, '/saved')
+    await farm.run(1_000)
+    const text = Buffer.from(disk.readFile('/saved/00000002.ndjson')).toString()
+    disk.writeFile('/saved/00000002.ndjson', text.replace('"frame":30', '"frame":99'))
+
+    t.has(await exportOf(t, farm, { every: 'day' }), [{ fields: { frame: { max: 99 } } }])
+  },
+)

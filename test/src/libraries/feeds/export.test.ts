@@ -1,5 +1,6 @@
 /** exportFeed() on simulated machines. */
 
+import { text as textOf } from 'node:stream/consumers'
 import t from 'tap'
 import { loadServices } from '../../../../src/libraries/feeds/archive/archive-service.ts'
 import { exportFeed, saveFeed } from '../../../../src/libraries/feeds/index.ts'
@@ -239,7 +240,47 @@ t.test('a logger fills in missing totals, and a summary then needs no line', asy
   await farm.until(saveFeed(lyre, feed, { to: '/log', idleMs: 5_000 }))
 
   disk.writeFile(FIRST, `${line.replace('7', '8').padEnd(2 ** 20)}\n`)
+  await farm.until(lyre.disk.utimes(FIRST, 0, 0))
   const rows = exportFeed(lyre, { folder: '/log', until: DAY_MS, every: 'month', timeZone: 'UTC' })
   const { value } = await farm.until(rows[Symbol.asyncIterator]().next())
   t.equal(value.fields.value.sum, 7)
 })
+
+/** Exports a folder whose files, by their numbers, have entries as [writer, day, value]. */
+async function exportFiles(files, range) {
+  const farm = new Farm()
+  const { lyre } = await farm.open('logger')
+  const counts = { a: 0, b: 0 }
+  for (const [number, entries] of Object.entries(files)) {
+    const lines = entries.map(([writer, day, value = 0]) => {
+      const id = `${writer.repeat(16)}-${++counts[writer]}`
+      return `${JSON.stringify({ id, writer, writtenAt: day * DAY_MS, value })}\n`
+    })
+    farm.disk('logger').writeFile(`/log/0000000${number}.ndjson`, lines.join(''))
+  }
+  const silentDays = []
+  const onCoverage = ({ silence }) => silentDays.push((silence.until - silence.since) / DAY_MS)
+  const options = { folder: '/log', ...range, onCoverage, onGap() {}, onWarning() {} }
+  return { csv: await farm.until(textOf(exportFeed(lyre, options).csv())), silentDays }
+}
+
+t.test(
+  'columns keep the order of the whole archive, without the fields of other times',
+  async (t) => {
+    const files = {
+      1: [['a', 1, { old: 1, level: 1, bar: 1 }]],
+      2: [['b', 40, { bar: 1, level: 1 }]],
+    }
+    t.match((await exportFiles(files, { since: 30 * DAY_MS })).csv, /writer,level,bar\n/)
+  },
+)
+
+t.test(
+  'the time before the first entry is a silence only if earlier files are missing',
+  async (t) => {
+    const entries = [20, 23].map((day) => ['a', day])
+    const range = { since: 0, until: 24 * DAY_MS }
+    t.same((await exportFiles({ 1: entries }, range)).silentDays, [3])
+    t.same((await exportFiles({ 2: entries }, range)).silentDays, [20])
+  },
+)

@@ -123,7 +123,7 @@ holdsLater(t, 'a summary equals a plain loop over the export', situation, async 
   if (hasJump) simulation.disk('logger').writeFile('/log/.clock-jumps', JSON.stringify(jump))
 
   const range = { since: startAt + sinceMs, until: startAt + sinceMs + lengthMs, timeZone }
-  const [plain, before, summary] = await simulation.runUntil(
+  const [plain, before, all, summary] = await simulation.runUntil(
     (async () => {
       const plain = await read(lyre, range)
       const before = await read(lyre, { until: range.since })
@@ -131,7 +131,7 @@ holdsLater(t, 'a summary equals a plain loop over the export', situation, async 
       const totals = new TotalsWriter(Scope.overRestarts(lyre), '/log')
       totals.add(written)
       await totals.settled
-      return [plain, before, await read(lyre, { ...range, every })]
+      return [plain, before, await read(lyre, {}), await read(lyre, { ...range, every })]
     })(),
   )
 
@@ -163,7 +163,9 @@ holdsLater(t, 'a summary equals a plain loop over the export', situation, async 
     )
     for (const { writer, count, firstAt, lastAt, silence } of coverage) {
       const times = plain.items.flatMap((one) => (one.writer === writer ? one.time : []))
-      const ends = [range.since, ...times.sort((one, other) => one - other), range.until]
+      const beganAt = all.items.find((one) => one.writer === writer).time
+      const since = count === 0 ? range.since : Math.max(range.since, beganAt)
+      const ends = [since, ...times.sort((one, other) => one - other), range.until]
       const longestMs = Math.max(...ends.slice(1).map((time, index) => time - ends[index]))
       assert.deepEqual([count, firstAt, lastAt], [times.length, times[0], times.at(-1)])
       if (longestMs >= QUARTER_MS) assert.equal(silence.until - silence.since, longestMs)
