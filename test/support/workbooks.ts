@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { crc32, inflateRawSync } from 'node:zlib'
 
 /** The files of a ZIP archive, by its directory. */
-function unzip(bytes) {
+export function unzip(bytes) {
   const files = new Map()
   let at = bytes.readUInt32LE(bytes.length - 6)
   while (bytes.readUInt32LE(at) === 0x02014b50) {
@@ -27,7 +27,7 @@ export function sheetsOf(bytes) {
   const cellOf = ([, attributes, text]) => {
     if (attributes.includes('t="inlineStr"')) return text
     if (attributes.includes('t="b"')) return text === '1'
-    if (!attributes.includes(' s=')) return Number(text)
+    if (!/ s="[345]"/.test(attributes)) return Number(text)
     return { date: new Date(Math.round((text - 25_569) * 86_400_000)).toISOString().slice(0, 16) }
   }
   const rowsOf = (xml) =>

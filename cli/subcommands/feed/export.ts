@@ -35,6 +35,7 @@ interface ExportSettings extends NodeSettings {
   readonly until?: number
   readonly every?: 'hour' | 'day' | 'month'
   readonly output?: string
+  readonly titles?: true
   readonly peer?: string
 }
 
@@ -60,6 +61,7 @@ export function declareExport(subcommand: Subcommand): void {
       ]),
     )
     .option('--output <file>', 'write a file: .csv, .ndjson or .xlsx', parseOutput)
+    .option('--titles', "give a workbook the titles and units of the logger's schema")
   withPeer(subcommand, 'the name of the logger, if there are several')
   withNetwork(withJson(withName(subcommand))).addHelpText(
     'after',
@@ -87,6 +89,11 @@ function run(
   io: ProcessIo,
   word: string,
 ): Promise<number> {
+  if (settings.titles && extname(settings.output ?? '').toLowerCase() !== '.xlsx')
+    throw new UsageError(
+      'only a workbook has titles: add --output FILE.xlsx, or leave out --titles',
+    )
+
   const write = (lyre: Lyre, hooks: VisitHooks, source: ExportFeedOptions): Promise<number> =>
     print(lyre, { ...hooks, errors: io.errors }, settings, source)
 
@@ -128,7 +135,7 @@ function parseOutput(path: string): string {
 async function print(
   lyre: Lyre,
   { output, errors, signal, printJson, warn }: VisitHooks & Pick<ProcessIo, 'errors'>,
-  { since, until, every, json, output: path }: ExportSettings,
+  { since, until, every, json, titles, output: path }: ExportSettings,
   source: ExportFeedOptions,
 ): Promise<number> {
   const gaps: ExportGap[] = []
@@ -158,7 +165,7 @@ async function print(
     await writeWhole(
       path,
       isWorkbook
-        ? workbookOf(lyre, options, warn)
+        ? workbookOf(lyre, { ...options, titles }, warn)
         : textsOf(lyre, options, extension === '.ndjson'),
     )
   }
