@@ -2,6 +2,7 @@
 
 import { isPassiveVisitor } from '../../src/fleet/common/visitor-headers.ts'
 import { disk, type Lyre, type Peer, saveFile } from '../../src/index.ts'
+import { APPS } from '../../src/project/machine-paths.ts'
 import { serveWeb, type WebServer } from '../../web/server/index.ts'
 import { warningLines } from '../shared/event-formatter.ts'
 import {
@@ -17,6 +18,7 @@ import {
 } from '../shared/flags.ts'
 import { type JsonLimitSettings, limitsOf, withJsonLimit } from '../shared/json-limit.ts'
 import type { ProcessIo } from '../shared/process-io.ts'
+import { projectOf } from '../shared/project.ts'
 import type { Subcommand } from '../shared/subcommand.ts'
 import { OWN_WARNINGS, tryJoin, visit } from '../shared/subcommand-runner.ts'
 import { defaultName } from '../shared/user-identity.ts'
@@ -108,13 +110,14 @@ function web(settings: WebSettings, io: ProcessIo): Promise<number> {
   } = settings
   const { app, token, peersMax, readOnly, inTheClear, cert, certKey } = settings
 
+  const projectName = projectOf(settings, io)?.name ?? installedAppOf(io)
   const host = listen?.host ?? (lan && '0.0.0.0')
   const own = { ...settings, name, options: limitsOf(settings), isObserver: group === undefined }
 
   return visit(own, io, async ({ lyre, signal, output, print, printJson }) => {
     const place = { host, port: listen?.port, aliases, token, inTheClear, cert, certKey }
     const page = { app, frameOrigins, peersMax, readOnly, room: group?.[0] }
-    const server = await serveWeb(lyre, { ...place, ...page })
+    const server = await serveWeb(lyre, { ...place, ...page, projectName })
 
     try {
       if (group === undefined)
@@ -140,6 +143,11 @@ function web(settings: WebSettings, io: ProcessIo): Promise<number> {
       await server.close()
     }
   })
+}
+
+/** An installed machine has no project file, but the unit names the folder of its application. */
+function installedAppOf({ variables: { NODE_PATH = '' } }: ProcessIo): string | undefined {
+  return new RegExp(`^${APPS}/([^/]+)/node_modules$`).exec(NODE_PATH)?.[1]
 }
 
 /**

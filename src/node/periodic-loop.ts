@@ -156,7 +156,8 @@ async function run(node: LoopNode, loop: Loop, round: Round, signal: AbortSignal
 function textOf(error: unknown, subject: string): string {
   const { message } = Object(error) as { readonly message?: unknown }
   const reason = hideSecrets(String(message ?? error))
-  return `a round of ${subject} failed, and the loop goes on: ${reason}`
+  // The reason comes first, because a phone shows only the beginning.
+  return `${reason} (a round of ${subject} failed, and the loop goes on)`
 }
 
 /** The number of earlier loops that have the same subject. */

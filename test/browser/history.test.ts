@@ -2,6 +2,7 @@
 
 import { readFileSync, writeFileSync } from 'node:fs'
 import t from 'tap'
+import * as z from 'zod'
 import { openFeed, saveFeed } from '../../src/libraries/feeds/index.ts'
 import { barriersOf } from '../support/barriers.ts'
 import { openSite, shows } from '../support/browser.ts'
@@ -16,7 +17,7 @@ function linesOfJune() {
     own.map((day, index) => {
       const writtenAt = new Date(2026, 5, day, 12).getTime()
       const id = `${digit.repeat(16)}-${index + 1}`
-      return `${JSON.stringify({ id, writer, writtenAt, value: { humidity: 40 + day } })}\n`
+      return `${JSON.stringify({ id, writer, writtenAt, value: { humidity: 40 + day, isOpen: true } })}\n`
     })
   const someDays = days.filter((day) => day < 11 || day > 20)
   return [...linesOf('hall', 'a', days), ...linesOf('store', 'b', someDays)].join('')
@@ -32,7 +33,8 @@ t.test('staff see a month of an archive, and download it', async (t) => {
 
   const to = newFolder(t)
   writeFileSync(`${to}/00000001.ndjson`, linesOfJune())
-  void saveFeed(lyre, await openFeed(lyre, 'rooms'), { to, serve: true })
+  const schema = z.looseObject({ isOpen: z.boolean().meta({ title: 'Door' }) })
+  void saveFeed(lyre, await openFeed(lyre, 'rooms', { schema }), { to, serve: true })
   await button('History').click()
   await page.getByLabel('First day').fill('2026-06-01')
   await page.getByLabel('Last day').fill('2026-06-30')
@@ -40,9 +42,19 @@ t.test('staff see a month of an archive, and download it', async (t) => {
   await t.test('each number has a plot, in which a writer can be hidden', async (t) => {
     await shows(page, 'Plot of humidity', /by hours.*hall 41 to 70.*store/s)
     await shows(page, 'What the archive has', /store: 20 entries.*silence 11 days/)
-    await button(/^store/).click()
-    await page.getByRole('button', { name: /^store/, pressed: false }).waitFor()
+    await button(/^store/)
+      .first()
+      .click()
+    await page
+      .getByRole('button', { name: /^store/, pressed: false })
+      .first()
+      .waitFor()
     t.same(await barriersOf(page), [])
+  })
+
+  await t.test('a plot has its title, and the pointer takes the nearest reading', async () => {
+    await page.getByRole('region', { name: 'Plot of Door' }).locator('.u-over').click()
+    await shows(page, 'Plot of Door', /% of entries.*12:00.*hall 1 of 1 entry/s)
   })
 
   await t.test('a download says what it has', async (t) => {
@@ -50,14 +62,15 @@ t.test('staff see a month of an archive, and download it', async (t) => {
       const [download] = await Promise.all([page.waitForEvent('download'), button(name).click()])
       return readFileSync(await download.path())
     }
-    t.equal(sheetsOf(await save('Download workbook')).Days.length, 1 + 2 * 30)
+    const { Days } = sheetsOf(await save('Download workbook'))
+    t.same([Days.length, Days[0].at(-1)], [1 + 2 * 30, 'Door, share of entries'])
     await shows(page, 'Download rooms', /Downloaded.*store: 20 entries.*silence 11 days/s)
-    t.match(String(await save('Download CSV')), /writer,humidity\n.*"hall",41/)
+    t.match(String(await save('Download CSV')), /writer,humidity,isOpen\n.*"hall",41/)
   })
 
   await t.test('a year is drawn by days, also after a reload', async () => {
     await button('Year').click()
-    await page.waitForURL(/days=2026-01-01\.\.2026-12-31/)
+    await page.waitForURL(/archive=rooms&logger=logger&days=2026-01-01\.\.2026-12-31/)
     await page.reload()
     await shows(page, 'Plot of humidity', 'by days')
   })

@@ -84,7 +84,22 @@ t.test('only fractions are rounded, by their hint, their step, or to four digits
   await look()
   t.same(
     table.list(0, false).map((row) => forPeople(row, 'de')[0]),
-    ['1234,50', '52,64', '123457', '1,235E-5', '1234567', '1.23456', '0,0'],
+    ['1234,50', '52,64', '123456,7', '1,235E-5', '1234567', '1.23456', '0,0'],
+  )
+})
+
+t.test('a meter keeps its three decimals, and no fraction loses all of them', async (t) => {
+  const numbers = [
+    48_400.691,
+    48_400.691_000_000_006,
+    48_400.691_2,
+    19.999_99,
+    0.1 + 0.2,
+    0.012_345,
+  ]
+  t.same(
+    numbers.map((number) => forPeople({ number, isNumber: true }, 'en')[0]),
+    ['48400.691', '48400.691', '48400.7', '20.0', '0.3', '0.01235'],
   )
 })
 

@@ -46,7 +46,7 @@ export class PageState {
   withMessages = true
   log: LogFilter = { level: 'info', search: '' }
   /** The archive that the History view shows. */
-  archive: ArchiveRow | undefined
+  archive: Pick<ArchiveRow, 'feed' | 'node'> | undefined
   /** Its days, as in `2026-06-01..2026-06-30`. Undefined stands for this month. */
   days: string | undefined
   readonly table: SortedTable = new SortedTable()

@@ -155,7 +155,7 @@ function Folds({ pageState, chat, sides }: SidesProps): VNode {
 
 function Head(props: SidesProps): VNode {
   const { pageState } = props
-  const { nodes, run, isSealed } = props.viewModel
+  const { nodes, run, isSealed, projectName } = props.viewModel
 
   const present = counted(nodes.filter(({ condition }) => condition !== 'gone').length, 'node')
 
@@ -164,8 +164,8 @@ function Head(props: SidesProps): VNode {
       <img src="lyre/icon.svg" alt="Lyre" width="32" height="32" />
       <div>
         <h1>
-          {run ? `Simulation of ${counted(nodes.length, 'node')}` : present}
-          {!run && <span> on this network</span>}
+          {run ? `Simulation of ${counted(nodes.length, 'node')}` : (projectName ?? present)}
+          {!run && <span>{projectName ? ` · ${present}` : ' on this network'}</span>}
         </h1>
         <StatusLine {...props} />
       </div>

@@ -50,6 +50,7 @@ export class UrlState {
     this.#unread = undefined
     if (unread) this.#readPlace(had)
     if (unread === 'all') this.#readValues(had)
+    if (unread === 'all') this.#readHistory(had)
     if (unread === 'all') this.#readLog(had)
     if (unread === 'all') this.#readSides(had)
     const fields = this.#fields(had.get('token'))
@@ -97,6 +98,12 @@ export class UrlState {
     table.isDescending = fields.has('descending')
     plots.spanMs = SPANS.get(fields.get('span') ?? '') ?? SPANS.get(START.span)!
     plots.open(fields.getAll('plot'))
+  }
+
+  #readHistory(fields: URLSearchParams): void {
+    const feed = fields.get('archive')
+    const node = fields.get('logger')
+    this.#pageState.archive = feed && node ? { feed, node } : undefined
     this.#pageState.days = fields.get('days') ?? undefined
   }
 
@@ -109,7 +116,7 @@ export class UrlState {
   }
 
   #fields(token: string | null): URLSearchParams {
-    const { pane, middle, sides, node, group, table, plots, days, log } = this.#pageState
+    const { pane, middle, sides, node, group, table, plots, archive, days, log } = this.#pageState
     const fields = new URLSearchParams()
     for (const [name, value] of Object.entries({
       token,
@@ -123,6 +130,8 @@ export class UrlState {
       sort: table.column,
       descending: table.isDescending && '1',
       span: [...SPANS].find(([, ms]) => ms === plots.spanMs)?.[0],
+      archive: archive?.feed,
+      logger: archive?.node,
       days,
       level: log.level,
       from: log.node,

@@ -50,6 +50,8 @@ export interface WebOptions extends ListenOptions {
    * without the token.
    */
   readonly app?: string | undefined
+  /** The name at the top of the dashboard. Default: none. */
+  readonly projectName?: string | undefined
   /** The group in which the chat begins. Default: `CHAT`. */
   readonly room?: string | undefined
   /** How many tabs can be peers at a time. Default: 32. */
@@ -102,13 +104,14 @@ const RULES: Readonly<Record<keyof WebOptions, readonly [string, (value: unknown
   certKey: ['the path of a file', isText],
   inTheClear: ['true or false', (value) => typeof value === 'boolean'],
   app: ['the path of a page or a folder', isText],
+  projectName: ['a name', isText],
   room: ['the name of a group', isText],
   peersMax: ['an integer from 0 to 500', (value) => isUpTo(500, value)],
   readOnly: ['true or false', (value) => typeof value === 'boolean'],
 }
 
 /** A simulated run has no node, so these options do not apply to it. */
-const { inTheClear, room, peersMax, readOnly, ...RUN_RULES } = RULES
+const { inTheClear, projectName, room, peersMax, readOnly, ...RUN_RULES } = RULES
 
 /** @throws UsageError if an option is unknown or wrong. */
 export function checkOptions(call: 'serveWeb()' | 'serveRun()', options: WebOptions): void {

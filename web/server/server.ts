@@ -81,6 +81,7 @@ export async function openServer(subject: PageSubject, options: WebOptions): Pro
         // The staff of an installation want its overview, and not the chat.
         invitation: invite(app === undefined && viewModel.hasValues ? '/' : joinPath),
         room: canAct ? room : null,
+        projectName: options.projectName,
         isSealed,
         isDev: lyre?.name === DEV_NAME,
         canAct,

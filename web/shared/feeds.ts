@@ -47,6 +47,8 @@ export interface Findings {
 export interface ExportQuery extends ArchiveRange {
   /** The name of the download. It is a workbook if that ends in `.xlsx`, and otherwise CSV. */
   readonly file: string
+  /** Whether the headers of a workbook have titles and units. */
+  readonly titles?: boolean
 }
 
 /** The reply to `{ exportNotes: TICKET }`, when that download has ended. */
@@ -64,11 +66,17 @@ export interface HistoryLine {
   readonly mins: (number | null)[]
   readonly means: (number | null)[]
   readonly maxes: (number | null)[]
+  /** For a boolean, how many entries were true. */
+  readonly sums: (number | null)[]
+  /** How many entries have the field. */
+  readonly counts: (number | null)[]
 }
 
 export interface HistoryField {
   readonly name: string
-  /** Its figures are then the percentage that was true. */
+  readonly title?: string
+  readonly unit?: string | undefined
+  /** Its means are then the percentage of entries that were true. */
   readonly isBoolean: boolean
   readonly lines: readonly HistoryLine[]
 }

@@ -226,6 +226,7 @@ export interface Invitation {
 
 /** The parts of the page's data that do not depend on the query. */
 export interface PageFacts {
+  readonly projectName?: string | undefined
   /** Null if only this machine can open the page. */
   readonly invitation: Invitation | null
   /** The group in which the chat begins. Null if tabs cannot be peers. */

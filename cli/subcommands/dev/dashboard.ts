@@ -40,7 +40,7 @@ export class Dashboard {
     lyre.on('join', ({ peer, group }) => joinOrEvict(lyre, peer, group))
     this.#lyre = lyre
     this.#page = app
-    const options = { app, token: tokenOf(project) }
+    const options = { app, projectName: project.name, token: tokenOf(project) }
     this.#server = await serveWeb(lyre, { ...options, port }).catch((error) => {
       if (!(error instanceof NetworkError) || this.#port !== undefined) throw error
       this.#print(`port ${port} is taken, so the link differs this time: --listen chooses a port`)

@@ -217,7 +217,7 @@ t.test('a voter that never takes part is one line, and a loop has its name', asy
   await simulation.run(200_000)
   const { text } = await status()
   t.match(text, /^watering .* voter Pump .* a node is called pump.* noticed by bed-1, bed-2$/m)
-  t.match(text, /^pump .* a round of the probe failed/m)
+  t.match(text, /^pump .* \(a round of the probe failed/m)
 })
 
 t.test('nodes with a state get a warning if they share a name and a service', async (t) => {

@@ -41,7 +41,7 @@ t.test('every() names the line of a bug in one round, and of a lasting error', a
     '4 Error: no probe',
     '2 ReferenceError: missing is not defined',
     '3 Error: try again',
-    '4 a round of every(800) failed, and the loop goes on: no probe',
+    '4 no probe (a round of every(800) failed, and the loop goes on)',
   ])
 })
 

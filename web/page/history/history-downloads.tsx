@@ -26,7 +26,7 @@ export function Downloads(props: {
     if (status === DOWNLOADING) return
     setOutcome({ status: DOWNLOADING })
     try {
-      const feedExport = { ...query, file: `${name}.${extension}` }
+      const feedExport = { ...query, file: `${name}.${extension}`, titles: true }
       const ticket = await pageState.requestNow<string>({ feedExport })
       const href = DOWNLOAD_PATH + ticket
       Object.assign(document.createElement('a'), { href, download: '' }).click()

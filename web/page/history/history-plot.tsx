@@ -35,6 +35,8 @@ export function HistoryPlot({
   const names = field.lines.map(({ writer }) => writer)
   const isWhole = names.every((name) => !hidden.has(name))
   const pointedAt = history.times[pointed ?? -1]
+  const title = field.title ?? field.name
+  const unit = field.isBoolean ? '% of entries' : field.unit
 
   const toggle = (name: string): void =>
     setHidden(
@@ -42,11 +44,11 @@ export function HistoryPlot({
     )
 
   return (
-    <section class="plot" aria-label={`Plot of ${label(field.name)}`}>
+    <section class="plot" aria-label={`Plot of ${label(title)}`}>
       <div class="title">
         <h3>
-          <Clipped text={label(field.name, 700)} />
-          {field.isBoolean && <span class="unit">% true</span>}
+          <Clipped text={label(title, 700)} />
+          {unit && <span class="unit">{label(unit)}</span>}
         </h3>
         <small>
           {pointedAt === undefined
@@ -71,7 +73,7 @@ export function HistoryPlot({
           name: line.writer,
           colour: colourOf(history.writers.indexOf(line.writer)),
           isShown: !hidden.has(line.writer),
-          value: textOf(line, pointed, field.isBoolean),
+          value: pointed === undefined ? extremesOf(line, field) : figuresAt(pointed, line, field),
         }))}
         toggle={toggle}
       />
@@ -98,23 +100,31 @@ function dataOf(
         ...(!field.isBoolean && { band: { lows: twice(mins), highs: twice(maxes) } }),
       })),
     states: undefined,
+    hasIntervals: true,
   }
 }
 
-/** The figures under the pointer, or else the extremes of the whole time. */
-function textOf(
-  { mins, means, maxes }: HistoryLine,
-  index: number | undefined,
-  isBoolean: boolean,
-): string {
+/** The extremes of the whole time. */
+function extremesOf({ mins, means, maxes }: HistoryLine, { isBoolean }: HistoryField): string {
   const known = (numbers: HistoryLine['means']): number[] =>
-    (index === undefined ? numbers : [numbers[index]]).flatMap((number) => number ?? [])
-  const [mean] = known(means)
-  if (mean === undefined) return '–'
+    (isBoolean ? means : numbers).filter((number) => number !== null)
+  const least = known(mins).reduce((one, other) => Math.min(one, other), Number.POSITIVE_INFINITY)
+  const most = known(maxes).reduce((one, other) => Math.max(one, other), least)
+  return least === most
+    ? NUMBERS.format(least)
+    : `${NUMBERS.format(least)} to ${NUMBERS.format(most)}`
+}
 
-  const least = known(isBoolean ? means : mins).reduce((one, other) => Math.min(one, other))
-  const most = known(isBoolean ? means : maxes).reduce((one, other) => Math.max(one, other))
-  const extremes = `${NUMBERS.format(least)} to ${NUMBERS.format(most)}`
-  if (least === most) return NUMBERS.format(least)
-  return index === undefined ? extremes : `${NUMBERS.format(mean)} (${extremes})`
+/** The figures of one interval. */
+function figuresAt(index: number, line: HistoryLine, { isBoolean }: HistoryField): string {
+  const count = line.counts[index]
+  if (!count) return '–'
+  const shown = (numbers: HistoryLine['means']): string =>
+    NUMBERS.format(numbers[index] ?? Number.NaN)
+
+  const { mins, means, maxes, sums, counts } = line
+  if (isBoolean) return `${shown(sums)} of ${shown(counts)} ${count === 1 ? 'entry' : 'entries'}`
+  if (count === 1) return shown(means)
+  const extremes = mins[index] === maxes[index] ? '' : ` (${shown(mins)} to ${shown(maxes)})`
+  return `${shown(means)}${extremes}, sum\u00a0${shown(sums)}`
 }

@@ -39,7 +39,7 @@ function HistoryView({ pageState }: { readonly pageState: PageState }): VNode {
         onChange={({ currentTarget }) => choose(currentTarget.value)}
       >
         {options.map((one) => (
-          <option key={one.uuid + one.feed} value={nameOf(one)}>
+          <option key={nameOf(one)} value={nameOf(one)}>
             {nameOf(one)}
           </option>
         ))}
@@ -65,7 +65,7 @@ function HistoryView({ pageState }: { readonly pageState: PageState }): VNode {
   )
 }
 
-function nameOf(archive: ArchiveRow | undefined): string {
+function nameOf(archive: PageState['archive']): string {
   return archive ? `${label(archive.feed)} on ${label(archive.node)}` : ''
 }
 

@@ -4,6 +4,10 @@ import type { ValueRow } from '../../shared/values.ts'
 import { formatted, plain } from '../text-formatting.ts'
 
 const DIGITS = 4
+/** A number with no more decimals is as its program means it, such as the dial of a meter. */
+const KEPT_DECIMALS = 3
+/** Further digits are the noise of floating point, as in 0.1 + 0.2. */
+const EXACT_DIGITS = 12
 /** A smaller number gets an exponent. */
 const PLAIN_MIN = 1e-4
 const DECIMALS_MAX = 12
@@ -12,7 +16,8 @@ const DECIMALS_MAX = 12
 const formats = new Map<string, Intl.NumberFormat>()
 
 /**
- * A number has the digits of its hint or its step, or else about four. Strings stay as they are.
+ * A number has the digits of its hint or its step, and else a long fraction has about four.
+ * Strings stay as they are.
  * @param locale Default: that of the browser.
  */
 export function forPeople(row: ValueRow, locale?: string): [value: string, unit: string] {
@@ -36,8 +41,11 @@ export function forPeople(row: ValueRow, locale?: string): [value: string, unit:
 function optionsFor(size: number, decimals: number | undefined): Intl.NumberFormatOptions {
   if (decimals !== undefined)
     return { minimumFractionDigits: decimals, maximumFractionDigits: decimals }
-  if (size >= 10 ** DIGITS) return { maximumFractionDigits: 0 }
-  return { maximumSignificantDigits: DIGITS, ...(size < PLAIN_MIN && { notation: 'scientific' }) }
+  if (size < PLAIN_MIN) return { maximumSignificantDigits: DIGITS, notation: 'scientific' }
+
+  const isShort = decimalsOf(Number(size.toPrecision(EXACT_DIGITS))) <= KEPT_DECIMALS
+  const rounded = Math.max(1, DIGITS - 1 - Math.floor(Math.log10(size)))
+  return { minimumFractionDigits: 1, maximumFractionDigits: isShort ? KEPT_DECIMALS : rounded }
 }
 
 function decimalsOf(step: number): number {

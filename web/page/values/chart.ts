@@ -2,6 +2,7 @@
 
 import UPlot from 'uplot'
 import { ticksFor } from './axis-ticks.ts'
+import { drawDots, nearestFilled } from './chart-intervals.ts'
 
 export { savePoints } from './csv-download.ts'
 
@@ -34,6 +35,8 @@ export interface ChartData {
   readonly lines: readonly ChartLine[]
   /** The words for 0 and 1, if the values are booleans or on/off. */
   readonly states: readonly string[] | undefined
+  /** Whether each pair of times is an interval. The pointer then takes the nearest with a value. */
+  readonly hasIntervals?: boolean
 }
 
 /** What a user does with a chart. */
@@ -50,6 +53,7 @@ export class Chart {
   readonly #observer = new ResizeObserver(() => this.#plot?.setSize(this.#size()))
   #plot: UPlot | undefined
   #colours = ''
+  #hasIntervals = false
   #labels: readonly string[] = []
   /** For each line, as positions on the axis. */
   #bands: readonly (Band | undefined)[] = []
@@ -61,16 +65,21 @@ export class Chart {
     // uPlot tracks only the mouse, so this moves its cursor for touch and pen.
     element.onpointermove = element.onpointerdown = ({ pointerType, clientX }) => {
       const left = clientX - (this.#plot?.over.getBoundingClientRect().left ?? 0)
-      if (pointerType !== 'mouse') this.#plot?.setCursor({ left, top: 1 })
+      if (pointerType !== 'mouse') this.#plot?.setCursor({ left: Math.max(0, left), top: 1 })
     }
-    element.onpointerleave = () => this.#plot?.setCursor({ left: -10, top: -10 })
+    element.onpointerleave = ({ pointerType }) => {
+      // The figures of a tapped interval stay, while a live plot returns to its present values.
+      if (pointerType === 'mouse' || !this.#hasIntervals)
+        this.#plot?.setCursor({ left: -10, top: -10 })
+    }
   }
 
   /**
    * Passes uPlot axis positions instead of raw values, because its own axes fail for very large,
    * very small and nearly equal values.
    */
-  draw({ times, lines, states }: ChartData): void {
+  draw({ times, lines, states, hasIntervals = false }: ChartData): void {
+    this.#hasIntervals = hasIntervals
     let least = Number.POSITIVE_INFINITY
     let most = Number.NEGATIVE_INFINITY
     for (const numbers of lines.flatMap(({ numbers, band }) =>
@@ -123,6 +132,7 @@ export class Chart {
   #options([stroke = '', rule = '', ...colours]: readonly string[]): UPlot.Options {
     const isFew = colours.length <= FEW
     const axis = { stroke, font: FONT, grid: { stroke: rule, width: 1 }, ticks: { show: false } }
+    let pointed: number | null = null
 
     return {
       ...this.#size(),
@@ -132,6 +142,11 @@ export class Chart {
       cursor: {
         y: false,
         drag: { setScale: false, dist: DRAG_PIXELS_MIN },
+        dataIdx: (plot, series, closest, time) => {
+          // uPlot asks for the times first, and then for each line.
+          if (series === 0) pointed = this.#hasIntervals ? nearestFilled(plot, time) : closest
+          return pointed
+        },
         ...(!isFew && { points: { show: false } }),
       },
       scales: { y: { range: () => [-0.06, this.#labels.length - 0.94] } },
@@ -160,7 +175,8 @@ export class Chart {
       ],
       hooks: {
         drawAxes: [(plot) => drawBands(plot, this.#bands, colours)],
-        setCursor: [({ cursor }) => this.#handlers.point(cursor.idx ?? undefined)],
+        draw: [(plot) => this.#hasIntervals && drawDots(plot, colours)],
+        setCursor: [({ cursor }) => this.#handlers.point(cursor.idxs?.[0] ?? undefined)],
         setSelect: [(plot) => this.#handleSelect(plot)],
       },
     }

@@ -46,7 +46,8 @@ export class FeedExports {
    * @returns the ticket of the download.
    * @throws the error of the call, which a browser would not show for a download.
    */
-  async begin({ file, ...range }: ExportQuery): Promise<string> {
+  async begin(query: ExportQuery): Promise<string> {
+    const { file, titles: _, ...range } = query
     const probe = this.#from(range, (caller) => exportFeed(caller, range).csv())
     await probe.next()
     await probe.return(undefined)
@@ -57,7 +58,7 @@ export class FeedExports {
       name: file,
       bytes: undefined,
       etag: undefined,
-      read: (signal) => this.#download({ file, ...range }, signal, end),
+      read: (signal) => this.#download(query, signal, end),
     })
     this.#outcomes.set(
       ticket,
@@ -82,7 +83,7 @@ export class FeedExports {
   }
 
   async *#download(
-    { file, ...range }: ExportQuery,
+    { file, titles, ...range }: ExportQuery,
     signal: AbortSignal,
     end: (outcome: ExportOutcome) => void,
   ): AsyncGenerator<Uint8Array> {
@@ -90,7 +91,7 @@ export class FeedExports {
     const options = { ...range, ...findings.callbacks, signal }
     const pieces = this.#from<string | Uint8Array>(range, (caller) =>
       file.endsWith('.xlsx')
-        ? workbookOf(caller, options, (text) => findings.addNote(text))
+        ? workbookOf(caller, { ...options, titles }, (text) => findings.addNote(text))
         : exportFeed(caller, options).csv(),
     )
 

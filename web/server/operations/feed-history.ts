@@ -3,7 +3,11 @@
 import { sorted } from '../../../src/base/sort-order.ts'
 import { type Lyre, UsageError } from '../../../src/index.ts'
 import { openExport } from '../../../src/libraries/feeds/archive/export-feed.ts'
-import type { PackedRow, SummaryColumn } from '../../../src/libraries/feeds/archive/export-parts.ts'
+import type {
+  ColumnLabel,
+  PackedRow,
+  SummaryColumn,
+} from '../../../src/libraries/feeds/archive/export-parts.ts'
 import { type History, type HistoryLine, type HistoryQuery, MONTH_MS } from '../../shared/feeds.ts'
 import { ExportFindings } from './export-findings.ts'
 
@@ -26,6 +30,7 @@ export async function readHistory(
   const findings = new ExportFindings()
   const rows: PackedRow[] = []
   let columns: readonly SummaryColumn[] = []
+  let labels: readonly ColumnLabel[] = []
   let isLimited = false
   let cellCount = 0
 
@@ -37,6 +42,7 @@ export async function readHistory(
       )
     }
     columns = part.columns ?? columns
+    labels = part.labels ?? labels
     for (const row of part.rows ?? []) {
       rows.push(row)
       cellCount += Math.max(1, row[4].filter(Boolean).length)
@@ -54,6 +60,7 @@ export async function readHistory(
     times,
     writers: [...new Set(rows.map(([, , writer]) => writer))],
     fields: columns.map((column, index) => ({
+      ...labels.find(({ name }) => name === column.name),
       ...column,
       lines: linesOf(rows, places, index, column.isBoolean ? 100 : 1),
     })),
@@ -70,19 +77,28 @@ function linesOf(
 ): HistoryLine[] {
   const empty = (): (number | null)[] => Array(places.size).fill(null)
   const brief = (number: number): number =>
-    Number(Math.abs(number) < LARGE ? (number * factor).toPrecision(DIGITS) : number.toFixed(2))
+    Number(Math.abs(number) < LARGE ? number.toPrecision(DIGITS) : number.toFixed(2))
   const lines = new Map<string, HistoryLine>()
 
   for (const [since, , writer, , figures] of rows) {
     const found = figures[column]
     if (!found) continue
     const [count, min, max, sum] = found
-    const line = lines.get(writer) ?? { writer, mins: empty(), means: empty(), maxes: empty() }
+    const line = lines.get(writer) ?? {
+      writer,
+      mins: empty(),
+      means: empty(),
+      maxes: empty(),
+      sums: empty(),
+      counts: empty(),
+    }
     const place = places.get(since) as number
     lines.set(writer, line)
-    line.mins[place] = brief(min)
-    line.means[place] = brief(sum / count)
-    line.maxes[place] = brief(max)
+    line.mins[place] = brief(min * factor)
+    line.means[place] = brief((sum / count) * factor)
+    line.maxes[place] = brief(max * factor)
+    line.sums[place] = brief(sum)
+    line.counts[place] = count
   }
   return sorted([...lines.keys()]).map((writer) => lines.get(writer) as HistoryLine)
 }

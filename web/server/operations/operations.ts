@@ -73,7 +73,11 @@ export const OPERATION_COMMANDS: Readonly<Record<string, Shape>> = {
   nextOf: { needed: { nextOf: COUNT } },
   cancelCall: { needed: { cancelCall: COUNT } },
   download: { needed: { download: OFFER }, optional: { file: TEXT, timeZone: TEXT } },
-  feedExport: { needed: { feedExport: objectOf({ needed: { ...RANGE, file: NAME } }) } },
+  feedExport: {
+    needed: {
+      feedExport: objectOf({ needed: { ...RANGE, file: NAME }, optional: { titles: BOOLEAN } }),
+    },
+  },
   feedHistory: { needed: { feedHistory: objectOf({ needed: { ...RANGE, every: NAME } }) } },
   exportNotes: { needed: { exportNotes: NAME } },
   dismiss: { needed: { dismiss: TEXT } },
