@@ -3,6 +3,7 @@
 
 import { captureSite } from './base/call-site.ts'
 import { hideOwnSecrets } from './base/secret-redaction.ts'
+import { noteSignal } from './base/signalled-stop.ts'
 import { systemHost } from './host/system/index.ts'
 import { startAsProgram } from './host/system/signal-handling.ts'
 import { hasUserKey, userKeyFile, userVariables } from './host/system/user-key-path.ts'
@@ -49,7 +50,7 @@ export async function startLyre(options: LyreOptions = {}): Promise<Lyre> {
     return file === undefined ? undefined : readNetworkKey(file)
   }
   const lyre = createLyre(withVariables(options, userVariables, userKey))
-  await startAsProgram(lyre, listenerOf(lyre), options)
+  await startAsProgram(lyre, { listen: listenerOf(lyre), noteSignal }, options)
   return lyre
 }
 

@@ -52,6 +52,7 @@ export {
   warnOfUnknownOptions,
 } from '../base/unknown-options.ts'
 export { Waiters, type WaitLimits } from '../base/waiters.ts'
+export { listNames, sanitize } from '../base/wording.ts'
 export {
   type Attempt,
   beginAttempt,

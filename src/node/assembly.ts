@@ -58,9 +58,9 @@ import { StatusReporter } from './status/status-reporter.ts'
 import { StatusWatches } from './status/status-watch.ts'
 import { VolatileFolders } from './status/volatile-folders.ts'
 import { awaitStart, awaitSync } from './sync-waits.ts'
+import { ValueDelivery, type WithValueDelivery } from './value-delivery.ts'
 import type { WithValues } from './values/hidden-subscriptions.ts'
 import { OWN_CHANGE } from './values/own-value-listeners.ts'
-import { ValueDelivery, type WithValueDelivery } from './values/value-delivery.ts'
 import { LIBRARY_PREFIX, Values } from './values/values.ts'
 
 /**

@@ -15,6 +15,7 @@ import type { ValueEvent } from './reporting/events.ts'
 import { listen } from './reporting/library-listeners.ts'
 import { Warnings } from './reporting/warnings.ts'
 import { topicOf, ValidatedValues } from './validated-values.ts'
+import type { WithValueDelivery } from './value-delivery.ts'
 import {
   type InputAt,
   type KeyedValue,
@@ -27,7 +28,6 @@ import {
   type PatternOf,
   type PatternsAt,
 } from './values/key-schemas.ts'
-import type { WithValueDelivery } from './values/value-delivery.ts'
 import type { ValueOptions } from './values/values.ts'
 
 /** A peer's value that passed its validator. Checking `key` narrows the type of `value`. */

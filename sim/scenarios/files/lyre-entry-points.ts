@@ -2,6 +2,7 @@
 // simulated one, or fail the run. This is the only file of the simulator that imports the entry
 // points, so that programs and their nodes use the same copy of Lyre.
 
+import { noteSignal } from '../../../src/base/signalled-stop.ts'
 import type { Disk } from '../../../src/host/host.ts'
 import { startAsProgram } from '../../../src/host/system/signal-handling.ts'
 import type * as Main from '../../../src/index.ts'
@@ -93,7 +94,7 @@ function onMachine(real: typeof Main, machine: Machine, parts: EntryParts): Part
     async startLyre(options = {}) {
       const { process } = parts
       const lyre = machine.createLyre(options, (all) => withVariables(all, process.env, userKey))
-      await startAsProgram(lyre, listenerOf(lyre), options, process)
+      await startAsProgram(lyre, { listen: listenerOf(lyre), noteSignal }, options, process)
       return lyre
     },
     savedNetworkKey() {

@@ -1,7 +1,6 @@
 // Runs a node as the main part of a process: signals stop the node, and its warnings go to standard
 // error.
 
-import { noteSignal } from '../../base/signalled-stop.ts'
 import { LyreError } from '../../errors.ts'
 
 /** What a process needs of its node. */
@@ -11,6 +10,14 @@ export interface ProgramNode {
   stop(): Promise<void>
   on(type: 'warning', handler: (warning: { readonly text: string }) => void): unknown
   listenerCount(type: 'warning'): number
+}
+
+/** What it needs beyond the node's API. */
+interface NodeInsides {
+  /** Adds a listener that the handlers of the program cannot disturb. */
+  listen(type: 'start' | 'stop' | 'late-work', listener: () => void): unknown
+  /** Tells a node that its next stop follows a signal. */
+  noteSignal(node: ProgramNode): void
 }
 
 type ProgramProcess = Pick<NodeJS.Process, 'on' | 'off' | 'exit' | 'listenerCount' | 'listeners'>
@@ -30,13 +37,12 @@ const REPEAT_MS = 1_000
 /**
  * Starts the node. While the node is running, a signal stops it and ends the process, unless
  * `handleSignals` is false.
- * @param listen adds a listener that the handlers of the program cannot disturb.
  * @param own the process of the program. In a simulation it is not the real one.
  * @throws the errors of start().
  */
 export async function startAsProgram(
   node: ProgramNode,
-  listen: (type: 'start' | 'stop' | 'late-work', listener: () => void) => unknown,
+  { listen, noteSignal }: NodeInsides,
   { handleSignals = true }: { readonly handleSignals?: boolean | undefined },
   own: ProgramProcess = process,
 ): Promise<void> {

@@ -3,8 +3,7 @@
 import { ARCHIVE_SERVICE } from '../../../protocol/feeds/archive-lines.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import type { IncomingCall } from '../../../protocol/services/callee.ts'
-import { sanitize } from '../../base/wording.ts'
-import { noteHandlerFailure, type Scope } from '../kit.ts'
+import { noteHandlerFailure, type Scope, sanitize } from '../kit.ts'
 import { describeError } from './errors.ts'
 import type { ServedService } from './handlers.ts'
 

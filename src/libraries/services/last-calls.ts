@@ -5,13 +5,13 @@
 import type { Synced } from '../../../protocol/peers/member-sync.ts'
 import type { Caller, CallRequest } from '../../../protocol/services/caller.ts'
 import { CALLS_CHANNEL } from '../../../protocol/services/calls.ts'
-import { listNames } from '../../base/wording.ts'
 import {
   type CallSite,
   type DeliveryLimits,
   type Exit,
   isOwnCall,
   type Lyre,
+  listNames,
   listsOf,
   meetChannel,
   mistakesOf,
