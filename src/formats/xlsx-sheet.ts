@@ -2,8 +2,9 @@
 
 import { type Cell, lineCountOf, widthOf, xmlOfCell } from './xlsx-cells.ts'
 
-/** The widths stand before the rows, so this many cells are held back and measured. */
-const MEASURED_CELLS_MAX = 100_000
+/** The widths stand before the rows, so about this much XML is held back and measured. */
+const HELD_LENGTH_MAX = 4_000_000
+const CELL_MARKUP_LENGTH = 32
 /** Widths count digits. This one leaves room for the numbers of rows that were not measured. */
 const UNMEASURED_WIDTH = 14
 const WIDTH_MAX = 60
@@ -52,16 +53,17 @@ export class SheetWriter {
   /** The content of the element `worksheet`. A piece may be empty. */
   async *xml(): AsyncGenerator<string> {
     let held: Row[] | undefined = []
+    let heldLength = 0
     for await (const { head, rows = [] } of this.#sheet.parts) {
       yield held ? '' : this.#addRows(rows)
       if (held === undefined) continue
 
       if (head) held.push(this.#headOf(head))
       for (const row of rows) {
-        this.#measure(row)
+        heldLength += this.#measure(row)
         held.push(row)
       }
-      if (held.length * this.#columns.length < MEASURED_CELLS_MAX) continue
+      if (heldLength < HELD_LENGTH_MAX) continue
       yield this.#start(UNMEASURED_WIDTH) + this.#addRows(held)
       held = undefined
     }
@@ -110,10 +112,11 @@ export class SheetWriter {
     return `<row r="${number}"${height}>${xml}</row>`
   }
 
-  #measure(cells: Row): void {
-    const widths = this.#widths
-    for (const [index, cell] of cells.entries())
-      if (cell !== undefined) widths[index] = Math.max(widths[index] ?? 0, widthOf(cell))
+  /** Widens the columns for a row, and returns about the length of its XML. */
+  #measure(cells: Row): number {
+    const widths = cells.map((cell) => widthOf(cell ?? ''))
+    this.#widths = this.#widths.map((width, index) => Math.max(width, widths[index] ?? 0))
+    return sumOf(widths) + cells.length * CELL_MARKUP_LENGTH
   }
 
   /** Settles the widths. The head stays in view. */
