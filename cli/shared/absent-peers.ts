@@ -1,7 +1,7 @@
 // Remembers which peers are quiet, have left or are ignored, and recognizes a person who comes back
 // under another name.
 
-import { stableIdOf } from '../../src/fleet/common/peer-names.ts'
+import { stableIdOf } from '../../src/base/peer-words.ts'
 import type { ExitCause, Lyre, LyreEvent, OverrunEvent, Peer } from '../../src/index.ts'
 import { dropOldest } from './bounded-cache.ts'
 

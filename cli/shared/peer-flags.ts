@@ -1,10 +1,10 @@
 // The flag --peer, and resolving its value to peers.
 
 import type { Command } from 'commander'
+import { type KnownPeer, matchesPeer, SHORT_UUID } from '../../src/base/peer-words.ts'
 import { comparePeers, sorted } from '../../src/base/sort-order.ts'
 import { listNames, sanitize } from '../../src/base/wording.ts'
 import { describeMissing } from '../../src/fleet/common/incomplete-results.ts'
-import { type KnownPeer, matchesPeer, SHORT_UUID } from '../../src/fleet/common/peer-names.ts'
 import { isTab } from '../../src/fleet/common/visitor-headers.ts'
 import { type Lyre, type Peer, TimeoutError, UsageError } from '../../src/index.ts'
 import { peersOf } from '../../src/json-lines/commands.ts'

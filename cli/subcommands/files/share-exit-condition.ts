@@ -1,7 +1,7 @@
 // Decides when `lyre share` ends, and with which code.
 
+import { matchesPeer } from '../../../src/base/peer-words.ts'
 import { sorted } from '../../../src/base/sort-order.ts'
-import { matchesPeer } from '../../../src/fleet/common/peer-names.ts'
 import type { FleetMember } from '../../../src/libraries/files/index.ts'
 
 /** The flags that say when to end. */

@@ -1,7 +1,7 @@
 // The flags that the subcommands of `lyre log` share, and the records that they choose.
 
 import { type Command, InvalidArgumentError } from 'commander'
-import { matchesPeer } from '../../../src/fleet/common/peer-names.ts'
+import { matchesPeer } from '../../../src/base/peer-words.ts'
 import {
   LOG_EVENTS,
   LOG_LEVELS,

@@ -1,8 +1,8 @@
 // Draws ZRE messages as a sequence diagram of text, with a column for each node and an arrow in a
 // line for each message. Messages of nodes for which there is no column are described in words.
 
+import { matchesPeer } from '../../../src/base/peer-words.ts'
 import { sanitize } from '../../../src/base/wording.ts'
-import { matchesPeer } from '../../../src/fleet/common/peer-names.ts'
 import { BoundedCache } from '../../shared/bounded-cache.ts'
 import { fill } from '../../terminal/table.ts'
 import { textWidth } from '../../terminal/text-width.ts'

@@ -1,10 +1,10 @@
 // The warning `server-duplicate`. A spare on the bench that has the name and the service of an
 // installed node takes some of its calls, and neither node notices.
 
+import { stableIdOf } from '../../base/peer-words.ts'
 import { listNames } from '../../base/wording.ts'
 import type { FindOptions, Lyre, Peer, PeerStatus, Problem } from '../../index.ts'
 import { findServers, servers } from '../../libraries/services/index.ts'
-import { stableIdOf } from '../common/peer-names.ts'
 import { addressOf } from '../common/program-nodes.ts'
 
 /** Waits for the services of the peers, but only if some of them share a name. */

@@ -2,12 +2,12 @@
 // whether the result is complete.
 
 import { listFirst } from '../../../protocol/base/short-lists.ts'
+import { matchesPeer } from '../../base/peer-words.ts'
 import { compareTexts, sorted } from '../../base/sort-order.ts'
 import { pluralize } from '../../base/wording.ts'
 import type { Device, Lyre, Peer, PeerStatus, Problem } from '../../index.ts'
 import { type SharedCause, sharedCausesOf } from '../../index.ts'
 import { listingOf } from '../common/device-listing.ts'
-import { matchesPeer } from '../common/peer-names.ts'
 import { isNameless, isTab, isVisitor } from '../common/visitor-headers.ts'
 import { type DeviceRow, deviceOfName, deviceRowsOf } from './device-presence.ts'
 import type { NodeSearch } from './node-search.ts'

@@ -2,8 +2,8 @@
 
 import { once } from 'node:events'
 import t, { type Test } from 'tap'
+import { matchesPeer } from '../../../src/base/peer-words.ts'
 import { sorted } from '../../../src/base/sort-order.ts'
-import { matchesPeer } from '../../../src/fleet/common/peer-names.ts'
 import type { Lyre } from '../../../src/index.ts'
 import { openFeed } from '../../../src/libraries/feeds/index.ts'
 import { whileLeader } from '../../../src/libraries/leaders/index.ts'
