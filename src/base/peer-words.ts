@@ -22,6 +22,18 @@ export function matchesPeer({ name, uuid = '', headers = {} }: KnownPeer, word: 
   return digits !== undefined && before === name && uuid.startsWith(digits)
 }
 
+/**
+ * Whether a word of --expect means this peer.
+ * @param isEnforced whether a list of devices vouches for names. A stable id or a bare prefix then
+ *   counts for nothing, because any device can claim the one, and generate uuids for the other.
+ */
+export function isExpectedAs(peer: KnownPeer, word: string, isEnforced = false): boolean {
+  const { name, uuid } = peer
+  // `lyre install` takes pi-1.local for the machine that is called pi-1.
+  if ([name, `${name}.local`, uuid].includes(word)) return true
+  return (!isEnforced || word.startsWith(`${name}#`)) && matchesPeer(peer, word)
+}
+
 /** The stable id in the headers of a peer, if it has one. */
 export function stableIdOf(headers: Peer['headers']): string | undefined {
   const id = headers['X-LYRE-ID']

@@ -1,6 +1,6 @@
 // Decides when `lyre share` ends, and with which code.
 
-import { matchesPeer } from '../../../src/base/peer-words.ts'
+import { isExpectedAs } from '../../../src/base/peer-words.ts'
 import { sorted } from '../../../src/base/sort-order.ts'
 import type { FleetMember } from '../../../src/libraries/files/index.ts'
 
@@ -64,7 +64,7 @@ export function goalStatusOf(fleet: readonly FleetMember[], goal: Goal): GoalSta
  * leave behind when they restart.
  */
 function membersCalled(name: string, fleet: readonly FleetMember[]): FleetMember[] {
-  const all = fleet.filter(({ peer }) => matchesPeer(peer, name))
+  const all = fleet.filter(({ peer }) => isExpectedAs(peer, name))
   const current = all.filter(
     ({ isHere, state }) => isHere || state === 'done' || state === 'failed',
   )

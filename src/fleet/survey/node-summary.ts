@@ -2,7 +2,7 @@
 // whether the result is complete.
 
 import { listFirst } from '../../../protocol/base/short-lists.ts'
-import { matchesPeer } from '../../base/peer-words.ts'
+import { isExpectedAs } from '../../base/peer-words.ts'
 import { compareTexts, sorted } from '../../base/sort-order.ts'
 import { pluralize } from '../../base/wording.ts'
 import type { Device, Lyre, Peer, PeerStatus, Problem } from '../../index.ts'
@@ -77,8 +77,9 @@ export function surveyOf(
   const loopsOf = (peer: Peer) =>
     crashes.filter((crash) => isLoopHere(crash) && crash.subject === peer.name && !isTab(peer))
 
-  const answersTo = listing?.isEnforced ? isProvablyCalled : matchesPeer
-  const unseen = expected.filter((word) => !nodesHere.some((peer) => answersTo(peer, word)))
+  const unseen = expected.filter(
+    (word) => !nodesHere.some((peer) => isExpectedAs(peer, word, listing?.isEnforced)),
+  )
   const absent = [...new Set([...unseen, ...reports.map(({ subject }) => subject)])].map(
     (name): Row => {
       const problems = reports.filter(({ subject }) => subject === name)
@@ -124,15 +125,6 @@ function withoutBlocked(reports: readonly Problem[], all: readonly PeerStatus[])
       count(reports, 'peer-missing') > count(problems, 'program-blocked')
     )
   })
-}
-
-/**
- * A stricter matchesPeer(), because any device can claim a stable id, or generate uuids until one
- * has the wanted prefix.
- */
-function isProvablyCalled({ name, uuid }: Peer, word: string): boolean {
-  if (word === name || word === uuid) return true
-  return word.startsWith(`${name}#`) && matchesPeer({ name, uuid }, word)
 }
 
 function isSevere({ severity }: Problem): boolean {

@@ -4,7 +4,7 @@
 import { decodeManifest } from '../../../../protocol/files/files.ts'
 import { filesOf } from '../../files/hub.ts'
 import { emitOfferWarning } from '../../files/warnings.ts'
-import { type Scope, UsageError } from '../../kit.ts'
+import { isExpectedAs, type Scope, UsageError } from '../../kit.ts'
 import { missingPrograms } from '../program-files.ts'
 import { DeployHistory } from './deploy-history.ts'
 import { type Installation, installationsOf } from './installations.ts'
@@ -27,9 +27,11 @@ export function checkName(
   if (new DeployHistory(filesOf(lyre), group, name).machines.length > 0) return
 
   const text = `the installed machines of ${group} run ${[...names].join(', ')}, and not ${name}: if this is the same application, give its folder that name`
-  const installed = new Set(installations.map(({ peer }) => peer.name))
+  const { isEnforced } = filesOf(lyre).signatures
+  const isInstalled = (word: string): boolean =>
+    installations.some(({ peer }) => isExpectedAs(peer, word, isEnforced))
   const others = [...lyre.peersInGroup(group).map((peer) => peer.name), ...expect]
-  if (others.every((one) => installed.has(one))) {
+  if (others.every(isInstalled)) {
     throw new UsageError(`${text}. To wait for another machine, name it (--expect)`)
   }
   emitOfferWarning(scope, text)

@@ -7,15 +7,14 @@ import { RecentMap } from '../../../../protocol/base/recent-map.ts'
 import type { OfferId } from '../../../../protocol/files/files.ts'
 import { type Stage, TURN_MAX } from '../../../../protocol/files/releases.ts'
 import type { Peer } from '../../../../protocol/peers/peer-record.ts'
-import { ID_HEADER } from '../../../../protocol/zre/zre.ts'
 import type { FleetMember } from '../../files/fleet-view.ts'
 import type { MachineRecord } from '../../files/machine-registry.ts'
+import { isExpectedAs } from '../../kit.ts'
 import { awaitsCanary } from './canaries.ts'
 import type { RolloutMachine } from './options.ts'
 
 const MACHINES_MAX = 4_096
 const DISK_FULL = 'its disk is full'
-const UUID_DIGITS_MIN = 6
 
 /** The release of a rollout. */
 export interface RolloutTableSubject {
@@ -285,19 +284,11 @@ export function isOpen(state: RolloutMachine['state']): boolean {
   return state === 'waiting' || state === 'fetching' || state === 'trying'
 }
 
-/**
- * Whether a name in `expect` matches this peer. Headers and uuid prefixes can be forged, so an
- * enforced device list ignores them.
- */
-export function isCalled(
-  { name: own, uuid, headers, device }: Peer,
-  name: string,
-  isEnforced: boolean,
-): boolean {
-  // `lyre install` takes pi-1.local for the machine that is called pi-1.
-  if ([own, `${own}.local`, uuid].includes(name)) return true
-  if (isEnforced) return device?.name === name && device.via === undefined
-  return headers[ID_HEADER] === name || (name.length >= UUID_DIGITS_MIN && uuid.startsWith(name))
+/** Whether a word of `expect` means this updater, or the listed device on which it runs. */
+export function isCalled(peer: Peer, word: string, isEnforced: boolean): boolean {
+  const { device } = peer
+  const isOnDevice = isEnforced && device?.name === word && device.via === undefined
+  return isOnDevice || isExpectedAs(peer, word, isEnforced)
 }
 
 function otherOf({

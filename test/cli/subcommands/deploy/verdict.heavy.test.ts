@@ -138,3 +138,9 @@ t.test('status forgets a crash loop that a new version has ended', POSIX, async 
   announce('b', { state: 'steady', crashes })
   t.has(await command('status'), { code: 0 })
 })
+
+t.test('deploy and status take the same words for --expect', POSIX, async (t) => {
+  const { site, command } = await begin(t)
+  const flag = `--expect a.local,b#${site.nodes.b.uuid.slice(0, 6)}`
+  for (const name of ['deploy', 'status']) t.has(await command(`${name} ${flag}`), { code: 0 })
+})
