@@ -2,14 +2,13 @@
 
 import { APPS, KEYS } from '../../../src/project/machine-paths.ts'
 import type { ProgramDescription } from '../../../src/project/program-description.ts'
+import { WRITE_ADVICE } from '../../../src/project/write-advice.ts'
 import type { Sandbox } from '../../world/disk/sandbox.ts'
 import { DATA, OUTSIDE_ADVICE } from '../files/installed-app.ts'
 import { isWithin } from '../files/project-paths.ts'
 import { userSite } from '../stack-traces.ts'
 
 const WRITABLE = ['/tmp', '/var/tmp', '/dev', '/proc', '/sys', DATA]
-const WRITE_ADVICE =
-  'On its machine, a program can write only to its state folder (HOME), to /tmp, and to the paths that "data" or "writable" lists in the project file'
 
 export function sandboxOf(
   name: string,

@@ -4,6 +4,7 @@ import { basename } from 'node:path'
 import { listNames } from '../../base/wording.ts'
 import { describeCrash } from '../../libraries/updates/deploy/rollout-crashes.ts'
 import type { Project } from '../../project/model.ts'
+import { WRITE_ADVICE } from '../../project/write-advice.ts'
 import { commandFor, ownCommand, typedWord } from '../common/typed-commands.ts'
 import { adviseInstall, describeDifferences, removalCommand } from '../plan/comparison.ts'
 import type { Finding, Kind } from './findings.ts'
@@ -16,9 +17,6 @@ export function describeFinding(finding: Finding, project: Project | undefined):
   const describe = SENTENCES[finding.kind] as (finding: Finding, words: Words) => string
   return describe(finding, { project, file, command })
 }
-
-const WRITE_ADVICE =
-  '. A program can write only to HOME, /tmp and the paths of "data" and "writable". If it saves a file by renaming another, list their folder there'
 
 interface Words {
   readonly project: Project | undefined
@@ -101,6 +99,6 @@ function describeReport({
   node,
   problem,
 }: Extract<Finding, { readonly problem: unknown }>): string {
-  const advice = /^(EACCES|EROFS)\b/.test(problem.cause ?? '') ? WRITE_ADVICE : ''
+  const advice = /^(EACCES|EROFS)\b/.test(problem.cause ?? '') ? `. ${WRITE_ADVICE}` : ''
   return `${node}: ${problem.text} [${problem.code}]${advice}`
 }

@@ -12,7 +12,7 @@ t.test(
     )
     t.match(
       withCrashAdvice('it ended', "Error: EROFS: read-only file system, mkdir '/home/pi/a'"),
-      '"data"',
+      '"data" or "writable"',
     )
     t.equal(
       withCrashAdvice('it ended', "Error: EACCES: permission denied, open '/dev/mem'"),
