@@ -121,7 +121,7 @@ async function flagsPage(): Promise<string> {
 
 function verdictsPage(): string {
   const source = readFileSync(new URL('../../src/fleet/verdict/table.ts', import.meta.url), 'utf8')
-  const entries = source.matchAll(/^ {2}\/\*\*((?:(?!\*\/)[\s\S])*)\*\/\n {2}'?([a-z-]+)'?: \[/gm)
+  const entries = source.matchAll(/^ {2}\/\*\*((?:(?!\*\/)[\s\S])*)\*\/\n {2}'?([a-z-]+)'?: \{/gm)
   const rows = Array.from(entries, ([, comment = '', kind]) => [
     comment.replaceAll(/\n +\*?/g, '').trim(),
     ...COMMANDS.map((command) => CONSEQUENCES[consequenceOf({ kind: kind as Kind }, command)]),

@@ -22,92 +22,168 @@ export type Command = (typeof COMMANDS)[number]
  */
 export type Patience = 'none' | 'short' | 'long'
 
-type Row = readonly [
-  status: Consequence,
-  deploy: Consequence,
-  codeOnly: Consequence,
-  back: Consequence,
-  install: Consequence,
-  turn: Consequence,
-  sim: Consequence,
-  patience: Patience,
-]
+/** A cell that a row leaves out is `none`. */
+interface Row extends Readonly<Partial<Record<Command, Consequence>>> {
+  readonly patience?: Patience
+}
 
 export const TABLE: Readonly<Record<Kind, Row>> = {
   /** A machine of the project file is not here. */
-  'machine-absent': ['fail', 'fail', 'fail', 'fail', 'none', 'none', 'none', 'none'],
+  'machine-absent': { status: 'fail', deploy: 'fail', codeOnly: 'fail', back: 'fail' },
   /** A machine that was just installed is not found in the network. */
-  'machine-unfound': ['none', 'none', 'none', 'none', 'fail', 'fail', 'none', 'long'],
+  'machine-unfound': { install: 'fail', turn: 'fail', patience: 'long' },
   /** A machine runs the application, and is not in the project file. */
-  'machine-unlisted': ['warn', 'warn', 'warn', 'none', 'none', 'none', 'none', 'none'],
+  'machine-unlisted': { status: 'warn', deploy: 'warn', codeOnly: 'warn' },
   /** Another machine has the name of one that was just installed. */
-  'name-taken': ['none', 'none', 'none', 'none', 'fail', 'fail', 'none', 'long'],
+  'name-taken': { install: 'fail', turn: 'fail', patience: 'long' },
   /** The node of a program that was just installed is not found, and its code shows why. */
-  'node-hidden': ['none', 'none', 'none', 'none', 'fail', 'fail', 'none', 'long'],
+  'node-hidden': { install: 'fail', turn: 'fail', patience: 'long' },
   /** That node is not found, without a known cause. A program may start it only now and then. */
-  'node-unseen': ['none', 'none', 'none', 'none', 'late', 'late', 'none', 'long'],
+  'node-unseen': { install: 'late', turn: 'late', patience: 'long' },
   /** A program of the project does not tell its status. */
-  'no-answer': ['fail', 'fail', 'fail', 'warn', 'fail', 'fail', 'fail', 'long'],
+  'no-answer': {
+    status: 'fail',
+    deploy: 'fail',
+    codeOnly: 'fail',
+    back: 'warn',
+    install: 'fail',
+    turn: 'fail',
+    sim: 'fail',
+    patience: 'long',
+  },
   /** Some nodes may not have been seen. */
-  incomplete: ['fail', 'new', 'new', 'warn', 'none', 'none', 'none', 'long'],
+  incomplete: { status: 'fail', deploy: 'new', codeOnly: 'new', back: 'warn', patience: 'long' },
 
   /** A machine has other settings than the project file. */
-  'settings-differ': ['fail', 'fail', 'warn', 'none', 'none', 'none', 'none', 'short'],
+  'settings-differ': { status: 'fail', deploy: 'fail', codeOnly: 'warn', patience: 'short' },
   /** The settings of a machine cannot be compared. */
-  'settings-unknown': ['warn', 'warn', 'warn', 'none', 'none', 'none', 'none', 'none'],
+  'settings-unknown': { status: 'warn', deploy: 'warn', codeOnly: 'warn' },
   /** The enforced list of devices lacks a rule of the project file. */
-  'rights-missing': ['fail', 'fail', 'warn', 'warn', 'none', 'none', 'none', 'short'],
+  'rights-missing': {
+    status: 'fail',
+    deploy: 'fail',
+    codeOnly: 'warn',
+    back: 'warn',
+    patience: 'short',
+  },
   /** The list of devices gives a right that the project file does not. */
-  'rights-surplus': ['warn', 'warn', 'warn', 'warn', 'none', 'none', 'none', 'none'],
+  'rights-surplus': { status: 'warn', deploy: 'warn', codeOnly: 'warn', back: 'warn' },
   /** The machines run different code, and no rollout is under way. */
-  'code-differs': ['fail', 'fail', 'fail', 'warn', 'warn', 'none', 'none', 'short'],
+  'code-differs': {
+    status: 'fail',
+    deploy: 'fail',
+    codeOnly: 'fail',
+    back: 'warn',
+    install: 'warn',
+    patience: 'short',
+  },
   /** The machines run different versions, whose code cannot be compared. */
-  'code-unknown': ['warn', 'warn', 'warn', 'none', 'warn', 'none', 'none', 'none'],
+  'code-unknown': { status: 'warn', deploy: 'warn', codeOnly: 'warn', install: 'warn' },
   /** Somebody has changed the code on a machine by hand. */
-  'code-edited': ['fail', 'fail', 'fail', 'fail', 'fail', 'fail', 'none', 'short'],
+  'code-edited': {
+    status: 'fail',
+    deploy: 'fail',
+    codeOnly: 'fail',
+    back: 'fail',
+    install: 'fail',
+    turn: 'fail',
+    patience: 'short',
+  },
   /** An updater of 0.7 or earlier tells neither crashes nor the ids of secrets. */
-  'updater-outdated': ['warn', 'warn', 'warn', 'none', 'none', 'none', 'none', 'none'],
+  'updater-outdated': { status: 'warn', deploy: 'warn', codeOnly: 'warn' },
 
   /** A program has crashed in the active version. */
-  crashed: ['warn', 'new', 'new', 'none', 'new', 'new', 'fail', 'none'],
+  crashed: {
+    status: 'warn',
+    deploy: 'new',
+    codeOnly: 'new',
+    install: 'new',
+    turn: 'new',
+    sim: 'fail',
+  },
   /**
    * A program has crashed in another version, before the turn of its machine, or at a first
    * install.
    */
-  'crashed-earlier': ['warn', 'none', 'none', 'none', 'none', 'none', 'none', 'none'],
+  'crashed-earlier': { status: 'warn' },
   /** An updater reports a problem, such as a program that does not run or is in a crash loop. */
-  'machine-problem': ['fail', 'new', 'new', 'warn', 'new', 'new', 'none', 'long'],
+  'machine-problem': {
+    status: 'fail',
+    deploy: 'new',
+    codeOnly: 'new',
+    back: 'warn',
+    install: 'new',
+    turn: 'new',
+    patience: 'long',
+  },
   /** A program of the project has a problem, of any code that has no row of its own. */
-  problem: ['fail', 'new', 'new', 'warn', 'new', 'none', 'fail', 'long'],
+  problem: {
+    status: 'fail',
+    deploy: 'new',
+    codeOnly: 'new',
+    back: 'warn',
+    install: 'new',
+    sim: 'fail',
+    patience: 'long',
+  },
   /** A program reports that a peer is missing, or restarts again and again. */
-  aftermath: ['fail', 'new', 'new', 'warn', 'new', 'none', 'none', 'long'],
+  aftermath: {
+    status: 'fail',
+    deploy: 'new',
+    codeOnly: 'new',
+    back: 'warn',
+    install: 'new',
+    patience: 'long',
+  },
   /** A program has lost data within the last minute. */
-  loss: ['fail', 'new', 'new', 'warn', 'new', 'none', 'none', 'long'],
-  /** A program has lacked a right. No wait mends that, although the report ends after a minute. */
-  refused: ['fail', 'new', 'warn', 'warn', 'new', 'none', 'fail', 'none'],
+  loss: {
+    status: 'fail',
+    deploy: 'new',
+    codeOnly: 'new',
+    back: 'warn',
+    install: 'new',
+    patience: 'long',
+  },
+  /** A program was refused within the last minute, because it lacks a right. */
+  refused: {
+    status: 'fail',
+    deploy: 'new',
+    codeOnly: 'warn',
+    back: 'warn',
+    install: 'new',
+    sim: 'fail',
+  },
   /**
    * A program has a problem, while programs that it may need are not installed yet, or not
    * simulated.
    */
-  'early-problem': ['fail', 'warn', 'warn', 'warn', 'warn', 'none', 'warn', 'none'],
+  'early-problem': {
+    status: 'fail',
+    deploy: 'warn',
+    codeOnly: 'warn',
+    back: 'warn',
+    install: 'warn',
+    sim: 'warn',
+  },
   /** A program has lost data, but none in the last minute. Restarts can cause that. */
-  'past-loss': ['fail', 'warn', 'warn', 'warn', 'warn', 'none', 'none', 'none'],
+  'past-loss': { status: 'fail', deploy: 'warn', codeOnly: 'warn', back: 'warn', install: 'warn' },
   /**
    * A node of the project reports a warning, such as a crash within the last day, or it misses a
    * program that its machine no longer has.
    */
-  warning: ['warn', 'note', 'note', 'none', 'warn', 'none', 'none', 'none'],
+  warning: { status: 'warn', deploy: 'note', codeOnly: 'note', install: 'warn' },
   /** A node or a device that is no part of the project has a problem, or is missing. */
-  'foreign-problem': ['fail', 'warn', 'warn', 'none', 'none', 'none', 'none', 'none'],
+  'foreign-problem': { status: 'fail', deploy: 'warn', codeOnly: 'warn' },
 
   /** A secret has changed on this computer, and a machine lacks the new value. */
-  'secret-unsent': ['warn', 'fail', 'warn', 'none', 'none', 'none', 'none', 'short'],
+  'secret-unsent': { status: 'warn', deploy: 'fail', codeOnly: 'warn', patience: 'short' },
   /**
-   * This computer has never found its value of a secret on a machine, nor chosen to keep another.
+   * A machine may have another value for a secret than this computer, and you have not chosen
+   * between them.
    */
-  'secret-unconfirmed': ['warn', 'warn', 'none', 'none', 'warn', 'none', 'none', 'none'],
+  'secret-unconfirmed': { status: 'warn', deploy: 'warn', install: 'warn' },
   /** The copies of a program have different values for a secret. */
-  'secret-differs': ['warn', 'warn', 'warn', 'none', 'warn', 'none', 'none', 'none'],
+  'secret-differs': { status: 'warn', deploy: 'warn', codeOnly: 'warn', install: 'warn' },
 }
 
 /** The findings of a look, sorted by what they do to a command. */
@@ -119,11 +195,11 @@ export interface Verdict {
 }
 
 export function consequenceOf({ kind }: Pick<Finding, 'kind'>, command: Command): Consequence {
-  return TABLE[kind][COMMANDS.indexOf(command)] as Consequence
+  return TABLE[kind][command] ?? 'none'
 }
 
 export function patienceOf({ kind }: Pick<Finding, 'kind'>): Patience {
-  return TABLE[kind][7]
+  return TABLE[kind].patience ?? 'none'
 }
 
 /** @param before the findings of the command's first look. */
