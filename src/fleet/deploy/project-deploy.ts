@@ -248,9 +248,9 @@ export class ProjectDeploy {
     await mesh.lyre.synced({ signal: mesh.signal })
 
     // Each machine has passed its turn, and the rollout may mend what is wrong on the others.
-    const concerns = ({ kind }: Finding): boolean => kind === 'crashed'
-    const wait = { command: 'turn', before: this.#before, longMs: 0, concerns } as const
-    const { failures } = await awaitVerdict(mesh, { ...this.#subject, installed }, wait)
+    const scope = { machines: [], hasCrashes: true, hasFleet: false }
+    const wait = { command: 'turn', before: this.#before, longMs: 0 } as const
+    const { failures } = await awaitVerdict(mesh, { ...this.#subject, installed, scope }, wait)
     if (failures.length > 0)
       throw new SettingsError(
         sanitize(`${stopped}: ${describeFailures(this.#project, failures, {}, this.#lasting)}`),

@@ -49,8 +49,6 @@ export interface Wait {
   readonly before: readonly Finding[]
   /** The time of the patience `long`. */
   readonly longMs: number
-  /** Chooses the findings that concern this check. Default: all. */
-  readonly concerns?: (finding: Finding) => boolean
   /** Called once, if the command has to wait for a program to recover. */
   readonly onWait?: () => void
 }
@@ -144,7 +142,7 @@ export async function awaitVerdict(
   subject: Subject,
   wait: Wait,
 ): Promise<FinalVerdict> {
-  const { command, before, longMs, concerns = () => true } = wait
+  const { command, before, longMs } = wait
   const limits = { none: 0, short: Math.min(SHORT_MS, longMs), long: longMs }
   const begunAt = mesh.network.now
   /** The failures at the time when the wait became a long one. */
@@ -153,7 +151,7 @@ export async function awaitVerdict(
   for (;;) {
     // Each look is short, so that a silent node does not hide the crash of another.
     const sight = await lookAtFleet(mesh, subject, SHORT_MS)
-    const findings = assess(subject, sight).filter(concerns)
+    const findings = assess(subject, sight)
     const verdict = judge(findings, command, before)
     const hasLasted = (one: Finding): boolean =>
       mesh.network.now - begunAt >= limits[patienceOf(one)]

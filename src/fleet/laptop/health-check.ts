@@ -53,16 +53,15 @@ export class HealthCheck {
     this.#group = group
 
     const isAlone = project === undefined || order.local
-    const subject: Subject = isAlone
-      ? { app, group, installed: [installed] }
-      : { app, group, project, installed: this.installed }
     // Without a project there was no first look, so a crash may be an old one.
-    const concerns = (finding: Finding): boolean =>
-      finding.kind === 'crashed' ? project !== undefined : machineOf(finding) === installed.name
+    const scope = { machines: [installed.name], hasCrashes: project !== undefined, hasFleet: false }
+    const subject: Subject = isAlone
+      ? { app, group, scope, installed: [installed] }
+      : { app, group, scope, project, installed: this.installed }
 
     return await this.#visit(order.local ? localOptionsOf(settings) : {}, async (mesh) => {
       const command = isAlone ? 'install' : 'turn'
-      const wait = { command, before: this.#look.before, longMs: waitMs, concerns } as const
+      const wait = { command, before: this.#look.before, longMs: waitMs } as const
       return this.#describe(await awaitVerdict(mesh, subject, wait), mesh)
     })
   }
@@ -81,17 +80,25 @@ export class HealthCheck {
     const faults = new Map<WantedMachine | undefined, readonly string[]>()
     if (order.local || order.isPartOfDeploy || installed.length < (project ? 1 : 2)) return faults
 
-    // The turns have waited for the nodes, and without a project, they have judged each machine.
-    const concerns = (finding: Finding): boolean =>
-      project
-        ? finding.kind !== 'node-unseen' && !failed.includes(machineOf(finding) ?? '')
-        : machineOf(finding) === undefined
-    const subject = { app, group: this.#group, project, installed, record: this.#look.secretRecord }
+    // Without a project, the turns have judged each machine.
+    const names = project?.machines.map(({ name }) => name) ?? []
+    const subject: Subject = {
+      app,
+      group: this.#group,
+      project,
+      record: this.#look.secretRecord,
+      installed: installed.map(afterTurn),
+      scope: {
+        machines: names.filter((name) => !failed.includes(name)),
+        hasCrashes: project !== undefined,
+        hasFleet: true,
+      },
+    }
     await this.#visit({}, async (mesh) => {
       const onWait = (): void => mesh.print('something is wrong: waiting for it to clear')
       const { before } = this.#look
       const longMs = failed.length > 0 ? 0 : waitMs
-      const wait = { command: 'install', before, longMs, concerns, onWait } as const
+      const wait = { command: 'install', before, longMs, onWait } as const
       const verdict = await awaitVerdict(mesh, subject, wait)
 
       for (const warning of this.#describe(verdict, mesh).warnings) mesh.warn(sanitize(warning))
@@ -133,6 +140,11 @@ export class HealthCheck {
       ],
     }
   }
+}
+
+/** The turn has waited for the nodes, so only those that the code may hide are still expected. */
+function afterTurn(installed: Installed): Installed {
+  return installed.causes.length > 0 ? installed : { ...installed, programCount: 0 }
 }
 
 function machineOf(finding: Finding): string | undefined {

@@ -12,10 +12,11 @@ import type { Finding } from './findings.ts'
 import { assessNodes } from './node-findings.ts'
 import { Owners } from './owners.ts'
 import { compareCode } from './same-code.ts'
+import { isInScope } from './scope.ts'
 import type { Expected, Installed, Sight } from './sight.ts'
 
 export function assess(expected: Expected, sight: Sight): Finding[] {
-  const { project, installed } = expected
+  const { project, installed, scope } = expected
   const machines = [...(project?.machines ?? []), ...(installed ?? [])]
   const own = sight.installations.filter(({ peer }) =>
     machines.some(({ name }) => name === peer.name),
@@ -33,7 +34,7 @@ export function assess(expected: Expected, sight: Sight): Finding[] {
       (installed ?? []).some(({ name, isFirst }) => name === machine && isFirst),
   })
 
-  return [
+  const findings = [
     ...(installed ?? []).flatMap((one) => assessArrival(one, sight)),
     ...ofFleet,
     ...assessDevices(project, sight),
@@ -41,6 +42,7 @@ export function assess(expected: Expected, sight: Sight): Finding[] {
     ...ofNodes,
     ...(project ? [...assessRights(project, sight), ...assessSecrets(project, own, sight)] : []),
   ]
+  return findings.filter((finding) => scope === undefined || isInScope(finding, scope))
 }
 
 function assessArrival(installed: Installed, { peers, installations }: Sight): Finding[] {

@@ -6,6 +6,7 @@ import type { Installation } from '../../libraries/files/index.ts'
 import type { Project } from '../../project/model.ts'
 import type { MachineSecret } from '../plan/wanted.ts'
 import type { Survey } from '../survey/node-summary.ts'
+import type { Scope } from './scope.ts'
 
 /**
  * What is wanted. Without a project or installed machines, that is only a network without faults.
@@ -14,6 +15,8 @@ export interface Expected {
   readonly project?: Project | undefined
   /** The machines that this command has changed over ssh. Undefined if it treats all alike. */
   readonly installed?: readonly Installed[] | undefined
+  /** Default: everything. */
+  readonly scope?: Scope | undefined
 }
 
 /** A machine that has just been installed. */

@@ -266,3 +266,13 @@ t.test('a missing program that its machine no longer has fails no status', async
   t.same(fails('status', {}, missing('a/fan')), ['aftermath'])
   t.match(fails('status', {}, missing('a/pump', { a: null })), { length: 2 })
 })
+
+t.test('a check finds only what lies in its scope', async (t) => {
+  const seen = { a: { ...crash('new'), content: 'other' }, b: { problems: [problem('bad')] } }
+  const nothing = { machines: [], hasCrashes: false, hasFleet: false }
+  const within = (more) => kindsIn(seen, { scope: { ...nothing, ...more } })
+  t.same(within({ machines: ['a'] }), [])
+  t.same(within({ machines: ['b'] }), ['machine-problem'])
+  t.same(within({ hasCrashes: true }), ['crashed'])
+  t.same(within({ hasFleet: true }), ['code-differs'])
+})
