@@ -3,14 +3,13 @@
 import { existsSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { listNames, sanitize } from '../../base/wording.ts'
-import { UsageError } from '../../index.ts'
-import {
-  type DeployOptions,
-  deployBack,
-  type Installation,
-  type Rollout,
-  type RolloutOptions,
-  type VersionFacts,
+import { type Peer, UsageError } from '../../index.ts'
+import type {
+  DeployOptions,
+  Installation,
+  Rollout,
+  RolloutOptions,
+  VersionFacts,
 } from '../../libraries/files/index.ts'
 import { runDeploy } from '../../libraries/updates/deploy/deploy.ts'
 import { withFolderName } from '../../libraries/updates/deploy/folder-name.ts'
@@ -25,6 +24,7 @@ import type { Mesh, Operator } from '../laptop/operator.ts'
 import type { Outcome } from '../laptop/run.ts'
 import { SecretRecord } from '../laptop/secret-record.ts'
 import { describeDifferences } from '../plan/comparison.ts'
+import { mayServe, rankOf } from '../plan/machine-order.ts'
 import { type Answers, machineSecretsOf, replacedOn } from '../plan/wanted.ts'
 import { assess } from '../verdict/assess.ts'
 import type { Finding } from '../verdict/findings.ts'
@@ -100,6 +100,8 @@ export class ProjectDeploy {
     const sight = await this.#lookFirst()
     const plan = planDeploy(project, order, sight, this.#findLackingFiles())
     const expect = plan.expected
+    const store = localStore(lyre.disk)
+    const shared = { ...stages, group, expect, rankOf: (peer: Peer) => rankIn(project, peer) }
     if (this.#record === undefined) {
       await this.#confirmStopped(this.#installations)
       let isTold = false
@@ -108,7 +110,7 @@ export class ProjectDeploy {
         isTold = true
         stages.onRollout?.(rollout)
       }
-      return await deployBack(lyre, group, { ...stages, name, expect, onRollout })
+      return await runDeploy(store, lyre, { ...shared, name, folder: undefined, onRollout })
     }
 
     await this.#checkCode()
@@ -116,12 +118,10 @@ export class ProjectDeploy {
     if (!order.codeOnly) await this.#bringSettings(plan, this.#record)
     await addRules(mesh, operator, project)
 
-    const rollout = await runDeploy(withFolderName(localStore(lyre.disk), folder, name), lyre, {
-      ...stages,
+    const rollout = await runDeploy(withFolderName(store, folder, name), lyre, {
+      ...shared,
       ...version,
-      group,
       folder,
-      expect,
       facts: { ...facts, exclude: project.exclude },
       hasAbsent: project.machines.some((machine) => !expect.includes(machine.name)),
       beforeOffer: (machines) => this.#confirmStopped(machines),
@@ -312,6 +312,10 @@ export class ProjectDeploy {
       )
     }
   }
+}
+
+function rankIn({ machines }: Project, updater: Peer): number {
+  return rankOf({ isServer: mayServe(machines.find(({ name }) => name === updater.name)) })
 }
 
 function stoppedOn({ runs = [] }: Installation): string[] {

@@ -1,6 +1,7 @@
 // Decides when each machine of a project is installed.
 
 import { awaitsCanary } from '../../libraries/updates/deploy/canaries.ts'
+import { rankOf } from '../plan/machine-order.ts'
 import type { Job } from '../plan/plan.ts'
 
 /** As in a deploy. More machines would only share the same WiFi. */
@@ -60,10 +61,4 @@ export async function runInBatches<Item extends Job>(
 /** The names of the programs that have a probation in this turn. */
 function triedBy({ isRunning, machine }: Job): string[] {
   return isRunning ? (machine.stated.programs ?? []).map(({ name }) => name) : []
-}
-
-/** Moved programs and services come first, because other programs may need them to start. */
-function rankOf({ isServer, moves }: Job): number {
-  if (moves.length > 0) return 0
-  return isServer ? 1 : 2
 }

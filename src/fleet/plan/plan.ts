@@ -3,6 +3,7 @@
 import type { Project, ProjectProgram } from '../../project/model.ts'
 import type { ListPlan } from './list-plan.ts'
 import { planList } from './list-plan.ts'
+import { mayServe } from './machine-order.ts'
 import type { MachinePlan, RemovalPlan } from './machine-plan.ts'
 import { planMachine } from './machine-plan.ts'
 import type { Move } from './moves.ts'
@@ -100,8 +101,7 @@ function planJobs(
     const plan = resultOrError(() => planMachine(wanted, seen, one, [...names.values()]))
     if ('settings' in plan) names.set(machine, plan.name)
 
-    const programs = wanted.order.remove ? [] : (machine.described?.machine.programs ?? [])
-    const isServer = programs.some(({ may }) => may.has('serve'))
+    const isServer = !wanted.order.remove && mayServe(machine.described?.machine)
     return { machine, moves: step.moves, kept, isRunning: findings.isRunning, isServer, plan }
   })
 }

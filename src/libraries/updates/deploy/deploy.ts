@@ -14,7 +14,7 @@ import { emitOfferWarning } from '../../files/warnings.ts'
 import { awaitAnswers, type Lyre, pause, Scope, TimeoutError, UsageError } from '../../kit.ts'
 import { dataOf } from './data-paths.ts'
 import { DeployHistory } from './deploy-history.ts'
-import { Deployment, WAIT_MS } from './deployment.ts'
+import { Deployment, type DeploymentOptions, WAIT_MS } from './deployment.ts'
 import { snapshotForFleet } from './fleet-snapshot.ts'
 import { checkRollback } from './installation-check.ts'
 import { type Installation, installationsOf, trustedAmong } from './installations.ts'
@@ -26,7 +26,7 @@ import { isUpToDate, rolloutWithoutOffer } from './unchanged-code.ts'
 const POLL_MS = 100
 
 /** What to deploy. */
-export interface DeployOrder extends DeployOptions {
+export interface DeployOrder extends DeployOptions, Pick<DeploymentOptions, 'rankOf'> {
   readonly group: string
   /** The folder to deploy. Undefined for a rollback to the previous version. */
   readonly folder: string | undefined

@@ -49,6 +49,11 @@ export interface Content extends Pick<Holding, 'key' | 'manifest' | 'release'> {
   readonly isUnchanged: boolean
 }
 
+export interface DeploymentOptions extends RolloutOptions {
+  /** Lower ranks get a version first, and give it up last in a rollback. */
+  readonly rankOf?: ((peer: Peer) => number) | undefined
+}
+
 interface Search {
   readonly stage: Stage
   /** Undefined until the wait has ended. */
@@ -88,7 +93,7 @@ export class Deployment {
   #failure: string | undefined
   #end = (_error: unknown): void => {}
 
-  constructor(scope: Scope, hub: FilesHub, content: Content, options: RolloutOptions) {
+  constructor(scope: Scope, hub: FilesHub, content: Content, options: DeploymentOptions) {
     const { key, group, value, manifest, read, release } = content
     const { id, name } = value
     this.#scope = scope
@@ -97,7 +102,7 @@ export class Deployment {
     this.#group = group
 
     const { isEnforced } = hub.signatures
-    const { expect = [], batch = BATCH } = options
+    const { expect = [], batch = BATCH, rankOf = () => 0 } = options
     const isExpected = (peer: Peer): boolean => expect.some((one) => this.#isCalled(peer, one))
     const isTrusted = isEnforced && expect.length > 0 ? isExpected : undefined
     const isBack = value.release.mark.startsWith(ROLLBACK_PREFIX)
@@ -115,6 +120,7 @@ export class Deployment {
       isEnforced,
       isTrusted,
       programsOf: isBack ? undefined : programsOf,
+      rankOf: isBack ? (peer) => -rankOf(peer) : rankOf,
     })
 
     this.#versionOrder = new VersionOrder(hub)

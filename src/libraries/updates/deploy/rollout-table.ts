@@ -31,6 +31,8 @@ export interface RolloutTableSubject {
   readonly isTrusted?: ((peer: Peer) => boolean) | undefined
   /** The names of the programs of a machine. One copy of each updates before the others. */
   readonly programsOf?: ((peer: Peer) => readonly string[]) | undefined
+  /** Among machines that are otherwise equal, lower ranks go first. */
+  readonly rankOf?: ((peer: Peer) => number) | undefined
 }
 
 interface Row extends RolloutMachine {
@@ -192,8 +194,12 @@ export class RolloutTable {
     )
     // Prefer a machine that has the files, because it can serve the others, and then one with
     // stronger tests, which find more faults.
-    const rankOf = (row: Row): number => 4 * Number(row.hasFiles) + row.testStrength
-    waiting.sort((one, other) => rankOf(other) - rankOf(one) || byName(one, other))
+    const meritOf = (row: Row): number => 4 * Number(row.hasFiles) + row.testStrength
+    const rankOf = ({ peer }: Row): number => this.#subject.rankOf?.(peer) ?? 0
+    waiting.sort(
+      (one, other) =>
+        meritOf(other) - meritOf(one) || rankOf(one) - rankOf(other) || byName(one, other),
+    )
     for (const row of this.#chooseBatch(waiting, isProven ? this.#subject.batch : 1)) {
       row.turn = 'given'
       row.countAtTurn = this.#count

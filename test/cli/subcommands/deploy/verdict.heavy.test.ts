@@ -3,7 +3,7 @@
 import t from 'tap'
 import { asVisitor } from '../../../../src/fleet/common/visitor-headers.ts'
 import { servePrograms } from '../../../../src/fleet/updater/program-server.ts'
-import { begin, POSIX } from '../../../support/project-site.ts'
+import { begin, FAN, POSIX } from '../../../support/project-site.ts'
 
 t.test('a problem that clears within a minute is named, and fails no deploy', POSIX, async (t) => {
   const { site, command } = await begin(t, (name) => ({
@@ -143,4 +143,16 @@ t.test('deploy and status take the same words for --expect', POSIX, async (t) =>
   const { site, command } = await begin(t)
   const flag = `--expect a.local,b#${site.nodes.b.uuid.slice(0, 6)}`
   for (const name of ['deploy', 'status']) t.has(await command(`${name} ${flag}`), { code: 0 })
+})
+
+t.test('a server gets a version first, and gives it up last', POSIX, async (t) => {
+  const { site, command, describe, boot } = await begin(t)
+  const programs = { fan: { run: 'fan.js' }, door: { run: 'fan.js', may: { serve: ['door'] } } }
+  describe({ programs, machines: { a: FAN, ab: { programs: ['door'] }, b: FAN } })
+  await boot('ab')
+  await command('deploy')
+
+  await command('deploy --batch 1', 'two')
+  await command('deploy --batch 1 --back')
+  t.same(site.tried.slice(3), ['ab two', 'a two', 'b two', 'a one', 'b one', 'ab one'])
 })

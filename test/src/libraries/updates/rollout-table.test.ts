@@ -37,3 +37,33 @@ t.test('one copy of each program tries a version before its other copies', async
   }
   t.same([nextBatch(), nextBatch(), nextBatch()], ['a', 'bce', 'd'])
 })
+
+t.test('a rank replaces only the order by name, and adds no wait', async (t) => {
+  const batchesOf = ({ broken = '', checked = 'abcd', keeper = '' }) => {
+    const rankOf = ({ name }) => ('cd'.includes(name) ? 1 : 2)
+    const table = new RolloutTable({ id: 'new', mark: 'mark', name: 'app', batch: 2, rankOf })
+    const batches: string[] = []
+    const recordOf = (name) => ({
+      peer: { uuid: name, name, endpoint: 'tcp://127.0.0.1:1' },
+      key: 'key',
+      value: {
+        name: 'app',
+        hasCheck: checked.includes(name),
+        hasTrial: true,
+        previous: { id: name === keeper ? 'new' : 'old' },
+        answer: { mark: 'mark', state: batches.join().includes(name) ? 'done' : 'waiting' },
+      },
+    })
+
+    while (batches.length < 3) {
+      table.update([...'abcd'].map(recordOf), [])
+      table.advance(new Set(broken))
+      batches.push(table.turn.join(''))
+    }
+    return batches.join(' ')
+  }
+  t.equal(batchesOf({}), 'c ad b')
+  t.equal(batchesOf({ broken: 'c' }), 'd ab c')
+  t.equal(batchesOf({ checked: 'b' }), 'b cd a')
+  t.equal(batchesOf({ keeper: 'b' }), 'b cd a')
+})
