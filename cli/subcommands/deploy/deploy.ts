@@ -5,6 +5,7 @@ import { sanitize } from '../../../src/base/wording.ts'
 import { checkPackages } from '../../../src/fleet/common/stale-packages.ts'
 import { commandFor, ownCommand, typedWord } from '../../../src/fleet/common/typed-commands.ts'
 import { PUBLISHER_HEADERS } from '../../../src/fleet/common/visitor-headers.ts'
+import { describeReported, warnOfStatus } from '../../../src/fleet/deploy/deploy-verdict.ts'
 import { SettingsError } from '../../../src/fleet/deploy/project-deploy.ts'
 import { refuseOtherPackage } from '../../../src/fleet/laptop/installed-project.ts'
 import { checkAnswers } from '../../../src/fleet/laptop/questions.ts'
@@ -226,8 +227,9 @@ async function rollOut(source: Source, settings: DeploySettings, io: ProcessIo):
         const ofProject = createProjectDeploy(visit, project, settings, io)
         const rollout = await ofProject.run(stages, version)
         report.endWatch()
-        await ofProject.verify(rollout)
+        const reasons = await ofProject.verify(rollout)
         report.end(rollout, true)
+        warnOfStatus(visit, reasons)
         return 0
       }
 
@@ -244,6 +246,7 @@ async function rollOut(source: Source, settings: DeploySettings, io: ProcessIo):
             })
       report.end(rollout, true)
       if (expect === undefined) report.warnOfAbsent(rollout)
+      warnOfStatus(visit, describeReported(lyre, report.statuses))
       return 0
     } catch (error) {
       if (error instanceof SettingsError) {

@@ -5,7 +5,7 @@ import { formatSize } from '../../../src/base/sizes.ts'
 import { pluralize, sanitize } from '../../../src/base/wording.ts'
 import { missingNames } from '../../../src/fleet/common/incomplete-results.ts'
 import { addressOf, vanishedBeside } from '../../../src/fleet/common/program-nodes.ts'
-import type { Peer, StatusWatch } from '../../../src/index.ts'
+import type { Peer, PeerStatus, StatusWatch } from '../../../src/index.ts'
 import type { JsonLine } from '../../../src/json-lines/event-lines.ts'
 import type { Rollout, RolloutMachine } from '../../../src/libraries/files/index.ts'
 import type { Visit } from '../../shared/subcommand-runner.ts'
@@ -41,6 +41,10 @@ export class RolloutReport {
     this.#progress = new ProgressBar(visit.network)
     this.#watch = visit.lyre.watchStatus()
     this.#volatile = new VolatileMachines(this.#watch)
+  }
+
+  get statuses(): readonly PeerStatus[] {
+    return this.#watch.list()
   }
 
   get hasBegun(): boolean {

@@ -1,27 +1,50 @@
 // Tells the user the verdict of a deploy.
 
 import { sanitize } from '../../base/wording.ts'
+import type { Lyre, PeerStatus } from '../../index.ts'
 import { type Rollout, RolloutError } from '../../libraries/files/index.ts'
 import type { Project } from '../../project/model.ts'
 import { commandFor } from '../common/typed-commands.ts'
-import type { FinalVerdict } from '../laptop/fleet-look.ts'
+import { type FinalVerdict, sightOf } from '../laptop/fleet-look.ts'
 import type { Reporter } from '../laptop/operator.ts'
+import { describeRemark, remarksOf } from '../laptop/remarks.ts'
+import { assess } from '../verdict/assess.ts'
 import type { Finding } from '../verdict/findings.ts'
 import { describeFinding } from '../verdict/sentences.ts'
-import { consequenceOf } from '../verdict/table.ts'
+import { consequenceOf, judge } from '../verdict/table.ts'
 
-export function showWarnings(reporter: Reporter, project: Project, verdict: FinalVerdict): void {
-  const { failures, former, warnings, cleared } = verdict
-  const describe = (finding: Finding): string => sanitize(describeFinding(finding, project))
-  for (const finding of former) reporter.warn(`as before this deploy, ${describe(finding)}`)
-  for (const finding of cleared) reporter.warn(`for a while, ${describe(finding)}`)
-  for (const finding of warnings) reporter.warn(describe(finding))
+/** @param postponed the findings that the last lines of the command will name. */
+export function showWarnings(
+  reporter: Reporter,
+  project: Project,
+  verdict: FinalVerdict,
+  postponed: readonly Finding[] = [],
+): void {
+  const remarks = remarksOf(verdict)
+  for (const finding of remarks.filter((one) => !postponed.includes(one)))
+    reporter.warn(sanitize(describeRemark(finding, verdict, project)))
 
-  for (const finding of [...former, ...cleared, ...warnings, ...failures]) {
+  for (const finding of new Set([...remarks, ...postponed, ...verdict.failures])) {
     if (!('problem' in finding)) continue
     const { code, text } = finding.problem
     reporter.printJson({ event: 'warning', time: Date.now(), code, text, names: [finding.node] })
   }
+}
+
+/** Ends a deploy that has succeeded with the reasons why `lyre status` fails, if there are any. */
+export function warnOfStatus(reporter: Reporter, reasons: readonly string[]): void {
+  if (reasons.length === 0) return
+  for (const reason of reasons) reporter.warn(sanitize(reason))
+  const problems = reasons.length === 1 ? 'this problem' : `these ${reasons.length} problems`
+  reporter.warn(`the code is deployed, but lyre status still fails because of ${problems}`)
+}
+
+/** Why `lyre status` fails without a project, as far as the nodes have told. It waits for none. */
+export function describeReported(lyre: Lyre, statuses: readonly PeerStatus[]): string[] {
+  const search = { isComplete: true, missing: [] }
+  const sight = sightOf(lyre, {}, { statuses, search, installations: [] })
+  const { failures } = judge(assess({}, sight), 'status')
+  return failures.filter((one) => 'problem' in one).map((one) => describeFinding(one, undefined))
 }
 
 /**

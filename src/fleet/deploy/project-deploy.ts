@@ -21,6 +21,7 @@ import { readList } from '../laptop/device-list.ts'
 import { awaitVerdict, lookAtFleet, type Subject, subjectOf } from '../laptop/fleet-look.ts'
 import { findMachines } from '../laptop/installed-machines.ts'
 import type { Mesh, Operator } from '../laptop/operator.ts'
+import { describeRemark } from '../laptop/remarks.ts'
 import type { Outcome } from '../laptop/run.ts'
 import { SecretRecord } from '../laptop/secret-record.ts'
 import { describeDifferences } from '../plan/comparison.ts'
@@ -130,8 +131,11 @@ export class ProjectDeploy {
     return rollout
   }
 
-  /** @throws RolloutError unless `lyre status` would pass, apart from what was wrong before. */
-  async verify(rollout: Rollout): Promise<void> {
+  /**
+   * @returns why `lyre status` fails although the deploy does not, as for an earlier problem.
+   * @throws RolloutError if a finding fails the deploy.
+   */
+  async verify(rollout: Rollout): Promise<string[]> {
     const project = this.#project
     const { mesh, order } = this.#context
     const verdict = await awaitVerdict(mesh, this.#subject, {
@@ -140,13 +144,14 @@ export class ProjectDeploy {
       longMs: RECOVERY_MS,
       onWait: () => mesh.print('something is wrong: waiting up to a minute for it to clear'),
     })
-    showWarnings(mesh, project, verdict)
     if (verdict.failures.length === 0) {
+      showWarnings(mesh, project, verdict, verdict.tolerated)
       const isIdle = rollout.isUnchanged && this.#restarted.size === 0
       if (isIdle) mesh.print('nothing to do, so no program has restarted')
-      return
+      return verdict.tolerated.map((one) => describeRemark(one, verdict, project))
     }
 
+    showWarnings(mesh, project, verdict)
     // An install of this deploy may have brought the code before the rollout.
     const { isUnchanged, ...changed } = rollout
     const isCodeNew = isUnchanged && (await this.#hasCodeChanged())

@@ -57,6 +57,8 @@ export interface Wait {
 export interface FinalVerdict extends Verdict {
   /** Problems that held up the command, and then ended. Some only expire, and come back later. */
   readonly cleared: readonly Finding[]
+  /** The findings that fail `lyre status`, but not this command. */
+  readonly tolerated: readonly Finding[]
 }
 
 export function subjectOf(project: Project, record?: SecretRecord): Subject {
@@ -160,7 +162,9 @@ export async function awaitVerdict(
     if (awaited.length === 0 || verdict.failures.some(hasLasted)) {
       const remaining = thereBefore(lasting ?? [], findings)
       const cleared = (lasting ?? []).filter((one) => 'problem' in one && !remaining.includes(one))
-      return { ...verdict, cleared }
+      const { failures } = judge(findings, 'status')
+      const tolerated = failures.filter((one) => !verdict.failures.includes(one))
+      return { ...verdict, cleared, tolerated }
     }
 
     if (lasting === undefined && mesh.network.now - begunAt >= limits.short) {

@@ -9,6 +9,7 @@ import { describeFinding } from '../verdict/sentences.ts'
 import type { Installed } from '../verdict/sight.ts'
 import { awaitVerdict, type FinalVerdict, type Subject } from './fleet-look.ts'
 import type { MeshOptions, Operator, OperatorMesh } from './operator.ts'
+import { describeRemark, remarksOf } from './remarks.ts'
 import type { Look, Run } from './run.ts'
 
 /** The sentences of a verdict. */
@@ -125,19 +126,14 @@ export class HealthCheck {
     return this.#operator.visit(started, { ...options, isObserver: true })
   }
 
-  #describe(
-    { failures, former, warnings, cleared }: FinalVerdict,
-    { hints }: OperatorMesh,
-  ): Health {
-    const describe = (finding: Finding): string => describeFinding(finding, this.#wanted.project)
+  #describe(verdict: FinalVerdict, { hints }: OperatorMesh): Health {
+    const { project } = this.#wanted
+    const { failures } = verdict
+    const describe = (finding: Finding): string => describeFinding(finding, project)
     const isUnfound = failures.some(({ kind }) => kind === 'machine-unfound')
     return {
       faults: [...failures.map(describe), ...(isUnfound ? hints() : [])],
-      warnings: [
-        ...former.map((one) => `as before, ${describe(one)}`),
-        ...cleared.map((one) => `for a while, ${describe(one)}`),
-        ...warnings.map(describe),
-      ],
+      warnings: remarksOf(verdict).map((one) => describeRemark(one, verdict, project)),
     }
   }
 }

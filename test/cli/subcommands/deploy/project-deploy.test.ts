@@ -80,7 +80,10 @@ t.test(
       errors: /variable BED.*--apply.*--code-only/,
     })
     t.same(site.tried, [])
-    t.match(await command('deploy --code-only'), { code: 0, errors: differing })
+    t.match(await command('deploy --code-only'), {
+      code: 0,
+      errors: /b runs app .* is not in lyre.jsonc.*a lacks the variable BED.*still fails/s,
+    })
     t.match(await command('status'), { code: 1, text: differing })
   },
 )

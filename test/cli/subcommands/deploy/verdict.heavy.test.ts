@@ -54,7 +54,7 @@ t.test('the same bytes still restore a file that somebody has removed', POSIX, a
   await command('deploy', 'one', 1)
   await site.simulation.runUntil(site.nodes.a.disk.rm('/opt/app/db/log'))
   site.nodes.a.report('monitor-failed', 'fan does not run', { subject: 'fan' })
-  t.match(await command('deploy', 'one', 2), { code: 0, errors: /as before this deploy, a: fan/ })
+  t.match(await command('deploy', 'one', 2), { code: 0, errors: /a: fan .* existed already/ })
   t.same([site.read('a', 'db/log'), site.tried], ['one', ['a one', 'b one', 'a one']])
 })
 
@@ -155,4 +155,44 @@ t.test('a server gets a version first, and gives it up last', POSIX, async (t) =
   await command('deploy --batch 1', 'two')
   await command('deploy --batch 1 --back')
   t.same(site.tried.slice(3), ['ab two', 'a two', 'b two', 'a one', 'b one', 'ab one'])
+})
+
+/** Each kind of deploy, in an order in which all have something to do. */
+const deploysOf = ({ app }) => [
+  'deploy',
+  'deploy --code-only',
+  'deploy --back',
+  `deploy ${app} --group G --as app`,
+]
+
+t.test('a deploy ends with the present text of what still fails status', POSIX, async (t) => {
+  let count = 0
+  const refuse = () => site.nodes.b.report('cloud', `token ${++count} is refused`)
+  const { site, command, project } = await begin(t, () => ({
+    check: () => true,
+    trial: () => void refuse(),
+  }))
+  refuse()
+
+  for (const line of deploysOf(project)) {
+    const { code, errors } = await command(line, line)
+    const [reason, last] = errors.trimEnd().split('\n').slice(-2)
+    t.equal(code, 0, line)
+    t.match(reason, `b: token ${count} is refused`)
+    t.match(last, 'lyre status still fails')
+  }
+})
+
+t.test('a deploy that mends a failed one does not say that status fails', POSIX, async (t) => {
+  const { site, command, project } = await begin(t, (name) => ({
+    check: () => true,
+    trial: () => name === 'a' || site.read(name) !== 'broken',
+  }))
+  await command('deploy')
+  for (const line of deploysOf(project)) {
+    t.has(await command('deploy', 'broken'), { code: 1 })
+    const { code, errors } = await command(line, line)
+    t.equal(code, 0, line)
+    t.notMatch(errors, 'still fails')
+  }
 })
