@@ -1,6 +1,7 @@
 /** The guide's usual way, with a key for each device, and power cuts during its deploys. */
 
 import t from 'tap'
+import { playEndings } from '../support/unit-endings.ts'
 import {
   allRun,
   cutTrial,
@@ -10,6 +11,7 @@ import {
   fromGuide,
   INSTALL,
   laptop,
+  pi1,
   pis,
   STATUS,
   writeVersion,
@@ -39,4 +41,8 @@ t.test('--back returns to the version before, although the power fails', async (
   await endsWith(t, typed, 0)
   await allRun(t, 'first')
   await endsWith(t, laptop.type(STATUS), 0)
+})
+
+t.test('systemd gives each end and stop the state that its stand-in gives', async (t) => {
+  await playEndings(t, async (line) => (await pi1.run(line)).stdout)
 })

@@ -9,6 +9,11 @@ const PROPERTIES =
   '--property=SubState,InvocationID,MainPID,ControlGroup,ExecMainCode,ExecMainStatus'
 /** The value of `ExecMainCode` for a process that has exited, and was not killed. */
 const EXITED = '1'
+/**
+ * A unit is `failed` if its program answers a stop with an exit code such as 143, or has to be
+ * killed. No crash leads there, because the units restart always and without a limit.
+ */
+const STOPPED: readonly string[] = ['dead', 'failed']
 const OUTPUT_LINES = 100
 
 /** Only find() asks systemd. Later observations read files in memory, so they can be frequent. */
@@ -34,7 +39,7 @@ export class ProgramRun {
   private constructor(machine: Machine, unit: string, properties: ReadonlyMap<string, string>) {
     this.unit = unit
     this.pid = Number(properties.get('MainPID') ?? 0)
-    this.isStopped = properties.get('SubState') === 'dead'
+    this.isStopped = STOPPED.includes(properties.get('SubState') ?? '')
     this.awaitsRestart = properties.get('SubState') === 'auto-restart'
     this.#machine = machine
     this.#properties = properties
