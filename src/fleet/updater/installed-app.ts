@@ -1,13 +1,12 @@
 // What the updater of `lyre install` knows about its own installation
 // (`lyre fetch --installation`).
 
-import { readlinkSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { basename, dirname, resolve } from 'node:path'
 import { UsageError } from '../../index.ts'
 import type { InstallationFacts } from '../../libraries/files/index.ts'
 import { merge, programFactsOf, type Settings } from '../../project/installed-settings.ts'
-import { APPS, currentOf } from '../../project/machine-paths.ts'
+import { currentOf } from '../../project/machine-paths.ts'
 import { nativeTargetOf } from '../installer/package-builds.ts'
 import { packageNamesOf, readSettings } from '../installer/runtime-folder.ts'
 import { settingsFactsOf } from '../plan/settings-facts.ts'
@@ -49,17 +48,6 @@ export function openInstalledApp(folder: string): InstalledApp {
   throw new UsageError(
     `--installation needs a folder that lyre install has written, such as ${currentOf('app')}`,
   )
-}
-
-/** The first digits of the id of the version that a program gets if it starts now. */
-export function activeVersionOf({ machine, app }: InstalledApp): string {
-  try {
-    const [root] = readlinkSync(machine.at(`${APPS}/${app}`)).split('/')
-    return readlinkSync(machine.at(`${APPS}/${root}/current`))
-  } catch {
-    // Somebody has replaced the link, which the updates report.
-    return 'unknown'
-  }
 }
 
 /** What the updater tells each deploy. */

@@ -7,6 +7,7 @@ import type { Lyre } from '../../index.ts'
 import type { Program } from '../../project/installed-settings.ts'
 import { ENABLED, unitOf, updatesUnitOf } from '../../project/machine-paths.ts'
 import { ownLocationIn } from '../common/output-tail.ts'
+import { activeVersionOf } from '../systemd/active-version.ts'
 import { readKeptNodes, saveKeptNodes } from '../systemd/kept-nodes.ts'
 import { exhaustsMemory } from '../systemd/memory-pressure.ts'
 import { uptimeMsOf } from '../systemd/processes.ts'
@@ -21,7 +22,7 @@ import {
   type Observation,
 } from '../systemd/rules.ts'
 import { type Crashes, CrashLog } from './crash-log.ts'
-import { activeVersionOf, type InstalledApp } from './installed-app.ts'
+import type { InstalledApp } from './installed-app.ts'
 
 const ROUND_MS = 1_000
 /** How often systemd is asked for a program that does not run. */
