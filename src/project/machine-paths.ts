@@ -26,6 +26,11 @@ export function currentOf(app: string): string {
   return `${INSTALLATIONS}/${app}/current`
 }
 
+/** The folder for what a copied SD card has brought from another machine. */
+export function asideFolderOf(app: string): string {
+  return `${INSTALLATIONS}/${app}/aside`
+}
+
 export function unitOf(app: string, { name, wasUnnamed }: Program): string {
   return name === '' || wasUnnamed ? `${app}.service` : `${app}@${name}.service`
 }

@@ -30,6 +30,7 @@ import {
   unitOf,
 } from '../../project/machine-paths.ts'
 import type { Findings, FoundUnit } from '../plan/findings.ts'
+import { activeVersionOf } from '../systemd/active-version.ts'
 import { findUnits, refuseForeign, settingsOf } from '../systemd/existing-units.ts'
 import { readHeartbeats, readUntrusted } from '../systemd/heartbeats.ts'
 import { saveKeptNodes } from '../systemd/kept-nodes.ts'
@@ -44,6 +45,7 @@ import type { Services } from '../systemd/service-monitor.ts'
 import { linkFileOf, unitsOf } from '../systemd/systemd-units.ts'
 import { removeUnits, type UnitSite } from '../systemd/unit-switch.ts'
 import { activate, findPrograms } from './activation.ts'
+import { putCopyAside } from './copied-card.ts'
 import { keptFilesOf } from './kept-files.ts'
 import { join, type PairingCode, publicKeysOf, saveKey, shareKeys } from './keys.ts'
 import { packageOf } from './lyre-package-files.ts'
@@ -127,6 +129,8 @@ export class Installer {
     const settings: Changes = readSettings(machine, app) ?? settingsOf(app, found)
     return {
       hostName: machine.options.hostName,
+      addresses: ownAddresses(),
+      activeVersion: activeVersionOf(site),
       node: { path: machine.options.node, needsCopy: needsCopyOfNode(machine) },
       isBooted: site.isBooted,
       whyVolatile: reasons.find((reason) => reason !== undefined),
@@ -197,6 +201,11 @@ export class Installer {
     for (const program of programs) await this.#machine.remove(identityFileOf(this.#app, program))
   }
 
+  /** Makes a copied SD card blank, as putCopyAside() describes. */
+  putCopyAside(original: string, settings: Settings): Promise<void> {
+    return this.#locked(async () => putCopyAside(await this.#site(), original, settings))
+  }
+
   join(code: PairingCode, settings: Settings): Promise<void> {
     return join(this.#machine, code, variablesOf(this.#machine, this.#app, settings))
   }
@@ -263,9 +272,7 @@ export class Installer {
    */
   async settle(): Promise<string[]> {
     await Promise.all(this.#services.map((services) => services.settle()))
-    return Object.values(networkInterfaces()).flatMap((all = []) =>
-      all.map(({ address }) => address),
-    )
+    return ownAddresses()
   }
 
   /**
@@ -392,6 +399,10 @@ export class Installer {
       lock.close()
     }
   }
+}
+
+function ownAddresses(): string[] {
+  return Object.values(networkInterfaces()).flatMap((all = []) => all.map(({ address }) => address))
 }
 
 function linksOf(machine: Machine, units: readonly FoundUnit[]): Record<string, string> {

@@ -68,7 +68,12 @@ export async function saveSecretIds(
   secretIds: Settings['secretIds'],
 ): Promise<void> {
   const settings = readSettings(machine, app)
-  if (settings) await machine.write(settingsFileOf(app), textOf({ ...settings, secretIds }), 0o600)
+  if (settings) await saveSettings(machine, app, { ...settings, secretIds })
+}
+
+/** Replaces the saved settings of the current generation, but not its units and variables. */
+export function saveSettings(machine: Machine, app: string, settings: Settings): Promise<void> {
+  return machine.write(settingsFileOf(app), textOf(settings), 0o600)
 }
 
 function textOf(settings: Settings): string {

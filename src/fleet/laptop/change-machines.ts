@@ -12,7 +12,12 @@ import { HealthCheck } from './health-check.ts'
 import { lookAround } from './look.ts'
 import { withMapsHeld } from './moved-maps.ts'
 import { beginList, finishList, showList } from './project-list.ts'
-import { askAboutRenames, askAboutSecrets, askAboutUnconfirmed } from './questions.ts'
+import {
+  askAboutRenames,
+  askAboutSecrets,
+  askAboutUnconfirmed,
+  confirmCopies,
+} from './questions.ts'
 import type { Look, Outcome, Run } from './run.ts'
 import { Turns } from './turns.ts'
 
@@ -40,6 +45,7 @@ async function withAnswers(run: Run, look: Look): Promise<Run> {
 
   const { jobs, moves } = planChanges(wanted, look)
   if (jobs.length === 0) return run
+  await confirmCopies(operator, look)
   if (!order.isPartOfDeploy)
     await confirmCheckout(
       operator,

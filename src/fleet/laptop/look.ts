@@ -1,7 +1,8 @@
 // Looks at this computer, the machines and the network. It changes nothing.
 
 import { APPS } from '../../project/machine-paths.ts'
-import type { SeenMachine } from '../plan/seen.ts'
+import { recognizeCard } from '../plan/copied-cards.ts'
+import type { Membership, SeenMachine } from '../plan/seen.ts'
 import type { Wanted, WantedMachine } from '../plan/wanted.ts'
 import { refuseExistingNetwork } from './first-keys.ts'
 import { LocalCode } from './local-code.ts'
@@ -26,7 +27,7 @@ export async function lookAround(run: Run): Promise<Look> {
     wanted.machines.map(async (machine) => {
       const target = await run.open(machine.host)
       targets.set(machine, target)
-      return await lookAtMachine(wanted, code, machine, target)
+      return await lookAtMachine(wanted, code, membership, machine, target)
     }),
   )
   operator.signal.throwIfAborted()
@@ -47,10 +48,11 @@ export async function lookAround(run: Run): Promise<Look> {
 export async function lookAtMachine(
   { app, order, project }: Wanted,
   code: LocalCode,
+  membership: Membership,
   machine: WantedMachine,
   target: Target,
 ): Promise<SeenMachine> {
-  const findings = await target.look()
+  const { findings, copyOf } = recognizeCard(order, membership, machine, await target.look())
   const mapFiles = new Map<string, readonly string[]>()
   if (order.remove) {
     const paths = { exclude: [], warnings: [] }
@@ -75,5 +77,5 @@ export async function lookAtMachine(
     order.settingsOnly || paths instanceof Error
       ? undefined
       : await code.versionFor(findings, paths.exclude, needs).catch((error: Error) => error)
-  return { machine, findings, paths, version, missingFiles, mapFiles }
+  return { machine, findings, copyOf, paths, version, missingFiles, mapFiles }
 }

@@ -5,7 +5,7 @@ import type { Proof } from '../../libraries/files/index.ts'
 import { signVersion } from '../../libraries/files/index.ts'
 import type { Settings } from '../../project/installed-settings.ts'
 import { isDashboard } from '../../project/installed-settings.ts'
-import { APPS, KEYS, STATES, unitOf } from '../../project/machine-paths.ts'
+import { APPS, asideFolderOf, KEYS, STATES, unitOf } from '../../project/machine-paths.ts'
 import type { CodePlan } from '../plan/code-plan.ts'
 import type { MachinePlan, RemovalPlan } from '../plan/machine-plan.ts'
 import type { Wanted } from '../plan/wanted.ts'
@@ -34,7 +34,7 @@ export interface Setup {
 /** @throws Error whose first line is the cause, followed by details. */
 export async function install(setup: Setup, plan: MachinePlan): Promise<Result> {
   const { wanted, operator, target, print, warn } = setup
-  const { findings, name, settings, code } = plan
+  const { findings, copyOf, name, settings, code } = plan
   const { group } = settings
   const step = async (lines: readonly string[], act: () => Promise<unknown>): Promise<void> => {
     operator.signal.throwIfAborted()
@@ -48,6 +48,11 @@ export async function install(setup: Setup, plan: MachinePlan): Promise<Result> 
   warnOf(plan.warnings)
   if (code) await step(code.building, () => buildOn(target, code).then(warnOf))
   if (code) await step([code.copying], () => send(target, code.entries, operator.signal))
+  // After the admission, nothing shows any more that the SD card is a copy.
+  if (copyOf !== undefined) {
+    const line = `put the settings, state and data that it has copied from ${copyOf} aside in ${asideFolderOf(wanted.app)}`
+    await step([line], () => target.putCopyAside(copyOf, settings))
+  }
   await step([plan.admission.what], () => setup.admissions.admit(target, plan).then(warnOf))
   await step(plan.switching, () => switchOver(setup, plan))
 

@@ -9,6 +9,7 @@ import { merge } from '../../project/installed-settings.ts'
 import { describeMissing } from '../common/incomplete-results.ts'
 import { ownCommand } from '../common/typed-commands.ts'
 import { isNameless } from '../common/visitor-headers.ts'
+import { withoutCopies } from '../plan/copied-cards.ts'
 import type { Newcomer } from '../plan/fleet-check.ts'
 import { announcedProgramsOf } from '../plan/moves.ts'
 import type { Membership, SeenGroup, SeenMachine } from '../plan/seen.ts'
@@ -83,7 +84,7 @@ export async function lookAtNetwork(
     await mesh.lyre.start({ signal: mesh.signal })
     if (project) {
       const sight = await lookAtFleet(mesh, subjectOf(project))
-      installations.push(...sight.installations)
+      installations.push(...withoutCopies(sight.installations, machines))
       before.push(...assess({ project }, sight))
     }
     for (const group of new Set(names))

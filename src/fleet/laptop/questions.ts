@@ -7,6 +7,7 @@ import type { PossibleRename } from '../plan/possible-renames.ts'
 import type { Answers, MachineSecret, Order } from '../plan/wanted.ts'
 import { replacedOn } from '../plan/wanted.ts'
 import type { Operator } from './operator.ts'
+import type { Look } from './run.ts'
 
 type Asker = Pick<Operator, 'ask' | 'warn'>
 
@@ -132,6 +133,25 @@ export async function askAboutRenames(
     open = open.filter((one) => !alike.includes(one) && !isRuledOut(one))
   }
   return { ...order, renamed }
+}
+
+/**
+ * A card is surely a copy only if its original answers elsewhere.
+ * @throws UsageError unless the user agrees to treat each other one as a copy too.
+ */
+export async function confirmCopies(
+  operator: Pick<Operator, 'warn' | 'consent'>,
+  { machines, installations }: Pick<Look, 'machines' | 'installations'>,
+): Promise<void> {
+  for (const { machine, copyOf } of machines) {
+    if (copyOf === undefined || installations.some(({ peer }) => peer.name === copyOf)) continue
+    operator.warn(
+      `the SD card at ${machine.host} has the key of ${copyOf}, which answers nowhere else. So it may be ${copyOf} itself, and no copy: check "ssh" of ${machine.name} in the project file`,
+    )
+    await operator.consent(
+      `put the settings and state of ${copyOf} aside there, and make it ${machine.name}`,
+    )
+  }
 }
 
 function refuse({ warn }: Asker, { dryRun }: Order, reason: string): void {

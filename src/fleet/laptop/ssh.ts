@@ -119,6 +119,7 @@ function targetOf(exchange: (line: string) => Promise<unknown>, close: Target['c
     saveInvitation: remote('saveInvitation'),
     saveSecretIds: remote('saveSecretIds'),
     dropIdentities: remote('dropIdentities'),
+    putCopyAside: remote('putCopyAside'),
     join: remote('join'),
     install: remote('install'),
     settle: remote('settle'),

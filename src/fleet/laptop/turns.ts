@@ -136,7 +136,7 @@ export class Turns {
     const target = await open(machine.host)
     const seen = { ...this.#look, membership: await readMembership(operator, wanted) }
     const code = new LocalCode(wanted, operator)
-    const one = await lookAtMachine(wanted, code, withKept(machine, kept), target)
+    const one = await lookAtMachine(wanted, code, seen.membership, withKept(machine, kept), target)
     return { target, plan: planMachine(wanted, seen, one) }
   }
 

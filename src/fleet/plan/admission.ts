@@ -80,14 +80,21 @@ export function planAdmission(
   return { kind: 'key', what: 'hand over the network key', isOfOtherNetwork }
 }
 
+/** The device that the list knows by the keys of an SD card. */
+export function deviceWith(
+  { offered, device }: PublicKeys,
+  listed: readonly ListedDevice[],
+): ListedDevice | undefined {
+  return listed.find(({ id }) => id === offered) ?? listed.find(({ id }) => id === device)
+}
+
 function planDevice(
   order: Order,
   { key, devices: listed = [] }: Membership,
   keys: PublicKeys,
   wanted: Rights & { readonly as: string | undefined; readonly name: string },
 ): Admission {
-  const device =
-    listed.find(({ id }) => id === keys.offered) ?? listed.find(({ id }) => id === keys.device)
+  const device = deviceWith(keys, listed)
   const { as = device?.name ?? wanted.name, roles, nodes } = wanted
   const isSame = (stated: readonly string[] | undefined, given: readonly string[] = []): boolean =>
     stated === undefined || stated.join() === given.join()
@@ -151,8 +158,7 @@ function checkCard(
 ): void {
   const { name } = machine
   const replace = `${commandFor(project, 'install', name, '--replace')}`
-  const own =
-    devices.find(({ id }) => id === keys.offered) ?? devices.find(({ id }) => id === keys.device)
+  const own = deviceWith(keys, devices)
   if (own?.name === name) return
 
   if (revoked.some(({ id }) => id === keys.device)) {

@@ -7,6 +7,9 @@ import type { AppNodes } from './other-apps.ts'
 /** What the installer finds before it changes anything. */
 export interface Findings {
   readonly hostName: string
+  readonly addresses: readonly string[]
+  /** The first digits of the id of the active version. */
+  readonly activeVersion: string
   readonly node: { readonly path: string; readonly needsCopy: boolean }
   /** False in an image that is being built. */
   readonly isBooted: boolean

@@ -25,6 +25,8 @@ const NEW_CARD =
 export interface MachinePlan {
   readonly kind: 'install'
   readonly findings: Findings
+  /** The machine whose settings and state are put aside, because the SD card is its copy. */
+  readonly copyOf: string | undefined
   /** Its name in the network. */
   readonly name: string
   readonly settings: Settings
@@ -85,6 +87,7 @@ export function planMachine(
   return {
     kind: 'install',
     findings,
+    copyOf: one.copyOf,
     name,
     settings,
     warnings,

@@ -56,6 +56,8 @@ export interface Membership {
 export interface SeenMachine {
   readonly machine: WantedMachine
   readonly findings: Findings
+  /** The machine from which its SD card is copied. The findings are then those of a blank card. */
+  readonly copyOf?: string | undefined
   /** The patterns of the paths that belong to the machine, or why they would harm it. */
   readonly paths:
     | { readonly exclude: readonly string[]; readonly warnings: readonly string[] }

@@ -1,5 +1,6 @@
 /** The steps on a machine, in a folder that stands for its root. */
 
+import { execFileSync } from 'node:child_process'
 import * as fs from 'node:fs'
 import { basename, dirname } from 'node:path'
 import t, { type Test } from 'tap'
@@ -395,3 +396,51 @@ t.test('the nodes of a copied SD card lose their identities, and keep their data
   t.not(idOf(), copied)
   t.equal(machine.read('/var/lib/app/door/data'), 'mine')
 })
+
+t.test(
+  'a copied SD card becomes blank and loses nothing, whenever the power fails',
+  NEEDS_PROC,
+  async (t) => {
+    const own = ['/var/lib/app/door/count', '/opt/lyre/app/readings']
+    const foreign = ['/var/lib/other/count', '/var/lib/app/door/photos/1', '/mnt/usb/1']
+    const writable = ['/var/lib/app/door/photos', '/mnt/usb']
+    const settings = merge({ ...named('fan'), writable, secrets: [['PIN', 'kept']] })
+
+    for (let count = 0, isDone = false; !isDone; count++) {
+      const { root, machine, put, install, starting } = begin(t, 'app')
+      await install({ ...named('door'), secrets: [['TOKEN', 'of the door']] })
+      for (const path of [...own, ...foreign]) put(path, `text of ${path}`)
+      put('/etc/passwd', 'lyre-app:x:900:900::/var/lib/app:/usr/sbin/nologin\n')
+      const putAside = () => new Installer(machine, 'app').putCopyAside('a', settings)
+
+      machine.leftCount = count
+      isDone = await putAside().then(
+        () => true,
+        () => false,
+      )
+      machine.leftCount = Number.POSITIVE_INFINITY
+      if (!isDone) await putAside()
+      t.same(starting(), [])
+      t.same((await new Installer(machine, 'app').look()).settings.secrets, settings.secrets)
+
+      await install(named('fan'))
+      t.same(
+        [...own, ...foreign].filter((path) => machine.read(path)),
+        foreign,
+      )
+      const aside = `${root}/opt/lyre/.install/app/aside`
+      const texts = execFileSync('find', [
+        aside,
+        '-type',
+        'f',
+        '-exec',
+        'cat',
+        '{}',
+        '+',
+      ]).toString()
+      for (const text of ['of the door', ...own.map((path) => `text of ${path}`)])
+        t.match(texts, text)
+      t.equal(fs.statSync(aside).mode & 0o777, 0o700)
+    }
+  },
+)
