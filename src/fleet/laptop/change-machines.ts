@@ -18,6 +18,7 @@ import {
   askAboutUnconfirmed,
   confirmCopies,
 } from './questions.ts'
+import { warnOfOtherCode } from './replacement-code.ts'
 import type { Look, Outcome, Run } from './run.ts'
 import { Turns } from './turns.ts'
 
@@ -45,6 +46,7 @@ async function withAnswers(run: Run, look: Look): Promise<Run> {
 
   const { jobs, moves } = planChanges(wanted, look)
   if (jobs.length === 0) return run
+  await warnOfOtherCode(run, look)
   await confirmCopies(operator, look)
   if (!order.isPartOfDeploy)
     await confirmCheckout(

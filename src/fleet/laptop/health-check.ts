@@ -3,6 +3,8 @@
 import { sanitize } from '../../base/wording.ts'
 import type { Settings } from '../../project/installed-settings.ts'
 import { NETWORK_KEY } from '../../project/machine-paths.ts'
+import { isReplacement } from '../plan/replacements.ts'
+import type { SeenMachine } from '../plan/seen.ts'
 import type { Wanted, WantedMachine } from '../plan/wanted.ts'
 import type { Finding } from '../verdict/findings.ts'
 import { describeFinding } from '../verdict/sentences.ts'
@@ -12,13 +14,16 @@ import type { MeshOptions, Operator, OperatorMesh } from './operator.ts'
 import { describeRemark, remarksOf } from './remarks.ts'
 import type { Look, Run } from './run.ts'
 
+/** A failing loop needs up to this time to become a problem. */
+const WATCH_MS_MIN = 5_000
+
 /** The sentences of a verdict. */
 export interface Health {
   readonly faults: readonly string[]
   readonly warnings: readonly string[]
 }
 
-export type Arrival = Omit<Installed, 'isFirst'>
+export type Arrival = Omit<Installed, 'isFirst' | 'isReplacement'>
 
 export class HealthCheck {
   readonly #wanted: Wanted
@@ -46,10 +51,12 @@ export class HealthCheck {
     const { app, project, order, waitMs } = this.#wanted
     const { group } = settings
     // A second attempt finds the programs of the first one, which are no proven version.
-    const isFirst = !this.#look.machines.some(
-      (one) => one.machine === machine && one.findings.isRunning,
-    )
-    const installed = { ...arrival, isFirst }
+    const seen = this.#look.machines.find((one) => one.machine === machine) as SeenMachine
+    const installed = {
+      ...arrival,
+      isFirst: !seen.findings.isRunning,
+      isReplacement: isReplacement(order, this.#look.membership, seen),
+    }
     this.#installed.set(machine, installed)
     this.#group = group
 
@@ -96,6 +103,8 @@ export class HealthCheck {
       },
     }
     await this.#visit({}, async (mesh) => {
+      if (failed.length === 0) await this.#watchReplacements(mesh)
+
       const onWait = (): void => mesh.print('something is wrong: waiting for it to clear')
       const { before } = this.#look
       const longMs = failed.length > 0 ? 0 : waitMs
@@ -113,6 +122,22 @@ export class HealthCheck {
       }
     })
     return faults
+  }
+
+  /**
+   * A replacement has had no probation in which its problems could show. It gets none while a
+   * machine is absent, because they would fail nothing.
+   */
+  async #watchReplacements(mesh: OperatorMesh): Promise<void> {
+    const { project, probationMs } = this.#wanted
+    const names = this.installed.filter((one) => one.isReplacement).map(({ name }) => name)
+    const present = [...this.installed, ...this.#look.installations.map(({ peer }) => peer)]
+    const isWhole = project?.machines.every(({ name }) => present.some((one) => one.name === name))
+    if (names.length === 0 || !isWhole) return
+
+    const ms = Math.max(probationMs, WATCH_MS_MIN)
+    mesh.print(`watching the programs of ${names.join(', ')} for ${ms / 1_000} s`)
+    await mesh.pause(ms)
   }
 
   #visit<Result>(

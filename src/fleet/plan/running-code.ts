@@ -23,3 +23,11 @@ export function describeRunningCode({ machines, commit, hasChanges, sender }: Ru
   const changes = hasChanges ? ' with uncommitted changes' : ''
   return `${machines.join(', ')} ${machines.length === 1 ? 'runs' : 'run'} ${code}${changes}, sent by ${sender}`
 }
+
+/** Like describeRunningCode(), but it also names the machines that tell no origin. */
+export function describeCodeOn(installations: readonly Installation[]): string {
+  const untold = installations
+    .filter(({ versions }) => versions?.[0]?.origin === undefined)
+    .map(({ peer }) => `${peer.name} tells no commit`)
+  return [...runningCodeOf(installations).map(describeRunningCode), ...untold].join('; ')
+}

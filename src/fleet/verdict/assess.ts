@@ -11,7 +11,7 @@ import type { MachineSecret } from '../plan/wanted.ts'
 import type { Finding } from './findings.ts'
 import { assessNodes } from './node-findings.ts'
 import { Owners } from './owners.ts'
-import { compareCode } from './same-code.ts'
+import { compareCode, compareWithRest, type Runner } from './same-code.ts'
 import { isInScope } from './scope.ts'
 import type { Expected, Installed, Sight } from './sight.ts'
 
@@ -23,22 +23,24 @@ export function assess(expected: Expected, sight: Sight): Finding[] {
   )
   const isHere = ({ name }: { readonly name: string }): boolean =>
     own.some(({ peer }) => peer.name === name)
+  const isPartial = !(project?.machines.every(isHere) ?? true)
 
   const ofFleet = [...(project ? assessSettings(project, sight) : []), ...assessCode(own, sight)]
   const isBehind = ofFleet.some(({ kind }) => kind === 'settings-differ' || kind === 'code-differs')
   const ofNodes = assessNodes(sight, new Owners(expected, sight), {
-    isPartial: !(project?.machines.every(isHere) ?? true),
+    isPartial,
     mayLackPeers: (machine) =>
       project === undefined ||
       (installed !== undefined && isBehind) ||
-      (installed ?? []).some(({ name, isFirst }) => name === machine && isFirst),
+      (installed ?? []).some((one) => one.name === machine && one.isFirst && !one.isReplacement),
   })
 
   const findings = [
     ...(installed ?? []).flatMap((one) => assessArrival(one, sight)),
     ...ofFleet,
+    ...(installed && !isPartial ? assessReplacements(installed, own, sight) : []),
     ...assessDevices(project, sight),
-    ...own.flatMap((one) => assessCrashes(one, installed)),
+    ...own.flatMap((one) => assessCrashes(one, installed, isPartial)),
     ...ofNodes,
     ...(project ? [...assessRights(project, sight), ...assessSecrets(project, own, sight)] : []),
   ]
@@ -87,24 +89,46 @@ function assessDevices(project: Project | undefined, { survey, installations }: 
     .map(({ name }) => ({ kind: 'foreign-problem', node: name, problem }))
 }
 
-function assessCode(own: readonly Installation[], { survey, isRollingOut }: Sight): Finding[] {
-  const runners = own.map((one) => ({
+function runnersOf(own: readonly Installation[], { survey }: Sight): (Installation & Runner)[] {
+  return own.map((one) => ({
     ...one,
     version: survey.nodes.find(({ uuid }) => uuid === one.peer.uuid)?.version ?? null,
   }))
+}
+
+function assessCode(own: readonly Installation[], sight: Sight): Finding[] {
+  const runners = runnersOf(own, sight)
   const sameness = compareCode(runners)
-  if (sameness === 'same' || isRollingOut) return []
+  if (sameness === 'same' || sight.isRollingOut) return []
 
   const versions = runners.map(({ peer, version }) => `${peer.name} ${version ?? '?'}`)
   return [{ kind: sameness === 'different' ? 'code-differs' : 'code-unknown', versions }]
 }
 
+function assessReplacements(
+  installed: readonly Installed[],
+  own: readonly Installation[],
+  sight: Sight,
+): Finding[] {
+  if (sight.isRollingOut) return []
+  const runners = runnersOf(own, sight)
+  const rest = runners.filter(({ peer }) => !installed.some(({ name }) => name === peer.name))
+  return runners
+    .filter(({ peer }) => installed.some((one) => one.name === peer.name && one.isReplacement))
+    .filter((one) => compareWithRest(one, rest) === 'different')
+    .map(({ peer }) => ({ kind: 'replacement-differs', machine: peer.name, rest }))
+}
+
 function assessCrashes(
   { peer: { name: machine }, runs = [], versions }: Installation,
   installed: Expected['installed'],
+  isPartial: boolean,
 ): Finding[] {
   // At a first install, a program may crash until the machines that it needs are installed.
-  const hasHadTurn = installed?.some(({ name, isFirst }) => name === machine && !isFirst) ?? true
+  const hadPeers = !isPartial && !installed?.some((one) => one.name !== machine && one.isFirst)
+  const isJudged = ({ isFirst, isReplacement }: Installed): boolean =>
+    !isFirst || (isReplacement && hadPeers)
+  const hasHadTurn = installed?.some((one) => one.name === machine && isJudged(one)) ?? true
   return runs.flatMap(({ program, crashes }) =>
     crashes.map((crash): Finding => {
       const isActive = hasHadTurn && versions?.[0]?.id.startsWith(crash.version)

@@ -3,6 +3,7 @@
 
 import type { CrashFacts } from '../../../protocol/updates/facts.ts'
 import type { Problem } from '../../index.ts'
+import type { Installation } from '../../libraries/files/index.ts'
 import type { MachineComparison } from '../plan/comparison.ts'
 
 interface OfMachine {
@@ -43,6 +44,7 @@ interface Facts {
   'rights-surplus': { readonly rights: readonly string[] }
   'code-differs': { readonly versions: readonly string[] }
   'code-unknown': { readonly versions: readonly string[] }
+  'replacement-differs': OfMachine & { readonly rest: readonly Installation[] }
   'code-edited': OfMachine & Report
   'updater-outdated': OfMachines
 

@@ -15,6 +15,13 @@ export function compareCode(machines: readonly Runner[]): Sameness {
   return all.includes('unknown') ? 'unknown' : 'same'
 }
 
+/** A machine that agrees with one of the others is not to blame if those differ. */
+export function compareWithRest(one: Runner, rest: readonly Runner[]): Sameness {
+  const all = rest.map((other) => compareTwo(one, other))
+  if (all.length === 0 || all.includes('same')) return 'same'
+  return all.includes('different') ? 'different' : 'unknown'
+}
+
 function compareTwo(one: Runner, other: Runner): Sameness {
   const hasContents = one.content !== undefined && other.content !== undefined
   if (hasContents && one.content === other.content) return 'same'

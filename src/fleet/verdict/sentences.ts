@@ -7,6 +7,7 @@ import type { Project } from '../../project/model.ts'
 import { WRITE_ADVICE } from '../../project/write-advice.ts'
 import { commandFor, ownCommand, typedWord } from '../common/typed-commands.ts'
 import { adviseInstall, describeDifferences, removalCommand } from '../plan/comparison.ts'
+import { describeCodeOn } from '../plan/running-code.ts'
 import type { Finding, Kind } from './findings.ts'
 
 /** @param project without it, a finding that only a project can have is told without its advice. */
@@ -57,6 +58,8 @@ const SENTENCES: Sentences = {
     `the machines run different versions (${versions.join(', ')}): send the same one to all with lyre deploy`,
   'code-unknown': ({ versions }) =>
     `the machines run different versions (${versions.join(', ')}): send the same one to all with lyre deploy. Their code may be the same, because the dates of files are part of a version`,
+  'replacement-differs': ({ machine, rest }, { command }) =>
+    `${machine} runs other code than the rest: ${describeCodeOn(rest)}. Check out the code that all should run, and run: ${command('deploy')}`,
   'code-edited': ({ machine, problem }) => `on ${machine}, ${problem.text}`,
   'updater-outdated': ({ machines }, { command }) =>
     `crashes and secrets on ${listNames(machines)} were not checked, because the updater there is older: to upgrade it, run: ${command('install', ...machines)}`,

@@ -25,6 +25,8 @@ export interface Installed {
   readonly addresses: readonly string[]
   /** Whether no program ran there before. */
   readonly isFirst: boolean
+  /** Whether it takes the place of a machine that has run, so that its peers exist already. */
+  readonly isReplacement: boolean
   /** How many of its programs are known to start a node. */
   readonly programCount: number
   /** What may hide those nodes. */

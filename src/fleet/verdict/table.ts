@@ -79,6 +79,8 @@ export const TABLE: Readonly<Record<Kind, Row>> = {
   },
   /** The machines run different versions, whose code cannot be compared. */
   'code-unknown': { status: 'warn', deploy: 'warn', codeOnly: 'warn', install: 'warn' },
+  /** A new SD card has got other code than the rest, and no machine is absent. */
+  'replacement-differs': { install: 'fail', patience: 'short' },
   /** Somebody has changed the code on a machine by hand. */
   'code-edited': {
     status: 'fail',

@@ -276,3 +276,44 @@ t.test('a check finds only what lies in its scope', async (t) => {
   t.same(within({ hasCrashes: true }), ['crashed'])
   t.same(within({ hasFleet: true }), ['code-differs'])
 })
+
+const NEW_CARD = { isFirst: true, isReplacement: true }
+const replaced = { installed: [installed('a', NEW_CARD)] }
+
+t.test(
+  'a replacement fails for a loop, a crash or other code, unless a machine is absent',
+  async (t) => {
+    const larger = {
+      ...project,
+      machines: [...project.machines, { ...project.machines[0], name: 'c' }],
+    }
+    const cases = {
+      problem: reporting('a/fan', 'a', problem('round-failed')),
+      crashed: { a: crash('new') },
+      'replacement-differs': { a: { content: 'other' } },
+    }
+    for (const [kind, seen] of Object.entries(cases)) {
+      t.same(fails('install', { a: null }, seen, replaced), [kind])
+      t.same(fails('install', { a: null }, seen, { ...replaced, project: larger }), [])
+    }
+  },
+)
+
+t.test('a replacement passes with the same code, or code that cannot be compared', async (t) => {
+  t.same(kindsIn({}, replaced), [])
+  t.same(fails('install', {}, { b: { content: 'other', versions: undefined } }, replaced), [])
+})
+
+t.test('one of two replacements may crash until the other is installed', async (t) => {
+  const both = { installed: [installed('a', NEW_CARD), installed('b', NEW_CARD)] }
+  t.same(fails('install', {}, { a: crash('new') }, both), [])
+})
+
+t.test('a replacement with other code names the commit of the rest', async (t) => {
+  const versions = [{ id: 'old', origin: { commit: 'c0ffee', sender: 'ada' } }]
+  const findings = assess({ project, ...replaced }, sight({ b: { content: 'other', versions } }))
+  t.match(
+    describeFinding(judge(findings, 'install').failures[0], project),
+    'b runs the commit c0ffee',
+  )
+})

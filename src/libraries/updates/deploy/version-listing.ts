@@ -2,9 +2,12 @@
 // `lyre install`.
 
 import { leavingLinks } from '../../../../protocol/files/symlink-safety.ts'
+import { FACTS_FILE } from '../../../../protocol/updates/facts.ts'
 import type { FileStore } from '../../files/file-store.ts'
+import { SourceReader } from '../../files/source-reader.ts'
 import { type Listing, type SourceEntry, SourceTree } from '../../files/source-tree.ts'
 import { UsageError } from '../../kit.ts'
+import { contentDigest } from '../content-digest.ts'
 import { ignoredFiles } from './ignored-files.ts'
 import type { DeployOptions } from './options.ts'
 import { withPackages } from './packages.ts'
@@ -51,6 +54,17 @@ export async function listContents(
         ? { name, kind, target, modifiedAt }
         : { name, kind: 'folder', mode, modifiedAt }
     })
+}
+
+/** The `content` that a machine announces after it has installed the folder. */
+export async function installedContentOf(
+  store: FileStore,
+  folder: string,
+  options: Pick<DeployOptions, 'exclude' | 'facts' | 'signal'>,
+): Promise<string> {
+  const reader = new SourceReader(store)
+  const reading = await reader.read(await listInstalled(store, folder, options), options)
+  return contentDigest(store, reader.describe(reading, true).manifest, FACTS_FILE)
 }
 
 /**
