@@ -3,6 +3,7 @@
  * processes and files of the machines, and never the reports of Lyre.
  */
 
+import { execFileSync } from 'node:child_process'
 import * as fs from 'node:fs'
 import type { Test } from 'tap'
 import { begin, write } from './stand-ins.ts'
@@ -15,11 +16,19 @@ const MACHINES = ['a', 'b']
 const HARMS = {
   crash: "setInterval(() => fs.existsSync('/run/late') && missing(), 100)",
   problem: "lyre.report('jammed', 'it is jammed'); fs.writeFileSync(RUNTIME + '/jammed', '')",
+  login: "lyre.every(1_000, () => { if (PIN === 'stale') throw new Error('the PIN is refused') })",
 }
 
+/** The lines with which a program serves the methods of a valve, or calls each once an hour. */
+const valveLinesOf = ({ methods, uses = [] }) => `const valve = defineService('valve')
+${methods ? `serve(lyre, valve, { ${methods.map((name) => `${name}() {}`)} })` : ''}
+${uses.map((name) => `lyre.every(3_600_000, () => use(lyre, valve).${name}())`).join('\n')}
+`
+
 /** A program prints what it has got, and the name with which it has created its state. */
-const sourceOf = ({ code, harm }) => `import fs from 'node:fs'
+const sourceOf = ({ code, harm, methods, uses }) => `import fs from 'node:fs'
 import { startLyre } from '/opt/lyre/.install/app/current/lyre/dist/src/index.mjs'
+import { defineService, serve, use } from '/opt/lyre/.install/app/current/lyre/dist/src/services/index.mjs'
 const { LIMIT, PIN, LYRE_STATE, LYRE_DEFAULT_NAME } = process.env
 const RUNTIME = '/run/lyre-app@' + LYRE_DEFAULT_NAME.split('/')[1]
 const path = LYRE_STATE + '/born'
@@ -29,7 +38,7 @@ const born = fs.readFileSync(path, 'utf8')
 fs.writeFileSync(RUNTIME + '/got', JSON.stringify({ code: ${code}, argument: process.argv[2], LIMIT, PIN, born }))
 const lyre = await startLyre()
 ${HARMS[harm] ?? ''}
-`
+${valveLinesOf({ methods, uses })}`
 
 const read = (path) => (fs.existsSync(path) ? fs.readFileSync(path, 'utf8') : '')
 
@@ -44,7 +53,8 @@ function writeProject(project, wanted): void {
   ]) {
     write(`${project}/src/${file}`, sourceOf(more))
     const secrets = hasSecret ? ['PIN'] : []
-    programs[name] = { run: `${file} ${argument}`, env: { LIMIT }, secrets, may: { call: calls } }
+    const may = { call: more.uses ? ['valve.*'] : calls, serve: more.methods && ['valve'] }
+    programs[name] = { run: `${file} ${argument}`, env: { LIMIT }, secrets, may }
   }
 
   const entryOf = (ssh) => [ssh, { ssh, programs: programsOn(ssh, wanted).map(({ name }) => name) }]
@@ -156,5 +166,21 @@ export async function openSite(t: Test) {
     t.equal(status.code, 0, 'status agrees', status)
   }
 
-  return { top, wanted, lyre, on, save, running, snapshot, deploy, check }
+  /** Stops or starts all services of a machine. */
+  const turn = (machine, action) =>
+    on(machine, `cd /etc/systemd/system; systemctl ${action} *.service`)
+
+  /** Gives b a blank SD card, or boots it from a copy of the card in the folder `image`. */
+  async function swapCard(image?: string): Promise<void> {
+    await turn('b', 'stop')
+    fs.rmSync(`${top}/b`, { recursive: true })
+    addMachine('b', 'b')
+    if (image === undefined) return
+
+    execFileSync('cp', ['-a', 'etc', 'opt', 'var', `${top}/b`], { cwd: `${top}/${image}` })
+    write(`${top}/b/etc/hostname`, 'b')
+    await turn('b', 'start')
+  }
+
+  return { top, turn, swapCard, wanted, lyre, on, save, running, snapshot, deploy, check }
 }

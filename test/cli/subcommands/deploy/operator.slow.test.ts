@@ -1,9 +1,11 @@
 /**
  * An operator makes twenty edits and some that do harm, and only types `lyre deploy` with the flags
  * that it asks for. After each success, the programs have what the project says, and only machines
- * with a change have restarted. LYRE_SEEDS chooses another order.
+ * with a change have restarted. LYRE_SEEDS chooses another order. On other sites, the operator
+ * changes the methods of a service, and replaces SD cards.
  */
 
+import { execFileSync } from 'node:child_process'
 import * as fs from 'node:fs'
 import t, { type Test } from 'tap'
 import { eventually } from '../../../support/heard.ts'
@@ -13,7 +15,7 @@ import { NEEDS_MOUNTS } from '../../../support/stand-ins.ts'
 
 const LONG = { ...NEEDS_MOUNTS, timeout: 1_500_000 }
 const SEEDS = chooseSeeds(1)
-t.setTimeout(LONG.timeout * SEEDS.length)
+t.setTimeout(LONG.timeout * (SEEDS.length + 1))
 
 const MODULUS = 2_147_483_647
 
@@ -98,7 +100,6 @@ async function operate(t: Test, seed: number) {
   const { wanted, lyre, on, deploy } = site
   site.save()
   t.has(await lyre('install --yes'), { code: 0 })
-  const switchB = (action) => on('b', `cd /etc/systemd/system; systemctl ${action} *.service`)
 
   const steps = [...Object.keys(EDITS), ...Object.keys(EDITS), ...Object.keys(HARMS)]
   let before = site.snapshot()
@@ -115,10 +116,10 @@ async function operate(t: Test, seed: number) {
         before = undefined
       }
 
-      if (isOff) await switchB('stop')
+      if (isOff) await site.turn('b', 'stop')
       const result = await deploy()
       t.equal(result.code, isOff ? 1 : 0, 'the exit code', result)
-      if (isOff) await switchB('start')
+      if (isOff) await site.turn('b', 'start')
       else await site.check(t, before)
       before = isOff ? undefined : site.snapshot()
     })
@@ -146,3 +147,87 @@ for (const seed of SEEDS) {
     operate(t, seed),
   )
 }
+
+/** A site that is installed after these changes to its programs. */
+async function installSite(t: Test, pump = {}, fan = {}) {
+  const site = await openSite(t)
+  Object.assign(site.wanted.pump, pump)
+  Object.assign(site.wanted.fan, fan)
+  site.save()
+  t.has(await site.lyre('install --yes'), { code: 0 })
+  return site
+}
+
+t.test('a method comes and goes with its caller, but not without', LONG, async (t) => {
+  // By name, the caller would go first.
+  const site = await installSite(t, { on: ['a'], uses: [] }, { on: ['b'], methods: ['water'] })
+  const { pump, fan } = site.wanted
+  const deploy = (methods, uses) => {
+    Object.assign(fan, { methods })
+    Object.assign(pump, { uses })
+    return site.deploy('deploy --probation 6s')
+  }
+
+  for (const methods of [['water', 'flush'], ['water']]) {
+    t.has(await deploy(methods, methods), { code: 0 })
+    await site.check(t)
+  }
+  t.match(await deploy(['flush'], ['water']), { code: 1, errors: /water.*--back/ })
+  t.match(await site.deploy(), { code: 0, errors: /water.*\n.*status still fails.*\n$/ })
+})
+
+t.test('a copied card starts blank, and a restored card keeps its state', LONG, async (t) => {
+  const site = await installSite(t)
+  const { top, lyre, wanted } = site
+  const startCounts = () => site.snapshot().map(({ startCount }) => startCount)
+  const takeImage = (machine) => execFileSync('cp', ['-a', machine, `${machine}.img`], { cwd: top })
+  const replace = async (flags = '') => {
+    const result = await lyre(`install b --replace${flags}`)
+    t.equal(result.code, 0, 'the exit code', result)
+    t.notMatch(result.errors, /the rest/)
+    return result
+  }
+  takeImage('a')
+  EDITS.code(wanted, 1)
+  t.has(await site.deploy(), { code: 0 })
+
+  await site.swapCard('a.img')
+  const [folder] = /\/opt\S+aside/.exec((await replace()).text)
+  t.equal(fs.readFileSync(`${top}/b${folder}/a-1/var/lib/app/fan/born`, 'utf8'), 'fan')
+  t.same(startCounts(), [2, 1], 'the original runs on, and the copy has new state')
+  await site.check(t)
+
+  takeImage('b')
+  await site.swapCard('b.img')
+  await replace()
+  t.same(startCounts(), [2, 3], 'a backup keeps its state')
+
+  await site.turn('a', 'stop')
+  await site.swapCard('a.img')
+  fs.rmSync(`${top}/project/.env`)
+  t.match(await lyre('install b --replace'), { code: 2, errors: /a itself.*--yes/s })
+  t.notOk(fs.existsSync(`${top}/b${folder}`), 'nothing is put aside without an answer')
+  await replace(' --yes')
+  await site.turn('a', 'start')
+  await eventually('a is back', async () => (await lyre('status')).code === 0, 120_000)
+  await site.check(t)
+})
+
+t.test('a blank card fails with a stale secret, or with unfinished code', LONG, async (t) => {
+  const site = await installSite(t, { on: ['b'], harm: 'login' })
+  const { wanted } = site
+  const replace = async () => {
+    site.save()
+    await site.swapCard()
+    return await site.lyre('install b --replace --replace-secret PIN --wait 10s')
+  }
+
+  wanted.PIN = 'stale'
+  t.match(await replace(), { code: 1, errors: /the PIN is refused/ })
+  wanted.PIN = 'right'
+  EDITS.code(wanted, 1)
+  t.match(await replace(), { code: 1, errors: /about to get other code.*b runs other code/s })
+  EDITS.code(wanted, 0)
+  t.has(await replace(), { code: 0 })
+  await site.check(t)
+})
