@@ -28,13 +28,13 @@ export type ExecutionClock = Omit<NodeClock, 'bootId'>
 export interface ErrorObserver {
   /**
    * The context adds a catch() to a promise.
-   * @param method the function that it has called.
+   * @param site that of its call.
    * @param isPrinting whether the handler is a method of the console.
    * @returns the function that gets the error.
    */
   watchCatch(
     context: ExecutionContext,
-    method: unknown,
+    site: CallSite,
     isPrinting: boolean,
   ): (error: unknown) => void
   /** @param isAroundLoop whether the error has left an endless loop to get to this catch block. */
@@ -79,9 +79,9 @@ export interface RequestAttempt extends Attempt {
 
 /** Follows what programs get done. The functions of work-observer.ts say when. */
 export interface WorkObserver {
-  readonly catchers: Pick<Catchers, 'noteCaught' | 'isWatched'>
+  readonly catchers: Pick<Catchers, 'noteCaught' | 'noteThrown' | 'isWatched'>
   /** A try block has ended, or a watched promise is fulfilled, without an error. */
-  noteUncaught(context: ExecutionContext, catcher: Catcher): void
+  noteUncaught(context: ExecutionContext, catcher: Catcher, site?: CallSite): void
   noteDone(context: ExecutionContext, kind: keyof WorkCounts): void
   noteRead(context: ExecutionContext, kind: 'key' | 'feed', name: string): void
   noteOffer(kind: NamedKind, name: string): void

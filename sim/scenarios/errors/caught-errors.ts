@@ -3,7 +3,7 @@
 // can explain go to the attempts of the run. The sweep decides about those that may be a program's
 // own words for an outage.
 
-import { type CallSite, captureSite } from '../../../src/base/call-site.ts'
+import type { CallSite } from '../../../src/base/call-site.ts'
 import type { HandlerFailure } from '../../../src/base/failure-observer.ts'
 import { UsageError } from '../../../src/errors.ts'
 import { CallError } from '../../../src/libraries/services/errors.ts'
@@ -62,7 +62,7 @@ interface RunContext {
   /** Whether a fault is active, or the run has just begun. */
   mayBeInOutage(): boolean
   /** See `Catchers.watchPlaces()`. */
-  watchPlaces(errors: readonly Error[]): unknown[]
+  watchPlaces(errors: readonly Error[], handler: unknown): unknown[]
   /** See `Counts.resultCountOf()`. */
   resultCountOf(name: string): number
   schedule(ms: number, act: () => void): void
@@ -179,11 +179,10 @@ export class CaughtErrors implements ErrorObserver {
 
   watchCatch(
     context: ExecutionContext,
-    method: unknown,
+    site: CallSite,
     isPrinting: boolean,
   ): (error: unknown) => void {
     const isStarting = context.clock.now() < context.beganAt + START_MS
-    const site = isStarting || isPrinting ? captureSite(method) : {}
     const hasNode =
       isStarting && this.#run.copyOf(context.name)?.nodes.some(({ state }) => state === 'started')
     return (error) => {
@@ -378,7 +377,7 @@ export class CaughtErrors implements ErrorObserver {
     if (missing !== undefined) return this.missingFiles.watch(settings.machine, site, missing)
     if (!this.#run.mayBeInOutage()) return undefined
 
-    const places = seen.handler === undefined ? this.#run.watchPlaces(errors) : [seen.handler]
+    const places = this.#run.watchPlaces(errors, seen.handler)
     // A start may load a damaged file through a helper or a handler that other work passes too.
     const isRestarting = restarts > 0 && seen.at < context.beganAt + START_MS
     if (!isRestarting) this.#recoveries.watch(context, places, site)

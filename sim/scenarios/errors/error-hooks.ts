@@ -1,10 +1,16 @@
 // Shows a run the errors that its programs catch, before they turn into text.
 
 import { inspect } from 'node:util'
+import { type CallSite, captureSite } from '../../../src/base/call-site.ts'
 import { type HandlerFailure, watchFailuresWith } from '../../../src/base/failure-observer.ts'
 import { currentExecutionContext } from '../execution-context.ts'
 
 type Handler = (error: unknown) => unknown
+
+interface Original {
+  readonly handler: Handler
+  readonly site?: CallSite
+}
 
 /** Marks the function that stands in for the handler of a catch(). */
 const ORIGINAL = Symbol('the handler of the program')
@@ -21,16 +27,13 @@ export function installErrorHooks(): void {
     if (context === undefined || typeof handler !== 'function')
       return Reflect.apply(real, this, [handler])
 
-    const note = context.handlers.errors.watchCatch(
-      context,
-      Promise.prototype.catch,
-      ofConsoles.has(handler),
-    )
+    const site = captureSite(Promise.prototype.catch)
+    const note = context.handlers.errors.watchCatch(context, site, ofConsoles.has(handler))
     const noting = (error: unknown): unknown => {
       note(error)
       return handler(error)
     }
-    return Reflect.apply(real, this, [Object.assign(noting, { [ORIGINAL]: handler })])
+    return Reflect.apply(real, this, [Object.assign(noting, { [ORIGINAL]: { handler, site } })])
   }
 }
 
@@ -43,16 +46,16 @@ function watchThen(): void {
     if (context === undefined || !onError) return Reflect.apply(real, this, [onValue, onError])
 
     const { work } = context.handlers
-    const handler: Handler = Reflect.get(onError, ORIGINAL) ?? onError
+    const { handler, site }: Original = Reflect.get(onError, ORIGINAL) ?? { handler: onError }
     const noting = (error: unknown): unknown => {
       noteCaught(error)
-      work.catchers.noteCaught(handler, error)
+      work.catchers.noteCaught(handler, error, site)
       return onError(error)
     }
     if (!work.catchers.isWatched(handler)) return Reflect.apply(real, this, [onValue, noting])
 
     const passing = (value: never): unknown => {
-      work.noteUncaught(context, handler)
+      work.noteUncaught(context, handler, site)
       return typeof onValue === 'function' ? onValue(value) : value
     }
     return Reflect.apply(real, this, [passing, noting])

@@ -84,7 +84,7 @@ export class ScenarioWorld {
     onFound: (found, error) => this.#failOnError(found, error),
     onDoubtful: (...shown) => this.#work.attempts.noteShown(...shown),
     mayBeInOutage: (): boolean => this.#faults.isActiveOrStarting,
-    watchPlaces: (errors): unknown[] => this.#work.catchers.watchPlaces(errors),
+    watchPlaces: (errors, handler): unknown[] => this.#work.catchers.watchPlaces(errors, handler),
     resultCountOf: (name): number => this.#work.resultCountOf(name),
     schedule: (ms, act) => this.simulation.schedule(ms, act),
   })

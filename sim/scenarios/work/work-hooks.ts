@@ -41,6 +41,16 @@ export function noteTry(line: number, thrown: readonly [unknown] | undefined): v
   })
 }
 
+/** Like noteTry(), when a function with a `throw` ends. */
+export function noteThrower(offset: number, thrown: readonly [unknown] | undefined): void {
+  withProcess((context) => {
+    const { work, errors } = context.handlers
+    const place = `the function at ${offset}`
+    if (thrown === undefined) errors.handlePassed(context, place)
+    else work.catchers.noteThrown(place, thrown[0])
+  })
+}
+
 function withProcess<Result>(act: (context: ExecutionContext) => Result): Result | undefined {
   const context = currentExecutionContext()
   return context?.isOver === false ? act(context) : undefined

@@ -11,7 +11,7 @@ import {
   type WorkObserver,
 } from '../execution-context.ts'
 import { Attempts } from './attempts.ts'
-import type { Catcher, Catchers } from './catchers.ts'
+import { type Catcher, type Catchers, placeOfCatch } from './catchers.ts'
 import { Counts, sumWork } from './counts.ts'
 import { Starts } from './starts.ts'
 import { Subscriptions } from './subscriptions.ts'
@@ -75,9 +75,9 @@ export class WorkRecord implements WorkObserver {
     return this.#counts.resultCountOf(name)
   }
 
-  noteUncaught(context: ExecutionContext, catcher: Catcher): void {
+  noteUncaught(context: ExecutionContext, catcher: Catcher, site?: CallSite): void {
     this.attempts.noteUncaught(context, catcher)
-    context.handlers.errors.handlePassed(context, catcher)
+    context.handlers.errors.handlePassed(context, placeOfCatch({ catcher, site }))
   }
 
   noteDone({ name }: ExecutionContext, kind: keyof WorkCounts): void {

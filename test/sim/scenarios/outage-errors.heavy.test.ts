@@ -20,7 +20,8 @@ const HEAD = `import assert from 'node:assert'; import fs from 'node:fs'; import
 const LAMP = `serve(lyre, service, { set() {} }); lyre.every(1_000, () => lyre.set('on', true))`
 const BREAKER = `let failures = 0; exports.fire = async (work) => {
   if (failures % 4 === 2 && failures++) throw new Error('Breaker is open')
-  try { await work(); failures = 0 } catch (error) { failures++; throw error } }`
+  try { await work(); failures = 0 } catch (error) { failures++; throw error } }
+  exports.attempt = async (work, log) => { try { await work() } catch (error) { log(error) } }`
 
 const trying = (work) =>
   `setInterval(async () => { try { ${work} } catch (error) { log(error) } }, 4_000)`
@@ -83,6 +84,16 @@ const CORRECT = {
   'a retry until the lamp is there': [
     'for (;;) { try { await check(); break } catch (error) { log(error); await sleep(500) } }',
   ],
+  'a package that logs its failed attempts': [
+    "import { attempt } from 'breaker'; setInterval(() => attempt(check, log), 4_000)",
+  ],
+  'a listener for unhandled rejections': [
+    "process.on('unhandledRejection', console.error); setInterval(check, 4_000)",
+  ],
+  'catch() behind a time limit': [
+    `const late = () => sleep(2_000).then(() => { throw new Error('the lamp did not answer') })
+    setInterval(() => Promise.race([sleep(isFresh() ? 1 : 3_000), late()]).catch(log), 4_000)`,
+  ],
   'a method': [
     "serve(lyre, defineService('panel'), { check })",
     { other: trying("await use(lyre, defineService('panel')).check()") },
@@ -141,6 +152,20 @@ const BROKEN = {
     await load().catch(log); await saveFile(lyre.disk, 'saved', '')
     setInterval(() => sleep(1).catch(log), 1_000)`,
     /no run has recovered .*--seed 1.*"tolerate": \["is damaged"\]/s,
+  ],
+  'a line beside other work with an equal handler': [
+    `Promise.reject(new Error('no pin')).catch(log); setInterval(() => sleep(1).catch(log), 1_000)`,
+    /no run has recovered/,
+  ],
+  'one of several jobs in a try block': [
+    `const jobs = [() => { if (!process.env.PIN) throw new Error('no pin') }, () => sleep(100)]
+    for (const job of jobs) try { await job() } catch (error) { log(error) }`,
+    /no run has recovered/,
+  ],
+  'one of several peers in a try block': [
+    `await sleep(3_000)
+    for (const name of ['lmap', 'lamp']) try { lyre.whisper(name, 'hi') } catch (error) { log(error) }`,
+    /no run has recovered/,
   ],
   'a misspelt file beside a right one': [
     `for (const name of ['count', 'cuont']) try { fs.readFileSync(name) } catch (error) { log(error) }

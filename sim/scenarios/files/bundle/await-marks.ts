@@ -84,7 +84,7 @@ function offsetBefore(bundle: ParsedBundle, statement: Syntax): number | undefin
 }
 
 /** The body of a function may declare the name of an inner function twice, but a block may not. */
-function redeclaresFunction({ nodes }: ParsedBundle, { body }: FunctionSyntax): boolean {
+export function redeclaresFunction({ nodes }: ParsedBundle, { body }: FunctionSyntax): boolean {
   const statements = body.type === 'BlockStatement' ? body.body : []
   const names = statements.flatMap((one) => (one.type === 'FunctionDeclaration' ? one.id.name : []))
   if (names.length === 0) return false

@@ -8,7 +8,7 @@ import type * as Esbuild from 'esbuild'
 import { UsageError } from '../../../../src/errors.ts'
 import { isDebugged } from '../../debugger.ts'
 import { noteCaught } from '../../errors/error-hooks.ts'
-import { noteAwait, noteTry } from '../../work/work-hooks.ts'
+import { noteAwait, noteThrower, noteTry } from '../../work/work-hooks.ts'
 import { builtInGlobalsIn, linkGlobals, share } from '../global-object.ts'
 import { Project } from '../project-paths.ts'
 import { prepareModuleObjects } from './common-js.ts'
@@ -91,6 +91,7 @@ type Compiled = (lateScope: object) => (
     readonly noteCatch: typeof noteCatch
     readonly noteCaught: typeof noteCaught
     readonly noteAwait: typeof noteAwait
+    readonly noteThrower: typeof noteThrower
     readonly noteTry: typeof noteTry
   },
   require: unknown,
@@ -215,6 +216,7 @@ async function bundle(esbuild: typeof Esbuild, request: BundleRequest): Promise<
           noteCatch,
           noteCaught,
           noteAwait,
+          noteThrower,
           noteTry,
         },
         require,

@@ -11,7 +11,7 @@ import type { ParsedBundle } from './parsed-bundle.ts'
 import { instrumentSchedulers } from './scheduler-catches.ts'
 import { removeLateDeclarations, restoreDeclarations } from './temporal-dead-zone.ts'
 import { awaitImportsTogether } from './top-level-await.ts'
-import { watchTryBlocks } from './try-blocks.ts'
+import { watchThrowers, watchTryBlocks } from './try-blocks.ts'
 
 export interface Rewritten extends Edited {
   /** The variables that the code expects from `createLateScope()`. */
@@ -29,6 +29,7 @@ export function rewrite(bundle: ParsedBundle, { files, main, mocks }: Built): Re
   instrumentSchedulers(bundle, edits)
   awaitImportsTogether(bundle, edits, files, main)
   watchTryBlocks(bundle, edits)
+  watchThrowers(bundle, edits)
   markAwaits(bundle, edits)
   askForModuleObjects(bundle, edits)
   replaceGlobalIdioms(bundle, edits)
