@@ -17,7 +17,7 @@ function linesOfJune() {
     own.map((day, index) => {
       const writtenAt = new Date(2026, 5, day, 12).getTime()
       const id = `${digit.repeat(16)}-${index + 1}`
-      return `${JSON.stringify({ id, writer, writtenAt, value: { humidity: 40 + day, isOpen: true } })}\n`
+      return `${JSON.stringify({ id, writer, writtenAt, value: { humidity: 40 + day, isOpen: day > 1 || null } })}\n`
     })
   const someDays = days.filter((day) => day < 11 || day > 20)
   return [...linesOf('hall', 'a', days), ...linesOf('store', 'b', someDays)].join('')
@@ -33,7 +33,7 @@ t.test('staff see a month of an archive, and download it', async (t) => {
 
   const to = newFolder(t)
   writeFileSync(`${to}/00000001.ndjson`, linesOfJune())
-  const schema = z.looseObject({ isOpen: z.boolean().meta({ title: 'Door' }) })
+  const schema = z.looseObject({ isOpen: z.unknown().meta({ title: 'Door' }) })
   void saveFeed(lyre, await openFeed(lyre, 'rooms', { schema }), { to, serve: true })
   await button('History').click()
   await page.getByLabel('First day').fill('2026-06-01')
@@ -55,6 +55,7 @@ t.test('staff see a month of an archive, and download it', async (t) => {
   await t.test('a plot has its title, and the pointer takes the nearest reading', async () => {
     await page.getByRole('region', { name: 'Plot of Door' }).locator('.u-over').click()
     await shows(page, 'Plot of Door', /% of entries.*12:00.*hall 1 of 1 entry/s)
+    await shows(page, 'What the archive has', 'only 29 with a number in Door')
   })
 
   await t.test('a download says what it has', async (t) => {

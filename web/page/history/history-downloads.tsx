@@ -63,7 +63,7 @@ export function FindingList({ notes = [], coverage = [] }: Partial<Findings>): V
   return (
     <ul class="findings">
       {notes.map((text) => (
-        <li key={text} class="warn sentence">
+        <li key={text} class="warn">
           {plain(text)}
         </li>
       ))}

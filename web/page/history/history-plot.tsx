@@ -10,7 +10,8 @@ import { AllLines, ChartBox, colourOf, Legend, SHORT_LEGEND } from '../values/pl
 
 const NUMBERS = new Intl.NumberFormat(undefined, {
   maximumSignificantDigits: 4,
-  maximumFractionDigits: 2,
+  maximumFractionDigits: 3,
+  useGrouping: false,
   roundingPriority: 'morePrecision',
 })
 
@@ -101,6 +102,7 @@ function dataOf(
       })),
     states: undefined,
     hasIntervals: true,
+    decimalSign: NUMBERS.formatToParts(0.5).find(({ type }) => type === 'decimal')?.value,
   }
 }
 

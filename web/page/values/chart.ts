@@ -37,6 +37,8 @@ export interface ChartData {
   readonly states: readonly string[] | undefined
   /** Whether each pair of times is an interval. The pointer then takes the nearest with a value. */
   readonly hasIntervals?: boolean
+  /** For the axis, if the legend has numbers in the browser's locale. */
+  readonly decimalSign?: string | undefined
 }
 
 /** What a user does with a chart. */
@@ -78,7 +80,7 @@ export class Chart {
    * Passes uPlot axis positions instead of raw values, because its own axes fail for very large,
    * very small and nearly equal values.
    */
-  draw({ times, lines, states, hasIntervals = false }: ChartData): void {
+  draw({ times, lines, states, hasIntervals = false, decimalSign = '.' }: ChartData): void {
     this.#hasIntervals = hasIntervals
     let least = Number.POSITIVE_INFINITY
     let most = Number.NEGATIVE_INFINITY
@@ -98,7 +100,7 @@ export class Chart {
       : least > most
         ? { labels: ['', ''], heightOf: Number }
         : ticksFor(least, most)
-    this.#labels = labels
+    this.#labels = labels.map((text) => text.replace('.', decimalSign))
     const heightsOf = (numbers: Numbers): (number | null)[] =>
       numbers.map((number) => (number === null ? null : heightOf(number)))
     const heights = lines.map(({ numbers }) => heightsOf(numbers))

@@ -1,13 +1,16 @@
 // Turns the summary of a logger's archive into the plots of the History view.
 
 import { sorted } from '../../../src/base/sort-order.ts'
+import { TimeFormat } from '../../../src/base/times.ts'
 import { type Lyre, UsageError } from '../../../src/index.ts'
 import { openExport } from '../../../src/libraries/feeds/archive/export-feed.ts'
+import { describeCoverage } from '../../../src/libraries/feeds/archive/export-notes.ts'
 import type {
   ColumnLabel,
   PackedRow,
   SummaryColumn,
 } from '../../../src/libraries/feeds/archive/export-parts.ts'
+import type { ExportCoverage } from '../../../src/libraries/feeds/types.ts'
 import { type History, type HistoryLine, type HistoryQuery, MONTH_MS } from '../../shared/feeds.ts'
 import { ExportFindings } from './export-findings.ts'
 
@@ -15,8 +18,8 @@ import { ExportFindings } from './export-findings.ts'
 const CELLS_MAX = 300_000
 /** Enough for a plot, and for the figures in its legend. */
 const DIGITS = 7
-/** Such a number, as of a meter, keeps two decimals instead. */
-const LARGE = 10 ** (DIGITS - 2)
+/** Such a number, as of a meter, keeps three decimals instead. */
+const LARGE = 10 ** (DIGITS - 3)
 
 /**
  * @param caller the node that asks the logger.
@@ -34,7 +37,10 @@ export async function readHistory(
   let isLimited = false
   let cellCount = 0
 
-  for await (const part of openExport(caller, { ...query, ...findings.callbacks, signal })()) {
+  const onCoverage = (coverage: ExportCoverage): void =>
+    findings.callbacks.onCoverage?.(withTitles(coverage, labels, query.timeZone))
+  const options = { ...query, ...findings.callbacks, onCoverage, signal }
+  for await (const part of openExport(caller, options)()) {
     if (part.fields) isLimited = !part.isDigested
     if (isLimited && query.until - query.since > MONTH_MS) {
       throw new UsageError(
@@ -68,6 +74,20 @@ export async function readHistory(
   }
 }
 
+/** Calls the fields as their plots do. */
+function withTitles(
+  coverage: ExportCoverage,
+  labels: readonly ColumnLabel[],
+  timeZone: string,
+): ExportCoverage {
+  const partialFields = coverage.partialFields?.map(({ name, count }) => ({
+    name: labels.find((label) => label.name === name)?.title ?? name,
+    count,
+  }))
+  const text = describeCoverage({ ...coverage, partialFields }, new TimeFormat(timeZone))
+  return { ...coverage, text }
+}
+
 /** @param places the index of each interval, by its start. */
 function linesOf(
   rows: readonly PackedRow[],
@@ -77,7 +97,7 @@ function linesOf(
 ): HistoryLine[] {
   const empty = (): (number | null)[] => Array(places.size).fill(null)
   const brief = (number: number): number =>
-    Number(Math.abs(number) < LARGE ? number.toPrecision(DIGITS) : number.toFixed(2))
+    Number(Math.abs(number) < LARGE ? number.toPrecision(DIGITS) : number.toFixed(3))
   const lines = new Map<string, HistoryLine>()
 
   for (const [since, , writer, , figures] of rows) {

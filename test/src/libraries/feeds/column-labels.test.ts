@@ -9,7 +9,11 @@ const WARMTH = { title: 'Warmth', unit: '°C' }
 const warmth = z.number().meta(WARMTH)
 
 for (const [kind, validator, path] of [
-  ['without a type', z.looseObject({ a: z.unknown().optional().meta(WARMTH) }), ['a']],
+  [
+    'without a type',
+    z.looseObject({ a: z.unknown().optional().meta(WARMTH) }).or(z.unknown()),
+    ['a'],
+  ],
   ['that may be null', z.object({ a: warmth.nullable() }), ['a']],
   ['in an object', z.object({ a: z.object({ b: warmth }).nullish() }), ['a', 'b']],
   ['of one kind of entry', z.union([z.object({ b: z.number() }), z.object({ a: warmth })]), ['a']],
