@@ -18,9 +18,9 @@ const RECORDS: readonly (readonly [path: string, manager: Manager])[] = [
   ['node_modules/.modules.yaml', 'pnpm'],
   ['node_modules/.yarn-integrity', 'yarn'],
   ['node_modules/.yarn-state.yml', 'yarn'],
+  ['node_modules/.package-lock.json', 'npm'],
   ['bun.lock', 'bun'],
   ['bun.lockb', 'bun'],
-  ['node_modules/.package-lock.json', 'npm'],
 ]
 
 /** @param installed the real folders of the project's direct dependencies, without linked ones. */
@@ -33,14 +33,18 @@ export function findLastInstall(
   const [top = ''] = installed[0]?.split(PNPM_STORE) ?? []
   const isInStore = (path: string): boolean => path.startsWith(top + PNPM_STORE)
   if (installed.length > 0 && installed.every(isInStore)) return { manager: 'pnpm', folder: top }
-  return findLastRecord(folder)
+  return findLastRecord(folder, installed)
 }
 
-function findLastRecord(folder: string): LastInstall | undefined {
+function findLastRecord(folder: string, installed: readonly string[]): LastInstall | undefined {
   const [last] = RECORDS.flatMap(([path, manager]) => {
-    const writtenAt = statSync(join(folder, path), { throwIfNoEntry: false })?.mtimeMs
-    return writtenAt === undefined ? [] : { manager, writtenAt }
+    const record = statSync(join(folder, path), { throwIfNoEntry: false })
+    if (record === undefined) return []
+    // Git writes lock files too, so only the packages show when Bun has installed.
+    const times =
+      manager === 'bun' ? installed.map((one) => statSync(one).ctimeMs) : [record.mtimeMs]
+    return { manager, writtenAt: Math.max(0, ...times) }
   }).sort((one, other) => other.writtenAt - one.writtenAt)
   if (last !== undefined) return { manager: last.manager, folder }
-  return dirname(folder) === folder ? undefined : findLastRecord(dirname(folder))
+  return dirname(folder) === folder ? undefined : findLastRecord(dirname(folder), installed)
 }
