@@ -7,7 +7,7 @@ function totalsOf(last, seeds, verdictOf = (_seed) => ({})) {
   const totals = new Totals({ first: 1, last })
   for (const seed of seeds) {
     const usual = { verdict: 'passed', digest: `d${seed}`, virtualSeconds: 1, steps: 1 }
-    const checks = { checks: ['kept'], sometimes: { retry: false }, warnings: [] }
+    const checks = { checks: ['kept'], sometimes: { retry: false }, warnings: [], plan: {} }
     totals.add(seed, { type: 'ended', verdict: { ...usual, ...checks, ...verdictOf(seed) } })
   }
   return totals

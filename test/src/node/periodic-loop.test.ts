@@ -36,7 +36,7 @@ t.test('a loop outlives its errors, and warns of them once a minute', async (t) 
   })
   await simulation.run(90_500)
   t.equal(count, 91)
-  t.match(warnings[0], { code: 'round-failed', text: /every\(1000\).*no probe$/, error })
+  t.match(warnings[0], { code: 'round-failed', text: /^no probe .*every\(1000\)/, error })
   t.equal(warnings.length, 2)
 })
 

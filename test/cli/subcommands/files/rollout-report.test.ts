@@ -35,7 +35,7 @@ t.test('a deploy warns of missing nodes and failing loops on a machine that pass
   void returned.every(1_000, () => Promise.reject(new Error('no pump')))
   await simulation.run(10_000)
   report.end(rollout, true)
-  t.match(warnings.at(-1), /no pump \[round-failed\]$/)
+  t.match(warnings.at(-1), /no pump \(a round .*\) \[round-failed\]$/)
 })
 
 t.test('a deploy names each machine that peers miss once, unless it took part', async (t) => {

@@ -63,7 +63,7 @@ async function createPlanner(t) {
     const wanted = wantedByFlags({ app: folder, dryRun: true, ...flags }, ['pi'])
     const operator = { signal: new AbortController().signal }
     const code = new LocalCode(wanted, operator)
-    const one = await lookAtMachine(wanted, code, wanted.machines[0], target)
+    const one = await lookAtMachine(wanted, code, { key }, wanted.machines[0], target)
     const secrets = { settings: new Map(), unread: [], ids: new SecretIds([]) }
     const seen = { source: code.source, membership: { key }, groups: new Map(), secrets }
 

@@ -13,7 +13,7 @@ t.test('a loop whose rounds still fail after the calm is a warning', async (t) =
   t.equal(verdict, 'passed')
   t.match(warnings, [
     /^ada went on after an error/,
-    /^ada still had the problem round-failed after the recovery period: .*no probe$/,
+    /^ada still had the problem round-failed after the recovery period: .*no probe \(a round/,
   ])
   t.same(
     (await playFile(file, { env, args: ['55'] })).warnings,
