@@ -360,6 +360,7 @@ function ofWireless({ facts, node }: Examined): Diagnosis[] {
         return { code: 'wifi', severity: 'ok', seen, why: '', remedy: '' }
       }
       const isOn = powerSave === true
+      const connection = `"$(nmcli -e no -g GENERAL.CONNECTION device show ${name})"`
       return {
         code: isOn ? 'wifi-power-save' : 'wifi',
         severity: isOn ? 'warning' : 'note',
@@ -368,8 +369,8 @@ function ofWireless({ facts, node }: Examined): Diagnosis[] {
           : `${name} is WiFi; without the tool iw, its power saving is unknown`,
         why: 'a radio that sleeps receives broadcasts late or not at all, so nodes are found slowly and look evasive',
         remedy: isOn
-          ? `run sudo iw dev ${name} set power_save off; to keep it off, with NetworkManager: nmcli connection modify NAME 802-11-wireless.powersave 2`
-          : `run sudo apt install iw, then iw dev ${name} get power_save`,
+          ? `run sudo iw dev ${name} set power_save off; to keep it off, with NetworkManager: sudo nmcli connection modify ${connection} 802-11-wireless.powersave 2`
+          : 'run sudo apt install iw, then run lyre doctor again',
       }
     })
 }

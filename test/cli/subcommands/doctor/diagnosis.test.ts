@@ -205,11 +205,16 @@ t.test('WiFi power saving is a finding if a node uses that interface', async (t)
   const tool = (state: string) => ({ 'iw dev wlan0 get power_save': `Power save: ${state}\n` })
   const used = { node: await node() }
   t.match(await found(machine({ files, tools: tool('on') }), 'wifi', used), [
-    { code: 'wifi-power-save', severity: 'warning', remedy: /iw dev wlan0 set power_save off/ },
+    {
+      code: 'wifi-power-save',
+      severity: 'warning',
+      remedy:
+        /sudo iw dev wlan0 set power_save off; .*: sudo nmcli connection modify "\$\(.* wlan0\)"/,
+    },
   ])
   t.match(await found(machine({ files, tools: tool('off') }), 'wifi', used), [{ severity: 'ok' }])
   t.match(await found(machine({ files }), 'wifi', used), [
-    { severity: 'note', remedy: /apt install iw/ },
+    { severity: 'note', remedy: /apt install iw, then run lyre doctor again/ },
   ])
   const folders = {
     '/sys/class/net': ['lo', 'wlan0'],

@@ -54,6 +54,17 @@ t.test('a peer on the same machine does not hide that the others fell silent', a
   t.same(complaintsOf(ada), ['warning fell-silent', 'note only-local-peers'])
 })
 
+t.test('a node at an access point that isolates its clients names that cause', async (t) => {
+  await using simulation = new Simulation({ seed: 1, wifi: { isolation: true } })
+  await simulation.createLyre().start()
+  const ada = await startPi(simulation)
+  t.match(findingsOf(ada.diagnostics())[0], {
+    code: 'only-own-beacons',
+    why: /access point isolates its clients/,
+    remedy: /if ping .* fails, switch off AP isolation/,
+  })
+})
+
 t.test('a hub that only its own machine uses is alone', async (t) => {
   await using simulation = new Simulation({ seed: 1 })
   const hub = { gossipBind: 'tcp://*:5671', gossipConnect: 'tcp://127.0.0.1:5671' }
