@@ -8,6 +8,7 @@ affected_by=(
   '*.md docs/* LICENSE : check test contents docs'
   'docs/guide/getting-started.md : package systemd*'
   'docs/guide/raspberry-pi.md : systemd*'
+  'docs/guide/networks.md : wifi'
   'docs/*/testing.md : simulator slow'
   'docs/guide/recipes.md : slow'
   'docs/guide/own-pages.md : browser'
@@ -26,7 +27,8 @@ affected_by=(
   'test/interop/* : check test interop releases network systemd-takeover systemd-upgrade'
   'test/mqtt/* : check test mqtt'
   'test/package/* : check test contents package windows'
-  'test/systemd/* : check test systemd*'
+  'test/systemd/* : check test systemd* wifi'
+  'test/wifi/* : check test wifi'
 
   'tools/bench/* : check test bench'
   'tools/budgets/* : check test budgets instructions'

@@ -13,7 +13,7 @@ change_run=(seeds check protocol test@20 contents heavy@26 budgets simulations@2
 
 # These have no version of their own: they name the versions that they need, or their result is the
 # same on all.
-release_run=(check protocol budgets instructions contents seeds versions package windows systemd{,-install,-reinstall,-takeover,-upgrade})
+release_run=(check protocol budgets instructions contents seeds versions package windows systemd{,-install,-reinstall,-takeover,-upgrade} wifi)
 # These use the sockets, processes, files and memory of Node.js, which differ between its versions.
 release_run+=({test,slow}@{20,22,24,26})
 # These mostly test logic, or use what those above have proved for each version.

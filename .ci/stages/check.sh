@@ -12,7 +12,7 @@ if command -v micromamba >/dev/null; then
   plain 300 micromamba create --yes --quiet --prefix "$linters" --override-channels --channel conda-forge actionlint shellcheck
   plain 60 "$linters/bin/actionlint" -shellcheck "$linters/bin/shellcheck"
   plain 60 "$linters/bin/shellcheck" --severity=warning .ci/run .ci/idle .ci/*.sh .ci/stages/*.sh test/network/run \
-    test/systemd/{build-images,examine-disk}
+    test/systemd/{build-images,debian-disk.sh,examine-disk} test/wifi/{build-image,radios}
 else
   skipped "actionlint and shellcheck, because micromamba is missing"
 fi

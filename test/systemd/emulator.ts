@@ -15,7 +15,12 @@ import { eventually } from '../support/heard.ts'
  */
 export const STEP_MS = 900_000
 
-export interface Hardware {
+export interface Size {
+  readonly coreCount: number
+  readonly memoryMb: number
+}
+
+export interface Hardware extends Size {
   /** The folder that `build-images` has filled. */
   readonly images: string
   readonly hostName: string
@@ -95,12 +100,14 @@ export class Emulator {
   }
 }
 
-/** A small Pi: one core, 512 MB, a slow SD card, and a clock without a battery. */
-function argumentsOf({ images, hostName, disk, tap, mac, console, memory }: Hardware): string[] {
+/** Like a Pi, it has a slow SD card, and a clock without a battery. */
+function argumentsOf(hardware: Hardware): string[] {
+  const { images, hostName, disk, tap, mac, console, memory, coreCount, memoryMb } = hardware
   const card = 'throttling.bps-write=10000000,throttling.iops-write=200'
   return [
     ['-nodefaults', '-no-user-config', '-S', '-display', 'none', '-qmp', 'stdio'],
-    ['-accel', 'tcg,tb-size=512', '-cpu', 'Nehalem', '-m', '512', '-rtc', 'base=2001-01-01'],
+    ['-accel', 'tcg,tb-size=512', '-cpu', 'Nehalem', '-rtc', 'base=2001-01-01'],
+    ['-smp', `${coreCount}`, '-m', `${memoryMb}`],
     ['-kernel', `${images}/kernel`, '-initrd', `${images}/initrd`],
     ['-append', kernelOptionsOf(hostName)],
     // Only the machine loses its power, so this computer need not sync its own disk.

@@ -30,7 +30,7 @@ export function portOf(number: number): { tap: string; mac: string; address: str
 export function createLan(owner: Lan['owner'], folder: string): Lan {
   const { LYRE_NETWORK_IS_PRIVATE, LYRE_IMAGES: images } = process.env
   if (LYRE_NETWORK_IS_PRIVATE !== 'yes' || images === undefined) {
-    throw new Error('these tests run by `.ci/run systemd`, apart from the networks here')
+    throw new Error('these tests run by a stage of `.ci/run`, apart from the networks here')
   }
   ip('link add lan up type bridge forward_delay 0')
   // Otherwise the bridge would change its address whenever a machine starts or stops.

@@ -8,25 +8,28 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Ended, runProgram } from '../package/project.ts'
 import { eventually } from '../support/heard.ts'
-import { addLayer, Emulator, STEP_MS } from './emulator.ts'
+import { addLayer, Emulator, type Size, STEP_MS } from './emulator.ts'
 import { type Lan, portOf } from './lan.ts'
 import type { Typed } from './laptop.ts'
 
 const SAMPLE_MS = 50
+const SMALL: Size = { coreCount: 1, memoryMb: 512 }
 
 export class Pi {
   readonly name: string
   readonly #lan: Lan
   readonly #number: number
+  readonly #size: Size
   readonly #console: string
   #emulator!: Emulator
   #disk = ''
   #layerCount = 0
 
-  constructor(lan: Lan, number: number) {
+  constructor(lan: Lan, number: number, size = SMALL) {
     this.name = `pi-${number}`
     this.#lan = lan
     this.#number = number
+    this.#size = size
     this.#console = join(lan.folder, `${this.name}.console`)
   }
 
@@ -88,7 +91,7 @@ export class Pi {
     const { owner, images } = this.#lan
     const place = { ...portOf(this.#number), hostName: this.name, console: this.#console }
     this.#disk = disk
-    this.#emulator = new Emulator(owner, { images, disk, ...place, ...saved })
+    this.#emulator = new Emulator(owner, { images, disk, ...this.#size, ...place, ...saved })
     await this.#emulator.run()
     // While the machine has no address, each attempt takes three seconds.
     const answers = async () => (await this.run('true')).code === 0
