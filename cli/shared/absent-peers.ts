@@ -1,9 +1,9 @@
 // Remembers which peers are quiet, have left or are ignored, and recognizes a person who comes back
 // under another name.
 
+import { dropOldest } from '../../src/base/bounded-cache.ts'
 import { stableIdOf } from '../../src/base/peer-words.ts'
 import type { ExitCause, Lyre, LyreEvent, OverrunEvent, Peer } from '../../src/index.ts'
-import { dropOldest } from './bounded-cache.ts'
 
 /** How many peers that have left are remembered. */
 const GONE_MAX = 100

@@ -13,6 +13,8 @@ import type { JsonLine } from '../../src/json-lines/event-lines.ts'
 import { GrowingBytes } from '../../src/json-lines/growing-bytes.ts'
 import { JSON_BYTES_MAX, LINE_BYTES_MAX, parseJson } from '../../src/json-lines/json-reader.ts'
 import { encodeJson, piecesOf } from '../../src/json-lines/json-writer.ts'
+import { withoutBom } from '../../src/json-lines/line-reader.ts'
+import { decodeStream } from '../../src/json-lines/text-decoding.ts'
 import {
   all,
   CallError,
@@ -41,8 +43,6 @@ import type { ProcessIo } from '../shared/process-io.ts'
 import { type Subcommand, withChoice } from '../shared/subcommand.ts'
 import { unlessAborted, type Visit, visit } from '../shared/subcommand-runner.ts'
 import { hintsOfType } from '../shared/type-hints.ts'
-import { withoutBom } from '../terminal/line-reader.ts'
-import { decodeStream } from '../terminal/text-decoding.ts'
 
 /** The flags of `lyre call`. */
 interface CallSettings extends NodeSettings, JsonLimitSettings {

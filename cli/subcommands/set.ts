@@ -4,6 +4,7 @@
 import { sanitize } from '../../src/base/wording.ts'
 import { UsageError } from '../../src/index.ts'
 import { parseData } from '../../src/json-lines/argument-parser.ts'
+import { readLines } from '../../src/json-lines/line-reader.ts'
 import { showValue } from '../shared/event-formatter.ts'
 import {
   type NodeSettings,
@@ -19,7 +20,6 @@ import type { ProcessIo } from '../shared/process-io.ts'
 import type { Subcommand } from '../shared/subcommand.ts'
 import { type Visit, visit } from '../shared/subcommand-runner.ts'
 import { defaultName } from '../shared/user-identity.ts'
-import { readLines } from '../terminal/line-reader.ts'
 
 /** The flags of `lyre set`. */
 interface SetSettings extends NodeSettings {

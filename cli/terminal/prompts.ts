@@ -4,7 +4,7 @@ import { createInterface } from 'node:readline'
 import type { Readable, Writable } from 'node:stream'
 import type { ReadStream } from 'node:tty'
 import { UsageError } from '../../src/index.ts'
-import { type BadLine, readLines } from './line-reader.ts'
+import { type BadLine, readLines } from '../../src/json-lines/line-reader.ts'
 
 /** Length limit for an answer. Valid answers are short codes and names. */
 const ANSWER_BYTES_MAX = 4_096

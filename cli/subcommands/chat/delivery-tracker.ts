@@ -1,8 +1,8 @@
 // Tracks whether each chat message has reached at least one peer. A peer reads messages in order,
 // so it is enough to track the last message to each set of recipients.
 
+import { BoundedCache } from '../../../src/base/bounded-cache.ts'
 import type { Lyre, Peer } from '../../../src/index.ts'
-import { BoundedCache } from '../../shared/bounded-cache.ts'
 
 /**
  * For how many exited peers the count of lost messages is kept, so that the chat can show it later.

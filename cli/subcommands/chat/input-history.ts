@@ -5,8 +5,8 @@ import { isUtf8 } from 'node:buffer'
 import { appendFileSync, chmodSync, readFileSync, statSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { savePrivateFile, UsageError } from '../../../src/index.ts'
+import { decodeText } from '../../../src/json-lines/text-decoding.ts'
 import { HISTORY_LINES_MAX } from '../../terminal/line-editor.ts'
-import { decodeText } from '../../terminal/text-decoding.ts'
 
 /** A larger file is not a history. */
 const FILE_BYTES_MAX = 64_000_000

@@ -1,10 +1,10 @@
 // /get: asks the user to confirm the files that others offer, and saves them.
 
+import { BoundedCache } from '../../../src/base/bounded-cache.ts'
 import { formatSize } from '../../../src/base/sizes.ts'
 import { sanitize } from '../../../src/base/wording.ts'
 import { type Lyre, type Peer, UsageError } from '../../../src/index.ts'
 import { type FetchProgress, listOffers, type Offer } from '../../../src/libraries/files/index.ts'
-import { BoundedCache } from '../../shared/bounded-cache.ts'
 import { describeOmissions, listOf } from '../files/formatting.ts'
 import { OFFERS_MAX, RoomOffers, type RoomOffersOptions } from './room-offers.ts'
 import { isFileName, isPath, pathOf, splitName } from './typed-paths.ts'

@@ -1,6 +1,7 @@
 // Tracks the files offered in one chat room, or privately to this user, and announces those whose
 // /send message the user has missed.
 
+import { BoundedCache } from '../../../src/base/bounded-cache.ts'
 import { formatSize } from '../../../src/base/sizes.ts'
 import { sortedOffers } from '../../../src/base/sort-order.ts'
 import { sanitize } from '../../../src/base/wording.ts'
@@ -13,7 +14,6 @@ import {
   offers,
   privateOffers,
 } from '../../../src/libraries/files/index.ts'
-import { BoundedCache } from '../../shared/bounded-cache.ts'
 
 /** How many offers of a room are kept. */
 export const OFFERS_MAX = 256

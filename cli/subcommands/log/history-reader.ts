@@ -3,7 +3,7 @@
 
 import { statSync } from 'node:fs'
 import { type LogLine, UsageError } from '../../../src/index.ts'
-import { describeDamage } from '../../shared/ndjson-reader.ts'
+import { describeDamage } from '../../../src/json-lines/ndjson-reader.ts'
 import type { ProgressLine } from '../../terminal/progress-line.ts'
 import { isDatabase, LogDatabase } from './database.ts'
 import { filesOf, readFiles, readingOf } from './file-reader.ts'

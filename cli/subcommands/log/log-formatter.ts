@@ -1,10 +1,10 @@
 // Describes log records for people: in columns, with a colour for each node, and with missing
 // records and wrong clocks.
 
+import { BoundedCache } from '../../../src/base/bounded-cache.ts'
 import { sanitize } from '../../../src/base/wording.ts'
 import type { LogLine, LogLineNode } from '../../../src/index.ts'
 import { uncoloured } from '../../../src/json-lines/strip-ansi.ts'
-import { BoundedCache } from '../../shared/bounded-cache.ts'
 import { ColumnFormatter } from '../../terminal/column-formatter.ts'
 import { formatPreciseDuration } from '../../terminal/durations.ts'
 import { fill } from '../../terminal/table.ts'

@@ -1,10 +1,10 @@
 // `lyre log stats`: shows, for each node of saved logs, its records and their rate, gaps, lost
 // peers with the reasons, and round-trip times.
 
+import { BoundedCache, dropOldest } from '../../../src/base/bounded-cache.ts'
 import { compareTexts } from '../../../src/base/sort-order.ts'
 import { sanitize } from '../../../src/base/wording.ts'
 import { type LogFields, type LogLine, UsageError } from '../../../src/index.ts'
-import { BoundedCache, dropOldest } from '../../shared/bounded-cache.ts'
 import { formatTime } from '../../shared/event-formatter.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import { perform } from '../../shared/subcommand-runner.ts'

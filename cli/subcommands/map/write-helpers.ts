@@ -5,6 +5,7 @@ import type { Command } from 'commander'
 import { listNames, sanitize } from '../../../src/base/wording.ts'
 import { UsageError } from '../../../src/index.ts'
 import type { JsonLine } from '../../../src/json-lines/event-lines.ts'
+import { readLines } from '../../../src/json-lines/line-reader.ts'
 import { checkWrites } from '../../../src/json-lines/map-checks.ts'
 import {
   type MapEntry,
@@ -17,7 +18,6 @@ import { commaSeparated, createFlag } from '../../shared/subcommand.ts'
 import { unlessAborted, type Visit } from '../../shared/subcommand-runner.ts'
 import { hintsOfType } from '../../shared/type-hints.ts'
 import { defaultName } from '../../shared/user-identity.ts'
-import { readLines } from '../../terminal/line-reader.ts'
 import { PREFIX, type SearchSettings, visitMaps, withoutState, withSearch } from './shared.ts'
 
 /** The flags of withConfirmation() and withForce(). */

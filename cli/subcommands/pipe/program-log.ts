@@ -2,12 +2,12 @@
 // because the program's output goes to the node, and the program may ignore the node's events.
 
 import type { Writable } from 'node:stream'
+import { BoundedCache } from '../../../src/base/bounded-cache.ts'
 import { sanitize } from '../../../src/base/wording.ts'
 import { hideSecrets } from '../../../src/index.ts'
 import { formatLine, type JsonLine } from '../../../src/json-lines/event-lines.ts'
 import { asBuffer } from '../../../src/json-lines/json-reader.ts'
 import { uncoloured } from '../../../src/json-lines/strip-ansi.ts'
-import { BoundedCache } from '../../shared/bounded-cache.ts'
 import { OWN_WARNINGS } from '../../shared/subcommand-runner.ts'
 import { Output } from '../../terminal/output.ts'
 import type { Lines } from './connection.ts'

@@ -21,10 +21,10 @@ import { readWifi, wifiLine } from '../../../sim/sweeps/wifi-flag.ts'
 import { ownCommand } from '../../../src/fleet/common/typed-commands.ts'
 import { LOG_LEVELS, type LogLevel } from '../../../src/index.ts'
 import { parseForeignJson } from '../../../src/json-lines/saved-json.ts'
+import { decodeText } from '../../../src/json-lines/text-decoding.ts'
 import { integer, parseDuration, parseHttpAddress, withJson } from '../../shared/flags.ts'
 import type { HttpAddress } from '../../shared/metrics-server.ts'
 import type { ProjectSettings } from '../../shared/project.ts'
-import { decodeText } from '../../terminal/text-decoding.ts'
 
 /** The flags of `lyre sim` and of `lyre sim replay`. */
 export interface SimSettings extends ProjectSettings {

@@ -10,8 +10,8 @@ import {
   type JsonLine,
   jsonFrame,
 } from '../../../src/json-lines/event-lines.ts'
+import { type Damage, readEntries } from '../../../src/json-lines/ndjson-reader.ts'
 import { parseSavedObject } from '../../../src/json-lines/saved-json.ts'
-import { type Damage, readEntries } from '../../shared/ndjson-reader.ts'
 
 /** The fields shared by all lines of a capture, except its header line. */
 interface Moment {

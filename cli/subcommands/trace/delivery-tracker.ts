@@ -2,7 +2,7 @@
 // arrived. It keeps only one number per line, in a typed array outside the heap, so that long
 // captures fit.
 
-import { BoundedCache } from '../../shared/bounded-cache.ts'
+import { BoundedCache } from '../../../src/base/bounded-cache.ts'
 import type { Captured } from './capture.ts'
 import type { Delivery } from './diagram.ts'
 

@@ -1,9 +1,9 @@
 // Draws ZRE messages as a sequence diagram of text, with a column for each node and an arrow in a
 // line for each message. Messages of nodes for which there is no column are described in words.
 
+import { BoundedCache } from '../../../src/base/bounded-cache.ts'
 import { matchesPeer } from '../../../src/base/peer-words.ts'
 import { sanitize } from '../../../src/base/wording.ts'
-import { BoundedCache } from '../../shared/bounded-cache.ts'
 import { fill } from '../../terminal/table.ts'
 import { textWidth } from '../../terminal/text-width.ts'
 import type { Captured } from './capture.ts'

@@ -5,6 +5,7 @@ import { createWriteStream, openSync } from 'node:fs'
 import type { Command } from 'commander'
 import { sanitize } from '../../../src/base/wording.ts'
 import { UsageError, type WireEvent } from '../../../src/index.ts'
+import { type Damage, describeDamage } from '../../../src/json-lines/ndjson-reader.ts'
 import { heapBytesOf } from '../../../src/json-lines/saved-json.ts'
 import {
   integer,
@@ -17,7 +18,6 @@ import {
   withName,
   withNetwork,
 } from '../../shared/flags.ts'
-import { type Damage, describeDamage } from '../../shared/ndjson-reader.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
 import { tryJoin, visit, wrapToTerminal } from '../../shared/subcommand-runner.ts'

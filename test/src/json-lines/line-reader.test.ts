@@ -1,7 +1,7 @@
 /** Splitting bytes into lines. */
 
 import t from 'tap'
-import { type BadLine, readLines } from '../../../cli/terminal/line-reader.ts'
+import { type BadLine, readLines } from '../../../src/json-lines/line-reader.ts'
 
 async function linesOf(chunks: readonly Uint8Array[], lineBytesMax = 100): Promise<string[]> {
   const lines: string[] = []

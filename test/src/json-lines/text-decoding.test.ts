@@ -2,7 +2,7 @@
 
 import { gzipSync } from 'node:zlib'
 import t from 'tap'
-import { decodeStream, decodeText } from '../../../cli/terminal/text-decoding.ts'
+import { decodeStream, decodeText } from '../../../src/json-lines/text-decoding.ts'
 
 const TEXT = '{"text":"Küche 🎵"}\n{"n":2}\n'
 const UTF16 = Buffer.from(TEXT, 'utf16le')

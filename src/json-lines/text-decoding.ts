@@ -4,7 +4,7 @@
 import { pipeline, Readable } from 'node:stream'
 import { TextDecoder } from 'node:util'
 import { constants, createGunzip, gunzipSync } from 'node:zlib'
-import { UsageError } from '../../src/index.ts'
+import { UsageError } from '../index.ts'
 
 type Encoding = 'utf-8' | 'utf-16le' | 'utf-16be'
 

@@ -1,7 +1,7 @@
 /** A map that cannot grow without end. */
 
 import t from 'tap'
-import { BoundedCache } from '../../../cli/shared/bounded-cache.ts'
+import { BoundedCache } from '../../../src/base/bounded-cache.ts'
 
 t.test('entries that are not set again are forgotten', async (t) => {
   const recent = new BoundedCache<string, number>(3)

@@ -2,7 +2,7 @@
 // after the lines of the previous chunk are handled.
 
 import { isUtf8 } from 'node:buffer'
-import { GrowingBytes } from '../../src/json-lines/growing-bytes.ts'
+import { GrowingBytes } from './growing-bytes.ts'
 import { decodeStream } from './text-decoding.ts'
 
 const LINE_FEED = 0x0a

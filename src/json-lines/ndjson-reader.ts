@@ -2,8 +2,8 @@
 // bytes in place of lines. A restarted writer appends its next entry to the damaged line, and that
 // entry is recovered too.
 
-import { type BadLine, isBlank, readLines } from '../terminal/line-reader.ts'
-import { decodeStream } from '../terminal/text-decoding.ts'
+import { type BadLine, isBlank, readLines } from './line-reader.ts'
+import { decodeStream } from './text-decoding.ts'
 
 /** A placeholder line that replaces a run of zero bytes. JSON cannot contain this character. */
 const HOLE = '\x1a'

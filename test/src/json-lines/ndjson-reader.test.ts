@@ -2,7 +2,7 @@
 
 import { Readable } from 'node:stream'
 import t from 'tap'
-import { readEntries } from '../../../cli/shared/ndjson-reader.ts'
+import { readEntries } from '../../../src/json-lines/ndjson-reader.ts'
 
 const FORMAT = {
   lineBytesMax: 1_000,
