@@ -4,13 +4,18 @@
 import { statSync } from 'node:fs'
 import { type LogLine, UsageError } from '../../../src/index.ts'
 import { describeDamage } from '../../../src/json-lines/ndjson-reader.ts'
-import type { ProgressLine } from '../../terminal/progress-line.ts'
 import { isDatabase, LogDatabase } from './database.ts'
 import { filesOf, readFiles, readingOf } from './file-reader.ts'
 import { HistorySorter } from './history-sorter.ts'
 
 const REMEDY =
   'each record has to be one line of JSON, as lyre log --save writes it; with jq, use -c'
+
+/** Shows how much has been read. */
+interface Progress {
+  draw(share: number, facts: readonly string[]): void
+  clear(): void
+}
 
 /** A folder, a file or a database. */
 interface Source {
@@ -41,7 +46,7 @@ export async function* readHistory(
   path: string,
   options: {
     readonly signal: AbortSignal
-    readonly bar: ProgressLine
+    readonly bar: Progress
     readonly printError: (why: string) => void
     readonly warn?: (what: string) => void
     /** The database being imported into. It is skipped if it is in the folder. */

@@ -13,7 +13,6 @@ import {
 } from 'node:fs'
 import { dirname } from 'node:path'
 import type { LogLine } from '../../../src/index.ts'
-import type { Network } from '../../shared/process-io.ts'
 import { findFile, makeFolder } from './archive.ts'
 import { Backlog } from './backlog.ts'
 import { BUSY_TIMEOUT_MS, isLocked, LogDatabase } from './database.ts'
@@ -21,7 +20,12 @@ import { syncFile, syncName } from './fsync.ts'
 import { type StoreCounts, type StoreHandlers, WriteFailures } from './write-failures.ts'
 
 /** The clock of the stores. */
-export type Timers = Pick<Network, 'now' | 'schedule'>
+export interface Timers {
+  /** Milliseconds on a monotonic clock. */
+  readonly now: number
+  /** @returns a function that cancels the call. */
+  schedule(ms: number, callback: () => void): () => void
+}
 
 /**
  * The interval for checkpoints, which also fsync the main file, and for retrying a locked database.

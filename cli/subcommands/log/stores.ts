@@ -3,7 +3,6 @@
 // records, and send them again later.
 
 import type { Collector, LogLine } from '../../../src/index.ts'
-import type { VisitHooks } from '../../shared/subcommand-runner.ts'
 import { LogArchive, ROTATION } from './archive.ts'
 import type { PresentNodes } from './duplicate-records.ts'
 import { LiveDatabase, type Timers } from './live-database.ts'
@@ -35,7 +34,11 @@ interface Store {
   close(): void
 }
 
-type StoreContext = Pick<VisitHooks, 'printError' | 'warn'> & { readonly network: Timers }
+interface StoreContext {
+  readonly network: Timers
+  readonly printError: (why: string) => void
+  readonly warn: (what: string) => void
+}
 type Keeper = Pick<Collector, 'lyre' | 'keeps'>
 
 /**
