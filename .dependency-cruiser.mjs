@@ -9,7 +9,7 @@ const ORDER = {
   'protocol/':
     'base < zre < zmtp, channels, descriptions, feeds, files, leaders, log, services, status < devices, updates < mqtt, security, peers, sockets < discovery, values < maps < former-names.ts < index.ts',
   'src/':
-    'errors.ts + base + host < node < libraries < create.ts < index.ts < formats, json-lines, project < fleet',
+    'errors.ts + base + host < node < libraries < create.ts < index.ts < formats, json-lines, project < fleet, log-store',
   'src/fleet/': 'common < plan < survey < verdict < systemd < installer < laptop, updater < deploy',
   'src/host/': 'host.ts + socket-host.ts < saving < disk < system',
   'src/node/':
@@ -34,8 +34,10 @@ const FILES_ENTRY = 'src/libraries/files/index.ts'
  * needs no node.
  */
 const WITH_KIT = 'src/libraries/(?!devices/|zeromq/)'
+/** The engines of subcommands. They know neither flags nor the terminal. */
+const ENGINES = 'src/fleet/ src/log-store/'
 /** These give a node the real machine, or need Node.js. */
-const REAL = `src/index.ts src/create.ts src/host/system/ src/formats/ src/json-lines/ src/fleet/ ${ZEROMQ} ${LIBRARY_ENTRIES}`
+const REAL = `src/index.ts src/create.ts src/host/system/ src/formats/ src/json-lines/ ${ENGINES} ${ZEROMQ} ${LIBRARY_ENTRIES}`
 
 /**
  * Gives the entries to programs that are files, with a simulated machine in place of the real one
@@ -75,13 +77,14 @@ const IMPORTS_ONLY = {
   // The fleet code may use the inside of updates, so that its needs do not become exports.
   'src/fleet/': `protocol/base/ protocol/updates/ src/index.ts ${LIBRARY_ENTRIES} ${UPDATES} src/libraries/files/file-store.ts src/base/tick-loops.ts src/base/secret-redaction.ts src/host/system/ ${TEXT_OPTIONS} ${HELPERS} ${SHARED}`,
   'src/json-lines/': `protocol/base/ src/base/nearest-name.ts src/index.ts ${LIBRARY_ENTRIES}`,
+  'src/log-store/': `src/index.ts src/json-lines/ ${HELPERS}`,
   'sim/world/disk/': 'protocol/ src/host/host.ts src/errors.ts src/base/ src/host/disk/ sim/world/',
   'sim/world/wifi/': 'src/errors.ts src/base/copy-options.ts sim/world/',
   [PROGRAM_ENTRIES]: `protocol/index.ts src/index.ts ${LIBRARY_ENTRIES} ${ZEROMQ} src/host/system/signal-handling.ts src/host/host.ts src/base/ src/node/*.ts src/node/reporting/ src/node/security/ sim/scenarios/files/`,
   [HEALTH_CHECKS]:
     'protocol/ src/fleet/verdict/table.ts src/fleet/verdict/problem-kinds.ts sim/scenarios/',
   // What the command cannot do through the entries is a gap in the API.
-  'cli/': `src/index.ts ${LIBRARY_ENTRIES} ${TEXT_OPTIONS} ${FIELDS} ${HELPERS} ${SHARED} src/fleet/ sim/index.ts sim/sweeps/ web/server/index.ts dist/web/built.js`,
+  'cli/': `src/index.ts ${LIBRARY_ENTRIES} ${TEXT_OPTIONS} ${FIELDS} ${HELPERS} ${SHARED} ${ENGINES} sim/index.ts sim/sweeps/ web/server/index.ts dist/web/built.js`,
   'cli/shared/': `src/index.ts ${TEXT_OPTIONS} ${HELPERS} ${SHARED} src/fleet/common/ cli/terminal/`,
   'cli/terminal/': `src/index.ts ${HELPERS} src/json-lines/`,
   'test/protocol/': 'protocol/ test/',
@@ -111,7 +114,7 @@ const PACKAGES = {
     'eventemitter3',
   'src/node/*.ts': 'eventemitter3 uuid',
   [WITH_KIT]: 'eventemitter3 ignore mqtt yjs y-protocols @automerge/automerge-repo',
-  [`src/formats/ src/json-lines/ src/fleet/ ${ZEROMQ}`]: 'node:*',
+  [`src/formats/ src/json-lines/ ${ENGINES} ${ZEROMQ}`]: 'node:*',
   'src/project/': 'node:* dotenv ignore jsonc-parser yaml',
   'sim/world/digest.ts sim/world/event-loop-turn.ts sim/world/standstill.ts': 'node:*',
   'sim/scenarios/ sim/sweeps/': 'node:* acorn esbuild',

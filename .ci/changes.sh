@@ -19,8 +19,9 @@ affected_by=(
 
   'test/protocol/* : check test protocol heavy slow'
   'test/src/*.test.ts : check test heavy simulations slow scenarios-*'
+  'test/src/log-store/* : versions'
   'test/sim/*.test.ts : check test heavy simulator slow scenarios-programs versions'
-  'test/cli/*.test.ts : check test heavy simulator slow operator versions'
+  'test/cli/*.test.ts : check test heavy simulator slow operator'
   'test/web/* test/examples/* test/end-to-end/* : check test heavy slow'
   'test/repo/* : check test docs'
   'test/browser/* : check test browser'

@@ -73,7 +73,7 @@ slow_tests() {
     case $file in
       test/repo/*) owner=docs ;;
       */operator.slow.*) owner=operator ;;
-      test/src/host/* | */memory.slow.* | */sim/scenario.slow.* | */examples/*) owner=slow ;;
+      test/src/host/* | test/src/log-store/* | */memory.slow.* | */sim/scenario.slow.* | */examples/*) owner=slow ;;
       test/src/*) owner=simulations ;;
       test/sim/* | test/cli/subcommands/sim/* | tools/fuzz/*) owner=simulator ;;
       *) owner=slow ;;

@@ -3,4 +3,4 @@
 # of the others.
 
 use_other_nodes
-tests may-skip 1200 "${tap[@]}" test/sim/digest.slow.test.ts test/cli/subcommands/log/database.test.ts
+tests may-skip 1200 "${tap[@]}" test/sim/digest.slow.test.ts test/src/log-store/database.test.ts

@@ -4,10 +4,10 @@
  */
 
 import t, { type Test } from 'tap'
-import { LogArchive, ROTATION } from '../../cli/subcommands/log/archive.ts'
-import { filesOf, readFiles, readingOf } from '../../cli/subcommands/log/file-reader.ts'
 import { type LogLine, planRun, type RunOptions, run, Simulation } from '../../sim/index.ts'
 import type { Lyre } from '../../src/index.ts'
+import { LogArchive, ROTATION } from '../../src/log-store/archive.ts'
+import { filesOf, readFiles, readingOf } from '../../src/log-store/file-reader.ts'
 import { newFolder } from '../support/folders.ts'
 import { FIDELITIES } from '../support/simulation.ts'
 

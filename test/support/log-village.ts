@@ -3,8 +3,8 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Test } from 'tap'
-import { parseLine } from '../../cli/subcommands/log/archive.ts'
 import type { LogLine } from '../../src/index.ts'
+import { parseLine } from '../../src/log-store/archive.ts'
 import { startLogger } from './logger.ts'
 import { freePort } from './nodes.ts'
 

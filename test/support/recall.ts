@@ -3,9 +3,9 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Test } from 'tap'
-import { readHistory } from '../../cli/subcommands/log/history-reader.ts'
 import { ProgressLine } from '../../cli/terminal/progress-line.ts'
 import type { LogLine } from '../../src/index.ts'
+import { readHistory } from '../../src/log-store/history-reader.ts'
 import { newFolder } from './folders.ts'
 
 const bar = new ProgressLine({ shown: false })

@@ -6,6 +6,9 @@ import { compareTexts, sorted } from '../../../src/base/sort-order.ts'
 import { sanitize } from '../../../src/base/wording.ts'
 import type { Collector, LoggingNodeDiagnostics, LogLine } from '../../../src/index.ts'
 import { heapBytesOf } from '../../../src/json-lines/saved-json.ts'
+import { ROTATION } from '../../../src/log-store/archive.ts'
+import { DuplicateDetector } from '../../../src/log-store/duplicate-records.ts'
+import { type StoreSettings, Stores } from '../../../src/log-store/stores.ts'
 import { hintAtDev } from '../../shared/dev-hint.ts'
 import { warningLines } from '../../shared/event-formatter.ts'
 import {
@@ -27,8 +30,6 @@ import {
   type VisitHooks,
 } from '../../shared/subcommand-runner.ts'
 import { tableOf } from '../../terminal/table.ts'
-import { ROTATION } from './archive.ts'
-import { DuplicateDetector } from './duplicate-records.ts'
 import { clockOf, LogFormatter } from './log-formatter.ts'
 import { ALONE_MS, explainSilence } from './no-records-hint.ts'
 import { importLogs, query } from './query.ts'
@@ -42,7 +43,6 @@ import {
   withTopics,
 } from './settings.ts'
 import { stats } from './stats.ts'
-import { type StoreSettings, Stores } from './stores.ts'
 
 /** The flags of `lyre log`. */
 interface LogSettings extends NodeSettings, LogFilter, StoreSettings {

@@ -1,12 +1,12 @@
 // `lyre log query` shows saved logs, and `lyre log import` copies them into a database.
 
 import { UsageError } from '../../../src/index.ts'
+import { LogDatabase } from '../../../src/log-store/database.ts'
+import { readHistory, trackFailures } from '../../../src/log-store/history-reader.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import { perform } from '../../shared/subcommand-runner.ts'
 import { ProgressLine } from '../../terminal/progress-line.ts'
 import { ClockMismatches } from './clock-mismatches.ts'
-import { LogDatabase } from './database.ts'
-import { readHistory, trackFailures } from './history-reader.ts'
 import { LogFormatter } from './log-formatter.ts'
 import { filterOf, type LogFilter } from './settings.ts'
 import { UnknownPeers } from './unknown-peers.ts'

@@ -14,14 +14,14 @@ import fs, {
 import { syncBuiltinESMExports } from 'node:module'
 import { dirname, join } from 'node:path'
 import t, { type Test } from 'tap'
-import { LogDatabase } from '../../../../cli/subcommands/log/database.ts'
-import { type StoreSettings, Stores } from '../../../../cli/subcommands/log/stores.ts'
-import { Simulation } from '../../../../sim/index.ts'
-import { createLyre } from '../../../../src/index.ts'
-import { newFolder } from '../../../support/folders.ts'
-import { eventually } from '../../../support/heard.ts'
-import { recordLine } from '../../../support/log-lines.ts'
-import { NEEDS_UNLINK } from '../../../support/platform.ts'
+import { Simulation } from '../../../sim/index.ts'
+import { createLyre } from '../../../src/index.ts'
+import { LogDatabase } from '../../../src/log-store/database.ts'
+import { type StoreSettings, Stores } from '../../../src/log-store/stores.ts'
+import { newFolder } from '../../support/folders.ts'
+import { eventually } from '../../support/heard.ts'
+import { recordLine } from '../../support/log-lines.ts'
+import { NEEDS_UNLINK } from '../../support/platform.ts'
 
 const hasSqlite = process.getBuiltinModule('node:sqlite') !== undefined
 const NEEDS_SQLITE = hasSqlite ? NEEDS_UNLINK : { skip: 'this Node.js has no SQLite' }

@@ -1,7 +1,7 @@
 // Batches of lines in memory, with their size and their age.
 
-import type { LogLine } from '../../../src/index.ts'
-import { heapBytesOf } from '../../../src/json-lines/saved-json.ts'
+import type { LogLine } from '../index.ts'
+import { heapBytesOf } from '../json-lines/saved-json.ts'
 
 interface Batch {
   readonly lines: readonly LogLine[]

@@ -16,9 +16,9 @@ import {
   writeSync,
 } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { isRecord } from '../../../protocol/base/plain-data.ts'
-import { type LogLine, UsageError } from '../../../src/index.ts'
-import { parseSavedObject } from '../../../src/json-lines/saved-json.ts'
+import { isRecord } from '../../protocol/base/plain-data.ts'
+import { type LogLine, UsageError } from '../index.ts'
+import { parseSavedObject } from '../json-lines/saved-json.ts'
 import { DuplicateDetector, type PresentNodes } from './duplicate-records.ts'
 import { syncName } from './fsync.ts'
 import { readTracks, writeTracks } from './saved-tracks.ts'

@@ -4,9 +4,9 @@ import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import zlib from 'node:zlib'
 import t, { type Test } from 'tap'
-import { lyre } from '../../../support/command.ts'
-import { newFolder } from '../../../support/folders.ts'
-import { recordLine } from '../../../support/log-lines.ts'
+import { lyre } from '../../support/command.ts'
+import { newFolder } from '../../support/folders.ts'
+import { recordLine } from '../../support/log-lines.ts'
 
 const NAME = '00000001-20231114T221320Z'
 const lineOf = (sequence: number) => `${JSON.stringify(recordLine(sequence))}\n`

@@ -1,8 +1,8 @@
 // Finds lines that were saved too late for the sliding sort window, such as the last records of a
 // node that was off for a day.
 
-import type { LogLine } from '../../../src/index.ts'
-import { heapBytesOf } from '../../../src/json-lines/saved-json.ts'
+import type { LogLine } from '../index.ts'
+import { heapBytesOf } from '../json-lines/saved-json.ts'
 
 /**
  * Memory limit for the collected late lines. Beyond it, late lines stay at their saved position.

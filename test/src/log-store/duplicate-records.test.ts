@@ -1,6 +1,6 @@
 import t from 'tap'
-import { DuplicateDetector } from '../../../../cli/subcommands/log/duplicate-records.ts'
-import { gapLine, recordLine } from '../../../support/log-lines.ts'
+import { DuplicateDetector } from '../../../src/log-store/duplicate-records.ts'
+import { gapLine, recordLine } from '../../support/log-lines.ts'
 
 t.test('a line is a repeat the second time, and a late record is none', async (t) => {
   const repeats = new DuplicateDetector()

@@ -2,7 +2,7 @@
 // reported as a problem of the collector's node. If every store has lost lines, nodes keep their
 // records, and send them again later.
 
-import type { Collector, LogLine } from '../../../src/index.ts'
+import type { Collector, LogLine } from '../index.ts'
 import { LogArchive, ROTATION } from './archive.ts'
 import type { PresentNodes } from './duplicate-records.ts'
 import { LiveDatabase, type Timers } from './live-database.ts'

@@ -1,9 +1,9 @@
 // Sorts saved lines by time, and removes duplicates. It detects gaps and restarts itself, because
 // it sees more records than any single collector did.
 
-import { BoundedCache } from '../../../src/base/bounded-cache.ts'
-import { type LogLine, UsageError } from '../../../src/index.ts'
-import { heapBytesOf } from '../../../src/json-lines/saved-json.ts'
+import { BoundedCache } from '../base/bounded-cache.ts'
+import { type LogLine, UsageError } from '../index.ts'
+import { heapBytesOf } from '../json-lines/saved-json.ts'
 import { LateLines } from './late-lines.ts'
 import { type Range, Ranges } from './range-set.ts'
 import { RestartDetector, type Run } from './restart-detection.ts'

@@ -1,8 +1,8 @@
 // Recognizes the lines that nodes send again after a failure or a restart of their collector, and
 // counts each record once.
 
-import { BoundedCache } from '../../../src/base/bounded-cache.ts'
-import { LOG_LEVELS, type LogLine } from '../../../src/index.ts'
+import { BoundedCache } from '../base/bounded-cache.ts'
+import { LOG_LEVELS, type LogLine } from '../index.ts'
 import { type Range, Ranges } from './range-set.ts'
 
 /**

@@ -12,7 +12,7 @@ import {
   type Stats,
 } from 'node:fs'
 import { dirname } from 'node:path'
-import type { LogLine } from '../../../src/index.ts'
+import type { LogLine } from '../index.ts'
 import { findFile, makeFolder } from './archive.ts'
 import { Backlog } from './backlog.ts'
 import { BUSY_TIMEOUT_MS, isLocked, LogDatabase } from './database.ts'

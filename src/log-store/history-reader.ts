@@ -2,8 +2,8 @@
 // with the gaps between them. It reads in batches, so the logs can be larger than the memory.
 
 import { statSync } from 'node:fs'
-import { type LogLine, UsageError } from '../../../src/index.ts'
-import { describeDamage } from '../../../src/json-lines/ndjson-reader.ts'
+import { type LogLine, UsageError } from '../index.ts'
+import { describeDamage } from '../json-lines/ndjson-reader.ts'
 import { isDatabase, LogDatabase } from './database.ts'
 import { filesOf, readFiles, readingOf } from './file-reader.ts'
 import { HistorySorter } from './history-sorter.ts'

@@ -15,9 +15,9 @@ import {
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL, type URL } from 'node:url'
-import { BoundedCache } from '../../../src/base/bounded-cache.ts'
-import { type LogLine, UsageError } from '../../../src/index.ts'
-import { parseSavedObject } from '../../../src/json-lines/saved-json.ts'
+import { BoundedCache } from '../base/bounded-cache.ts'
+import { type LogLine, UsageError } from '../index.ts'
+import { parseSavedObject } from '../json-lines/saved-json.ts'
 import { type FilePath, isLine, LINE_BYTES_MAX } from './archive.ts'
 import { COLUMNS, SCHEMA, UPGRADE } from './schema.ts'
 

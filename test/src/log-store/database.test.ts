@@ -5,14 +5,14 @@ import { chmodSync, copyFileSync, readFileSync, rmSync, writeFileSync } from 'no
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import t, { type Test } from 'tap'
-import { lineOf } from '../../../../src/node/log/lines.ts'
-import { lyre, MAIN } from '../../../support/command.ts'
-import { newFolder } from '../../../support/folders.ts'
-import { EPOCH } from '../../../support/log.ts'
-import { gapLine, recordLine } from '../../../support/log-lines.ts'
-import { NEEDS_MODES } from '../../../support/platform.ts'
+import { lineOf } from '../../../src/node/log/lines.ts'
+import { lyre, MAIN } from '../../support/command.ts'
+import { newFolder } from '../../support/folders.ts'
+import { EPOCH } from '../../support/log.ts'
+import { gapLine, recordLine } from '../../support/log-lines.ts'
+import { NEEDS_MODES } from '../../support/platform.ts'
 
-const SAMPLES = fileURLToPath(new URL('../../../fixtures/samples/', import.meta.url))
+const SAMPLES = fileURLToPath(new URL('../../fixtures/samples/', import.meta.url))
 /**
  * Root gives up its right to write everywhere. Another user might be unable to read the project or
  * to run this Node.js.

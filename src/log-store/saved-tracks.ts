@@ -4,7 +4,7 @@
 
 import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { parseSavedObject } from '../../../src/json-lines/saved-json.ts'
+import { parseSavedObject } from '../json-lines/saved-json.ts'
 import type { SavedTrack } from './duplicate-records.ts'
 
 /** Patterns such as `logs/*` skip a name with a leading dot. */

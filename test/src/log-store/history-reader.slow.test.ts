@@ -3,13 +3,13 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
-import { readHistory } from '../../../../cli/subcommands/log/history-reader.ts'
-import { ProgressLine } from '../../../../cli/terminal/progress-line.ts'
-import type { LogLine } from '../../../../src/index.ts'
-import { ended, startCommand } from '../../../support/command.ts'
-import { newFolder } from '../../../support/folders.ts'
-import { gapLine, recordLine } from '../../../support/log-lines.ts'
-import { recalled } from '../../../support/recall.ts'
+import { ProgressLine } from '../../../cli/terminal/progress-line.ts'
+import type { LogLine } from '../../../src/index.ts'
+import { readHistory } from '../../../src/log-store/history-reader.ts'
+import { ended, startCommand } from '../../support/command.ts'
+import { newFolder } from '../../support/folders.ts'
+import { gapLine, recordLine } from '../../support/log-lines.ts'
+import { recalled } from '../../support/recall.ts'
 
 const bar = new ProgressLine({ shown: false })
 /** The text of a record. */

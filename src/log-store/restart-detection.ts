@@ -1,8 +1,8 @@
 // The runs of the nodes in saved logs, and which of them are restarts. A run has one uuid and one
 // epoch. Runs belong to the same node if they have the same uuid or the same stable id.
 
-import { BoundedCache } from '../../../src/base/bounded-cache.ts'
-import type { LogLine } from '../../../src/index.ts'
+import { BoundedCache } from '../base/bounded-cache.ts'
+import type { LogLine } from '../index.ts'
 
 /** How many runs and nodes are remembered. */
 const RUNS_MAX = 32_768
