@@ -9,7 +9,7 @@ const ORDER = {
   'protocol/':
     'base < zre < zmtp, channels, descriptions, feeds, files, leaders, log, services, status < devices, updates < mqtt, security, peers, sockets < discovery, values < maps < former-names.ts < index.ts',
   'src/':
-    'errors.ts + base + host < node < libraries < create.ts < index.ts < formats, json-lines, project < fleet, log-store',
+    'errors.ts + base + host < node < libraries < create.ts < index.ts < formats, json-lines, project < fleet, log-store < pipe',
   'src/fleet/': 'common < plan < survey < verdict < systemd < installer < laptop, updater < deploy',
   'src/host/': 'host.ts + socket-host.ts < saving < disk < system',
   'src/node/':
@@ -35,7 +35,7 @@ const FILES_ENTRY = 'src/libraries/files/index.ts'
  */
 const WITH_KIT = 'src/libraries/(?!devices/|zeromq/)'
 /** The engines of subcommands. They know neither flags nor the terminal. */
-const ENGINES = 'src/fleet/ src/log-store/'
+const ENGINES = 'src/fleet/ src/log-store/ src/pipe/'
 /** These give a node the real machine, or need Node.js. */
 const REAL = `src/index.ts src/create.ts src/host/system/ src/formats/ src/json-lines/ ${ENGINES} ${ZEROMQ} ${LIBRARY_ENTRIES}`
 
@@ -78,6 +78,7 @@ const IMPORTS_ONLY = {
   'src/fleet/': `protocol/base/ protocol/updates/ src/index.ts ${LIBRARY_ENTRIES} ${UPDATES} src/libraries/files/file-store.ts src/base/tick-loops.ts src/base/secret-redaction.ts src/host/system/ ${TEXT_OPTIONS} ${HELPERS} ${SHARED}`,
   'src/json-lines/': `protocol/base/ src/base/nearest-name.ts src/index.ts ${LIBRARY_ENTRIES}`,
   'src/log-store/': `src/index.ts src/json-lines/ ${HELPERS}`,
+  'src/pipe/': `src/index.ts ${LIBRARY_ENTRIES} src/json-lines/ src/fleet/common/incomplete-results.ts ${FIELDS} ${HELPERS}`,
   'sim/world/disk/': 'protocol/ src/host/host.ts src/errors.ts src/base/ src/host/disk/ sim/world/',
   'sim/world/wifi/': 'src/errors.ts src/base/copy-options.ts sim/world/',
   [PROGRAM_ENTRIES]: `protocol/index.ts src/index.ts ${LIBRARY_ENTRIES} ${ZEROMQ} src/host/system/signal-handling.ts src/host/host.ts src/base/ src/node/*.ts src/node/reporting/ src/node/security/ sim/scenarios/files/`,

@@ -3,12 +3,12 @@
  * timer, and each gets its reply.
  */
 
-import { PipeSession } from '../../cli/subcommands/pipe/session.ts'
 import { Simulation } from '../../sim/index.ts'
 import type { Lyre } from '../../src/index.ts'
 import { formatLine, type JsonLine } from '../../src/json-lines/event-lines.ts'
 import { MemoryLimit } from '../../src/json-lines/memory-limit.ts'
 import { defineService, serve, use } from '../../src/libraries/services/index.ts'
+import { PipeSession } from '../../src/pipe/session.ts'
 import { parsePost } from '../../web/server/http/post-reader.ts'
 import { HttpError } from '../../web/server/http-error.ts'
 import { Tabs } from '../../web/server/tabs/tabs.ts'

@@ -7,12 +7,12 @@ import { eventToJson, identityOf, type JsonLine } from '../../../src/json-lines/
 import { LINE_BYTES_MAX } from '../../../src/json-lines/json-reader.ts'
 import { type BadBytes, readByteLines } from '../../../src/json-lines/line-reader.ts'
 import { MemoryLimit, STALL_MS } from '../../../src/json-lines/memory-limit.ts'
+import type { ProgramOutput } from '../../../src/pipe/outgoing-calls.ts'
+import { PipeSession } from '../../../src/pipe/session.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import { unlessAborted } from '../../shared/subcommand-runner.ts'
 import { JsonOutput } from '../../terminal/json-output.ts'
-import type { ProgramOutput } from './outgoing-calls.ts'
 import { Recipients } from './recipients.ts'
-import { PipeSession } from './session.ts'
 
 /**
  * Memory limit for unread replies. Unread events are limited separately, because a program that is

@@ -1,8 +1,8 @@
 /** How `lyre pipe` and the server of the page read and change maps. */
 
 import t from 'tap'
-import { PipeMaps } from '../../../cli/subcommands/pipe/maps.ts'
 import { devices } from '../../../src/libraries/devices/index.ts'
+import { PipeMaps } from '../../../src/pipe/maps.ts'
 import { TabMaps } from '../../../web/server/maps/tab-maps.ts'
 import { Building } from '../libraries/maps/building.ts'
 

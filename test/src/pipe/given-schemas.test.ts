@@ -1,11 +1,11 @@
 /** A program behind `lyre pipe` that gives JSON Schemas. */
 
 import t from 'tap'
-import { keyValidatorsOf } from '../../../../cli/subcommands/pipe/given-schemas.ts'
-import { PipeSession } from '../../../../cli/subcommands/pipe/session.ts'
-import { defineService, use, watchDescriptions } from '../../../../src/libraries/services/index.ts'
-import { lyre } from '../../../support/command.ts'
-import { startNodes } from '../../../support/simulation.ts'
+import { defineService, use, watchDescriptions } from '../../../src/libraries/services/index.ts'
+import { keyValidatorsOf } from '../../../src/pipe/given-schemas.ts'
+import { PipeSession } from '../../../src/pipe/session.ts'
+import { lyre } from '../../support/command.ts'
+import { startNodes } from '../../support/simulation.ts'
 
 const LEVEL = { type: 'integer', minimum: 0, maximum: 100, title: 'Level', unit: '%' }
 

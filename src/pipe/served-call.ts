@@ -1,7 +1,7 @@
 // One call that the program behind `lyre pipe` answers: it turns the program's answers into what a
 // handler returns.
 
-import type { MemoryLimit } from '../../../src/json-lines/memory-limit.ts'
+import type { MemoryLimit } from '../json-lines/memory-limit.ts'
 
 /** Callbacks for the lifecycle of a call. */
 export interface ServedCallHandlers {

@@ -1,7 +1,7 @@
 // The services that the program behind `lyre pipe` serves. It gets each call as an event, and
 // answers it with a command. The format is documented in docs/reference/pipe.md.
 
-import { type Lyre, UsageError } from '../../../src/index.ts'
+import { type Lyre, UsageError } from '../index.ts'
 import {
   ANY,
   BOOLEAN,
@@ -14,10 +14,10 @@ import {
   objectOf,
   type Shape,
   TEXT,
-} from '../../../src/json-lines/command-schemas.ts'
-import { bytesOfData, dataFromJson, valueToJson } from '../../../src/json-lines/data.ts'
-import { identityOf, type JsonLine } from '../../../src/json-lines/event-lines.ts'
-import { MemoryLimit, STALL_MS } from '../../../src/json-lines/memory-limit.ts'
+} from '../json-lines/command-schemas.ts'
+import { bytesOfData, dataFromJson, valueToJson } from '../json-lines/data.ts'
+import { identityOf, type JsonLine } from '../json-lines/event-lines.ts'
+import { MemoryLimit, STALL_MS } from '../json-lines/memory-limit.ts'
 import {
   type CallContext,
   CallError,
@@ -25,7 +25,7 @@ import {
   defineService,
   type Serving,
   serve,
-} from '../../../src/libraries/services/index.ts'
+} from '../libraries/services/index.ts'
 import { CancelledCalls, type SingleMethod } from './cancelled-calls.ts'
 import { ARGUMENT_SCHEMAS, argumentsValidatorOf } from './given-schemas.ts'
 import type { ProgramOutput } from './outgoing-calls.ts'

@@ -1,19 +1,19 @@
 /** A program behind `lyre pipe` that calls and serves, in virtual time. */
 
 import t from 'tap'
-import { PipeSession } from '../../../../cli/subcommands/pipe/session.ts'
-import { formatLine } from '../../../../src/json-lines/event-lines.ts'
-import { MemoryLimit } from '../../../../src/json-lines/memory-limit.ts'
-import { openMap } from '../../../../src/libraries/maps/index.ts'
+import { formatLine } from '../../../src/json-lines/event-lines.ts'
+import { MemoryLimit } from '../../../src/json-lines/memory-limit.ts'
+import { openMap } from '../../../src/libraries/maps/index.ts'
 import {
   callContext,
   defineService,
   serve,
   servers,
   use,
-} from '../../../../src/libraries/services/index.ts'
-import { skipDigest } from '../../../support/digest.ts'
-import { startNodes } from '../../../support/simulation.ts'
+} from '../../../src/libraries/services/index.ts'
+import { PipeSession } from '../../../src/pipe/session.ts'
+import { skipDigest } from '../../support/digest.ts'
+import { startNodes } from '../../support/simulation.ts'
 
 const LAMP = defineService('lamp')
 

@@ -1,8 +1,8 @@
 // The calls that the program behind `lyre pipe` makes. Each ends with one reply that has
 // `done: true`. The format is documented in docs/reference/pipe.md.
 
-import { type Lyre, TimeoutError, UsageError } from '../../../src/index.ts'
-import { type CallTarget, parseArguments, parseTarget } from '../../../src/json-lines/calls.ts'
+import { type Lyre, TimeoutError, UsageError } from '../index.ts'
+import { type CallTarget, parseArguments, parseTarget } from '../json-lines/calls.ts'
 import {
   BOOLEAN,
   DURATION,
@@ -12,11 +12,11 @@ import {
   NAME,
   type Shape,
   TEXT,
-} from '../../../src/json-lines/command-schemas.ts'
-import { bytesOfData, valueToJson } from '../../../src/json-lines/data.ts'
-import type { JsonLine } from '../../../src/json-lines/event-lines.ts'
-import { MemoryLimit } from '../../../src/json-lines/memory-limit.ts'
-import { CallError, defineService, methodOf, use } from '../../../src/libraries/services/index.ts'
+} from '../json-lines/command-schemas.ts'
+import { bytesOfData, valueToJson } from '../json-lines/data.ts'
+import type { JsonLine } from '../json-lines/event-lines.ts'
+import { MemoryLimit } from '../json-lines/memory-limit.ts'
+import { CallError, defineService, methodOf, use } from '../libraries/services/index.ts'
 
 /** Memory limit for open calls, including their arguments. */
 const OPEN_BYTES_MAX = 33_554_432

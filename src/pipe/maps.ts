@@ -1,9 +1,9 @@
 // The maps that a program behind `lyre pipe` uses. Each opens at its first command.
 // The format is documented in docs/reference/pipe.md.
 
-import { type Lyre, UsageError } from '../../../src/index.ts'
-import { type Command, NAME, TEXT } from '../../../src/json-lines/command-schemas.ts'
-import type { JsonLine } from '../../../src/json-lines/event-lines.ts'
+import { type Lyre, UsageError } from '../index.ts'
+import { type Command, NAME, TEXT } from '../json-lines/command-schemas.ts'
+import type { JsonLine } from '../json-lines/event-lines.ts'
 import {
   changeMap,
   conflictToJson,
@@ -13,14 +13,9 @@ import {
   followMap,
   MAP_CHANGES,
   strandedOf,
-} from '../../../src/json-lines/maps.ts'
-import { MemoryLimit } from '../../../src/json-lines/memory-limit.ts'
-import {
-  MapError,
-  openMap,
-  type ReviewedEntry,
-  type SharedMap,
-} from '../../../src/libraries/maps/index.ts'
+} from '../json-lines/maps.ts'
+import { MemoryLimit } from '../json-lines/memory-limit.ts'
+import { MapError, openMap, type ReviewedEntry, type SharedMap } from '../libraries/maps/index.ts'
 import { KEY_SCHEMAS, keyValidatorsOf } from './given-schemas.ts'
 import type { ProgramOutput } from './outgoing-calls.ts'
 

@@ -1,19 +1,19 @@
 // Makes validators of the JSON Schemas that a program gives to `lyre pipe`. They check what a form
 // shows, so that a setting beyond its limits is not called saved.
 
-import { isRecord } from '../../../protocol/base/plain-data.ts'
+import { isRecord } from '../../protocol/base/plain-data.ts'
 import {
   type Field,
   type NumberField,
   readArguments,
   readField,
   type StringField,
-} from '../../../protocol/descriptions/fields.ts'
-import { type Lyre, typedValues } from '../../../src/index.ts'
-import { type Field as CommandField, field } from '../../../src/json-lines/command-schemas.ts'
-import { runSet } from '../../../src/json-lines/commands.ts'
-import type { JsonLine } from '../../../src/json-lines/event-lines.ts'
-import type { SchemaIssue, StandardSchema } from '../../../src/libraries/services/index.ts'
+} from '../../protocol/descriptions/fields.ts'
+import { type Lyre, typedValues } from '../index.ts'
+import { type Field as CommandField, field } from '../json-lines/command-schemas.ts'
+import { runSet } from '../json-lines/commands.ts'
+import type { JsonLine } from '../json-lines/event-lines.ts'
+import type { SchemaIssue, StandardSchema } from '../libraries/services/index.ts'
 
 export const SCHEMA: CommandField = field('a JSON Schema, such as {"type":"boolean"}', isRecord)
 export const KEY_SCHEMAS: CommandField = field(

@@ -1,9 +1,9 @@
 // The problems that a program behind `lyre pipe` reports.
 // The format is documented in docs/reference/pipe.md.
 
-import type { Lyre, ReportOptions } from '../../../src/index.ts'
-import { DURATION, TEXT, TRUE } from '../../../src/json-lines/command-schemas.ts'
-import type { JsonLine } from '../../../src/json-lines/event-lines.ts'
+import type { Lyre, ReportOptions } from '../index.ts'
+import { DURATION, TEXT, TRUE } from '../json-lines/command-schemas.ts'
+import type { JsonLine } from '../json-lines/event-lines.ts'
 
 /** The commands about problems. */
 export const PROBLEM_COMMANDS = {

@@ -1,9 +1,9 @@
 // The `lyre pipe` commands that query other nodes: peers, values and services. The format is
 // documented in docs/reference/pipe.md.
 
-import { completenessOf } from '../../../src/fleet/common/incomplete-results.ts'
-import type { FindOptions, Lyre } from '../../../src/index.ts'
-import { serverToJson } from '../../../src/json-lines/calls.ts'
+import { completenessOf } from '../fleet/common/incomplete-results.ts'
+import type { FindOptions, Lyre } from '../index.ts'
+import { serverToJson } from '../json-lines/calls.ts'
 import {
   BOOLEAN,
   type Command,
@@ -11,10 +11,10 @@ import {
   NAME,
   type Shape,
   TRUE,
-} from '../../../src/json-lines/command-schemas.ts'
-import { type CommandReply, NODE_COMMANDS, runCommand } from '../../../src/json-lines/commands.ts'
-import { type JsonLine, peerValueToJson } from '../../../src/json-lines/event-lines.ts'
-import { findServers, servers } from '../../../src/libraries/services/index.ts'
+} from '../json-lines/command-schemas.ts'
+import { type CommandReply, NODE_COMMANDS, runCommand } from '../json-lines/commands.ts'
+import { type JsonLine, peerValueToJson } from '../json-lines/event-lines.ts'
+import { findServers, servers } from '../libraries/services/index.ts'
 
 /**
  * warnOfSnapshots() ignores queries older than this, because a program that kept running has seen

@@ -1,13 +1,13 @@
 // Executes the lines that a program gives to `lyre pipe`.
 // The format is documented in docs/reference/pipe.md.
 
-import { type Lyre, TimeoutError, UsageError } from '../../../src/index.ts'
-import { serverToJson } from '../../../src/json-lines/calls.ts'
-import { type Command, checkCommand } from '../../../src/json-lines/command-schemas.ts'
-import { type CommandReply, NODE_COMMANDS, runCommand } from '../../../src/json-lines/commands.ts'
-import { hasOtherKey, parseJson, salvageFields } from '../../../src/json-lines/json-reader.ts'
-import { MemoryLimit } from '../../../src/json-lines/memory-limit.ts'
-import { servers, watchServers } from '../../../src/libraries/services/index.ts'
+import { type Lyre, TimeoutError, UsageError } from '../index.ts'
+import { serverToJson } from '../json-lines/calls.ts'
+import { type Command, checkCommand } from '../json-lines/command-schemas.ts'
+import { type CommandReply, NODE_COMMANDS, runCommand } from '../json-lines/commands.ts'
+import { hasOtherKey, parseJson, salvageFields } from '../json-lines/json-reader.ts'
+import { MemoryLimit } from '../json-lines/memory-limit.ts'
+import { servers, watchServers } from '../libraries/services/index.ts'
 import { SCHEMA, setWithSchema } from './given-schemas.ts'
 import { IncomingCalls, SERVER_COMMANDS } from './incoming-calls.ts'
 import { MAP_COMMANDS, PipeMaps } from './maps.ts'

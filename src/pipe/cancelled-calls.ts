@@ -1,7 +1,7 @@
 // Delays the next call of a `oneAtATime` method while the program behind `lyre pipe` may still be
 // working on a cancelled call. The format is documented in docs/reference/pipe.md.
 
-import type { Lyre } from '../../../src/index.ts'
+import type { Lyre } from '../index.ts'
 
 /** The program gets this time to answer a cancelled call before a warning names it. */
 const WARN_MS = 1_000
