@@ -1,8 +1,9 @@
 // The messages by which chats pass on the recent lines of a room. Spec: earlier.md.
 
 import { fieldsOf, isCount } from '../../../src/fleet/common/json-fields.ts'
-import { MEMORY_BYTES_MAX } from './recent-lines.ts'
 
+/** Limit for the stored lines of a room, measured as JSON. */
+export const MEMORY_BYTES_MAX = 65_536
 /** Enough for all stored lines of a room, plus the name of the room. */
 const MESSAGE_BYTES_MAX = MEMORY_BYTES_MAX + 2_048
 const UUID = /^[0-9a-f]{32}$/

@@ -1,7 +1,7 @@
 // The recent lines of one room, which a chat keeps for latecomers. Spec: earlier.md.
 
-/** Limit for the stored lines of a room, measured as JSON. */
-export const MEMORY_BYTES_MAX = 65_536
+import { MEMORY_BYTES_MAX } from './earlier-lines-codec.ts'
+
 /** Tolerance for the difference between the times at which two chats receive the same line. */
 const SKEW_MS = 2_000
 

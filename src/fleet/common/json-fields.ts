@@ -1,6 +1,6 @@
-// Reads the JSON that chats send each other in their channels.
+// Reads the JSON that chats and updaters send each other in their channels.
 
-import { text } from '../../index.ts'
+import { fromUtf8 } from '../../../protocol/base/bytes.ts'
 
 /**
  * Parses a message as a JSON object. Returns an empty object if the message is too long or
@@ -12,7 +12,7 @@ export function fieldsOf(
 ): Record<string, unknown> {
   if (frame === undefined || frame.length > bytesMax) return {}
   try {
-    return Object(JSON.parse(text(frame)))
+    return Object(JSON.parse(fromUtf8(frame)))
   } catch {
     return {}
   }
