@@ -7,7 +7,7 @@
 const ORDER = {
   '': 'protocol < src < sim < web < cli < test < tools',
   'protocol/':
-    'base < zre < zmtp, channels, descriptions, feeds, files, leaders, log, services, status < devices, updates < mqtt, security, peers, sockets < discovery, values < maps < former-names.ts < index.ts',
+    'base < zre < zmtp, channels, chat, descriptions, feeds, files, leaders, log, services, status < devices, updates < mqtt, security, peers, sockets < discovery, values < maps < former-names.ts < index.ts',
   'src/':
     'errors.ts + base + host < node < libraries < create.ts < index.ts < formats, json-lines, project < fleet, log-store < pipe',
   'src/fleet/': 'common < plan < survey < verdict < systemd < installer < laptop, updater < deploy',
@@ -85,7 +85,7 @@ const IMPORTS_ONLY = {
   [HEALTH_CHECKS]:
     'protocol/ src/fleet/verdict/table.ts src/fleet/verdict/problem-kinds.ts sim/scenarios/',
   // What the command cannot do through the entries is a gap in the API.
-  'cli/': `src/index.ts ${LIBRARY_ENTRIES} ${TEXT_OPTIONS} ${FIELDS} ${HELPERS} ${SHARED} ${ENGINES} sim/index.ts sim/sweeps/ web/server/index.ts dist/web/built.js`,
+  'cli/': `src/index.ts ${LIBRARY_ENTRIES} ${TEXT_OPTIONS} ${FIELDS} ${HELPERS} ${SHARED} ${ENGINES} protocol/chat/ sim/index.ts sim/sweeps/ web/server/index.ts dist/web/built.js`,
   'cli/shared/': `src/index.ts ${TEXT_OPTIONS} ${HELPERS} ${SHARED} src/fleet/common/ cli/terminal/`,
   'cli/terminal/': `src/index.ts ${HELPERS} src/json-lines/`,
   'test/protocol/': 'protocol/ test/',

@@ -1,5 +1,6 @@
 // Formats the output of the chat commands that list rooms, people and the own node.
 
+import type { Topic } from '../../../protocol/chat/status-codec.ts'
 import { comparePeers, sorted } from '../../../src/base/sort-order.ts'
 import { listNames, sanitize } from '../../../src/base/wording.ts'
 import { isVisitor } from '../../../src/fleet/common/visitor-headers.ts'
@@ -10,7 +11,6 @@ import { type EventFormatter, formatTime } from '../../shared/event-formatter.ts
 import type { Outcome } from './delivery-tracker.ts'
 import { isPrivateRoom } from './private-rooms.ts'
 import type { ChatStatus } from './status.ts'
-import type { Topic } from './status-codec.ts'
 
 /** How many rooms with a similar name /join mentions. */
 const LOOKALIKES_MAX = 3

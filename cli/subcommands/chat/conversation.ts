@@ -2,6 +2,7 @@
 // only the current room, with times, and announces only people in our rooms. Non-interactive output
 // includes everything. chat.ts starts and stops the node.
 
+import type { AgedLine } from '../../../protocol/chat/earlier-lines-codec.ts'
 import { sorted } from '../../../src/base/sort-order.ts'
 import { pluralize, sanitize } from '../../../src/base/wording.ts'
 import { FIREWALL_ADVICE } from '../../../src/fleet/common/incomplete-results.ts'
@@ -48,7 +49,6 @@ import {
 } from './commands.ts'
 import { ChatDeliveryTracker } from './delivery-tracker.ts'
 import { EarlierLines } from './earlier.ts'
-import type { AgedLine } from './earlier-lines-codec.ts'
 import { addresseesOf, findPerson, matchPeople } from './name-lookup.ts'
 import { isPrivateRoom } from './private-rooms.ts'
 import { ReceivedFiles } from './received-files.ts'

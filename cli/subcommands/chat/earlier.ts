@@ -1,10 +1,14 @@
 // Earlier lines: a chat remembers what was shouted in its rooms, and passes it on to latecomers
 // over a channel. Spec: earlier.md.
 
+import {
+  type AgedLine,
+  decodeEarlier,
+  type EarlierMessage,
+} from '../../../protocol/chat/earlier-lines-codec.ts'
 import type { Channel, Lyre, Peer } from '../../../src/index.ts'
 import { beginningOf, shortened } from '../../shared/event-formatter.ts'
 import { CatchUp } from './catch-up.ts'
-import { type AgedLine, decodeEarlier, type EarlierMessage } from './earlier-lines-codec.ts'
 import { RecentRoomLines, type StoredLine } from './recent-lines.ts'
 
 const CHANNEL = 'lyre/chat'

@@ -1,8 +1,13 @@
-// Synchronizes room topics and away status between chats. Spec: status.md.
+// Synchronizes room topics and away status between chats. Spec: topics.md.
 
+import {
+  decodeStatus,
+  STATUS_LENGTH_MAX,
+  type StatusMessage,
+  type Topic,
+} from '../../../protocol/chat/status-codec.ts'
 import { type Channel, type Lyre, type Peer, UsageError } from '../../../src/index.ts'
 import { maySpeak } from './rights.ts'
-import { decodeStatus, STATUS_LENGTH_MAX, type StatusMessage, type Topic } from './status-codec.ts'
 
 const CHANNEL = 'lyre/chat/status'
 

@@ -1,7 +1,7 @@
 // The messages between an updater and `lyre output` or `lyre restart`. Spec: programs.md.
 
+import { fieldsOf, isCount } from '../../../protocol/base/json-fields.ts'
 import type { Peer } from '../../index.ts'
-import { fieldsOf, isCount } from './json-fields.ts'
 import { isTab } from './visitor-headers.ts'
 
 export const CHANNEL = 'lyre/programs'

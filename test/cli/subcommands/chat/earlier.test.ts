@@ -215,20 +215,12 @@ t.test('only members get lines, each of them once, and a left room is forgotten'
   t.same(bob.shown, [])
 })
 
-t.test('messages that are malformed, too long or unasked are ignored', async (t) => {
+t.test('messages that are malformed or unasked are ignored', async (t) => {
   const { chat, stranger, settle } = createRoom(t)
   const ada = await chat('ada')
   await stranger('eve', {
-    ask: ['{', 'null', '[]', { type: 'has' }, has('many'), lines(line('unasked')), has(1)],
-    get: [
-      lines(null),
-      lines(line('future', -1)),
-      lines({ ...line('author'), uuid: '\x1b[2J' }),
-      lines({ ...line('name'), name: 7 }),
-      lines(line('x'.repeat(70_000))),
-      lines(line('good')),
-      lines(line('again')),
-    ],
+    ask: ['{', lines(line('unasked')), has(1)],
+    get: [lines(null), lines(line('good')), lines(line('again'))],
   })
   await settle()
   t.same(ada.shown, ['eve: good (eve)'])

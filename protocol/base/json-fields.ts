@@ -1,6 +1,6 @@
 // Reads the JSON that chats and updaters send each other in their channels.
 
-import { fromUtf8 } from '../../../protocol/base/bytes.ts'
+import { fromUtf8 } from './bytes.ts'
 
 /**
  * Parses a message as a JSON object. Returns an empty object if the message is too long or

@@ -1,6 +1,6 @@
 // The messages by which chats pass on the recent lines of a room. Spec: earlier.md.
 
-import { fieldsOf, isCount } from '../../../src/fleet/common/json-fields.ts'
+import { fieldsOf, isCount } from '../base/json-fields.ts'
 
 /** Limit for the stored lines of a room, measured as JSON. */
 export const MEMORY_BYTES_MAX = 65_536

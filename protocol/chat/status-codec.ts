@@ -1,6 +1,6 @@
-// The messages by which chats share topics, and say that a person is away. Spec: status.md.
+// The messages by which chats share topics, and say that a person is away. Spec: topics.md.
 
-import { fieldsOf, isCount } from '../../../src/fleet/common/json-fields.ts'
+import { fieldsOf, isCount } from '../base/json-fields.ts'
 
 /** Limit for a topic, and for the reason for being away. */
 export const STATUS_LENGTH_MAX = 400
