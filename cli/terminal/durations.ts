@@ -2,11 +2,6 @@
 
 const DAY_MS = 86_400_000
 const YEAR_MS = 365.25 * DAY_MS
-const UNITS = [
-  ['d', DAY_MS],
-  ['h', 3_600_000],
-  ['min', 60_000],
-] as const
 
 /** Rounded down: `59 s`, `1 min`, `2 h`, `2 days`. */
 export function formatAge(ms: number): string {
@@ -14,12 +9,6 @@ export function formatAge(ms: number): string {
   if (minutes < 1) return `${Math.floor(ms / 1_000)} s`
   if (minutes < 120) return `${minutes} min`
   return minutes < 48 * 60 ? `${Math.floor(minutes / 60)} h` : `${Math.floor(minutes / 1_440)} days`
-}
-
-/** Rounded down, in the largest unit that fits twice: `119 s`, `2 min`, `2 h`, `2 d`. */
-export function formatCompactAge(ms: number): string {
-  const [unit, unitMs] = UNITS.find(([, unitMs]) => ms >= 2 * unitMs) ?? ['s', 1_000]
-  return `${Math.floor(ms / unitMs)} ${unit}`
 }
 
 /** Rounded up: `99 s`, `2 min`, `2 h`. */

@@ -294,7 +294,7 @@ export function parseDuration(text: string): number {
 /** A duration as users type it, in its largest whole unit. One day is `24h`. */
 export function formatDuration(ms: number): string {
   const [unit, size] = [...UNITS].findLast(
-    ([unit, size]) => ms % size === 0 && (unit !== 'd' || ms > size),
+    ([unit, size]) => ms % size === 0 && ms > (unit === 'd' ? size : 0),
   ) ?? ['ms', 1]
   return `${ms / size}${unit}`
 }

@@ -1,9 +1,10 @@
 // Shows when a node stopped or was lost, with a button that dismisses it.
 
 import type { VNode } from 'preact'
+import { formatCompactAge } from '../../src/base/durations.ts'
 import type { ViewNode } from '../shared/view-model.ts'
 import type { PaneProps } from './shared-components.tsx'
-import { age, dayTime } from './text-formatting.ts'
+import { dayTime } from './text-formatting.ts'
 
 /** Renders nothing for a node that is still present. */
 export function Departure({
@@ -16,7 +17,7 @@ export function Departure({
   return (
     <p class="departure">
       <span>
-        {hasLeft ? 'Stopped' : 'Lost'} {age(viewModel.now - at)} ago, at{' '}
+        {hasLeft ? 'Stopped' : 'Lost'} {formatCompactAge(viewModel.now - at)} ago, at{' '}
         {dayTime(at + pageState.clockOffsetMs)}
       </span>
       {viewModel.canAct && (

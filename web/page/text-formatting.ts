@@ -68,16 +68,6 @@ export function formatted(
   return [isFixed ? Number(text).toFixed(decimals) : rounded(text.trim()), plain(unit)]
 }
 
-/** A time that has passed, roughly. */
-export function age(ms: number): string {
-  const seconds = Math.max(0, Math.floor(ms / 1_000))
-  if (seconds < 120) return `${seconds} s`
-  if (seconds < 7_200) return `${Math.floor(seconds / 60)} min`
-  return seconds < 172_800
-    ? `${Math.floor(seconds / 3_600)} h`
-    : `${Math.floor(seconds / 86_400)} d`
-}
-
 /** The time of day, with the date unless it is today. */
 export function dayTime(at: number): string {
   const date = new Date(at).toDateString()

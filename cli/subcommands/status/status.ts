@@ -1,6 +1,7 @@
 // `lyre status`: what is wrong in the whole installation, in one table and in the exit code.
 
 import { withMore } from '../../../protocol/base/short-lists.ts'
+import { formatCompactAge } from '../../../src/base/durations.ts'
 import { listNames, sanitize } from '../../../src/base/wording.ts'
 import { listingOf } from '../../../src/fleet/common/device-listing.ts'
 import { FIREWALL_ADVICE } from '../../../src/fleet/common/incomplete-results.ts'
@@ -45,7 +46,6 @@ import { projectOf } from '../../shared/project.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
 import { commaSeparated } from '../../shared/subcommand.ts'
 import { type Visit, visit } from '../../shared/subcommand-runner.ts'
-import { formatCompactAge } from '../../terminal/durations.ts'
 import { tableOf } from '../../terminal/table.ts'
 import { describeMissingKey } from '../devices/joining.ts'
 import { describeRights } from '../devices/project-rules.ts'

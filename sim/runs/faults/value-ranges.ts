@@ -2,6 +2,7 @@
 // validating those from a file.
 
 import { UsageError } from '../../../src/errors.ts'
+import { formatDuration } from '../../../src/node/flag-options.ts'
 
 /** The range of a number. */
 interface Range {
@@ -70,13 +71,6 @@ export function readValue(
   if (number >= min && number <= max && (!isWhole || Number.isInteger(number))) return number
   const what = key.endsWith('Bytes') ? 'a number of bytes' : isWhole ? 'an integer' : 'a share'
   return refuse(`${what} from ${min} to ${max}, such as ${usual}`)
-}
-
-/** Writes a duration in the largest unit that needs no decimals. */
-function formatDuration(ms: number): string {
-  const units = [...UNITS].filter(([, unitMs]) => ms >= unitMs && ms % unitMs === 0)
-  const [unit, unitMs] = units.at(-1) ?? ['ms', 1]
-  return `${ms / unitMs}${unit}`
 }
 
 /** The value that switches a fault off. */

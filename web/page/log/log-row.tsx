@@ -2,8 +2,9 @@
 
 import type { VNode } from 'preact'
 import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks'
+import { formatCompactAge } from '../../../src/base/durations.ts'
 import type { LogRow } from '../../shared/log.ts'
-import { age, dayTime, label, plain } from '../text-formatting.ts'
+import { dayTime, label, plain } from '../text-formatting.ts'
 import { partsOf, summaryOf } from './fields.ts'
 
 const LINE_LENGTH_MAX = 400
@@ -95,7 +96,7 @@ function RecordDetails({ row, pattern, chooseNode }: RowProps): VNode {
         <small>
           From {plain(address)}
           {behindSeconds !== 0 &&
-            `, whose clock was ${age(1_000 * Math.abs(behindSeconds))} ${behindSeconds > 0 ? 'behind' : 'ahead'}`}
+            `, whose clock was ${formatCompactAge(1_000 * Math.abs(behindSeconds))} ${behindSeconds > 0 ? 'behind' : 'ahead'}`}
         </small>
       </footer>
     </div>

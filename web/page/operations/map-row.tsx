@@ -1,8 +1,9 @@
 // One key in the list of a map.
 
 import type { ComponentChildren, VNode } from 'preact'
+import { formatCompactAge } from '../../../src/base/durations.ts'
 import { fill, formatValue, hasMistake } from '../fields/field-texts.ts'
-import { age, counted, dayTime, label, plain } from '../text-formatting.ts'
+import { counted, dayTime, label, plain } from '../text-formatting.ts'
 import { Name } from './list-components.tsx'
 import { type Editor, type Row, textOf } from './map-editor.ts'
 import type { DeclaredSettings } from './map-settings.ts'
@@ -47,7 +48,7 @@ export function MapRow(props: RowProps): VNode {
               <Name of={writer} /> · {dayTime(writtenAt)}
             </>
           )}
-          {expiresInMs !== undefined && ` · expires in ${age(expiresInMs)}`}
+          {expiresInMs !== undefined && ` · expires in ${formatCompactAge(expiresInMs)}`}
         </p>
       </div>
       {actions && (

@@ -1,11 +1,12 @@
 // Checks and writes the changes that a user makes to a map, and reports how they went.
 
+import { formatCompactAge } from '../../../src/base/durations.ts'
 import { MapTimeoutError } from '../../../src/libraries/maps/errors.ts'
 import type { MapEntry } from '../../../src/libraries/maps/types.ts'
 import type { MapCopy } from '../../client/map-replica.ts'
 import type { KeysCheck, TypedValue } from '../../shared/maps.ts'
 import type { TabLine } from '../../shared/tab-protocol.ts'
-import { age, counted } from '../text-formatting.ts'
+import { counted } from '../text-formatting.ts'
 
 /** How long the page waits until all present holders have saved a change. */
 const CONFIRM_MS = 10_000
@@ -76,7 +77,9 @@ export function doubtsOf(
     )
   }
   if (expiresMs === undefined && previous.expiresInMs !== undefined) {
-    doubts.push(`would never expire, while the present one expires in ${age(previous.expiresInMs)}`)
+    doubts.push(
+      `would never expire, while the present one expires in ${formatCompactAge(previous.expiresInMs)}`,
+    )
   }
   return doubts
 }

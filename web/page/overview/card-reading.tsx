@@ -1,8 +1,9 @@
 // One reading on a card.
 
 import type { VNode } from 'preact'
+import { formatCompactAge } from '../../../src/base/durations.ts'
 import { Clipped, type PaneProps } from '../shared-components.tsx'
-import { age, label, plain } from '../text-formatting.ts'
+import { label, plain } from '../text-formatting.ts'
 import type { Reading } from './cards.ts'
 import { forPeople } from './rounding.ts'
 
@@ -21,7 +22,7 @@ export function CardReading(props: PaneProps & Reading): VNode {
     <>
       <small class="key" title={label(row.key, 700)}>
         {title === row.key ? <Clipped text={label(title, 700)} /> : <bdi>{label(title, 120)}</bdi>}
-        {ageMs > FRESH_MS && <span>{age(ageMs)} ago</span>}
+        {ageMs > FRESH_MS && <span>{formatCompactAge(ageMs)} ago</span>}
       </small>{' '}
       <b title={plain(row.text)}>
         <bdi>

@@ -1,11 +1,12 @@
 // The card of a machine, or of a node without one.
 
 import type { VNode } from 'preact'
+import { formatCompactAge } from '../../../src/base/durations.ts'
 import type { ViewNode } from '../../shared/view-model.ts'
 import { Controls } from '../controls/controls-loader.tsx'
 import { operatorOf } from '../operations/operations-state.ts'
 import { Clipped, Dot, Icon, type PaneProps, Unbroken } from '../shared-components.tsx'
-import { age, CONDITIONS, counted, label, plain, rolesOf } from '../text-formatting.ts'
+import { CONDITIONS, counted, label, plain, rolesOf } from '../text-formatting.ts'
 import { CardReading } from './card-reading.tsx'
 import { type Card, shortNameOf } from './cards.ts'
 import type { Trouble } from './problems.ts'
@@ -210,7 +211,9 @@ function Facts({ viewModel, program }: PaneProps & { readonly program: Program }
 }
 
 function departureOf({ death }: ViewNode, now: number): string {
-  return death ? `${death.hasLeft ? 'stopped' : 'lost'} ${age(now - death.at)} ago` : ''
+  return death
+    ? `${death.hasLeft ? 'stopped' : 'lost'} ${formatCompactAge(now - death.at)} ago`
+    : ''
 }
 
 function factsOf({ node, status }: Program, now: number): string[] {
@@ -219,7 +222,7 @@ function factsOf({ node, status }: Program, now: number): string[] {
   const { startedAt = null, version = null } = status ?? {}
   return [
     { host: 'serves this page', browser: 'browser', program: '' }[kind],
-    startedAt === null ? '' : `up ${age(now - startedAt)}`,
+    startedAt === null ? '' : `up ${formatCompactAge(now - startedAt)}`,
     version === null ? '' : `version ${label(version, 24)}`,
     status?.state === 'unknown' ? 'reports no status' : '',
     kind === 'host' || groups.length === 0 ? '' : `in ${plain(groups.join(', '), 60)}`,

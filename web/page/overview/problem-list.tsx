@@ -2,9 +2,10 @@
 
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
+import { formatCompactAge } from '../../../src/base/durations.ts'
 import { operatorOf } from '../operations/operations-state.ts'
 import { Icon, type PaneProps, Unbroken } from '../shared-components.tsx'
-import { age, counted, dayTime, label, plain } from '../text-formatting.ts'
+import { counted, dayTime, label, plain } from '../text-formatting.ts'
 import type { Trouble } from './problems.ts'
 
 /** How many problems are listed at first. More would push the node cards off screen. */
@@ -94,8 +95,8 @@ function Line({ pageState, viewModel, trouble }: PaneProps & { readonly trouble:
       {beganAt !== undefined && (
         <small title={dayTime(beganAt + pageState.clockOffsetMs)}>
           {trouble.isPast
-            ? `${age(viewModel.now - beganAt)} ago`
-            : `for ${age(viewModel.now - beganAt)}`}
+            ? `${formatCompactAge(viewModel.now - beganAt)} ago`
+            : `for ${formatCompactAge(viewModel.now - beganAt)}`}
         </small>
       )}
       {dismissal !== undefined && viewModel.canAct && (

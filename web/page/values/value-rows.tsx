@@ -3,9 +3,10 @@
 
 import type { VNode } from 'preact'
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
+import { formatCompactAge } from '../../../src/base/durations.ts'
 import type { ValueRow } from '../../shared/values.ts'
 import { Clipped, Dot, Icon, type PaneProps, Quantity } from '../shared-components.tsx'
-import { age, CONDITIONS, dayTime, label, plain } from '../text-formatting.ts'
+import { CONDITIONS, dayTime, label, plain } from '../text-formatting.ts'
 import { COLUMNS, type Column } from './table.ts'
 
 /** How many rows are ready above and below those in sight. */
@@ -167,7 +168,9 @@ function Cells({
       <td title={text}>
         <Quantity text={row.text} format={row} />
       </td>
-      <td title={dayTime(row.setAt + pageState.clockOffsetMs)}>{age(viewModel.now - row.setAt)}</td>
+      <td title={dayTime(row.setAt + pageState.clockOffsetMs)}>
+        {formatCompactAge(viewModel.now - row.setAt)}
+      </td>
     </>
   )
 }
