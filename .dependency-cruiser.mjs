@@ -56,7 +56,7 @@ const FIELDS = 'protocol/descriptions/fields.ts'
 
 /** Small helpers that know nothing of nodes, so the command hides no gap in the API with them. */
 const HELPERS =
-  'protocol/base/short-lists.ts protocol/base/plain-data.ts src/base/bounded-cache.ts src/base/durations.ts src/base/sizes.ts src/base/sort-order.ts src/base/times.ts src/base/wording.ts src/base/nearest-name.ts src/base/peer-words.ts'
+  'protocol/base/short-lists.ts protocol/base/plain-data.ts src/base/bounded-cache.ts src/base/durations.ts src/base/process-stat.ts src/base/sizes.ts src/base/sort-order.ts src/base/times.ts src/base/wording.ts src/base/nearest-name.ts src/base/peer-words.ts'
 
 /**
  * The project file, the lines of JSON and the formats of downloads, which are no part of the API.
@@ -65,7 +65,8 @@ const SHARED = 'src/project/ src/json-lines/ src/formats/'
 
 /** Of Lyre, these folders import only their own files and what is listed. */
 const IMPORTS_ONLY = {
-  'src/host/system/': 'src/host/host.ts src/host/socket-host.ts src/errors.ts src/host/disk/',
+  'src/host/system/':
+    'src/host/host.ts src/host/socket-host.ts src/errors.ts src/base/process-stat.ts src/host/disk/',
   // A program that imports only sockets loads no node.
   [SOCKETS]:
     'protocol/ src/host/host.ts src/host/socket-host.ts src/base/socket-node.ts src/base/work-observer.ts',

@@ -2,6 +2,7 @@
 
 import { spawnSync } from 'node:child_process'
 import { readdirSync, readFileSync } from 'node:fs'
+import { parseProcessStat } from '../../../src/base/process-stat.ts'
 
 /** A process that has not ended. */
 export interface ProcessRow {
@@ -25,22 +26,17 @@ export function listProcesses(): ProcessRow[] | undefined {
 }
 
 function readRow(name: string): ProcessRow[] {
-  const stat = /^\d+$/.test(name) ? readProc(`${name}/stat`) : ''
-  // Parse from the last `)`, because the program name before it may contain any character.
-  const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ')
-  const [state, parent, group, session] = fields
-  const threadCount = fields[17]
-  const startedAt = fields[19]
+  const stat = /^\d+$/.test(name) ? parseProcessStat(readProc(`${name}/stat`)) : undefined
   // Skip zombies, which a container without init never reaps. State Z with several threads means
   // that only the main thread has ended.
-  if (stat === '' || (state === 'Z' && Number(threadCount) <= 1)) return []
+  if (stat === undefined || (stat.state === 'Z' && stat.threadCount <= 1)) return []
   return [
     {
       pid: Number(name),
-      parent: Number(parent),
-      group: Number(group),
-      session: Number(session),
-      id: `${name} ${startedAt}`,
+      parent: stat.parent,
+      group: stat.group,
+      session: stat.session,
+      id: `${name} ${stat.startTicks}`,
       hasInEnvironment: (text) => readProc(`${name}/environ`).includes(text),
     },
   ]

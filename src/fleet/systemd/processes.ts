@@ -1,11 +1,10 @@
 // Measures processes with /proc, which needs no controller of cgroups. Instants count from the
 // boot, because the wall clock of a Pi jumps.
 
+import { type ProcessStat, parseProcessStat } from '../../base/process-stat.ts'
 import type { Machine } from './machine.ts'
 
 const TICK_MS = 10
-/** The index of the start time among the fields of `stat` that follow the command. */
-const START_FIELD = 19
 
 export function uptimeMsOf(machine: Machine): number {
   return (Number.parseFloat(read(machine, '/proc/uptime')) || 0) * 1_000
@@ -16,15 +15,15 @@ export function uptimeMsOf(machine: Machine): number {
  * @returns undefined if it has ended.
  */
 export function startOf(machine: Machine, pid: number): number | undefined {
-  const fields = statOf(machine, pid)
-  return ['', 'Z', 'X'].includes(fields[0] ?? '')
+  const stat = statOf(machine, pid)
+  return stat === undefined || ['Z', 'X'].includes(stat.state)
     ? undefined
-    : Number(fields[START_FIELD]) * TICK_MS
+    : stat.startTicks * TICK_MS
 }
 
 /** Whether a process computes or waits for the disk at this moment. */
 export function isWorking(machine: Machine, pid: number): boolean {
-  return ['R', 'D'].includes(statOf(machine, pid)[0] ?? '')
+  return ['R', 'D'].includes(statOf(machine, pid)?.state ?? '')
 }
 
 /** How long the processes have run, or have waited for a processor. */
@@ -50,10 +49,8 @@ export function processesOf(machine: Machine, mainPid: number, cgroup: string): 
   return members.length > 0 ? members : treeOf(mainPid)
 }
 
-function statOf(machine: Machine, pid: number): string[] {
-  return read(machine, `/proc/${pid}/stat`)
-    .replace(/^.*\) /s, '')
-    .split(' ')
+function statOf(machine: Machine, pid: number): ProcessStat | undefined {
+  return parseProcessStat(read(machine, `/proc/${pid}/stat`))
 }
 
 function numbersIn(machine: Machine, path: string): number[] {

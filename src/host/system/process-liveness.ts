@@ -5,6 +5,7 @@ import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { uptime } from 'node:os'
 import { basename } from 'node:path'
+import { parseProcessStat } from '../../base/process-stat.ts'
 
 /**
  * Boot times this close count as the same boot, because they are calculated from the wall clock,
@@ -53,10 +54,10 @@ function exists(pid: number): boolean {
  */
 export function startOf(pid: number): string {
   try {
-    const [, rest = ''] = readFileSync(`/proc/${pid}/stat`, 'utf8').split(/\) (?=[^)]*$)/)
+    const stat = parseProcessStat(readFileSync(`/proc/${pid}/stat`, 'utf8'))
     const boot = readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim()
     // A zombie has ended, and only waits for its parent.
-    return rest.startsWith('Z') ? 'ended' : `${rest.split(' ')[19]}@${boot}`
+    return stat?.state === 'Z' ? 'ended' : `${stat?.startTicks}@${boot}`
   } catch {
     return ''
   }

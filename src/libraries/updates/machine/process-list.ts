@@ -1,10 +1,7 @@
 // Lists the processes of this machine and the files that they use, from /proc. Without /proc, the
 // list is empty.
 
-import { type Disk, forEachAtOnce } from '../../kit.ts'
-
-/** Indexes of fields in /proc/PID/stat, where 0 is the first field after the process name. */
-const FIELDS = { parent: 1, start: 19 }
+import { type Disk, forEachAtOnce, type ProcessStat, parseProcessStat } from '../../kit.ts'
 
 /** Another process. */
 export interface Program {
@@ -37,12 +34,10 @@ export async function listPrograms(disk: Disk): Promise<Program[]> {
 
   const own = await follow('/proc/self')
   const boot = await read('/proc/sys/kernel/random/boot_id')
-  const statOf = async (pid: string): Promise<string[]> => {
-    const stat = await read(`/proc/${pid}/stat`)
-    return stat.slice(stat.lastIndexOf(')') + 2).split(' ')
-  }
+  const statOf = async (pid: string): Promise<ProcessStat | undefined> =>
+    parseProcessStat(await read(`/proc/${pid}/stat`))
   const ancestors = new Set([own])
-  for (const pid of ancestors) ancestors.add((await statOf(pid))[FIELDS.parent] ?? own)
+  for (const pid of ancestors) ancestors.add(String((await statOf(pid))?.parent ?? own))
 
   const programs: Program[] = []
   await forEachAtOnce(pids, async (pid) => {
@@ -52,7 +47,7 @@ export async function listPrograms(disk: Disk): Promise<Program[]> {
     // have ended.
     if (pid === own || line === '') return
 
-    const id = `${boot.trim()} ${pid} ${(await statOf(pid))[FIELDS.start]}`
+    const id = `${boot.trim()} ${pid} ${(await statOf(pid))?.startTicks}`
     const cwd = await follow(`${folder}/cwd`)
     const paths = [cwd, await follow(`${folder}/exe`)]
     for (const fd of await list(`${folder}/fd`)) paths.push(await follow(`${folder}/fd/${fd}`))
