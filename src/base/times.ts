@@ -59,10 +59,21 @@ export function offsetsOf(timeZone: string | undefined): (time: number) => numbe
   // Intl takes megabytes of memory, which a logger should not spend on a warning.
   if (timeZone === 'UTC') return () => 0
 
+  const offsetMsAt = offsetsMsOf(timeZone)
+  return (time) => Math.trunc(offsetMsAt(time) / MINUTE_MS)
+}
+
+/**
+ * Like offsetsOf(), in milliseconds. Before 1972, some offsets had seconds.
+ * @throws RangeError if the zone is unknown.
+ */
+export function offsetsMsOf(timeZone: string): (time: number) => number {
   const zone = new Intl.DateTimeFormat('en', { timeZone, timeZoneName: 'longOffset' })
   return (time) => {
-    const [, sign, hours = 0, minutes = 0] = /GMT(.)(\d+):(\d+)/.exec(zone.format(time)) ?? []
-    return (sign === '+' ? 1 : -1) * (60 * Number(hours) + Number(minutes))
+    const [, sign = '+', hours = 0, minutes = 0, seconds = 0] =
+      /GMT(.)(\d+):(\d+)(?::(\d+))?/.exec(zone.format(time)) ?? []
+    const sizeMs = (60 * Number(hours) + Number(minutes)) * MINUTE_MS + Number(seconds) * 1_000
+    return sign === '+' ? sizeMs : -sizeMs
   }
 }
 

@@ -1,10 +1,9 @@
 // Converts between instants and the local time of a zone. A local time is a number whose UTC fields
 // are those of the wall clock.
 
+import { offsetsMsOf, PERIOD_MS, timeOfWall } from '../../../src/base/times.ts'
 import { DAY_MS, MINUTE_MS } from '../../runs/faults/value-ranges.ts'
 
-/** Offsets change only at full quarters of an hour. */
-const QUARTER_MS = 15 * MINUTE_MS
 /** The limit of `Date`. */
 const TIME_MS_MAX = 8.64e15
 
@@ -13,7 +12,7 @@ const zones = new Map<string, TimeZone>()
 /** A zone of the IANA database, such as `Europe/Berlin`. */
 export class TimeZone {
   readonly name: string
-  readonly #offsets: Intl.DateTimeFormat
+  readonly #offsetMsAt: (ms: number) => number
   /**
    * Caches the last lookup, because Intl takes microseconds and programs ask about the same time
    * repeatedly.
@@ -32,18 +31,15 @@ export class TimeZone {
 
   private constructor(name: string) {
     this.name = name
-    this.#offsets = new Intl.DateTimeFormat('en-US', { timeZone: name, timeZoneName: 'longOffset' })
+    this.#offsetMsAt = offsetsMsOf(name)
   }
 
   /** How far the zone is ahead of UTC at an instant. */
   offsetMs(ms: number): number {
-    const quarter = Math.floor(ms / QUARTER_MS)
+    const quarter = Math.floor(ms / PERIOD_MS)
     if (quarter === this.#last.quarter) return this.#last.offsetMs
     if (!(Math.abs(ms) <= TIME_MS_MAX)) return 0
-    const [, sign, hours = 0, minutes = 0, seconds = 0] =
-      /GMT([+-])(\d+):(\d+)(?::(\d+))?/.exec(this.#offsets.format(quarter * QUARTER_MS)) ?? []
-    const sizeMs = (Number(hours) * 60 + Number(minutes)) * MINUTE_MS + Number(seconds) * 1_000
-    this.#last = { quarter, offsetMs: sign === '-' ? -sizeMs : sizeMs }
+    this.#last = { quarter, offsetMs: this.#offsetMsAt(quarter * PERIOD_MS) }
     return this.#last.offsetMs
   }
 
@@ -56,9 +52,7 @@ export class TimeZone {
    * the offset from before the change.
    */
   fromLocal(localMs: number): number {
-    const early = localMs - this.offsetMs(localMs - DAY_MS)
-    const late = localMs - this.offsetMs(localMs + DAY_MS)
-    return this.toLocal(early) !== localMs && this.toLocal(late) === localMs ? late : early
+    return Math.round(timeOfWall(localMs, (ms) => this.offsetMs(ms) / MINUTE_MS))
   }
 
   /** Like Date.parse() on a machine in this zone. */
@@ -76,7 +70,7 @@ export class TimeZone {
       const offsetMs = this.offsetMs(dayMs)
       if (this.offsetMs(dayMs + DAY_MS) === offsetMs) continue
       let ms = dayMs
-      while (this.offsetMs(ms) === offsetMs) ms += QUARTER_MS
+      while (this.offsetMs(ms) === offsetMs) ms += PERIOD_MS
       changes.push(ms)
     }
     return changes
