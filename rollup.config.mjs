@@ -7,7 +7,6 @@ import commonjs from '@rollup/plugin-commonjs'
 import { nodeResolve } from '@rollup/plugin-node-resolve'
 import { dts } from 'rollup-plugin-dts'
 import { nodeChunks } from './tools/build/chunks.mjs'
-import { tabs } from './tools/build/indentation.mjs'
 import { inlinedPackages } from './tools/build/inlined.mjs'
 import { objectSizes } from './tools/build/object-sizes.mjs'
 import { browserEntries, builtPage } from './tools/build/page.mjs'
@@ -76,7 +75,7 @@ const OUTPUT = {
   generatedCode: { preset: 'es2015', symbols: false },
   hoistTransitiveImports: false,
   minifyInternalExports: false,
-  plugins: [objectSizes(), tabs()],
+  plugins: [objectSizes()],
 }
 
 /**
