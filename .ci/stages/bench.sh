@@ -8,8 +8,8 @@ debian gcc libzmq3-dev nats-server mosquitto python3-zmq
 npm_packages tools/bench/rivals
 rivals=net,zeromq,libzmq,zyre,mqtt
 if command -v micromamba >/dev/null; then
-  [ -d dist-bench/conda ] ||
-    plain 300 micromamba create --yes --quiet --prefix "$PWD/dist-bench/conda" --override-channels --channel conda-forge libzenohc
+  [ -d dist-tools/bench/conda ] ||
+    plain 300 micromamba create --yes --quiet --prefix "$PWD/dist-tools/bench/conda" --override-channels --channel conda-forge libzenohc
   rivals+=,zenoh
 else
   skipped "zenoh, because micromamba is missing"
@@ -18,7 +18,7 @@ fi
 catch_up
 plain 400 npm run bench -- --gate
 # That has compiled the benchmarks.
-bench=(node dist-bench/bench/bench.js)
+bench=(node dist-tools/bench/bench.js)
 plain 200 "${bench[@]}" --case whisper --size 100 --rounds 1 --rival "$rivals"
 plain 300 "${bench[@]}" --case aged,collections,launch --rounds 1 --rival net
 plain 300 "${bench[@]}" --case whisper-freed,roundtrip-freed,roundtrip-sealed,meeting-sealed --size 102400 --rounds 1 --rival libzmq

@@ -70,15 +70,19 @@ function positive(text: string): number {
 
 /** The packed build, unpacked in a folder where the project's dependencies are found. */
 function packLyre(): string {
-  const folder = join(ROOT, 'dist-bench/node_modules/lyre')
+  const folder = join(ROOT, 'dist-tools/bench/node_modules/lyre')
   rmSync(folder, { recursive: true, force: true })
   mkdirSync(folder, { recursive: true })
   // The npm script has built it.
-  const args = ['pack', '--silent', '--ignore-scripts', '--pack-destination', 'dist-bench']
+  const args = ['pack', '--silent', '--ignore-scripts', '--pack-destination', 'dist-tools/bench']
   const file = execFileSync('npm', args, { cwd: ROOT, encoding: 'utf8' }).trim()
-  execFileSync('tar', ['-xzf', join('dist-bench', file), '-C', folder, '--strip-components=1'], {
-    cwd: ROOT,
-  })
+  execFileSync(
+    'tar',
+    ['-xzf', join('dist-tools/bench', file), '-C', folder, '--strip-components=1'],
+    {
+      cwd: ROOT,
+    },
+  )
   return folder
 }
 

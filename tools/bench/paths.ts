@@ -1,5 +1,5 @@
 /**
- * Places in the checkout. The benchmarks run compiled in dist-bench/bench/, which has only their
+ * Places in the checkout. The benchmarks run compiled in dist-tools/bench/, which has only their
  * JavaScript.
  */
 

@@ -37,7 +37,7 @@ export type Values = Readonly<Record<string, number>>
 const INSTALL = 'npm ci --prefix tools/bench/rivals'
 
 /** Debian has no zenoh, so conda-forge's is installed here. */
-const CONDA = join(ROOT, 'dist-bench/conda')
+const CONDA = join(ROOT, 'dist-tools/bench/conda')
 
 /** A library in C. */
 interface Library {
@@ -121,7 +121,7 @@ export function compile(
   name: string,
   { flags, advice } = LIBZMQ,
 ): { binary: string; version: string } | string {
-  const binary = join(ROOT, 'dist-bench', name)
+  const binary = join(ROOT, 'dist-tools/bench', name)
   const source = join(ROOT, `tools/bench/${name}.c`)
   const { status, stderr, error } = spawnSync('cc', ['-O2', '-o', binary, source, ...flags])
   if (status !== 0) {

@@ -14,7 +14,7 @@ t.test('a mesh heals after random faults, without lost or doubled messages', asy
   const seed = Math.abs(Number(LYRE_SEED))
   t.comment(`LYRE_SEED=${seed}`)
   const options = {
-    script: new URL('../../dist-soak/tools/soak/crowd.js', import.meta.url),
+    script: new URL('../../dist-tools/soak/tools/soak/crowd.js', import.meta.url),
     seed,
     beaconPort: await freePort(),
     nodeCount: 6,

@@ -17,7 +17,7 @@ const ROUNDS = 10
 const WARM_ROUNDS = 3
 /** From the warm round to the last. With a million messages, it is 3 bytes for each. */
 const GROWTH_BYTES_MAX = 2 * 2 ** 20
-/** This file runs from tools/soak/ and from dist-soak/tools/soak/. */
+/** This file runs from tools/soak/ and from dist-tools/soak/tools/soak/. */
 const ROOT = new URL('.', import.meta.resolve('lyre/package.json'))
 
 export interface MemoryOptions {
@@ -45,7 +45,7 @@ export async function memorySoak(
   const port = String(beaconPort)
   writeFileSync(key, (await createNetworkKey()).format(), { mode: 0o600 })
 
-  const probe = new URL('dist-soak/tools/soak/probe.js', ROOT)
+  const probe = new URL('dist-tools/soak/tools/soak/probe.js', ROOT)
   const start = (path: string, ...args: string[]): ChildProcess =>
     fork(new URL(path, ROOT), args, {
       execArgv: [`--max-old-space-size=${heapMb}`, '--expose-gc', `--import=${probe}`],
@@ -55,8 +55,8 @@ export async function memorySoak(
 
   const flags = ['--interface', '127.0.0.1', '--port', port, '--key', key, '--group', 'SOAK']
   const children = {
-    sensor: start('dist-soak/tools/soak/devices.js', 'sensor', port, key),
-    server: start('dist-soak/tools/soak/devices.js', 'server', port, key),
+    sensor: start('dist-tools/soak/tools/soak/devices.js', 'sensor', port, key),
+    server: start('dist-tools/soak/tools/soak/devices.js', 'server', port, key),
     pipe: start('dist/src/cli/main.js', 'pipe', ...flags),
   }
 
