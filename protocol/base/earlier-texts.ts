@@ -1,4 +1,4 @@
-// Derives fields from the sentences of releases up to 0.7, which send and store only the text.
+// Derives fields from the sentences of releases up to 0.8, which send and store only the text.
 // Those sentences can no longer change, so the patterns here must not follow a rewording.
 
 import type { ReasonParts } from './trial-failure.ts'
@@ -10,6 +10,32 @@ const OUTPUT =
 /** The `cause` of a problem in the status of a peer. */
 export function earlierProblemCause(code: string, text: string): 'no-device-key' | undefined {
   return code === 'would-refuse' && text.includes(' may not join.') ? 'no-device-key' : undefined
+}
+
+/** The `version` of a problem in the status of a peer. */
+export function earlierProblemVersion(code: string, text: string): string | undefined {
+  if (code !== 'update-failed' && code !== 'update-waiting') return undefined
+  return /the (?:update to version|rollout of) ([\da-f]{8})/.exec(text)?.[1]
+}
+
+/** The `peerName` of a problem in the status of a peer. */
+export function earlierPeerName(code: string, subject: string): string | undefined {
+  return code === 'peer-missing' ? /^(.*) \(\w{6}\)$/s.exec(subject)?.[1] : undefined
+}
+
+/** The `keyMismatchCount` of saved diagnostics. */
+export function earlierKeyMismatchCount(counters: Readonly<Record<string, number>>): number {
+  return Object.entries(counters)
+    .filter(([reason]) => quotesKeyMismatch(reason))
+    .reduce((sum, [, count]) => sum + count, 0)
+}
+
+/**
+ * Whether a refusal is about the key. The ERROR of ZMTP has only a text, so later releases also have
+ * to send these words in it.
+ */
+export function quotesKeyMismatch(reason: string): boolean {
+  return reason.includes('curve.md 4')
 }
 
 /** The `reasonParts` of a failed update. Undefined if the reason quotes no output. */

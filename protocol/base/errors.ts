@@ -26,3 +26,6 @@ export class WireError extends Error {
  * the path can cause this.
  */
 export class TamperError extends WireError {}
+
+/** The handshake has failed, because the two sides have different keys. */
+export class KeyMismatchError extends WireError {}

@@ -45,6 +45,8 @@ export type LinkChange =
       readonly rule?: string
       /** The `unreachableCode` that a peer gets if its dial ends this way. */
       readonly code?: 'list-refused' | 'handshake-lost' | undefined
+      /** Whether the two sides have different keys. */
+      readonly isKeyMismatch?: boolean
       /** The address of the other side. */
       readonly address?: string
     }

@@ -5,7 +5,7 @@
 
 import { assert } from '../base/assert.ts'
 import { concatenate, fromUtf8, isEqual, Reader, utf8, Writer } from '../base/bytes.ts'
-import { TamperError, WireError } from '../base/errors.ts'
+import { KeyMismatchError, TamperError, WireError } from '../base/errors.ts'
 import { type Allocate, COMMAND } from '../zmtp/frame-reader.ts'
 import {
   begins,
@@ -298,7 +298,7 @@ export class CurveClient extends CurveMechanism {
   #handleWelcome(data: Uint8Array, helloKey: Uint8Array): void {
     const welcome = this.unbox(OF_WELCOME, helloKey, data)
     if (welcome?.length !== KEY_BYTES + COOKIE_BYTES) {
-      throw new WireError('curve.md 4.2', 'the peer does not have the key that we expected')
+      throw new KeyMismatchError('curve.md 4.2', 'the peer does not have the key that we expected')
     }
 
     const { ciphers, keyPair, serverKey } = this.#options
@@ -394,7 +394,7 @@ export class CurveServer extends CurveMechanism {
       return
     }
 
-    throw new WireError('curve.md 4.1', 'the peer expects that this node has another key')
+    throw new KeyMismatchError('curve.md 4.1', 'the peer expects that this node has another key')
   }
 
   #handleInitiate(data: Uint8Array, { cookieKey, transient, serverKey }: Welcomed): void {
@@ -418,10 +418,13 @@ export class CurveServer extends CurveMechanism {
     const sealed = initiate.bytes(LONG_NONCE_BYTES + VOUCH_BYTES)
     const vouch = this.unbox(OF_VOUCH, this.agree(transient, clientKey), sealed)
     if (vouch === undefined || !isEqual(vouch, concatenate([theirs, serverKey]))) {
-      throw new WireError('curve.md 4.4', 'the peer does not own the key that it names')
+      throw new KeyMismatchError('curve.md 4.4', 'the peer does not own the key that it names')
     }
     if (!this.#accepts(clientKey)) {
-      throw new WireError('curve.md 4.4', 'the peer has a key that this node does not accept')
+      throw new KeyMismatchError(
+        'curve.md 4.4',
+        'the peer has a key that this node does not accept',
+      )
     }
 
     this.#options.bind?.(concatenate([theirs, transient.publicKey]))

@@ -2,7 +2,11 @@
 // Spec: status.md.
 
 import { cut, fromUtf8, utf8 } from '../base/bytes.ts'
-import { earlierProblemCause } from '../base/earlier-texts.ts'
+import {
+  earlierPeerName,
+  earlierProblemCause,
+  earlierProblemVersion,
+} from '../base/earlier-texts.ts'
 import { WireError } from '../base/errors.ts'
 import { jsonExcess, measureJson } from '../base/json-size.ts'
 
@@ -25,6 +29,10 @@ export interface Problem {
    * The feed, role, peer, offer, method or site that it is about. Empty if it is about the node.
    */
   readonly subject: string
+  /** The name of a missing peer, if `subject` also has its id because others share that name. */
+  readonly peerName?: string
+  /** The short id of the version whose update waits or has failed. */
+  readonly version?: string
   /**
    * The cause and the remedy. It can contain words of peers: remove control characters before you
    * print it.
@@ -37,6 +45,8 @@ export interface Problem {
   /** How many things were lost. Null unless it is a loss. */
   readonly count: number | null
 }
+
+type Detail = 'cause' | 'peerName' | 'version'
 
 /** The status that a node reports about itself. */
 export interface NodeStatus {
@@ -129,19 +139,36 @@ export function decodeStatus(bytes: Uint8Array): NodeStatus {
  * @returns undefined if it is none.
  */
 export function readProblem(json: unknown): Problem | undefined {
-  const { code, cause, subject, text, severity, ageMs, count } = Object(json)
+  const { code, cause, peerName, version, subject, text, severity, ageMs, count } = Object(json)
   const hasTexts = [code, subject, text].every((field) => typeof field === 'string')
   if (!hasTexts || !isCount(ageMs)) return undefined
 
-  const knownCause = typeof cause === 'string' ? cause : earlierProblemCause(code, text)
+  const details = {
+    cause: typeof cause === 'string' ? cause : earlierProblemCause(code, text),
+    peerName: typeof peerName === 'string' ? peerName : earlierPeerName(code, subject),
+    version: typeof version === 'string' ? version : earlierProblemVersion(code, text),
+  }
   return {
     code: cut(code, PROBLEM_WORD_BYTES_MAX),
-    ...(knownCause !== undefined && { cause: cut(knownCause, PROBLEM_WORD_BYTES_MAX) }),
+    ...cutDetails(details),
     subject: cut(subject, PROBLEM_WORD_BYTES_MAX),
     text: cut(text, PROBLEM_TEXT_BYTES_MAX),
     severity: severity === 'warning' ? severity : 'problem',
     ageMs,
     count: isCount(count) ? count : null,
+  }
+}
+
+/** The optional words of a problem, cut to their limit, and without those that are undefined. */
+export function cutDetails({
+  cause,
+  peerName,
+  version,
+}: Readonly<Record<Detail, string | undefined>>): Pick<Problem, Detail> {
+  return {
+    ...(cause !== undefined && { cause: cut(cause, PROBLEM_WORD_BYTES_MAX) }),
+    ...(peerName !== undefined && { peerName: cut(peerName, PROBLEM_WORD_BYTES_MAX) }),
+    ...(version !== undefined && { version: cut(version, PROBLEM_WORD_BYTES_MAX) }),
   }
 }
 

@@ -3,7 +3,7 @@
 // the content.
 
 import type { Uuid } from '../../protocol/base/bytes.ts'
-import { WireError } from '../../protocol/base/errors.ts'
+import { KeyMismatchError, WireError } from '../../protocol/base/errors.ts'
 import type { Continuation } from '../../protocol/peers/effects.ts'
 import { isContent, type KeptMessages } from '../../protocol/peers/mailbox.ts'
 import type { Roll, RollCall } from '../../protocol/zmtp/indirect-heartbeat-commands.ts'
@@ -144,7 +144,8 @@ class MessageLink extends Link {
   #handleGreeting(theirs: Greeting): LinkEvent {
     const { membership } = this.#options
     if (!membership.sharesKeyWith(theirs.membership)) {
-      return closed('curve.md 4.4', 'the peer has a key that this node does not accept')
+      const text = 'the peer has a key that this node does not accept'
+      return { type: 'closed', error: new KeyMismatchError('curve.md 4.4', text) }
     }
     const { claim, refusal } = membership.gate?.meet(theirs.membership.gate) ?? {}
     if (refusal !== undefined) return { type: 'closed', error: refusal }

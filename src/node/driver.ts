@@ -225,7 +225,11 @@ export class Driver {
     const { uuid, name, harmony, host } = this.#node
     const { mesh, watcher } = this.#session ?? {}
     const { peers, messages, dials, arrivals, counters } = harmony.diagnostics(this.now())
-    const { connections, counters: meshCounters } = mesh?.diagnostics() ?? { connections: 0 }
+    const {
+      connections = 0,
+      keyMismatchCount = 0,
+      counters: meshCounters,
+    } = mesh?.diagnostics() ?? {}
 
     return {
       uuid,
@@ -246,6 +250,7 @@ export class Driver {
       dials,
       arrivals,
       counters: { ...counters, ...meshCounters },
+      keyMismatchCount,
     }
   }
 

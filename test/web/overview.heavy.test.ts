@@ -66,6 +66,11 @@ t.test('a failed update stays wrong without its offer, until another version com
   await simulation.run(2_000)
   const failure = [`bob failed to update app to version ${id.slice(0, 8)}: it crashed`]
   t.same([told(/update/), wrong()], [failure, failure])
+
+  const end = Problems.of(bob).raise(t, 'update-failed', 'any words', { version: id.slice(0, 8) })
+  await simulation.run(2_000)
+  t.same(wrong(), ['bob any words'], 'a problem about that version stands for the failure')
+  end()
   await offer('mended')
   await simulation.run(2_000)
   t.same(wrong(), [])

@@ -62,6 +62,8 @@ export interface ViewProblem {
   readonly code: string
   /** Whether the code is one of the program, and none of Lyre's. */
   readonly hasOwnCode: boolean
+  /** The short id of the version whose update waits or has failed. */
+  readonly version?: string
   readonly subject: string
   readonly text: string
   readonly severity: 'problem' | 'warning'

@@ -115,7 +115,7 @@ export function surveyOf(
  * theirs. Reports about nodes with one name stay if more of them are missing than blocked.
  */
 function withoutBlocked(reports: readonly Problem[], all: readonly PeerStatus[]): Problem[] {
-  const nameOf = ({ subject }: Problem): string => subject.replace(/ \(\w{6}\)$/, '')
+  const nameOf = ({ peerName, subject }: Problem): string => peerName ?? subject
   const problems = all.flatMap((status) => status.problems)
   return reports.filter((report) => {
     const count = (among: readonly Problem[], code: string): number =>

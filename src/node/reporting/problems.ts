@@ -4,6 +4,7 @@
 import { cut } from '../../../protocol/base/bytes.ts'
 import { NEVER } from '../../../protocol/base/time.ts'
 import {
+  cutDetails,
   PROBLEM_TEXT_BYTES_MAX,
   PROBLEM_WORD_BYTES_MAX,
   type Problem,
@@ -26,6 +27,8 @@ export interface ProblemOptions {
   readonly subject?: string | undefined
   /** The field `cause` of the problem. */
   readonly cause?: string | undefined
+  readonly peerName?: string | undefined
+  readonly version?: string | undefined
   /** Tells apart several problems of one owner with the same code. Default: the subject. */
   readonly topic?: string | undefined
   /** Default: `problem`. */
@@ -225,6 +228,8 @@ export class Problems {
     { code, text, count }: Pick<Problem, 'code' | 'text' | 'count'>,
     {
       cause,
+      peerName,
+      version,
       subject = '',
       topic = subject,
       severity = 'problem',
@@ -252,7 +257,11 @@ export class Problems {
 
     this.#owners.set(owner, kinds.set(code, kind))
     const shown = {
-      ...(cause !== undefined && { cause: cut(hideSecrets(cause), PROBLEM_WORD_BYTES_MAX) }),
+      ...cutDetails({
+        cause: cause && hideSecrets(cause),
+        peerName: peerName && hideSecrets(peerName),
+        version,
+      }),
       subject: cut(hideSecrets(subject), PROBLEM_WORD_BYTES_MAX),
       text: cut(hideSecrets(text), PROBLEM_TEXT_BYTES_MAX),
     }

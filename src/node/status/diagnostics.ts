@@ -59,6 +59,8 @@ export interface Diagnostics {
   readonly arrivals: number
   /** How often the node refused, ignored, dropped or lost something, by reason. */
   readonly counters: Readonly<Record<string, number>>
+  /** How many connections the node has refused, because the other side has another key. */
+  readonly keyMismatchCount?: number
 }
 
 /** A node's own state, for diagnostics. */

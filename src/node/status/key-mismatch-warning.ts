@@ -1,6 +1,7 @@
 // The warning `outsider`: a node was found that cannot talk with this one because of the network
 // key.
 
+import { quotesKeyMismatch } from '../../../protocol/base/earlier-texts.ts'
 import { NEVER } from '../../../protocol/base/time.ts'
 import type { ConnectionId } from '../../../protocol/peers/link-state.ts'
 import type { ConnectionChange, NodePart } from '../lifecycle/node-part.ts'
@@ -62,10 +63,9 @@ export class OutsiderWarning implements NodePart {
 
   handleLink(_: ConnectionId, change: ConnectionChange): void {
     if (change.type !== 'refused' || change.address === undefined) return
-    const { rule = '', reason, address } = change
+    const { rule, reason, isKeyMismatch, address } = change
     if (isRefusalOfList(reason) && this.#membership.gate === undefined) this.#handleKeyOnly()
-    // If the other side refuses us, our reason quotes its rule.
-    if (`${rule} ${reason}`.includes('curve.md 4')) this.handleOutsider('other-key', address)
+    if (isKeyMismatch || quotesKeyMismatch(reason)) this.handleOutsider('other-key', address)
     else if (rule === 'zmtp.md 2.4') {
       this.handleOutsider(this.#membership.isSealed ? 'open' : 'sealed', address)
     }

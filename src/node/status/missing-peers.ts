@@ -273,7 +273,8 @@ export class MissingPeers implements NodePart {
     const subject = isTwin ? taggedName(name, id ?? (uuid as Uuid)) : name
     const ageMs = now - beganAt
     const severity = id === undefined ? 'warning' : 'problem'
-    const options = { subject, topic, severity, afterMs, ageMs } as const
+    const peerName = isTwin ? name : undefined
+    const options = { subject, peerName, topic, severity, afterMs, ageMs } as const
     this.#problems.raise(this, 'peer-missing', `${subject} ${reason}`, options)
     if (this.#absences.size < KIND_ENTRIES_MAX) this.#absences.set(topic, absence)
     this.#overAt = Math.min(this.#overAt, beganAt + LOSS_MS)

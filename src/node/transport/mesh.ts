@@ -4,7 +4,7 @@
 // Spec: harmony.md 2, zmtp.md.
 
 import { parseEndpoint } from '../../../protocol/base/endpoints.ts'
-import { TamperError, WireError } from '../../../protocol/base/errors.ts'
+import { KeyMismatchError, TamperError, WireError } from '../../../protocol/base/errors.ts'
 import { FairSlots } from '../../../protocol/base/fair-slots.ts'
 import type { Continuation, LinkChange } from '../../../protocol/peers/effects.ts'
 import type { ConnectionId } from '../../../protocol/peers/link-state.ts'
@@ -101,6 +101,7 @@ export class Mesh {
   readonly #timed = new Set<Link>()
   readonly #pendingDials: PendingDials<Link>
   readonly #counters = new Map<string, number>()
+  #keyMismatchCount = 0
   readonly #handshakes: FairSlots<ConnectionId>
   readonly #failures = new HandshakeFailures()
   readonly #readFairness: ReadFairness<Link>
@@ -338,8 +339,13 @@ export class Mesh {
   diagnostics(): {
     readonly connections: number
     readonly counters: Readonly<Record<string, number>>
+    readonly keyMismatchCount: number
   } {
-    return { connections: this.#links.size, counters: Object.fromEntries(this.#counters) }
+    return {
+      connections: this.#links.size,
+      keyMismatchCount: this.#keyMismatchCount,
+      counters: Object.fromEntries(this.#counters),
+    }
   }
 
   /** Bytes that were written to a connection and have not been sent. */
@@ -450,6 +456,8 @@ export class Mesh {
    * can continue.
    */
   #refuse(link: Link, error: WireError): void {
+    const isKeyMismatch = error instanceof KeyMismatchError
+    if (isKeyMismatch) this.#keyMismatchCount++
     this.#count(`refused: ${error.rule}`)
     this.#remove(link)
     const { message: reason, rule } = error
@@ -463,7 +471,7 @@ export class Mesh {
     const change =
       error instanceof TamperError
         ? ({ type: 'lost', reason } as const)
-        : ({ type: 'refused', reason, rule, code, address } as const)
+        : ({ type: 'refused', reason, rule, code, isKeyMismatch, address } as const)
     this.#handlers.link(link.connection, change)
   }
 

@@ -1,7 +1,8 @@
-/** Releases up to 0.7 send sentences where later ones send fields. */
+/** Releases up to 0.8 send sentences where later ones send fields. */
 
 import t from 'tap'
 import {
+  earlierKeyMismatchCount,
   earlierReasonParts,
   earlierSkipCode,
   earlierUnreachableCode,
@@ -24,6 +25,31 @@ t.test('the cause of a problem comes from its text only if the field is missing'
   t.equal(readProblem(problem)?.cause, 'no-device-key')
   t.equal(readProblem({ ...problem, cause: 'another' })?.cause, 'another')
   t.equal(readProblem({ ...problem, text: 'pi may not call fan.' })?.cause, undefined)
+})
+
+t.test('so do its version and the name of its peer', async (t) => {
+  const read = (code, more) => readProblem({ code, subject: '', text: '', ageMs: 0, ...more })
+  const text = 'the update to version 9c1e07b2 has failed: it crashed'
+  t.equal(read('update-failed', { text })?.version, '9c1e07b2')
+  t.equal(
+    read('update-waiting', { text: 'the rollout of 9c1e07b2 has stopped' })?.version,
+    '9c1e07b2',
+  )
+  t.equal(read('update-failed', { text, version: '41d8aa3f' })?.version, '41d8aa3f')
+  t.equal(read('own-code', { text })?.version, undefined)
+
+  t.equal(read('peer-missing', { subject: 'pump (4f1c2a)' })?.peerName, 'pump')
+  t.equal(read('peer-missing', { subject: 'pump#4f1c2a', peerName: 'pump' })?.peerName, 'pump')
+  t.equal(read('peer-missing', { subject: 'pump' })?.peerName, undefined)
+})
+
+t.test('saved diagnostics count other keys by the rules in their counters', async (t) => {
+  const counters = {
+    'refused: curve.md 4.1': 3,
+    'refused: curve.md 4.4': 1,
+    'refused: zre.md 2.3': 9,
+  }
+  t.equal(earlierKeyMismatchCount(counters), 4)
 })
 
 t.test('the reasons in saved diagnostics get codes', async (t) => {

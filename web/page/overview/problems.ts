@@ -158,7 +158,7 @@ export function reportedTroubles(viewModel: ViewModel): Trouble[] {
   const problemsOf = new Map(statuses.map(({ node, problems }) => [node, problems]))
   for (const { node, id, name, reason, at } of failedUpdates) {
     const version = id.slice(0, 8)
-    if (problemsOf.get(node)?.some(({ text }) => text.includes(version))) continue
+    if (problemsOf.get(node)?.some((problem) => problem.version === version)) continue
     const text = `failed to update ${name} to version ${version}${reason && `: ${reason}`}`
     troubles.push({ ...about(node), kind: 'bad', text, beganAt: at, topic: 'offers' })
   }

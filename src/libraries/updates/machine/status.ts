@@ -75,12 +75,18 @@ export class FolderStatus {
   ): void {
     const scope = this.#scope
     const topic = this.#topic
-    const text = `the update to version ${shortId(id)}`
+    const version = shortId(id)
+    const text = `the update to version ${version}`
     this.#setVersion(has)
     if (state === 'full' || (state === 'waiting' && !isIdle)) {
       const why = error?.message ?? 'the disk is full: make room'
       const afterMs = state === 'full' ? 0 : WAITING_MS
-      scope.note('update-waiting', `${text} waits: ${why}`, { subject: name, topic, afterMs })
+      scope.note('update-waiting', `${text} waits: ${why}`, {
+        subject: name,
+        version,
+        topic,
+        afterMs,
+      })
     } else scope.clear('update-waiting', topic)
     if (state === 'done' && !this.#showStoredFailure(stored)) scope.clear('update-failed', topic)
     if (state === 'failed') this.#fail({ name, id }, error?.message)
@@ -150,6 +156,7 @@ export class FolderStatus {
       const text = `this machine has no version, because the rollout of ${shortId(stopped.id)} has stopped: deploy again`
       this.#scope.note('update-waiting', text, {
         subject: stopped.name,
+        version: shortId(stopped.id),
         topic,
         afterMs: NO_VERSION_MS,
       })
@@ -208,7 +215,8 @@ export class FolderStatus {
   }
 
   #fail({ name, id }: Pick<Update, 'name' | 'id'>, reason: string | undefined): void {
-    const text = `the update to version ${shortId(id)} has failed: ${reason}`
-    this.#scope.note('update-failed', text, { subject: name, topic: this.#topic })
+    const version = shortId(id)
+    const text = `the update to version ${version} has failed: ${reason}`
+    this.#scope.note('update-failed', text, { subject: name, version, topic: this.#topic })
   }
 }

@@ -1,6 +1,7 @@
 // Gives findings a code for each reason, also in diagnostics that an earlier release saved as JSON.
 
 import {
+  earlierKeyMismatchCount,
   earlierSkipCode,
   earlierUnreachableCode,
   isEarlierNamed,
@@ -18,6 +19,7 @@ export function withCodes(evidence: Evidence): Evidence {
   })
   return {
     ...evidence,
+    keyMismatchCount: evidence.keyMismatchCount ?? earlierKeyMismatchCount(evidence.counters ?? {}),
     interface: choice && choiceWithCodes(choice),
     beacon: beacon && { ...beacon, failures: failures ?? [] },
   }

@@ -21,6 +21,7 @@ export interface Evidence {
   /** Null in an open network. */
   readonly security?: object | null
   readonly counters?: Readonly<Record<string, number>>
+  readonly keyMismatchCount?: number
   readonly seeds?: readonly SeedEvidence[]
   readonly identity?: {
     readonly folder: string

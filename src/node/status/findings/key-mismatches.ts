@@ -40,11 +40,7 @@ export function ofOutsider(
  * Connections that failed because of the network key. They are left out if beacons already show the
  * same cause.
  */
-export function ofRefusedKeys({ counters = {}, beacon }: Evidence): Finding[] {
-  const refused = Object.entries(counters).filter(([reason]) =>
-    reason.startsWith('refused: curve.md 4'),
-  )
-  const count = refused.reduce((sum, [, times]) => sum + times, 0)
+export function ofRefusedKeys({ keyMismatchCount: count = 0, beacon }: Evidence): Finding[] {
   if (count === 0 || (beacon?.heard.secure ?? 0) > 0) return []
   const seen = `${count} connections were refused because the other node has another network key`
   return [ofOutsider('other-key', { seen, severity: 'note' })]
