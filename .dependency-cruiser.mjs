@@ -103,7 +103,7 @@ const IMPORTED_ONLY_BY = {
   'protocol/index.ts': 'sim/ web/',
   'src/host/disk/': 'src/host/system/ sim/',
   [SOCKETS]: `${ZEROMQ} sim/`,
-  'src/host/system/': `src/index.ts src/create.ts ${ZEROMQ} ${LIBRARY_ENTRIES} web/server/ src/fleet/common/versions.ts ${PROGRAM_ENTRIES}`,
+  'src/host/system/': `src/index.ts src/create.ts ${ZEROMQ} ${LIBRARY_ENTRIES} web/server/ src/fleet/common/versions.ts src/fleet/laptop/secret-record.ts ${PROGRAM_ENTRIES}`,
 }
 
 /**

@@ -26,6 +26,7 @@ export function writeTracks(folder: string, tracks: readonly SavedTrack[]): void
   if (tracks.length === 0) return
   // Each release skips the event `notice` when it reads a folder.
   const text = tracks.map((track) => `${JSON.stringify({ event: 'notice', ...track })}\n`).join('')
+  // A reader of the folder skips this name, but not the drafts of replaceFile().
   const draft = join(folder, `${TRACKS_FILE}-draft`)
   try {
     writeFileSync(draft, text, { mode: 0o640, flush: true })

@@ -3,15 +3,9 @@
 // remembers the ids of its values, which machines announce.
 
 import { createHash, createHmac, randomBytes } from 'node:crypto'
-import {
-  existsSync,
-  mkdirSync,
-  readFileSync,
-  realpathSync,
-  renameSync,
-  writeFileSync,
-} from 'node:fs'
-import { dirname, join } from 'node:path'
+import { existsSync, mkdirSync, readFileSync, realpathSync } from 'node:fs'
+import { basename, dirname, join } from 'node:path'
+import { systemHost } from '../../host/system/index.ts'
 import { userKeyFile } from '../../index.ts'
 import type { Installation } from '../../libraries/files/index.ts'
 import { unreadValueWarnings } from '../../project/env-file.ts'
@@ -217,10 +211,9 @@ export class SecretRecord {
     const path = this.#path
     if (path === undefined) return
     try {
-      const draft = `${path}.${process.pid}`
       mkdirSync(dirname(path), { recursive: true, mode: 0o700 })
-      writeFileSync(draft, JSON.stringify(stored), { mode: 0o600, flush: true })
-      renameSync(draft, path)
+      const folder = systemHost.storage.folder(dirname(path))
+      folder.write(basename(path), JSON.stringify(stored), { isSecret: true })
     } catch (error) {
       this.#operator.warn(
         `a later change of a secret may go unnoticed: ${(error as Error).message}`,
