@@ -35,7 +35,7 @@ affected_by=(
   'tools/budgets/* : check test budgets instructions'
   'tools/fuzz/* : check test fuzz simulator'
   'tools/soak/* : check test slow mqtt'
-  'tools/comments/* tools/docs/* tools/recording/* tools/site/* .github/* : check test'
+  'tools/assertions/* tools/comments/* tools/docs/* tools/recording/* tools/site/* .github/* : check test'
 )
 
 # add_patterns_of PATH: adds the stages that it can affect to `patterns`.

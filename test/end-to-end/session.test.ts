@@ -53,7 +53,7 @@ t.test('a replayed C Zyre node enters, joins, leaves and says goodbye', async (t
   socket.write(replayed)
   const link = await links.next('a dial to bob')
   await link.ready()
-  t.match(await alice.next('enter'), { peer: { uuid: BOB, name: 'bob', groups: [] } })
+  t.match(await alice.next('enter'), { peer: { uuid: BOB, name: 'bob', groups: { length: 0 } } })
   t.match(await alice.next('exit'), { peer: { uuid: BOB }, cause: 'goodbye' })
   t.same(alice.story, ['enter bob', 'join bob VOTE', 'leave bob VOTE', 'exit bob goodbye'])
   t.match(alice.lyre.diagnostics().counters, { 'ignored-elect': 2, 'ignored-leader': 1 })

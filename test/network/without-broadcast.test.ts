@@ -43,7 +43,7 @@ t.test('gossip and mDNS work where broadcasts are lost', { buffered: true }, asy
   await Promise.all(nodes.map((node) => node.beacons(5)))
   for (const node of [beacon1, beacon2]) {
     const { diagnostics } = await node.report()
-    t.match(diagnostics, { peers: [], beacon: { heard: { alive: 0 }, sendErrors: 0 } })
+    t.match(diagnostics, { peers: { length: 0 }, beacon: { heard: { alive: 0 }, sendErrors: 0 } })
     t.ok((diagnostics.beacon?.heard.own ?? 0) > 0, `${node.name} hears itself, and nobody else`)
   }
 

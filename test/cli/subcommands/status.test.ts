@@ -48,7 +48,7 @@ t.test('a problem fails, and a warning does not', async (t) => {
   t.has(JSON.parse((await status('--json')).text), {
     reply: 'status',
     isWell: false,
-    doubts: [],
+    doubts: { length: 0 },
     nodes: { 2: { name: 'pump', state: 'problem', problems: [{ code: 'dry' }] } },
   })
 })

@@ -38,7 +38,7 @@ t.test('a node announces all its records three times (mdns.md 4.1)', async (t) =
   t.match(tested.table.diagnostics(HOUR), {
     instance: 'n1 (01010101)',
     sent: { announcements: 3, answers: tested.pulses.length / 2 },
-    instances: [],
+    instances: { length: 0 },
   })
 })
 
@@ -526,7 +526,7 @@ t.test('a packet with more than 256 records is ignored (mdns.md 6.2)', async (t)
   const many = (count: number) => Array.from({ length: count }, () => records[4] as MdnsRecord)
   const tested = settled()
   tested.hear({ answers: records, additionals: many(252) })
-  t.match([tested.told, tested.heard.tooMany], [[], 1])
+  t.match([tested.told, tested.heard.tooMany], [{ length: 0 }, 1])
   tested.hear({ answers: records, additionals: many(251) })
   t.equal(tested.told.length, 1)
 })

@@ -220,7 +220,9 @@ t.test('the seed of a peer that has moved is dialled again (seeds.md 2.5)', asyn
 t.test('each address of a name is a seed (harmony.md 8.6)', async (t) => {
   const garden = new Garden()
   t.same(garden.start(NAME), ['resolve kitchen.example'])
-  t.match(garden.seeds.diagnostics(0), [{ state: 'resolving', nextInMs: null, addresses: [] }])
+  t.match(garden.seeds.diagnostics(0), [
+    { state: 'resolving', nextInMs: null, addresses: { length: 0 } },
+  ])
 
   t.same(
     garden.resolved('10.0.0.1', '10.0.0.2', '10.0.0.3', '10.0.0.1'),

@@ -163,7 +163,8 @@ t.test('long texts, and fields that are not an object, are refused (log.md 4.3)'
   t.match(decodeLog([encodeLog({ ...BLANK, text: 'x'.repeat(LOG_TEXT_BYTES_MAX) })]), { text: /x/ })
   const least = { list: Array.from({ length: 255 }, () => 0) }
   t.same(decodeLog([encodeLog({ ...BLANK, fields: least })]), { ...BLANK, fields: least })
-  t.match(decodeLog([withJson(DEEP.replace('{}', '1'))]), { fields: { a: { a: {} } } })
+  const deepest = DEEP.replace('{}', '1')
+  t.same(decodeLog([withJson(deepest)]).fields, JSON.parse(deepest))
   for (const octets of [
     withJson(`{"a":${long}x"}`),
     encodeLog({ ...BLANK, text: 'x'.repeat(LOG_TEXT_BYTES_MAX + 1) }),

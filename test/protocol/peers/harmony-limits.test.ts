@@ -65,7 +65,7 @@ t.test('a burst of beacons causes at most dialsMax dials (harmony.md 7.3, W13)',
   machine.harmony.handleGoodbyeHint(uuidOf(4), 0)
   t.same(machine.settle(), ['close 4', 'dial 6 tcp://10.0.0.6:49152'])
   machine.at(60_000)
-  t.match(machine.diagnostics(), { peers: [], dials: 0, connections: 0, arrivals: 0 })
+  t.match(machine.diagnostics(), { peers: { length: 0 }, dials: 0, connections: 0, arrivals: 0 })
   t.equal(machine.harmony.pollTimeout(), Number.POSITIVE_INFINITY)
 })
 
@@ -170,7 +170,7 @@ t.test('forgotten peers and empty groups leave no data (harmony.md 7.5, W18)', a
   t.same(machine.harmony.peerGroups(), ['B'])
   machine.say(-1, { type: 'goodbye' })
   t.same(machine.harmony.peerGroups(), [])
-  t.match(machine.diagnostics(), { peers: [], connections: 0, dials: 0, arrivals: 0 })
+  t.match(machine.diagnostics(), { peers: { length: 0 }, connections: 0, dials: 0, arrivals: 0 })
   machine.at(1_000)
   t.equal(machine.harmony.pollTimeout(), Number.POSITIVE_INFINITY)
 })

@@ -388,7 +388,7 @@ t.test('a hint ends a peer that neither entered nor said HELLO', async (t) => {
   machine.discover(1)
   machine.harmony.handleGoodbyeHint(uuidOf(1), 0)
   t.same(machine.settle(), ['close 1'])
-  t.match(machine.diagnostics(), { peers: [], dials: 0, connections: 0 })
+  t.match(machine.diagnostics(), { peers: { length: 0 }, dials: 0, connections: 0 })
   machine.greet(-1, 1)
   machine.harmony.handleGoodbyeHint(uuidOf(1), 0)
   t.same(machine.settle(), [])
@@ -440,7 +440,7 @@ t.test('a waiting second connection closes with its peer', async (t) => {
   machine.greet(-1, 1)
   machine.greet(-2, 1)
   t.same(machine.at(40_000), ['close 1', 'close -1', 'close -2'])
-  t.match(machine.diagnostics(), { peers: [], dials: 0, arrivals: 0, connections: 0 })
+  t.match(machine.diagnostics(), { peers: { length: 0 }, dials: 0, arrivals: 0, connections: 0 })
 })
 
 t.test('a peer that restarts while another claims its uuid is asked again', async (t) => {

@@ -184,7 +184,7 @@ t.test('a peer is not forgotten while a dial to it is young (harmony.md 6.3)', a
   machine.discover(1)
   t.same(machine.at(14_999), [])
   t.same(machine.at(15_000), ['close 1'])
-  t.match(machine.diagnostics(), { peers: [], dials: 0 })
+  t.match(machine.diagnostics(), { peers: { length: 0 }, dials: 0 })
 })
 
 t.test('a peer that sends PINGs and does not read gets no answers (harmony.md 4.8)', async (t) => {

@@ -293,7 +293,7 @@ t.test('a witness misses a machine until it is back, or for a day (members.md 2.
     const node = new Node(2)
     node.alive.delete(2)
     node.pass(40_000)
-    t.has(node.ask(), { isSettled: false, members: [] })
+    t.has(node.ask(), { isSettled: false, members: { length: 0 } })
     return node
   }
   const back = lose()
@@ -361,7 +361,7 @@ t.test('only members of the group matter, and the witnesses (members.md 5.2)', a
   t.same(node.begin({ group: 'G' }).missing, ['p3', endpointOf(5)])
   t.same(node.take('ping'), [1, 2, 3])
   node.list(1, [member(5, 'outside')], { group: 'G' })
-  t.has(node.answer(1, 3), { missing: [], isFinal: false })
+  t.has(node.answer(1, 3), { missing: { length: 0 }, isFinal: false })
   node.list(2, [member(6)], { group: 'G' })
   t.match(node.sync.step('answered', node.now).missing, [{ name: 'p6', groups: ['G'] }])
 })

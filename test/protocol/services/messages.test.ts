@@ -66,7 +66,11 @@ function plain(value: unknown): unknown {
 t.test('anything else is ignored (calls.md 1.1 and 1.2)', async (t) => {
   const [head] = encodeCallMessage({ type: 'value', id: 1, value: [null, 1, {}] })
   const given = head as Uint8Array
-  t.match(decodeCallMessage([given, utf8('[[0]]'), utf8('x')]), { value: [utf8('x'), 1, {}] })
+  t.same(decodeCallMessage([given, utf8('[[0]]'), utf8('x')]), {
+    type: 'value',
+    id: 1,
+    value: [utf8('x'), 1, {}],
+  })
   for (const content of [
     [],
     [utf8('')],

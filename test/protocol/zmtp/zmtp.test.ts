@@ -286,7 +286,7 @@ t.test('neither an ERROR nor a timeout is answered with an ERROR (zmtp.md 6.1)',
   feed(late, GREETING)
   late.handleTimeout(ZMTP_LIMITS.handshakeTimeoutMs)
   for (const connection of [refused, late]) {
-    t.match(eventsOf(connection), connection === late ? [{ type: 'closed' }] : [])
+    t.match(eventsOf(connection), connection === late ? [{ type: 'closed' }] : { length: 0 })
     t.equal(outputOf(connection).length, 64 + READY_ROUTER.length)
   }
 })

@@ -111,10 +111,14 @@ t.test('changes of unused interfaces have no effect', async (t) => {
   t.match(await tested.after(2_000, LO, ETH, docker), {
     mustFollow: true,
     isElsewhere: false,
-    told: [],
+    told: { length: 0 },
   })
   t.match(tested.watcher.addressState.choice.skipped, [{ name: 'docker0' }, { name: 'lo' }])
-  t.match(await tested.after(2_000, LO, ETH), { isElsewhere: false, isBack: false, told: [] })
+  t.match(await tested.after(2_000, LO, ETH), {
+    isElsewhere: false,
+    isBack: false,
+    told: { length: 0 },
+  })
 })
 
 const V6 = { family: 'IPv6', netmask: 'ffff:ffff:ffff:ffff::' } as const
@@ -134,11 +138,11 @@ t.test('an IPv6 interface has a global and a link-local address', async (t) => {
   t.match(await tested.after(2_000, LO), { endpoint: 'tcp://127.0.0.1:7000' }, 'its cable is out')
   t.match(
     await tested.after(2_000, LO, link),
-    { told: [], isBack: true, endpoint: 'tcp://[fe80::1]:7000' },
+    { told: { length: 0 }, isBack: true, endpoint: 'tcp://[fe80::1]:7000' },
     'that of the link is back first, and is none in place of the other',
   )
   t.match(await tested.after(2_000, LO, link, global), {
-    told: [],
+    told: { length: 0 },
     isBack: true,
     endpoint: 'tcp://[fd00:7::1]:7000',
   })
@@ -165,10 +169,14 @@ t.test('an address that replaces another ends its connections at once', async (t
 t.test('a lost address is kept for a moment in case it returns', async (t) => {
   const tested = await opened(LO, ETH, WLAN)
   const gone = await tested.after(2_000, LO, ETH)
-  t.match(gone, { isElsewhere: true, isBack: false, told: [] })
-  t.match(await tested.after(8_000, LO, ETH, WLAN), { isElsewhere: true, isBack: true, told: [] })
+  t.match(gone, { isElsewhere: true, isBack: false, told: { length: 0 } })
+  t.match(await tested.after(8_000, LO, ETH, WLAN), {
+    isElsewhere: true,
+    isBack: true,
+    told: { length: 0 },
+  })
   await tested.after(2_000, LO, ETH)
-  t.match(await tested.after(9_999, LO, ETH), { told: [] })
+  t.match(await tested.after(9_999, LO, ETH), { told: { length: 0 } })
   const left = await tested.after(2_000, LO, ETH)
   t.match(left, { mustFollow: true, isElsewhere: false, told: ['leave 10.0.1.1'] }, 'not for ever')
   t.match(await tested.after(2_000, LO, ETH, WLAN), { isBack: false, told: ['listen 10.0.1.1'] })
@@ -177,8 +185,8 @@ t.test('a lost address is kept for a moment in case it returns', async (t) => {
 t.test('a node without any address keeps its last one', async (t) => {
   const tested = await opened(ETH)
   const nowhere = await tested.after(2_000)
-  t.match(nowhere, { isElsewhere: false, failure: /no usable interface/, told: [] })
-  t.match(await tested.after(60_000), { told: [], endpoint: 'tcp://10.0.0.1:7000' })
+  t.match(nowhere, { isElsewhere: false, failure: /no usable interface/, told: { length: 0 } })
+  t.match(await tested.after(60_000), { told: { length: 0 }, endpoint: 'tcp://10.0.0.1:7000' })
   t.match(await tested.after(2_000, ETH), { isElsewhere: false, isBack: true, failure: '' })
   await tested.after(2_000)
   t.match(await tested.after(2_000, interfaceOf('eth0', '10.0.5.5')), {
@@ -197,10 +205,10 @@ t.test('connections on loopback continue when a network appears', async (t) => {
 t.test('an address that cannot be opened is tried again', async (t) => {
   const tested = await opened(LO, ETH)
   tested.unusable.add('10.0.1.1')
-  t.match(await tested.after(2_000, LO, ETH, WLAN), { isElsewhere: false, told: [] })
+  t.match(await tested.after(2_000, LO, ETH, WLAN), { isElsewhere: false, told: { length: 0 } })
   const { skipped } = tested.watcher.addressState.choice
   t.match(skipped.at(-1), { name: 'wlan0', reason: '10.0.1.1 cannot be had' })
-  t.match(await tested.after(2_000, LO, ETH, WLAN), { mustFollow: true, told: [] })
+  t.match(await tested.after(2_000, LO, ETH, WLAN), { mustFollow: true, told: { length: 0 } })
   tested.unusable.clear()
   t.match(await tested.after(2_000, LO, ETH, WLAN), {
     isElsewhere: true,
@@ -222,8 +230,8 @@ t.test('an unreadable list of interfaces is counted, without effect', async (t) 
   const tested = await opened(LO, ETH)
   t.equal(tested.watcher.diagnostics().unlisted, undefined)
   tested.world.interfacesError = new NetworkError('EMFILE: too many open files')
-  t.match(await tested.after(2_000), { mustFollow: false, told: [] })
-  t.match(await tested.after(2_000), { mustFollow: false, told: [] })
+  t.match(await tested.after(2_000), { mustFollow: false, told: { length: 0 } })
+  t.match(await tested.after(2_000), { mustFollow: false, told: { length: 0 } })
   const code = 'files-exhausted'
   const unlisted = { count: 2, error: 'EMFILE: too many open files', code, msAgo: 0 }
   t.same(tested.watcher.diagnostics().unlisted, unlisted)

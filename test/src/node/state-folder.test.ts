@@ -44,7 +44,7 @@ t.test('a restarted node keeps its id, and counts its starts (harmony.md 9.1)', 
     id: first.stableId,
     incarnation: 3,
     remembered: null,
-    problems: [],
+    problems: { length: 0 },
   })
 
   const other = new Lyre({ state: '/else' }, world.host())
@@ -161,7 +161,7 @@ t.test('a damaged file is reported and replaced', async (t) => {
 
     const lyre = node(world, { remember: true })
     await lyre.start()
-    t.match(lyre.diagnostics().identity, { incarnation: 1, remembered: [] })
+    t.match(lyre.diagnostics().identity, { incarnation: 1, remembered: { length: 0 } })
     const problems = lyre.diagnostics().identity?.problems ?? []
     t.match(
       problems.join(),

@@ -146,7 +146,7 @@ t.test('with gossip, the search begins when a hub answers, and fails without one
   await simulation.run(20_000)
   t.has(await ask(synced, options), { isComplete: true, count: 3 })
   await simulation.runUntil(hub.stop())
-  t.has(await ask(synced, options), { isComplete: false, missing: [] })
+  t.has(await ask(synced, options), { isComplete: false, missing: { length: 0 } })
 })
 
 t.test('a node whose only seed is down does not call its empty answer complete', async (t) => {

@@ -45,8 +45,9 @@ t.test('the settings of the application and its network are read', async (t) => 
       { original: 'gpio', replacement: join(ROOT, 'out/mocks/gpio.js') },
       { original: join(ROOT, 'out/lock.js'), replacement: join(ROOT, 'out/mocks/lock.js') },
     ],
-    roles: { everyone: {}, tab: { call: ['door.open'] }, 'key-only': { join: ['*'] } },
+    roles: { tab: { call: ['door.open'] }, 'key-only': { join: ['*'] } },
   })
+  t.strictSame(project.roles.everyone, {})
 })
 
 t.test('the programs are read with their rights', async (t) => {

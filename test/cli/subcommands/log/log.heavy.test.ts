@@ -327,8 +327,9 @@ t.test('log stats sums up saved records', async (t) => {
       exits: { expired: 1 },
       roundTrips: { count: 2, minMs: 2, meanMs: 3, maxMs: 4 },
     },
-    { name: 'cellar', records: 1, lost: 0, restarts: 0, flaps: 0, exits: {}, roundTrips: null },
+    { name: 'cellar', records: 1, lost: 0, restarts: 0, flaps: 0, roundTrips: null },
   ])
+  t.strictSame(nodes[1].exits, {})
 
   t.match((await lyre(['log', 'stats', folder])).text, /^NAME.*\ncellar .*\nkitchen /)
   const words = await lyre(['log', 'stats', folder, '--node', 'kitchen'])

@@ -186,7 +186,7 @@ t.test('at the end of input, queued messages are sent before the goodbye', async
 t.test('the last line may lack a line feed', async (t) => {
   const node = callCommand(t, ['pipe', ...LOOPBACK, '--port', String(await freePort())])
   node.process.stdin?.end('{"peers":true}')
-  t.match(JSON.parse(await node.next('reply')), { reply: 'peers', peers: [] })
+  t.match(JSON.parse(await node.next('reply')), { reply: 'peers', peers: { length: 0 } })
   t.equal(await node.exited, 0)
 })
 

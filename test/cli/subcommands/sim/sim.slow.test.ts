@@ -340,7 +340,7 @@ t.test('after --budget only the running seed is finished', async (t) => {
   ])
   t.same([words.code, json.code], [0, 0])
   t.match(words.text, 'PASSED  1 of 1,000,000 seeds ran: 1 passed\n  the time of --budget was over')
-  t.match(json.json, { verdict: 'passed', ran: 1, of: 1_000_000, failed: [] })
+  t.match(json.json, { verdict: 'passed', ran: 1, of: 1_000_000, failed: { length: 0 } })
 })
 
 t.test('--budget ends a long seed, and the command does not pass without a result', async (t) => {

@@ -174,7 +174,10 @@ t.test('a card that loses power at any moment of its admission takes one place',
 t.test('a new card takes the name and the roles of a broken one, also twice', async (t) => {
   const { network, pair } = await begin(t)
   const former = network.admit('door', { roles: ['guard'], nodes: ['lock'] })
-  t.match(await pair('card', { as: 'door' }), [{ reason: { message: /add --replace/ } }, {}])
+  t.match(await pair('card', { as: 'door' }), [
+    { reason: { message: /add --replace/ } },
+    { status: 'rejected' },
+  ])
   for (const _ of [1, 2]) await pair('card', { as: 'door', replace: true })
   const list = devices(network.node('laptop'))
   t.match(list.device('door'), { roles: ['guard'], nodes: ['lock'] })

@@ -15,7 +15,7 @@ t.test('doors keep their cards through a power cut while the laptop is away', as
   for (const node of [laptop, ...doors]) node.cut()
   const door = await building.open('door-2')
   t.match(door.map.entries(), [{ key: 'card/17', value: 'Ada', writer: 'laptop' }])
-  t.match(door.map.status(), { keys: 1, holders: [], isCaughtUp: false, isSaved: true })
+  t.match(door.map.status(), { keys: 1, holders: { length: 0 }, isCaughtUp: false, isSaved: true })
   t.same(door.warnings, [])
 })
 
@@ -233,7 +233,7 @@ t.test('synced() waits for a first holder', async (t) => {
   const hall = await building.open('hall')
   await t.rejects(hall.synced({ timeoutMs: 1_000 }), {
     message: /no other node has kept/,
-    missing: [],
+    missing: { length: 0 },
   })
   void hall.map.set('limit', 20)
   const syncing = hall.map.synced()

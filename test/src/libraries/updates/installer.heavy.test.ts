@@ -492,7 +492,7 @@ t.test('a deploy of the same files restores missing ones, and is checked', async
   const { current } = machine.state
   await t.rejects(machine.install(machine.first, []), /does not work: its check returned false/)
   t.same([machine.read('app/lib/code'), calls], ['code', ['trial', 'check', 'check']])
-  t.has(machine.state, { current, failed: [] })
+  t.has(machine.state, { current, failed: { length: 0 } })
 })
 
 t.test('the same files with their first data path start the application again', async (t) => {

@@ -48,7 +48,11 @@ t.test('a version stays beside peers with the one before, and does not spread', 
   const site = await createSite(['a', 'b'])
   await site.deploy({ main: 'one', db: 'rows' }, { data: ['db'] })
   await site.deploy('broken')
-  t.has(await install(site, 'a', 'local'), { isNew: true, putAside: [], warnings: [] })
+  t.has(await install(site, 'a', 'local'), {
+    isNew: true,
+    putAside: { length: 0 },
+    warnings: { length: 0 },
+  })
   t.same([site.texts(), site.read('a', 'db'), site.problemsOf('a')], [['local', 'one'], 'rows', []])
   t.has(await install(site, 'a', 'local'), { isNew: false })
   await site.deploy('two')

@@ -100,7 +100,7 @@ t.test('a hub and its clients tell each other of all nodes', async (t) => {
   t.same(hub.told, [`2 ${endpointOf(2)}`, `3 ${endpointOf(3)}`])
   t.same(clients[0]?.told, [`1 ${endpointOf(1)}`, `3 ${endpointOf(3)}`])
   t.same(clients[1]?.told.sort(), [`1 ${endpointOf(1)}`, `2 ${endpointOf(2)}`])
-  t.match(hub.gossip.diagnostics(), { bind: AT_HUB, clients: 2, hubs: [] })
+  t.match(hub.gossip.diagnostics(), { bind: AT_HUB, clients: 2, hubs: { length: 0 } })
   const hubs = [{ endpoint: AT_HUB, state: 'connected', leases: true, lastError: null }]
   t.match(clients[0]?.gossip.diagnostics(), { bind: null, clients: 0, hubs })
   await Promise.all([world.settle(), ...clients.map(({ gossip }) => gossip.stop())])
@@ -299,7 +299,10 @@ t.test('a hub in the same process is found by its name', async (t) => {
 
   await client.gossip.start({ endpoint: endpointOf(2), places: [] })
   await world.advance(100)
-  t.match(client.gossip.diagnostics().hubs, [{ lastError: /nobody listens at inproc:..a-hub/ }, {}])
+  t.match(client.gossip.diagnostics().hubs, [
+    { lastError: /nobody listens at inproc:..a-hub/ },
+    { lastError: /inproc:..another/ },
+  ])
 
   await hub.gossip.start({ endpoint: endpointOf(1), places: [] })
   await world.advance(5_000)
@@ -311,7 +314,7 @@ t.test('a hub in the same process is found by its name', async (t) => {
   await Promise.all([hub.gossip.stop(), world.settle()])
   t.match(client.gossip.diagnostics().hubs, [
     { state: 'waiting', lastError: 'closed by the peer' },
-    {},
+    { lastError: /inproc:..another/ },
   ])
 
   await other.gossip.start({ endpoint: endpointOf(3), places: [] })

@@ -56,7 +56,7 @@ t.test('a collector gets the events of a node from start to stop', async (t) => 
     kept: 8,
     collectors: [{ endpoint: AT, state: 'connected', sent: 8, dropped: 0 }],
   })
-  t.match(alice.diagnostics().log, { level: 'off', records: 0, kept: 0, collectors: [] })
+  t.match(alice.diagnostics().log, { level: 'off', records: 0, kept: 0, collectors: { length: 0 } })
 
   const { endpoint } = bob
   await stopped(world, bob)
@@ -95,7 +95,7 @@ t.test('a changed level applies to connected collectors at once', async (t) => {
 
   t.equal(bob.logLevel, 'off')
   bob.log('error', 'unheard')
-  t.match(bob.diagnostics().log, { records: 0, collectors: [] })
+  t.match(bob.diagnostics().log, { records: 0, collectors: { length: 0 } })
 
   bob.logLevel = 'debug'
   bob.log('debug', 'a detail')
@@ -161,7 +161,7 @@ t.test('a header with the address of another host is ignored', async (t) => {
   await Promise.all([bob.start(), mallory.start()])
   await world.advance(1_000)
   t.equal(bob.peers().length, 1)
-  t.match(bob.diagnostics().log, { collectors: [], counters: { 'header-refused': 1 } })
+  t.match(bob.diagnostics().log, { collectors: { length: 0 }, counters: { 'header-refused': 1 } })
   await Promise.all([stopped(world, bob), stopped(world, mallory)])
 })
 
@@ -175,7 +175,7 @@ t.test('a collector that left is forgotten and not dialled', async (t) => {
   t.equal(receiver.diagnostics().nodes.length, 1)
   await stopped(world, alice)
   await world.advance(1_000)
-  t.match(bob.diagnostics().log, { collectors: [] })
+  t.match(bob.diagnostics().log, { collectors: { length: 0 } })
   await stopped(world, bob)
 })
 
@@ -191,7 +191,7 @@ t.test('a diagnostics channel gets all events at any level', async (t) => {
   await world.advance(1_000)
 
   bob.log('debug', 'a detail', { of: 'something' })
-  t.match(bob.diagnostics().log, { publish: false, records: 0, kept: 0, collectors: [] })
+  t.match(bob.diagnostics().log, { publish: false, records: 0, kept: 0, collectors: { length: 0 } })
   const ours = said.filter(({ node }) => node === bob.uuid)
   t.match(
     ours.filter(({ event }) => event !== 'trace'),
@@ -551,7 +551,7 @@ t.test('a collector gets its own records, to the last (log.md 5.9)', async (t) =
   const headers = { 'X-ZRELOG': 'nowhere' }
   const alice = new Lyre({ name: 'alice', headers, ...INFO }, world.host())
   await alice.start()
-  t.match(alice.diagnostics().log, { collectors: [], counters: { 'header-refused': 1 } })
+  t.match(alice.diagnostics().log, { collectors: { length: 0 }, counters: { 'header-refused': 1 } })
   await stopped(world, alice)
 })
 
@@ -584,7 +584,7 @@ t.test('level off closes the connections and keeps the records (log.md 5.8)', as
   bob.logLevel = 'off'
   await world.advance(1_000)
   t.same(linesOf(first.events, bob.uuid), ['error text one'], 'what was said just before left')
-  t.match(bob.diagnostics().log, { kept: 1, collectors: [] })
+  t.match(bob.diagnostics().log, { kept: 1, collectors: { length: 0 } })
   t.equal(first.receiver.diagnostics().connections, 0)
 
   await Promise.all([world.settle(), first.receiver.stop()])
@@ -603,7 +603,7 @@ t.test('level off closes the connections and keeps the records (log.md 5.8)', as
   bob.logLevel = 'off'
   await world.advance(2_000)
   await stopping
-  t.match(bob.diagnostics(), { state: 'stopped', log: { kept: 2, collectors: [] } })
+  t.match(bob.diagnostics(), { state: 'stopped', log: { kept: 2, collectors: { length: 0 } } })
 
   await bob.start()
   await world.advance(1_000)

@@ -97,7 +97,7 @@ t.test('the level can change, also to off', async (t) => {
   await world.settle()
   t.same(textsOf(raw), ['info'], 'what was said at once before is not lost')
   t.equal(raw.over, 'closed by the peer')
-  t.match(sender.diagnostics(), { kept: 1, collectors: [] })
+  t.match(sender.diagnostics(), { kept: 1, collectors: { length: 0 } })
   sender.setLevel('debug')
   await world.settle()
   t.equal(raws.length, 2)

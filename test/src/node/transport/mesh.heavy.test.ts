@@ -402,7 +402,8 @@ inAllWays('small and large messages arrive unchanged', async (t, world) => {
   alice.mesh.resume(-1)
   await world.settle()
   t.ok(came.join() === wanted.join(), `${came.length} of ${wanted.length} came`)
-  t.match(alice.mesh.diagnostics(), { connections: 1, counters: {} })
+  t.equal(alice.mesh.diagnostics().connections, 1)
+  t.strictSame(alice.mesh.diagnostics().counters, {})
 })
 
 t.test('messages to many peers leave unchanged, however slow those are', async (t) => {
