@@ -5,7 +5,7 @@
 # each row that it matches, and all stages if it matches none. So a folder that most code imports,
 # such as protocol/ or src/node/, has no row.
 affected_by=(
-  '*.md docs/* LICENSE : check test contents docs'
+  '*.md docs/* LICENSE : check test contents heavy docs'
   'docs/guide/getting-started.md : package systemd*'
   'docs/guide/raspberry-pi.md : systemd*'
   'docs/guide/networks.md : wifi'
@@ -23,7 +23,7 @@ affected_by=(
   'test/sim/*.test.ts : check test heavy simulator slow scenarios-programs versions'
   'test/cli/*.test.ts : check test heavy simulator slow operator'
   'test/web/* test/examples/* test/end-to-end/* : check test heavy slow'
-  'test/repo/* : check test docs'
+  'test/repo/* : check test heavy docs'
   'test/browser/* : check test browser'
   'test/interop/* : check test interop releases network systemd-takeover systemd-upgrade'
   'test/mqtt/* : check test mqtt'
@@ -32,10 +32,11 @@ affected_by=(
   'test/wifi/* : check test wifi'
 
   'tools/bench/* : check test bench'
-  'tools/budgets/* : check test budgets instructions'
+  'tools/budgets/* : check test heavy budgets instructions'
   'tools/fuzz/* : check test fuzz simulator'
   'tools/soak/* : check test slow mqtt'
-  'tools/assertions/* tools/comments/* tools/docs/* tools/recording/* tools/site/* .github/* : check test'
+  'tools/assertions/* tools/comments/* tools/recording/* tools/site/* .github/* : check test'
+  'tools/docs/* : check test heavy'
 )
 
 # add_patterns_of PATH: adds the stages that it can affect to `patterns`.

@@ -1,6 +1,9 @@
 # shellcheck shell=bash disable=SC2154
 # The files that are written as quick tests, but take too long for `npm test`.
 
+# The command has completions for these shells.
+debian zsh fish
+
 chosen=()
 for suite in test/suites/heavy/*.test.ts; do
   # The stage `protocol` runs that suite on the newest Node.js.

@@ -1,9 +1,8 @@
 # shellcheck shell=bash disable=SC2154
 # The commands of the README: `npm test` and `npm start`.
 
-# The command has completions for zsh and fish. The promtool of Prometheus reads our metrics and
-# alert rules.
-debian zsh fish prometheus
+# The promtool of Prometheus reads our metrics and alert rules.
+debian prometheus
 
 as_user_on_oldest
 tests may-skip 900 "${as_user[@]}" npm test -- --reporter=tap

@@ -1,6 +1,6 @@
 /**
  * Subcommands that do one thing and leave, in a simulated network: peers, watch and bench.
- * send.test.ts has more.
+ * send.heavy.test.ts has more.
  */
 
 import { PassThrough } from 'node:stream'

@@ -45,7 +45,7 @@ t.test('a condition that stays false fails with its line and the steps before it
   })
   t.match(failure, {
     text: /still false after 5000 ms/,
-    stack: /script.test.ts/,
+    stack: /script.heavy.test.ts/,
     actions: [{ text: /unplug\(.ada.\)/ }],
   })
 })
