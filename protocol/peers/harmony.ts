@@ -444,8 +444,7 @@ export class Harmony {
   handleRoll(connection: ConnectionId, command: RollCall | Roll, now: number): void {
     const state = this.#begin(now)
     const peer = state.connections.peerAt(connection)
-    if (peer === undefined || state.endpoint === undefined) return
-    handleRollCommand(state, peer, connection, command)
+    if (peer !== undefined) handleRollCommand(state, peer, connection, command)
   }
 
   /** A whole message arrived over a connection. */

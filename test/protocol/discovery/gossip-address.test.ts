@@ -53,3 +53,12 @@ t.test('a leased host name is overdue once, after 15 s (gossip.md 3.14)', async 
   }
   t.same(overdue, ['15000 tcp://leased:7', '35000 tcp://back:7'])
 })
+
+t.test('the echo of an endpoint on another own network is no impostor', async (t) => {
+  const table = new GossipTable({ uuid: uuidOf(1), ttlMs: 30_000, tuplesMax: 9 })
+  const other = 'tcp://192.168.1.5:7'
+  table.publish('tcp://10.0.0.5:7', 0, [{ endpoint: other, bits: 24 }])
+  table.handleOpen(1, { role: 'hub', leases: true, address: '192.168.1.1' }, 0)
+  table.handleMessage(1, { type: 'publish', key: uuidOf(1), value: other, ttlMs: 30_000 }, 0)
+  t.match(table.diagnostics(0).told, { known: 1, impostor: 0 })
+})

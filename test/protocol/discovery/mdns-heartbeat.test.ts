@@ -144,3 +144,14 @@ t.test('a node is reported each second until it enters or leaves (mdns.md 3.7)',
     [4, 4, 120],
   )
 })
+
+t.test('a keeper does not give up for a pulse that is withdrawn (mdns.md 8.3)', async (t) => {
+  const other = nodeOf(4)
+  const { srv, txt, address } = recordsFrom(other)
+  const answers = [{ ...pulseOf(other.network, srv.name), ttl: 0 }]
+  const tested = keeper().hear(
+    { answers, additionals: [srv, txt, address] },
+    { address: other.address },
+  )
+  t.ok(tested.until(70_000).pulses.length > 0)
+})

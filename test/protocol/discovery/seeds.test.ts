@@ -441,3 +441,12 @@ holds(
     return true
   },
 )
+
+t.test('diagnostics say how soon an address is dialled again', async (t) => {
+  const garden = new Garden()
+  garden.start(endpointOf(1))
+  garden.outcome(endpointOf(1), { reason: 'refused' })
+  const dueAt = garden.seeds.pollTimeout()
+  const nextInMs = (now) => garden.seeds.diagnostics(now)[0].nextInMs
+  t.same([nextInMs(dueAt - 10), nextInMs(dueAt + 10)], [10, 0])
+})

@@ -154,3 +154,10 @@ holds(
   fc.dictionary(fc.string(), fc.oneof(large, repeated)),
   (fields) => arrived(fields) !== undefined,
 )
+
+t.test('a key stays if it fits to the last byte', async (t) => {
+  // An entry needs 4 + 161 + 32 bytes. 83 of them, a brace and the marker of the rest fill 16 KiB.
+  const keys = numbers(200).map((index) => String(index).padStart(161, 'k'))
+  const fields = arrived(Object.fromEntries(keys.map((key) => [key, 'x'.repeat(100)])))
+  t.equal(keys.filter((key) => key in fields).length, 83)
+})

@@ -560,3 +560,43 @@ t.test('a damaged file of runs is refused (log.md 8.2)', async (t) => {
   ])
     t.throws(() => restoreRuns(JSON.parse(text.replace(from, to)), 'a'), undefined, to)
 })
+
+t.test('the exit of another peer does not disturb a collector', async (t) => {
+  const world = create()
+  world.deliver()
+  world.courier.handleExit(FORMER)
+  t.ok(world.courier.hasSavingCollector(world.now))
+})
+
+t.test('without any collector, a record of the level info counts as unseen', async (t) => {
+  const world = create()
+  world.log(DEBUG, 'a detail')
+  t.notOk(world.courier.hasUnseen(undefined))
+  world.log(INFO, 'the job is done')
+  t.ok(world.courier.hasUnseen(undefined))
+})
+
+t.test('runs with errors share the saved records equally (log.md 8.1)', async (t) => {
+  const world = create()
+  const runs = [runOf(FORMER, 400), runOf(ID, 400)]
+  for (const run of runs) {
+    for (let count = 0; count < 400; count++) world.log(ERROR, run.node, run)
+  }
+  world.courier.setEarlierRuns(carry(runs))
+  const words = wordsOf(world.deliver())
+  t.same(
+    [FORMER, ID].map((node) => words.filter((word) => word === node).length),
+    [256, 256],
+  )
+})
+
+t.test('a viewer gets the unseen rest of a saved run once (log.md 8.4)', async (t) => {
+  const world = create()
+  const run = runOf(FORMER)
+  for (const text of ['seen', 'unseen']) world.log(INFO, text, run)
+  run.levelBuffers.get(INFO).seen = 1
+  world.courier.setEarlierRuns(carry([run]))
+  const texts = world.deliver({ keeps: false }).flatMap(({ record }) => record?.text ?? [])
+  t.same(texts, ['unseen'])
+  t.equal(world.collector.diagnostics(0).refused.duplicate, 0)
+})

@@ -118,6 +118,7 @@ t.test('a record is sent once to each subscriber (zmtp.md 7.5)', async (t) => {
   publisher.handleSubscribe(1, ALL)
   publisher.handleCancel(1, ALL)
   t.same(textsOf(publisher), [], 'nor is to speak after the end')
+  t.same(publisher.diagnostics().connections, [])
 })
 
 t.test('a connection with more than 64 topics is closed (zmtp.md 7.6)', async (t) => {

@@ -68,7 +68,7 @@ t.test('records worked by hand are read and written byte for byte', async (t) =>
 t.test('a time after the year 9999 is refused (log.md 2.5)', async (t) => {
   const last = 253_402_300_799_999
   t.match(decodeLog([encodeLog({ ...BLANK, timeMs: last })]), { timeMs: last })
-  const late = { name: 'WireError', rule: 'log.md 2.5' }
+  const late = { name: 'WireError', message: /year 9999/, rule: 'log.md 2.5' }
   t.throws(() => decodeLog([encodeLog({ ...BLANK, timeMs: last + 1 })]), late)
   const { level, event } = BLANK
   const old = { version: 1, level, event, node: 1, peer: 0, time: last + 1, text: '' } as const

@@ -595,3 +595,40 @@ t.test('a machine without pending effects is idle', async (t) => {
   while (machine.harmony.pollEffect());
   t.ok(machine.harmony.idle)
 })
+
+t.test('a node has met a peer from its first enter until it stops', async (t) => {
+  const machine = new Machine()
+  t.equal(machine.harmony.hasMetPeer, false)
+  machine.enter(1)
+  t.equal(machine.harmony.hasMetPeer, true)
+  machine.harmony.stop()
+  t.equal(machine.harmony.hasMetPeer, false)
+})
+
+t.test('a third connection in the name of a peer is closed, with its reason', async (t) => {
+  const machine = new Machine()
+  machine.enter(1)
+  machine.greet(-2, 1)
+  machine.up(-3, uuidOf(1))
+  machine.harmony.handleMessage(-3, { ...helloOf(1), sequence: 1 }, 0)
+  const closing = machine.effects().find(({ type }) => type === 'close')
+  t.match(closing, { connection: -3, reason: /another connection claims to be this peer/ })
+})
+
+t.test('the trace says if a peer exits because its connection stays away', async (t) => {
+  const machine = new Machine()
+  machine.enterLyre(1)
+  for (const connection of [-1, 1]) machine.lost(connection)
+  machine.greet(-2, 1)
+  machine.at(10_000)
+  t.match(
+    machine.traces.find(({ type }) => type === 'drop'),
+    { reason: /connection did not come back/ },
+  )
+})
+
+t.test('a dial goes on if a peer that has not entered loses its own connection', async (t) => {
+  const machine = new Machine()
+  machine.greet(-1, 1)
+  t.same([...machine.lost(-1), ...machine.at(6_000)], [])
+})

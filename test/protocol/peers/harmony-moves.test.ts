@@ -286,3 +286,11 @@ t.test('a peer known only by beacons is not silent after a sleep (harmony.md 4.7
   t.same(machine.at(3_603_500), ['send 1 ping 2', 'send 1 ping 3'])
   t.same(machine.at(3_604_500), ['send 1 ping 4', 'evasive p1'])
 })
+
+t.test('a report of another endpoint does not end a young dial (harmony.md 5.5)', async (t) => {
+  const machine = new Machine()
+  machine.enterLyre(1)
+  const lines = [...machine.lost(-1), ...machine.lost(1), ...machine.at(300)]
+  t.ok(lines.includes(`dial 2 ${endpointOf(1)} again`))
+  t.same(machine.discover(1, endpointOf(7)), [])
+})

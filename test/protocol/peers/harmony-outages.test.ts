@@ -175,3 +175,15 @@ t.test(
     t.same(answerAfter(20), [])
   },
 )
+
+t.test('silent peers are dialled as they were asked, the next one at an answer', async (t) => {
+  const village = new Village(20)
+  for (const peer of village.running) village.dead.add(peer)
+  village.running.clear()
+  const dialledIn = (lines) => lines.join().match(/(?<=dial \d+ tcp:..10.0.0.)\d+/g)
+
+  const lines = village.until(6_100)
+  const asked = lines.join().match(/(?<=measure )\d+/g)
+  t.same(dialledIn(lines), asked.slice(0, 2))
+  t.same(dialledIn(village.machine.continue(22, Number(asked[1]), NEW)), [asked[2]])
+})

@@ -102,3 +102,10 @@ t.test('a peer that is left off the rolls is asked itself (harmony.md 10.4)', as
   t.match(events, [/evasive p20/, /silent p20/, /exit p20 expired/])
   t.equal(events.length, 3, 'the one that answers stays')
 })
+
+t.test('the silence of a peer counts from the last roll that lists it', async (t) => {
+  const village = withoutBeacons()
+  village.dead.add(5)
+  village.machine.whisper(5, 'hello')
+  t.notMatch(village.until(11_000).join(), 'evasive p5')
+})

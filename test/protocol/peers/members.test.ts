@@ -681,3 +681,12 @@ t.test('a later wait awaits only nodes whose answers are unknown (members.md 6.4
   node.whisper(2, 'call')
   t.same(node.answer(2, 3), DONE)
 })
+
+t.test('a node that was being dialled before the wait began is awaited', async (t) => {
+  const node = new Node(1)
+  node.discover(2)
+  node.begin()
+  node.list(1, [member(2)])
+  node.answer(1)
+  t.has(node.pass(2_500), { isComplete: false, isFinal: false })
+})

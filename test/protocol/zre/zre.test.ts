@@ -156,6 +156,7 @@ t.test('messages that crash or mislead C Zyre are a WireError', async (t) => {
 
 t.test('a message has the signature and version 2 (zre.md 2.2)', async (t) => {
   rejects(t, [], 'zre.md 2.2')
+  t.throws(() => decodeZre([fromHex('aaa106030001')]), /ZRE version 3/)
   for (const header of ['aaa006020001', 'aba106020001', 'aaa106010001', 'aaa106030001']) {
     rejects(t, [header], 'zre.md 2.2')
   }
