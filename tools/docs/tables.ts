@@ -139,7 +139,17 @@ function verdictsPage(): string {
   return `${[
     '# Verdicts',
     `\`lyre status\`, \`deploy\` and \`install\` compare the machines with the project file in the same way, and this table decides their [exit codes](project.md#the-verdict). ${NOTICE}`,
-    'A finding that *fails* gives the exit code 1. *If new* fails too, but only warns if the command found the same before it changed anything. *Turn* is the check of one machine over ssh, before the next one begins. [`lyre sim`](project.md#lyre-sim) injects crashes and losses itself, so their traces fail no run.',
+    tableOf(
+      ['Cell', 'Meaning'],
+      [
+        ['fails', 'The command exits with 1.'],
+        ['warns', 'It prints the finding, which does not change its exit code.'],
+        ['if new', 'A new finding fails. One that was there before the command only warns.'],
+        ['warns if new', 'A new finding warns. One that was there before is left out.'],
+        ['(empty)', 'The finding is no part of the verdict.'],
+      ],
+    ),
+    '`--code-only` and `--back` are flags of `deploy`: the first sends no settings, and the second rolls back. When a command changes machines over ssh, it checks each one before it begins the next, and *Turn* is that check. [`lyre sim`](project.md#lyre-sim) does not count the crashes and losses that it injects itself. [The verdict](project.md#the-verdict) says what a failed deploy leaves behind.',
     tableOf(heads, rows),
   ].join('\n\n')}\n`
 }

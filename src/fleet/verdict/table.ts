@@ -28,7 +28,7 @@ interface Row extends Readonly<Partial<Record<Command, Consequence>>> {
 }
 
 export const TABLE: Readonly<Record<Kind, Row>> = {
-  /** A machine of the project file is not here. */
+  /** A machine of the project file is not found in the network. */
   'machine-absent': { status: 'fail', deploy: 'fail', codeOnly: 'fail', back: 'fail' },
   /** A machine that was just installed is not found in the network. */
   'machine-unfound': { install: 'fail', turn: 'fail', patience: 'long' },
@@ -36,9 +36,9 @@ export const TABLE: Readonly<Record<Kind, Row>> = {
   'machine-unlisted': { status: 'warn', deploy: 'warn', codeOnly: 'warn' },
   /** Another machine has the name of one that was just installed. */
   'name-taken': { install: 'fail', turn: 'fail', patience: 'long' },
-  /** The node of a program that was just installed is not found, and its code shows why. */
+  /** The node of a program that was just installed is not found, and its source code shows why. */
   'node-hidden': { install: 'fail', turn: 'fail', patience: 'long' },
-  /** That node is not found, without a known cause. A program may start it only now and then. */
+  /** That node is not found, without a known cause. The program might start it only later. */
   'node-unseen': { install: 'late', turn: 'late', patience: 'long' },
   /** A program of the project does not tell its status. */
   'no-answer': {
@@ -51,14 +51,14 @@ export const TABLE: Readonly<Record<Kind, Row>> = {
     sim: 'fail',
     patience: 'long',
   },
-  /** Some nodes may not have been seen. */
+  /** The search for nodes was incomplete. */
   incomplete: { status: 'fail', deploy: 'new', codeOnly: 'new', back: 'warn', patience: 'long' },
 
   /** A machine has other settings than the project file. */
   'settings-differ': { status: 'fail', deploy: 'fail', codeOnly: 'warn', patience: 'short' },
   /** The settings of a machine cannot be compared. */
   'settings-unknown': { status: 'warn', deploy: 'warn', codeOnly: 'warn' },
-  /** The enforced list of devices lacks a rule of the project file. */
+  /** The list of devices is enforced, and lacks a right that the project file gives. */
   'rights-missing': {
     status: 'fail',
     deploy: 'fail',
@@ -79,7 +79,7 @@ export const TABLE: Readonly<Record<Kind, Row>> = {
   },
   /** The machines run different versions, whose code cannot be compared. */
   'code-unknown': { status: 'warn', deploy: 'warn', codeOnly: 'warn', install: 'warn' },
-  /** A new SD card has got other code than the rest, and no machine is absent. */
+  /** A new SD card has got other code than the other machines, which are all present. */
   'replacement-differs': { install: 'fail', patience: 'short' },
   /** Somebody has changed the code on a machine by hand. */
   'code-edited': {
@@ -104,8 +104,7 @@ export const TABLE: Readonly<Record<Kind, Row>> = {
     sim: 'fail',
   },
   /**
-   * A program has crashed in another version, before the turn of its machine, or at a first
-   * install.
+   * A program has crashed in another version, or before the command reached its machine. Or it has crashed during the first install of its machine, which prints a warning of its own.
    */
   'crashed-earlier': { status: 'warn' },
   /** An updater reports a problem, such as a program that does not run or is in a crash loop. */
@@ -118,7 +117,7 @@ export const TABLE: Readonly<Record<Kind, Row>> = {
     turn: 'new',
     patience: 'long',
   },
-  /** A program of the project has a problem, of any code that has no row of its own. */
+  /** A program of the project has a problem that no other row describes. */
   problem: {
     status: 'fail',
     deploy: 'new',
@@ -128,7 +127,7 @@ export const TABLE: Readonly<Record<Kind, Row>> = {
     sim: 'fail',
     patience: 'long',
   },
-  /** A program reports that a peer is missing, or restarts again and again. */
+  /** A program reports that a peer is missing, or that a peer keeps restarting. */
   aftermath: {
     status: 'fail',
     deploy: 'new',
@@ -170,18 +169,16 @@ export const TABLE: Readonly<Record<Kind, Row>> = {
   /** A program has lost data, but none in the last minute. Restarts can cause that. */
   'past-loss': { status: 'fail', deploy: 'warn', codeOnly: 'warn', back: 'warn', install: 'warn' },
   /**
-   * A node of the project reports a warning, such as a crash within the last day, or it misses a
-   * program that its machine no longer has.
+   * A node of the project reports a warning, such as a crash within the last day. Or it reports a peer as missing, but you have removed that program from its machine.
    */
   warning: { status: 'warn', deploy: 'note', codeOnly: 'note', install: 'warn' },
-  /** A node or a device that is no part of the project has a problem, or is missing. */
+  /** A node outside the project has a problem. Or such a node or device is missing, although its peers or the list of devices expect it. */
   'foreign-problem': { status: 'fail', deploy: 'warn', codeOnly: 'warn' },
 
   /** A secret has changed on this computer, and a machine lacks the new value. */
   'secret-unsent': { status: 'warn', deploy: 'fail', codeOnly: 'warn', patience: 'short' },
   /**
-   * A machine may have another value for a secret than this computer, and you have not chosen
-   * between them.
+   * A machine may have another value for a secret than this computer, and you have not answered [the question](project.md#secrets) which one counts.
    */
   'secret-unconfirmed': { status: 'warn', deploy: 'warn', install: 'warn' },
   /** The copies of a program have different values for a secret. */
