@@ -31,8 +31,8 @@ export function earlierKeyMismatchCount(counters: Readonly<Record<string, number
 }
 
 /**
- * Whether a refusal is about the key. The ERROR of ZMTP has only a text, so later releases also have
- * to send these words in it.
+ * Whether a refusal is about the key. The ERROR of ZMTP has only a text, so later releases also
+ * have to send these words in it.
  */
 export function quotesKeyMismatch(reason: string): boolean {
   return reason.includes('curve.md 4')

@@ -1,7 +1,7 @@
 /**
- * For aging.heavy.test.ts: `node --allow-natives-syntax --expose-gc aging.mjs FOLDER` lets two nodes with
- * libraries, and two sockets, come and go. It prints the classes of their objects during the last
- * visit, and after it.
+ * For aging.heavy.test.ts: `node --allow-natives-syntax --expose-gc aging.mjs FOLDER` lets two
+ * nodes with libraries, and two sockets, come and go. It prints the classes of their objects during
+ * the last visit, and after it.
  */
 
 import { once } from 'node:events'

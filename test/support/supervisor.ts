@@ -1,6 +1,6 @@
 /**
- * .taprc loads this before each file of tests. test/repo/supervisor.heavy.test.ts proves what it adds to
- * tap:
+ * .taprc loads this before each file of tests. test/repo/supervisor.heavy.test.ts proves what it
+ * adds to tap:
  *
  * - A test ends in this order: all teardowns, the wait for all that it has started, the removal of
  *   its folders.

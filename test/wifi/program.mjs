@@ -1,6 +1,6 @@
 // Runs on each station. Every two seconds, it sends the next number in four ways. It prints what it
-// sends and receives as lines of JSON, sets each line of its input as the value `note`, and stops at
-// the end of the input.
+// sends and receives as lines of JSON, sets each line of its input as the value `note`, and stops
+// at the end of the input.
 
 import { hostname } from 'node:os'
 import { createInterface } from 'node:readline'

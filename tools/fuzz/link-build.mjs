@@ -1,4 +1,5 @@
-// tsc copies package.json to dist-tools/fuzz/, so `#built` is looked up there. A link leads to the build.
+// tsc copies package.json to dist-tools/fuzz/, so `#built` is looked up there. A link leads to the
+// build.
 
 import { existsSync, symlinkSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'

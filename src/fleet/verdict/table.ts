@@ -104,7 +104,8 @@ export const TABLE: Readonly<Record<Kind, Row>> = {
     sim: 'fail',
   },
   /**
-   * A program has crashed in another version, or before the command reached its machine. Or it has crashed during the first install of its machine, which prints a warning of its own.
+   * A program has crashed in another version, or before the command reached its machine. Or it has
+   * crashed during the first install of its machine, which prints a warning of its own.
    */
   'crashed-earlier': { status: 'warn' },
   /** An updater reports a problem, such as a program that does not run or is in a crash loop. */
@@ -169,16 +170,21 @@ export const TABLE: Readonly<Record<Kind, Row>> = {
   /** A program has lost data, but none in the last minute. Restarts can cause that. */
   'past-loss': { status: 'fail', deploy: 'warn', codeOnly: 'warn', back: 'warn', install: 'warn' },
   /**
-   * A node of the project reports a warning, such as a crash within the last day. Or it reports a peer as missing, but you have removed that program from its machine.
+   * A node of the project reports a warning, such as a crash within the last day. Or it reports a
+   * peer as missing, but you have removed that program from its machine.
    */
   warning: { status: 'warn', deploy: 'note', codeOnly: 'note', install: 'warn' },
-  /** A node outside the project has a problem. Or such a node or device is missing, although its peers or the list of devices expect it. */
+  /**
+   * A node outside the project has a problem. Or such a node or device is missing, although its
+   * peers or the list of devices expect it.
+   */
   'foreign-problem': { status: 'fail', deploy: 'warn', codeOnly: 'warn' },
 
   /** A secret has changed on this computer, and a machine lacks the new value. */
   'secret-unsent': { status: 'warn', deploy: 'fail', codeOnly: 'warn', patience: 'short' },
   /**
-   * A machine may have another value for a secret than this computer, and you have not answered [the question](project.md#secrets) which one counts.
+   * A machine may have another value for a secret than this computer, and you have not answered
+   * [the question](project.md#secrets) which one counts.
    */
   'secret-unconfirmed': { status: 'warn', deploy: 'warn', install: 'warn' },
   /** The copies of a program have different values for a secret. */
