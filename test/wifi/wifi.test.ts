@@ -133,6 +133,9 @@ t.test('the commands of the guide connect nodes when broadcasts are dropped', as
     const section = guide.slice(guide.indexOf(`### ${way}`))
     const [first = '', second = ''] = section.match(/^lyre chat .*/gm) ?? []
     const hub = pi2.start(t, first)
+    await hub.heard.next('its start', ({ text }) => text.includes('you are'), WAIT_MS)
+    t.match(await pi1.run('lyre peers --count 1 --wait 5s'), { code: 1 }, 'beacons find no node')
+
     const speaker = pi1.start(t, second)
     const third = pi3.start(t, second)
 
@@ -145,8 +148,6 @@ t.test('the commands of the guide connect nodes when broadcasts are dropped', as
       await listener.heard.next('hello', ({ text }) => text.includes(`hello ${name}`), WAIT_MS)
       t.pass(`${way}: ${name} hears pi-1`)
     }
-    const { stdout } = await pi1.run('lyre peers --wait 5s')
-    t.notMatch(stdout, /pi-[23]/, 'beacons alone find no other station')
 
     for (const chat of [hub, speaker, third]) chat.end()
     await Promise.all([hub.exited, speaker.exited, third.exited])
