@@ -1,6 +1,6 @@
 // Gets the lines that a chat has missed in one room from the other members. Spec: earlier.md.
 
-import type { AgedLine } from '../../../protocol/chat/earlier-lines-codec.ts'
+import type { AgedLine } from '../../../protocol/chat/earlier.ts'
 import { BoundedCache } from '../../../src/base/bounded-cache.ts'
 import type { Lyre, Peer } from '../../../src/index.ts'
 import type { RecentRoomLines, StoredLine } from './recent-lines.ts'

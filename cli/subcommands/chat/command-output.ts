@@ -1,6 +1,6 @@
 // Formats the output of the chat commands that list rooms, people and the own node.
 
-import type { Topic } from '../../../protocol/chat/status-codec.ts'
+import type { Topic } from '../../../protocol/chat/topics.ts'
 import { comparePeers, sorted } from '../../../src/base/sort-order.ts'
 import { listNames, sanitize } from '../../../src/base/wording.ts'
 import { isVisitor } from '../../../src/fleet/common/visitor-headers.ts'

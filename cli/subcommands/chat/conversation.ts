@@ -2,7 +2,7 @@
 // only the current room, with times, and announces only people in our rooms. Non-interactive output
 // includes everything. chat.ts starts and stops the node.
 
-import type { AgedLine } from '../../../protocol/chat/earlier-lines-codec.ts'
+import type { AgedLine } from '../../../protocol/chat/earlier.ts'
 import { sorted } from '../../../src/base/sort-order.ts'
 import { pluralize, sanitize } from '../../../src/base/wording.ts'
 import { FIREWALL_ADVICE } from '../../../src/fleet/common/incomplete-results.ts'

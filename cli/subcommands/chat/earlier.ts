@@ -5,7 +5,7 @@ import {
   type AgedLine,
   decodeEarlier,
   type EarlierMessage,
-} from '../../../protocol/chat/earlier-lines-codec.ts'
+} from '../../../protocol/chat/earlier.ts'
 import type { Channel, Lyre, Peer } from '../../../src/index.ts'
 import { beginningOf, shortened } from '../../shared/event-formatter.ts'
 import { CatchUp } from './catch-up.ts'

@@ -1,6 +1,6 @@
 // The recent lines of one room, which a chat keeps for latecomers. Spec: earlier.md.
 
-import { MEMORY_BYTES_MAX } from '../../../protocol/chat/earlier-lines-codec.ts'
+import { MEMORY_BYTES_MAX } from '../../../protocol/chat/earlier.ts'
 
 /** Tolerance for the difference between the times at which two chats receive the same line. */
 const SKEW_MS = 2_000

@@ -5,7 +5,7 @@ import {
   STATUS_LENGTH_MAX,
   type StatusMessage,
   type Topic,
-} from '../../../protocol/chat/status-codec.ts'
+} from '../../../protocol/chat/topics.ts'
 import { type Channel, type Lyre, type Peer, UsageError } from '../../../src/index.ts'
 import { maySpeak } from './rights.ts'
 

@@ -1,7 +1,7 @@
 import t from 'tap'
 import { utf8 } from '../../../protocol/base/bytes.ts'
-import { decodeEarlier } from '../../../protocol/chat/earlier-lines-codec.ts'
-import { decodeStatus } from '../../../protocol/chat/status-codec.ts'
+import { decodeEarlier } from '../../../protocol/chat/earlier.ts'
+import { decodeStatus } from '../../../protocol/chat/topics.ts'
 
 const LINE = { uuid: 'a'.repeat(32), name: 'ada', text: 'hello', ageMs: 0 }
 const TOPIC = { type: 'topic', room: 'CHAT', text: 'x', by: 'eve', version: 1, isNew: true }
