@@ -136,11 +136,13 @@ t.test('an IPv6 interface has a global and a link-local address', async (t) => {
   })
 
   t.match(await tested.after(2_000, LO), { endpoint: 'tcp://127.0.0.1:7000' }, 'its cable is out')
+  const back = await tested.after(2_000, LO, link)
   t.match(
-    await tested.after(2_000, LO, link),
-    { told: { length: 0 }, isBack: true, endpoint: 'tcp://[fe80::1]:7000' },
-    'that of the link is back first, and is none in place of the other',
+    back,
+    { isBack: true, endpoint: 'tcp://[fe80::1]:7000' },
+    'that of the link is back first',
   )
+  t.same(back.told, ['unlisten 127.0.0.1'], 'it replaces loopback, and not the global address')
   t.match(await tested.after(2_000, LO, link, global), {
     told: { length: 0 },
     isBack: true,
