@@ -113,8 +113,8 @@ async function run(t: Test, { text }: Program): Promise<string[]> {
   const own = text.replaceAll(/(?<=beaconPort: )567\d/g, (port) => String(networks.get(port)))
   const options = { target: ts.ScriptTarget.ES2023, module: ts.ModuleKind.ESNext }
   const { outputText } = ts.transpileModule(own, { compilerOptions: options })
-  const args = [`${t.testdir({ 'program.mjs': outputText })}/program.mjs`]
-  const { stdout, stderr } = await promisify(execFile)(process.execPath, args, { cwd: ROOT })
+  const cwd = t.testdir({ 'program.mjs': outputText })
+  const { stdout, stderr } = await promisify(execFile)(process.execPath, ['program.mjs'], { cwd })
   t.notMatch(stderr, /\(at .*program\.mjs/, 'it runs into no trap')
   return stdout.trimEnd().split('\n')
 }
