@@ -58,7 +58,7 @@ t.test('a printed error is a warning, also in JSON, unless it is that of a fault
     })
   })
   t.same(
-    warnings.map((text) => text.replace(/.*caught-errors\.test\.ts[:\d]+ /, '')),
+    warnings.map((text) => text.replace(/.*caught-errors\.heavy\.test\.ts[:\d]+ /, '')),
     ['TypeError: one', 'RangeError: two'],
   )
 })

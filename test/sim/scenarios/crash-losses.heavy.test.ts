@@ -61,7 +61,9 @@ t.test('a story names the appends and calls that were not awaited, with their li
   })
 
   t.same(
-    lines.map((line) => line.replace(/ at \S+crash-losses\.test\.ts:\d+:\d+/, ' HERE').trim()),
+    lines.map((line) =>
+      line.replace(/ at \S+crash-losses\.heavy\.test\.ts:\d+:\d+/, ' HERE').trim(),
+    ),
     [
       'when ada was killed at 5.0 s:',
       ...[

@@ -600,7 +600,11 @@ t.test('malformed data closes the connection and names the rule', async (t) => {
   mailbox.write(Uint8Array.of(0, 3, 1, 2, 3))
   await world.settle()
   t.match(alice.told.slice(1), [/^-1 refused: .*zre\.md 2\.2/])
-  t.same(alice.mesh.diagnostics(), { connections: 0, counters: { 'refused: zre.md 2.2': 1 } })
+  t.same(alice.mesh.diagnostics(), {
+    connections: 0,
+    keyMismatchCount: 0,
+    counters: { 'refused: zre.md 2.2': 1 },
+  })
 })
 
 t.test('a closed connection reports nothing more', async (t) => {
