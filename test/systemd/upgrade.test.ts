@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import t from 'tap'
 import { ownFiles } from '../../src/fleet/installer/lyre-package-files.ts'
 import { buildRelease, NEWEST_RELEASE } from '../interop/release.ts'
+import { write } from '../package/project.ts'
 import {
   allRun,
   DEPLOY,
@@ -20,6 +21,14 @@ import {
 const installed = join(laptop.project, 'node_modules/lyre')
 const current = join(laptop.home, 'current-lyre')
 
+/** Does what npm would, because Lyre refuses to send a package that differs from the lock file. */
+function lockInstalledVersion(): void {
+  const { version } = JSON.parse(laptop.read('node_modules/lyre/package.json'))
+  const lock = JSON.parse(laptop.read('package-lock.json'))
+  lock.packages['node_modules/lyre'].version = version
+  write(laptop.project, { 'package-lock.json': JSON.stringify(lock) })
+}
+
 t.test('the newest release installs the machines', async (t) => {
   renameSync(installed, current)
   // The build of a release has no declarations, which the project's tsc needs.
@@ -27,6 +36,7 @@ t.test('the newest release installs the machines', async (t) => {
   for (const [name, path] of ownFiles(buildRelease(NEWEST_RELEASE)))
     cpSync(path, join(installed, name))
   chmodSync(join(installed, 'dist/src/cli/main.js'), 0o755)
+  lockInstalledVersion()
 
   await Promise.all(pis.map((pi) => pi.startFresh()))
   writeVersion('former')
@@ -38,6 +48,7 @@ t.test('the newest release installs the machines', async (t) => {
 t.test('their updaters take a deploy of this version, and go back', async (t) => {
   rmSync(installed, { recursive: true })
   renameSync(current, installed)
+  lockInstalledVersion()
   writeVersion('deployed')
   await endsWith(t, laptop.type(DEPLOY), 0)
   await allRun(t, 'deployed')
