@@ -28,6 +28,12 @@ t.test('a node appears, stops answering, recovers and vanishes', async (t) => {
   t.equal(await page.locator('h1').textContent(), '2 nodes on this network')
 })
 
+t.test('the heading begins with the name of the project', async (t) => {
+  const { server, open } = await openSite(t, { projectName: 'greenhouse' })
+  const page = await open(server.url)
+  await t.resolves(page.getByRole('heading', { name: 'greenhouse · 2 nodes' }).waitFor())
+})
+
 t.test('a keyboard reaches the details of a node, and a group filters the list', async (t) => {
   const { ada, server, open } = await openSite(t)
   ada.lyre.join('HALL')
