@@ -421,6 +421,7 @@ export class Driver {
     this.#isDraining = false
   }
 
+  /** Keep this short. Each message passes here, and V8 inlines only small functions. */
   #execute(effect: Effect): void {
     const mesh = this.#session?.mesh
     switch (effect.type) {
@@ -441,14 +442,9 @@ export class Driver {
       case 'roll':
         mesh?.roll(effect.connection, effect.command)
         break
-
-      case 'dial': {
-        const { connection, endpoint, continues } = effect
-        this.#dispatchLink(connection, { type: 'dial', endpoint })
-        mesh?.dial(connection, endpoint, continues)
+      case 'dial':
+        this.#dial(mesh, effect)
         break
-      }
-
       case 'close':
         this.#dispatchLink(effect.connection, { type: 'closed', reason: effect.reason })
         mesh?.close(effect.connection)
@@ -462,6 +458,12 @@ export class Driver {
       default:
         this.#dispatchPeer(effect)
     }
+  }
+
+  #dial(mesh: Links | undefined, effect: Extract<Effect, { readonly type: 'dial' }>): void {
+    const { connection, endpoint, continues } = effect
+    this.#dispatchLink(connection, { type: 'dial', endpoint })
+    mesh?.dial(connection, endpoint, continues)
   }
 
   /**
