@@ -17,7 +17,10 @@ import { renew } from './quiet-peer-pings.ts'
  */
 const UNHEARD_MS = 1_000
 
-/** Handles all messages except HELLO and answers to probes. */
+/**
+ * Handles all messages except HELLO and answers to probes. Keep this short, because each message
+ * passes here and V8 inlines only small functions.
+ */
 export function handleCommand(
   state: PeerMachineState,
   peer: PeerRecord,
@@ -32,12 +35,8 @@ export function handleCommand(
       if (state.groups.own.has(message.group)) {
         const { group, content } = message
         state.effects.push({ type: 'shout', peer: peer.view(), group, content })
-      } else if (message.group === MEMBERS_GROUP) {
-        handleMembers(state, peer, message.content)
-      } else if (message.group === EXIT_GROUP) {
-        startProbe(state, peer, 'goodbye')
       } else {
-        state.count('shout-after-leave')
+        handleUnjoinedShout(state, peer, message)
       }
       break
 
@@ -93,6 +92,17 @@ export function limitGroups(state: PeerMachineState, newest: PeerRecord): void {
   state.count('peer-groups-limit')
   const reason = 'all peers together are in too many groups, and this one is in the most'
   state.end(peer, { cause: 'refused', reason })
+}
+
+/** A shout to a group that this node has not joined. Two such groups are part of the protocol. */
+function handleUnjoinedShout(
+  state: PeerMachineState,
+  peer: PeerRecord,
+  { group, content }: Extract<ZreMessage, { readonly type: 'shout' }>,
+): void {
+  if (group === MEMBERS_GROUP) handleMembers(state, peer, content)
+  else if (group === EXIT_GROUP) startProbe(state, peer, 'goodbye')
+  else state.count('shout-after-leave')
 }
 
 function handleJoin(
