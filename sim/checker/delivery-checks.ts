@@ -3,7 +3,7 @@
 // Spec: docs/guide/guarantees.md.
 
 import type { Uuid } from '../../protocol/base/bytes.ts'
-import { isOfLog } from '../../protocol/channels/channels.ts'
+import { decodeMark, isOfLog } from '../../protocol/channels/channels.ts'
 import type { Frames } from '../../protocol/zre/zre.ts'
 import type { LyreEvent } from '../../src/node/reporting/events.ts'
 import type { Action } from '../../src/node/simulation-hooks.ts'
@@ -18,6 +18,8 @@ interface SentMessage {
   readonly at: number
   /** Empty for a whisper. */
   readonly group: string
+  /** Whether it is a whisper in a channel, which its sender withdraws when the receiver exits. */
+  readonly isWithdrawable: boolean
   readonly sender: CheckedNode
   /** The sender's session with the receiver. Undefined before `enter` or after `exit`. */
   readonly session: KnownPeer | undefined
@@ -39,6 +41,8 @@ class SentMessages {
   missingCount = 0
   /** The sum of `lost` in the sender's `exit` events for this receiver. */
   lostCount = 0
+  /** Withdrawable messages that had not arrived at those exits. No `lost` has to count them. */
+  withdrawableCount = 0
   /**
    * Whether the sender may have dropped messages without an exit, because the receiver was away for
    * too long.
@@ -66,6 +70,8 @@ class Account {
    */
   excusedCount = 0
   lostCount = 0
+  /** Messages that the node may have withdrawn at an exit, so that they do not count as sent. */
+  withdrawableCount = 0
   /** Copies of shouts that a full queue refused. */
   refusedCount = 0
 }
@@ -116,8 +122,10 @@ export class MessageChecks {
   action(node: CheckedNode, action: Action): void {
     if (action.type === 'whisper') {
       // log-checks.ts checks the logs.
-      if (action.count > 0 && !isOfLog(action.content[0]))
-        this.#send(node, action.uuid, hashOf(action.content), '')
+      if (action.count === 0 || isOfLog(action.content[0])) return
+      const { uuid, content } = action
+      const isWithdrawable = isInChannel(content)
+      this.#send(node, uuid, { hash: hashOf(content), group: '', isWithdrawable })
     } else if (action.type === 'shout') this.#shout(node, action)
     else if (action.type === 'stop') {
       const conversations = this.#conversations.get(node.uuid)?.values() ?? []
@@ -139,12 +147,25 @@ export class MessageChecks {
       if (conversation === undefined) return
       conversation.lostCount += event.lost
       conversation.lostAt = conversation.quietAt ?? now
+      this.#countWithdrawable(node, conversation, node.sessions.get(event.peer.uuid))
     } else if (event.type === 'evasive') {
       if (conversation !== undefined) conversation.quietAt = now
     } else if (conversation !== undefined) {
       conversation.mayDrop ||= now - conversation.lostAt > KEPT_MS
       conversation.quietAt = undefined
     }
+  }
+
+  #countWithdrawable(
+    sender: CheckedNode,
+    conversation: SentMessages,
+    endedSession: KnownPeer | undefined,
+  ): void {
+    const withdrawable = conversation.messages
+      .slice(conversation.next)
+      .filter(({ isWithdrawable, session }) => isWithdrawable && session === endedSession)
+    conversation.withdrawableCount += withdrawable.length
+    this.#accountOf(sender).withdrawableCount += withdrawable.length
   }
 
   #shout(node: CheckedNode, { group, content, count }: Extract<Action, { type: 'shout' }>): void {
@@ -157,7 +178,7 @@ export class MessageChecks {
     if (isAhead) {
       members = (node.simulated.lyre?.peersInGroup(group) ?? []).map(({ uuid }) => uuid)
     }
-    for (const uuid of members) this.#send(node, uuid, hash, group)
+    for (const uuid of members) this.#send(node, uuid, { hash, group, isWithdrawable: false })
     const missing = members.length - count
     const account = this.#accountOf(node)
     if (missing < 0) account.sentCount -= missing
@@ -167,7 +188,11 @@ export class MessageChecks {
     this.#report('I6', { node, expected, seen: `it went to ${count}` })
   }
 
-  #send(sender: CheckedNode, to: Uuid, hash: number, group: string): void {
+  #send(
+    sender: CheckedNode,
+    to: Uuid,
+    { hash, group, isWithdrawable }: Pick<SentMessage, 'hash' | 'group' | 'isWithdrawable'>,
+  ): void {
     let conversations = this.#conversations.get(sender.uuid)
     if (conversations === undefined) {
       conversations = new Map()
@@ -179,7 +204,14 @@ export class MessageChecks {
       conversations.set(to, conversation)
     }
     const session = sender.sessions.get(to)
-    conversation.messages.push({ hash, at: this.#clock.now, group, sender, session })
+    conversation.messages.push({
+      hash,
+      at: this.#clock.now,
+      group,
+      isWithdrawable,
+      sender,
+      session,
+    })
     this.#accountOf(sender).sentCount++
   }
 
@@ -344,15 +376,16 @@ export class MessageChecks {
       }
     }
 
-    const { missingCount, lostCount, mayDrop, hasStopped } = conversation
+    const { missingCount, lostCount, withdrawableCount, mayDrop, hasStopped } = conversation
+    const unexplainedCount = missingCount - lostCount - withdrawableCount
     // Skip the loss check if an earlier node with the same uuid sent some of the messages: it
     // crashed without reporting its losses.
     if (messages.some((message) => message.sender !== sender)) return
-    if (hasStopped || this.#conditions.hasShortQueues || missingCount <= lostCount) return
+    if (hasStopped || this.#conditions.hasShortQueues || unexplainedCount <= 0) return
     if (sender === undefined || receiver === undefined || !sender.sessions.has(to)) return
 
     if (mayDrop) {
-      this.#checkLoss(sender, receiver, missingCount - lostCount)
+      this.#checkLoss(sender, receiver, unexplainedCount)
       return
     }
     const expected = `${missingCount} missing messages in the field lost of its exits`
@@ -389,10 +422,11 @@ export class MessageChecks {
     check(sent === sum, `sent ${sent} as the sum of the other counts`, `${sum}`)
 
     const { sentCount, arrivedCount, excusedCount, missingCount, refusedCount } = account
-    const isSent = sent === sentCount || this.#conditions.hasShortQueues
+    const withdrawnCount = Math.min(account.withdrawableCount, Math.max(sentCount - sent, 0))
+    const isSent = sent + withdrawnCount === sentCount || this.#conditions.hasShortQueues
     check(isSent, `sent ${sentCount}, as the application did`, `sent ${sent}`)
     check(account.lostCount <= lost, `at least ${account.lostCount} lost, as in exits`, `${lost}`)
-    const isCounted = missingCount <= lost + waiting + dropped + refusedCount
+    const isCounted = missingCount <= lost + waiting + dropped + refusedCount + withdrawnCount
     check(isCounted, `${missingCount} missing messages in the count of lost ones`, `${lost} lost`)
 
     const arrived = arrivedCount + excusedCount
@@ -417,6 +451,11 @@ export class MessageChecks {
     }
     return account
   }
+}
+
+function isInChannel(content: Frames): boolean {
+  const mark = decodeMark(content)
+  return mark !== undefined && mark.type !== 'plain'
 }
 
 function isMessage(message: SentMessage | undefined, hash: number, group: string): boolean {

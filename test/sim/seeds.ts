@@ -98,4 +98,13 @@ export const SEEDS: readonly KeptSeed[] = [
     ms: 120_000,
     found: 'checker: it expected a backlog of logs to cross a link of 1 kB/s within the calm',
   },
+  {
+    seed: 359_794_436_841,
+    workload: 'logs',
+    faults: 'swarm',
+    fidelity: 'wire',
+    nodes: 6,
+    ms: 120_000,
+    found: 'checker: it missed a whisper that a channel had withdrawn when its peer exited',
+  },
 ]

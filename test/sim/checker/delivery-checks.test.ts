@@ -1,6 +1,7 @@
 /** The checker of messages, with histories that are written by hand. */
 
 import t from 'tap'
+import { encodeMark } from '../../../protocol/channels/channels.ts'
 import { CheckedNodes } from '../../../sim/checker/checked-nodes.ts'
 import { MessageChecks } from '../../../sim/checker/delivery-checks.ts'
 
@@ -11,11 +12,12 @@ const CONDITIONS = {
   hasShortQueues: false,
   nodeCount: 2,
 }
+const IN_CHANNEL = [encodeMark({ type: 'message', name: 'news' }), new Uint8Array(1)]
 
 /**
  * Checks what alice whispers to bob, and returns the findings. Each step is one millisecond after
  * the last, and is one of `NODE enter`, `NODE exit LOST`, `NODE restarts`, `alice sends TEXT` and
- * `bob receives TEXT`.
+ * `bob receives TEXT`. The text `channel` stands for a whisper in a channel.
  */
 function checker(steps: readonly string[]): string[] {
   const clock = { now: 0 }
@@ -38,7 +40,7 @@ function checker(steps: readonly string[]): string[] {
     const [name, verb, word] = step.split(' ')
     const node = nodes.withUuid(name)
     const uuid = name === 'alice' ? 'bob' : 'alice'
-    const content = [new TextEncoder().encode(word)]
+    const content = word === 'channel' ? IN_CHANNEL : [new TextEncoder().encode(word)]
     if (verb === 'restarts') start(name)
     else if (verb === 'sends') checks.action(node, { type: 'whisper', uuid, content, count: 1 })
     else {
@@ -95,4 +97,24 @@ t.test('one of two equal messages of one contact is missed', async (t) => {
   const sent = ['bob enter', 'alice enter', 'alice sends open', 'alice sends open']
   const [first] = checker([...sent, 'bob receives open'])
   t.equal(first, 'I4: the whisper of 4 ms, because the contact went on')
+})
+
+t.test('a channel may withdraw its whisper when the peer exits', async (t) => {
+  const met = ['bob enter', 'alice enter']
+  const returned = ['alice exit 0', 'alice enter']
+  const withdrawn = [...met, 'alice sends channel', ...returned]
+  t.same(checker(withdrawn), [])
+  t.same(
+    checker([...withdrawn, 'alice sends channel', 'bob receives channel']),
+    [],
+    'and repeat it',
+  )
+
+  const uncounted = ['I19: 1 missing messages in the field lost of its exits']
+  const plain = ['alice sends plain', ...returned]
+  t.same(checker([...met, ...plain]), uncounted, 'a plain whisper has to count as lost')
+  const arrived = [...met, 'alice sends channel', 'bob receives channel']
+  t.same(checker([...arrived, ...plain]), uncounted, 'also after one in a channel has arrived')
+  const both = ['I19: 2 missing messages in the field lost of its exits']
+  t.same(checker([...withdrawn, ...plain]), both, 'and after one was withdrawn at an earlier exit')
 })
