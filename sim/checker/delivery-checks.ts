@@ -57,6 +57,11 @@ class SentMessages {
   session: KnownPeer | undefined
   /** When the last message arrived. */
   arrivedAt = Number.NEGATIVE_INFINITY
+  /**
+   * Whispers with logs that have not arrived in the sender's last session. They are not among the
+   * `messages`, because log-checks.ts checks them, but a goodbye has to wait behind them too.
+   */
+  waitingLogCount = 0
 }
 
 /** The messages of one node since the last calm. Each shout counts once for each receiver. */
@@ -120,13 +125,8 @@ export class MessageChecks {
   }
 
   action(node: CheckedNode, action: Action): void {
-    if (action.type === 'whisper') {
-      // log-checks.ts checks the logs.
-      if (action.count === 0 || isOfLog(action.content[0])) return
-      const { uuid, content } = action
-      const isWithdrawable = isInChannel(content)
-      this.#send(node, uuid, { hash: hashOf(content), group: '', isWithdrawable })
-    } else if (action.type === 'shout') this.#shout(node, action)
+    if (action.type === 'whisper') this.#whisper(node, action)
+    else if (action.type === 'shout') this.#shout(node, action)
     else if (action.type === 'stop') {
       const conversations = this.#conversations.get(node.uuid)?.values() ?? []
       for (const conversation of conversations) conversation.hasStopped = true
@@ -136,7 +136,8 @@ export class MessageChecks {
   /** Checks an event before the node's sessions change. */
   event(node: CheckedNode, event: LyreEvent): void {
     if (event.type === 'whisper' || event.type === 'shout') {
-      if (!isOfLog(event.content[0])) this.#receive(node, event)
+      if (isOfLog(event.content[0])) this.#receiveLogs(node, event.peer.uuid)
+      else this.#receive(node, event)
       return
     }
     if (event.type !== 'exit' && event.type !== 'enter' && event.type !== 'evasive') return
@@ -153,6 +154,7 @@ export class MessageChecks {
     } else if (conversation !== undefined) {
       conversation.mayDrop ||= now - conversation.lostAt > KEPT_MS
       conversation.quietAt = undefined
+      conversation.waitingLogCount = 0
     }
   }
 
@@ -166,6 +168,19 @@ export class MessageChecks {
       .filter(({ isWithdrawable, session }) => isWithdrawable && session === endedSession)
     conversation.withdrawableCount += withdrawable.length
     this.#accountOf(sender).withdrawableCount += withdrawable.length
+  }
+
+  #whisper(
+    node: CheckedNode,
+    { uuid, content, count }: Extract<Action, { type: 'whisper' }>,
+  ): void {
+    if (count === 0) return
+    if (isOfLog(content[0])) {
+      this.#conversationOf(node.uuid, uuid).waitingLogCount++
+      return
+    }
+    const isWithdrawable = isInChannel(content)
+    this.#send(node, uuid, { hash: hashOf(content), group: '', isWithdrawable })
   }
 
   #shout(node: CheckedNode, { group, content, count }: Extract<Action, { type: 'shout' }>): void {
@@ -193,16 +208,7 @@ export class MessageChecks {
     to: Uuid,
     { hash, group, isWithdrawable }: Pick<SentMessage, 'hash' | 'group' | 'isWithdrawable'>,
   ): void {
-    let conversations = this.#conversations.get(sender.uuid)
-    if (conversations === undefined) {
-      conversations = new Map()
-      this.#conversations.set(sender.uuid, conversations)
-    }
-    let conversation = conversations.get(to)
-    if (conversation === undefined) {
-      conversation = new SentMessages()
-      conversations.set(to, conversation)
-    }
+    const conversation = this.#conversationOf(sender.uuid, to)
     const session = sender.sessions.get(to)
     conversation.messages.push({
       hash,
@@ -213,6 +219,12 @@ export class MessageChecks {
       session,
     })
     this.#accountOf(sender).sentCount++
+  }
+
+  #receiveLogs(node: CheckedNode, from: Uuid): void {
+    const conversation = this.#conversations.get(from)?.get(node.uuid)
+    if (conversation !== undefined && conversation.waitingLogCount > 0)
+      conversation.waitingLogCount--
   }
 
   #receive(node: CheckedNode, event: Extract<LyreEvent, { type: 'whisper' | 'shout' }>): void {
@@ -318,9 +330,10 @@ export class MessageChecks {
 
   /** Whether a message is still on its way over a connection so slow that it may take any time. */
   isCrawling(sender: CheckedNode, receiver: CheckedNode): boolean {
-    const { messages = [], next = 0 } =
-      this.#conversations.get(sender.uuid)?.get(receiver.uuid) ?? {}
-    return this.#conditions.isSlow && messages.slice(next).some((one) => one.sender === sender)
+    const conversation = this.#conversations.get(sender.uuid)?.get(receiver.uuid)
+    if (conversation === undefined || !this.#conditions.isSlow) return false
+    const { messages, next, waitingLogCount } = conversation
+    return waitingLogCount > 0 || messages.slice(next).some((one) => one.sender === sender)
   }
 
   /**
@@ -441,6 +454,20 @@ export class MessageChecks {
     if (node.state !== 'started' || waiting + unconfirmed === 0) return
     const seen = `${waiting} waiting, ${unconfirmed} unconfirmed`
     this.#report('I5', { node, expected: 'all messages arrived or lost', seen })
+  }
+
+  #conversationOf(from: Uuid, to: Uuid): SentMessages {
+    let conversations = this.#conversations.get(from)
+    if (conversations === undefined) {
+      conversations = new Map()
+      this.#conversations.set(from, conversations)
+    }
+    let conversation = conversations.get(to)
+    if (conversation === undefined) {
+      conversation = new SentMessages()
+      conversations.set(to, conversation)
+    }
+    return conversation
   }
 
   #accountOf(node: CheckedNode): Account {

@@ -107,4 +107,14 @@ export const SEEDS: readonly KeptSeed[] = [
     ms: 120_000,
     found: 'checker: it missed a whisper that a channel had withdrawn when its peer exited',
   },
+  {
+    seed: 359_794_721_783,
+    workload: 'logs',
+    faults: 'swarm',
+    fidelity: 'wire',
+    nodes: 6,
+    ms: 120_000,
+    wifi: { standard: 'g', basicRateMbps: 6, broadcastLoss: 0.05 },
+    found: 'checker: it expected a goodbye that waited behind logs on a slow connection',
+  },
 ]

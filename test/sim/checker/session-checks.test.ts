@@ -1,13 +1,26 @@
 /** The checker of sessions, with histories that are written by hand. */
 
 import t from 'tap'
+import { encodeMark, LOG_CHANNEL } from '../../../protocol/channels/channels.ts'
 import { CheckedNodes } from '../../../sim/checker/checked-nodes.ts'
 import { MessageChecks } from '../../../sim/checker/delivery-checks.ts'
 import { RecentFaults } from '../../../sim/checker/recent-faults.ts'
 import { SessionChecks } from '../../../sim/checker/session-checks.ts'
 
-/** Whether the checker objects if alice stops, and bob lets her expire without a goodbye. */
-function missesGoodbye({ isSlow = false, hasWifi = false, whispers = false, powerSaveMs = 0 }) {
+const LOGS = [encodeMark({ type: 'message', name: LOG_CHANNEL }), new Uint8Array(100)]
+
+/**
+ * Whether the checker objects if alice stops, and bob lets her expire without a goodbye.
+ * @param logs the fate of her whisper with logs, if she sends one: `waiting`, `arrived`, or
+ *   `dropped` with an earlier session.
+ */
+function missesGoodbye({
+  isSlow = false,
+  hasWifi = false,
+  whispers = false,
+  powerSaveMs = 0,
+  logs,
+}) {
   const clock = { now: 0 }
   const nodes = new CheckedNodes(clock)
   const recentFaults = new RecentFaults(clock, { hasWifi })
@@ -28,6 +41,9 @@ function missesGoodbye({ isSlow = false, hasWifi = false, whispers = false, powe
   clock.now = 10_000
   const whisper = { type: 'whisper', uuid: 'bob', content: [new Uint8Array(100)], count: 1 }
   if (whispers) messages.action(alice, whisper)
+  if (logs) messages.action(alice, { ...whisper, content: LOGS })
+  if (logs === 'arrived') messages.event(bob, { type: 'whisper', peer: alice, content: LOGS })
+  if (logs === 'dropped') messages.event(alice, { type: 'enter', peer: bob })
   nodes.action(alice, { type: 'stop' })
   nodes.event(alice, { type: 'stop' }, false)
 
@@ -40,6 +56,13 @@ t.test('a goodbye may get lost behind a message on a slow connection', async (t)
   t.equal(missesGoodbye({ isSlow: true, whispers: true }), false)
   t.equal(missesGoodbye({ isSlow: true }), true, 'but not without a message')
   t.equal(missesGoodbye({ whispers: true }), true, 'and not on a fast connection')
+})
+
+t.test('a goodbye may get lost behind logs on a slow connection', async (t) => {
+  t.equal(missesGoodbye({ isSlow: true, logs: 'waiting' }), false)
+  t.equal(missesGoodbye({ isSlow: true, logs: 'arrived' }), true, 'but not if they have arrived')
+  t.equal(missesGoodbye({ isSlow: true, logs: 'dropped' }), true, 'or were of an earlier session')
+  t.equal(missesGoodbye({ logs: 'waiting' }), true, 'and not on a fast connection')
 })
 
 t.test('a goodbye may get lost on WiFi while a radio saves power', async (t) => {
