@@ -20,6 +20,9 @@ export const NEEDS_MODES = { skip: IS_WINDOWS && 'Windows has no modes' }
 /** For tests that create symbolic links. On Windows that needs a privilege. */
 export const NEEDS_LINKS = { skip: !canLink() && 'this user cannot create symbolic links' }
 
+/** For tests that give files to another user. */
+export const NEEDS_ROOT = { skip: process.getuid?.() !== 0 && 'needs root' }
+
 /** For tests of the files below /proc. */
 export const NEEDS_PROC = { skip: process.platform !== 'linux' && 'only Linux has /proc' }
 

@@ -290,8 +290,8 @@ export class SharedData {
   }
 
   /**
-   * Creates the symlinks from a release folder to the data. The data's parent folders get the owner
-   * and mode of their counterparts in the release folder.
+   * Creates the symlinks from a release folder to the data. The data's parent folders get the
+   * rights of their counterparts in the release folder.
    */
   async link(releaseFolder: ReleaseFolder): Promise<void> {
     const { store, disk } = this.#root
@@ -324,7 +324,7 @@ export class SharedData {
 
     for (const folder of above) {
       const stats = await disk.lstat(releaseFolder.pathOf(folder))
-      await ifAllowed(copyRights(disk, this.#pathOf(folder), stats))
+      await ifAllowed(this.#takeRights(folder, stats))
       changed.add(this.#pathOf(folder))
     }
 
@@ -378,7 +378,7 @@ export class SharedData {
   async #replaceByLink(releaseFolder: ReleaseFolder, name: string): Promise<void> {
     const { disk } = this.#root
     const path = releaseFolder.pathOf(name)
-    await copyRights(disk, this.#pathOf(name), await disk.lstat(path))
+    await this.#takeRights(name, await disk.lstat(path))
     for (const one of await disk.readdir(path)) {
       const inner = `${name}/${one}`
       if (await releaseFolder.placeOf(inner, await disk.lstat(releaseFolder.pathOf(inner)))) {
@@ -390,6 +390,19 @@ export class SharedData {
       await disk.symlink(linkTo(DATA, name), path)
     })
     await disk.sync(disk.path.dirname(path))
+  }
+
+  /**
+   * Gives a folder of the data the owner and mode of `model`, unless that owner is root, who can
+   * write anyway. Then it belongs to its present user, or else to that of its parent, because a
+   * running program has to create files in it.
+   */
+  async #takeRights(name: string, model: DiskStats): Promise<void> {
+    const { disk } = this.#root
+    const path = this.#pathOf(name)
+    const ownerOf = async (folder: string): Promise<number> => (await disk.lstat(folder)).uid
+    const uid = model.uid || (await ownerOf(path)) || (await ownerOf(disk.path.dirname(path)))
+    await copyRights(disk, path, { ...model, uid })
   }
 
   /**

@@ -1,14 +1,14 @@
 /** Versions that are installed from a folder of the machine. */
 
-import { readFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { chownSync, readFileSync, realpathSync, statSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
 import t from 'tap'
 import { createStore } from '../../../../src/libraries/files/file-store.ts'
 import { deploy, findOffers, installVersion } from '../../../../src/libraries/files/index.ts'
 import { installFolder } from '../../../../src/libraries/updates/machine/local-version.ts'
 import { createSite } from '../../../support/deploy.ts'
 import { hash } from '../../../support/installer.ts'
-import { NEEDS_LINKS } from '../../../support/platform.ts'
+import { NEEDS_LINKS, NEEDS_ROOT } from '../../../support/platform.ts'
 
 /** Switches a machine off, and begins to install this text there. */
 function begin(site, name, text, isCut = true, options = {}) {
@@ -129,6 +129,43 @@ t.test('it takes over a plain folder on a real disk', NEEDS_LINKS, async (t) => 
   t.same([read('main'), read('.env')], ['new', 'secret'])
   await t.rejects(installVersion(folder, { to }), /needs the option group/)
   await t.rejects(installVersion(join(folder, 'main'), { to, group: 'G' }), /is a file/)
+})
+
+t.test('the folders of the data', NEEDS_ROOT, async (t) => {
+  /** Installs a version as root, and gives the folder of its data to the user 4711. */
+  async function prepare(t) {
+    const root = t.testdir({ app: { main: 'one', db: 'rows', logs: { a: 'a', b: 'b' } } })
+    const to = join(root, 'opt')
+    const install = (...data) => installVersion(join(root, 'app'), { to, group: 'G', data })
+    const folderOf = (name) => dirname(realpathSync(join(to, 'app', name)))
+    await install('db')
+    chownSync(folderOf('db'), 4_711, 4_711)
+    return { root, install, folderOf, ownerOf: (name) => statSync(folderOf(name)).uid }
+  }
+
+  t.test('stay with their user when the same or another version is installed', async (t) => {
+    const { root, install, ownerOf } = await prepare(t)
+    await install('db')
+    t.equal(ownerOf('db'), 4_711)
+    writeFileSync(join(root, 'app', 'main'), 'two')
+    await install('db')
+    t.equal(ownerOf('db'), 4_711)
+  })
+
+  t.test('belong to that user also if they are new, or become data as a whole', async (t) => {
+    const { install, ownerOf } = await prepare(t)
+    await install('db', 'logs/a')
+    t.equal(ownerOf('logs/a'), 4_711)
+    await install('db', 'logs/')
+    t.equal(ownerOf('logs/b'), 4_711)
+  })
+
+  t.test('follow the folder of the application to another user', async (t) => {
+    const { install, folderOf, ownerOf } = await prepare(t)
+    chownSync(folderOf('main'), 4_712, 4_712)
+    await install('db')
+    t.equal(ownerOf('db'), 4_712)
+  })
 })
 
 t.test('a fetcher does not report the failure of an application beside its own', async (t) => {
