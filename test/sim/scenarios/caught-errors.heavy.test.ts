@@ -49,8 +49,8 @@ t.test('a printed error is a warning, also in JSON, unless it is that of a fault
   const { warnings } = await play(({ program, always }) => {
     always('nothing', () => true)
     program('ada', () => {
-      console.error('job failed', new TypeError('one'))
-      console.log(JSON.stringify({ stack: new RangeError('two').stack }))
+      console.error('job failed', new TypeError('first bug'))
+      console.log(JSON.stringify({ stack: new RangeError('second bug').stack }))
       console.error(
         new Error('not saved', { cause: Object.assign(new Error('full'), { code: 'ENOSPC' }) }),
       )
@@ -59,7 +59,7 @@ t.test('a printed error is a warning, also in JSON, unless it is that of a fault
   })
   t.same(
     warnings.map((text) => text.replace(/.*caught-errors\.heavy\.test\.ts[:\d]+ /, '')),
-    ['TypeError: one', 'RangeError: two'],
+    ['TypeError: first bug', 'RangeError: second bug'],
   )
 })
 
