@@ -7,6 +7,7 @@ import { replaceFile as replaceIn } from '../../../../src/host/disk/replace-file
 import { systemFiles } from '../../../../src/host/system/disk.ts'
 import { failure, replaceFiles } from '../../../support/files.ts'
 import { limitFiles } from '../../../support/full-disk.ts'
+import { NEEDS_ROOT } from '../../../support/platform.ts'
 
 const POSIX = { skip: process.platform === 'win32' && 'Windows has no modes' }
 const replaceFile = (path, text, isSecret) => replaceIn(systemFiles, path, text, { isSecret })
@@ -52,7 +53,7 @@ t.test('everybody can read a new public file, whatever the umask is', POSIX, asy
   t.equal(modeOf(file), 0o644)
 })
 
-t.test('the owner stays', { skip: process.getuid?.() !== 0 && 'needs root' }, async (t) => {
+t.test('the owner stays', NEEDS_ROOT, async (t) => {
   const file = join(t.testdir({ key: 'old' }), 'key')
   fs.chownSync(file, 4_711, 4_712)
   replaceFile(file, 'new', true)

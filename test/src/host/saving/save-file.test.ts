@@ -4,6 +4,7 @@ import fs from 'node:fs'
 import t from 'tap'
 import { Simulation } from '../../../../sim/index.ts'
 import { loadFile, disk as realDisk, saveFile } from '../../../../src/index.ts'
+import { NEEDS_ROOT } from '../../../support/platform.ts'
 
 function createMachine(seed = 1) {
   const simulation = new Simulation({ seed })
@@ -81,16 +82,12 @@ t.test(
   },
 )
 
-t.test(
-  'the owner of a saved file stays',
-  { skip: process.getuid?.() !== 0 && 'needs root' },
-  async (t) => {
-    const path = `${t.testdir({ target: 'old' })}/target`
-    fs.chownSync(path, 4_711, 4_712)
-    await saveFile(realDisk, path, 'new')
-    t.match(fs.statSync(path), { uid: 4_711, gid: 4_712 })
-  },
-)
+t.test('the owner of a saved file stays', NEEDS_ROOT, async (t) => {
+  const path = `${t.testdir({ target: 'old' })}/target`
+  fs.chownSync(path, 4_711, 4_712)
+  await saveFile(realDisk, path, 'new')
+  t.match(fs.statSync(path), { uid: 4_711, gid: 4_712 })
+})
 
 t.test('loadFile() gives what was saved last, or undefined', async (t) => {
   const { simulation, disk } = createMachine()
