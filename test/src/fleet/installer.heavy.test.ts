@@ -444,3 +444,21 @@ t.test(
     }
   },
 )
+
+t.test(
+  'what cc9643a7 has put aside outlasts an install and another copy',
+  NEEDS_PROC,
+  async (t) => {
+    const { root, machine, install } = begin(t, 'app')
+    unpackSample('installed-aside.ndjson', root)
+    await install(named('fan'))
+    await new Installer(machine, 'app').putCopyAside('front', merge(named('light')))
+    await install(named('light'))
+
+    const aside = '/opt/lyre/.install/app/aside'
+    t.same(machine.list(aside), ['front-1', 'front-2'])
+    t.equal(machine.read(`${aside}/front-1/var/lib/app/door/count`), '17\n')
+    t.equal(machine.read(`${aside}/front-1/opt/lyre/app/readings`), '21.5\n')
+    t.match(machine.read(`${aside}/front-1/opt/lyre/.install/app/current/settings.json`), 'TOKEN')
+  },
+)
