@@ -5,6 +5,7 @@ import { OWNED_BYTES_MIN, ownFrame } from '../../protocol/base/frame-ownership.t
 import { CAN_FREE } from '../../protocol/base/free-buffer.ts'
 import { channelOfGroup } from '../../protocol/channels/channels.ts'
 import type { Frames } from '../../protocol/zre/zre.ts'
+import type { CallSite } from '../base/call-site.ts'
 import type { Waiters } from '../base/waiters.ts'
 import type { Host } from '../host/host.ts'
 import type { Channels } from './channels/channels.ts'
@@ -12,6 +13,7 @@ import type { Describer } from './descriptions/describer.ts'
 import type { Rights } from './devices/rights.ts'
 import type { Driver } from './driver.ts'
 import type { EarlyShouts } from './mistakes/early-shouts.ts'
+import { isOwnCall, type Mistakes } from './mistakes/mistakes.ts'
 import type { PublicNode } from './public-node.ts'
 import { EventStream, type HandlerEvent, type LyreEvent } from './reporting/events.ts'
 import type { LibraryListeners } from './reporting/library-listeners.ts'
@@ -35,6 +37,7 @@ interface DispatchingNode {
   readonly rights: Rights
   readonly heardEvents: HeardEvents
   readonly earlyShouts: EarlyShouts
+  readonly mistakes: Mistakes
   readonly statusReporter: StatusReporter
   readonly siblings: Siblings | undefined
   readonly channels: Channels | undefined
@@ -42,6 +45,11 @@ interface DispatchingNode {
   readonly describer: Describer | undefined
   readonly watches: StatusWatches | undefined
 }
+
+const SLOW_LOOP =
+  'a loop over events() reads too slowly, and has missed events. Move slow work out of the loop, ' +
+  'raise limits.eventsMax and limits.eventBytesMax, or use a feed for data that must not get ' +
+  'lost. If you no longer read the events, abort their signal'
 
 /** The events of one node. */
 export class Dispatcher {
@@ -64,13 +72,21 @@ export class Dispatcher {
     return this.#streams.size > 0 || this.#lyre.listenerCount('value') > 0
   }
 
-  /** See `Lyre.events()`. */
-  openStream(signal: AbortSignal | undefined): EventStream {
+  /**
+   * See `Lyre.events()`.
+   * @param site the call of that method.
+   */
+  openStream(signal: AbortSignal | undefined, site: CallSite): EventStream {
     const end = () => stream.end()
-    const stream = new EventStream(this.#node.settings.limits, () => {
+    const ended = (): void => {
       this.#streams.delete(stream)
       signal?.removeEventListener('abort', end)
-    })
+    }
+    const overran = (): void => {
+      if (!isOwnCall(site)) this.#node.mistakes.warnSoon('events-missed', SLOW_LOOP, site)
+    }
+
+    const stream = new EventStream(this.#node.settings.limits, ended, overran)
     if (signal?.aborted) {
       stream.end()
     } else {
@@ -85,7 +101,8 @@ export class Dispatcher {
     if (warning === this.#ownWarning) return
     const { driver, hooks } = this.#node
     driver.log.handleWarning(warning)
-    for (const stream of this.#streams) stream.push(warning)
+    // A stream has its `overrun` instead, whose count this warning must not raise.
+    if (warning.code !== 'events-missed') for (const stream of this.#streams) stream.push(warning)
     hooks?.handleWake()
     hooks?.handleEmitted(warning)
   }

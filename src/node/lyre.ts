@@ -845,8 +845,8 @@ export class Lyre extends EventEmitter<LyreEvents> {
   /**
    * All events from now on: `for await (const event of lyre.events({ signal }))`. The loop ends
    * after `stop`, or when the signal is aborted. If the loop reads too slowly, it misses events and
-   * gets an `overrun` with their number. Live values are among the events once the node takes part:
-   * call values() before.
+   * gets an `overrun` with their number, and the node warns once. Live values are among the events
+   * once the node takes part: call values() before.
    */
   events(
     options: { readonly signal?: AbortSignal | undefined } = {},
@@ -854,7 +854,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
     checkObject('options', options)
     warnOfUnknownOptions(this, 'events()', options, { signal: true })
     noteStandby(true)
-    return this.#events.openStream(checkSignal(options.signal))
+    return this.#events.openStream(checkSignal(options.signal), captureSite(this.events))
   }
 
   /**

@@ -93,6 +93,7 @@ export class BrowserLyre extends EventEmitter<BrowserEvents> {
     () => this.#started.then(() => this.#connection.clock.now()),
   )
   readonly #streams = new Set<EventStream>()
+  #hasWarnedOfSlowLoop = false
   /** The groups and values, kept to restore them when the tab rejoins after a long sleep. */
   readonly #groups: Set<string>
   readonly #values = new Map<string, () => TabLine>()
@@ -266,11 +267,29 @@ export class BrowserLyre extends EventEmitter<BrowserEvents> {
   ): AsyncIterableIterator<LyreEvent | OverrunEvent> {
     warnInTab(this, 'events()', options, { signal: true })
     const { signal } = options
-    const stream = new EventStream(STREAM_LIMITS, (ended) => this.#streams.delete(ended))
+    const stream = new EventStream(
+      STREAM_LIMITS,
+      (ended) => this.#streams.delete(ended),
+      () => this.#warnOfSlowLoop(),
+    )
     this.#streams.add(stream)
     signal?.addEventListener('abort', () => stream.end())
     if (signal?.aborted || this.#stopped) stream.end()
     return stream
+  }
+
+  /** Warns in a later turn, so that no handler interrupts the event that did not fit. */
+  #warnOfSlowLoop(): void {
+    if (this.#hasWarnedOfSlowLoop) return
+    this.#hasWarnedOfSlowLoop = true
+
+    const text =
+      'a loop over events() reads too slowly, and has missed events. Move slow work out of the ' +
+      'loop. If you no longer read the events, abort their signal'
+    const warning = { type: 'warning', code: 'events-missed', text, causes: [] } as const
+    setTimeout(() => {
+      if (!this.emit('warning', warning)) console.warn(`lyre: ${text}`)
+    })
   }
 
   /** Sends pending commands, and leaves the network. Closing the tab also leaves it. */

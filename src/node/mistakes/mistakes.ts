@@ -8,6 +8,7 @@ import type { WarningNode } from '../reporting/warnings.ts'
 const MISTAKE_CODES = [
   'buffer-changed',
   'values-unread',
+  'events-missed',
   'key-ignored',
   'shout-early',
   'work-unsent',

@@ -478,6 +478,11 @@ interface Codes {
    */
   'values-unread': Code<'event'>
   /**
+   * A loop over `events()` reads too slowly, and has missed events.
+   * @see docs/reference/api.md#traps
+   */
+  'events-missed': Code<'event'>
+  /**
    * A node of `createLyre()` runs unencrypted, although its computer has a key.
    * @see docs/reference/api.md#traps
    */

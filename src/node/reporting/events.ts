@@ -135,6 +135,7 @@ interface Shared {
 export class EventStream implements AsyncIterableIterator<LyreEvent | OverrunEvent> {
   readonly #limits: { readonly eventsMax: number; readonly eventBytesMax: number }
   readonly #ended: (stream: EventStream) => void
+  readonly #overran: (() => void) | undefined
   #events: LyreEvent[] = []
   #eventIndex = 0
   /** The approximate memory of the queued events. */
@@ -147,12 +148,15 @@ export class EventStream implements AsyncIterableIterator<LyreEvent | OverrunEve
   #done = false
   #waiting: ((result: IteratorResult<LyreEvent | OverrunEvent>) => void)[] = []
 
+  /** @param overran is called for the first missed event of each overrun. */
   constructor(
     limits: { readonly eventsMax: number; readonly eventBytesMax: number },
     ended: (stream: EventStream) => void,
+    overran?: () => void,
   ) {
     this.#limits = limits
     this.#ended = ended
+    this.#overran = overran
   }
 
   /** Queues an event, or counts it as missed if the queue is full. */
@@ -160,7 +164,11 @@ export class EventStream implements AsyncIterableIterator<LyreEvent | OverrunEve
     // While the reader waits, the queue is empty: it gets the event directly.
     const resolve = this.#waiting.shift()
     if (resolve !== undefined) resolve({ done: false, value: event })
-    else if (this.#overrunCount > 0 || !this.#queue(event)) this.#overrunCount++
+    else if (this.#overrunCount > 0) this.#overrunCount++
+    else if (!this.#queue(event)) {
+      this.#overrunCount = 1
+      this.#overran?.()
+    }
   }
 
   /** Ends the stream. The reader still gets the queued events. */

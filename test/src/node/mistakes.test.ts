@@ -95,6 +95,49 @@ for (const [name, options, act, expected] of [
   })
 }
 
+/** Sends two bursts of five whispers, with a pause after each. */
+async function whisperBursts(simulation, from, to) {
+  for (let burst = 0; burst < 2; burst++) {
+    for (let index = 0; index < 5; index++) from.whisper(to.uuid, 'picture')
+    await simulation.run(10_000)
+  }
+}
+
+for (const [name, eventsMax, handle, expected] of [
+  ['is too slow', 2, (simulation) => simulation.sleep(1_000), ['events-missed']],
+  ['hangs', 2, () => new Promise(() => {}), ['events-missed']],
+  ['is slow, but catches up', 5, (simulation) => simulation.sleep(1_000), []],
+  ['has ended', 5, () => 'break', []],
+  ['was aborted', 5, (_, reading) => reading.abort(), []],
+]) {
+  t.test(`a loop over events() that ${name} causes ${expected[0] ?? 'no warning'}`, async (t) => {
+    const { simulation, lyre, bell, codes } = await begin(t, { limits: { eventsMax } })
+    await simulation.run(3_000)
+    const reading = new AbortController()
+    void (async () => {
+      for await (const _ of lyre.events({ signal: reading.signal })) {
+        if ((await handle(simulation, reading)) === 'break') break
+      }
+    })()
+
+    await whisperBursts(simulation, bell, lyre)
+    t.same(codes, expected)
+  })
+}
+
+t.test('missed events are printed without a handler, and their count stays true', async (t) => {
+  const printed = t.capture(console, 'warn', () => {}).args
+  const { simulation, lyre, bell } = await begin(t, { limits: { eventsMax: 1 } })
+  lyre.removeAllListeners('warning')
+  await simulation.run(3_000)
+  const events = lyre.events()
+  await whisperBursts(simulation, bell, lyre)
+
+  t.match(printed(), { length: 1, 0: [/^lyre: a loop over events\(\).*eventsMax.*feed/] })
+  await events.next()
+  t.same((await events.next()).value, { type: 'overrun', count: 9 })
+})
+
 const ring = (lyre, group = 'DOOR') => lyre.shout(group, 'ring')
 for (const [name, act, expected] of [
   ['misses a member', ring, ['shout-early']],

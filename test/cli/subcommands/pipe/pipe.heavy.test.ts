@@ -233,6 +233,7 @@ t.test('waitForPeers delays the next commands until the peers are there', async 
 })
 
 t.test('a slow reader misses events and is told how many', async (t) => {
+  const printed = t.capture(console, 'warn', () => {}).args
   const port = await freePort()
   const slow = callCommand(t, ['pipe', ...LOOPBACK, '--port', String(port), '--group', 'CHAT'])
   await slow.next('"event":"start"')
@@ -267,6 +268,7 @@ t.test('a slow reader misses events and is told how many', async (t) => {
   const missed = lines.reduce((sum, line) => sum + (line.event === 'overrun' ? line.count : 0), 0)
   t.ok(heard >= 10_000, `${heard} events were kept`)
   t.ok(missed > 0 && heard + missed >= count, `${missed} were dropped`)
+  t.same(printed(), [], 'the command gives no advice about its own loop')
 })
 
 t.test('a closed output ends the node with a goodbye and code 1', async (t) => {
