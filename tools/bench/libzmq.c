@@ -19,7 +19,7 @@
 static const uint8_t HEADER[8];
 static void *mailbox;
 
-static void fail(const char *reason)
+static void fail_with_errno(const char *reason)
 {
     printf("{\"event\":\"failed\",\"reason\":\"%s: %s\"}\n", reason, zmq_strerror(zmq_errno()));
     exit(1);
@@ -38,7 +38,7 @@ static void seal(int listens)
     }
     zmq_setsockopt(mailbox, ZMQ_CURVE_PUBLICKEY, public_key, 41);
     if (zmq_setsockopt(mailbox, ZMQ_CURVE_SERVERKEY, public_key, 41) < 0)
-        fail("could not encrypt");
+        fail_with_errno("could not encrypt");
 }
 
 static void keep(void *data, void *hint)
@@ -50,16 +50,16 @@ static void keep(void *data, void *hint)
 static void send_content(uint8_t *content, size_t size)
 {
     if (zmq_send(mailbox, HEADER, sizeof HEADER, ZMQ_SNDMORE) < 0)
-        fail("could not send");
+        fail_with_errno("could not send");
     if (size < REFERENCE_BYTES) {
         if (zmq_send(mailbox, content, size, 0) < 0)
-            fail("could not send");
+            fail_with_errno("could not send");
         return;
     }
     zmq_msg_t message;
     zmq_msg_init_data(&message, content, size, keep, NULL);
     if (zmq_msg_send(&message, mailbox, 0) < 0)
-        fail("could not send");
+        fail_with_errno("could not send");
 }
 
 /*
@@ -76,7 +76,7 @@ static int hear_content(zmq_msg_t *from, zmq_msg_t *content, int routed)
         return 0;
     zmq_msg_close(&header);
     if (zmq_msg_recv(content, mailbox, 0) < 0)
-        fail("a message was not whole");
+        fail_with_errno("a message was not whole");
     return 1;
 }
 
@@ -92,7 +92,7 @@ static void hear(void)
     for (;;) {
         int heard = hear_content(&from, &content, 1);
         if (heard && zmq_msg_size(&content) != bytes)
-            fail("a content of another size arrived");
+            fail_with_errno("a content of another size arrived");
         total += heard;
         if (heard && state != COLD && total % every != 0)
             continue;
@@ -118,7 +118,7 @@ static void hear(void)
             printf("{\"event\":\"settled\"}\n");
             expected = UINT64_MAX;
         } else if (expected != UINT64_MAX && (total > expected || now - heard_at > STALLED_MS)) {
-            fail("what arrived is not what was sent");
+            fail_with_errno("what arrived is not what was sent");
         }
     }
 }
@@ -137,7 +137,7 @@ static void echo(int loaded)
             zmq_send(mailbox, zmq_msg_data(&from), zmq_msg_size(&from), ZMQ_SNDMORE);
             zmq_send(mailbox, HEADER, sizeof HEADER, ZMQ_SNDMORE);
             if (zmq_msg_send(&content, mailbox, 0) < 0)
-                fail("could not answer");
+                fail_with_errno("could not answer");
         } else {
             word(0, &none);
         }
@@ -168,7 +168,7 @@ static void ping(void)
         do {
             while (!hear_content(NULL, &content, 0))
                 if (now_ms() - sent_at > STALLED_MS)
-                    fail("no answer came");
+                    fail_with_errno("no answer came");
         } while (*(uint8_t *) zmq_msg_data(&content) == LOAD_MARK);
         now = now_ms();
         if (now - from > PING_WARM_MS)
@@ -201,10 +201,10 @@ int main(int argc, char **argv)
     size_t length = sizeof endpoint;
     if (listens) {
         if (zmq_bind(mailbox, "tcp://127.0.0.1:*") < 0)
-            fail("could not bind");
+            fail_with_errno("could not bind");
         zmq_getsockopt(mailbox, ZMQ_LAST_ENDPOINT, endpoint, &length);
     } else if (argc < 6 || zmq_connect(mailbox, argv[5]) < 0) {
-        fail("could not connect");
+        fail_with_errno("could not connect");
     }
     tell_ready(endpoint);
     if (strcmp(role, "hear") == 0)

@@ -7,29 +7,15 @@
  */
 
 #include <stdatomic.h>
-#include <zenoh.h>
 
 #include "contender.h"
-
-/*
- * Shared memory would bypass TCP for large messages. A peer listens at all interfaces unless its
- * list is empty.
- */
-#define CONFIG \
-    "{mode:'peer',%s:{endpoints:['%s']},%s:{endpoints:[]}," \
-    "scouting:{multicast:{enabled:false},gossip:{enabled:false}},transport:{shared_memory:{enabled:false}}}"
+#include "zenoh-session.h"
 
 static z_owned_publisher_t publisher;
 static atomic_uint_fast64_t heard;
 static double *samples;
 static size_t samples_count;
 static double pings_from, sent_at;
-
-static void fail(const char *reason)
-{
-    printf("{\"event\":\"failed\",\"reason\":\"%s\"}\n", reason);
-    exit(1);
-}
 
 static void put(z_owned_bytes_t *content)
 {
@@ -119,24 +105,8 @@ static void send_load(void)
                 send_content(load, sizeof load);
 }
 
-static void await_subscriber(void)
+static void declare(const z_loaned_session_t *session, int listens, int is_express, void (*handle)(z_loaned_sample_t *, void *))
 {
-    z_matching_status_t status = { .matching = false };
-    for (double from_at = now_ms(); !status.matching; z_sleep_ms(WAIT_MS)) {
-        if (now_ms() - from_at > STALLED_MS)
-            fail("found no subscriber");
-        z_publisher_get_matching_status(z_loan(publisher), &status);
-    }
-}
-
-static void open_session(const char *endpoint, int listens, int is_express, void (*handle)(z_loaned_sample_t *, void *))
-{
-    static z_owned_session_t session;
-    char text[512];
-    snprintf(text, sizeof text, CONFIG, listens ? "listen" : "connect", endpoint, listens ? "connect" : "listen");
-    z_owned_config_t config;
-    if (zc_config_from_str(&config, text) != Z_OK || z_open(&session, z_move(config), NULL) != Z_OK)
-        fail("could not open a session");
     z_view_keyexpr_t in, out;
     z_view_keyexpr_from_str(&in, listens ? "there" : "back");
     z_view_keyexpr_from_str(&out, listens ? "back" : "there");
@@ -146,8 +116,8 @@ static void open_session(const char *endpoint, int listens, int is_express, void
     z_publisher_options_default(&options);
     options.congestion_control = Z_CONGESTION_CONTROL_BLOCK;
     options.is_express = is_express;
-    if (z_declare_background_subscriber(z_loan(session), z_loan(in), z_move(callback), NULL) != Z_OK
-        || z_declare_publisher(z_loan(session), &publisher, z_loan(out), &options) != Z_OK)
+    if (z_declare_background_subscriber(session, z_loan(in), z_move(callback), NULL) != Z_OK
+        || z_declare_publisher(session, &publisher, z_loan(out), &options) != Z_OK)
         fail("could not declare");
 }
 
@@ -162,9 +132,10 @@ int main(int argc, char **argv)
     prepare(argv[2]);
     const char *role = argv[1], *endpoint = argv[4];
     int hears = strcmp(role, "hear") == 0, echoes = strcmp(role, "echo") == 0, pings = strcmp(role, "ping") == 0;
-    open_session(endpoint, hears || echoes, echoes || pings, echoes ? answer : pings ? ping_again : count);
+    const z_loaned_session_t *session = open_session(endpoint, hears || echoes);
+    declare(session, hears || echoes, echoes || pings, echoes ? answer : pings ? ping_again : count);
     if (!hears && !echoes)
-        await_subscriber();
+        await_subscriber(z_loan(publisher));
     tell_ready(endpoint);
     if (hears) {
         hear();
