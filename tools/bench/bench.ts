@@ -34,6 +34,11 @@ const BENCHMARKS = new Map<string, Benchmark>(
       takes: '[CASE...]',
       command: [join(ROOT, 'test/network/run'), process.execPath],
     },
+    link: {
+      about: 'pictures and commands on a narrow link, beside zenoh and libzmq; needs Linux',
+      takes: OPTIONS,
+      command: [join(ROOT, 'test/network/run'), process.execPath],
+    },
     loss: { about: 'how lost packets delay whispers in the simulator' },
     machine: {
       about: 'an installed machine at rest, and what a deploy writes; needs Linux and root',

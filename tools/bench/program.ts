@@ -87,12 +87,11 @@ export class Program {
   async told(event: string, boundMs = HANG_MS): Promise<Line> {
     const deadline = performance.now() + boundMs
     for (;;) {
-      const failed = this.#lines.find((line) => line.event === 'failed')
-      if (failed !== undefined) throw new Error(`${this.#name}: ${failed.reason}`)
+      this.#checkReports()
       const index = this.#lines.findIndex((line) => line.event === event)
       const [line] = index < 0 ? [] : this.#lines.splice(index, 1)
       if (line !== undefined) return line
-      if (this.#gone) throw new Error(`${this.#name} ended by itself: ${this.#errors.trim()}`)
+      this.#checkAlive()
       const leftMs = deadline - performance.now()
       if (leftMs <= 0) {
         const seconds = Math.round(boundMs / 1_000)
@@ -102,10 +101,29 @@ export class Program {
     }
   }
 
+  /**
+   * All lines of that event that told() has not returned.
+   * @throws Error if the program failed or exited.
+   */
+  linesOf(event: string): Line[] {
+    this.#checkReports()
+    this.#checkAlive()
+    return this.#lines.filter((line) => line.event === event)
+  }
+
   /** Kills the process, and waits until it has ended. */
   async end(): Promise<void> {
     this.#child.kill('SIGKILL')
     await this.#closed
+  }
+
+  #checkReports(): void {
+    const failed = this.#lines.find((line) => line.event === 'failed')
+    if (failed !== undefined) throw new Error(`${this.#name}: ${failed.reason}`)
+  }
+
+  #checkAlive(): void {
+    if (this.#gone) throw new Error(`${this.#name} ended by itself: ${this.#errors.trim()}`)
   }
 
   #hear(text: string): void {

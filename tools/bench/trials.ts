@@ -40,18 +40,18 @@ const INSTALL = 'npm ci --prefix tools/bench/rivals'
 const CONDA = join(ROOT, 'dist-tools/bench/conda')
 
 /** A library in C. */
-interface Library {
+export interface Library {
   readonly flags: readonly string[]
   /** What to do if a program cannot be compiled with it. */
   readonly advice: string
 }
 
-const LIBZMQ: Library = {
+export const LIBZMQ: Library = {
   flags: ['-lzmq'],
   advice:
     'libzmq needs cc and the headers of libzmq; on Debian run `apt-get install gcc libzmq3-dev`',
 }
-const ZENOH: Library = {
+export const ZENOH: Library = {
   flags: [`-I${CONDA}/include`, `-L${CONDA}/lib`, `-Wl,-rpath,${CONDA}/lib`, '-lzenohc'],
   advice: `zenoh needs cc and libzenohc; run \`micromamba create --prefix ${CONDA} --channel conda-forge libzenohc\``,
 }

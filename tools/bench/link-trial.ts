@@ -1,0 +1,113 @@
+/** One measurement of the benchmark `link`: a new link, two new processes, and their figures. */
+
+import { sleep } from './contender.ts'
+import type { Figures } from './figures.ts'
+import { ADDRESSES, NarrowLink } from './link-network.ts'
+import type { LinkRow } from './link-rows.ts'
+import { type LinkTask, now, PICTURE_BYTES } from './link-task.ts'
+import { type Line, type Program, withPrograms } from './program.ts'
+import { spread } from './report.ts'
+
+interface Pair {
+  readonly robot: Program
+  readonly screen: Program
+}
+
+/** The part of a trial that counts. */
+interface Period {
+  readonly fromAt: number
+  readonly untilAt: number
+}
+
+interface Arrival {
+  readonly sentAt: number
+  readonly arrivedAt: number
+}
+
+/** Trials start one after the other, because a start is the only part that needs a processor. */
+let lastStart: Promise<unknown> = Promise.resolve()
+
+/** The time that a link needs for these bytes. */
+export function msOnLink(bytes: number, mbit: number): number {
+  return (bytes * 8) / (mbit * 1_000)
+}
+
+export async function measureLink(row: LinkRow, mbit: number, seconds: number): Promise<Figures> {
+  const link = new NarrowLink(mbit)
+  try {
+    await link.untilUp()
+    return await withPrograms(async (start) => {
+      const open = async (role: LinkTask['role']): Promise<Program> => {
+        const command = row.command({ role, address: ADDRESSES.screen })
+        const program = start(`${role} of ${row.name}`, link.on(role, command))
+        await program.told('ready')
+        return program
+      }
+      const started = lastStart.then(async () => ({
+        screen: await open('screen'),
+        robot: await open('robot'),
+      }))
+      lastStart = started.catch(() => {})
+      return observe(row, await started, link, seconds)
+    })
+  } finally {
+    link.close()
+  }
+}
+
+async function observe(
+  { isLyre }: LinkRow,
+  { robot, screen }: Pair,
+  link: NarrowLink,
+  seconds: number,
+): Promise<Figures> {
+  robot.tell('go')
+  await screen.told('picture')
+
+  // The queues fill in the first half.
+  const halfMs = seconds * 500
+  await sleep(halfMs)
+  const earlierBytes = link.carriedBytes()
+  const fromAt = now()
+  await sleep(halfMs)
+  const carriedBytes = link.carriedBytes() - earlierBytes
+  const period = { fromAt, untilAt: now() }
+
+  if (isLyre) {
+    robot.tell('settle')
+    await robot.told('settled')
+  }
+
+  const pictures = arrivalsIn(period, screen.linesOf('picture'))
+  const calls = arrivalsIn(period, robot.linesOf('call'))
+  return {
+    'picture, ms': medianAgeOf(pictures),
+    'command, ms': medianAgeOf(arrivalsIn(period, screen.linesOf('command'))),
+    'full, %': (100 * msOnLink(carriedBytes, link.mbit)) / (period.untilAt - fromAt),
+    'pictures, %': 100 * shareOfLink(pictures, link.mbit),
+    ...(isLyre && {
+      'value, ms': medianAgeOf(arrivalsIn(period, screen.linesOf('value'))),
+      'call, ms': medianAgeOf(calls),
+      'failed calls': robot.linesOf('call-failed').length,
+    }),
+  }
+}
+
+function arrivalsIn({ fromAt, untilAt }: Period, lines: readonly Line[]): Arrival[] {
+  return lines
+    .map(({ values: [sentAt = 0, arrivedAt = 0] = [] }) => ({ sentAt, arrivedAt }))
+    .filter(({ arrivedAt }) => arrivedAt >= fromAt && arrivedAt <= untilAt)
+}
+
+/** @returns Infinity if nothing has arrived, so that such a round counts as the worst. */
+function medianAgeOf(arrivals: readonly Arrival[]): number {
+  const ages = arrivals.map(({ sentAt, arrivedAt }) => arrivedAt - sentAt)
+  return ages.length === 0 ? Number.POSITIVE_INFINITY : spread(ages).median
+}
+
+/** Counts from the first arrival to the last, because a period cuts the pictures at its ends. */
+function shareOfLink(pictures: readonly Arrival[], mbit: number): number {
+  if (pictures.length < 2) return 0
+  const { min, max } = spread(pictures.map(({ arrivedAt }) => arrivedAt))
+  return msOnLink((pictures.length - 1) * PICTURE_BYTES, mbit) / (max - min)
+}
