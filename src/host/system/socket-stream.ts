@@ -4,8 +4,6 @@
 import type { Socket } from 'node:net'
 import { SystemStream } from './tcp-streams.ts'
 
-type Done = (error?: Error | null) => void
-
 export class SocketStream extends SystemStream {
   #socket!: Socket
   /**
@@ -20,9 +18,10 @@ export class SocketStream extends SystemStream {
     this.#socket = socket
     // Node.js emits `close` some turns later, and drops what is written until then.
     socket.once('end', () => this.handleEvent('close', undefined))
-    const { _write: write, _writev: writeAll } = socket
-    socket._write = (part, encoding, done) => write.call(socket, part, encoding, this.#guard(done))
-    if (writeAll) socket._writev = (parts, done) => writeAll.call(socket, parts, this.#guard(done))
+    this.delayWriteErrors(() => {
+      this.#isBroken = true
+      socket.resume()
+    })
   }
 
   /**
@@ -40,18 +39,5 @@ export class SocketStream extends SystemStream {
 
   override pause(): void {
     if (!this.#isBroken) super.pause()
-  }
-
-  /**
-   * Delays a write error until all input is read, because Node.js destroys the socket with its
-   * unread data when a write fails.
-   */
-  #guard(done: Done): Done {
-    return (error) => {
-      const socket = this.#socket
-      if (!error || !socket.readable) return done(error)
-      this.#isBroken = true
-      socket.once('end', () => done(error)).resume()
-    }
   }
 }

@@ -57,6 +57,8 @@ export const systemStreams: Streams = {
   },
 }
 
+type Done = (error?: Error | null) => void
+
 const CLOSED_BY_US = new Error('closed by us')
 
 /** A connection of node:net as a Stream. */
@@ -74,6 +76,7 @@ export class SystemStream implements Stream {
   #isShared = true
   /** Whether an empty write is queued whose callback calls `drain`. */
   #isDrainAwaited = false
+  #delaysWriteErrors = false
   readonly #dialled: string
 
   /** @param dialled the address that we dial. Empty for accepted connections. */
@@ -185,7 +188,30 @@ export class SystemStream implements Stream {
   }
 
   pause(): void {
+    this.delayWriteErrors()
     this.#socket.pause()
+  }
+
+  /**
+   * Delays each write error until all input is read, because Node.js destroys the socket with its
+   * unread data when a write fails. Only the first call has an effect.
+   * @param failed is called when an error begins to wait.
+   */
+  protected delayWriteErrors(failed?: () => void): void {
+    if (this.#delaysWriteErrors) return
+    this.#delaysWriteErrors = true
+
+    const socket = this.#socket
+    const guard =
+      (done: Done): Done =>
+      (error) => {
+        if (!error || !socket.readable) return done(error)
+        socket.once('end', () => done(error))
+        failed?.()
+      }
+    const { _write: write, _writev: writeAll } = socket
+    socket._write = (part, encoding, done) => write.call(socket, part, encoding, guard(done))
+    if (writeAll) socket._writev = (parts, done) => writeAll.call(socket, parts, guard(done))
   }
 
   resume(): void {
