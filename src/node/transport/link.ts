@@ -144,6 +144,8 @@ export abstract class Link implements StreamHandlers, Wire, KeptMessages {
   isOpen: boolean
   /** Whether the handshake is done. */
   up = false
+  /** The node that the handshake has named. The inbox of a foreign peer may name none. */
+  uuid: Uuid | undefined = undefined
   /** Whether its peer is known, by its HELLO or because it continues an earlier contact. */
   known = false
 
@@ -192,7 +194,9 @@ export abstract class Link implements StreamHandlers, Wire, KeptMessages {
   // For read-fairness.ts.
   turn = 0
   cost = 0
+  spentMs = 0
   resting = false
+  untimedUntil: number | undefined = undefined
 
   // For unread-memory.ts.
   countedBytes = 0

@@ -77,6 +77,11 @@ const HELD_BYTES_MAX = 16_384
 /** The overhead, in bytes, that each message adds to its link's read cost for the current turn. */
 const MESSAGE_COST = 512
 /**
+ * A read checks the time after batches of messages, which double up to this cost. Reading the clock
+ * for each message would slow down small ones.
+ */
+const BATCH_COST_MAX = 16 * MESSAGE_COST
+/**
  * A receiver's kernel takes this much at once, by the default of Linux. The rest waits in the
  * sender's kernel, which drops it if a PONG arrives after the process has ended.
  */
@@ -136,8 +141,7 @@ export class Mesh {
     this.#unread = new UnreadMemory(options.unreadBytesMax)
     this.#confirmationRequests = new ConfirmationRequests(host, options.keptBytesMax)
     this.#readFairness = new ReadFairness(host.clock, (links) => {
-      const now = host.clock.now()
-      for (const link of links) if (link.live) this.#readOn(link, now)
+      for (const link of links) if (link.live) this.#wake(link)
     })
     this.#linkOwner = this.#createLinkOwner()
   }
@@ -385,7 +389,7 @@ export class Mesh {
       },
       read: (link, bytes, now) => {
         link.handleBytes(bytes, now)
-        this.#readFairness.spend(link, bytes)
+        this.#readFairness.spend(link, bytes, 0)
         if (link.held && link.unreadBytes > HELD_BYTES_MAX) this.#pause(link)
         this.#read(link, now)
         this.#account(link, now)
@@ -442,12 +446,25 @@ export class Mesh {
 
   #lose(link: Link, reason: string, nobodyListens: boolean): void {
     if (--this.#streamCount === 0) this.#allClosed?.()
+    if (link.live && link.up && link.connection > 0) this.#readLastMessages(link)
     if (!link.live) return
+
     this.#remove(link)
     const isEarly = link.isOpen && !link.up
     if (isEarly) this.#count('handshake-lost')
     const loss = { type: 'lost', reason: isEarly ? explain(reason) : reason } as const
     this.#handlers.link(link.connection, { ...loss, nobodyListens, isEarly })
+  }
+
+  /**
+   * Our connection to a peer is lost, so harmony.ts may soon close the peer's connection with all
+   * its unread messages. They cannot wait for later turns (zmtp.md 3.14).
+   */
+  #readLastMessages({ uuid }: Link): void {
+    for (const other of this.#links.values()) {
+      const mayBeOfPeer = uuid === undefined ? !other.resumable : other.uuid === uuid
+      if (mayBeOfPeer) this.#readFairness.liftTimeLimit(other, this.#host.clock.now())
+    }
   }
 
   /**
@@ -510,15 +527,28 @@ export class Mesh {
   /**
    * Delivers messages until there are no more, the link is held or closed, or its share of the turn
    * is used up.
+   * @param firstBatchCount by default two, because most reads have one message and need no check.
    */
-  #read(link: Link, now: number): void {
-    const costMax = this.#readFairness.leftOf(link)
+  #read(link: Link, now: number, firstBatchCount = 2): void {
+    const { clock } = this.#host
+    const fairness = this.#readFairness
+    let costMax = fairness.leftOf(link, now)
     let cost = 0
+    let batchEndCost = firstBatchCount * MESSAGE_COST
+    let batchAt = now
 
     while (!link.held && !link.resting && link.live) {
+      if (cost === batchEndCost) {
+        const endedAt = clock.now()
+        fairness.spend(link, 0, endedAt - batchAt)
+        costMax = fairness.leftOf(link, endedAt)
+        batchEndCost += Math.min(cost, BATCH_COST_MAX)
+        batchAt = endedAt
+      }
+
       if (cost >= costMax) {
         link.stream.pause()
-        this.#readFairness.rest(link)
+        fairness.rest(link)
         break
       }
 
@@ -539,19 +569,32 @@ export class Mesh {
       }
     }
 
-    if (cost > 0) this.#readFairness.spend(link, cost)
+    if (cost > 0) fairness.spend(link, cost, clock.now() - batchAt)
     if (!link.live) return
     link.handleRead(now, this.#options.progressMs)
     if (link.outputBytes > 0) this.#schedule(link)
+    // Its next messages take time too, and the answers must not wait for them.
+    if (link.resting && link.spentMs > 0) this.#flushAll()
 
     if (link.held) return
     if (link.pollTimeout() !== Number.POSITIVE_INFINITY) this.#time(link)
     else this.#timed.delete(link)
   }
 
+  /**
+   * Gives a resting link its next turn. Its bytes may take many turns without a new read, so each
+   * turn counts as an arrival, for progress reports and for the deadline of the peer.
+   */
+  #wake(link: Link): void {
+    const now = this.#host.clock.now()
+    link.handleBytes(0, now)
+    if (link.up) link.restartDeadline(now)
+    this.#readOn(link, now)
+  }
+
   /** Delivers what has already arrived, then reads from the stream again. */
   #readOn(link: Link, now: number): void {
-    this.#read(link, now)
+    this.#read(link, now, 1)
     this.#account(link, now)
     this.#handlers.heard()
     const isFull = link.held && link.unreadBytes > HELD_BYTES_MAX
@@ -574,6 +617,7 @@ export class Mesh {
         link.up = true
         this.#handshakes.free(connection)
         const { uuid, sequence, agreement: contact, claim } = event
+        link.uuid = uuid
         if (contact !== undefined) link.agree(contact)
 
         const { remoteAddress: address } = stream

@@ -595,6 +595,123 @@ t.test('the end of a held connection is reported', async (t) => {
   t.match(alice.told.slice(1), [/^-1 lost/])
 })
 
+/**
+ * Lets each message take Alice `handlerMs`.
+ * @returns a function that runs turns of the event loop, and returns how long the longest took.
+ */
+function slowDown(world: World, alice: Tested, handlerMs: number): (count: number) => number {
+  alice.act = () => {
+    world.now += handlerMs
+  }
+  return (count) => {
+    let longestMs = 0
+    for (let turn = 0; turn < count; turn++) {
+      const beganAt = world.now
+      world.step()
+      longestMs = Math.max(longestMs, world.now - beganAt)
+    }
+    return longestMs
+  }
+}
+
+function whispersOf({ told }: Tested): string[] {
+  return told.filter((line) => line.includes('whisper'))
+}
+
+for (const [handlerMs, bytes] of [
+  [2, 20],
+  [20, 200],
+  [200, 100_000],
+]) {
+  inAllWays(`a handler of ${handlerMs} ms leaves turns short (zmtp.md 3.13)`, async (t, world) => {
+    const { alice, bob } = await pair({}, world)
+    bob.greet(1)
+    await world.settle()
+    const runTurns = slowDown(world, alice, handlerMs)
+    for (let count = 0; count < 100; count++) bob.send(1, [pattern(bytes)])
+
+    // A step can read twice: when bytes arrive, and at its end.
+    t.ok(runTurns(1_000) <= 2 * 25 + 3 * handlerMs)
+    t.same(
+      whispersOf(alice),
+      Array.from({ length: 100 }, (_, index) => `-1 whisper ${index + 2}`),
+    )
+  })
+}
+
+t.test('the senders to a slow handler take turns (zmtp.md 3.13)', async (t) => {
+  const { world, port, alice, bob } = await pair()
+  for (const connection of [2, 3]) bob.mesh.dial(connection, `tcp://${ADDRESS}:${port}`)
+  await world.settle()
+  const runTurns = slowDown(world, alice, 200)
+  for (let count = 0; count < 30; count++) bob.send(1 + (count % 3))
+
+  runTurns(3)
+  const before = whispersOf(alice).length
+  t.equal(runTurns(12), 200)
+  const senders = whispersOf(alice)
+    .slice(before)
+    .map((line) => line[1])
+  t.same(senders.sort(), [...'111122223333'])
+})
+
+for (const [whose, uuid, isAtOnce] of [
+  ['a sender lets its messages come at once', BOB, true],
+  ['another peer leaves the turns short', 'c'.repeat(32), false],
+]) {
+  t.test(`the loss of our connection to ${whose} (zmtp.md 3.14)`, async (t) => {
+    const { world, alice, bob } = await pair()
+    const leaving = new Tested(world, uuid)
+    alice.mesh.dial(1, `tcp://${ADDRESS}:${await leaving.mesh.listen(ADDRESS, ANY)}`)
+    await world.settle()
+    const runTurns = slowDown(world, alice, 200)
+    for (let count = 0; count < 100; count++) bob.send(1)
+    runTurns(3)
+
+    leaving.mesh.close(-1)
+    runTurns(3)
+    t.equal(whispersOf(alice).length === 100, isAtOnce)
+  })
+}
+
+t.test('fast messages are delivered in one turn', async (t) => {
+  const { world, alice, bob } = await pair()
+  const runTurns = slowDown(world, alice, 0.01)
+  for (let count = 0; count < 1_000; count++) bob.send(1)
+  while (whispersOf(alice).length === 0) runTurns(1)
+  t.equal(whispersOf(alice).length, 1_000)
+})
+
+t.test('a PING is answered before the slow messages behind it are handled', async (t) => {
+  const { world, alice, bob } = await pair()
+  const runTurns = slowDown(world, alice, 20)
+  for (let count = 0; count < 10; count++) bob.send(1)
+  bob.mesh.flush()
+  bob.mesh.measure(1)
+  bob.mesh.flush()
+  for (let count = 0; count < 100; count++) bob.send(1)
+
+  runTurns(100)
+  const { roundTripMs } = bob.changes.find(({ type }) => type === 'measured')
+  t.ok(roundTripMs >= 200 && roundTripMs <= 280, `${roundTripMs} ms`)
+})
+
+t.test(
+  'progress is reported until a slow handler has had all messages (zmtp.md 8.7)',
+  async (t) => {
+    const { world, alice, bob } = await pair()
+    const runTurns = slowDown(world, alice, 200)
+    bob.mesh.measure(1)
+    for (let count = 0; count < 100; count++) bob.send(1)
+    runTurns(10)
+
+    const inbox = world.streams[1] as WatchedStream
+    const { writeCount } = inbox
+    runTurns(50)
+    t.ok(inbox.writeCount - writeCount >= 7, `${inbox.writeCount - writeCount} reports in 10 s`)
+  },
+)
+
 t.test('malformed data closes the connection and names the rule', async (t) => {
   const { world, alice, mailbox } = await pair()
   mailbox.write(Uint8Array.of(0, 3, 1, 2, 3))
