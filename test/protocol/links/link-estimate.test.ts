@@ -1,0 +1,214 @@
+// The estimate of a link, fed by a model: a bottleneck with a rate, and a delay behind it.
+
+import t from 'tap'
+import { LinkEstimate } from '../../../protocol/links/link-estimate.ts'
+
+/** Each message is followed by a PING. Rates are bytes in a millisecond. */
+class Path {
+  now = 0
+  position = 0
+  confirmed = 0
+  incomingBytes = 0
+  /** The other side answers nothing before this time. */
+  pausedUntil = 0
+  drainCount = 0
+  #freeAt = 0
+  #pings = []
+
+  constructor(rate, delayMs, lightMs = delayMs) {
+    this.rate = rate
+    this.delayMs = delayMs
+    this.estimate = new LinkEstimate(lightMs ?? undefined, 0)
+  }
+
+  get bytes() {
+    return this.position - this.confirmed
+  }
+
+  get bound() {
+    return this.estimate.boundBytes(this.position)
+  }
+
+  /** How long a new message would wait. */
+  get queueMs() {
+    return Math.max(0, this.#freeAt - this.now)
+  }
+
+  send(bytes) {
+    this.position += bytes
+    this.#freeAt = Math.max(this.#freeAt, this.now) + bytes / this.rate
+    const { now: at, position, bytes: aheadBytes } = this
+    this.#pings.push({ at, position, aheadBytes, dueAt: this.#freeAt + this.delayMs })
+  }
+
+  /**
+   * Calls `act` in each millisecond.
+   * @returns the share of the time in which the link was busy.
+   */
+  run(ms, act = () => {}) {
+    let busyMs = 0
+    for (const end = this.now + ms; this.now < end; this.now++) {
+      while (this.#pings[0]?.dueAt <= this.now && this.now >= this.pausedUntil) this.#answer()
+      act(this)
+      if (this.queueMs > 0) busyMs++
+    }
+    return busyMs / ms
+  }
+
+  #answer() {
+    const { at, position, aheadBytes } = this.#pings.shift()
+    this.confirmed = position
+    const { bytes: behindBytes, incomingBytes } = this
+    const round = { roundTripMs: this.now - at, position, aheadBytes, behindBytes, incomingBytes }
+    if (!this.estimate.handleRound(round, this.now)) return
+    this.drainCount++
+    this.send(0)
+  }
+}
+
+const stream = (bytes, everyMs) => (path) => path.now % everyMs === 0 && path.send(bytes)
+const loop = (path) => {
+  while (path.bytes <= (path.bound ?? 1_000_000)) path.send(10_000)
+}
+const fresh = (path) => {
+  while (path.bytes <= path.estimate.windowBytes(100)) path.send(5_000)
+}
+
+function near(t, value, wanted, message) {
+  t.ok(Math.abs(value - wanted) <= wanted / 4, `${message}: ${Math.round(value)}`)
+}
+
+/** Runs the path, and says whether it has had a bound at any time. */
+function isEverBound(path, ms, act) {
+  let isBound = false
+  path.run(ms, () => {
+    act?.(path)
+    isBound ||= path.bound !== undefined
+  })
+  return isBound
+}
+
+for (const [rate, delayMs] of [
+  [250, 2],
+  [1_250, 2],
+  [625, 200],
+]) {
+  t.test(
+    `a loop fills a link of ${rate} kB/s and ${delayMs} ms with 500 ms of queue (links.md 2.1, 4.2)`,
+    async (t) => {
+      const path = new Path(rate, delayMs)
+      path.run(10_000, loop)
+      t.ok(path.run(60_000, loop) > 0.97, 'the link is full')
+      near(t, path.bound / rate - delayMs, 500, 'the bound')
+      near(t, path.estimate.queueMs(rate * 7_000), 7_000 - delayMs, 'the time of a longer queue')
+    },
+  )
+}
+
+t.test('the window follows a link whose speed changes (links.md 2.2, 2.3, 2.5)', async (t) => {
+  const path = new Path(250, 2)
+  for (const rate of [250, 5_000, 100]) {
+    path.rate = rate
+    path.run(15_000, fresh)
+    near(t, path.estimate.windowBytes(100), rate * 102, `the window at ${rate} kB/s`)
+  }
+})
+
+t.test('a pause does not change the rate (links.md 2.3)', async (t) => {
+  const path = new Path(1_250, 2)
+  path.run(12_000, loop)
+  const before = path.bound
+  const bounds = []
+  path.pausedUntil = path.now + 3_000
+  path.run(6_000, () => {
+    loop(path)
+    bounds.push(path.bound)
+  })
+  near(t, Math.min(...bounds), before, 'the lowest bound')
+  near(t, Math.max(...bounds), before, 'the highest bound')
+})
+
+t.test('a link that is no longer filled is forgotten to be slow (links.md 2.4)', async (t) => {
+  const path = new Path(100, 2)
+  path.run(30_000, loop)
+  t.equal(isEverBound(path, 11_000, stream(200, 100)), true)
+  t.same([path.bound, path.estimate.windowBytes(100) > 131_000], [undefined, true])
+})
+
+t.test('a queue that goes away by itself is no standing one (links.md 4.1)', async (t) => {
+  const burst = new Path(250, 2)
+  for (let count = 0; count < 20; count++) burst.send(100_000)
+  t.equal(isEverBound(burst, 10_000, stream(200, 250)), false, 'a burst, and commands behind it')
+
+  const paused = new Path(250, 2)
+  paused.run(3_000, stream(20_000, 100))
+  paused.rate = 20_000 / 3_000
+  paused.send(20_000)
+  paused.rate = 250
+  t.equal(isEverBound(paused, 20_000, stream(20_000, 100)), false, 'the backlog of a pause')
+
+  const large = new Path(250, 2)
+  t.equal(isEverBound(large, 20_000, stream(1_000_000, 5_000)), false, 'messages that take seconds')
+
+  const sleepy = new Path(1_250, 2)
+  const isBound = isEverBound(sleepy, 20_000, () => {
+    if (sleepy.now % 1_000 === 1) sleepy.pausedUntil = sleepy.now + 999
+    stream(20_000, 100)(sleepy)
+  })
+  t.equal(isBound, false, 'a peer that wakes once a second')
+})
+
+t.test('a stream that is a little too fast shows a standing queue (links.md 4.1)', async (t) => {
+  t.equal(isEverBound(new Path(250, 2), 5_000, stream(30_000, 100)), true)
+})
+
+t.test(
+  'a round trip that was measured too long is found out (links.md 3.1, 3.3, 3.4)',
+  async (t) => {
+    const path = new Path(1_250, 300)
+    path.run(1_000, fresh)
+    path.delayMs = 2
+    path.run(20_000, fresh)
+    near(t, path.queueMs, 100, 'the queue')
+  },
+)
+
+t.test('a link whose round trip grows is filled again (links.md 3.2, 3.3)', async (t) => {
+  const path = new Path(625, 2)
+  path.run(10_000, loop)
+  path.delayMs = 900
+  path.run(30_000, loop)
+  near(t, path.estimate.roundTripMs, 900, 'the round trip')
+  t.ok(path.run(30_000, loop) > 0.9, 'the link is full')
+})
+
+t.test('a link that is full from its first byte on is drained once (links.md 3.3)', async (t) => {
+  const path = new Path(250, 20, null)
+  path.run(10_000, fresh)
+  t.equal(path.estimate.roundTripMs, 20)
+})
+
+t.test('one long light round does not raise the round trip (links.md 3.2)', async (t) => {
+  const path = new Path(1_250, 2)
+  path.pausedUntil = 3_000
+  path.send(100)
+  path.run(3_001)
+  t.equal(path.estimate.roundTripMs, 2)
+})
+
+t.test('a drain that a sender ignores is given up (links.md 3.4)', async (t) => {
+  const path = new Path(250, 2)
+  path.run(12_000, stream(30_000, 100))
+  t.equal(path.bound, 4_096)
+  path.run(3_000, stream(30_000, 100))
+  t.equal(path.drainCount, 0)
+  near(t, path.bound, 125_000, 'the bound')
+})
+
+t.test('a sender may send nearly as much as the peer sends back (links.md 4.2)', async (t) => {
+  const path = new Path(250, 2)
+  path.run(20_000, loop)
+  path.incomingBytes = 1_000_000
+  path.run(1_000, loop)
+  t.equal(path.bound, 900_000)
+})
