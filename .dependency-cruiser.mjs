@@ -7,7 +7,7 @@
 const ORDER = {
   '': 'protocol < src < sim < web < cli < test < tools',
   'protocol/':
-    'base < zre < zmtp, channels, chat, descriptions, feeds, files, leaders, log, services, status < devices, updates < mqtt, security, peers, sockets < discovery, values < maps < former-names.ts < index.ts',
+    'base < zre < zmtp, channels, chat, descriptions, feeds, files, leaders, links, log, services, status < devices, updates < mqtt, security, peers, sockets < discovery, values < maps < former-names.ts < index.ts',
   'src/':
     'errors.ts + base + host < node < libraries < create.ts < index.ts < formats, json-lines, project < fleet, log-store < pipe',
   'src/fleet/': 'common < plan < survey < verdict < systemd < installer < laptop, updater < deploy',

@@ -41,9 +41,9 @@ export class Confirmations {
    */
   request(peer: PeerRecord, now: number): boolean {
     if (this.#requests.has(peer)) return false
-    const { messages, contents } = peer.mailbox.mark()
+    const { messages, contents, bytes = 0, aheadBytes = 0 } = peer.mailbox.mark()
     this.#peers.delete(peer)
-    this.#requests.set(peer, { messages, contents, at: now, progressAt: now })
+    this.#requests.set(peer, { messages, contents, bytes, aheadBytes, at: now, progressAt: now })
     return true
   }
 

@@ -58,6 +58,8 @@ export type LinkChange =
        * the peer machine.
        */
       readonly mark?: Mark | undefined
+      /** The bytes that arrived over this connection between the PING and its answer. */
+      readonly incomingBytes?: number
     }
 
 /** A connection is ready. */

@@ -4,7 +4,7 @@
 import { handleDialFailure } from './dial-rules.ts'
 import type { LinkChange } from './effects.ts'
 import type { ConnectionId, Link } from './link-state.ts'
-import { measure } from './outgoing-messages.ts'
+import { dropLatest, measure } from './outgoing-messages.ts'
 import { discardMessages, forget } from './peer-cleanup.ts'
 import type { Ending, PeerMachineState } from './peer-machine-state.ts'
 import type { ExitCause, PeerRecord } from './peer-record.ts'
@@ -148,6 +148,7 @@ export function leave(
   { isReplaced = false, isRead = false } = {},
 ): void {
   state.groups.exit(peer)
+  for (const group of peer.mailbox.latest?.groups() ?? []) dropLatest(state, peer, group)
   state.stalledSessions.remove(peer)
   state.presentCount--
   state.discoveryProgress.unreached.delete(peer.uuid)

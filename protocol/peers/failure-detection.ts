@@ -143,6 +143,7 @@ export function sweep(state: PeerMachineState): void {
   const quiet: PeerRecord[] = []
   const stalled: PeerRecord[] = []
   for (const peer of peers.values()) {
+    state.longQueues.check(peer, now)
     if (peer.present && peer.isUp && watchLink(state, peer) === 'stalled') stalled.push(peer)
     if (!peer.present) watchAbsent(state, peer)
     else if (watch(state, peer) === 'quiet') quiet.push(peer)

@@ -10,9 +10,11 @@ import { type OwnEndpoint, parseEndpoint } from '../base/endpoints.ts'
 import { isAlmostDue } from '../base/time.ts'
 import { EXIT_GROUP } from '../channels/channels.ts'
 import type { Claim } from '../devices/device.ts'
+import type { Sender } from '../links/link-load.ts'
 import type { Roll, RollCall } from '../zmtp/indirect-heartbeat-commands.ts'
 import type { KnownContact } from '../zmtp/session-mechanism.ts'
 import type { Frames, ZreMessage } from '../zre/zre.ts'
+import { isNearLimit, mustWait } from './backpressure.ts'
 import {
   accept,
   enter,
@@ -33,15 +35,19 @@ import { handleCommand } from './incoming-messages.ts'
 import { handleRollCommand } from './indirect-heartbeats.ts'
 import type { ConnectionId } from './link-state.ts'
 import { sweepIntervalMs } from './liveness.ts'
+import type { LongQueue } from './long-queues.ts'
 import type { Mailbox, MessageCounts, Withdrawal } from './mailbox.ts'
 import { isEntering } from './member-list-responder.ts'
 import { Sync, type SyncContacts, type SyncOptions, type SyncState } from './member-sync.ts'
 import type { HarmonyOptions } from './options.ts'
 import {
   askRead,
+  estimateLink,
   measure,
   ping,
+  sendAllLatest,
   sendGroupChange,
+  sendLatest,
   shout,
   whisper,
   write,
@@ -161,6 +167,15 @@ export class Harmony {
     for (const peer of this.#state.peers.values()) if (isForeign(peer)) askRead(this.#state, peer)
   }
 
+  /**
+   * Lets the shouts leave that wait for their turn, because the node ends (links.md 6.4). stop()
+   * and sayGoodbye() do that too.
+   * @internal
+   */
+  sendLatest(): void {
+    sendAllLatest(this.#state)
+  }
+
   /** @returns a function that says whether Lyre peers have all messages so far (harmony.md 6.7). */
   watchDelivery(): () => boolean {
     const watches = [...this.#state.peers.values()]
@@ -212,6 +227,7 @@ export class Harmony {
    * @param callees peers that would drop an unread call at a GOODBYE (harmony.md 6.10).
    */
   sayGoodbye(callees: ReadonlySet<Uuid>): void {
+    sendAllLatest(this.#state)
     for (const { uuid, isUp, named, mailbox } of this.#state.peers.values()) {
       if (!isUp || !named) continue
       if (callees.has(uuid) && mailbox.unconfirmed > 0) {
@@ -252,6 +268,7 @@ export class Harmony {
   stop(): void {
     const state = this.#state
     state.endpoint = undefined
+    sendAllLatest(state)
 
     // Stop reading first: an answer to a PING would say that messages were read, but the
     // application no longer gets them (harmony.md 6.5).
@@ -416,16 +433,23 @@ export class Harmony {
   /** A peer answered a PING, so it has read everything that was written before it. */
   #handleMeasured(
     peer: PeerRecord,
-    { roundTripMs: measuredMs, mark }: LinkChange & { readonly type: 'measured' },
+    {
+      roundTripMs: measuredMs,
+      mark,
+      incomingBytes = 0,
+    }: LinkChange & { readonly type: 'measured' },
   ): void {
     const state = this.#state
     const roundTripMs = Math.min(measuredMs, state.clock.awakeMs)
+    const asked = mark ?? state.confirmations.requestTo(peer)
+    state.confirmations.handleAnswer(peer, asked)
+    if (asked !== undefined) estimateLink(state, peer, { mark: asked, roundTripMs, incomingBytes })
     peer.liveness.handleAnswer(roundTripMs, state.now)
-    state.confirmations.handleAnswer(peer, mark)
     state.roundTrips.add(roundTripMs, state.now)
     state.quietPeers.handleAnswer(peer, roundTripMs >= sweepIntervalMs(state.options), state.now)
     if (!peer.mailbox.settled) state.confirmations.add(peer, state.now)
     if (peer.resumable || state.probes.about(peer)?.cause === 'link') handleAnswer(state, peer)
+    sendLatest(state, peer)
   }
 
   /** Data arrived over a connection, perhaps only a part of a message. It is a sign of life. */
@@ -478,6 +502,7 @@ export class Harmony {
     } else if (message.type === 'ping-ok') {
       peer.mailbox.confirmPing()
       handleAnswer(state, peer)
+      sendLatest(state, peer)
     } else {
       handleCommand(state, peer, message)
     }
@@ -488,8 +513,10 @@ export class Harmony {
     const state = this.#begin(now)
     const peer = state.connections.peerAt(connection)
     if (peer === undefined || state.endpoint === undefined) return
-    if (connection !== peer.outbound || peer.mailbox.settled) return
-    state.confirmations.add(peer, state.now)
+    if (connection !== peer.outbound) return
+    // A waiting shout needs an answer, also if a new connection has confirmed all the rest.
+    if (!peer.mailbox.settled || peer.mailbox.latest?.count)
+      state.confirmations.add(peer, state.now)
   }
 
   /** The node is awake anyway. A check of the peers that is almost due becomes due now. */
@@ -567,19 +594,28 @@ export class Harmony {
   /**
    * @returns how many peers get the message: 1, or 0 if there is no such peer or its queue is full.
    */
-  whisper(uuid: Uuid, content: Frames, now: number, signal?: Withdrawal, work?: object): number {
+  whisper(
+    uuid: Uuid,
+    content: Frames,
+    now: number,
+    signal?: Withdrawal,
+    work?: object,
+    sender?: string,
+  ): number {
     const state = this.#begin(now)
-    const count = whisper(state, state.peers.get(uuid), content, signal, work)
+    const count = whisper(state, state.peers.get(uuid), content, signal, work, sender)
     if (state.endings.size > 0) this.#finish()
     return count
   }
 
   /**
    * @param work see watchWork(). whisper() takes it too.
+   * @param sender names a library, which takes turns with the program on a busy link. whisper()
+   *   takes it too.
    * @returns how many peers get the message. The node need not be in the group.
    */
-  shout(group: string, content: Frames, now: number, work?: object): number {
-    const count = shout(this.#begin(now), group, content, work)
+  shout(group: string, content: Frames, now: number, work?: object, sender?: string): number {
+    const count = shout(this.#begin(now), group, content, work, sender)
     if (this.#state.endings.size > 0) this.#finish()
     return count
   }
@@ -744,17 +780,51 @@ export class Harmony {
   }
 
   /**
-   * Whether a sender should wait because a queue is too full. Checks the peer `uuid`, or else the
-   * members of `group`, or else all peers. The last two checks skip evasive and silent peers,
+   * Whether the program should wait because a queue is too long. Checks the peer `uuid`, or else
+   * the members of `group`, or else all peers. The last two checks skip evasive and silent peers,
    * because one such peer would block sending to all others.
    */
   congested(uuid: Uuid | undefined, group: string | undefined): boolean {
-    const { peers } = this.#state
-    if (uuid !== undefined) return isCongested(peers.get(uuid))
+    if (uuid !== undefined) return this.mustWait(uuid, undefined)
+    if (group !== undefined && this.#state.mailboxLimiter.policyOf(group) === 'keep-latest')
+      return this.#waitsForAllMembers(group)
     for (const peer of this.#members(group)) {
-      if (peer.liveness.state === 'entered' && isCongested(peer)) return true
+      if (peer.liveness.state === 'entered' && peer.present && mustWait(peer, undefined))
+        return true
     }
     return false
+  }
+
+  /** A loop then follows the fastest member of a group with `keep-latest` (links.md 6.5). */
+  #waitsForAllMembers(group: string): boolean {
+    for (const { mailbox } of this.#members(group)) if (!mailbox.latest?.has(group)) return false
+    return this.peerCount(group) > 0
+  }
+
+  /**
+   * Whether a sender has to wait for its turn before it sends more to a peer (links.md 5).
+   * @internal
+   */
+  mustWait(uuid: Uuid, sender: Sender): boolean {
+    const peer = this.#state.peers.get(uuid)
+    return peer?.present === true && mustWait(peer, sender)
+  }
+
+  /**
+   * Whether even small messages to a peer have to wait (links.md 5.4).
+   * @internal
+   */
+  isNearLimit(uuid: Uuid): boolean {
+    const peer = this.#state.peers.get(uuid)
+    return peer?.present === true && isNearLimit(peer)
+  }
+
+  /**
+   * The first long queue to which the program has kept adding messages (links.md 7).
+   * @internal
+   */
+  get longQueue(): LongQueue | undefined {
+    return this.#state.longQueues.first
   }
 
   #members(group: string | undefined): Iterable<PeerRecord> {
@@ -840,10 +910,6 @@ export class Harmony {
   pollTimeout(): number {
     return this.#state.clock.toCaller(this.#state.wakeAt)
   }
-}
-
-function isCongested(peer: PeerRecord | undefined): boolean {
-  return peer?.present === true && peer.mailbox.congested
 }
 
 /** Whether messages wait until this node is connected to a peer again. */

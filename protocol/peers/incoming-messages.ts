@@ -5,7 +5,7 @@ import { EXIT_GROUP, MEMBERS_GROUP } from '../channels/channels.ts'
 import type { ZreMessage } from '../zre/zre.ts'
 import { answerTo, candidateOf, type ElectionMessage } from './elections.ts'
 import { handleMembers } from './member-list-responder.ts'
-import { post } from './outgoing-messages.ts'
+import { dropLatest, post } from './outgoing-messages.ts'
 import type { PeerMachineState } from './peer-machine-state.ts'
 import type { PeerRecord } from './peer-record.ts'
 import { startProbe } from './probe-rules.ts'
@@ -128,6 +128,7 @@ function handleLeave(
 ): void {
   checkStatus(state, peer, status)
   if (state.groups.handleLeave(peer, group)) {
+    dropLatest(state, peer, group)
     state.effects.push({ type: 'leave', peer: peer.view(), group })
   }
 }

@@ -12,8 +12,12 @@ import {
 } from './mailbox.ts'
 import type { PeerRecord } from './peer-record.ts'
 
-/** Which shout to drop if the queue is full: the new one, or the oldest one of the same group. */
-export type OverflowPolicy = 'drop-newest' | 'drop-oldest'
+/**
+ * Which shouts a slow member misses. If its queue is half full, `drop-newest` drops the new shout,
+ * and `drop-oldest` the oldest one of the same group. `keep-latest` lets only the newest shout wait
+ * as soon as the queue is longer than about 100 ms.
+ */
+export type OverflowPolicy = 'drop-newest' | 'drop-oldest' | 'keep-latest'
 
 /** The limits of the waiting messages. */
 export interface OutboxLimits extends MailboxLimits {
@@ -33,6 +37,11 @@ const ANY_BYTES = 2 ** 48
  * fit.
  */
 const POLICY_SHARE = 0.5
+/**
+ * From this share of the capacity on, no sender gets a turn. It is above POLICY_SHARE, because a
+ * group with a policy can keep a queue that full for ever.
+ */
+export const CROWDED_SHARE = 0.75
 
 /** Creates the mailboxes of all peers, and keeps them within their limits. */
 export class MailboxLimiter {
@@ -89,6 +98,12 @@ export class MailboxLimiter {
     if (this.#policies.get(group) === 'drop-oldest' && mailbox.dropOldest(group)) return 'dropped'
     mailbox.refuse()
     return 'refused'
+  }
+
+  /** Whether a mailbox, or all together, have no room for shouts that wait beside them. */
+  isCrowded(mailbox: Mailbox): boolean {
+    const totalBytesMax = this.#limits.queueTotalBytesMax * CROWDED_SHARE
+    return mailbox.full(CROWDED_SHARE) || this.#counts.waitingBytes > totalBytesMax
   }
 
   /**

@@ -3,9 +3,12 @@
 // Spec: harmony.md 4.1, 5.7 to 5.10, 7.6 to 7.8.
 
 import { channelOfGroup, isOfLog, MEMBERS_GROUP } from '../channels/channels.ts'
+import { LinkEstimate, PING_BYTES_ASSUMED, PINGS_PER_WINDOW } from '../links/link-estimate.ts'
+import { LinkLoad } from '../links/link-load.ts'
 import { COPY_BYTES_MAX } from '../zmtp/frame-writer.ts'
 import type { ContactToken } from '../zmtp/session-mechanism.ts'
 import type { ZreCommand, ZreMessage } from '../zre/zre.ts'
+import { LatestShouts } from './latest-shouts.ts'
 
 /**
  * A waiting message, shared by the mailboxes of all members of a group. It extends the command
@@ -18,6 +21,8 @@ export type QueuedMessage = ZreCommand & {
   holders: number
   /** Only for messages that can be withdrawn. */
   signal?: Withdrawal
+  /** Takes turns with the other senders on a busy link. Missing for the program. */
+  sender?: string
 }
 
 /** Cancels a message while it is still queued. A subset of AbortSignal. */
@@ -42,7 +47,7 @@ export interface MessageCounts {
    * not.
    */
   lost: number
-  /** Left out because a queue was full and the group has the option `overflow`. */
+  /** Left out because a queue was too long and the group has the option `overflow`. */
   dropped: number
   /** Bytes of content in all queues. A shout counts once. */
   waitingBytes: number
@@ -61,6 +66,8 @@ export interface Wire {
   readonly outputBytes: number
   /** Encodes a message with this sequence. */
   send(command: ZreCommand, sequence: number): void
+  /** Encodes a ZMTP PING behind the last message. */
+  measure?(): void
 }
 
 /**
@@ -82,6 +89,10 @@ export interface KeptMessages {
 export interface Mark {
   readonly messages: number
   readonly contents: number
+  /** The bytes of the application's messages, as links.md 1.1 counts them. */
+  readonly bytes?: number
+  /** How many of these bytes were not confirmed yet. */
+  readonly aheadBytes?: number
 }
 
 /** A message that a stop has to deliver. */
@@ -129,7 +140,7 @@ const MESSAGE_BYTES = 32
  * CONGESTED_MESSAGES_MAX if those are smaller.
  */
 const CONGESTED_SHARE = 4
-const CONGESTED_BYTES_MAX = 1_048_576
+export const CONGESTED_BYTES_MAX = 1_048_576
 const CONGESTED_MESSAGES_MAX = 4_096
 /** All empty mailboxes share this list, which never changes. */
 const NO_MESSAGES: (QueuedMessage | undefined)[] = []
@@ -221,6 +232,20 @@ export class Mailbox {
   #epochStart = 0
   /** By group, the index at which the search for its oldest message continues. */
   #oldest: Map<string, number> | undefined
+  /** @internal */
+  readonly load = new LinkLoad()
+  /**
+   * Undefined until the link has had something to carry in this epoch.
+   * @internal
+   */
+  estimate: LinkEstimate | undefined = undefined
+  /**
+   * Undefined until a shout with the policy `keep-latest` has had to wait.
+   * @internal
+   */
+  latest: LatestShouts<QueuedMessage> | undefined = undefined
+  /** The position in `load` of the last PING. */
+  #pingedPosition = 0
 
   constructor(counts: MessageCounts, limits: MailboxLimits) {
     this.#counts = counts
@@ -234,7 +259,8 @@ export class Mailbox {
 
   /** The application's messages that wait, and their bytes. */
   get waiting(): { readonly messages: number; readonly bytes: number } {
-    return { messages: this.#contents, bytes: this.#bytes }
+    const { count = 0, bytes = 0 } = this.latest ?? {}
+    return { messages: this.#contents + count, bytes: this.#bytes + bytes }
   }
 
   /**
@@ -350,15 +376,48 @@ export class Mailbox {
    * message can be sent.
    */
   get excessBytes(): number {
-    return this.#bytes - this.#largestBytes
+    const { latest } = this
+    if (latest === undefined) return this.#bytes - this.#largestBytes
+    return this.#bytes + latest.bytes - Math.max(this.#largestBytes, latest.largestBytes)
   }
 
   /** Whether the mailbox has reached this share of its limits. */
   full(share = 1): boolean {
     const { queueBytesMax, queueMessagesMax } = this.#limits
-    return (
-      this.excessBytes > queueBytesMax * share || this.#waitingCount >= queueMessagesMax * share
-    )
+    const count = this.#waitingCount + (this.latest?.count ?? 0)
+    return this.excessBytes > queueBytesMax * share || count >= queueMessagesMax * share
+  }
+
+  /**
+   * Whether a PING has to go between this message and the next (links.md 1.3). A short burst gets
+   * none, because an answer that arrives after the process has ended destroys the rest.
+   * @internal
+   */
+  get isPingDue(): boolean {
+    const { position, unconfirmedBytes } = this.load
+    if (unconfirmedBytes <= CONGESTED_BYTES_MAX && !this.estimate?.isQueued) return false
+    const pingBytes = this.estimate?.pingBytes ?? PING_BYTES_ASSUMED
+    const bytesMax = Math.max(pingBytes, unconfirmedBytes / PINGS_PER_WINDOW)
+    return position - this.#pingedPosition >= bytesMax
+  }
+
+  /**
+   * Returns the estimate, which the first call creates.
+   * @param lightMs the last round trip before that.
+   * @internal
+   */
+  estimateLink(lightMs: number | undefined, now: number): LinkEstimate {
+    this.estimate ??= new LinkEstimate(lightMs, now)
+    return this.estimate
+  }
+
+  /**
+   * Lets a shout wait beside the queue. No other shout of its group may wait there.
+   * @internal
+   */
+  keepLatest(group: string, message: QueuedMessage): void {
+    this.latest ??= new LatestShouts(this.#counts)
+    this.latest.add(group, message)
   }
 
   /**
@@ -417,9 +476,11 @@ export class Mailbox {
       if (isCounted) {
         this.#counts.sent++
         this.#isUnasked = true
+        if (message.sender === undefined) this.load.programCount++
       }
       this.#number(message, isCounted)
       wire.send(message, this.#sequence)
+      if (this.isPingDue) wire.measure?.()
     } else {
       this.#keep(message)
     }
@@ -451,6 +512,7 @@ export class Mailbox {
     if (isContent(message)) {
       this.#contents++
       this.#isUnasked = true
+      this.load.add(message)
       this.#bytes += message.bytes
       this.#largestBytes = Math.max(this.#largestBytes, message.bytes)
       this.#counts.sent++
@@ -493,6 +555,7 @@ export class Mailbox {
     if (isCounted) {
       this.#writtenContents++
       this.#counts.unconfirmed++
+      this.load.write(command as QueuedMessage)
     } else if (command.type === 'ping') {
       this.#lastPinged = { number: ++this.#pingCount, mark: this.mark() }
       this.#pinged ??= this.#lastPinged
@@ -501,7 +564,9 @@ export class Mailbox {
 
   /** The current position. Pass it to confirm() when the peer has read everything up to here. */
   mark(): Mark {
-    return { messages: this.#writtenMessages, contents: this.#writtenContents }
+    const { position: bytes, unconfirmedBytes: aheadBytes } = this.load
+    this.#pingedPosition = bytes
+    return { messages: this.#writtenMessages, contents: this.#writtenContents, bytes, aheadBytes }
   }
 
   /** How many messages were written in this epoch. */
@@ -537,6 +602,7 @@ export class Mailbox {
     this.#counts.unconfirmed -= contents
     this.#counts.confirmed += contents
     this.#known = mark
+    this.load.confirm(this.unconfirmed === 0 ? this.load.position : (mark.bytes ?? 0))
   }
 
   /** The peer answered the oldest open ZRE PING, so it has read everything before that PING. */
@@ -562,6 +628,8 @@ export class Mailbox {
     this.#counts.unconfirmed -= count
     this.#counts.lost += count
     this.#known = this.mark()
+    this.load.confirm(this.load.position)
+    this.estimate = undefined
     this.#open = false
     this.#wire = undefined
     this.kept = undefined
@@ -617,6 +685,7 @@ export class Mailbox {
   refuse(): void {
     this.#counts.sent++
     this.#counts.dropped++
+    this.load.programCount++
   }
 
   #shift(): ZreCommand | undefined {
@@ -659,6 +728,7 @@ export class Mailbox {
     if (message.type === 'ping') this.#waitingPingCount--
     if (!isContent(message)) return
     this.#contents--
+    this.load.remove(message)
     this.#bytes -= message.bytes
     this.#counts.waiting--
     if (--message.holders === 0) this.#counts.waitingBytes -= message.bytes

@@ -2,9 +2,11 @@
 // Spec: harmony.md 4.8, 4.9, 5.8 and 7.6 to 7.8.
 
 import { isOfLog } from '../channels/channels.ts'
+import { LITTLE_BYTES } from '../links/links.ts'
 import type { Frames } from '../zre/zre.ts'
-import type { QueuedMessage, Withdrawal } from './mailbox.ts'
-import { type OverflowPolicy, sizeOf } from './mailbox-limits.ts'
+import { mustKeep } from './backpressure.ts'
+import type { Mark, QueuedMessage, Withdrawal } from './mailbox.ts'
+import { CROWDED_SHARE, type OverflowPolicy, sizeOf } from './mailbox-limits.ts'
 import type { PeerMachineState } from './peer-machine-state.ts'
 import type { PeerRecord } from './peer-record.ts'
 
@@ -17,11 +19,13 @@ export function whisper(
   content: Frames,
   signal?: Withdrawal,
   work?: object,
+  sender?: string,
 ): number {
   if (peer === undefined || !peer.present) return 0
   const bytes = isOfLog(content[0]) ? 0 : sizeOf(content)
   const message: QueuedMessage = { type: 'whisper', content, bytes, holders: 0 }
   if (signal !== undefined) message.signal = signal
+  if (sender !== undefined) message.sender = sender
   return post(state, peer, message, work)
 }
 
@@ -31,6 +35,7 @@ export function shout(
   group: string,
   content: Frames,
   work?: object,
+  sender?: string,
 ): number {
   const peers = state.groups.members(group)
   if (peers === undefined) return 0
@@ -42,6 +47,9 @@ export function shout(
     holders: 0,
   }
   const policy = state.mailboxLimiter.policyOf(group)
+  if (policy === 'keep-latest') return shoutLatest(state, group, message)
+  if (sender !== undefined) message.sender = sender
+
   let count = 0
   for (const peer of peers) {
     if (policy !== undefined && !applyOverflowPolicy(state, peer, { group, policy })) continue
@@ -49,6 +57,63 @@ export function shout(
     count += post(state, peer, message, policy === undefined ? work : undefined)
   }
   return count
+}
+
+/** Shouts to a group with the policy `keep-latest` (links.md 6). */
+function shoutLatest(state: PeerMachineState, group: string, message: QueuedMessage): number {
+  message.sender = senderOf(group)
+  let count = 0
+  for (const peer of state.groups.members(group) ?? []) {
+    const { mailbox } = peer
+    dropLatest(state, peer, group)
+    if (!mustKeep(state, peer, message.sender) && !mailbox.full(CROWDED_SHARE)) {
+      count += post(state, peer, message)
+      continue
+    }
+
+    mailbox.keepLatest(group, message)
+    if (state.mailboxLimiter.isCrowded(mailbox)) dropLatest(state, peer, group)
+    else count++
+    confirmSoon(state, peer)
+  }
+  return count
+}
+
+/** Sends the waiting shouts with the policy `keep-latest` whose turn has come. */
+export function sendLatest(state: PeerMachineState, peer: PeerRecord): void {
+  const { mailbox } = peer
+  if (!mailbox.latest?.count) return
+  for (const group of mailbox.latest.groups()) {
+    if (mustKeep(state, peer, senderOf(group)) || mailbox.full(CROWDED_SHARE)) continue
+    post(state, peer, mailbox.latest.take(group) as QueuedMessage)
+  }
+  confirmSoon(state, peer)
+}
+
+/** Sends all waiting shouts with the policy `keep-latest`, because no later turn will come. */
+export function sendAllLatest(state: PeerMachineState): void {
+  for (const peer of state.peers.values()) {
+    const { latest } = peer.mailbox
+    for (const group of latest?.groups() ?? []) {
+      if (peer.mailbox.push(latest?.take(group) as QueuedMessage)) write(state, peer)
+    }
+  }
+}
+
+/** Drops the shout with the policy `keep-latest` that waits for a peer, if there is one. */
+export function dropLatest(state: PeerMachineState, { mailbox }: PeerRecord, group: string): void {
+  if (mailbox.latest?.drop(group)) state.count('keep-latest')
+}
+
+/** The name of a library begins with that of its channel, which has no line feed. */
+function senderOf(group: string): string {
+  return `\n${group}`
+}
+
+/** The next turn of a shout comes with an answer, so its PING does not wait for the other peers. */
+function confirmSoon(state: PeerMachineState, peer: PeerRecord): void {
+  if (peer.answers) measure(state, peer)
+  else if (peer.isUp) askRead(state, peer)
 }
 
 /** Sends JOIN or LEAVE to all peers that have our HELLO. */
@@ -108,6 +173,29 @@ export function measure(state: PeerMachineState, peer: PeerRecord): void {
   if (connection === undefined || !answers) return
   if (state.confirmations.request(peer, state.now))
     state.effects.push({ type: 'measure', connection })
+}
+
+/** The answer to a ZMTP PING. */
+interface Answer {
+  readonly mark: Mark
+  readonly roundTripMs: number
+  readonly incomingBytes: number
+}
+
+/** Gives an answer to the estimate of a link. Call it before the liveness of the peer gets it. */
+export function estimateLink(state: PeerMachineState, peer: PeerRecord, answer: Answer): void {
+  const { mailbox, liveness } = peer
+  const { mark, roundTripMs, incomingBytes } = answer
+  const { bytes: position = 0, aheadBytes = 0 } = mark
+  if (mailbox.estimate === undefined && aheadBytes <= LITTLE_BYTES) return
+
+  const behindBytes = mailbox.load.bytes
+  const round = { roundTripMs, position, aheadBytes, behindBytes, incomingBytes }
+  if (!mailbox.estimateLink(liveness.roundTripMs, state.now).handleRound(round, state.now)) return
+
+  // New messages wait in the mailbox until the next write, so that the PING leaves before them.
+  mailbox.detach()
+  measure(state, peer)
 }
 
 /** Asks a peer by a ZRE PING what it has read, unless a PING already follows our last content. */

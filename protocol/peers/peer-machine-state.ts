@@ -19,6 +19,7 @@ import { Greeted } from './greeted-nodes.ts'
 import { Groups } from './groups.ts'
 import { IndirectHeartbeatLists } from './indirect-heartbeat-lists.ts'
 import { handshakeMs } from './liveness.ts'
+import { LongQueues } from './long-queues.ts'
 import { MailboxLimiter } from './mailbox-limits.ts'
 import type { MemberList } from './members.ts'
 import type { HarmonyOptions } from './options.ts'
@@ -65,6 +66,7 @@ export class PeerMachineState {
   readonly greeted = new Greeted()
   readonly groups: Groups
   readonly stalledSessions = new StalledSessions()
+  readonly longQueues = new LongQueues()
   readonly mailboxLimiter: MailboxLimiter
   readonly probes = new Probes()
   readonly refusals: Refusals

@@ -80,8 +80,8 @@ export interface CallerHandlers {
   send(uuid: Uuid, content: Frames, call?: OutgoingCall): boolean
   /** @throws if no peer can get this content, because it exceeds a limit. */
   check(content: Frames): void
-  /** Whether the send queue for this peer is congested. */
-  isCongested(uuid: Uuid): boolean
+  /** Whether a call has to wait for the send queue of this peer. A small one rarely has to. */
+  isCongested(uuid: Uuid, isSmall: boolean): boolean
   /** Whether a peer that was reported as evasive is still quiet. */
   isQuiet(uuid: Uuid): boolean
   /** Whether a peer has this uuid, name or stable id. */
@@ -628,7 +628,8 @@ export class Caller {
     const server = this.servers.get(uuid) as ServerRecord
     const isForAny = call.request.uuid === undefined && call.request.name === undefined
     if (server.open > 0 && isForAny && this.#handlers.awaitsServers?.(call, now)) return true
-    if (call.memoryBytes > SMALL_CALL_BYTES) {
+    const isSmall = call.memoryBytes <= SMALL_CALL_BYTES
+    if (!isSmall) {
       const roomBytes = this.#handlers.catalogOf?.(uuid)?.roomBytes ?? Number.POSITIVE_INFINITY
       if (server.openBytes > roomBytes) return true
     }
@@ -637,7 +638,7 @@ export class Caller {
       // Do not hedge a call to a peer that is quiet too.
       if (server.isQuiet && call.places.length > 0) return true
     }
-    return this.#handlers.isCongested(uuid)
+    return this.#handlers.isCongested(uuid, isSmall)
   }
 
   /** Whether no peer serves what a call needs, except those that refused it. */

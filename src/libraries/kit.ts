@@ -77,7 +77,7 @@ export type {
 export { saveFile } from '../host/saving/save-file.ts'
 export type { Channel, ChannelMessage } from '../node/channels/channel.ts'
 export { peerChannelsOf } from '../node/channels/peer-channels.ts'
-export type { SlowPeers } from '../node/channels/slow-peers.ts'
+export type { SendQueues, SlowPeers } from '../node/channels/slow-peers.ts'
 export { describerOf } from '../node/descriptions/describer.ts'
 export { type DescriptionWatch, watchDescriptions } from '../node/descriptions/description-watch.ts'
 export { type Actor, quoted, Rights, type Signed } from '../node/devices/rights.ts'

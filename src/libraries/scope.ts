@@ -200,11 +200,11 @@ export class Scope {
   }
 
   /**
-   * Tracks the peers whose send queues are congested.
-   * @param free called when the queue of such a peer has drained, or it has exited.
+   * Tracks the peers for which the messages of a channel have to wait.
+   * @param free called when the channel has its turn for such a peer, or the peer has exited.
    */
-  slowPeers(free: (uuid: Uuid) => void): SlowPeers {
-    return new SlowPeers(this.lyre, (uuid) => this.#isClosed || free(uuid))
+  slowPeers(channel: Channel, free: (uuid: Uuid) => void): SlowPeers {
+    return new SlowPeers(channel.takeTurns(), (uuid) => this.#isClosed || free(uuid))
   }
 
   addMetrics(source: MetricSource): void {

@@ -18,6 +18,8 @@ import { noteRead } from '../base/work-observer.ts'
 import type { Host } from '../host/host.ts'
 import { Channels } from './channels/channels.ts'
 import type { WithPeerGroups } from './channels/peer-channels.ts'
+import { createSendQueues } from './channels/send-queues.ts'
+import type { SendQueues } from './channels/slow-peers.ts'
 import { Commands } from './commands.ts'
 import type { NodeContext } from './context.ts'
 import type { Describer, WithDescriber } from './descriptions/describer.ts'
@@ -36,6 +38,7 @@ import type { WithLogExchange } from './log/log-channel.ts'
 import { LogExchange } from './log/log-channel.ts'
 import { ChangedBuffers } from './mistakes/changed-buffers.ts'
 import { EarlyShouts } from './mistakes/early-shouts.ts'
+import { warnOfLongQueue } from './mistakes/long-queue.ts'
 import { Mistakes, type WithMistakes } from './mistakes/mistakes.ts'
 import { UnconfirmedWork } from './mistakes/unconfirmed-work.ts'
 import { UnreadValues } from './mistakes/unread-values.ts'
@@ -234,6 +237,10 @@ export class NodeAssembly
     return repeat(this.#lyre, ms, round, { name }, this.#tick)
   }
 
+  sendQueuesOf(sender: string): SendQueues {
+    return createSendQueues(this, sender)
+  }
+
   openChannels(): Channels {
     if (this.channels !== undefined) return this.channels
     const { messageBytesMax, messageFramesMax } = this.settings.limits
@@ -243,9 +250,10 @@ export class NodeAssembly
       uuid: this.uuid,
       handOver: (content, receiverCount) => this.events.handOver(content, receiverCount),
       frames: (content) => framesOf(content, limits),
-      whisper: (uuid, frames, signal, method) =>
-        this.commands.whisper(uuid, frames, signal, method),
-      shout: (group, frames, method) => this.commands.shout(group, frames, method),
+      whisper: (uuid, frames, signal, method, sender) =>
+        this.commands.whisper(uuid, frames, signal, method, sender),
+      shout: (group, frames, method, sender) => this.commands.shout(group, frames, method, sender),
+      sendQueuesOf: (sender) => this.sendQueuesOf(sender),
       earlyShouts: this.earlyShouts,
       join: (group) => this.commands.join(group),
       leave: (group) => this.commands.leave(group),
@@ -274,8 +282,6 @@ export class NodeAssembly
       peerGroups: () => this.harmony.peerGroups(),
       members: (group) => this.harmony.peers(group),
       peer: (uuid) => this.harmony.peer(uuid),
-      congested: (options) => this.#lyre.congested(options),
-      drained: (options) => this.#lyre.drained(options),
       emit: (event) => {
         this.hooks?.handleEvent(event)
         if (this.#unreadValues !== undefined) this.#countUnread(event.key)
@@ -368,6 +374,7 @@ export class NodeAssembly
       checked: () => {
         this.heardEvents.poll()
         this.earlyShouts.poll()
+        warnOfLongQueue(this)
       },
       changedBuffers: this.changedBuffers,
       mistakes: this.mistakes,
@@ -403,8 +410,7 @@ export class NodeAssembly
         if (group !== groupOfChannel(channel) || !this.rights.mayOperate(peer)) return
         this.problems.endLosses()
       },
-      congested: (options) => this.#lyre.congested(options),
-      drained: (options) => this.#lyre.drained(options),
+      queues: this.sendQueuesOf(STATUS_CHANNEL),
     })
   }
 

@@ -74,11 +74,20 @@ export class Commands {
     return true
   }
 
-  /** @param method the function that a program has called, if the content is its own. */
-  whisper(uuid: Uuid, content: Frames, signal?: Withdrawal, method?: unknown): number {
+  /**
+   * @param method the function that a program has called, if the content is its own.
+   * @param sender the channel, if it belongs to a library.
+   */
+  whisper(
+    uuid: Uuid,
+    content: Frames,
+    signal?: Withdrawal,
+    method?: unknown,
+    sender?: string,
+  ): number {
     const now = this.#driver.commandTime()
     const work = method === undefined ? undefined : this.#work.workOf(method)
-    const count = this.#harmony.whisper(uuid, content, now, signal, work)
+    const count = this.#harmony.whisper(uuid, content, now, signal, work, sender)
     // A small frame is copied at once, unless it has to wait. The test is inlined for speed.
     const isSmall = content.length === 1 && (content[0] as Uint8Array).length <= COPY_BYTES_MAX
     if (method !== undefined && count > 0 && (!isSmall || this.#messages.waiting > 0))
@@ -89,11 +98,11 @@ export class Commands {
     return count
   }
 
-  /** @param method as for whisper(). */
-  shout(group: string, content: Frames, method?: unknown): number {
+  /** `method` and `sender` are those of whisper(). */
+  shout(group: string, content: Frames, method?: unknown, sender?: string): number {
     const now = this.#driver.commandTime()
     const work = method === undefined ? undefined : this.#work.workOf(method)
-    const count = this.#harmony.shout(group, content, now, work)
+    const count = this.#harmony.shout(group, content, now, work, sender)
     const isSmall = content.length === 1 && (content[0] as Uint8Array).length <= COPY_BYTES_MAX
     if (method !== undefined && count > 0 && (!isSmall || this.#messages.waiting > 0))
       this.#watch(content, method, now, { group })

@@ -794,7 +794,9 @@ export class Lyre extends EventEmitter<LyreEvents> {
   /**
    * Whether a long queue waits for `peer`, for a peer in `group`, or for any peer. If so, await
    * drained() before you send more. A queue is long from a quarter of `limits.queueBytesMax` (at
-   * most 1 MiB) or of `limits.queueMessagesMax` (at most 4,096 messages). Evasive and silent peers
+   * most 1 MiB) or of `limits.queueMessagesMax` (at most 4,096 messages). Once a link has shown a
+   * standing queue, about 500 ms of queue is long too. The messages of libraries do not make this
+   * true for a program that has little of its own on the way. Evasive and silent peers
    * only count if you name them as `peer`, because in a group they would hold up all others. The
    * call is cheap enough to make after each message.
    * @throws UsageError if `peer` is a name that no peer or several have.

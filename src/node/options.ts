@@ -178,9 +178,11 @@ export interface LyreOptions {
    */
   readonly wire?: ((event: WireEvent) => void) | undefined
   /**
-   * For each group, which shout to drop when a slow peer's mailbox is half full: `drop-newest`
-   * drops the new shout, `drop-oldest` the oldest queued one. The peer stays connected. At most
-   * 1,024 groups. Default: none: a peer whose mailbox is full exits with cause `limit`.
+   * For each group, which shouts a slow member misses, while it stays connected. `keep-latest` is
+   * for pictures and positions: only the newest shout waits once the queue is longer than about 100
+   * ms. The other two act when the mailbox is half full: `drop-newest` drops the new shout, and
+   * `drop-oldest` the oldest queued one. At most 1,024 groups. Default: none: a peer whose mailbox
+   * is full exits with cause `limit`.
    */
   readonly overflow?: Readonly<Record<string, OverflowPolicy>> | undefined
   /** Limits on the resources that other nodes, or a slow application, can use up. */

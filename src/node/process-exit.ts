@@ -37,7 +37,8 @@ export function endAtExit(
   })
 }
 
-function sendLastWork({ shutdown, mistakes, mesh, stops }: ExitingNode, code: number): Exit {
+function sendLastWork(node: ExitingNode, code: number): Exit {
+  const { harmony, shutdown, mistakes, mesh, stops } = node
   const exit: Exit = {
     isSignalled: shutdown.isSignalled || isSignalCode(code),
     unsent: [],
@@ -45,6 +46,7 @@ function sendLastWork({ shutdown, mistakes, mesh, stops }: ExitingNode, code: nu
     write: () => mesh?.flush(),
     isFlushed: (connection) => mesh?.isFlushed(connection) === true,
   }
+  harmony.sendLatest()
   // Write first, because a handler of a warning may end the process at once.
   exit.write()
   shutdown.exit(exit)

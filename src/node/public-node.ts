@@ -9,7 +9,6 @@ import type { Headers } from '../../protocol/zre/zre.ts'
 import type { NodeClock } from '../base/node-clock.ts'
 import type { Host } from '../host/host.ts'
 import type { Channel } from './channels/channel.ts'
-import type { Queues } from './channels/slow-peers.ts'
 import type { StopHook } from './lifecycle/stop-participant.ts'
 import type { LyreEvents } from './reporting/events.ts'
 import type { Diagnostics } from './status/diagnostics.ts'
@@ -17,7 +16,7 @@ import type { MetricSource } from './status/library-metrics.ts'
 import type { OwnValue } from './values/values.ts'
 
 /** Each member is described in `Lyre`. */
-export interface PublicNode extends EventEmitter<LyreEvents>, Queues {
+export interface PublicNode extends EventEmitter<LyreEvents> {
   readonly clock: NodeClock
   readonly device: Device | undefined
   readonly uuid: Uuid

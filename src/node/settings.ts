@@ -400,7 +400,7 @@ function resolveGossipConnect(given: string | readonly string[] | undefined): re
   return [...new Set(hubs)]
 }
 
-const POLICIES: readonly string[] = ['drop-newest', 'drop-oldest']
+const POLICIES: readonly string[] = ['drop-newest', 'drop-oldest', 'keep-latest']
 const OVERFLOW_GROUPS_MAX = 1_024
 
 function resolveOverflow(
@@ -416,7 +416,7 @@ function resolveOverflow(
     checkText('a group of overflow', group)
     if (!POLICIES.includes(policy)) {
       throw new UsageError(
-        `overflow.${group} has to be ${POLICIES.join(' or ')}, not ${shown(policy)}`,
+        `overflow.${group} has to be ${POLICIES.slice(0, -1).join(', ')} or ${POLICIES.at(-1)}, not ${shown(policy)}`,
       )
     }
   }

@@ -39,7 +39,7 @@ export function now(): number {
 
 export function optionsFor(style: Style): LyreOptions {
   if (style === 'loop' || style === 'skip') return {}
-  return { overflow: { [GROUP]: style } } as LyreOptions
+  return { overflow: { [GROUP]: style } }
 }
 
 /** The arguments of a program in C. */

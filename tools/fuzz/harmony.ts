@@ -32,6 +32,7 @@ const LIMITS = {
 const OVERFLOW = new Map([
   ['B', 'drop-newest'],
   ['C', 'drop-oldest'],
+  ['D', 'keep-latest'],
 ])
 const GROUPS = ['A', 'B', 'C', 'D']
 /** Number 0 is this node, and the last number exceeds peersMax. */

@@ -123,7 +123,7 @@ export class DocumentChannel {
 
     this.#scope = scope
     this.#channel = channel
-    this.#slowPeers = scope.slowPeers((uuid) => this.#proceed(uuid))
+    this.#slowPeers = scope.slowPeers(channel, (uuid) => this.#proceed(uuid))
 
     for (const peer of channel.peers()) channel.send(peer, BEGINNING)
     this.#hasMetPeer = channel.peers().length > 0

@@ -109,9 +109,9 @@ export class Links {
 
     const capacity = Math.min(limits.messageBytesMax - HEADER_BYTES_MAX, limits.queueBytesMax / 4)
     this.#partBytesMax = Math.max(PART_BYTES_MIN, Math.floor(Math.min(PART_BYTES_MAX, capacity)))
-    this.#slowPeers = scope.slowPeers((uuid) => this.#proceed(uuid))
 
     this.#channel = scope.channel(FEED_PREFIX + reports.feed)
+    this.#slowPeers = scope.slowPeers(this.#channel, (uuid) => this.#proceed(uuid))
     scope.own(() => this.#links.clear())
     scope.on(this.#channel, 'enter', ({ peer }) => this.#enter(peer))
     scope.on(this.#channel, 'exit', ({ peer }) => {

@@ -4,15 +4,17 @@
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { encodeFilesMessage, type FilesMessage } from '../../../protocol/files/files.ts'
 import { Bundle, type BundledMessage } from '../../../protocol/files/message-bundles.ts'
-import type { Channel, Lyre } from '../kit.ts'
+import type { Channel, Lyre, SendQueues } from '../kit.ts'
 
 /** Sends the messages of one node on the channel `lyre/files`. */
 export class FileOutbox {
+  readonly queues: SendQueues
   readonly #clock: Lyre['clock']
   readonly #channel: Channel
   readonly #bundles = new Map<Uuid, Bundle>()
 
   constructor(clock: Lyre['clock'], channel: Channel) {
+    this.queues = channel.takeTurns()
     this.#clock = clock
     this.#channel = channel
   }

@@ -141,13 +141,13 @@ export class Uploads {
     { id, piece, content }: Request & { readonly content: Uint8Array },
     isWanted: () => boolean,
   ): Promise<void> {
+    const { queues } = this.#outbox
     const size = content.length
     const value = this.#find(uuid, id)?.value
     const isBundled = size <= BUNDLED_BYTES_MAX && value?.id === id && value.plain !== undefined
 
     for (let offset = 0; offset < content.length; offset += PART_BYTES) {
-      // Wait while the connection is congested, so that other messages to this peer go first.
-      if (this.#lyre.congested({ peer: uuid })) await this.#lyre.drained({ peer: uuid })
+      if (queues.mustWait(uuid)) await queues.turn(uuid)
       // Do not create state for a peer that has exited, because nothing would remove it.
       if (!isWanted()) return
 

@@ -41,9 +41,9 @@ export class ReplicaDriver {
     this.#replica = replica
     this.#handlers = handlers
     this.#timer = scope.timer(() => this.run((now) => replica.handleTimeout(now)), 'uptime')
-    this.#slow = scope.slowPeers((uuid) => this.run(() => replica.handleDrain(uuid)))
     this.#progress = reports.watchPeers()
     this.#channel = earlyChannel.channel
+    this.#slow = scope.slowPeers(this.#channel, (uuid) => this.run(() => replica.handleDrain(uuid)))
   }
 
   start(): void {

@@ -92,10 +92,10 @@ export class Hub {
     this.lyre = lyre
     this.rights = new CallRights(scope, () => this.#reconsider())
     this.#timer = scope.timer(() => this.handleTimeout())
-    this.#slowPeers = scope.slowPeers(() => this.#sendWaiting())
     this.streamBytesMax = Math.max(limits.unreadBytesMax, 2 * limits.messageBytesMax)
     this.#guard = new JsonGuard(limits.jsonBytesMax, lyre.name)
     this.#channel = scope.channel(CALLS_CHANNEL)
+    this.#slowPeers = scope.slowPeers(this.#channel, () => this.#sendWaiting())
     this.#pacer = new AnswerPacer(this.#channel, clock)
 
     this.discoveryWait = new ServiceDiscoveryWait(scope, this.#channel, {
@@ -115,7 +115,8 @@ export class Hub {
         // A send to our own uuid reaches no peer, but checks the size.
         check: (content) => this.#sendChecked(lyre.uuid, content),
         catalogOf: (uuid) => this.#announcements.catalogOf(uuid),
-        isCongested: (uuid) => this.#slowPeers.mustWait(uuid),
+        isCongested: (uuid, isSmall) =>
+          isSmall ? this.#slowPeers.mustSmallWait(uuid) : this.#slowPeers.mustWait(uuid),
         awaitsServers: (call, now) => this.discoveryWait.awaitsServers(call, now),
         isQuiet: (uuid) => lyre.peer(uuid)?.state !== 'entered',
         isNamed: (uuid, name) => this.rights.isNamed(lyre.peer(uuid), name),
@@ -140,7 +141,12 @@ export class Hub {
 
     this.runner = new Runner(
       scope,
-      { callee: this.#callee, meter: this.meter, pacer: this.#pacer },
+      {
+        callee: this.#callee,
+        meter: this.meter,
+        pacer: this.#pacer,
+        queues: this.#channel.takeTurns(),
+      },
       () => this.#handleCalleeChange(),
     )
     this.#announcements = new Announcements(scope, this.#channel, this.#callee, this.rights)

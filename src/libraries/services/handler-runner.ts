@@ -2,7 +2,7 @@
 
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import type { Callee, IncomingCall, Outcome } from '../../../protocol/services/callee.ts'
-import { isPromise, type Lyre, noteDone, type Scope, UsageError } from '../kit.ts'
+import { isPromise, type Lyre, noteDone, type Scope, type SendQueues, UsageError } from '../kit.ts'
 import type { AnswerPacer } from './answer-pacer.ts'
 import { type CallMeter, NAMELESS } from './call-metrics.ts'
 import { CallError, describeError, noMethod, whyBlocked, whyNotSent, whyUnread } from './errors.ts'
@@ -74,6 +74,7 @@ interface RunnerParts {
   readonly callee: Callee
   readonly meter: CallMeter
   readonly pacer: AnswerPacer
+  readonly queues: SendQueues
 }
 
 /** Runs the calls of one node. */
@@ -83,6 +84,7 @@ export class Runner {
   readonly #callee: Callee
   readonly #meter: CallMeter
   readonly #pacer: AnswerPacer
+  readonly #queues: SendQueues
   readonly #changed: () => void
   readonly #failures: HandlerFailures
   readonly #order = new ValidationOrder()
@@ -96,11 +98,12 @@ export class Runner {
   #contexts: ContextStore | undefined
 
   /** @param changed called when the callee may have a call to start, or a new timeout. */
-  constructor(scope: Scope, { callee, meter, pacer }: RunnerParts, changed: () => void) {
+  constructor(scope: Scope, { callee, meter, pacer, queues }: RunnerParts, changed: () => void) {
     this.#lyre = scope.lyre
     this.#callee = callee
     this.#meter = meter
     this.#pacer = pacer
+    this.#queues = queues
     this.#changed = changed
     this.#failures = new HandlerFailures(scope)
   }
@@ -302,14 +305,13 @@ export class Runner {
 
   #finish(run: Run, given: Outcome): void {
     const { call } = run
-    const isCongested = this.#isCongested(call)
-    if (call.isAborted || !(isCongested || this.#pacer.isOverloaded(call.uuid))) {
+    if (call.isAborted || !(this.#isCongested(call) || this.#pacer.isOverloaded(call.uuid))) {
       this.#end(run, given)
       return
     }
 
     const held = call.hasTurn ? this.#holdAnswer(run, given) : this.#holdResult(run, given)
-    if (!isCongested && this.#callee.isSmall(call)) this.#end(run, held)
+    if (this.#callee.isSmall(call) && !this.#queues.isNearLimit(call.uuid)) this.#end(run, held)
     else void this.#drain(run).then(() => this.#finish(run, held))
   }
 
@@ -352,18 +354,16 @@ export class Runner {
   }
 
   /**
-   * Whether the caller reads slowly. If so, results have to wait, because sending them would
-   * overflow the queue to the caller.
+   * Whether the caller reads slowly. If so, large results have to wait, because sending them
+   * would overflow the queue to the caller.
    */
   #isCongested({ uuid }: IncomingCall): boolean {
-    return this.#lyre.congested({ peer: uuid })
+    return this.#queues.mustWait(uuid)
   }
 
   #drain({ call, context }: Run): Promise<void> {
     if (!this.#isCongested(call) && this.#pacer.isFull(call.uuid))
       return this.#pacer.wait(call.uuid, context.signal)
-    // Ignore rejections: they mean that the call was cancelled or the node stopped, so there is
-    // nothing left to send.
-    return this.#lyre.drained({ peer: call.uuid, signal: context.signal }).catch(() => {})
+    return this.#queues.turn(call.uuid, context.signal)
   }
 }

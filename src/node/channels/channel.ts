@@ -7,6 +7,7 @@ import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import type { Content } from '../../base/message-content.ts'
 import { peerNamed } from '../../base/peer-names.ts'
 import { warnOfUnknownOptions } from '../../base/unknown-options.ts'
+import type { SendQueues } from './slow-peers.ts'
 
 const SEND_OPTIONS = { signal: true }
 
@@ -37,6 +38,8 @@ export interface ChannelNode {
   shout(content: Content): number
   peers(): Peer[]
   close(): void
+  /** @internal */
+  takeTurns(): SendQueues
 }
 
 /**
@@ -86,6 +89,14 @@ export class Channel extends EventEmitter<ChannelEvents> {
   /** The peers in the channel. */
   peers(): Peer[] {
     return this.#node.peers()
+  }
+
+  /**
+   * Makes the channel that of a library, whose messages no longer count as the program's.
+   * @internal
+   */
+  takeTurns(): SendQueues {
+    return this.#node.takeTurns()
   }
 
   /** Leaves the channel. lyre.channel() opens it again. */

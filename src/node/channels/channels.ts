@@ -17,6 +17,7 @@ import { UsageError } from '../../errors.ts'
 import type { EarlyShouts } from '../mistakes/early-shouts.ts'
 import type { LyreEvent } from '../reporting/events.ts'
 import { Channel, type Withdrawal } from './channel.ts'
+import type { SendQueues } from './slow-peers.ts'
 
 /** What the channels need of their node. */
 export interface ChannelsNode {
@@ -26,8 +27,15 @@ export interface ChannelsNode {
    * @throws UsageError
    */
   frames(content: Content): Frames
-  whisper(uuid: Uuid, frames: Frames, signal?: Withdrawal, method?: unknown): number
-  shout(group: string, frames: Frames, method?: unknown): number
+  whisper(
+    uuid: Uuid,
+    frames: Frames,
+    signal?: Withdrawal,
+    method?: unknown,
+    sender?: string,
+  ): number
+  shout(group: string, frames: Frames, method?: unknown, sender?: string): number
+  sendQueuesOf(sender: string): SendQueues
   readonly earlyShouts: Pick<EarlyShouts, 'handleHeard' | 'handleUnheard'>
   join(group: string): void
   leave(group: string): void
@@ -98,22 +106,29 @@ export class Channels {
     const prefix = encodeMark({ type: 'message', name })
     // Only the messages of a program are watched for its mistakes.
     const methods = name.startsWith('lyre/') ? undefined : Channel.prototype
+    let sender = methods === undefined ? name : undefined
     const channel = new Channel(name, {
       send: (uuid, content, signal) => {
         const frames = this.#node.frames(content)
         if (signal?.aborted || !this.#book.isMember(name, uuid)) return 0
         const session = this.#sessionWith(uuid)
         const withdrawal = signal === undefined ? session : new EitherWithdrawal(signal, session)
-        return this.#node.whisper(uuid, [prefix, ...frames], withdrawal, methods?.send)
+        return this.#node.whisper(uuid, [prefix, ...frames], withdrawal, methods?.send, sender)
       },
       shout: (content) => {
         const frames = this.#node.frames(content)
         const count = this.#book.members(name).length
         if (count > 0) this.#node.earlyShouts.handleHeard(group)
         else if (methods) this.#node.earlyShouts.handleUnheard(group, methods.shout)
-        return count === 0 ? 0 : Math.min(count, this.#node.shout(group, frames, methods?.shout))
+        return count === 0
+          ? 0
+          : Math.min(count, this.#node.shout(group, frames, methods?.shout, sender))
       },
       peers: () => this.#book.members(name).flatMap((uuid) => this.#node.peer(uuid) ?? []),
+      takeTurns: () => {
+        sender = name
+        return this.#node.sendQueuesOf(name)
+      },
       close: () => {
         if (this.#channels.get(name) !== channel) return
         this.#book.close(name)
@@ -135,7 +150,7 @@ export class Channels {
   answer(uuid: Uuid, name: string, message: Uint8Array): void {
     this.#book.openTo(uuid, name)
     const prefix = encodeMark({ type: 'message', name })
-    this.#node.whisper(uuid, [prefix, message], this.#sessionWith(uuid))
+    this.#node.whisper(uuid, [prefix, message], this.#sessionWith(uuid), undefined, name)
   }
 
   /** Whether awaitsOpening() holds for any channel. */

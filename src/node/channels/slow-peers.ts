@@ -1,25 +1,32 @@
-// Backpressure: holds back messages for a peer with a long send queue, because the node would drop
-// that peer at the queue limit.
+// Backpressure for libraries: each takes turns with the program and the other libraries on a busy
+// link. protocol/peers/backpressure.ts has the rule.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 
-/** The queues of a node. */
-export interface Queues {
-  congested(options: { readonly peer: Uuid }): boolean
-  drained(options: { readonly peer: Uuid }): Promise<void>
+/** The send queues of a node, as one library sees them. */
+export interface SendQueues {
+  /** Whether the library has to wait before it sends more to a peer. */
+  mustWait(uuid: Uuid): boolean
+  /** Whether even a small message has to wait. If so, mustWait() is true too. */
+  isNearLimit(uuid: Uuid): boolean
+  /**
+   * Resolves when mustWait() is false, also because the peer has exited. Never rejects: it resolves
+   * too when the node stops, or the signal is aborted.
+   */
+  turn(uuid: Uuid, signal?: AbortSignal): Promise<void>
 }
 
-/** The peers for which one sender waits. */
+/** The peers for which one library waits. */
 export class SlowPeers {
-  readonly #queues: Queues
+  readonly #queues: SendQueues
   readonly #free: (uuid: Uuid) => void
   readonly #waits = new Map<Uuid, Promise<void>>()
 
   /**
-   * @param free called once for each wait: when the queue has drained, the peer has exited, or the
-   *   node has stopped.
+   * @param free called once for each wait: when the turn has come, the peer has exited, or the node
+   *   has stopped.
    */
-  constructor(queues: Queues, free: (uuid: Uuid) => void) {
+  constructor(queues: SendQueues, free: (uuid: Uuid) => void) {
     this.#queues = queues
     this.#free = free
   }
@@ -27,13 +34,18 @@ export class SlowPeers {
   /** Whether messages for the peer have to wait. If so, `free` is called later. */
   mustWait(uuid: Uuid): boolean {
     if (this.isAwaited(uuid)) return true
-    if (!this.#queues.congested({ peer: uuid })) return false
+    if (!this.#queues.mustWait(uuid)) return false
     const proceed = (): void => {
       this.#waits.delete(uuid)
       this.#free(uuid)
     }
-    this.#waits.set(uuid, this.#queues.drained({ peer: uuid }).then(proceed, proceed))
+    this.#waits.set(uuid, this.#queues.turn(uuid).then(proceed))
     return true
+  }
+
+  /** Like mustWait(), for a small message, which waits only if the limit of the queue needs it. */
+  mustSmallWait(uuid: Uuid): boolean {
+    return this.#queues.isNearLimit(uuid) && this.mustWait(uuid)
   }
 
   /** Whether `free` will still be called for this peer. */

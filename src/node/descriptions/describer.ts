@@ -13,7 +13,7 @@ import { internalsOf } from '../../base/internals.ts'
 import type { NodeClock } from '../../base/node-clock.ts'
 import { ResettableTimer } from '../../base/resettable-timer.ts'
 import type { Channels } from '../channels/channels.ts'
-import { type Queues, SlowPeers } from '../channels/slow-peers.ts'
+import { type SendQueues, SlowPeers } from '../channels/slow-peers.ts'
 import type { LyreEvent } from '../reporting/events.ts'
 
 /** The node internals that a describer needs. */
@@ -22,9 +22,10 @@ export interface WithDescriber {
   readonly harmony: Pick<Harmony, 'peers' | 'tellsStatus'>
   readonly settings: { readonly limits: { readonly messageBytesMax: number } }
   openChannels(): Channels
+  sendQueuesOf(sender: string): SendQueues
 }
 
-interface DescribedNode extends Queues {
+interface DescribedNode {
   readonly clock: NodeClock
 }
 
@@ -57,7 +58,9 @@ export class Describer {
   constructor(lyre: DescribedNode, node: WithDescriber) {
     this.#clock = lyre.clock
     this.#node = node
-    this.#slowPeers = new SlowPeers(lyre, (uuid) => this.#send(uuid))
+    this.#slowPeers = new SlowPeers(node.sendQueuesOf(DESCRIPTIONS_CHANNEL), (uuid) =>
+      this.#send(uuid),
+    )
     this.#timer = new ResettableTimer(lyre.clock, () => {
       this.#updatedAt = lyre.clock.now()
       for (const uuid of this.#askers.keys()) if (!this.#slowPeers.mustWait(uuid)) this.#send(uuid)

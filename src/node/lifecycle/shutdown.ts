@@ -218,6 +218,7 @@ export class Shutdown {
    */
   async #letRead(limits: WaitLimits): Promise<void> {
     const { harmony, run } = this.#node
+    harmony.sendLatest()
     harmony.askForeign()
     run()
     if (!harmony.awaited || limits.signal?.aborted) return

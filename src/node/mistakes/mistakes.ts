@@ -9,6 +9,7 @@ const MISTAKE_CODES = [
   'buffer-changed',
   'values-unread',
   'events-missed',
+  'queue-long',
   'key-ignored',
   'shout-early',
   'work-unsent',

@@ -33,6 +33,11 @@ export class UnconfirmedWork implements StopParticipant {
     this.#node = node
   }
 
+  /** Whether the program has sent a message itself, and not only through a part of Lyre. */
+  get hasProgramSent(): boolean {
+    return [...this.#byMethod.values()].some((work) => work !== undefined)
+  }
+
   /**
    * @param method the function that runs now.
    * @returns undefined if Lyre itself has called it.

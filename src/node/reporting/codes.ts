@@ -483,6 +483,11 @@ interface Codes {
    */
   'events-missed': Code<'event'>
   /**
+   * A program keeps adding messages that wait more than 5 s behind earlier ones.
+   * @see docs/guide/slow-links.md#the-warning-queue-long
+   */
+  'queue-long': Code<'event'>
+  /**
    * A node of `createLyre()` runs unencrypted, although its computer has a key.
    * @see docs/reference/api.md#traps
    */

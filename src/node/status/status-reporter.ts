@@ -11,11 +11,12 @@ import {
 } from '../../../protocol/status/status.ts'
 import type { NodeClock } from '../../base/node-clock.ts'
 import { ResettableTimer } from '../../base/resettable-timer.ts'
-import { type Queues, SlowPeers } from '../channels/slow-peers.ts'
+import { type SendQueues, SlowPeers } from '../channels/slow-peers.ts'
 import type { LyreEvent } from '../reporting/events.ts'
 
 /** What the reporter needs of its node. */
-export interface ReporterNode extends Queues {
+export interface ReporterNode {
+  readonly queues: SendQueues
   readonly clock: NodeClock
   readonly messageBytesMax: number
   statusFor(uuid: Uuid): NodeStatus
@@ -52,7 +53,7 @@ export class StatusReporter {
 
   constructor(node: ReporterNode) {
     this.#node = node
-    this.#slowPeers = new SlowPeers(node, (uuid) => this.#send(uuid))
+    this.#slowPeers = new SlowPeers(node.queues, (uuid) => this.#send(uuid))
     this.#timer = new ResettableTimer(node.clock, () => {
       this.#sentAt = node.clock.now()
       for (const uuid of this.#askers) this.#send(uuid)

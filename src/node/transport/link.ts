@@ -87,6 +87,8 @@ export interface LinkOwner {
   /** Asks the mesh to read the link's messages, after the link has buffered the new bytes. */
   read(link: Link, bytes: number, now: number): void
   drain(link: Link): void
+  /** Queues a PING behind the messages that the link has queued so far. */
+  measure(link: Link): void
   close(link: Link, reason: string, nobodyListens: boolean): void
 }
 
@@ -116,6 +118,8 @@ interface Ping {
   readonly count: number
   /** The mailbox position at the time of the PING. */
   readonly mark: Mark | undefined
+  /** How many bytes the link had received by then. */
+  readonly receivedBytes: number
 }
 
 /**
@@ -184,6 +188,7 @@ export abstract class Link implements StreamHandlers, Wire, KeptMessages {
   /** The position of the last PING that was answered. */
   #confirmedTo = 0
 
+  receivedBytes = 0
   /** Since when data has been arriving without any reply from us. */
   readingSince: number | undefined = undefined
   #reportedAt = Number.NEGATIVE_INFINITY
@@ -266,11 +271,16 @@ export abstract class Link implements StreamHandlers, Wire, KeptMessages {
     const pings = this.#pings ?? []
     if (!this.heartbeats || pings.length >= (this.resumable ? PINGS_MAX : 1)) return
     this.#pings = pings
-    const { position } = this
+    const { position, receivedBytes } = this
     const count = mailbox?.writtenCount ?? 0
-    pings.push({ number, at: now, position, count, mark: mailbox?.mark() })
+    pings.push({ number, at: now, position, count, mark: mailbox?.mark(), receivedBytes })
     this.#pingedTo = position
     this.ping(number)
+  }
+
+  /** Puts a PING between two messages. Only Lyre nodes get several PINGs at once. */
+  measure(): void {
+    if (this.resumable && (this.#pings?.length ?? 0) < PINGS_MAX) this.owner.measure(this)
   }
 
   /** Bytes that were written since the last PING. */
@@ -308,6 +318,7 @@ export abstract class Link implements StreamHandlers, Wire, KeptMessages {
 
   /** Bytes have arrived. */
   handleBytes(bytes: number, now: number): void {
+    this.receivedBytes += bytes
     if (this.up) this.readingSince ??= bytes < LARGE_PIECE_BYTES ? now : this.#reportedAt
   }
 

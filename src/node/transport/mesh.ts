@@ -398,6 +398,7 @@ export class Mesh {
       drain: (link) => {
         if (link.live) this.#flush(link)
       },
+      measure: (link) => this.#confirmationRequests.send(link, this.#mailboxOf(link)),
       close: (link, reason, nobodyListens) => this.#lose(link, reason, nobodyListens),
     }
   }
@@ -637,7 +638,9 @@ export class Mesh {
         if (ping === undefined) break
         // `now` is when the read began, and the PING may have been written after that.
         const roundTripMs = Math.max(0, now - ping.at)
-        this.#handlers.link(connection, { type: 'measured', roundTripMs, mark: ping.mark })
+        const { mark } = ping
+        const incomingBytes = link.receivedBytes - ping.receivedBytes
+        this.#handlers.link(connection, { type: 'measured', roundTripMs, mark, incomingBytes })
         // The confirmed bytes make room for more.
         if (link.live) this.#schedule(link)
         break
@@ -790,6 +793,7 @@ function fill(link: Link, mailbox: Mailbox, bytes: number): boolean {
     const command = mailbox.poll()
     if (command === undefined) return false
     link.send(command, mailbox.sequence)
+    if (mailbox.isPingDue) link.measure()
   } while (link.outputBytes < bytes)
   return true
 }

@@ -25,7 +25,7 @@ import { fits, TEXT_BYTES_MAX } from '../../../protocol/zre/zre.ts'
 import { UsageError } from '../../errors.ts'
 import type { Clock, Timer } from '../../host/host.ts'
 import type { Channel } from '../channels/channel.ts'
-import { type Queues, SlowPeers } from '../channels/slow-peers.ts'
+import { SlowPeers } from '../channels/slow-peers.ts'
 import type { LyreEvent, ValueEvent } from '../reporting/events.ts'
 import type { WarningEvent } from '../reporting/warning-event.ts'
 import { OwnSubscriptions, type SubscriptionsNode } from './own-subscriptions.ts'
@@ -83,7 +83,7 @@ interface ValueRights {
 }
 
 /** What the values need of their node. */
-export interface ValuesNode extends SubscriptionsNode, Queues {
+export interface ValuesNode extends SubscriptionsNode {
   readonly clock: Clock
   readonly messageBytesMax: number
   /** The option `want`. */
@@ -142,10 +142,7 @@ export class Values {
    */
   #shown: readonly string[]
   readonly #showTimer: Timer
-  /**
-   * Peers with a long send queue. Changes for them are coalesced, and sent when the queue has
-   * drained.
-   */
+  /** Peers with a long send queue. Changes for them are coalesced, and sent at the next turn. */
   readonly #slowPeers: SlowPeers
   readonly #unseenListeners = new Set<(change: ValueChange) => void>()
   readonly #changeCounts = { in: 0, out: 0 }
@@ -159,7 +156,6 @@ export class Values {
    */
   constructor(node: ValuesNode) {
     this.#node = node
-    this.#slowPeers = new SlowPeers(node, (uuid) => this.#write(uuid))
     const isIn = (uuid: Uuid, group: string) => isMember(node.peer(uuid), group)
     const subscriptionsOf = (uuid: Uuid) => this.#peerSubscriptions.of(uuid)
     this.#own = new OwnValues(isIn, node.messageBytesMax - HEADER_BYTES_MAX, subscriptionsOf)
@@ -171,6 +167,7 @@ export class Values {
     this.#ownSubscriptions = new OwnSubscriptions(node, node.subscriptions)
     this.#shown = this.#ownSubscriptions.list()
     this.#channel = node.channel(VALUES_CHANNEL)
+    this.#slowPeers = new SlowPeers(this.#channel.takeTurns(), (uuid) => this.#write(uuid))
 
     for (const group of node.peerGroups()) {
       const subscription = subscriptionOfGroup(group)

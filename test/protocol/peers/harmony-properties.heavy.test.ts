@@ -30,6 +30,7 @@ const LIMITS = {
 const OVERFLOW = new Map([
   ['B', 'drop-newest'],
   ['C', 'drop-oldest'],
+  ['D', 'keep-latest'],
 ] as const)
 const SOMEBODY = 4
 const TOKEN = 'token'
@@ -37,7 +38,7 @@ const TOKEN = 'token'
 const peer = fc.integer({ min: 0, max: SOMEBODY })
 /** Selects one of the open connections. */
 const pick = fc.nat(9)
-const group = fc.constantFrom('A', 'B', 'C')
+const group = fc.constantFrom('A', 'B', 'C', 'D')
 const groups = fc.array(group, { maxLength: 3 })
 const status = fc.nat(3)
 const sequence = fc.oneof(
