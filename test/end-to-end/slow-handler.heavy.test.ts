@@ -19,7 +19,7 @@ function whisperCountOf({ story }: Node): number {
   return story.filter((line) => line.startsWith('whisper ')).length
 }
 
-t.test('a slow handler gets the last messages of a foreign peer (zmtp.md 3.14)', async (t) => {
+t.test('a slow handler gets the last messages of a foreign peer', async (t) => {
   const [alice] = await createNodes(t, ['alice'])
   const { mailbox, inboxSocket, name } = await enter(t, alice, { index: 1 })
   slowDown(alice)
@@ -33,7 +33,7 @@ t.test('a slow handler gets the last messages of a foreign peer (zmtp.md 3.14)',
   t.equal(whisperCountOf(alice), COUNT)
 })
 
-t.test('a slow handler gets the last messages of a node that stops (zmtp.md 3.14)', async (t) => {
+t.test('a slow handler gets the last messages of a node that stops', async (t) => {
   const [alice, bob] = await createNodes(t, ['alice', 'bob'])
   slowDown(alice)
 

@@ -16,7 +16,15 @@ import { isRefusalOfList } from '../security/gate.ts'
 import { ConfirmationRequests } from './confirmation-requests.ts'
 import { HandshakeFailures } from './handshake-failures.ts'
 import { InboxPorts, type PortRange } from './inbox-ports.ts'
-import type { ContactWith, CreateLink, Link, LinkEvent, LinkOptions, LinkOwner } from './link.ts'
+import type {
+  ContactWith,
+  CreateLink,
+  Link,
+  LinkEvent,
+  LinkOptions,
+  LinkOwner,
+  Loss,
+} from './link.ts'
 import { PendingDials } from './pending-dials.ts'
 import { ReadFairness } from './read-fairness.ts'
 import { countMessage } from './traffic-counters.ts'
@@ -393,13 +401,19 @@ export class Mesh {
         if (link.held && link.unreadBytes > HELD_BYTES_MAX) this.#pause(link)
         this.#read(link, now)
         this.#account(link, now)
+        if (link.resting && !this.#readsAhead(link, now)) link.stream.pause()
         this.#handlers.heard()
       },
       drain: (link) => {
         if (link.live) this.#flush(link)
       },
       measure: (link) => this.#confirmationRequests.send(link, this.#mailboxOf(link)),
-      close: (link, reason, nobodyListens) => this.#lose(link, reason, nobodyListens),
+      close: (link, reason, nobodyListens) => {
+        if (--this.#streamCount === 0) this.#allClosed?.()
+        link.ended = true
+        if (link.resting) link.loss = { reason, nobodyListens }
+        else this.#lose(link, { reason, nobodyListens })
+      },
     }
   }
 
@@ -445,8 +459,7 @@ export class Mesh {
     if (this.#stopped !== undefined && !this.#hasMailboxes()) this.#stopped()
   }
 
-  #lose(link: Link, reason: string, nobodyListens: boolean): void {
-    if (--this.#streamCount === 0) this.#allClosed?.()
+  #lose(link: Link, { reason, nobodyListens }: Loss): void {
     if (link.live && link.up && link.connection > 0) this.#readLastMessages(link)
     if (!link.live) return
 
@@ -459,7 +472,7 @@ export class Mesh {
 
   /**
    * Our connection to a peer is lost, so harmony.ts may soon close the peer's connection with all
-   * its unread messages. They cannot wait for later turns (zmtp.md 3.14).
+   * its unread messages. They cannot wait for later turns.
    */
   #readLastMessages({ uuid }: Link): void {
     for (const other of this.#links.values()) {
@@ -548,7 +561,6 @@ export class Mesh {
       }
 
       if (cost >= costMax) {
-        link.stream.pause()
         fairness.rest(link)
         break
       }
@@ -598,8 +610,24 @@ export class Mesh {
     this.#read(link, now, 1)
     this.#account(link, now)
     this.#handlers.heard()
+    if (!link.live) return
+
     const isFull = link.held && link.unreadBytes > HELD_BYTES_MAX
-    if (!isFull && !link.resting && link.live) link.stream.resume()
+    if (link.loss !== undefined) {
+      if (!link.resting) this.#lose(link, link.loss)
+    } else if (isFull || (link.resting && !this.#readsAhead(link, now))) {
+      link.stream.pause()
+    } else {
+      link.stream.resume()
+    }
+  }
+
+  /**
+   * Whether the stream of a resting link is still read, because it only waits for slow handlers.
+   * Bytes that stayed in the system of a sender that has stopped would be lost at our next answer.
+   */
+  #readsAhead(link: Link, now: number): boolean {
+    return link.known && this.#unread.canReadAhead && this.#readFairness.isLate(link, now)
   }
 
   /**

@@ -175,26 +175,22 @@ t.test('small writes do not wait for an answer to earlier ones', async (t) => {
 
 const KEEPS_INPUT = { skip: IS_WINDOWS && 'Windows drops unread bytes at a reset' }
 
-t.test(
-  'a failed write loses no bytes of a paused stream (zmtp.md 3.14)',
-  KEEPS_INPUT,
-  async (t) => {
-    const { dialled, accepted } = await pair(t, HOST)
-    accepted.stream.pause()
-    dialled.stream.write(pattern(1_000))
-    dialled.stream.destroy()
-    await dialled.heard.next('its close', (line) => line.startsWith('close'))
+t.test('a failed write loses no bytes of a paused stream', KEEPS_INPUT, async (t) => {
+  const { dialled, accepted } = await pair(t, HOST)
+  accepted.stream.pause()
+  dialled.stream.write(pattern(1_000))
+  dialled.stream.destroy()
+  await dialled.heard.next('its close', (line) => line.startsWith('close'))
 
-    // The first write causes a reset, and a later one fails.
-    for (let count = 0; count < 10; count++) {
-      accepted.stream.write(Uint8Array.of(1))
-      await new Promise<void>((resolve) => systemHost.clock.defer(resolve))
-    }
-    accepted.stream.resume()
-    await accepted.heard.next('its close', (line) => line.startsWith('close'))
-    t.equal(accepted.receivedBytes, 1_000)
-  },
-)
+  // The first write causes a reset, and a later one fails.
+  for (let count = 0; count < 10; count++) {
+    accepted.stream.write(Uint8Array.of(1))
+    await new Promise<void>((resolve) => systemHost.clock.defer(resolve))
+  }
+  accepted.stream.resume()
+  await accepted.heard.next('its close', (line) => line.startsWith('close'))
+  t.equal(accepted.receivedBytes, 1_000)
+})
 
 t.test('gather() does not wait for slow turns', async (t) => {
   const { gather, now } = systemHost.clock

@@ -623,7 +623,7 @@ for (const [handlerMs, bytes] of [
   [20, 200],
   [200, 100_000],
 ]) {
-  inAllWays(`a handler of ${handlerMs} ms leaves turns short (zmtp.md 3.13)`, async (t, world) => {
+  inAllWays(`a handler of ${handlerMs} ms leaves turns short`, async (t, world) => {
     const { alice, bob } = await pair({}, world)
     bob.greet(1)
     await world.settle()
@@ -639,7 +639,7 @@ for (const [handlerMs, bytes] of [
   })
 }
 
-t.test('the senders to a slow handler take turns (zmtp.md 3.13)', async (t) => {
+t.test('the senders to a slow handler take turns', async (t) => {
   const { world, port, alice, bob } = await pair()
   for (const connection of [2, 3]) bob.mesh.dial(connection, `tcp://${ADDRESS}:${port}`)
   await world.settle()
@@ -659,7 +659,7 @@ for (const [whose, uuid, isAtOnce] of [
   ['a sender lets its messages come at once', BOB, true],
   ['another peer leaves the turns short', 'c'.repeat(32), false],
 ]) {
-  t.test(`the loss of our connection to ${whose} (zmtp.md 3.14)`, async (t) => {
+  t.test(`the loss of our connection to ${whose}`, async (t) => {
     const { world, alice, bob } = await pair()
     const leaving = new Tested(world, uuid)
     alice.mesh.dial(1, `tcp://${ADDRESS}:${await leaving.mesh.listen(ADDRESS, ANY)}`)
@@ -673,6 +673,38 @@ for (const [whose, uuid, isAtOnce] of [
     t.equal(whispersOf(alice).length === 100, isAtOnce)
   })
 }
+
+for (const [unreadBytesMax, isReadAhead] of [
+  [100_000_000, true],
+  [400_000, false],
+]) {
+  t.test(`a slow handler's stream is read ahead, within ${unreadBytesMax} bytes`, async (t) => {
+    const { world, alice, bob } = await pair({ unreadBytesMax })
+    bob.greet(1)
+    await world.settle()
+    const runTurns = slowDown(world, alice, 30)
+    for (let count = 0; count < 500; count++) bob.send(1, [pattern(2_000)])
+
+    runTurns(100)
+    t.equal(bob.mesh.backlogBytes(1) === 0, isReadAhead)
+    runTurns(1_000)
+    t.equal(whispersOf(alice).length, 500)
+  })
+}
+
+t.test('a close is reported after the messages that wait for a slow handler', async (t) => {
+  const { world, alice, bob } = await pair()
+  bob.greet(1)
+  await world.settle()
+  const runTurns = slowDown(world, alice, 30)
+  for (let count = 0; count < 100; count++) bob.send(1)
+  runTurns(3)
+  bob.mesh.close(1)
+
+  t.ok(runTurns(200) <= 90, 'the turns stay short')
+  t.equal(whispersOf(alice).length, 100)
+  t.match(alice.told.at(-1), /^-1 lost/)
+})
 
 t.test('fast messages are delivered in one turn', async (t) => {
   const { world, alice, bob } = await pair()
