@@ -6,7 +6,7 @@
 # such as protocol/ or src/node/, has no row.
 affected_by=(
   '*.md docs/* LICENSE : check test contents heavy docs'
-  'docs/guide/getting-started.md : package systemd*'
+  'docs/guide/first-project.md : package systemd*'
   'docs/guide/raspberry-pi.md : systemd*'
   'docs/guide/networks.md : wifi'
   'docs/*/testing.md : simulator slow'

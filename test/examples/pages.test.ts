@@ -16,7 +16,7 @@ function blocksOf(page: string): string[] {
 }
 
 t.test('the tutorial shows each program whole, and no other code than the example', async (t) => {
-  const blocks = blocksOf('docs/guide/greenhouse.md')
+  const blocks = blocksOf('examples/greenhouse/README.md')
   const names = readdirSync(new URL('examples/greenhouse', ROOT)).filter((name) =>
     /\.(ts|jsonc)$/.test(name),
   )
@@ -34,7 +34,7 @@ t.test('the tutorial shows each program whole, and no other code than the exampl
 t.test('the first pages show no other code than lyre init writes', async (t) => {
   const names = ['lyre.jsonc', 'src/sensor.ts', 'src/heater.ts', 'test/heating.scenario.ts']
   const starter = names.map((name) => read(`examples/starter/${name}`)).join()
-  for (const page of ['docs/guide/getting-started.md', 'docs/guide/testing.md']) {
+  for (const page of ['docs/guide/first-project.md', 'docs/guide/testing.md']) {
     const blocks = blocksOf(page)
     t.ok(blocks.length > 0, page)
     t.same(

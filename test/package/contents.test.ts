@@ -14,7 +14,7 @@ const ALLOWED = [
   /^(package\.json|lyre\.schema\.json|README\.md|CHANGELOG\.md|SECURITY\.md|LICENSE)$/,
   /^docs\/(recording\.svg|page\.png)$/,
   /^(docs\/(guide|reference)|protocol\/[a-z]+)\/[a-z0-9-]+\.md$/,
-  /^docs\/(guide|reference)\/README\.md$/,
+  /^(docs\/(guide|reference)|examples\/greenhouse)\/README\.md$/,
   /^docs\/monitoring\/[a-z]+\.(json|yml)$/,
   /^examples\/[a-z-]+\.(ts|html)$/,
   /^examples\/(greenhouse|starter(\/src|\/test)?)\/[a-z.-]+\.(ts|jsonc?|yml)$/,
@@ -52,7 +52,7 @@ t.test('the package has only files for users', async (t) => {
     'CHANGELOG.md',
     'LICENSE',
     'lyre.schema.json',
-    'docs/guide/getting-started.md',
+    'docs/guide/first-project.md',
   ]) {
     t.ok(packed.includes(path), path)
   }

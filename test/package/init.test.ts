@@ -1,4 +1,4 @@
-/** The commands of getting-started.md, from an empty folder on. */
+/** The commands of first-project.md, from an empty folder on. */
 
 import { spawn } from 'node:child_process'
 import { readFileSync } from 'node:fs'
@@ -21,7 +21,7 @@ t.test('the project of lyre init passes its scenario', async (t) => {
 })
 
 t.test('under lyre dev, its heater obeys the commands of the page', async (t) => {
-  const page = readFileSync(join(ROOT, 'docs/guide/getting-started.md'), 'utf8')
+  const page = readFileSync(join(ROOT, 'docs/guide/first-project.md'), 'utf8')
   const [values, raiseTarget, disable] = page.match(/(?<=^npx lyre ).* --dev/gm)
   const lyre = (line: string) => succeed(project, process.execPath, [LYRE, ...line.split(' ')])
   const dev = new Command(spawn(process.execPath, [LYRE, 'dev', '--listen', '0'], { cwd: project }))

@@ -54,7 +54,7 @@ t.test('the code, the changelog and the commands that install Lyre name its vers
   const { version } = JSON.parse(read('package.json'))
   t.equal(LYRE_VERSION, version)
   t.match(read('CHANGELOG.md'), `\n## ${version} `)
-  for (const path of ['README.md', 'docs/guide/getting-started.md'])
+  for (const path of ['README.md', 'docs/guide/first-project.md'])
     t.same([...new Set(read(path).match(/lyre-[\d.]+tgz/g))], [`lyre-${version}.tgz`], path)
 })
 

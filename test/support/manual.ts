@@ -7,4 +7,9 @@ export function pagesOf(folder: string): string[] {
   return readdirSync(new URL(`../../${folder}`, import.meta.url)).map((name) => `${folder}/${name}`)
 }
 
-export const MANUAL = ['README.md', ...pagesOf('docs/guide'), ...pagesOf('docs/reference')]
+export const MANUAL = [
+  'README.md',
+  ...pagesOf('docs/guide'),
+  ...pagesOf('docs/reference'),
+  'examples/greenhouse/README.md',
+]

@@ -15,7 +15,7 @@ import { createLan } from './lan.ts'
 import { Laptop, type Typed } from './laptop.ts'
 import { Pi } from './pi.ts'
 
-const GUIDE = ['getting-started', 'raspberry-pi']
+const GUIDE = ['first-project', 'raspberry-pi']
   .map((name) => readFileSync(join(ROOT, `docs/guide/${name}.md`), 'utf8'))
   .join('\n')
   .replace(/.*^## Put it on Raspberry Pis$/ms, '')

@@ -337,7 +337,7 @@ export const USUAL: readonly string[] = Object.keys(CASES).filter((name) => !(na
  * The goals of a commit. They compare only with the limit in the same run, so that a busy machine
  * does not make them fail. All margins are here.
  *
- * Rounds can differ by a factor of two, so a case that has a ratio in docs/guide/benchmarks.md
+ * Rounds can differ by a factor of two, so a case that has a ratio in docs/reference/benchmarks.md
  * needs at most half of it. The budgets of instructions guard against smaller losses.
  */
 const GATE: readonly {

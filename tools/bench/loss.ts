@@ -1,6 +1,7 @@
 /**
  * How lost packets delay whispers in the simulator: `npm run bench -- loss` prints a table of
- * docs/guide/benchmarks.md. It runs in virtual time, so the results are the same on each machine.
+ * docs/reference/benchmarks.md. It runs in virtual time, so the results are the same on each
+ * machine.
  */
 
 import { Simulation } from 'lyre/sim'

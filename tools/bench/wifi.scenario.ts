@@ -1,6 +1,6 @@
 /**
- * The programs of the table in docs/guide/benchmarks.md. The variable LYRE_BENCH_PROGRAM chooses
- * one: idle, sensor or chat.
+ * The programs of the table in docs/reference/benchmarks.md. The variable LYRE_BENCH_PROGRAM
+ * chooses one: idle, sensor or chat.
  */
 
 import type { Lyre } from 'lyre'

@@ -37,6 +37,7 @@ const pages = [
   'README.md',
   'CHANGELOG.md',
   'SECURITY.md',
+  'examples/greenhouse/README.md',
   ...['docs/guide', 'docs/reference', 'protocol'].flatMap((folder) => filesIn(folder, /\.md$/)),
 ]
 
