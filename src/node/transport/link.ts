@@ -92,12 +92,6 @@ export interface LinkOwner {
   close(link: Link, reason: string, nobodyListens: boolean): void
 }
 
-/** Why a stream has closed. */
-export interface Loss {
-  readonly reason: string
-  readonly nobodyListens: boolean
-}
-
 /** Returns what an accepted connection has to prove in order to continue a contact. */
 export type ContactWith = (uuid: Uuid) => KnownContact | undefined
 
@@ -163,8 +157,6 @@ export abstract class Link implements StreamHandlers, Wire, KeptMessages {
   held = false
   /** Whether Mesh.resume() was called, and delivery has not begun yet. */
   resuming = false
-  /** The close of its stream, if that came before the turn of its last messages. */
-  loss: Loss | undefined = undefined
 
   /** Whether it waits for the next flush. */
   dirty = false

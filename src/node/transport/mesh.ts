@@ -16,15 +16,7 @@ import { isRefusalOfList } from '../security/gate.ts'
 import { ConfirmationRequests } from './confirmation-requests.ts'
 import { HandshakeFailures } from './handshake-failures.ts'
 import { InboxPorts, type PortRange } from './inbox-ports.ts'
-import type {
-  ContactWith,
-  CreateLink,
-  Link,
-  LinkEvent,
-  LinkOptions,
-  LinkOwner,
-  Loss,
-} from './link.ts'
+import type { ContactWith, CreateLink, Link, LinkEvent, LinkOptions, LinkOwner } from './link.ts'
 import { PendingDials } from './pending-dials.ts'
 import { ReadFairness } from './read-fairness.ts'
 import { countMessage } from './traffic-counters.ts'
@@ -401,19 +393,13 @@ export class Mesh {
         if (link.held && link.unreadBytes > HELD_BYTES_MAX) this.#pause(link)
         this.#read(link, now)
         this.#account(link, now)
-        if (link.resting && !this.#readsAhead(link, now)) link.stream.pause()
         this.#handlers.heard()
       },
       drain: (link) => {
         if (link.live) this.#flush(link)
       },
       measure: (link) => this.#confirmationRequests.send(link, this.#mailboxOf(link)),
-      close: (link, reason, nobodyListens) => {
-        if (--this.#streamCount === 0) this.#allClosed?.()
-        link.ended = true
-        if (link.resting) link.loss = { reason, nobodyListens }
-        else this.#lose(link, { reason, nobodyListens })
-      },
+      close: (link, reason, nobodyListens) => this.#lose(link, reason, nobodyListens),
     }
   }
 
@@ -459,7 +445,8 @@ export class Mesh {
     if (this.#stopped !== undefined && !this.#hasMailboxes()) this.#stopped()
   }
 
-  #lose(link: Link, { reason, nobodyListens }: Loss): void {
+  #lose(link: Link, reason: string, nobodyListens: boolean): void {
+    if (--this.#streamCount === 0) this.#allClosed?.()
     if (link.live && link.up && link.connection > 0) this.#readLastMessages(link)
     if (!link.live) return
 
@@ -561,6 +548,7 @@ export class Mesh {
       }
 
       if (cost >= costMax) {
+        link.stream.pause()
         fairness.rest(link)
         break
       }
@@ -585,13 +573,25 @@ export class Mesh {
     if (cost > 0) fairness.spend(link, cost, clock.now() - batchAt)
     if (!link.live) return
     link.handleRead(now, this.#options.progressMs)
-    if (link.outputBytes > 0) this.#schedule(link)
+    if (link.outputBytes > 0) this.#answer(link, now)
     // Its next messages take time too, and the answers must not wait for them.
     if (link.resting && link.spentMs > 0) this.#flushAll()
 
     if (link.held) return
     if (link.pollTimeout() !== Number.POSITIVE_INFINITY) this.#time(link)
     else this.#timed.delete(link)
+  }
+
+  /**
+   * Writes the answers to what was read. If a peer may have left while its messages took time, they
+   * wait for one more read, because an answer makes its system discard what it has yet to send.
+   */
+  #answer(link: Link, now: number): void {
+    if (link.spentMs > 0 && this.#readFairness.isUntimed(link, now)) {
+      this.#host.clock.defer(() => this.#schedule(link))
+    } else {
+      this.#schedule(link)
+    }
   }
 
   /**
@@ -610,24 +610,8 @@ export class Mesh {
     this.#read(link, now, 1)
     this.#account(link, now)
     this.#handlers.heard()
-    if (!link.live) return
-
     const isFull = link.held && link.unreadBytes > HELD_BYTES_MAX
-    if (link.loss !== undefined) {
-      if (!link.resting) this.#lose(link, link.loss)
-    } else if (isFull || (link.resting && !this.#readsAhead(link, now))) {
-      link.stream.pause()
-    } else {
-      link.stream.resume()
-    }
-  }
-
-  /**
-   * Whether the stream of a resting link is still read, because it only waits for slow handlers.
-   * Bytes that stayed in the system of a sender that has stopped would be lost at our next answer.
-   */
-  #readsAhead(link: Link, now: number): boolean {
-    return link.known && this.#unread.canReadAhead && this.#readFairness.isLate(link, now)
+    if (!isFull && !link.resting && link.live) link.stream.resume()
   }
 
   /**

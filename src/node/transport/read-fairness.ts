@@ -3,9 +3,8 @@
 // messages can take a second. A slow handler needs that long for a few messages, so a turn also
 // has a limit of time, after which the node writes its answers and lets its timers run.
 //
-// That wait must not lose the last messages of a peer that leaves. So a connection that waits for
-// time is still read into memory, and the loss of our connection to a peer gives its messages one
-// turn without a limit of time (harmony.md 5.2, 5.11).
+// That wait must not lose the last messages of a peer that leaves. So the loss of our connection to
+// a peer gives its messages one turn without a limit of time (harmony.md 5.2, 5.11).
 
 import type { Clock } from '../../host/host.ts'
 
@@ -76,17 +75,19 @@ export class ReadFairness<Connection extends CostedConnection> {
 
   /** The cost that a connection may still have in this turn. It is 0 if the time is up. */
   leftOf(connection: Connection, now: number): number {
-    if (this.isLate(connection, now)) return 0
+    const { turn, cost, spentMs } = connection
+    const isCurrent = turn === this.#turn
+    const isLate = this.#spentMs >= TURN_MS_MAX || (isCurrent && spentMs >= this.#shareMs)
+    if (isLate && !this.isUntimed(connection, now)) return 0
 
-    const own = connection.turn === this.#turn ? connection.cost : 0
+    const own = isCurrent ? cost : 0
     const left = Math.max(TURN_COST_MAX - this.#cost, TURN_COST_MIN - own)
     return Math.min(this.#share - own, left)
   }
 
-  /** Whether the time of a connection is up in this turn. */
-  isLate({ turn, spentMs, untimedUntil }: Connection, now: number): boolean {
-    if (untimedUntil !== undefined && now - this.#totalMs < untimedUntil) return false
-    return this.#spentMs >= TURN_MS_MAX || (turn === this.#turn && spentMs >= this.#shareMs)
+  /** Whether liftTimeLimit() still applies to a connection. */
+  isUntimed({ untimedUntil }: Connection, now: number): boolean {
+    return untimedUntil !== undefined && now - this.#totalMs < untimedUntil
   }
 
   /**

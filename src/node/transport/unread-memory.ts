@@ -13,9 +13,6 @@ export interface UnreadConnection {
   readonly known: boolean
 }
 
-/** The most that all connections together read ahead of their slow handlers. */
-const AHEAD_BYTES_MAX = 2_097_152
-
 /** The sum over all connections. */
 export class UnreadMemory {
   readonly #bytesMax: number
@@ -23,11 +20,6 @@ export class UnreadMemory {
 
   constructor(bytesMax: number) {
     this.#bytesMax = bytesMax
-  }
-
-  /** Whether bytes may be read before they are needed. That must never close a connection. */
-  get canReadAhead(): boolean {
-    return this.#bytes < Math.min(AHEAD_BYTES_MAX, this.#bytesMax / 8)
   }
 
   /**

@@ -674,36 +674,25 @@ for (const [whose, uuid, isAtOnce] of [
   })
 }
 
-for (const [unreadBytesMax, isReadAhead] of [
-  [100_000_000, true],
-  [400_000, false],
-]) {
-  t.test(`a slow handler's stream is read ahead, within ${unreadBytesMax} bytes`, async (t) => {
-    const { world, alice, bob } = await pair({ unreadBytesMax })
-    bob.greet(1)
-    await world.settle()
-    const runTurns = slowDown(world, alice, 30)
-    for (let count = 0; count < 500; count++) bob.send(1, [pattern(2_000)])
-
-    runTurns(100)
-    t.equal(bob.mesh.backlogBytes(1) === 0, isReadAhead)
-    runTurns(1_000)
-    t.equal(whispersOf(alice).length, 500)
-  })
-}
-
-t.test('a close is reported after the messages that wait for a slow handler', async (t) => {
+t.test('a peer that may have left gets its answers a turn after its messages', async (t) => {
   const { world, alice, bob } = await pair()
-  bob.greet(1)
+  alice.mesh.dial(1, `tcp://${ADDRESS}:${await bob.mesh.listen(ADDRESS, ANY)}`)
   await world.settle()
-  const runTurns = slowDown(world, alice, 30)
-  for (let count = 0; count < 100; count++) bob.send(1)
+  const runTurns = slowDown(world, alice, 200)
+  for (let count = 0; count < 20; count++) bob.send(1)
+  bob.mesh.flush()
+  bob.mesh.measure(1)
   runTurns(3)
-  bob.mesh.close(1)
+  for (let count = 0; count < 20; count++) bob.send(1)
+  runTurns(3)
 
-  t.ok(runTurns(200) <= 90, 'the turns stay short')
-  t.equal(whispersOf(alice).length, 100)
-  t.match(alice.told.at(-1), /^-1 lost/)
+  const inbox = world.streams[0].other
+  const { writeCount } = inbox
+  bob.mesh.close(-1)
+  while (whispersOf(alice).length < 40) runTurns(1)
+  t.equal(inbox.writeCount, writeCount)
+  runTurns(2)
+  t.equal(inbox.writeCount, writeCount + 1)
 })
 
 t.test('fast messages are delivered in one turn', async (t) => {
