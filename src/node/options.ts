@@ -19,8 +19,8 @@ export interface LyreOptions {
    */
   readonly headers?: Readonly<Record<string, string>> | undefined
   /**
-   * The live values that peers send to this node: a key, the beginning of keys with `*` at its end,
-   * such as `room/*`, or a list of up to 128. `[]` is for a node that only calls set().
+   * The live values that peers send to this node: a key, a pattern in which `*` stands for any
+   * text, such as `room/*`, or a list of up to 128. `[]` is for a node that only calls set().
    * `lyre.want()` adds subscriptions, as libraries do. Default: all values, once the node uses any.
    */
   readonly want?: string | readonly string[] | undefined
@@ -199,9 +199,9 @@ export interface LogOptions {
    */
   readonly level?: LogLevel | 'off' | undefined
   /**
-   * Whether records are sent to collectors, of which at most four get them. Default: true. With
-   * false, no records are kept for later either, but the channels of `node:diagnostics_channel`
-   * still work.
+   * Whether records are sent to collectors. At most four of Zyre's kind get them. Default: true.
+   * With false, no records are kept for later either, but the channels of
+   * `node:diagnostics_channel` still work.
    */
   readonly publish?: boolean | undefined
 }
@@ -209,8 +209,8 @@ export interface LogOptions {
 /** The limits of a node: integers from 1. */
 export interface LyreLimits {
   /**
-   * Known peers, entered or not. Default: 1,024. Each costs about 2 KB, two TCP connections, and up
-   * to 64 KiB for its HELLO.
+   * Known peers, entered or not. Default: 1,024. Each costs about 6.5 KiB of heap, two TCP
+   * connections, and up to 64 KiB for its HELLO.
    */
   readonly peersMax: number
   /** Groups of one peer, at most 1,024. Default: 1,024. A peer that joins more is dropped. */
