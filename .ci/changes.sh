@@ -9,6 +9,7 @@ affected_by=(
   'docs/guide/first-project.md : package systemd*'
   'docs/guide/raspberry-pi.md : systemd*'
   'docs/guide/networks.md : wifi'
+  'docs/*/networks.md docs/guide/getting-started.md : network'
   'docs/*/testing.md : simulator slow'
   'docs/guide/recipes.md : slow'
   'docs/guide/own-pages.md : browser'

@@ -33,6 +33,17 @@ t.test(
   },
 )
 
+t.test('each page of a numbered path ends with a link to the next', async (t) => {
+  for (const title of ['The framework', 'Projects on Raspberry Pis']) {
+    const pages = pagesIn(sectionOf(read('docs/guide/README.md'), title))
+    t.ok(pages.length > 1, title)
+    for (const [index, name] of pages.entries()) {
+      const last = read(`docs/guide/${name}`).split('\n\n').at(-1)
+      t.ok(last.startsWith('Next: ') && last.includes(`](${pages[index + 1] ?? ''}`), name)
+    }
+  }
+})
+
 t.test('the guide links to each reference page', async (t) => {
   const guide = pagesOf('docs/guide').map(read).join('\n')
   t.same(
@@ -54,7 +65,7 @@ t.test('the code, the changelog and the commands that install Lyre name its vers
   const { version } = JSON.parse(read('package.json'))
   t.equal(LYRE_VERSION, version)
   t.match(read('CHANGELOG.md'), `\n## ${version} `)
-  for (const path of ['README.md', 'docs/guide/first-project.md'])
+  for (const path of ['README.md', 'docs/guide/getting-started.md'])
     t.same([...new Set(read(path).match(/lyre-[\d.]+tgz/g))], [`lyre-${version}.tgz`], path)
 })
 

@@ -1,10 +1,13 @@
 /** The first programs that a reader copies work together, each in its own process. */
 
+import { execFile } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
+import { promisify } from 'node:util'
 import t, { type Test } from 'tap'
 import { type Child, startProgram } from '../support/child.ts'
 import { startCommand } from '../support/command.ts'
+import { newFolder } from '../support/folders.ts'
 import { freePort } from '../support/nodes.ts'
 
 // From here, the programs find this checkout by the name `lyre`.
@@ -53,6 +56,42 @@ t.test('two nodes of the README see each other enter, shout and whisper', async 
     t.equal(await node.exited, 0)
     t.equal(node.errors, '')
   }
+})
+
+t.test('the first program of the guide prints what the page shows', async (t) => {
+  const path = 'docs/guide/getting-started.md'
+  const [, shown] = /```text\n(bob connected.*?)\n```/s.exec(readFileSync(path, 'utf8'))
+  const { program } = await follow(t, path)
+  const ada = program('hello.mjs', 'ada')
+  const bob = program('hello.mjs', 'bob')
+  await ada.heard.until('3 lines', () => ada.heard.items.length >= 3)
+  bob.kill('SIGINT')
+  await prints(ada, 'left')
+  t.same(ada.heard.items.map(({ text }) => text).toSorted(), shown.split('\n').toSorted())
+})
+
+t.test('the switch of the guide gets the reply of its lamp', async (t) => {
+  const { program } = await follow(t, 'docs/guide/services.md')
+  program('lamp.mjs')
+  const caller = program('switch.mjs')
+  await prints(caller, 'the lamp is on')
+  t.equal(await caller.exited, 0)
+})
+
+t.test("with the variables of the guide's unit, a node keeps its identity", async (t) => {
+  const page = readFileSync('docs/guide/your-app.md', 'utf8')
+  const folder = newFolder(t)
+  const lines = page.replaceAll('/var/lib/shop', folder).match(/(?<=^Environment=).*/gm)
+  const env = { ...process.env, ...Object.fromEntries(lines.map((line) => line.split('='))) }
+  const source = `import { startLyre } from 'lyre'
+    const lyre = await startLyre({ interface: '127.0.0.1', beaconPort: ${await freePort()} })
+    console.log('id', lyre.stableId)
+    await lyre.stop()`
+  const args = ['--input-type=module', '--eval', source]
+  const run = async () => (await promisify(execFile)(process.execPath, args, { env })).stdout
+  const first = await run()
+  t.match(first, /^id [\da-f]{8}/i)
+  t.equal(await run(), first)
 })
 
 for (const path of ['README.md', 'docs/guide/simulation.md']) {

@@ -1,5 +1,5 @@
 /**
- * Finds out what happened from saved logs alone, by the rules of docs/guide/logs.md, "What
+ * Finds out what happened from saved logs alone, by the rules of docs/reference/logs.md, "What
  * happened?". Each run has one fault. Its logs are saved as `lyre log --save` does, and read again.
  */
 

@@ -80,7 +80,7 @@ interface Codes {
    * The device list is not enforced yet. If it were, it would have refused something in the last
    * day, or would rename a node. It also names the nodes of the last day that had only the network
    * key.
-   * @see docs/guide/devices.md#from-a-shared-key
+   * @see docs/reference/devices.md#from-a-shared-key
    */
   'would-refuse': Code<'status' | 'event', 'warning'>
   /**
@@ -439,7 +439,7 @@ interface Codes {
    * within 5 s or before it stopped. Use its complete form. Also if the time of `all()` ended
    * before the search for nodes, and if a node has not answered `settled()` of updates or `find()`
    * of Automerge.
-   * @see docs/guide/guarantees.md#complete-answers
+   * @see docs/reference/guarantees.md#complete-answers
    */
   'list-incomplete': Code<'event'>
   /**
