@@ -204,7 +204,7 @@ function ofOnlyOwnBeacons(
       : `no other machine runs a node, or the others have another subnet or port, ${other}or a firewall or the network blocks broadcasts, as many VPNs and clouds do, or the access point isolates its clients, as in guest networks`,
     remedy: isLocal
       ? `start another node on this machine with beaconPort ${port} (--port ${port})`
-      : `check that all nodes have the same subnet and port; if ping between two machines on WiFi fails, switch off AP isolation; if the network blocks broadcasts, ${scan}start one node with --gossip-bind tcp://${all}:5671 and the others with --gossip-connect tcp://${one}:5671; if the firewall of this machine blocks them: ${firewallRemedy(evidence, 'udp', port)}`,
+      : `check that all nodes have the same subnet and port; if ping between two machines on WiFi fails, switch off AP isolation, or tunnel through SSH (docs/reference/networks.md#isolated-clients in the package); if the network blocks broadcasts, ${scan}start one node with --gossip-bind tcp://${all}:5671 and the others with --gossip-connect tcp://${one}:5671; if the firewall of this machine blocks them: ${firewallRemedy(evidence, 'udp', port)}`,
   }
 }
 

@@ -61,7 +61,7 @@ t.test('a node at an access point that isolates its clients names that cause', a
   t.match(findingsOf(ada.diagnostics())[0], {
     code: 'only-own-beacons',
     why: /access point isolates its clients/,
-    remedy: /if ping .* fails, switch off AP isolation/,
+    remedy: /if ping .* fails, switch off AP isolation, or .*networks\.md#isolated-clients/,
   })
 })
 
