@@ -1,8 +1,9 @@
 # shellcheck shell=bash disable=SC2154
 # Whole machines, in network namespaces.
 
-# The foreign nodes are avahi, zyre.js, and a hub of czmq that the tests compile.
-debian iproute2 iptables avahi-daemon avahi-utils dbus gcc pkg-config libczmq-dev
+# The foreign nodes are avahi, zyre.js, and a hub of czmq that the tests compile. sshd runs only
+# in the namespaces.
+debian iproute2 iptables avahi-daemon avahi-utils dbus gcc pkg-config libczmq-dev openssh-client openssh-server
 npm_packages test/interop
 if succeeds test/network/run true; then
   tests no-skips 600 test/network/run "${tap[@]}" test/network/*.test.ts

@@ -175,6 +175,16 @@ export class Machine {
     return new Talker(child, { uuid, name, endpoint })
   }
 
+  /** Runs a program to its end, and returns its output. */
+  run(command: string, ...args: readonly string[]): string {
+    return execFileSync('nsenter', [netOf(this.#namespace), command, ...args], { encoding: 'utf8' })
+  }
+
+  /** Runs a program whose children also have to end with the test. */
+  startTree(command: string, ...args: readonly string[]): Child {
+    return this.start('unshare', '--pid', '--fork', '--kill-child', command, ...args)
+  }
+
   /** Runs a program until the end of the test. */
   start(command: string, ...args: readonly string[]): Child {
     return startProgram(this.#owner, 'nsenter', [netOf(this.#namespace), command, ...args])
@@ -200,6 +210,11 @@ export class Link {
   /** Loses all packets, which neither end can see. */
   cut(): void {
     set(this.#port, 'nomaster')
+  }
+
+  /** Passes no packets to or from other isolated links, as an access point with AP isolation. */
+  isolate(): void {
+    set(this.#port, 'type', 'bridge_slave', 'isolated', 'on')
   }
 
   /** Ends the effect of cut(). */
