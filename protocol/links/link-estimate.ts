@@ -5,9 +5,10 @@
 import { ASSUMED_RATE, DeliveryRate } from './delivery-rate.ts'
 import { FRESH_MS, LITTLE_BYTES, type PingRound, STANDING_MS } from './links.ts'
 import { OwnRoundTrip } from './own-round-trip.ts'
+import { Pauses } from './pauses.ts'
 import { StandingQueue } from './standing-queue.ts'
 
-/** A link that has had no queue for this long may be another one by now. */
+/** A link that has had no queue for this long may be a faster one by now. */
 const MEMORY_MS = 10_000
 /**
  * On a shared connection, an answer waits behind the messages of the peer. A sender that took this
@@ -24,7 +25,9 @@ export class LinkEstimate {
   readonly #rate = new DeliveryRate()
   readonly #ownRoundTrip: OwnRoundTrip
   readonly #standingQueue = new StandingQueue()
+  readonly #pauses = new Pauses()
   #last: PingRound | undefined = undefined
+  #lastAt = 0
   #isQueued = false
   /** When a PING last waited in a queue. */
   #queuedAt: number
@@ -52,13 +55,15 @@ export class LinkEstimate {
 
   /**
    * The most bytes that should be on their way. Undefined unless the link has shown a standing
-   * queue.
-   * @param endPosition the position behind the last message that was sent.
+   * queue. A library only sends later for it, so one long round is enough there.
+   * @param bytes all that are on their way now.
    */
-  boundBytes(endPosition: number): number | undefined {
-    if (!this.#standingQueue.isStanding(endPosition)) return undefined
+  boundBytes(bytes: number, isLibrary = false): number | undefined {
+    const queue = this.#standingQueue
+    if (!queue.isStanding(bytes) && !(isLibrary && queue.hasBeenLong)) return undefined
+
     const incomingBytes = this.#last?.incomingBytes ?? 0
-    return Math.max(this.windowBytes(STANDING_MS), INCOMING_SHARE * incomingBytes)
+    return Math.max(this.windowBytes(STANDING_MS + this.#pauses.ms), INCOMING_SHARE * incomingBytes)
   }
 
   /** How many bytes on their way fill the link, and a queue of this length in front of it. */
@@ -80,15 +85,15 @@ export class LinkEstimate {
     this.#last = round
     this.#isQueued = queueMs > FRESH_MS && aheadBytes > LITTLE_BYTES
 
-    if (now - this.#queuedAt > MEMORY_MS && !this.#isQueued) {
-      this.#rate.recover()
-      this.#standingQueue.forget()
-    }
+    if (now - this.#queuedAt > MEMORY_MS && !this.#isQueued) this.#rate.recover()
     if (this.#isQueued) this.#queuedAt = now
 
     const bytes = last === undefined ? aheadBytes : position - last.position
     const wasIdle = last === undefined || last.behindBytes <= LITTLE_BYTES
     const idleUntil = wasIdle ? now - roundTripMs : undefined
+    const waitedMs = Math.min(now - this.#lastAt, queueMs)
+    this.#lastAt = now
+    this.#pauses.handleAnswer(waitedMs - bytes / this.#rate.bytesPerMs, now)
     this.#rate.handleDelivery({ bytes, idleUntil, wasQueued: this.#isQueued }, now)
     this.#standingQueue.handleRound(round, queueMs, now)
     return this.#ownRoundTrip.handleRound(round, now)

@@ -39,11 +39,6 @@ export class LinkLoad {
     return this.#position
   }
 
-  /** The position behind the last message, once all that wait are written. */
-  get endPosition(): number {
-    return this.#position + this.#waitingBytes
-  }
-
   /** The bytes that were written and not confirmed. */
   get unconfirmedBytes(): number {
     return this.#position - this.#confirmedPosition

@@ -4,41 +4,45 @@
 import { NEVER } from '../base/time.ts'
 import { LITTLE_BYTES, type PingRound, STANDING_MS } from './links.ts'
 
-/** The time between two rounds whose delays are compared. */
+/** A burst may go on for this long after its queue has become long. */
+const BURST_MS = 2_000
+/** The queue is compared with its length this long ago, because it also shrinks in steps. */
 const TREND_MS = 1_000
-/** A burst that gets less than this added to it is still one burst. */
-const ADDED_BYTES_MIN = 32_768
 
 export class StandingQueue {
-  /** The long round with which a later one is compared. */
-  #former: { readonly queueMs: number; readonly at: number } | undefined = undefined
-  /** The queue stands once senders have added messages beyond this position. */
-  #fromPosition = NEVER
+  /** Whether any round has been long. */
+  hasBeenLong = false
+  #isStanding = false
+  /** Since when all rounds have been long. */
+  #longSince = NEVER
+  /** The long round with which later ones are compared. */
+  #former: { readonly bytes: number; readonly at: number } | undefined = undefined
+  /** The queue stands once more bytes than these are on their way. */
+  #bytesMax = NEVER
 
-  /** @param endPosition the position behind the last message that was sent. */
-  isStanding(endPosition: number): boolean {
-    return endPosition > this.#fromPosition
+  /** @param bytes all that are on their way. */
+  isStanding(bytes: number): boolean {
+    this.#isStanding ||= bytes > this.#bytesMax
+    return this.#isStanding
   }
 
   /** @param queueMs how long the PING has waited, beyond the link's own round trip. */
-  handleRound({ position, behindBytes }: PingRound, queueMs: number, now: number): void {
-    const endPosition = position + behindBytes
-    if (this.isStanding(endPosition)) return
+  handleRound({ behindBytes }: PingRound, queueMs: number, now: number): void {
+    if (this.isStanding(behindBytes)) return
     if (queueMs <= STANDING_MS || behindBytes <= LITTLE_BYTES) {
-      this.forget()
+      this.#longSince = NEVER
+      this.#former = undefined
+      this.#bytesMax = NEVER
       return
     }
 
+    this.hasBeenLong = true
+    this.#longSince = Math.min(this.#longSince, now)
+    if (now - this.#longSince < BURST_MS) return
+
     const former = this.#former
     if (former !== undefined && now - former.at < TREND_MS) return
-    this.#former = { queueMs, at: now }
-    // After a pause, each round is shorter than the one before.
-    if (former === undefined || queueMs < former.queueMs) return
-    this.#fromPosition = Math.min(this.#fromPosition, endPosition + ADDED_BYTES_MIN)
-  }
-
-  forget(): void {
-    this.#former = undefined
-    this.#fromPosition = NEVER
+    this.#former = { bytes: behindBytes, at: now }
+    this.#bytesMax = former?.bytes ?? NEVER
   }
 }

@@ -16,7 +16,7 @@ const SENDER_SHARE = 1 / 4
 /** Whether a sender should wait before it sends more to a peer. */
 export function mustWait(peer: PeerRecord, sender: Sender): boolean {
   const { mailbox } = peer
-  const boundBytes = standingBoundOf(peer)
+  const boundBytes = standingBoundOf(peer, sender)
   if (!mailbox.congested && (boundBytes === undefined || mailbox.load.bytes <= boundBytes))
     return false
   if (isNearLimit(peer)) return true
@@ -50,7 +50,7 @@ export function mustKeep(state: PeerMachineState, peer: PeerRecord, sender: stri
  * The most bytes that should be on their way, if the link has shown a standing queue. The library
  * of a foreign peer answers PINGs before its program has read, so its link has no such bound.
  */
-function standingBoundOf(peer: PeerRecord): number | undefined {
+function standingBoundOf(peer: PeerRecord, sender: Sender): number | undefined {
   const { estimate, load } = peer.mailbox
-  return peer.resumable ? estimate?.boundBytes(load.endPosition) : undefined
+  return peer.resumable ? estimate?.boundBytes(load.bytes, sender !== undefined) : undefined
 }

@@ -1,11 +1,12 @@
 // Notices a program that keeps adding messages to a queue that is many seconds long.
 // Spec: links.md 7.
 
+import { isNearLimit } from './backpressure.ts'
 import type { PeerRecord } from './peer-record.ts'
 
 /** A queue is long if a new message waits longer than this. */
 const LONG_MS = 5_000
-/** How long the program has to keep adding messages to a long queue. */
+/** How long the program has to keep adding messages to a long queue, unless that overflows. */
 const LASTING_MS = 10_000
 
 /** A long queue to which the program adds. */
@@ -42,7 +43,8 @@ export class LongQueues {
     } else if (programCount !== watch.programCount) {
       watch.addedAt = now
       watch.programCount = programCount
-      if (now - watch.beganAt >= LASTING_MS) this.first ??= { name: peer.name, queueMs }
+      const isDue = now - watch.beganAt >= LASTING_MS || isNearLimit(peer)
+      if (isDue) this.first ??= { name: peer.name, queueMs }
     }
   }
 }

@@ -23,6 +23,11 @@ export type QueuedMessage = ZreCommand & {
   signal?: Withdrawal
   /** Takes turns with the other senders on a busy link. Missing for the program. */
   sender?: string
+  /**
+   * Marks a shout with the policy `keep-latest` once it leaves.
+   * @internal
+   */
+  work?: object
 }
 
 /** Cancels a message while it is still queued. A subset of AbortSignal. */

@@ -47,7 +47,7 @@ export function shout(
     holders: 0,
   }
   const policy = state.mailboxLimiter.policyOf(group)
-  if (policy === 'keep-latest') return shoutLatest(state, group, message)
+  if (policy === 'keep-latest') return shoutLatest(state, group, message, work)
   if (sender !== undefined) message.sender = sender
 
   let count = 0
@@ -60,14 +60,20 @@ export function shout(
 }
 
 /** Shouts to a group with the policy `keep-latest` (links.md 6). */
-function shoutLatest(state: PeerMachineState, group: string, message: QueuedMessage): number {
+function shoutLatest(
+  state: PeerMachineState,
+  group: string,
+  message: QueuedMessage,
+  work: object | undefined,
+): number {
   message.sender = senderOf(group)
+  if (work !== undefined) message.work = work
   let count = 0
   for (const peer of state.groups.members(group) ?? []) {
     const { mailbox } = peer
     dropLatest(state, peer, group)
     if (!mustKeep(state, peer, message.sender) && !mailbox.full(CROWDED_SHARE)) {
-      count += post(state, peer, message)
+      count += post(state, peer, message, work)
       continue
     }
 
@@ -85,7 +91,8 @@ export function sendLatest(state: PeerMachineState, peer: PeerRecord): void {
   if (!mailbox.latest?.count) return
   for (const group of mailbox.latest.groups()) {
     if (mustKeep(state, peer, senderOf(group)) || mailbox.full(CROWDED_SHARE)) continue
-    post(state, peer, mailbox.latest.take(group) as QueuedMessage)
+    const message = mailbox.latest.take(group) as QueuedMessage
+    post(state, peer, message, message.work)
   }
   confirmSoon(state, peer)
 }
@@ -95,7 +102,8 @@ export function sendAllLatest(state: PeerMachineState): void {
   for (const peer of state.peers.values()) {
     const { latest } = peer.mailbox
     for (const group of latest?.groups() ?? []) {
-      if (peer.mailbox.push(latest?.take(group) as QueuedMessage)) write(state, peer)
+      const message = latest?.take(group) as QueuedMessage
+      if (peer.mailbox.push(message, message.work)) write(state, peer)
     }
   }
 }

@@ -306,6 +306,7 @@ export class Shutdown {
   /** A caller that allows no time expects losses. */
   #deliver({ signal, timeoutMs }: WaitLimits): Promise<unknown> | undefined {
     if (timeoutMs === 0 || signal?.aborted) return undefined
+    this.#node.harmony.sendLatest()
     const limits = { signal, timeoutMs, isSignalled: this.isSignalled }
     const waits = [...this.#participants].flatMap((one) => one.deliver?.(limits) ?? [])
     return waits.length === 0 ? undefined : Promise.all(waits)

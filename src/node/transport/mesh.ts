@@ -584,14 +584,20 @@ export class Mesh {
 
   /**
    * Writes the answers to what was read. If a peer may have left while its messages took time, they
-   * wait for one more read, because an answer makes its system discard what it has yet to send.
+   * wait for a whole turn without new bytes, because an answer makes its system discard the rest.
    */
   #answer(link: Link, now: number): void {
-    if (link.spentMs > 0 && this.#readFairness.isUntimed(link, now)) {
-      this.#host.clock.defer(() => this.#schedule(link))
-    } else {
+    if (link.spentMs === 0 || !this.#readFairness.isUntimed(link, now)) {
       this.#schedule(link)
+      return
     }
+
+    const { clock } = this.#host
+    const { receivedBytes } = link
+    const answer = (): void => {
+      if (link.receivedBytes === receivedBytes) this.#schedule(link)
+    }
+    clock.defer(() => clock.defer(answer))
   }
 
   /**

@@ -26,7 +26,7 @@ class Path {
   }
 
   get bound() {
-    return this.estimate.boundBytes(this.position)
+    return this.estimate.boundBytes(this.bytes)
   }
 
   /** How long a new message would wait. */
@@ -131,8 +131,8 @@ t.test('a pause does not change the rate (links.md 2.3)', async (t) => {
 t.test('a link that is no longer filled is forgotten to be slow (links.md 2.4)', async (t) => {
   const path = new Path(100, 2)
   path.run(30_000, loop)
-  t.equal(isEverBound(path, 11_000, stream(200, 100)), true)
-  t.same([path.bound, path.estimate.windowBytes(100) > 131_000], [undefined, true])
+  path.run(11_000, stream(200, 100))
+  near(t, path.bound, 650_000, 'the bound')
 })
 
 t.test('a queue that goes away by itself is no standing one (links.md 4.1)', async (t) => {
@@ -147,6 +147,13 @@ t.test('a queue that goes away by itself is no standing one (links.md 4.1)', asy
   paused.rate = 250
   t.equal(isEverBound(paused, 20_000, stream(20_000, 100)), false, 'the backlog of a pause')
 
+  const batches = new Path(250, 2)
+  const isBatchBound = isEverBound(batches, 30_000, () => {
+    if (batches.now % 10_000 < 2_000) stream(100_000, 200)(batches)
+    stream(5_000, 100)(batches)
+  })
+  t.equal(isBatchBound, false, 'a batch of two seconds now and then, beside readings')
+
   const large = new Path(250, 2)
   t.equal(isEverBound(large, 20_000, stream(1_000_000, 5_000)), false, 'messages that take seconds')
 
@@ -159,7 +166,30 @@ t.test('a queue that goes away by itself is no standing one (links.md 4.1)', asy
 })
 
 t.test('a stream that is a little too fast shows a standing queue (links.md 4.1)', async (t) => {
-  t.equal(isEverBound(new Path(250, 2), 5_000, stream(30_000, 100)), true)
+  t.equal(isEverBound(new Path(250, 2), 8_000, stream(30_000, 100)), true)
+})
+
+t.test('a library has a bound after one long round (links.md 4.2)', async (t) => {
+  const path = new Path(250, 2)
+  const bounds = () => [false, true].map((isLibrary) => path.estimate.boundBytes(0, isLibrary) > 0)
+  path.run(400, stream(30_000, 33))
+  t.same(bounds(), [false, false])
+  path.run(1_000, stream(30_000, 33))
+  t.same(bounds(), [false, true])
+})
+
+t.test('a loop keeps the link busy through repeated pauses (links.md 4.4)', async (t) => {
+  const path = new Path(1_250, 2)
+  const pausingLoop = () => {
+    if (path.now % 3_000 === 0) path.pausedUntil = path.now + 1_500
+    loop(path)
+  }
+  path.run(20_000, loop)
+  path.run(10_000, pausingLoop)
+  t.ok(path.run(30_000, pausingLoop) > 0.95)
+
+  path.run(15_000, loop)
+  near(t, path.bound / 1_250, 500, 'the bound after the pauses')
 })
 
 t.test(

@@ -14,7 +14,7 @@ t.test(
     load.write({ bytes: 936, sender: 'feed' })
     load.add({ bytes: 136, sender: 'values' })
     load.add({ bytes: 36 })
-    t.same([shares(), load.position, load.endPosition], [[200, 3_000, 200], 3_100, 3_400])
+    t.same([shares(), load.position, load.bytes], [[200, 3_000, 200], 3_100, 3_400])
 
     load.confirm(1_000)
     t.same(shares(), [200, 2_000, 200], 'a confirmation can end between two messages of a sender')

@@ -95,7 +95,7 @@ t.test('a standing queue is too long although no message waits here (links.md 5.
   const machine = withMembers()
   overload(machine, 1_000)
   t.equal(machine.harmony.congested(PEER), false, 'not during the first burst')
-  overload(machine, 3_000)
+  overload(machine, 5_000)
   t.same([machine.harmony.congested(PEER), machine.harmony.mustWait(PEER, 'feed')], [true, false])
   confirm(machine)
   t.equal(machine.harmony.congested(PEER), false)
@@ -223,6 +223,28 @@ t.test(
     t.match(machine.harmony.messages(), { waiting: 0, waitingBytes: 0, dropped: 2, lost: 2 })
   },
 )
+
+t.test('a shout that has waited is a last message like any other (links.md 6.4)', async (t) => {
+  for (const leave of [confirm, ({ harmony }) => harmony.sendLatest()]) {
+    const machine = withMembers()
+    const work = {}
+    shout(machine, 200_000)
+    machine.harmony.shout('CAMERA', [new Uint8Array(7)], machine.now, work)
+    sent(machine)
+    leave(machine)
+    t.equal(machine.harmony.watchWork()()[0].work, work)
+  }
+})
+
+t.test('a long queue is noticed before it overflows (links.md 7.1)', async (t) => {
+  const machine = withMembers({ limits: { queueMessagesMax: 8 } })
+  overload(machine, 5_000)
+  const mailbox = machine.harmony.mailbox(1)
+  for (let count = 0; count < 7; count++) whisper(machine, 1_000_000)
+  t.equal(mailbox.waiting.messages, 7)
+  machine.harmony.handleTimeout(machine.now + 1_000)
+  t.equal(machine.harmony.longQueue.name, 'p1')
+})
 
 t.test('a loop waits only if a shout waits for each member (links.md 6.5)', async (t) => {
   const machine = withMembers()

@@ -691,7 +691,7 @@ t.test('a peer that may have left gets its answers a turn after its messages', a
   bob.mesh.close(-1)
   while (whispersOf(alice).length < 40) runTurns(1)
   t.equal(inbox.writeCount, writeCount)
-  runTurns(2)
+  runTurns(3)
   t.equal(inbox.writeCount, writeCount + 1)
 })
 
