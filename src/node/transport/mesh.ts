@@ -573,7 +573,7 @@ export class Mesh {
     if (cost > 0) fairness.spend(link, cost, clock.now() - batchAt)
     if (!link.live) return
     link.handleRead(now, this.#options.progressMs)
-    if (link.outputBytes > 0) this.#answer(link, now)
+    if (link.outputBytes > 0 && !link.resting) this.#answer(link, now)
     // Its next messages take time too, and the answers must not wait for them.
     if (link.resting && link.spentMs > 0) this.#flushAll()
 
@@ -606,6 +606,9 @@ export class Mesh {
    */
   #wake(link: Link): void {
     const now = this.#host.clock.now()
+    // The answers of its last turn have waited until now, when we know whether the peer has left.
+    if (link.outputBytes > 0 && !this.#readFairness.isUntimed(link, now)) this.#flush(link)
+
     link.handleBytes(0, now)
     if (link.up) link.restartDeadline(now)
     this.#readOn(link, now)

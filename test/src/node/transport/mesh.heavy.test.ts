@@ -695,6 +695,26 @@ t.test('a peer that may have left gets its answers a turn after its messages', a
   t.equal(inbox.writeCount, writeCount + 1)
 })
 
+t.test('a peer that leaves during a slow handler gets no answer before the rest', async (t) => {
+  const { world, alice, bob } = await pair()
+  alice.mesh.dial(1, `tcp://${ADDRESS}:${await bob.mesh.listen(ADDRESS, ANY)}`)
+  await world.settle()
+  const runTurns = slowDown(world, alice, 1_000)
+  for (let count = 0; count < 20; count++) bob.send(1)
+  bob.mesh.measure(1)
+  runTurns(3)
+
+  const inbox = world.streams[0].other
+  let writeCount: number | undefined
+  alice.act = () => {
+    world.now += 1_000
+    writeCount ??= inbox.writeCount
+    bob.mesh.close(-1)
+  }
+  while (whispersOf(alice).length < 20) runTurns(1)
+  t.equal(inbox.writeCount, writeCount)
+})
+
 t.test('fast messages are delivered in one turn', async (t) => {
   const { world, alice, bob } = await pair()
   const runTurns = slowDown(world, alice, 0.01)
