@@ -13,7 +13,7 @@ const ORDER = {
   'src/fleet/': 'common < plan < survey < verdict < systemd < installer < laptop, updater < deploy',
   'src/host/': 'host.ts + socket-host.ts < saving < disk < system',
   'src/node/':
-    'reporting < lifecycle < mistakes, security < transport < discovery < channels < descriptions, log, values < status < *.ts + devices < collector, pairing, prometheus',
+    'reporting < lifecycle < mistakes, security < transport < discovery < channels < descriptions, log, values < status < *.ts + devices + ending < collector, pairing, prometheus',
   'sim/':
     'world < devices.ts + simulation-loop.ts + node-creator.ts + options.ts + simulation.ts < checker < runs < scenarios < sweeps < former-names.ts < index.ts',
   'web/': 'shared < client, server < page',

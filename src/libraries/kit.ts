@@ -81,15 +81,16 @@ export type { SendQueues, SlowPeers } from '../node/channels/slow-peers.ts'
 export { describerOf } from '../node/descriptions/describer.ts'
 export { type DescriptionWatch, watchDescriptions } from '../node/descriptions/description-watch.ts'
 export { type Actor, quoted, Rights, type Signed } from '../node/devices/rights.ts'
-export type { DeliveryLimits, Exit } from '../node/lifecycle/stop-participant.ts'
-export { type FindOptions, type Found, type List, listsOf } from '../node/list-queries.ts'
-export { warnOfDates } from '../node/mistakes/dates.ts'
-export { isOwnCall, Mistakes, mistakesOf } from '../node/mistakes/mistakes.ts'
 export {
   describeEarlyStop,
   describeExit,
   describeUnconfirmed,
-} from '../node/mistakes/unsent-work.ts'
+} from '../node/ending/unsent-work.ts'
+export { meetChannel } from '../node/ending/young-node-delivery.ts'
+export type { DeliveryLimits, Exit } from '../node/lifecycle/stop-participant.ts'
+export { type FindOptions, type Found, type List, listsOf } from '../node/list-queries.ts'
+export { warnOfDates } from '../node/mistakes/dates.ts'
+export { isOwnCall, Mistakes, mistakesOf } from '../node/mistakes/mistakes.ts'
 export { text, type ValueEvent } from '../node/reporting/events.ts'
 export { listen } from '../node/reporting/library-listeners.ts'
 export type { WarningEvent } from '../node/reporting/warning-event.ts'
@@ -110,7 +111,6 @@ export {
   validatorsOf,
 } from '../node/values/key-schemas.ts'
 export { VALUES_CHANNEL } from '../node/values/values.ts'
-export { meetChannel } from '../node/young-node-delivery.ts'
 export { awaitAnswers, doubtOf } from './await-answers.ts'
 export { ClosableEmitter } from './closable-emitter.ts'
 export { Scope } from './scope.ts'

@@ -7,8 +7,8 @@ import { type Frames, fits, HELLO_BYTES_MAX, TEXT_BYTES_MAX } from '../../protoc
 import { UsageError } from '../errors.ts'
 import type { Withdrawal } from './channels/channel.ts'
 import type { Driver } from './driver.ts'
+import type { UnconfirmedWork } from './ending/unconfirmed-work.ts'
 import type { ChangedBuffers } from './mistakes/changed-buffers.ts'
-import type { UnconfirmedWork } from './mistakes/unconfirmed-work.ts'
 import type { Settings } from './settings.ts'
 import type { SimulationHooks } from './simulation-hooks.ts'
 

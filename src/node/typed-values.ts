@@ -8,6 +8,7 @@ import { jsonSchemaOf } from '../base/json-schema.ts'
 import { warnOfMqttPattern } from '../base/unknown-options.ts'
 import { UsageError } from '../errors.ts'
 import { describerOf } from './descriptions/describer.ts'
+import type { WithValueDelivery } from './ending/value-delivery.ts'
 import type { FindOptions, Found } from './list-queries.ts'
 import type { Lyre } from './lyre.ts'
 import { warnOfDates } from './mistakes/dates.ts'
@@ -15,7 +16,6 @@ import type { ValueEvent } from './reporting/events.ts'
 import { listen } from './reporting/library-listeners.ts'
 import { Warnings } from './reporting/warnings.ts'
 import { topicOf, ValidatedValues } from './validated-values.ts'
-import type { WithValueDelivery } from './value-delivery.ts'
 import {
   type InputAt,
   type KeyedValue,

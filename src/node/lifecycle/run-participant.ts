@@ -4,8 +4,7 @@
 import type { EventEmitter } from 'eventemitter3'
 import type { LyreEvents } from '../reporting/events.ts'
 import { listen } from '../reporting/library-listeners.ts'
-import { joinStop } from './shutdown.ts'
-import type { StopParticipant } from './stop-participant.ts'
+import { joinStop, type StopParticipant } from './stop-participant.ts'
 
 /** A node, with its state and its events. */
 export type RunningNode = EventEmitter<LyreEvents> & { readonly state: string }

@@ -3,6 +3,7 @@
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import type { CallSite } from '../../base/call-site.ts'
+import { internalsOf } from '../../base/internals.ts'
 
 /**
  * Sends what a library has queued. If it returns a promise, stop() waits for that.
@@ -78,4 +79,17 @@ export interface StopParticipant {
    * rest. It may be called twice.
    */
   exit?(exit: Exit): void
+}
+
+/** The node internals that joinStop() needs. */
+export interface WithShutdown {
+  readonly shutdown: { join(participant: StopParticipant): () => void }
+}
+
+/**
+ * Registers a participant for every stop of a node.
+ * @returns a function that removes it.
+ */
+export function joinStop(node: object, participant: StopParticipant): () => void {
+  return (internalsOf(node) as WithShutdown).shutdown.join(participant)
 }

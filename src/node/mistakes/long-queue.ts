@@ -4,12 +4,11 @@
 
 import type { Harmony } from '../../../protocol/peers/harmony.ts'
 import type { Mistakes } from './mistakes.ts'
-import type { UnconfirmedWork } from './unconfirmed-work.ts'
 
 interface SendingNode {
   readonly harmony: Harmony
   readonly mistakes: Mistakes
-  readonly unconfirmedWork: UnconfirmedWork
+  readonly unconfirmedWork: { readonly hasProgramSent: boolean }
 }
 
 /**

@@ -1,9 +1,8 @@
 // Stops a node: the order of the steps, and how they share `lingerMs`.
 
 import type { Harmony } from '../../../protocol/peers/harmony.ts'
-import { internalsOf } from '../../base/internals.ts'
 import type { Waiters, WaitLimits } from '../../base/waiters.ts'
-import type { Exit, StopHook, StopParticipant } from './stop-participant.ts'
+import type { Exit, StopHook, StopParticipant } from '../lifecycle/stop-participant.ts'
 
 /** How long stop() waits for peers that read slowly. */
 export interface Linger {
@@ -42,11 +41,6 @@ interface Ending {
   end(): void
 }
 
-/** The node internals that joinStop() needs. */
-export interface WithShutdown {
-  readonly shutdown: Shutdown
-}
-
 /** The default of `lingerMs`. */
 export const LINGER_MS = 1_000
 
@@ -76,14 +70,6 @@ const LOG_LINGER_MS = 5_000
 
 /** How long a part may delay stop(). */
 const PART_LINGER_MS = 1_000
-
-/**
- * Registers a participant for every stop of a node.
- * @returns a function that removes it.
- */
-export function joinStop(node: object, participant: StopParticipant): () => void {
-  return (internalsOf(node) as WithShutdown).shutdown.join(participant)
-}
 
 /** The stops of one node. */
 export class Shutdown {

@@ -2,15 +2,15 @@
 // operating system what it takes at once, and names the rest in one warning.
 // Spec: harmony.md 6.9.
 
-import type { Harmony } from '../../protocol/peers/harmony.ts'
-import { isSignalCode } from '../base/signalled-stop.ts'
-import { userPlaceOf } from '../base/stack-frames.ts'
-import type { ProcessEnd } from '../host/host.ts'
-import type { Linger, Shutdown } from './lifecycle/shutdown.ts'
-import type { Exit } from './lifecycle/stop-participant.ts'
-import type { Mistakes } from './mistakes/mistakes.ts'
-import { describeExit } from './mistakes/unsent-work.ts'
-import type { Links } from './simulation-hooks.ts'
+import type { Harmony } from '../../../protocol/peers/harmony.ts'
+import { isSignalCode } from '../../base/signalled-stop.ts'
+import { userPlaceOf } from '../../base/stack-frames.ts'
+import type { ProcessEnd } from '../../host/host.ts'
+import type { Exit } from '../lifecycle/stop-participant.ts'
+import type { Mistakes } from '../mistakes/mistakes.ts'
+import type { Links } from '../simulation-hooks.ts'
+import type { Linger, Shutdown } from './shutdown.ts'
+import { describeExit } from './unsent-work.ts'
 
 /** What an exit needs of its node. */
 interface ExitingNode {

@@ -6,7 +6,7 @@ import { type CallSite, captureSite } from '../../base/call-site.ts'
 import type { Waiters } from '../../base/waiters.ts'
 import { listNames } from '../../base/wording.ts'
 import type { DeliveryLimits, Exit, StopParticipant } from '../lifecycle/stop-participant.ts'
-import { isOwnCall, type Mistakes } from './mistakes.ts'
+import { isOwnCall, type Mistakes } from '../mistakes/mistakes.ts'
 import { describeUnconfirmed } from './unsent-work.ts'
 
 /** One kind of the program's work. Noting the line of each call would take longer than the call. */

@@ -1,19 +1,19 @@
 // The program's values at the end of their node: peers that have not got them yet do so, or a
 // warning names them. unconfirmed-work.ts watches the values that are on their way.
 
-import type { Uuid } from '../../protocol/base/bytes.ts'
-import { groupOfChannel } from '../../protocol/channels/channels.ts'
-import type { Harmony } from '../../protocol/peers/harmony.ts'
-import type { Synced } from '../../protocol/peers/member-sync.ts'
-import type { OwnValueRecord } from '../../protocol/values/own-values.ts'
-import { captureSite } from '../base/call-site.ts'
-import { listNames } from '../base/wording.ts'
-import type { Channels } from './channels/channels.ts'
-import type { DeliveryLimits, Exit, StopParticipant } from './lifecycle/stop-participant.ts'
-import { isOwnCall, type Mistakes } from './mistakes/mistakes.ts'
-import type { Work } from './mistakes/unconfirmed-work.ts'
-import { describeEarlyStop, describeLoneStop, describeUnconfirmed } from './mistakes/unsent-work.ts'
-import { isOfProgram, VALUES_CHANNEL, type Values } from './values/values.ts'
+import type { Uuid } from '../../../protocol/base/bytes.ts'
+import { groupOfChannel } from '../../../protocol/channels/channels.ts'
+import type { Harmony } from '../../../protocol/peers/harmony.ts'
+import type { Synced } from '../../../protocol/peers/member-sync.ts'
+import type { OwnValueRecord } from '../../../protocol/values/own-values.ts'
+import { captureSite } from '../../base/call-site.ts'
+import { listNames } from '../../base/wording.ts'
+import type { Channels } from '../channels/channels.ts'
+import type { DeliveryLimits, Exit, StopParticipant } from '../lifecycle/stop-participant.ts'
+import { isOwnCall, type Mistakes } from '../mistakes/mistakes.ts'
+import { isOfProgram, VALUES_CHANNEL, type Values } from '../values/values.ts'
+import type { Work } from './unconfirmed-work.ts'
+import { describeEarlyStop, describeLoneStop, describeUnconfirmed } from './unsent-work.ts'
 import { type DeliveringNode, meetChannel } from './young-node-delivery.ts'
 
 const GROUP = groupOfChannel(VALUES_CHANNEL)
