@@ -174,7 +174,7 @@ t.test('a person whose device may not share learns the missing rule', NEEDS_SLAS
 
 /** Two simulated chats on a slow link. `step` does something, and lets time pass. */
 async function simulateChats(t: Test, files: Record<string, string | Uint8Array>) {
-  const simulation = new Simulation({ seed: 1, links: { bandwidthBytes: 100_000 } })
+  const simulation = new Simulation({ seed: 3, links: { bandwidthBytes: 100_000 } })
   t.teardown(() => simulation.stop())
   const [ada, bob] = ['ada', 'bob'].map((name) => open(simulation.createLyre({ name })))
   for (const [path, data] of Object.entries(files)) simulation.disk(ada.lyre).writeFile(path, data)
@@ -338,14 +338,14 @@ t.test(
 )
 
 t.test('people who have all pieces between them need no sender', NEEDS_SLASHES, async (t) => {
-  const { simulation, lastLines } = await interruptFilm(t, 65_000)
+  const { simulation, lastLines } = await interruptFilm(t, 52_000)
   t.notMatch(lastLines().join(), 'film is in')
   await simulation.run(120_000)
   t.same(lastLines(), ['film is in /in'])
 })
 
 t.test('people who all lack the same piece stop when nothing arrives', NEEDS_SLASHES, async (t) => {
-  const { simulation, lastLines } = await interruptFilm(t, 50_000)
+  const { simulation, lastLines } = await interruptFilm(t, 42_000)
   t.notMatch(lastLines().join(), FILM_ENDED)
   await simulation.run(120_000)
   t.same(lastLines(), [FILM_ENDED])
