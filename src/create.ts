@@ -11,6 +11,7 @@ import { withDevNetwork } from './node/dev-network.ts'
 import { withVariables } from './node/environment-options.ts'
 import { hasKey, warnOfIgnoredKey } from './node/ignored-key.ts'
 import { Lyre } from './node/lyre.ts'
+import { mistakesOf } from './node/mistakes/mistakes.ts'
 import type { LyreOptions } from './node/options.ts'
 import { listenerOf } from './node/reporting/library-listeners.ts'
 import { readKeyFile } from './node/security/key-file.ts'
@@ -50,7 +51,11 @@ export async function startLyre(options: LyreOptions = {}): Promise<Lyre> {
     return file === undefined ? undefined : readNetworkKey(file)
   }
   const lyre = createLyre(withVariables(options, userVariables, userKey))
-  await startAsProgram(lyre, { listen: listenerOf(lyre), noteSignal }, options)
+
+  const mistakes = mistakesOf(lyre)
+  mistakes.label = lyre.name
+  const isPrinted = (warning: object): boolean => warning === mistakes.lastPrinted
+  await startAsProgram(lyre, { listen: listenerOf(lyre), noteSignal, isPrinted }, options)
   return lyre
 }
 

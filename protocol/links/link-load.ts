@@ -39,6 +39,11 @@ export class LinkLoad {
     return this.#position
   }
 
+  /** The position behind the last waiting message, once that is written. */
+  get endPosition(): number {
+    return this.#position + this.#waitingBytes
+  }
+
   /** The bytes that were written and not confirmed. */
   get unconfirmedBytes(): number {
     return this.#position - this.#confirmedPosition

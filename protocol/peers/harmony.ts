@@ -7,6 +7,7 @@
 import { isAddress } from '../base/addresses.ts'
 import { NO_BYTES, type Uuid } from '../base/bytes.ts'
 import { type OwnEndpoint, parseEndpoint } from '../base/endpoints.ts'
+import type { QueuePosition } from '../base/queue-position.ts'
 import { isAlmostDue } from '../base/time.ts'
 import { EXIT_GROUP } from '../channels/channels.ts'
 import type { Claim } from '../devices/device.ts'
@@ -207,16 +208,35 @@ export class Harmony {
   }
 
   /**
+   * The end of the last message to a peer.
+   * @internal
+   */
+  positionOf(uuid: Uuid): QueuePosition | undefined {
+    const mailbox = this.#state.peers.get(uuid)?.mailbox
+    return mailbox && { uuid, contents: mailbox.contentCount, bytes: mailbox.load.endPosition }
+  }
+
+  /**
+   * A peer has answered the message that ends here, so an exit loses nothing before it
+   * (harmony.md 6.11).
+   * @internal
+   */
+  handleRead(position: QueuePosition): void {
+    this.#state.peers.get(position.uuid)?.mailbox.handleRead(position)
+  }
+
+  /**
    * Like watchWork(), for a process that exits: lists the work that has not left it.
-   * @param isFlushed whether all that was written to a connection can arrive without the process.
+   * @param isFlushed whether all that was written to a connection can arrive without the process,
+   *   if the peer has read all but the last `unreadBytes`.
    */
   unsentWork(
-    isFlushed: (connection: ConnectionId) => boolean,
+    isFlushed: (connection: ConnectionId, unreadBytes: number) => boolean,
     ignored?: object,
   ): { readonly name: string; readonly work: object }[] {
     return [...this.#state.peers.values()].flatMap(({ name, present, outbound, mailbox }) => {
-      const hasLeft = outbound !== undefined && isFlushed(outbound)
-      const work = hasLeft ? mailbox.waitingWork(ignored) : mailbox.watchWork(ignored)()
+      const hasLeft = outbound !== undefined && isFlushed(outbound, mailbox.unreadBytes)
+      const work = hasLeft ? mailbox.waitingWork(ignored) : mailbox.unreadWork(ignored)
       return work && present ? { name, work } : []
     })
   }

@@ -2,6 +2,7 @@
 // leave, and counts each message of the application exactly once.
 // Spec: harmony.md 4.1, 5.7 to 5.10, 7.6 to 7.8.
 
+import type { QueuePosition } from '../base/queue-position.ts'
 import { channelOfGroup, isOfLog, MEMBERS_GROUP } from '../channels/channels.ts'
 import { LinkEstimate, PING_BYTES_ASSUMED, PINGS_PER_WINDOW } from '../links/link-estimate.ts'
 import { LinkLoad } from '../links/link-load.ts'
@@ -233,6 +234,8 @@ export class Mailbox {
   #workContents = 0
   /** The other work that markWork() has replaced last. */
   #formerWork: MarkedWork | undefined = undefined
+  /** The end of the last message that the peer has answered. */
+  #answered: QueuePosition | undefined = undefined
   /** How many messages were written before this epoch. */
   #epochStart = 0
   /** By group, the index at which the search for its oldest message continues. */
@@ -309,6 +312,34 @@ export class Mailbox {
   waitingWork(ignored?: object): object | undefined {
     const { work, contents } = this.#lastWork(ignored)
     return this.#writtenContents < Math.min(contents, this.contentCount) ? work : undefined
+  }
+
+  /**
+   * The peer has answered the message that ends here.
+   * @internal
+   */
+  handleRead(position: QueuePosition): void {
+    // A position is too far if messages before it were dropped since.
+    const isWritten = position.contents <= this.#writtenContents
+    if (isWritten && position.contents > (this.#answered?.contents ?? 0)) this.#answered = position
+  }
+
+  /**
+   * The bytes behind the last answered message. Infinity if a confirmation says more.
+   * @internal
+   */
+  get unreadBytes(): number {
+    const { contents = -1, bytes = 0 } = this.#answered ?? {}
+    return contents >= this.#known.contents ? this.load.position - bytes : Number.POSITIVE_INFINITY
+  }
+
+  /**
+   * The last work, unless the peer has confirmed it, or has answered a later message.
+   * @internal
+   */
+  unreadWork(ignored?: object): object | undefined {
+    const isRead = this.#lastWork(ignored).contents <= (this.#answered?.contents ?? 0)
+    return isRead ? undefined : this.watchWork(ignored)()
   }
 
   #lastWork(ignored?: object): MarkedWork {

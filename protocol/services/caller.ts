@@ -3,6 +3,7 @@
 
 import type { Uuid } from '../base/bytes.ts'
 import { LinkedQueue } from '../base/linked-queue.ts'
+import type { QueuePosition } from '../base/queue-position.ts'
 import { RecentMap } from '../base/recent-map.ts'
 import type { Frames } from '../zre/zre.ts'
 import {
@@ -78,6 +79,11 @@ export interface CallerHandlers {
    * @returns whether the message was queued.
    */
   send(uuid: Uuid, content: Frames, call?: OutgoingCall): boolean
+  /**
+   * A peer has answered the call with this `position`, so it has read all earlier messages.
+   * @internal
+   */
+  read?(position: QueuePosition): void
   /** @throws if no peer can get this content, because it exceeds a limit. */
   check(content: Frames): void
   /** Whether a call has to wait for the send queue of this peer. A small one rarely has to. */
@@ -133,6 +139,11 @@ export class OutgoingCall {
   aborted = false
   /** The peers that it was sent to and that have not answered. */
   places = NONE
+  /**
+   * The place of the call in the queue of the last of these peers. send() may set it.
+   * @internal
+   */
+  position: QueuePosition | undefined
   isStream = false
   /** How many peers exited while they had it. */
   exitCount = 0
@@ -457,6 +468,8 @@ export class Caller {
     message: CalleeMessage,
     { uuid, now }: { readonly uuid: Uuid; readonly now: number },
   ): void {
+    if (call.position?.uuid === uuid) this.#handlers.read?.(call.position)
+
     switch (message.type) {
       case 'probe': {
         const clock = new CalleeClock(message.sentAt, now)

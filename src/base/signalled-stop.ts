@@ -4,13 +4,12 @@
 import { internalsOf } from './internals.ts'
 
 interface WithSignal {
-  readonly shutdown: { isSignalled: boolean }
+  readonly shutdown: { noteSignal(): void }
 }
 
 /** The running or next stop of this node follows a signal. */
 export function noteSignal(node: object): void {
-  const internals = internalsOf<WithSignal>(node)
-  if (internals !== undefined) internals.shutdown.isSignalled = true
+  internalsOf<WithSignal>(node)?.shutdown.noteSignal()
 }
 
 /** Frameworks such as Next.js exit with 130 at SIGINT, and with 143 at SIGTERM. */

@@ -56,7 +56,7 @@ export interface Host {
    */
   surface(error: unknown): void
   /**
-   * Calls back at a handled signal, at each uncaught exception, and when the process ends. It does
+   * Calls back at each uncaught exception, and when the process ends. It does
    * not keep the callback alive.
    */
   watchEnd?(callback: (end: ProcessEnd) => void): void
@@ -75,12 +75,14 @@ export interface Host {
 
 /** The exit of the process, or something that usually leads to it. */
 export type ProcessEnd =
-  /** SIGINT or SIGTERM, before the program's own handler of it runs. */
+  /** SIGINT or SIGTERM. Nodes ignore it, and Lyre's own hosts do not report it. */
   | { readonly type: 'signal' }
   | { readonly type: 'exception'; readonly error: unknown }
   | {
       readonly type: 'exit'
       readonly code: number
+      /** Writes a line to standard error before it returns. */
+      readonly print?: (line: string) => void
       /**
        * Calls back with the final code when the program's own handlers of the exit have run. It
        * does not call back after an uncaught exception.

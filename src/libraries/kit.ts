@@ -34,7 +34,6 @@ export { type ProcessStat, parseProcessStat } from '../base/process-stat.ts'
 export { ResettableTimer } from '../base/resettable-timer.ts'
 export { hideSecrets } from '../base/secret-redaction.ts'
 export { SerialQueue } from '../base/serial-queue.ts'
-export { isSignalCode } from '../base/signalled-stop.ts'
 export { formatSize } from '../base/sizes.ts'
 export { sorted } from '../base/sort-order.ts'
 export {
@@ -71,7 +70,6 @@ export type {
   DiskFlags,
   DiskStats,
   Host,
-  ProcessEnd,
   Storage,
 } from '../host/host.ts'
 export { saveFile } from '../host/saving/save-file.ts'
@@ -81,16 +79,17 @@ export type { SendQueues, SlowPeers } from '../node/channels/slow-peers.ts'
 export { describerOf } from '../node/descriptions/describer.ts'
 export { type DescriptionWatch, watchDescriptions } from '../node/descriptions/description-watch.ts'
 export { type Actor, quoted, Rights, type Signed } from '../node/devices/rights.ts'
-export {
-  describeEarlyStop,
-  describeExit,
-  describeUnconfirmed,
-} from '../node/ending/unsent-work.ts'
 export { meetChannel } from '../node/ending/young-node-delivery.ts'
-export type { DeliveryLimits, Exit } from '../node/lifecycle/stop-participant.ts'
+export type {
+  DeliveryLimits,
+  EndMistake,
+  Exit,
+  ReportUnsent,
+  Unsent,
+} from '../node/lifecycle/stop-participant.ts'
 export { type FindOptions, type Found, type List, listsOf } from '../node/list-queries.ts'
 export { warnOfDates } from '../node/mistakes/dates.ts'
-export { isOwnCall, Mistakes, mistakesOf } from '../node/mistakes/mistakes.ts'
+export { isOwnCall, mistakesOf } from '../node/mistakes/mistakes.ts'
 export { text, type ValueEvent } from '../node/reporting/events.ts'
 export { listen } from '../node/reporting/library-listeners.ts'
 export type { WarningEvent } from '../node/reporting/warning-event.ts'

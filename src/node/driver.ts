@@ -144,6 +144,7 @@ export class Driver {
     this.shutdown = new Shutdown(this.#parts.list, {
       harmony: node.harmony,
       waiters,
+      mistakes: handlers.mistakes,
       now: () => this.now(),
       run: () => this.run(),
       finishLog: () => this.#parts.log.finish(),
@@ -387,9 +388,7 @@ export class Driver {
   /** The log also hears of the end of a node that does not run, so that it can save its records. */
   #handleEnd(end: ProcessEnd, mistakes: Mistakes): void {
     this.#parts.log.handleEnd(end)
-    if (this.state === 'stopped') return
-    if (end.type === 'signal') this.shutdown.isSignalled = true
-    if (end.type !== 'exit') return
+    if (this.state === 'stopped' || end.type !== 'exit') return
 
     this.#isExiting = true
     const { harmony } = this.#node

@@ -41,7 +41,7 @@ import type { Dispatcher } from './dispatcher.ts'
 import type { Driver } from './driver.ts'
 import { deliverEarlierRun, isCourier } from './earlier-run-courier.ts'
 import { LINGER_MS } from './ending/shutdown.ts'
-import type { StopHook } from './lifecycle/stop-participant.ts'
+import type { StopHook, StopParticipant } from './lifecycle/stop-participant.ts'
 import type { FindOptions, Found, List } from './list-queries.ts'
 import { recordedLevelOf } from './log/foreign-levels.ts'
 import { readLogArguments } from './log/log-arguments.ts'
@@ -360,7 +360,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
         if (canonical !== undefined) sibling.#commands.dial(uuid, canonical)
       },
       stop: (linger) => {
-        sibling.#driver.shutdown.isSignalled = this.#driver.shutdown.isSignalled
+        sibling.#driver.shutdown.follow(this.#driver.shutdown)
         return sibling.stop(linger)
       },
     }
@@ -380,7 +380,16 @@ export class Lyre extends EventEmitter<LyreEvents> {
    */
   beforeStop(hook: StopHook): () => void {
     if (typeof hook !== 'function') throw new UsageError('beforeStop() takes a function')
-    return this.#driver.shutdown.join({ flush: hook })
+    return this.joinStop({ flush: (context) => hook(context) })
+  }
+
+  /**
+   * Like beforeStop(), with all steps of a stop. The adapters of documents need it, because they
+   * are bundles of their own, and cannot reach the internals of a node.
+   * @internal
+   */
+  joinStop(participant: StopParticipant): () => void {
+    return this.#driver.shutdown.join(participant)
   }
 
   /**

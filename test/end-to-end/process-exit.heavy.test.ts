@@ -1,5 +1,7 @@
 /** What peers get of a real process that ends without stop(). */
 
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import t from 'tap'
 import { createLyre, text } from '../../src/index.ts'
@@ -53,30 +55,61 @@ t.test('all nodes of all copies of Lyre share one listener of the exit', async (
   t.equal(await startProgram(t, process.execPath, ['-e', program]).exited, 11)
 })
 
-const RAISE = `function raise() {
-  if (process.listenerCount('SIGINT') === 1) process.off('SIGINT', raise).kill(process.pid, 'SIGINT')
-}`
-
-for (const [name, handling, ending] of [
-  ['exits', "process.on('SIGINT', () => process.exit(0))", 0],
-  [
-    'stops later',
-    "process.once('SIGINT', () => setImmediate(() => lyre.stop({ lingerMs: 9 })))",
-    0,
-  ],
-  ['raises it again', `process.prependListener('SIGINT', ${RAISE})`, 'SIGINT'],
-  [
-    'was removed',
-    "process.on('SIGINT', Boolean); await 0; process.off('SIGINT', Boolean)",
-    'SIGINT',
-  ],
-]) {
-  t.test(`a lone program is silent at Ctrl-C if its handler ${name}`, NEEDS_SIGNALS, async (t) => {
-    const network = JSON.stringify({ interface: '127.0.0.1', beaconPort: await freePort() })
-    const program = `const lyre = require(${LIBRARY}).createLyre(${network})
+/** Runs a program whose lone node has a value that an exit loses. */
+async function runLone(t, { before = '', start = 'createLyre', after }) {
+  const options = { name: 'sensor', interface: '127.0.0.1', beaconPort: await freePort() }
+  const file = join(t.testdir(), 'sensor.cjs')
+  const program = `${before}
+    Promise.resolve(require(${LIBRARY}).${start}(${JSON.stringify(options)})).then(async (lyre) => {
+      await lyre.start()
       lyre.set('level', 1, { keepMs: 60_000 })
-      lyre.start().then(async () => { ${handling}; process.kill(process.pid, 'SIGINT') })`
-    const sensor = startProgram(t, process.execPath, ['-e', program])
-    t.same([await sensor.exited, sensor.errors], [ending, ''])
+      ${after}
+    })`
+  writeFileSync(file, program)
+  const sensor = startProgram(t, process.execPath, [file])
+  return { code: await sensor.exited, errors: sensor.errors }
+}
+
+const MUTE = 'console.error = console.warn = process.stderr.write = () => {}'
+
+for (const [name, program] of [
+  ['no handler', { after: '' }],
+  ['a handler', { after: "lyre.on('warning', () => {})" }],
+  ['a handler that ends the process', { after: "lyre.on('warning', () => process.exit(0))" }],
+  ['a console that writes elsewhere', { after: MUTE }],
+  ['an earlier listener that exits', { before: "process.on('exit', () => process.exit(0))" }],
+]) {
+  for (const [start, label] of [
+    ['createLyre', 'lyre'],
+    ['startLyre', 'sensor'],
+  ]) {
+    t.test(`${start}() with ${name} prints the warning of an exit once`, async (t) => {
+      const after = `${program.after ?? ''}; process.exit(0)`
+      const { code, errors } = await runLone(t, { ...program, start, after })
+      t.equal(code, 0)
+      t.match(errors, new RegExp(`^${label}: [^\\n]* the value of level may be lost[^\\n]*\\n$`))
+    })
+  }
+}
+
+t.test('createLyre() adds no listener for a signal, or for new listeners', async (t) => {
+  const before = `for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => {})
+    const count = () => ['SIGINT', 'SIGTERM', 'newListener', 'removeListener']
+      .reduce((sum, type) => sum + process.listenerCount(type), 0)
+    const countBefore = count()`
+  const after = 'process.exit(10 + count() - countBefore)'
+  t.equal((await runLone(t, { before, after })).code, 10)
+})
+
+for (const [stop, said] of [
+  ['lyre.stop({ lingerMs: 50 })', /the value of level reached nobody/],
+  ['lyre.stop({ lingerMs: 0 })', /^$/],
+]) {
+  t.test(`${stop} in a handler of Ctrl-C is a stop like any other`, NEEDS_SIGNALS, async (t) => {
+    const after = `await lyre.synced()
+      process.once('SIGINT', () => ${stop}).kill(process.pid, 'SIGINT')`
+    const { code, errors } = await runLone(t, { after })
+    t.equal(code, 0)
+    t.match(errors, said)
   })
 }

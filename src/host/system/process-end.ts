@@ -1,8 +1,8 @@
-// Notifies nodes of signals, uncaught exceptions and of the end of the process, without changing
-// what Node.js does about them.
+// Notifies nodes of uncaught exceptions and of the end of the process, without changing what
+// Node.js does about them.
 
+import { writeSync } from 'node:fs'
 import type { ProcessEnd } from '../host.ts'
-import { overhearSignals } from './signal-handling.ts'
 
 type Callback = (end: ProcessEnd) => void
 
@@ -29,8 +29,8 @@ function callbacks(): Set<WeakRef<Callback>> {
   if (own[CALLBACKS] === undefined) {
     own[CALLBACKS] = new Set()
     process.on('uncaughtExceptionMonitor', (error) => notify({ type: 'exception', error }))
-    process.on('exit', handleExit)
-    overhearSignals(() => notify({ type: 'signal' }))
+    // An earlier listener could end the process before this one runs.
+    process.prependListener('exit', handleExit)
   }
   return own[CALLBACKS]
 }
@@ -38,7 +38,7 @@ function callbacks(): Set<WeakRef<Callback>> {
 /** No listener can make sure that it is the last one, so the last steps wrap reallyExit(). */
 function handleExit(code: number): void {
   const lastSteps: ((code: number) => void)[] = []
-  notify({ type: 'exit', code, afterHandlers: (step) => lastSteps.push(step) })
+  notify({ type: 'exit', code, print, afterHandlers: (step) => lastSteps.push(step) })
 
   const own = process as EndingProcess
   const { reallyExit } = own
@@ -47,6 +47,11 @@ function handleExit(code: number): void {
     for (const step of lastSteps.splice(0)) ignoreError(() => step(Number(finalCode)))
     return reallyExit.call(own, finalCode)
   }
+}
+
+/** Bypasses `console` and `process.stderr`, which a program may have given to a slow logger. */
+function print(line: string): void {
+  ignoreError(() => writeSync(2, `${line}\n`))
 }
 
 function notify(end: ProcessEnd): void {

@@ -18,9 +18,11 @@ interface NodeInsides {
   listen(type: 'start' | 'stop' | 'late-work', listener: () => void): unknown
   /** Tells a node that its next stop follows a signal. */
   noteSignal(node: ProgramNode): void
+  /** Whether the node has printed a warning itself, as it does at an exit. */
+  isPrinted?(warning: object): boolean
 }
 
-type ProgramProcess = Pick<NodeJS.Process, 'on' | 'off' | 'exit' | 'listenerCount' | 'listeners'>
+type ProgramProcess = Pick<NodeJS.Process, 'on' | 'off' | 'exit' | 'listenerCount'>
 
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
 type Signal = (typeof SIGNALS)[number]
@@ -42,15 +44,15 @@ const REPEAT_MS = 1_000
  */
 export async function startAsProgram(
   node: ProgramNode,
-  { listen, noteSignal }: NodeInsides,
+  { listen, noteSignal, isPrinted }: NodeInsides,
   { handleSignals = true }: { readonly handleSignals?: boolean | undefined },
   own: ProgramProcess = process,
 ): Promise<void> {
-  node.on('warning', ({ text }) => {
+  node.on('warning', (warning) => {
     // Replace control characters, because peers choose parts of the text and must not control the
     // terminal.
-    const line = `${node.name}: ${text}`.replaceAll(/\p{Cc}/gu, ' ')
-    if (node.listenerCount('warning') === 1) console.error(line)
+    const line = `${node.name}: ${warning.text}`.replaceAll(/\p{Cc}/gu, ' ')
+    if (node.listenerCount('warning') === 1 && !isPrinted?.(warning)) console.error(line)
   })
   if (!handleSignals) return await node.start()
 
@@ -120,37 +122,9 @@ function describeCutOff(name: string, signal: Signal): string {
   return `${name}: Lyre stops the node and ends the process after ${signal}, although the program has its own handler, which may not have finished. To let the program decide, pass handleSignals: false to startLyre(), and call lyre.stop() in that handler`
 }
 
-/** Marks the listeners of overhearSignals(), also for other copies of Lyre. */
-const OVERHEARING = Symbol.for('lyre.overhearing')
-
-/**
- * Calls back at the first SIGINT or SIGTERM that the program handles itself. That changes nothing
- * for the program: the listener exists only beside one of its own, and is gone before that runs, as
- * packages need that count the listeners and raise the signal again.
- */
-export function overhearSignals(callback: () => void): void {
-  for (const signal of ['SIGINT', 'SIGTERM'] as const) {
-    const listener = Object.assign(() => callback(), { [OVERHEARING]: true })
-    const goFirst = (): void => {
-      process.off(signal, listener)
-      if (isHandled(process, signal)) process.prependOnceListener(signal, listener)
-    }
-
-    // This event comes before its listener is added.
-    process.on('newListener', (type: unknown, added: object) => {
-      if (type === signal && added !== listener) void Promise.resolve().then(goFirst)
-    })
-    process.on('removeListener', (type: unknown) => {
-      if (type === signal && !isHandled(process, signal)) process.off(signal, listener)
-    })
-    goFirst()
-  }
-}
-
 /** Whether the program has a handler of its own. */
 function isHandled(own: ProgramProcess, signal: Signal): boolean {
-  const handlers = own.listeners(signal).filter((listener) => !(OVERHEARING in listener))
-  return handlers.length > countNodes(own, 0)
+  return own.listenerCount(signal) > countNodes(own, 0)
 }
 
 /** For each process, how many nodes listen to its signals. */

@@ -18,16 +18,12 @@ import {
   type Channel,
   captureSite,
   type DeliveryLimits,
-  describeEarlyStop,
-  describeExit,
-  describeUnconfirmed,
-  isSignalCode,
   type Lyre,
-  Mistakes,
-  type ProcessEnd,
   perNode,
+  type ReportUnsent,
   Scope,
   type SlowPeers,
+  type Unsent,
   UsageError,
 } from '../kit.ts'
 import { COST_PER_JSON_BYTE } from './memory-cost.ts'
@@ -94,9 +90,6 @@ export class DocumentChannel {
   readonly #traffic = new Map<Uuid, Traffic>()
   readonly #slowPeers: SlowPeers
   readonly #site: CallSite
-  /** A field keeps this handler alive, because the host holds it only weakly. */
-  readonly #endHandler = (end: ProcessEnd): void => this.#handleEnd(end)
-  #isSignalled = false
   #hasMetPeer: boolean
   /** Undefined after close(). */
   #handlers: DocumentChannelHandlers | undefined
@@ -140,13 +133,11 @@ export class DocumentChannel {
     channel.on('message', ({ peer, content }) => this.#read(peer, content))
 
     this.#site = captureSite()
-    lyre.host.watchEnd?.(this.#endHandler)
-    scope.beforeStop(async ({ signal, timeoutMs, isSignalled = false }) => {
-      if (timeoutMs > 0 && lyre.isSearching() && this.#handlers?.hasContent())
-        await this.#meetPeers({ signal, timeoutMs: timeoutMs * MEETING_SHARE, isSignalled })
-      await this.#handlers?.stopping?.(signal)
-      await this.sent()
+    const leave = lyre.joinStop({
+      flush: ({ signal, timeoutMs }, report) => this.#flush(signal, timeoutMs, report),
+      exit: ({ unsent }) => unsent.push(...this.#unsentAtExit()),
     })
+    scope.own(leave)
   }
 
   peers(): Uuid[] {
@@ -229,39 +220,41 @@ export class DocumentChannel {
     for (const uuid of peers) handlers.exit(uuid)
   }
 
+  async #flush(signal: AbortSignal, timeoutMs: number, report: ReportUnsent): Promise<void> {
+    if (timeoutMs > 0 && this.#scope.lyre.isSearching() && this.#handlers?.hasContent()) {
+      report(await this.#meetPeers({ signal, timeoutMs: timeoutMs * MEETING_SHARE }))
+    }
+    await this.#handlers?.stopping?.(signal)
+    await this.sent()
+  }
+
   /**
    * Lets a young node find its peers before it stops. The adapters are bundles of their own, so
    * they cannot reach the internals of the node, as meetChannel() does.
    */
-  async #meetPeers({ signal, timeoutMs, isSignalled }: DeliveryLimits): Promise<void> {
+  async #meetPeers(limits: DeliveryLimits): Promise<Unsent[]> {
     const { lyre } = this.#scope
-    const { name } = this.#channel
-    const met = await lyre
-      .synced({ group: groupOfChannel(name), signal, timeoutMs })
-      .catch(() => undefined)
-    if (met === undefined) return
+    const group = groupOfChannel(this.#channel.name)
+    const met = await lyre.synced({ group, ...limits }).catch(() => undefined)
+    if (met === undefined) return []
 
     // Peers still list the former run of a program that has crashed.
-    const lacking = met.missing.map((peer) => peer.name).filter((other) => other !== lyre.name)
-    const what = `the document ${name}`
-    if (lacking.length > 0) this.#warnOfLoss(describeUnconfirmed(what, lacking))
-    else if (!met.isComplete && !this.#hasMetPeer && !isSignalled) {
-      this.#warnOfLoss(describeEarlyStop(what))
-    }
+    const peers = met.missing.map((peer) => peer.name).filter((other) => other !== lyre.name)
+    if (peers.length > 0) return [this.#describe({ peers, endsWithNode: false })]
+    if (met.isComplete || this.#hasMetPeer) return []
+    return [this.#describe({ reason: 'searching', endsWithNode: true })]
   }
 
-  #handleEnd(end: ProcessEnd): void {
+  #unsentAtExit(): Unsent[] {
     const { lyre } = this.#scope
-    this.#isSignalled ||= end.type === 'signal' || (end.type === 'exit' && isSignalCode(end.code))
-    if (end.type !== 'exit' || lyre.state !== 'started' || !this.#handlers?.hasContent()) return
-    const isEarly = !this.#hasMetPeer && lyre.isSearching() && !this.#isSignalled
+    if (lyre.state !== 'started' || !this.#handlers?.hasContent()) return []
+    const isEarly = !this.#hasMetPeer && lyre.isSearching()
     const isQueued = [...this.#traffic.values()].some(({ outbox }) => outbox.length > 0)
-    if (isEarly || isQueued) this.#warnOfLoss(describeExit([`the document ${this.#channel.name}`]))
+    return isEarly || isQueued ? [this.#describe({ endsWithNode: !isQueued })] : []
   }
 
-  #warnOfLoss(text: string): void {
-    const { lyre } = this.#scope
-    new Mistakes(lyre, (error) => lyre.host.surface(error)).warn('work-unsent', text, this.#site)
+  #describe(why: Omit<Unsent, 'what' | 'site'>): Unsent {
+    return { what: `the document ${this.#channel.name}`, site: this.#site, ...why }
   }
 
   #write(uuid: Uuid, traffic: Traffic): void {

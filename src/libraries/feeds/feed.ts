@@ -10,6 +10,9 @@ import {
   ClosableEmitter,
   captureSite,
   checkObject,
+  type EndMistake,
+  isOwnCall,
+  mistakesOf,
   noteDone,
   noteHandlerFailure,
   noteOffer,
@@ -107,7 +110,7 @@ export class OpenFeed extends ClosableEmitter<FeedEvents> implements Feed {
     base.reports.describeFull = () => this.#backlogWatch.describeFull()
     scope.joinStop({
       finishWork: () => this.#finishReading(),
-      exit: ({ isSignalled }) => isSignalled || this.#warnIfUnfetched(),
+      exit: ({ mistakes }) => mistakes.push(...this.#unfetched()),
     })
     // Ignore a failure here, because close() or the node's stop hook reports it.
     scope.own(() => this.#end().catch(() => {}))
@@ -361,16 +364,19 @@ export class OpenFeed extends ClosableEmitter<FeedEvents> implements Feed {
     return this.#ending
   }
 
-  #warnIfUnfetched(): void {
+  #unfetched(): EndMistake[] {
     const site = this.#firstAppendSite
-    if (site && this.#confirmations.isUnfetched()) this.#context.reports.handleUnfetched(site)
+    if (site === undefined || isOwnCall(site) || !this.#confirmations.isUnfetched()) return []
+    const advice = `the feed ${this.name} closes, and no reader or keeper has fetched an entry of this run. They can do so only while it is open: await feed.fetched() before you stop`
+    return [{ code: 'feed-unfetched', advice, site }]
   }
 
   async #shutDown(): Promise<void> {
     const { scope, store, peerStates } = this.#context
     try {
       await this.#file.close()
-      this.#warnIfUnfetched()
+      for (const { code, advice, site } of this.#unfetched())
+        mistakesOf(scope.lyre).warn(code, advice, site)
       this.#router.logServer.announce(undefined, true)
       scope.close()
       await peerStates.save()

@@ -2,8 +2,6 @@
 
 import { isObject } from '../../../protocol/base/plain-data.ts'
 import {
-  type CallSite,
-  isOwnCall,
   type MetricSource,
   mistakesOf,
   quoted,
@@ -152,11 +150,6 @@ export class FeedReports {
   }
 
   /** @param site that of the first append(). */
-  handleUnfetched(site: CallSite): void {
-    const text = `the feed ${this.feed} closes, and no reader or keeper has fetched an entry of this run. They can do so only while it is open: await feed.fetched() before you stop`
-    if (!isOwnCall(site)) mistakesOf(this.#scope.lyre).warn('feed-unfetched', text, site)
-  }
-
   handleFailedEntry({ id, writer }: FeedEntry, error: unknown): void {
     // `lyre feed read` ends its reading with a symbol.
     if (typeof error === 'symbol') return

@@ -74,7 +74,8 @@ export class Writes {
 
   handleExit({ unsent }: Exit): void {
     if (this.#site === undefined || this.#openCount === 0) return
-    unsent.push({ what: `an entry of the map ${this.#context.name}`, site: this.#site })
+    const what = `an entry of the map ${this.#context.name}`
+    unsent.push({ what, endsWithNode: false, site: this.#site })
   }
 
   handleConflict(lost: Entry): void {

@@ -26,6 +26,7 @@ import {
   perNode,
   type ResettableTimer,
   Scope,
+  type SendQueues,
   type SlowPeers,
 } from '../kit.ts'
 import { Announcements, type Server } from './announcements.ts'
@@ -77,6 +78,7 @@ export class Hub {
   readonly #pacer: AnswerPacer
   readonly #announcements: Announcements
   /** The peers whose send queues are congested. Calls to them are held back. */
+  readonly #queues: SendQueues
   readonly #slowPeers: SlowPeers
   readonly #timer: ResettableTimer
   readonly #finishing = new FinishingCalls()
@@ -95,6 +97,7 @@ export class Hub {
     this.streamBytesMax = Math.max(limits.unreadBytesMax, 2 * limits.messageBytesMax)
     this.#guard = new JsonGuard(limits.jsonBytesMax, lyre.name)
     this.#channel = scope.channel(CALLS_CHANNEL)
+    this.#queues = this.#channel.takeTurns()
     this.#slowPeers = scope.slowPeers(this.#channel, () => this.#sendWaiting())
     this.#pacer = new AnswerPacer(this.#channel, clock)
 
@@ -112,6 +115,7 @@ export class Hub {
       {
         send: (uuid, content, call) =>
           (call !== undefined && this.#holdsBack(uuid, call)) || this.#send(uuid, content, call),
+        read: (position) => this.#queues.handleRead(position),
         // A send to our own uuid reaches no peer, but checks the size.
         check: (content) => this.#sendChecked(lyre.uuid, content),
         catalogOf: (uuid) => this.#announcements.catalogOf(uuid),
@@ -145,7 +149,7 @@ export class Hub {
         callee: this.#callee,
         meter: this.meter,
         pacer: this.#pacer,
-        queues: this.#channel.takeTurns(),
+        queues: this.#queues,
       },
       () => this.#handleCalleeChange(),
     )
@@ -167,7 +171,7 @@ export class Hub {
         const peers = this.#channel.peers().map(({ uuid }) => uuid)
         return this.#finishing.wait(this.#callee.beginStop(peers))
       },
-      deliver: (limits) => this.lastCalls.deliver(limits),
+      deliver: (limits, report) => this.lastCalls.deliver(limits, report),
       exit: (exit) => this.lastCalls.exit(exit),
     })
     scope.on(lyre, 'stop', () => {
@@ -451,7 +455,9 @@ export class Hub {
   }
 
   #send(uuid: Uuid, content: Frames, call?: OutgoingCall): boolean {
-    return this.#channel.send(uuid, content, { signal: call }) === 1
+    const isQueued = this.#channel.send(uuid, content, { signal: call }) === 1
+    if (call !== undefined) call.position = this.#queues.positionOf(uuid)
+    return isQueued
   }
 
   /** @throws UsageError if the message exceeds a limit. */

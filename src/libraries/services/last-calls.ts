@@ -11,10 +11,10 @@ import {
   type Exit,
   isOwnCall,
   type Lyre,
-  listNames,
   listsOf,
   meetChannel,
-  mistakesOf,
+  type ReportUnsent,
+  type Unsent,
 } from '../kit.ts'
 
 /** A call of all() that has not ended. */
@@ -38,40 +38,42 @@ export class LastCalls {
     this.#caller = caller
   }
 
-  deliver(limits: DeliveryLimits): Promise<void> | undefined {
+  deliver(limits: DeliveryLimits, report: ReportUnsent): Promise<void> | undefined {
     const unread = [...this.toAll].filter(({ isAttended }) => !isAttended)
     if (this.#caller.openCount === 0 && unread.length === 0) return undefined
     return meetChannel(this.#lyre, CALLS_CHANNEL, limits).then((met) => {
-      if (met !== undefined) for (const call of unread) this.#warnIfLost(call, met, limits)
+      if (met !== undefined) report(unread.flatMap((call) => describeIfLost(call, met)))
     })
   }
 
-  exit({ isSignalled, unsent, callees }: Exit): void {
+  exit({ unsent, callees }: Exit): void {
     // Without a server, even a stop could not deliver a call.
-    const mayMeetServers = !isSignalled && !listsOf(this.#lyre).isSettled(CALLS_CHANNEL)
+    const mayMeetServers = !listsOf(this.#lyre).isSettled(CALLS_CHANNEL)
 
     for (const { request, receiver, places, isStream } of this.#caller.openCalls) {
       if (!isStream) for (const uuid of places) callees.add(uuid)
       const hasServer = this.#caller.servers.of(request.service).length > 0
       if (places.length === 0 && (hasServer || mayMeetServers) && 'site' in receiver) {
-        unsent.push({ what: describeCall(request), site: receiver.site as CallSite })
+        const site = receiver.site as CallSite
+        unsent.push({ what: describeCall(request), endsWithNode: !hasServer, site })
       }
     }
 
     for (const { request, site, hasServer } of this.toAll) {
-      if (!hasServer && mayMeetServers) unsent.push({ what: describeCall(request), site })
+      if (hasServer || !mayMeetServers) continue
+      unsent.push({ what: describeCall(request), endsWithNode: true, site })
     }
   }
+}
 
-  #warnIfLost(call: OpenCallToAll, { missing }: Synced, { isSignalled }: DeliveryLimits): void {
-    if (call.isAttended || isOwnCall(call.site)) return
-    const names = call.unreached(missing)
-    if (names.length === 0 && (call.hasServer || isSignalled)) return
+function describeIfLost(call: OpenCallToAll, { missing }: Synced): Unsent[] {
+  const { request, site } = call
+  if (call.isAttended || isOwnCall(site)) return []
+  const peers = call.unreached(missing)
+  if (peers.length === 0 && call.hasServer) return []
 
-    const servers = names.length > 0 ? listNames(names) : 'any server'
-    const text = `the node stops, and ${describeCall(call.request)} may not have reached ${servers}: read the replies of all() with for await, because a plain await does not wait for them`
-    mistakesOf(this.#lyre).warn('work-unsent', text, call.site)
-  }
+  const endsWithNode = peers.length === 0
+  return [{ what: describeCall(request), peers, reason: 'replies-unread', endsWithNode, site }]
 }
 
 function describeCall({ service, method }: CallRequest): string {

@@ -2,6 +2,7 @@
 // link. protocol/peers/backpressure.ts has the rule.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
+import type { QueuePosition } from '../../../protocol/base/queue-position.ts'
 
 /** The send queues of a node, as one library sees them. */
 export interface SendQueues {
@@ -14,6 +15,10 @@ export interface SendQueues {
    * too when the node stops, or the signal is aborted.
    */
   turn(uuid: Uuid, signal?: AbortSignal): Promise<void>
+  /** The end of the last message to a peer. */
+  positionOf(uuid: Uuid): QueuePosition | undefined
+  /** The peer has answered the message that ends here. */
+  handleRead(position: QueuePosition): void
 }
 
 /** The peers for which one library waits. */

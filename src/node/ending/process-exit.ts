@@ -3,14 +3,11 @@
 // Spec: harmony.md 6.9.
 
 import type { Harmony } from '../../../protocol/peers/harmony.ts'
-import { isSignalCode } from '../../base/signalled-stop.ts'
-import { userPlaceOf } from '../../base/stack-frames.ts'
 import type { ProcessEnd } from '../../host/host.ts'
 import type { Exit } from '../lifecycle/stop-participant.ts'
 import type { Mistakes } from '../mistakes/mistakes.ts'
 import type { Links } from '../simulation-hooks.ts'
 import type { Linger, Shutdown } from './shutdown.ts'
-import { describeExit } from './unsent-work.ts'
 
 /** What an exit needs of its node. */
 interface ExitingNode {
@@ -26,9 +23,11 @@ interface ExitingNode {
 /** The goodbye follows the program's own handlers, which may still send, log or change the code. */
 export function endAtExit(
   node: ExitingNode,
-  { code, afterHandlers = (step) => step(code) }: ProcessEnd & { readonly type: 'exit' },
+  { code, print, afterHandlers = (step) => step(code) }: ProcessEnd & { readonly type: 'exit' },
 ): void {
+  node.mistakes.printAtExit = print
   sendLastWork(node, code)
+
   afterHandlers((finalCode) => {
     const exit = sendLastWork(node, finalCode)
     if (finalCode !== 0) return
@@ -37,25 +36,20 @@ export function endAtExit(
   })
 }
 
-function sendLastWork(node: ExitingNode, code: number): Exit {
-  const { harmony, shutdown, mistakes, mesh, stops } = node
+function sendLastWork({ harmony, shutdown, mesh, stops }: ExitingNode, code: number): Exit {
   const exit: Exit = {
-    isSignalled: shutdown.isSignalled || isSignalCode(code),
     unsent: [],
+    mistakes: [],
     callees: new Set(),
     write: () => mesh?.flush(),
-    isFlushed: (connection) => mesh?.isFlushed(connection) === true,
+    isFlushed: (connection, unreadBytes) => mesh?.isFlushed(connection, unreadBytes) === true,
   }
   harmony.sendLatest()
   // Write first, because a handler of a warning may end the process at once.
   exit.write()
   shutdown.exit(exit)
 
-  const expectsLosses = [...stops].some(({ lingerMs, signal }) => lingerMs === 0 || signal?.aborted)
-  const unsent = exit.unsent.filter(({ site }) => userPlaceOf(site.stack) !== undefined)
-  const [first] = unsent
-  if (first !== undefined && !expectsLosses) {
-    mistakes.warn('work-unsent', describeExit(unsent.map(({ what }) => what)), first.site)
-  }
+  const isHurried = [...stops].some(({ lingerMs, signal }) => lingerMs === 0 || signal?.aborted)
+  shutdown.unsentWarning.handleExit({ ...exit, code, isHurried })
   return exit
 }

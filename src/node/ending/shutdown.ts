@@ -2,7 +2,14 @@
 
 import type { Harmony } from '../../../protocol/peers/harmony.ts'
 import type { Waiters, WaitLimits } from '../../base/waiters.ts'
-import type { Exit, StopHook, StopParticipant } from '../lifecycle/stop-participant.ts'
+import type {
+  Exit,
+  ReportUnsent,
+  StopHook,
+  StopParticipant,
+} from '../lifecycle/stop-participant.ts'
+import type { Mistakes } from '../mistakes/mistakes.ts'
+import { UnsentWarning } from './unsent-warning.ts'
 
 /** How long stop() waits for peers that read slowly. */
 export interface Linger {
@@ -20,6 +27,7 @@ export interface Work {
 interface StoppingNode {
   readonly harmony: Harmony
   readonly waiters: Waiters
+  readonly mistakes: Mistakes
   now(): number
   /** Carries out what Harmony has decided. */
   run(): void
@@ -75,15 +83,26 @@ const PART_LINGER_MS = 1_000
 export class Shutdown {
   /** False for a node that stands for something else, and stops when that can no longer answer. */
   awaitsRequests = true
-  /** Whether a signal has asked for the end of this run. */
-  isSignalled = false
+  readonly unsentWarning: UnsentWarning
   readonly #node: StoppingNode
   readonly #participants: Set<StopParticipant>
+  readonly #report: ReportUnsent = (unsent) => this.unsentWarning.handleStop(unsent)
 
   /** @param parts the permanent participants, which are never removed. */
   constructor(parts: readonly StopParticipant[], node: StoppingNode) {
+    this.unsentWarning = new UnsentWarning(node.mistakes)
     this.#node = node
     this.#participants = new Set(parts)
+  }
+
+  /** The running or next stop follows a signal. */
+  noteSignal(): void {
+    this.unsentWarning.isSignalled = true
+  }
+
+  /** The running or next stop has the same cause as that of the node's parent. */
+  follow(parent: Shutdown): void {
+    this.unsentWarning.isSignalled = parent.unsentWarning.isSignalled
   }
 
   /** @returns a function that removes the participant. */
@@ -177,7 +196,7 @@ export class Shutdown {
     for (const participant of [...this.#participants].reverse()) {
       if (participant.stop !== undefined) await participant.stop(lingerMs)
     }
-    this.isSignalled = false
+    this.unsentWarning.isSignalled = false
   }
 
   /**
@@ -272,7 +291,8 @@ export class Shutdown {
     const answered = haveRequestsEnded()
       ? undefined
       : wait(leftMs * REQUESTS_SHARE, haveRequestsEnded).catch(() => {})
-    const context = { signal: patience.signal, timeoutMs: leftMs, isSignalled: this.isSignalled }
+    const { isSignalled } = this.unsentWarning
+    const context = { signal: patience.signal, timeoutMs: leftMs, isSignalled }
     const calls = [...this.#participants]
       .filter(({ flush }) => flush !== undefined)
       .map((participant) => this.#call(participant, context, answered))
@@ -293,8 +313,10 @@ export class Shutdown {
   #deliver({ signal, timeoutMs }: WaitLimits): Promise<unknown> | undefined {
     if (timeoutMs === 0 || signal?.aborted) return undefined
     this.#node.harmony.sendLatest()
-    const limits = { signal, timeoutMs, isSignalled: this.isSignalled }
-    const waits = [...this.#participants].flatMap((one) => one.deliver?.(limits) ?? [])
+    const limits = { signal, timeoutMs }
+    const waits = [...this.#participants].flatMap(
+      (one) => one.deliver?.(limits, this.#report) ?? [],
+    )
     return waits.length === 0 ? undefined : Promise.all(waits)
   }
 
@@ -319,7 +341,7 @@ export class Shutdown {
     if (servesRequests && answered !== undefined) await answered
     try {
       // An earlier hook may have removed it.
-      if (this.#participants.has(participant)) await flush?.(context)
+      if (this.#participants.has(participant)) await flush?.(context, this.#report)
     } catch (error) {
       if (context.signal.aborted) return
       const why = error instanceof Error ? `: ${error.message}` : ''

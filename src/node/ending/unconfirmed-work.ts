@@ -4,13 +4,17 @@
 import type { Harmony } from '../../../protocol/peers/harmony.ts'
 import { type CallSite, captureSite } from '../../base/call-site.ts'
 import type { Waiters } from '../../base/waiters.ts'
-import { listNames } from '../../base/wording.ts'
-import type { DeliveryLimits, Exit, StopParticipant } from '../lifecycle/stop-participant.ts'
-import { isOwnCall, type Mistakes } from '../mistakes/mistakes.ts'
-import { describeUnconfirmed } from './unsent-work.ts'
+import type {
+  DeliveryLimits,
+  Exit,
+  ReportUnsent,
+  StopParticipant,
+  Unsent,
+} from '../lifecycle/stop-participant.ts'
+import { isOwnCall } from '../mistakes/mistakes.ts'
 
 /** One kind of the program's work. Noting the line of each call would take longer than the call. */
-export interface Work {
+export interface SendCall {
   readonly what: string
   /** The first call of this kind. */
   readonly site: CallSite
@@ -19,15 +23,14 @@ export interface Work {
 interface WorkingNode {
   readonly harmony: Harmony
   readonly waiters: Waiters
-  readonly mistakes: Mistakes
-  readonly valueDelivery: { ignoredWork(isSignalled: boolean): Work | undefined }
+  readonly valueDelivery: { readonly liveWork: SendCall | undefined }
 }
 
 export class UnconfirmedWork implements StopParticipant {
   readonly #node: WorkingNode
-  readonly #byMethod = new Map<unknown, Work | undefined>()
+  readonly #byMethod = new Map<unknown, SendCall | undefined>()
   #lastMethod: unknown
-  #lastWork: Work | undefined
+  #lastWork: SendCall | undefined
 
   constructor(node: WorkingNode) {
     this.#node = node
@@ -42,7 +45,7 @@ export class UnconfirmedWork implements StopParticipant {
    * @param method the function that runs now.
    * @returns undefined if Lyre itself has called it.
    */
-  workOf(method: unknown): Work | undefined {
+  workOf(method: unknown): SendCall | undefined {
     if (method === this.#lastMethod) return this.#lastWork
     if (!this.#byMethod.has(method)) {
       const site = captureSite(method)
@@ -53,29 +56,29 @@ export class UnconfirmedWork implements StopParticipant {
     return this.#lastWork
   }
 
-  deliver(limits: DeliveryLimits): Promise<void> | undefined {
-    const { harmony, waiters, mistakes, valueDelivery } = this.#node
+  deliver(limits: DeliveryLimits, report: ReportUnsent): Promise<void> | undefined {
+    const { harmony, waiters, valueDelivery } = this.#node
     const unconfirmed = harmony.watchWork()
     if (unconfirmed().length === 0) return undefined
 
-    const important = harmony.watchWork(valueDelivery.ignoredWork(limits.isSignalled))
+    const lasting = harmony.watchWork(valueDelivery.liveWork)
     const poll = (): true | undefined => unconfirmed().length === 0 || undefined
-    const report = (): void => {
-      const left = important()
-      const work = left[0]?.work as Work | undefined
-      if (work === undefined || limits.signal?.aborted) return
-      const names = left.map(({ name }) => name)
-      mistakes.warn('work-unsent', describeUnconfirmed(work.what, names), work.site)
+    const giveUp = (): void => {
+      if (!limits.signal?.aborted) report(this.#describe([...lasting(), ...unconfirmed()]))
     }
-    return waiters.wait(limits, { poll, late: () => '' }).then(() => {}, report)
+    return waiters.wait(limits, { poll, late: () => '' }).then(() => {}, giveUp)
   }
 
-  exit({ isFlushed, isSignalled, unsent }: Exit): void {
+  exit({ isFlushed, unsent }: Exit): void {
     const { harmony, valueDelivery } = this.#node
-    const left = harmony.unsentWork(isFlushed, valueDelivery.ignoredWork(isSignalled))
-    const work = left[0]?.work as Work | undefined
-    if (work === undefined) return
-    const names = left.map(({ name }) => name)
-    unsent.push({ what: `${work.what} to ${listNames(names)}`, site: work.site })
+    const lasting = harmony.unsentWork(isFlushed, valueDelivery.liveWork)
+    unsent.push(...this.#describe([...lasting, ...harmony.unsentWork(isFlushed)]))
+  }
+
+  #describe(left: ReturnType<Harmony['unsentWork']>): Unsent[] {
+    const { liveWork } = this.#node.valueDelivery
+    return left.map(({ name, work }) => {
+      return { ...(work as SendCall), peers: [name], endsWithNode: work === liveWork }
+    })
   }
 }

@@ -7,13 +7,17 @@ import type { Harmony } from '../../../protocol/peers/harmony.ts'
 import type { Synced } from '../../../protocol/peers/member-sync.ts'
 import type { OwnValueRecord } from '../../../protocol/values/own-values.ts'
 import { captureSite } from '../../base/call-site.ts'
-import { listNames } from '../../base/wording.ts'
 import type { Channels } from '../channels/channels.ts'
-import type { DeliveryLimits, Exit, StopParticipant } from '../lifecycle/stop-participant.ts'
-import { isOwnCall, type Mistakes } from '../mistakes/mistakes.ts'
+import type {
+  DeliveryLimits,
+  Exit,
+  ReportUnsent,
+  StopParticipant,
+  Unsent,
+} from '../lifecycle/stop-participant.ts'
+import { isOwnCall } from '../mistakes/mistakes.ts'
 import { isOfProgram, VALUES_CHANNEL, type Values } from '../values/values.ts'
-import type { Work } from './unconfirmed-work.ts'
-import { describeEarlyStop, describeLoneStop, describeUnconfirmed } from './unsent-work.ts'
+import type { SendCall } from './unconfirmed-work.ts'
 import { type DeliveringNode, meetChannel } from './young-node-delivery.ts'
 
 const GROUP = groupOfChannel(VALUES_CHANNEL)
@@ -25,16 +29,15 @@ export interface WithValueDelivery {
 
 interface SettingNode {
   readonly harmony: Harmony
-  readonly mistakes: Mistakes
   readonly channels: Channels | undefined
   readonly values: Values | undefined
 }
 
 /** The marks of messages with values. Both have the line of the program's first set(). */
 interface ValueWorks {
-  readonly kept: Work
+  readonly kept: SendCall
   /** For values without `keepMs`, which end with their node. */
-  readonly live: Work
+  readonly live: SendCall
 }
 
 export class ValueDelivery implements StopParticipant {
@@ -64,62 +67,50 @@ export class ValueDelivery implements StopParticipant {
     if (works !== undefined) this.#node.harmony.markWork(uuid, isKept ? works.kept : works.live)
   }
 
-  /** After a signal, a value that ends with its node anyway is no loss. */
-  ignoredWork(isSignalled: boolean): Work | undefined {
-    return isSignalled ? this.#works?.live : undefined
+  /** Marks the messages whose values end with their node. */
+  get liveWork(): SendCall | undefined {
+    return this.#works?.live
   }
 
-  deliver(limits: DeliveryLimits): Promise<void> | undefined {
-    const { harmony, channels, mistakes } = this.#node
-    const site = this.#works?.kept.site
-    if (site === undefined || this.#ownValues().length === 0) return undefined
+  deliver(limits: DeliveryLimits, report: ReportUnsent): Promise<void> | undefined {
+    const { harmony, channels } = this.#node
+    if (this.#works === undefined || this.#ownValues().length === 0) return undefined
 
-    const report = (met: Synced | undefined): void => {
-      const text = met && this.#describeLoss(this.#importantValues(limits.isSignalled), met)
-      if (text) mistakes.warn('work-unsent', text, site)
-    }
     // A young node does not know its peers yet, and a new peer opens the channel a moment later.
     if (harmony.isSearching(this.#lyre.clock.now()) || channels?.awaitsOpening(VALUES_CHANNEL)) {
-      return meetChannel(this.#lyre, VALUES_CHANNEL, limits).then(report)
+      const meeting = meetChannel(this.#lyre, VALUES_CHANNEL, limits)
+      return meeting.then((met) => met && report(this.#undelivered(met)))
     }
-    report({ isComplete: true, missing: [] })
+    report(this.#undelivered({ isComplete: true, missing: [] }))
     return undefined
   }
 
-  exit({ isSignalled, unsent, write }: Exit): void {
+  exit({ unsent, write }: Exit): void {
     const { harmony, values } = this.#node
     values?.sendLast()
     write()
-    const site = this.#works?.kept.site
-    if (site === undefined || values === undefined) return
+    if (values === undefined) return
 
     const isEarly = !values.hasMetPeer && harmony.isSearchingFor(GROUP, this.#lyre.clock.now())
     const members = harmony.peers(GROUP)
-    const lost = this.#importantValues(isSignalled).filter((value) => {
+    for (const value of this.#ownValues()) {
       const isOwed = members.some(({ uuid }) => values.outgoing.isOwed(uuid, value.key))
-      return isEarly || isOwed || this.#isKeptByNobody(value)
-    })
-    if (lost.length > 0) unsent.push({ what: describeValues(lost), site })
+      if (isEarly || isOwed || this.#isKeptByNobody(value)) unsent.push(...this.#describe(value))
+    }
   }
 
   #ownValues(): OwnValueRecord[] {
     return this.#node.values?.outgoing.list().filter(({ key }) => isOfProgram(key)) ?? []
   }
 
-  /** A program that a signal ends alone has lost nothing that its user would not expect. */
-  #importantValues(isSignalled: boolean): OwnValueRecord[] {
-    if (!isSignalled) return this.#ownValues()
-    return this.#node.harmony.hasMetPeer ? this.#ownValues().filter(({ keepMs }) => keepMs > 0) : []
-  }
-
   #isKeptByNobody({ keepMs }: OwnValueRecord): boolean {
     return keepMs > 0 && !this.#node.harmony.hasMetPeer
   }
 
-  /** @returns undefined if the peers have these values. */
-  #describeLoss(important: readonly OwnValueRecord[], met: Synced): string | undefined {
+  /** The values that some peer lacks, or may lack, after the node has met these peers. */
+  #undelivered({ isComplete, missing }: Synced): Unsent[] {
     const { harmony, values } = this.#node
-    if (values === undefined || important.length === 0) return undefined
+    if (values === undefined) return []
 
     const { outgoing } = values
     const unconfirmed = harmony.watchWork()()
@@ -128,21 +119,20 @@ export class ValueDelivery implements StopParticipant {
       harmony.peer(uuid) === undefined
         ? !outgoing.isShared(key)
         : outgoing.isOwed(uuid, key) || unconfirmed.some((peer) => peer.name === name)
+    const isEarly = !isComplete && missing.length === 0 && !values.hasMetPeer
 
-    const lacking = met.missing.filter((peer) => important.some((value) => lacks(peer, value)))
-    if (lacking.length > 0) {
-      const lost = important.filter((value) => lacking.some((peer) => lacks(peer, value)))
-      const names = lacking.map(({ name }) => name)
-      return describeUnconfirmed(describeValues(lost), names)
-    }
-
-    const isEarly = !met.isComplete && met.missing.length === 0 && !values.hasMetPeer
-    if (isEarly) return describeEarlyStop(describeValues(important))
-    const kept = important.filter((value) => this.#isKeptByNobody(value))
-    return kept.length > 0 ? describeLoneStop(describeValues(kept)) : undefined
+    return this.#ownValues().flatMap((value) => {
+      const peers = missing.filter((peer) => lacks(peer, value)).map(({ name }) => name)
+      if (peers.length > 0) return this.#describe(value, { peers })
+      if (isEarly) return this.#describe(value, { reason: 'searching' })
+      return this.#isKeptByNobody(value) ? this.#describe(value, { reason: 'alone' }) : []
+    })
   }
-}
 
-function describeValues(values: readonly OwnValueRecord[]): string {
-  return `the value of ${listNames(values.map(({ key }) => key))}`
+  /** @returns nothing if only Lyre itself has set values. */
+  #describe({ key, keepMs }: OwnValueRecord, why: Pick<Unsent, 'peers' | 'reason'> = {}): Unsent[] {
+    const site = this.#works?.kept.site
+    const endsWithNode = keepMs === 0 || !this.#node.harmony.hasMetPeer
+    return site === undefined ? [] : [{ what: 'the value of', key, endsWithNode, site, ...why }]
+  }
 }

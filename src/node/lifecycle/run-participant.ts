@@ -36,7 +36,7 @@ export function joinStopOfRun(
     joinStop(node, {
       servesRequests: true,
       endLoop: () => (isDue() ? endLoop?.() : undefined),
-      ...(flush && { flush: (context) => isDue() && flush(context) }),
+      ...(flush && { flush: (context, report) => isDue() && flush(context, report) }),
     }),
   ]
   return () => {

@@ -1,5 +1,5 @@
 // The one way to take part in stop(), for the parts of a node, for libraries and for loops.
-// shutdown.ts calls the steps, and process-exit.ts the one for an exit without a stop.
+// ending/ calls the steps, and warns of the work that participants report as unsent.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import type { CallSite } from '../../base/call-site.ts'
@@ -17,26 +17,57 @@ export type StopHook = (context: {
   readonly isSignalled?: boolean
 }) => unknown
 
+/** Work of the program that may not reach its peers. */
+export interface Unsent {
+  /** Such as `its last message`, or `the value of` with a `key`. */
+  readonly what: string
+  /** Work with the same `what` is named once, with all its keys. */
+  readonly key?: string
+  /** The names of the peers that lack it. */
+  readonly peers?: readonly string[]
+  /**
+   * Why a stop has not delivered it, unless `peers` have merely not confirmed it. `searching`: the
+   * node is too young to know its peers. `alone`: it has met none. `replies-unread`: the program
+   * does not wait for a call of all().
+   */
+  readonly reason?: 'searching' | 'alone' | 'replies-unread' | undefined
+  /** Whether it ends with the node anyway, as a live value does, or no known peer waits for it. */
+  readonly endsWithNode: boolean
+  /** The program's first call of this kind. */
+  readonly site: CallSite
+}
+
+/** Takes the work that a participant of a stop has given up on. */
+export type ReportUnsent = (unsent: readonly Unsent[]) => void
+
+/** A trap that has its own warning, and that only an exit by a signal excuses. */
+export interface EndMistake {
+  readonly code: 'shout-early' | 'feed-unfetched'
+  readonly advice: string
+  readonly site: CallSite
+}
+
 /** How long a stop waits for the delivery of work. */
 export interface DeliveryLimits {
   readonly signal: AbortSignal | undefined
   readonly timeoutMs: number
-  /** Whether the stop follows a signal. */
-  readonly isSignalled: boolean
 }
 
 /** The exit of a process whose node has not stopped. */
 export interface Exit {
-  /** Whether the exit follows a signal. */
-  readonly isSignalled: boolean
-  /** Takes the work that cannot leave, such as `the value of level`, for the one warning. */
-  readonly unsent: { readonly what: string; readonly site: CallSite }[]
+  /** Takes the work that cannot leave, for the one warning. */
+  readonly unsent: Unsent[]
+  /** Takes the warnings that a stop would have given. */
+  readonly mistakes: EndMistake[]
   /** Takes the peers that may not have started a call of this node yet. */
   readonly callees: Set<Uuid>
   /** Writes all that is queued for peers. */
   write(): void
-  /** Whether all that was written to a connection can arrive without the process. */
-  isFlushed(connection: number): boolean
+  /**
+   * Whether all that was written to a connection can arrive without the process.
+   * @param unreadBytes the peer is known to have read all but these last bytes.
+   */
+  isFlushed(connection: number, unreadBytes: number): boolean
 }
 
 /**
@@ -59,15 +90,15 @@ export interface StopParticipant {
    */
   finishRequests?(): Promise<void> | undefined
   /** Sends or saves what is queued. This is the hook of `lyre.beforeStop()`. */
-  readonly flush?: StopHook
+  readonly flush?: (context: Parameters<StopHook>[0], report: ReportUnsent) => unknown
   /** Whether `flush` closes what a running request may use, and so lets requests finish first. */
   readonly servesRequests?: boolean
   /**
-   * Waits until peers have the work that the program has handed over, within `timeoutMs`, and warns
-   * of what is left. It never rejects.
+   * Waits until peers have the work that the program has handed over, within `timeoutMs`, and
+   * reports what is left. It never rejects.
    * @returns undefined if nothing is pending.
    */
-  deliver?(limits: DeliveryLimits): Promise<unknown> | undefined
+  deliver?(limits: DeliveryLimits, report: ReportUnsent): Promise<unknown> | undefined
   /** The node is about to say goodbye. Connections to peers still work. */
   leave?(): void | Promise<void>
   /** The connections to peers are closed. The last participant stops first. */

@@ -65,7 +65,7 @@ export class EarlyShouts implements StopParticipant {
 
   /** Call it whenever the node checks its timeouts. */
   poll(): void {
-    if (!this.#searched.has('') && !this.#node.isSearching()) this.handleSearched('')
+    this.#noteSearchEnd()
     if (this.#unheard.size === 0) return
 
     this.#noteMembers()
@@ -79,8 +79,11 @@ export class EarlyShouts implements StopParticipant {
     for (const [group, shout] of this.#unheard) this.#warn(group, shout)
   }
 
-  exit({ isSignalled }: Exit): void {
-    if (!isSignalled) this.leave()
+  exit({ mistakes }: Exit): void {
+    this.#noteSearchEnd()
+    for (const [group, { site }] of this.#unheard) {
+      if (!isOwnCall(site)) mistakes.push({ code: 'shout-early', advice: describe(group), site })
+    }
   }
 
   /** The next run searches again. */
@@ -93,15 +96,21 @@ export class EarlyShouts implements StopParticipant {
     return this.#searched.has('') || this.#searched.has(group)
   }
 
+  #noteSearchEnd(): void {
+    if (!this.#searched.has('') && !this.#node.isSearching()) this.handleSearched('')
+  }
+
   #noteMembers(): void {
     for (const [group, shout] of this.#unheard) shout.hasMissed ||= this.#node.hasMember(group)
   }
 
   #warn(group: string, { site }: EarlyShout): void {
     this.#unheard.delete(group)
-    if (isOwnCall(site)) return
-    const kind = isUuid(group) ? 'whisper' : 'shout'
-    const text = `a ${kind} to ${channelOfGroup(group) ?? group} reached nobody, because this node was still searching for its peers: await lyre.synced() before the first ${kind}`
-    this.#node.mistakes.warn('shout-early', text, site)
+    if (!isOwnCall(site)) this.#node.mistakes.warn('shout-early', describe(group), site)
   }
+}
+
+function describe(group: string): string {
+  const kind = isUuid(group) ? 'whisper' : 'shout'
+  return `a ${kind} to ${channelOfGroup(group) ?? group} reached nobody, because this node was still searching for its peers: await lyre.synced() before the first ${kind}`
 }

@@ -3,6 +3,8 @@
 import { type CallSite, captureSite } from '../../base/call-site.ts'
 import { internalsOf } from '../../base/internals.ts'
 import { framesOf, isOfLyre, userPlaceOf } from '../../base/stack-frames.ts'
+import { sanitize } from '../../base/wording.ts'
+import type { WarningEvent } from '../reporting/warning-event.ts'
 import type { WarningNode } from '../reporting/warnings.ts'
 
 const MISTAKE_CODES = [
@@ -46,6 +48,12 @@ export function isOwnCall({ stack }: CallSite): boolean {
 
 /** The mistakes of one node's program. */
 export class Mistakes {
+  /** Begins each printed warning. */
+  label = 'lyre'
+  /** Set once the process exits, when a handler of `warning` may write too late. */
+  printAtExit: ((line: string) => void) | undefined
+  /** The last warning that `printAtExit` has got. */
+  lastPrinted: WarningEvent | undefined
   readonly #node: WarningNode
   readonly #surface: (error: unknown) => void
   /** The last topic of each code. */
@@ -71,10 +79,17 @@ export class Mistakes {
 
     const place = userPlaceOf(site.stack)
     const text = place === undefined ? advice : `${advice} (at ${place})`
+    const warning: WarningEvent = { type: 'warning', code, text, causes: [] }
+    const line = `${this.label}: ${text}`
+    if (this.printAtExit !== undefined) {
+      this.lastPrinted = warning
+      this.printAtExit(sanitize(line))
+    }
+
     try {
-      const isHeard = this.#node.emit('warning', { type: 'warning', code, text, causes: [] })
+      const isHeard = this.#node.emit('warning', warning)
       // biome-ignore lint/style/noRestrictedGlobals: a program may listen to no warning.
-      if (!isHeard) console.warn(`lyre: ${text}`)
+      if (!isHeard && warning !== this.lastPrinted) console.warn(line)
     } catch (error) {
       this.#surface(error)
     }

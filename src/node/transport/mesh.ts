@@ -88,6 +88,8 @@ const BATCH_COST_MAX = 16 * MESSAGE_COST
 const RECEIVE_BUFFER_BYTES = 131_072
 /** TCP sends ten segments before it waits for the other side (RFC 6928). */
 const FIRST_WINDOW_BYTES = 14_600
+/** On one machine, Linux passes this much to a receiver that does not read. */
+const LOCAL_WINDOW_BYTES = 65_000
 /** All meshes with nothing to write share this list, which never changes. */
 const NO_LINKS: Link[] = []
 
@@ -358,13 +360,18 @@ export class Mesh {
     return link === undefined ? 0 : link.outputBytes + link.stream.backlogBytes
   }
 
-  /** Whether all that was written to a connection can still arrive if the process ends now. */
-  isFlushed(connection: ConnectionId): boolean {
+  /**
+   * Whether all that was written to a connection can still arrive if the process ends now.
+   * @param unreadBytes the peer is known to have read all but these last bytes.
+   */
+  isFlushed(connection: ConnectionId, unreadBytes = Number.POSITIVE_INFINITY): boolean {
     const link = this.#links.get(connection)
     if (link === undefined || this.backlogBytes(connection) > 0) return false
+
     const isLocal = link.stream.remoteAddress === link.stream.localAddress
-    const mayBeOvertaken = !isLocal && link.bytesAfterPing > FIRST_WINDOW_BYTES
-    return !mayBeOvertaken && link.unconfirmedBytes <= RECEIVE_BUFFER_BYTES
+    const windowBytes = isLocal ? LOCAL_WINDOW_BYTES : FIRST_WINDOW_BYTES
+    const mayBeOvertaken = Math.min(link.bytesAfterPing, unreadBytes) > windowBytes
+    return !mayBeOvertaken && Math.min(link.unconfirmedBytes, unreadBytes) <= RECEIVE_BUFFER_BYTES
   }
 
   // Opening and closing connections.

@@ -333,3 +333,55 @@ t.test('an exit names a burst that the answer to an earlier PING can cut off', a
   exit(0)
   t.same(seen.codes, ['work-unsent'])
 })
+
+for (const [name, after, codes] of [
+  ['a message before an answered call', () => {}, []],
+  ['a short message after it', (lyre) => lyre.shout('ALL', 'done'), []],
+  ['a burst after it', (lyre) => lyre.shout('ALL', new Uint8Array(200_000)), ['work-unsent']],
+]) {
+  t.test(`an exit warns [${codes}] of ${name} (harmony.md 6.11)`, async (t) => {
+    const run = await begin(t, (peer) => {
+      peer.join('ALL')
+      serve(peer, lamp, { set: () => true, wait: () => new Promise(() => {}) })
+    })
+    const { simulation, lyre, seen } = run
+    await settle(run)
+    await simulation.runUntil(use(lyre, lamp).set())
+    await simulation.runUntil(use(lyre, lamp).set())
+    lyre.shout('ALL', 'a photo follows')
+    const saving = use(lyre, lamp).set(new Uint8Array(200_000))
+    void use(lyre, lamp).wait().catch(Boolean)
+    await simulation.runUntil(saving)
+
+    after(lyre)
+    run.exit(0)
+    t.same(seen.codes, codes)
+  })
+}
+
+for (const [bytes, codes] of [
+  [60_000, []],
+  [70_000, ['work-unsent']],
+]) {
+  t.test(`an exit warns [${codes}] of ${bytes} bytes to a busy peer on its machine`, async (t) => {
+    const run = await begin(t, (peer) => peer.stop())
+    const { simulation, lyre, seen } = run
+    const neighbour = lyre.createSibling()
+    neighbour.join('ALL')
+    await neighbour.start()
+    await simulation.run(5_000)
+    lyre.shout('ALL', 'first')
+    await simulation.run(0)
+    lyre.shout('ALL', new Uint8Array(bytes))
+    run.exit(0)
+    t.same(seen.codes, codes)
+  })
+}
+
+t.test('one warning at an exit names a value and a document', async (t) => {
+  const { lyre, seen, exit } = await beginAlone(t)
+  WORK['a value'].give(lyre)
+  WORK['an edit of a document'].give(lyre)
+  exit(0)
+  t.match(seen.texts.join('\n'), /^.* the value of level, the document \S+ may be lost.*$/)
+})
