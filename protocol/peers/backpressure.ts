@@ -6,7 +6,7 @@
 import type { Sender } from '../links/link-load.ts'
 import { FRESH_MS, LITTLE_BYTES } from '../links/links.ts'
 import { CONGESTED_BYTES_MAX } from './mailbox.ts'
-import { CROWDED_SHARE } from './mailbox-limits.ts'
+import { isNearLimit } from './mailbox-limits.ts'
 import type { PeerMachineState } from './peer-machine-state.ts'
 import type { PeerRecord } from './peer-record.ts'
 
@@ -24,11 +24,6 @@ export function mustWait(peer: PeerRecord, sender: Sender): boolean {
   // Half of the queue is a share too, because small limits are reached with few bytes.
   const shareBytes = Math.max(LITTLE_BYTES, SENDER_SHARE * (boundBytes ?? CONGESTED_BYTES_MAX))
   return mailbox.load.bytesOf(sender) > Math.min(shareBytes, mailbox.load.bytes / 2)
-}
-
-/** Whether even small messages should wait, because the peer exits at the limit of its queue. */
-export function isNearLimit({ mailbox }: PeerRecord): boolean {
-  return mailbox.congested && mailbox.full(CROWDED_SHARE)
 }
 
 /**

@@ -15,7 +15,7 @@ import type { Sender } from '../links/link-load.ts'
 import type { Roll, RollCall } from '../zmtp/indirect-heartbeat-commands.ts'
 import type { KnownContact } from '../zmtp/session-mechanism.ts'
 import type { Frames, ZreMessage } from '../zre/zre.ts'
-import { isNearLimit, mustWait } from './backpressure.ts'
+import { mustWait } from './backpressure.ts'
 import {
   accept,
   enter,
@@ -38,6 +38,7 @@ import type { ConnectionId } from './link-state.ts'
 import { sweepIntervalMs } from './liveness.ts'
 import type { LongQueue } from './long-queues.ts'
 import type { Mailbox, MessageCounts, Withdrawal } from './mailbox.ts'
+import { isNearLimit } from './mailbox-limits.ts'
 import { isEntering } from './member-list-responder.ts'
 import { Sync, type SyncContacts, type SyncOptions, type SyncState } from './member-sync.ts'
 import type { HarmonyOptions } from './options.ts'

@@ -1,7 +1,7 @@
 // Notices a program that keeps adding messages to a queue that is many seconds long.
 // Spec: links.md 7.
 
-import { isNearLimit } from './backpressure.ts'
+import { isNearLimit } from './mailbox-limits.ts'
 import type { PeerRecord } from './peer-record.ts'
 
 /** A queue is long if a new message waits longer than this. */
@@ -12,6 +12,8 @@ const LASTING_MS = 10_000
 /** A long queue to which the program adds. */
 interface Watch {
   readonly beganAt: number
+  /** The bytes that were on their way then. */
+  readonly bytes: number
   addedAt: number
   programCount: number
 }
@@ -36,10 +38,11 @@ export class LongQueues {
     const queueMs = estimate.queueMs(load.bytes)
     if (queueMs <= LONG_MS || peer.state !== 'entered') return
 
+    // A queue that has halved goes away by itself, as after the first burst of a loop.
     const { programCount } = load
     const watch = this.#watches.get(peer)
-    if (watch === undefined || now - watch.addedAt > LONG_MS) {
-      this.#watches.set(peer, { beganAt: now, addedAt: now, programCount })
+    if (watch === undefined || now - watch.addedAt > LONG_MS || load.bytes < watch.bytes / 2) {
+      this.#watches.set(peer, { beganAt: now, bytes: load.bytes, addedAt: now, programCount })
     } else if (programCount !== watch.programCount) {
       watch.addedAt = now
       watch.programCount = programCount

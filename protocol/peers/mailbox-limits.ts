@@ -144,3 +144,8 @@ export function sizeOf(content: Frames): number {
   for (const frame of content) bytes += frame.length
   return bytes
 }
+
+/** Whether even small messages should wait, because the peer exits at the limit of its queue. */
+export function isNearLimit({ mailbox }: PeerRecord): boolean {
+  return mailbox.congested && mailbox.full(CROWDED_SHARE)
+}
