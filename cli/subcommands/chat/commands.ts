@@ -8,7 +8,7 @@ import type { Completion } from '../../terminal/line-editor.ts'
 /** All commands: their arguments, and what they do. */
 export const COMMANDS = {
   join: ['GROUP', 'join a group, or go back to its room; also /join #a,#b'],
-  leave: ['[GROUP]', 'leave this room, or another one'],
+  leave: ['[GROUP]', 'leave this room, or others: /leave #a,#b'],
   part: ['[GROUP]', 'the same as /leave; also /close'],
   query: ['NAME [TEXT]', 'open a private room with one person; /part closes it'],
   next: ['', 'go to the next room with unread messages; also Alt-A'],

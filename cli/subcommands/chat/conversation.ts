@@ -53,7 +53,7 @@ import { addresseesOf, findPerson, matchPeople } from './name-lookup.ts'
 import { isPrivateRoom } from './private-rooms.ts'
 import { ReceivedFiles } from './received-files.ts'
 import { maySpeak } from './rights.ts'
-import { type RoomArgument, splitRoom, splitRoomList } from './room-argument.ts'
+import { type RoomArgument, splitRoom, splitRoomList, splitRoomsToLeave } from './room-argument.ts'
 import { SentFiles } from './sent-files.ts'
 import { ChatStatus } from './status.ts'
 import { Transcript } from './transcript.ts'
@@ -467,7 +467,12 @@ export class Conversation {
   #execute(name: CommandName, rest: string): void {
     const context = this.#context
     const known = knownGroups(this.#lyre)
-    const argument = splitRoom(rest, known)
+    // A stranger's group must not turn the count of /history or the text of /topic into a room.
+    const unmistakable = known.filter((room) => room.startsWith('#') || this.#rooms.has(room))
+    const argument = splitRoom(rest, unmistakable)
+    const leave = (): void => {
+      for (const room of splitRoomsToLeave(rest, unmistakable)) this.#leave(room)
+    }
     const printAll = (lines: readonly string[]) => {
       for (const line of lines) this.notice(line)
     }
@@ -476,12 +481,12 @@ export class Conversation {
       join: () => {
         for (const room of splitRoomList(rest, known)) this.#join(this.#roomCalled(room))
       },
-      leave: () => this.#leave(argument.room ?? rest),
-      part: () => this.#leave(argument.room ?? rest),
+      leave,
+      part: leave,
       query: () => this.#query(rest),
       next: () => this.#next(),
       rooms: () => printAll(describeRooms(context)),
-      names: () => this.#names(this.#roomOf(argument)),
+      names: () => this.#names(this.#roomOf(splitRoom(rest, known))),
       who: () => this.#who(rest),
       topic: () => this.#topic(this.#ownRoomOf(argument), argument.text),
       away: () => this.#away(rest),
@@ -670,7 +675,7 @@ export class Conversation {
 
   #who(rest: string): void {
     const room = rest === '' ? this.#rooms.current : rest
-    if (room === undefined || knownGroups(this.#lyre).includes(room)) {
+    if (room === undefined || this.#isRoomForWho(room)) {
       for (const line of describeWho(this.#context, room)) this.notice(line)
       return
     }
@@ -679,6 +684,14 @@ export class Conversation {
         ? this.#whispers.partnerIn(room)
         : findPerson(this.#context, rest, '/who NAME')?.peer
     if (peer !== undefined) this.notice(describePerson(this.#context, peer))
+  }
+
+  /** A stranger's group must not hide a person who has its name. */
+  #isRoomForWho(word: string): boolean {
+    if (!knownGroups(this.#lyre).includes(word)) return false
+    if (word.startsWith('#') || this.#rooms.has(word)) return true
+    const { peers, text } = matchPeople(this.#context, word)
+    return peers.length === 0 || text !== ''
   }
 
   #topic(room: string, text: string): void {

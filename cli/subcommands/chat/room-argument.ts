@@ -26,3 +26,11 @@ export function splitRoomList(typed: string, known: readonly string[]): string[]
   const isList = parts.every((part) => part.startsWith('#')) && !known.includes(typed)
   return isList ? parts : [typed]
 }
+
+/** The rooms of `/part #ops,#dev`. As in IRC, a farewell may follow, and can have commas too. */
+export function splitRoomsToLeave(typed: string, known: readonly string[]): string[] {
+  const parts = typed.split(',').map((part) => splitRoom(part.trim(), known))
+  const last = parts.findIndex(({ room, text }) => room !== undefined && text !== '')
+  const list = last < 0 ? typed : typed.split(',', last + 1).join(',')
+  return splitRoomList(list, known).map((part) => splitRoom(part, known).room ?? part)
+}

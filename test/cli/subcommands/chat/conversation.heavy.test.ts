@@ -616,6 +616,32 @@ t.test('only the next line answers the question of /get', async (t) => {
   }
 })
 
+t.test("a stranger's group takes no word from a command that has other arguments", async (t) => {
+  const { type, shows, bob } = await startPair(t)
+  const carol = createNode(t, { name: 'carol', beaconPort: bob.lyre.diagnostics().beacon?.port })
+  for (const group of ['CHAT', '101', 'lunch', 'bob']) carol.lyre.join(group)
+  await carol.lyre.start()
+  await carol.next('join', 'ada')
+  carol.lyre.shout('CHAT', 'ready')
+  await shows('ready')
+
+  for (const [line, answer] of [
+    ['/history 101', 'carol: ready'],
+    ['/topic lunch', 'topic of CHAT, set by ada: lunch'],
+    ['/who bob', 'bob is here'],
+    ['/who lunch', 'carol is here'],
+    ['/names lunch', 'in lunch: carol'],
+    ['/join lunch', 'you join lunch'],
+    ['/topic lunch', 'lunch has no topic'],
+    ['/join #a,#b', 'you join #b'],
+    ['/part #a,#b', 'you leave #b'],
+    ['/topic #a', 'there is no room #a'],
+  ]) {
+    type(line)
+    await t.resolves(shows(answer), line)
+  }
+})
+
 t.test('a command acts on the #room that it names first', async (t) => {
   const folder = t.testdir({ plan: 'x' })
   const { type, shows, bob } = await startPair(t)

@@ -1,7 +1,11 @@
 /** The rooms that a command names. */
 
 import t from 'tap'
-import { splitRoom, splitRoomList } from '../../../../cli/subcommands/chat/room-argument.ts'
+import {
+  splitRoom,
+  splitRoomList,
+  splitRoomsToLeave,
+} from '../../../../cli/subcommands/chat/room-argument.ts'
 
 const KNOWN = ['CHAT', '#ops', '#ops team', '#x,#y']
 
@@ -23,4 +27,19 @@ t.test('any other beginning is text', async (t) => {
 t.test('commas separate rooms if each begins with #, and no room has the whole name', async (t) => {
   t.same(splitRoomList('#a,#b, #c', KNOWN), ['#a', '#b', '#c'])
   for (const name of ['', 'a,b', '#a,b', '#x,#y']) t.same(splitRoomList(name, KNOWN), [name])
+})
+
+t.test('/part takes the list of /join, and a farewell behind it names no room', async (t) => {
+  const known = [...KNOWN, '#dev']
+  for (const [typed, rooms] of [
+    ['#ops,#dev', ['#ops', '#dev']],
+    ['#ops , #ops team,#unknown', ['#ops', '#ops team', '#unknown']],
+    ['#ops,#dev good night, all', ['#ops', '#dev']],
+    ['#ops bye, #dev is better', ['#ops']],
+    ['#x,#y', ['#x,#y']],
+    ['a,b', ['a,b']],
+    ['', ['']],
+  ] as const) {
+    t.same(splitRoomsToLeave(typed, known), rooms, typed)
+  }
 })
