@@ -188,6 +188,32 @@ t.test('an outsider cannot reach a sealed name, also if it knows the port', asyn
   t.throws(() => own.connect('lyre://jobs'), { code: 'EINVAL', message: /remove the options/ })
 })
 
+t.test('a sealed socket refuses a name that it has not bound (names.md 3.1, 3.2)', async (t) => {
+  const { simulation, until, node, boss } = network(t)
+  const networkKey = await simulation.createNetworkKey()
+  const ada = await node('ada', { networkKey })
+  const bob = await node('bob', { networkKey })
+  const door = new Pull({ context: bob.context })
+  await until(door.bind('lyre://door:6002'))
+  await until(door.bind('lyre://lamp'))
+  await until(door.unbind('lyre://lamp'))
+  const got = []
+  void door.receive().then(([frame]) => got.push(String(frame)))
+
+  // This value leads to the wrong port, as a wrong forwarding does.
+  bob.set('lyre/zeromq/lamp:9', { port: 6002 })
+  void boss(ada, 'lyre://lamp').send('toggle')
+  await simulation.run(11_000)
+  t.same(got, [])
+  t.match(problemsOf(ada), [/lyre:\/\/lamp of bob .*:6002: a socket with another name answers/])
+
+  await until(door.bind('lyre://lamp'))
+  bob.set('lyre/zeromq/lamp', undefined)
+  await simulation.run(11_000)
+  t.same(got, ['toggle'], 'a socket accepts each of its names at each of its ports')
+  t.same(problemsOf(ada), [])
+})
+
 t.test('a wait for a name is reported with its cause, until that is gone', async (t) => {
   const { simulation, until, node, worker, boss } = network(t)
   const ada = await node('ada')

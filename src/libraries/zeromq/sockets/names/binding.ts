@@ -2,7 +2,9 @@
 // in a live value. Spec: names.md.
 
 import { SocketError } from '../../../../../protocol/sockets/errors.ts'
+import { NameMechanism } from '../../../../../protocol/sockets/name-mechanism.ts'
 import { freeKeyOf } from '../../../../../protocol/sockets/names.ts'
+import type { Pattern } from '../../../../../protocol/sockets/pattern.ts'
 import type { SocketNode } from '../../../../base/socket-node.ts'
 import type { Timer } from '../../../../host/host.ts'
 import type { SocketServer } from '../../../../host/socket-host.ts'
@@ -13,6 +15,9 @@ import type { Binding, EndpointOwner } from '../types.ts'
 
 /** The same interval at which a node checks its addresses. */
 const POLL_MS = 2_000
+
+/** The open bindings of each socket, which its pattern stands for. */
+const bindingsOfSockets = new WeakMap<Pattern, Set<NamedBinding>>()
 
 export class NamedBinding implements Binding {
   readonly address: string
@@ -38,12 +43,20 @@ export class NamedBinding implements Binding {
     this.#owner = owner
     this.#name = at.name
     this.#wantedPort = at.port
+
+    const bindings = bindingsOfSockets.get(owner.pattern) ?? new Set()
+    bindingsOfSockets.set(owner.pattern, bindings.add(this))
+    const hasBound = (name: string): boolean => [...bindings].some((one) => one.#name === name)
     this.#acceptor = new Acceptor({
       ...owner,
       ...(node.isSealed && {
-        secure: (inner) => ({ mechanism: node.secure(inner, at.name), watch: node.watchRights }),
+        secure: (inner) => ({
+          mechanism: node.secure(new NameMechanism(inner, { hasBound }), at.name),
+          watch: node.watchRights,
+        }),
       }),
     })
+
     this.#timer = weakTimer(owner.context.host, () => this.#update())
     this.#unwatch = node.watch(() => this.#update())
     this.listening = this.#follow().then(
@@ -63,6 +76,7 @@ export class NamedBinding implements Binding {
 
   #end(): void {
     this.#isClosed = true
+    bindingsOfSockets.get(this.#owner.pattern)?.delete(this)
     this.#unwatch()
     this.#leaveAllBut([])
     this.#acceptor.close()

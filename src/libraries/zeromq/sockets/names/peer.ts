@@ -2,6 +2,7 @@
 
 import { formatTcpAddress } from '../../../../../protocol/sockets/addresses.ts'
 import { SocketError } from '../../../../../protocol/sockets/errors.ts'
+import { NAME_REFUSAL, NameMechanism } from '../../../../../protocol/sockets/name-mechanism.ts'
 import type { Announcement } from '../../../../../protocol/sockets/names.ts'
 import { type AnySocketType, PARTNERS } from '../../../../../protocol/zmtp/zmtp.ts'
 import type { SocketNode } from '../../../../base/socket-node.ts'
@@ -70,7 +71,8 @@ export class NamedPeer {
           // Called for its warning, because the other side refuses first, and its error does not
           // name the missing rule.
           node.refusal('connect', name)
-          const mechanism = node.secure(inner, name, `${this.#target.uuid} ${port}`)
+          const named = new NameMechanism(inner, { dialled: name })
+          const mechanism = node.secure(named, name, `${this.#target.uuid} ${port}`)
           return { mechanism, watch: node.watchRights }
         },
       }),
@@ -154,5 +156,8 @@ function causeOf(ours: string, { type, name }: Target, failure: Error | undefine
     return `its port does not answer. If a firewall is in the way, bind lyre://${name}:PORT and open that port`
   }
   const { message } = Object(failure.cause ?? failure)
+  if (String(message).includes(NAME_REFUSAL)) {
+    return 'a socket with another name answers there. Check where that port is forwarded to'
+  }
   return `the handshake fails (${message}). Check that both sides have the same security`
 }
