@@ -44,7 +44,7 @@ export type PairingOutcome =
    * it is 0.
    */
   | { readonly type: 'refused'; readonly guessesLeft: number }
-  /** The member ended the pairing, or sent a weak point. */
+  /** The member ended the pairing, or sent a weak point or our own. */
   | { readonly type: 'left' }
   /** Several members invited us, and none was named. */
   | { readonly type: 'several'; readonly names: readonly string[] }

@@ -130,8 +130,10 @@ export class PairingExchange {
     this.share = share
   }
 
-  /** @returns undefined if the other side sent a weak point (pairing.md 3.4). */
+  /** @returns undefined if the other side sent a weak point, or our own (pairing.md 3.4, 3.6). */
   finish(theirs: Uint8Array, side: 'newcomer' | 'member'): PairingSecrets | undefined {
+    if (isSamePoint(theirs, this.share)) return undefined
+
     const { prove, digest } = this.#ciphers
     const session = this.#session
     const [first, second] = side === 'newcomer' ? [this.share, theirs] : [theirs, this.share]
@@ -155,4 +157,12 @@ export class PairingExchange {
       open: (sealed) => box.open(sealed, NONCE, key),
     }
   }
+}
+
+/** X25519 ignores the highest bit of a point. */
+function isSamePoint(one: Uint8Array, other: Uint8Array): boolean {
+  return one.every((byte, index) => {
+    const difference = byte ^ (other[index] as number)
+    return (index === POINT_BYTES - 1 ? difference & 0x7f : difference) === 0
+  })
 }

@@ -37,6 +37,8 @@ const ENTRIES = [
 const { version } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'))
 const FILES = {
   'conversation.cjs': readFileSync(new URL('conversation.cjs', import.meta.url), 'utf8'),
+  'known-answers.cjs': readFileSync(new URL('known-answers.cjs', import.meta.url), 'utf8'),
+  'cpace.json': readFileSync(new URL('../fixtures/vectors/cpace.json', import.meta.url), 'utf8'),
   'import.mjs': `import * as lyre from 'lyre'
     import { tell } from './conversation.cjs'
     await tell(lyre)`,
@@ -125,6 +127,8 @@ for (const command of [[process.execPath], ...commandsIn(LYRE_OTHER_NODEJS)]) {
       'require() in a CommonJS project, encrypted',
     )
 
+    quiet(t, await run(commonjs, command, ['known-answers.cjs']), 'checked\n', 'cryptography')
+
     // With an emulated processor, each takes half a minute.
     if (emulated) return
     quiet(t, await talk(commonjs, command, 'dynamic.cjs'), `${SPOKEN}\n`, 'import() in CommonJS')
@@ -172,6 +176,13 @@ for (const command of commandsIn(LYRE_OTHER_RUNTIMES)) {
       quiet(t, await talk(folder, command, 'index.js'), `${SPOKEN}\n`, way)
     }
   })
+
+  t.test(
+    `${basename(command[0] ?? '')} gives the known answers, and refuses weak points`,
+    async (t) => {
+      quiet(t, await run(projects.commonjs, command, ['known-answers.cjs']), 'checked\n', 'all')
+    },
+  )
   if (basename(command[0] ?? '') !== 'bun') continue
 
   t.test('Bun makes a program one independent file', async (t) => {

@@ -95,7 +95,10 @@ function multiply({ secretKey }: KeyPair, theirs: Uint8Array): Uint8Array | unde
   const privateKey = privateKeys.get(secretKey) ?? importSecretKey(secretKey)
   const other = nodeCrypto().createPublicKey({ key: jwkOf(theirs), format: 'jwk' })
   try {
-    return new Uint8Array(nodeCrypto().diffieHellman({ privateKey, publicKey: other }))
+    const product = new Uint8Array(nodeCrypto().diffieHellman({ privateKey, publicKey: other }))
+    // Some runtimes return zeros where others throw. All bytes are read, so that the time tells
+    // nothing about the secret (RFC 7748, 6.1).
+    return product.reduce((bits, byte) => bits | byte, 0) === 0 ? undefined : product
   } catch {
     return undefined
   }

@@ -210,6 +210,22 @@ t.test('a weak share ends the exchange on both sides (pairing.md 3.4)', async (t
   }
 })
 
+t.test(
+  'a side refuses its own share, also with the highest bit set (pairing.md 3.6)',
+  async (t) => {
+    const inputs = { code: '123456', newcomer: NEWCOMER, member: MEMBER.uuid }
+    const random = { invited: pattern(16), offered: pattern(16) }
+    const exchange = new PairingExchange(testCiphers, { ...inputs, ...random })
+    const { share } = exchange
+    const flipped = (bit: number): Uint8Array => share.with(31, (share[31] as number) ^ bit)
+    for (const side of ['newcomer', 'member'] as const) {
+      t.equal(exchange.finish(share.slice(), side), undefined)
+      t.equal(exchange.finish(flipped(0x80), side), undefined)
+      t.ok(exchange.finish(flipped(0x40), side), 'another point is accepted')
+    }
+  },
+)
+
 t.test('a newcomer uses its code with one member (pairing.md 2.3)', async (t) => {
   const invite = [encodePairing('invite', pattern(16))]
   const other = { uuid: 'd'.repeat(32), name: 'finch-harp' }

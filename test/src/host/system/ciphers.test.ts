@@ -5,6 +5,7 @@
 import { spawnSync } from 'node:child_process'
 import t from 'tap'
 import { loadCiphers } from '../../../../src/host/system/ciphers.ts'
+import { nodeCrypto } from '../../../../src/host/system/lazy-crypto.ts'
 import { testCiphers } from '../../../support/ciphers.ts'
 import { ALICE, BOB, CURVE_VECTORS } from '../../../support/curve.ts'
 import { concat, pattern } from '../../../support/octets.ts'
@@ -28,6 +29,16 @@ t.test('keys are those of crypto_box_beforenm', async (t) => {
     t.equal(ciphers.agree(ALICE, fromHex(weak)), undefined)
   }
 })
+
+t.test(
+  'a product of zeros is refused, also if the runtime returns it (curve.md 2.3)',
+  async (t) => {
+    const { agree, multiply } = await loadCiphers()
+    t.capture(nodeCrypto(), 'diffieHellman', () => Buffer.alloc(32))
+    t.equal(multiply(ALICE, BOB.publicKey), undefined)
+    t.equal(agree(ALICE, BOB.publicKey), undefined)
+  },
+)
 
 t.test('only the secret half of our key pair decides the shared key', async (t) => {
   const { agree } = await loadCiphers()
