@@ -1,9 +1,9 @@
 // The traffic of a connection with the mechanism CURVE: each frame travels in a box of its own.
 // Spec: curve.md 5, after 26/CURVEZMQ "MESSAGE".
 
-import { Reader, utf8, Writer } from '../base/bytes.ts'
+import { utf8, Writer } from '../base/bytes.ts'
 import { TamperError, WireError } from '../base/errors.ts'
-import { COMMAND, FrameReader, LONG, MORE } from '../zmtp/frame-reader.ts'
+import { COMMAND, FrameReader, LONG, longSize, MORE } from '../zmtp/frame-reader.ts'
 import { begins, type Command, commandName, decodeCommand, type Seal } from '../zmtp/mechanism.ts'
 import type { Ciphers } from './ciphers.ts'
 
@@ -20,6 +20,12 @@ export interface CurveSession {
   readonly received: number
 }
 
+/**
+ * Decides about the size of a MESSAGE that exceeds the limit. Sizes are not authenticated.
+ * @returns true if it may have been changed on its way, so that the peer is not blamed.
+ */
+export type DoubtSize = (bytes: number) => boolean
+
 const MESSAGE = commandName('MESSAGE')
 const PREFIXES: Readonly<Record<CurveSide, Uint8Array>> = {
   client: utf8('CurveZMQMESSAGEC'),
@@ -34,6 +40,8 @@ const COUNTER_BYTES = 8
  * the flags.
  */
 const MESSAGE_BYTES_MIN = MESSAGE.length + COUNTER_BYTES + 16 + 1
+/** No peer can fill a frame of this size, so the size was changed on its way. */
+const IMPOSSIBLE_BYTES = 2 ** 40
 
 /** Holds a small frame while it is sealed, because allocations take most of its time. */
 const plaintext = new Uint8Array(4_096)
@@ -44,12 +52,18 @@ export class CurveMessages implements Seal {
   readonly #key: Uint8Array
   readonly #ourPrefix: Uint8Array
   readonly #theirPrefix: Uint8Array
+  readonly #doubtSize: DoubtSize | undefined
   #sent: number
   #received: number
   readonly #output = new FrameReader()
   readonly #input = new FrameReader()
 
-  constructor(ciphers: Ciphers, { side, key, sent, received }: CurveSession) {
+  constructor(
+    ciphers: Ciphers,
+    { side, key, sent, received }: CurveSession,
+    doubtSize?: DoubtSize,
+  ) {
+    this.#doubtSize = doubtSize
     this.#ciphers = ciphers
     this.#key = key
     this.#ourPrefix = PREFIXES[side]
@@ -83,9 +97,8 @@ export class CurveMessages implements Seal {
   }
 
   open(frameBytesMax: number): Uint8Array | undefined {
-    const reader = this.#input
-    if (!reader.next(frameBytesMax + MESSAGE_BYTES_MIN)) return undefined
-    const body = reader.body()
+    if (!this.#next(frameBytesMax + MESSAGE_BYTES_MIN)) return undefined
+    const body = this.#input.body()
     if (!begins(body, MESSAGE)) {
       throw new TamperError('curve.md 5.1', 'the peer sent a frame without encryption')
     }
@@ -112,6 +125,21 @@ export class CurveMessages implements Seal {
     throw new WireError('curve.md 4.6', 'the peer sent a message before the end of the handshake')
   }
 
+  #next(bytesMax: number): boolean {
+    try {
+      return this.#input.next(bytesMax)
+    } catch (error) {
+      if (!(error instanceof WireError) || error.rule !== 'zmtp.md 3.3') throw error
+      const header = this.#input.unread
+      const size = (header[0] as number) & LONG ? longSize(header, 1) : (header[1] as number)
+      if (size < IMPOSSIBLE_BYTES && !this.#doubtSize?.(size)) throw error
+      throw new TamperError(
+        'curve.md 5.6',
+        'an encrypted message is too long, or its size was changed',
+      )
+    }
+  }
+
   #sealFrame(into: Writer, flags: number, body: Uint8Array): Writer {
     const size = 1 + body.length
     const boxed = size <= plaintext.length ? plaintext.subarray(0, size) : new Uint8Array(size)
@@ -126,13 +154,15 @@ export class CurveMessages implements Seal {
     if (data.length < COUNTER_BYTES) {
       throw new TamperError('curve.md 5.4', 'an encrypted message was cut on its way')
     }
-    const reader = new Reader(data, 'curve.md 5.4')
-    const count = reader.u64()
+    const count = longSize(data, 0)
+    if (!Number.isSafeInteger(count)) {
+      throw new TamperError('curve.md 5.3', 'the counter of a message was changed on its way')
+    }
     if (count <= this.#received) {
       throw new TamperError('curve.md 5.3', 'the peer sent a message twice, or in another order')
     }
     const nonce = nonceOf(this.#theirPrefix, count)
-    const boxed = this.#ciphers.box.open(reader.bytes(reader.left), nonce, this.#key)
+    const boxed = this.#ciphers.box.open(data.subarray(COUNTER_BYTES), nonce, this.#key)
     const first = boxed?.[0]
     if (boxed === undefined || first === undefined) {
       throw new TamperError('curve.md 5.4', 'an encrypted message was changed on its way')

@@ -24,7 +24,13 @@ import {
   RECORDS_VERSION,
   type RecordSession,
 } from './curve-batch-encryption.ts'
-import { CurveMessages, type CurveSession, nonceOf, writeHeader } from './curve-messages.ts'
+import {
+  CurveMessages,
+  type CurveSession,
+  type DoubtSize,
+  nonceOf,
+  writeHeader,
+} from './curve-messages.ts'
 
 /** The size of a public or secret key. */
 export const KEY_BYTES = 32
@@ -51,6 +57,11 @@ export interface CurveOptions {
    * reads properties.
    */
   readonly bind?: ((transientKeys: Uint8Array) => void) | undefined
+  /**
+   * Whether a size above the limit may have been changed on its way, so that the peer is not blamed
+   * (curve.md 5.6). Default: only if no peer can send that much.
+   */
+  readonly doubtSize?: ((bytes: number) => boolean) | undefined
 }
 
 /** Options of the side that dials. */
@@ -170,8 +181,10 @@ abstract class CurveMechanism implements Mechanism {
   /** The cipher for records. Undefined if we use none. */
   readonly #record: Cipher | undefined
   readonly #allocate: Allocate | undefined
+  readonly #doubtSize: DoubtSize | undefined
 
-  constructor({ ciphers, inner, records = true, allocate, isValid }: CurveOptions) {
+  constructor({ ciphers, inner, records = true, allocate, isValid, doubtSize }: CurveOptions) {
+    this.#doubtSize = doubtSize
     this.#seal = new LateSeal(isValid)
     this.#allocate = allocate
     this.ciphers = ciphers
@@ -212,7 +225,7 @@ abstract class CurveMechanism implements Mechanism {
    */
   protected begin(properties: Uint8Array, session: Session): void {
     this.inner.handleCommand({ name: 'READY', data: properties })
-    this.messages = new CurveMessages(this.ciphers, session)
+    this.messages = new CurveMessages(this.ciphers, session, this.#doubtSize)
     this.#seal.traffic =
       this.#record !== undefined && offersRecords(properties)
         ? new CurveRecords(this.#record, this.ciphers.prove, session, this.#allocate)

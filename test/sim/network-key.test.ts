@@ -1,7 +1,8 @@
 /** The keys of sealed networks in virtual time, and a program without a key between two members. */
 
 import t from 'tap'
-import { type Lyre, type NetworkKey, Simulation, type Stream } from '../../sim/index.ts'
+import { type NetworkKey, Simulation, type Stream } from '../../sim/index.ts'
+import { Lyre } from '../../src/node/lyre.ts'
 import { text } from '../../src/node/reporting/events.ts'
 
 t.test('a run with a drawn key can be repeated, and each call draws another key', async (t) => {
@@ -33,6 +34,7 @@ async function createBob(
   simulation: Simulation,
   networkKey: NetworkKey,
   change: (bytes: Uint8Array) => void,
+  limits: { readonly messageBytesMax?: number } = {},
 ): Promise<Lyre> {
   const host = simulation.createHost()
   const passing = (to: () => Stream, look: (bytes: Uint8Array) => void) => ({
@@ -63,7 +65,7 @@ async function createBob(
   const card = host.interfaces().find(({ loopback }) => !loopback)
   const advertise = `tcp://${card?.address}:${mailboxPort}`
   const place = { subnet: 'attic' }
-  const bob = simulation.createLyre({ networkKey, mailboxPort, advertise }, place)
+  const bob = simulation.createLyre({ networkKey, mailboxPort, advertise, limits }, place)
   await bob.start()
   return bob
 }
@@ -99,4 +101,49 @@ t.test('a contact outlives data that was changed on its way (curve.md 6.6)', asy
     t.same([heard, exits], [['one', 'two', 'three'], []], `byte ${place}`)
     await simulation.stop()
   }
+})
+
+/** Lets a node without ChaCha20-Poly1305, whose connections use boxes, whisper 100 kB to bob. */
+async function whisperInBoxes(options: { place?: number; messageBytesMax?: number }) {
+  const { place, ...limits } = options
+  const simulation = new Simulation({ seed: 3 })
+  const networkKey = await simulation.createNetworkKey()
+  const seen: string[] = []
+  const change = (bytes: Uint8Array): void => {
+    const header = bytes.findIndex((_, at) => bytes[at] === 2 && bytes[at + 9] === 7)
+    if (place === undefined || bytes.length < 1_000 || header < 0 || seen.length > 0) return
+    bytes[header + place] = (bytes[header + place] as number) ^ 0x44
+    seen.push('changed')
+  }
+  const bob = await createBob(simulation, networkKey, change, limits)
+  bob.on('whisper', () => seen.push('whisper')).on('exit', ({ cause }) => seen.push(cause))
+
+  const host = simulation.createHost()
+  const { record: _, ...ciphers } = await host.ciphers()
+  const seeds = [bob.endpoint as string]
+  const ada = new Lyre({ networkKey, seeds }, { ...host, ciphers: async () => ciphers })
+  await ada.start()
+  await simulation.runUntil(ada.waitForPeers(1))
+  await simulation.run(1_000)
+
+  ada.whisper(bob.uuid, new Uint8Array(100_000))
+  await simulation.run(40_000)
+  const result = [...seen]
+  await simulation.runUntil(ada.stop())
+  await simulation.stop()
+  return result
+}
+
+t.test(
+  'a contact outlives a changed byte in any field of a MESSAGE (curve.md 5.6, 6.6)',
+  async (t) => {
+    // The flags, each byte of the size, the name, both ends of the counter, and the box.
+    for (const place of [0, 1, 2, 3, 4, 5, 6, 7, 8, 10, 17, 24, 500]) {
+      t.same(await whisperInBoxes({ place }), ['changed', 'whisper'], `byte ${place}`)
+    }
+  },
+)
+
+t.test('a MESSAGE that is really too long still ends the contact (curve.md 5.6)', async (t) => {
+  t.same(await whisperInBoxes({ messageBytesMax: 80_000 }), ['refused'])
 })

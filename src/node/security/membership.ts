@@ -3,10 +3,12 @@
 // Spec: curve.md 7.
 
 import { isEqual } from '../../../protocol/base/bytes.ts'
+import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import type { Via } from '../../../protocol/devices/device.ts'
 import { decodeZ85, encodeZ85 } from '../../../protocol/security/certificate.ts'
 import type { Ciphers, KeyPair } from '../../../protocol/security/ciphers.ts'
 import { CurveClient, CurveServer } from '../../../protocol/security/curve.ts'
+import { CONTACT_PROPERTY } from '../../../protocol/zmtp/session-mechanism.ts'
 import type { Mechanism } from '../../../protocol/zmtp/zmtp.ts'
 import { type Headers, PUBLIC_KEY_HEADER } from '../../../protocol/zre/zre.ts'
 import type { Host } from '../../host/host.ts'
@@ -68,6 +70,7 @@ interface Attempt {
 type DatedPair = KeyPair & Pick<DatedKey, 'until'>
 
 const ATTEMPTS_MAX = 4_096
+const DOUBTED_SIZES_MAX = 1_024
 
 /** Maps each key copy from lendKey() to the membership that lent it. */
 const lenders = new WeakMap<NetworkKey, Membership>()
@@ -89,6 +92,7 @@ export class Membership<OwnGate extends Gate = Gate>
   /** The latest time at which the former key expires, on the monotonic clock. */
   #formerEndsAt = Number.POSITIVE_INFINITY
   readonly #attempts = new Map<string, Attempt>()
+  readonly #doubtedSizes = new RecentMap<number, true>(DOUBTED_SIZES_MAX)
 
   /**
    * @param networkKey the key, the text of a key file, or its path. Undefined: the network is open.
@@ -206,6 +210,7 @@ export class Membership<OwnGate extends Gate = Gate>
     const client = new CurveClient({
       ciphers,
       allocate: this.#host.allocate,
+      doubtSize: (bytes) => this.#doubtSize(inner, bytes),
       ...(this.gate?.guard({ inner, isValid }, 'client', terms) ?? { inner, isValid }),
       keyPair,
       serverKey: keyPair.publicKey,
@@ -232,6 +237,7 @@ export class Membership<OwnGate extends Gate = Gate>
     return new CurveServer({
       ciphers,
       allocate: this.#host.allocate,
+      doubtSize: (bytes) => this.#doubtSize(inner, bytes),
       keyPairs,
       clients,
       ...(this.gate?.guard({ inner, isValid }, 'server', terms) ?? { inner, isValid }),
@@ -247,6 +253,16 @@ export class Membership<OwnGate extends Gate = Gate>
     const formerPublicKey = stored === undefined ? null : encodeZ85(stored.publicKey)
     const networkId = current?.networkId ?? null
     return { security: { publicKey, formerMsLeft, formerPublicKey, networkId } }
+  }
+
+  /**
+   * A Lyre node sends the frame again over its next connection. If the size is the same then, it
+   * was not changed on its way (curve.md 5.6).
+   */
+  #doubtSize({ peer }: Mechanism, bytes: number): boolean {
+    if (!peer?.has(CONTACT_PROPERTY.toLowerCase()) || this.#doubtedSizes.has(bytes)) return false
+    this.#doubtedSizes.set(bytes, true)
+    return true
   }
 
   /** A sealed node must never continue in the clear, whatever mistake we make. */

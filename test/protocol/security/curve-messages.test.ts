@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import t from 'tap'
-import { TamperError, type WireError } from '../../../protocol/base/errors.ts'
+import { TamperError } from '../../../protocol/base/errors.ts'
 import { CurveMessages, type CurveSession } from '../../../protocol/security/curve-messages.ts'
 import { testCiphers } from '../../support/ciphers.ts'
 import { clientOf, connectionWith, joining, serverOf } from '../../support/curve.ts'
@@ -95,27 +95,34 @@ t.test(
   },
 )
 
-t.test('no flipped bit changes what arrives (curve.md 5.4)', async (t) => {
+t.test('no flipped bit changes what arrives, or blames the peer (curve.md 5.6, 6.6)', async (t) => {
   const sealed = sidesOf().client.seal(FRAMES)
-  const bits = fc.nat(8 * sealed.length - 1)
-  holds(t, 'it ends the connection, or more bytes are awaited', bits, (bit) => {
-    const copy = sealed.slice()
-    copy[bit >> 3] = (copy[bit >> 3] as number) ^ (1 << (bit & 7))
+  const session = { key: pattern(32), sent: 2, received: 2, side: 'server' } as const
+  const isHarmless = (bit: number): boolean => {
+    const server = joining(new CurveMessages(testCiphers, session, () => true))
+    const changed = sealed.with(bit >> 3, (sealed[bit >> 3] as number) ^ (1 << (bit & 7)))
     try {
-      const opened = sidesOf().server.open(copy, FRAME_BYTES_MAX)
-      return toHex(FRAMES).startsWith(toHex(opened))
+      return toHex(FRAMES).startsWith(toHex(server.open(changed, FRAME_BYTES_MAX)))
     } catch (error) {
-      return ['curve.md 5.1', 'curve.md 5.3', 'curve.md 5.4', 'zmtp.md 3.3'].includes(
-        (error as WireError).rule,
-      )
+      return error instanceof TamperError
     }
-  })
+  }
+  const bits = Array.from({ length: 8 * sealed.length }, (_, bit) => bit)
+  t.same(
+    bits.filter((bit) => !isHarmless(bit)),
+    [],
+  )
+})
+
+t.test('a size that no peer can fill counts as changed (curve.md 5.6)', async (t) => {
+  const open = () => sidesOf().server.open(fromHex('02 0000010000000000'), FRAME_BYTES_MAX)
+  t.throws(open, { rule: 'curve.md 5.6' })
 })
 
 t.test('a long frame is refused before it arrives (curve.md 5.5)', async (t) => {
   const { client, server } = sidesOf()
   const sealed = client.seal(FRAMES)
-  const second = sealed.subarray(sealed.indexOf(2))
+  const second = sealed.subarray(2 + (sealed[1] as number))
   t.equal(toHex(server.open(sealed.slice(), 300)), toHex(FRAMES))
   t.throws(() => server.open(second.slice(0, 9), 299), { rule: 'zmtp.md 3.3' })
 
