@@ -47,18 +47,26 @@ type Variable = readonly [name: string, value: string]
 type Hide = (text: string) => string
 
 /** A function, so that the bundle of a page, which has no such secrets, lacks hideValues(). */
-let withoutOwnSecrets: Hide | undefined
+let ownHider: Hide | undefined
 
 /** Lets errors and the log hide the secrets that this process has got from its project file. */
 export function hideOwnSecrets(variables: Readonly<Record<string, string | undefined>>): void {
   const names = variables[SECRETS_VARIABLE]?.split(',').filter(Boolean) ?? []
   const secrets = names.map((name): Variable => [name, variables[name] ?? ''])
-  withoutOwnSecrets = secrets.length > 0 ? hiderOf(secrets) : undefined
+  ownHider = secrets.length > 0 ? hiderOf(secrets) : undefined
 }
 
 /** hideValues() for the secrets of this process. Undefined if it has none. */
 export function ownSecretsHider(): Hide | undefined {
-  return withoutOwnSecrets
+  return ownHider
+}
+
+/**
+ * Replaces the secrets of this process, and guesses no others. Each text that Lyre makes of an
+ * error passes it before it is cut, sent or printed.
+ */
+export function withoutOwnSecrets(text: string): string {
+  return ownHider?.(text) ?? text
 }
 
 /**
@@ -69,16 +77,25 @@ export function hideValues(output: string, variables: readonly Variable[]): stri
   return hiderOf(variables)(output)
 }
 
-/** JSON and the class URL escape a value without the program's doing. */
+/** A value as it is, and as JSON and URLs have it. */
 function formsOf(value: string): string[] {
+  const plain = [value, JSON.stringify(value).slice(1, -1)]
+  if (value.length < VALUE_LENGTH_MIN) return plain
+
+  // The encoders throw for half of a surrogate pair.
+  const whole = value.replace(/\p{Cs}/gu, '\ufffd')
+  const encoded = [value, encodeURIComponent(whole), encodeURI(whole)]
+  return [...new Set([...plain, ...encoded, ...encoded.flatMap(formsInUrl)])]
+}
+
+/** The class URL escapes other characters in each of its parts, also in an encoded value. */
+function formsInUrl(value: string): string[] {
   const { password, search } = Object.assign(new URL('http://host'), {
     password: value,
     search: value,
   })
   const parameter = String(new URLSearchParams({ '': value }))
-  const inUrls = [password, search.slice(1), parameter.slice(1)]
-  const escaped = value.length < VALUE_LENGTH_MIN ? [] : inUrls
-  return [...new Set([value, JSON.stringify(value).slice(1, -1), ...escaped])]
+  return [password, search.slice(1), parameter.slice(1)]
 }
 
 function hiderOf(variables: readonly Variable[]): Hide {
@@ -100,7 +117,7 @@ export function hideSecrets(text: string, known: readonly string[] = []): string
   return known
     .reduce(
       (rest, secret) => (secret === '' ? rest : rest.replaceAll(secret, HIDDEN)),
-      withoutOwnSecrets?.(text) ?? text,
+      withoutOwnSecrets(text),
     )
     .replace(LABELLED, `$1${HIDDEN}`)
     .replace(WRAPPED, HIDDEN)

@@ -4,7 +4,7 @@
 import { utf8 } from '../../../protocol/base/bytes.ts'
 import { groupOfOffer } from '../../../protocol/files/files.ts'
 import { type FleetStatus, placeOf, readStatus, statusKey } from '../../../protocol/files/fleet.ts'
-import { type Lyre, perNode, UsageError } from '../kit.ts'
+import { type Lyre, perNode, UsageError, withoutOwnSecrets } from '../kit.ts'
 import { samplesOf } from './metrics.ts'
 
 /**
@@ -52,7 +52,8 @@ export class OwnStatuses {
     const former = this.#published.get(key)?.status
     const has = given?.has ?? (given?.state === 'done' ? given.id : former?.has)
     const place = given?.to === undefined ? former?.place : placeOf(given.to)
-    const status = given && readStatus({ ...given, has, place })
+    const reason = given?.reason && withoutOwnSecrets(given.reason)
+    const status = given && readStatus({ ...given, has, place, reason })
     const wasOpen = former?.state === 'fetching' || former?.state === 'trying'
     if (wasOpen && (status?.state === 'done' || status?.state === 'failed')) {
       this.#outcomes[status.state]++

@@ -12,6 +12,7 @@ import {
   perNode,
   Scope,
   TimeoutError,
+  withoutOwnSecrets,
 } from '../kit.ts'
 import { OfferEndedError } from './errors.ts'
 import type { FileStore } from './file-store.ts'
@@ -112,7 +113,8 @@ export function watchOffers(
       }
 
       noteHandlerFailure({ error })
-      const text = `${offer.name}: ${error instanceof Error ? error.message : String(error)}`
+      const reason = error instanceof Error ? error.message : String(error)
+      const text = `${offer.name}: ${withoutOwnSecrets(reason)}`
       // If nobody listens for warnings, rethrow, so that the program ends as with any unhandled
       // error.
       if (!lyre.emit('warning', { type: 'warning', code: 'offer-failed', text, causes: [] })) {

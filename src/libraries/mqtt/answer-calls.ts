@@ -17,7 +17,7 @@ import {
   type Topic,
   topicOf,
 } from '../../../protocol/mqtt/topics.ts'
-import { type Lyre, onAbort, TimeoutError } from '../kit.ts'
+import { type Lyre, onAbort, TimeoutError, withoutOwnSecrets } from '../kit.ts'
 import { CallError, defineService, methodOf, use } from '../services/index.ts'
 import { excessOf } from './connection.ts'
 import type { Message, Session } from './session.ts'
@@ -161,7 +161,8 @@ function errorOf(error: unknown): Answer {
   if (error instanceof CallError) return { error: { code: error.code, message: error.reason } }
   const { message } = Object(error)
   if (error instanceof TimeoutError) return { error: { code: 'timeout', message } }
-  return { error: { code: 'arguments', message: `the call cannot be made, because ${message}` } }
+  const text = withoutOwnSecrets(`the call cannot be made, because ${message}`)
+  return { error: { code: 'arguments', message: text } }
 }
 
 function encodeAnswer(answer: Answer): Body {
@@ -173,6 +174,6 @@ function encodeAnswer(answer: Answer): Body {
 }
 
 function refusalOf(cause: string): Body {
-  const message = `the result cannot cross to MQTT: ${cause}`
+  const message = withoutOwnSecrets(`the result cannot cross to MQTT: ${cause}`)
   return encodeJson({ error: { code: 'result', message } })
 }

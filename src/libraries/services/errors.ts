@@ -9,6 +9,7 @@ import {
   LyreError,
   TimeoutError,
   UsageError,
+  withoutOwnSecrets,
   withSite,
 } from '../kit.ts'
 
@@ -41,7 +42,7 @@ export class CallError extends LyreError {
   constructor(code: string, message: string, peer?: Peer) {
     super(message)
     this.code = code
-    this.reason = message
+    this.reason = typeof message === 'string' ? withoutOwnSecrets(message) : message
     this.peer = peer
   }
 }
@@ -165,7 +166,7 @@ export function describeError(error: unknown): { readonly code: string; readonly
   try {
     const { code = 'failed', message = String(error) } =
       typeof error === 'object' && error !== null ? (error as Partial<CallError>) : {}
-    return { code: String(code), text: String(message) }
+    return { code: withoutOwnSecrets(String(code)), text: withoutOwnSecrets(String(message)) }
   } catch {
     return { code: 'failed', text: 'the handler threw something that has no text' }
   }

@@ -14,6 +14,7 @@ import {
   encodePairing,
   type PairingMessage,
 } from '../../../protocol/security/pairing.ts'
+import { withoutOwnSecrets } from '../../base/secret-redaction.ts'
 import { PairingError, TimeoutError } from '../../errors.ts'
 import type { Lyre } from '../lyre.ts'
 
@@ -121,7 +122,7 @@ export class AdmissionConversation {
     } catch (error) {
       const isOurs = !(error instanceof PairingError || error instanceof TimeoutError)
       if (isOurs && this.#key.length > 0)
-        this.send({ type: 'failed', reason: (error as Error).message })
+        this.send({ type: 'failed', reason: withoutOwnSecrets(String((error as Error).message)) })
       throw error
     } finally {
       this.close()

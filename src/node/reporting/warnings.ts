@@ -5,6 +5,7 @@ import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import { NEVER } from '../../../protocol/base/time.ts'
 import { noteHandlerFailure } from '../../base/failure-observer.ts'
 import type { NodeClock } from '../../base/node-clock.ts'
+import { withoutOwnSecrets } from '../../base/secret-redaction.ts'
 import type { WarningCode } from './codes.ts'
 import { type ProblemOptions, Problems } from './problems.ts'
 import type { WarningEvent } from './warning-event.ts'
@@ -113,7 +114,14 @@ export class Warnings {
     if (!this.#admit(code, options.topic ?? text, options)) return
     const error = 'error' in options ? { error: options.error } : undefined
     const peer = options.peerUuid === undefined ? undefined : { peerUuid: options.peerUuid }
-    const warning: WarningEvent = { type: 'warning', code, text, causes: [], ...error, ...peer }
+    const warning: WarningEvent = {
+      type: 'warning',
+      code,
+      text: withoutOwnSecrets(text),
+      causes: [],
+      ...error,
+      ...peer,
+    }
     this.#node.clock.defer(() => this.#node.emit('warning', warning))
   }
 

@@ -102,3 +102,19 @@ t.test('a value is also hidden where a URL has escaped it', async (t) => {
   url.searchParams.set('key', 'Zk3v+Qp9==')
   t.equal(hideValues(url.href, [['KEY', 'Zk3v+Qp9==']]), 'mqtt://app:$KEY@broker?key=$KEY')
 })
+
+t.test('a value is hidden after the program has encoded it, also inside a URL', async (t) => {
+  for (const value of ['Secr3t!&x', "it's a pä55/word?", '100%+(sure)~']) {
+    const encoded = encodeURIComponent(value)
+    for (const [text, shown] of [
+      [`postgres://app:${encoded}@db`, 'postgres://app:$KEY@db'],
+      [new URL(`mqtt://app:${encoded}@broker`).href, 'mqtt://app:$KEY@broker'],
+      [new URL(`http://api/${encoded}?key=${encoded}`).href, 'http://api/$KEY?key=$KEY'],
+      [String(new URLSearchParams({ key: encoded })), 'key=$KEY'],
+      [encodeURI(`http://api/${value}`), 'http://api/$KEY'],
+    ] as const) {
+      t.equal(hideValues(text, [['KEY', value]]), shown)
+    }
+  }
+  t.equal(hideValues('half \ud800 pair', [['KEY', 'half \ud800 pair']]), '$KEY')
+})

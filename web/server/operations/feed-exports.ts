@@ -1,5 +1,6 @@
 // Reads a range of a logger's archive for one tab: as plots, or as a download whose end it reports.
 
+import { withoutOwnSecrets } from '../../../src/base/secret-redaction.ts'
 import { workbookOf } from '../../../src/formats/feed-workbook.ts'
 import { type Lyre, UsageError } from '../../../src/index.ts'
 import { exportFeed } from '../../../src/libraries/feeds/index.ts'
@@ -100,7 +101,10 @@ export class FeedExports {
       for await (const piece of pieces) yield typeof piece === 'string' ? Buffer.from(piece) : piece
       outcome = { isWhole: true, ...findings.get() }
     } catch (error) {
-      if (!signal.aborted) outcome = { ...outcome, notes: [BROKEN, (error as Error).message] }
+      if (!signal.aborted) {
+        const reason = withoutOwnSecrets(String((error as Error).message))
+        outcome = { ...outcome, notes: [BROKEN, reason] }
+      }
       throw error
     } finally {
       end(outcome)

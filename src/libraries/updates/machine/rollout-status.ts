@@ -5,6 +5,7 @@
 import { joinFailures } from '../../../../protocol/base/trial-failure.ts'
 import type { Answer } from '../../../../protocol/files/machine-status.ts'
 import type { UpdateState, Version } from '../../../../protocol/updates/update-state.ts'
+import { withoutOwnSecrets } from '../../kit.ts'
 import { MissedSettingsError } from './needed-settings.ts'
 import type { Update } from './options.ts'
 
@@ -49,7 +50,7 @@ export class RolloutStatus {
     this.#last = {
       mark,
       state: state === 'failed' ? state : isIdle ? 'waiting' : 'fetching',
-      reason: state === 'full' ? 'its disk is full' : error?.message,
+      reason: state === 'full' ? 'its disk is full' : error && withoutOwnSecrets(error.message),
       aside:
         names.length > 0
           ? { names, count: names.length, reason: putAside[0]?.reason ?? '' }

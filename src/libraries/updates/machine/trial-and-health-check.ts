@@ -7,7 +7,7 @@ import {
   type TrialFailure,
 } from '../../../../protocol/base/trial-failure.ts'
 import { PROBATION_MS } from '../../../../protocol/files/releases.ts'
-import { onAbort, pause, type Scope, TimeoutError } from '../../kit.ts'
+import { onAbort, pause, type Scope, TimeoutError, withoutOwnSecrets } from '../../kit.ts'
 import type { Trial, UpdateOptions } from './options.ts'
 import { runProbation } from './probation.ts'
 
@@ -80,7 +80,7 @@ export async function tryOnce(
     signal.throwIfAborted()
     if (error instanceof OutputError)
       return { reason: error.message, reasonParts: error.reasonParts }
-    return { reason: error instanceof Error ? error.message : String(error) }
+    return { reason: withoutOwnSecrets(error instanceof Error ? error.message : String(error)) }
   } finally {
     cancel()
     forget()

@@ -1,0 +1,54 @@
+/** A secret that LYRE_SECRETS names does not leave its process in the error of a handler. */
+
+import t, { type Test } from 'tap'
+import { hideOwnSecrets } from '../../../../src/base/secret-redaction.ts'
+import { describeError } from '../../../../src/libraries/services/errors.ts'
+import { CallError, defineService, serve, use } from '../../../../src/libraries/services/index.ts'
+import { Warnings } from '../../../../src/node/reporting/warnings.ts'
+import { startNodes } from '../../../support/simulation.ts'
+
+const PASSWORD = 'Secr3t!&x'
+/** hideSecrets() would take it for a key. */
+const HASH = 'c0ffee12'.repeat(8)
+
+t.beforeEach(() => hideOwnSecrets({ LYRE_SECRETS: 'PASSWORD', PASSWORD }))
+t.afterEach(() => hideOwnSecrets({}))
+
+async function startPair(t: Test) {
+  const { simulation, nodes } = await startNodes(t, { name: 'meter' }, { name: 'desk' })
+  const [meter, desk] = nodes
+  const warnings: string[] = []
+  meter.on('warning', ({ text }) => warnings.push(text))
+  return { simulation, meter, desk, warnings }
+}
+
+t.test('the code and text for a caller lose the secret, and nothing else', async (t) => {
+  const error = new Error(`${HASH} at db://app:${encodeURIComponent(PASSWORD)}@db`)
+  t.same(describeError(Object.assign(error, { code: PASSWORD })), {
+    code: '$PASSWORD',
+    text: `${HASH} at db://app:$PASSWORD@db`,
+  })
+  t.equal(describeError(`not ${PASSWORD}`).text, 'not $PASSWORD')
+  t.equal(new CallError('failed', `${HASH} ${PASSWORD}`).reason, `${HASH} $PASSWORD`)
+})
+
+t.test('a failure hides the secret, and a result keeps it', async (t) => {
+  const { simulation, meter, desk, warnings } = await startPair(t)
+  const error = new Error(`${HASH} ${PASSWORD}`)
+  const database = defineService('database')
+  serve(meter, database, { connect: () => Promise.reject(error), password: () => PASSWORD })
+  const remote = use(desk, database)
+
+  const failure = await simulation.runUntil(remote.connect().catch((thrown: unknown) => thrown))
+  t.equal(failure.reason, `${HASH} $PASSWORD`)
+  t.same(warnings, [`the handler of database.connect failed for desk: ${HASH} $PASSWORD`])
+  t.equal(error.message, `${HASH} ${PASSWORD}`, "the program's error is unchanged")
+  t.equal(await simulation.runUntil(remote.password()), PASSWORD)
+})
+
+t.test('the warning of any library hides the secret', async (t) => {
+  const { simulation, meter, warnings } = await startPair(t)
+  new Warnings(meter).emit('work-failed', `${HASH} ${PASSWORD}`)
+  await simulation.run(1)
+  t.same(warnings, [`${HASH} $PASSWORD`])
+})
