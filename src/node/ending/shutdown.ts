@@ -1,6 +1,7 @@
 // Stops a node: the order of the steps, and how they share `lingerMs`.
 
 import type { Harmony } from '../../../protocol/peers/harmony.ts'
+import { withoutOwnSecrets } from '../../base/secret-redaction.ts'
 import type { Waiters, WaitLimits } from '../../base/waiters.ts'
 import type {
   Exit,
@@ -344,7 +345,7 @@ export class Shutdown {
       if (this.#participants.has(participant)) await flush?.(context, this.#report)
     } catch (error) {
       if (context.signal.aborted) return
-      const why = error instanceof Error ? `: ${error.message}` : ''
+      const why = error instanceof Error ? `: ${withoutOwnSecrets(error.message)}` : ''
       this.#node.warn(`a hook of beforeStop() failed${why}`)
     }
   }

@@ -1,4 +1,4 @@
-/** Files and updates report no secret that LYRE_SECRETS names as the reason of a failure. */
+/** Files, updates and stops report no secret that LYRE_SECRETS names as the reason of a failure. */
 
 import t from 'tap'
 import { hideOwnSecrets } from '../../../src/base/secret-redaction.ts'
@@ -42,4 +42,12 @@ t.test('a failed trial or update hides the secret from the deploy', async (t) =>
   status.handleOffer('mark')
   status.handleUpdate('mark', { state: 'failed', error: ERROR }, true)
   t.equal(status.answerIn({ failed: [] })?.reason, HIDDEN)
+})
+
+t.test('a failed hook of a stop hides the secret in its warning', async (t) => {
+  const { simulation, nodes } = await startNodes(t, {})
+  const warnings: string[] = []
+  nodes[0].on('warning', ({ text }) => warnings.push(text)).beforeStop(() => Promise.reject(ERROR))
+  await simulation.runUntil(nodes[0].stop())
+  t.same(warnings, [`a hook of beforeStop() failed: ${HIDDEN}`])
 })
