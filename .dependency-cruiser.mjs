@@ -8,12 +8,14 @@ const ORDER = {
   '': 'protocol < src < sim < web < cli < test < tools',
   'protocol/':
     'base < zre < zmtp, channels, chat, descriptions, feeds, files, leaders, links, log, services, status < devices, updates < mqtt, security, peers, sockets < discovery, values < maps < former-names.ts < index.ts',
+  'protocol/peers/':
+    'peer < effects.ts < delivery, liveness < dialling < groups.ts, options.ts < peer-machine-state.ts < rules < sync < harmony.ts',
   'src/':
     'errors.ts + base + host < node < libraries < create.ts < index.ts < formats, json-lines, project < fleet, log-store < pipe',
   'src/fleet/': 'common < plan < survey < verdict < systemd < installer < laptop, updater < deploy',
   'src/host/': 'host.ts + socket-host.ts < saving < disk < system',
   'src/node/':
-    'reporting < lifecycle < mistakes, security < transport < discovery < channels < descriptions, log, values < status < *.ts + devices + ending < collector, pairing, prometheus',
+    'reporting < lifecycle < mistakes, security < transport < discovery < channels < descriptions, lists, log, values < status < options, public-node.ts, state < devices, ending < parts, siblings, sockets < driver.ts < commands.ts, dispatcher.ts < assembly.ts < lyre.ts < additions',
   'sim/':
     'world < devices.ts + simulation-loop.ts + node-creator.ts + options.ts + simulation.ts < checker < runs < scenarios < sweeps < former-names.ts < index.ts',
   'web/': 'shared < client, server < page',
@@ -49,7 +51,7 @@ const PROGRAM_ENTRIES = 'sim/scenarios/files/lyre-entry-points.ts'
 const HEALTH_CHECKS = 'sim/scenarios/project/health-checks.ts'
 
 /** The options of a node with their flags and variables. */
-const TEXT_OPTIONS = 'src/node/flag-options.ts'
+const TEXT_OPTIONS = 'src/node/options/flag-options.ts'
 
 /** Reads a JSON Schema, so that the command shows the same fields as the dashboard. */
 const FIELDS = 'protocol/descriptions/fields.ts'
@@ -74,7 +76,7 @@ const IMPORTS_ONLY = {
   [UPDATES]: 'protocol/ src/libraries/kit.ts src/libraries/files/',
   [FILES_ENTRY]: `protocol/ src/host/system/ src/libraries/kit.ts src/libraries/files/ ${UPDATES}`,
   'src/project/':
-    'protocol/ src/errors.ts src/base/ src/node/flag-options.ts src/node/devices/list-editor.ts src/node/security/key-text.ts',
+    'protocol/ src/errors.ts src/base/ src/node/options/flag-options.ts src/node/devices/list-editor.ts src/node/security/key-text.ts',
   // The fleet code may use the inside of updates, so that its needs do not become exports.
   'src/fleet/': `protocol/base/ protocol/updates/ src/index.ts ${LIBRARY_ENTRIES} ${UPDATES} src/libraries/files/file-store.ts src/base/tick-loops.ts src/base/secret-redaction.ts src/host/system/ ${TEXT_OPTIONS} ${HELPERS} ${SHARED}`,
   'src/json-lines/': `protocol/base/ src/base/nearest-name.ts src/index.ts ${LIBRARY_ENTRIES}`,
@@ -82,7 +84,7 @@ const IMPORTS_ONLY = {
   'src/pipe/': `src/index.ts ${LIBRARY_ENTRIES} src/json-lines/ src/fleet/common/incomplete-results.ts ${FIELDS} ${HELPERS}`,
   'sim/world/disk/': 'protocol/ src/host/host.ts src/errors.ts src/base/ src/host/disk/ sim/world/',
   'sim/world/wifi/': 'src/errors.ts src/base/copy-options.ts sim/world/',
-  [PROGRAM_ENTRIES]: `protocol/index.ts src/index.ts ${LIBRARY_ENTRIES} ${ZEROMQ} src/host/system/signal-handling.ts src/host/host.ts src/base/ src/node/*.ts src/node/reporting/ src/node/security/ sim/scenarios/files/`,
+  [PROGRAM_ENTRIES]: `protocol/index.ts src/index.ts ${LIBRARY_ENTRIES} ${ZEROMQ} src/host/system/signal-handling.ts src/host/host.ts src/base/ src/node/*.ts src/node/additions/ src/node/options/ src/node/reporting/ src/node/security/ sim/scenarios/files/`,
   [HEALTH_CHECKS]:
     'protocol/ src/fleet/verdict/table.ts src/fleet/verdict/problem-kinds.ts sim/scenarios/',
   // What the command cannot do through the entries is a gap in the API.
@@ -112,9 +114,9 @@ const IMPORTED_ONLY_BY = {
  */
 const PACKAGES = {
   'src/host/system/': 'node:* multicast-dns @noble/ciphers',
-  'src/node/reporting/ src/node/lifecycle/ src/node/channels/ src/node/log/ src/node/status/ src/node/collector/ src/node/pairing/':
+  'src/node/reporting/ src/node/lifecycle/ src/node/channels/ src/node/log/ src/node/status/ src/node/additions/':
     'eventemitter3',
-  'src/node/*.ts': 'eventemitter3 uuid',
+  'src/node/*.ts src/node/siblings/': 'eventemitter3 uuid',
   [WITH_KIT]: 'eventemitter3 ignore mqtt yjs y-protocols @automerge/automerge-repo',
   [`src/formats/ src/json-lines/ ${ENGINES} ${ZEROMQ}`]: 'node:*',
   'src/project/': 'node:* dotenv ignore jsonc-parser yaml',

@@ -3,7 +3,7 @@
 
 import { CommanderError } from 'commander'
 import manifest from '../package.json' with { type: 'json' }
-import { readVariable, withoutReturn } from '../src/node/flag-options.ts'
+import { readVariable, withoutReturn } from '../src/node/options/flag-options.ts'
 import type { ProcessIo } from './shared/process-io.ts'
 import { ioWithProject, withProject } from './shared/project.ts'
 import { type Call, Subcommand } from './shared/subcommand.ts'

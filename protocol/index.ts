@@ -178,7 +178,14 @@ export type {
   Trace,
 } from './peers/effects.ts'
 export { Harmony, type QueueWatch, type RunningSync } from './peers/harmony.ts'
-export type { ConnectionId } from './peers/link-state.ts'
+export type { Jam } from './peers/liveness/stalled-sessions.ts'
+export {
+  HARMONY_LIMITS,
+  type HarmonyLimits,
+  type HarmonyOptions,
+  type OverflowPolicy,
+} from './peers/options.ts'
+export type { ConnectionId } from './peers/peer/link-state.ts'
 export {
   type KeptMessages,
   Mailbox,
@@ -187,20 +194,7 @@ export {
   type QueuedMessage,
   type Wire,
   type Withdrawal,
-} from './peers/mailbox.ts'
-export type {
-  KnownAnswers,
-  SyncContacts,
-  Synced,
-  SyncOptions,
-  SyncState,
-} from './peers/member-sync.ts'
-export {
-  HARMONY_LIMITS,
-  type HarmonyLimits,
-  type HarmonyOptions,
-  type OverflowPolicy,
-} from './peers/options.ts'
+} from './peers/peer/mailbox.ts'
 export type {
   ExitCause,
   LinkState,
@@ -208,9 +202,15 @@ export type {
   PeerDiagnostics,
   PeerState,
   Source,
-} from './peers/peer-record.ts'
-export type { ContactOffer } from './peers/session-resumption.ts'
-export type { Jam } from './peers/stalled-sessions.ts'
+} from './peers/peer/peer-record.ts'
+export type { ContactOffer } from './peers/peer/session-resumption.ts'
+export type {
+  KnownAnswers,
+  SyncContacts,
+  Synced,
+  SyncOptions,
+  SyncState,
+} from './peers/sync/member-sync.ts'
 export {
   type CertificateFields,
   decodeCertificate,

@@ -38,11 +38,10 @@ export {
   Collector,
   type CollectorEvents,
   type CollectorOptions,
-} from '../src/node/collector/collector.ts'
+} from '../src/node/additions/collector/collector.ts'
 export type { LogLine, LogLineNode, LogLineRecord } from '../src/node/log/lines.ts'
 export { Lyre } from '../src/node/lyre.ts'
 export { NetworkKey } from '../src/node/security/network-key.ts'
-export type { Action } from '../src/node/simulation-hooks.ts'
 export type {
   LastingFault,
   Moment,
@@ -51,6 +50,7 @@ export type {
   NodeFacts,
 } from '../src/node/status/simulation-timeline.ts'
 export type { WireEvent } from '../src/node/status/wire-reporter.ts'
+export type { Action } from '../src/node/transport/simulation-hooks.ts'
 export type { ChainRecord, Finding, Invariant } from './checker/findings.ts'
 export type { SimulatedDevice, SimulatedDevices, SimulatedDevicesOptions } from './devices.ts'
 export type { Link, Observer, Place, Whereabouts } from './former-names.ts'

@@ -12,18 +12,22 @@ import type { Disk } from './host/host.ts'
 import { systemHost } from './host/system/index.ts'
 import { LineStream } from './host/system/line-stream.ts'
 import { userKeyFile, userVariables } from './host/system/user-key-path.ts'
-import { Collector, type CollectorOptions, checkLevel } from './node/collector/collector.ts'
-import { LogWatch } from './node/collector/log-watch.ts'
-import { readVariable } from './node/flag-options.ts'
-import { type LogStream, logSink } from './node/log/stream.ts'
-import { Lyre } from './node/lyre.ts'
+import {
+  Collector,
+  type CollectorOptions,
+  checkLevel,
+} from './node/additions/collector/collector.ts'
+import { LogWatch } from './node/additions/collector/log-watch.ts'
 import {
   openPairingAt,
   type Pairing,
   type PairingOptions,
   type PairWithOptions,
   pairAt,
-} from './node/pairing/pairing.ts'
+} from './node/additions/pairing/pairing.ts'
+import { type LogStream, logSink } from './node/log/stream.ts'
+import { Lyre } from './node/lyre.ts'
+import { readVariable } from './node/options/flag-options.ts'
 import { findKey, placeOf, writeKeyFile } from './node/security/key-file.ts'
 import {
   copyOfKey,
@@ -62,8 +66,13 @@ export type {
   LogRefusal,
 } from '../protocol/log/log-collector.ts'
 export type { PeerEvent, Trace } from '../protocol/peers/effects.ts'
-export type { Synced } from '../protocol/peers/member-sync.ts'
-export type { ExitCause, Peer, PeerDiagnostics, PeerState } from '../protocol/peers/peer-record.ts'
+export type {
+  ExitCause,
+  Peer,
+  PeerDiagnostics,
+  PeerState,
+} from '../protocol/peers/peer/peer-record.ts'
+export type { Synced } from '../protocol/peers/sync/member-sync.ts'
 export {
   describeNoticers,
   isShared as isSharedProblem,
@@ -102,14 +111,30 @@ export type {
 export { loadFile, saveFile } from './host/saving/save-file.ts'
 export type { Variables } from './host/system/user-key-path.ts'
 export { userKeyFile } from './host/system/user-key-path.ts'
+export type { CollectorEvents, CollectorOptions } from './node/additions/collector/collector.ts'
+export { LogWatch, type LogWatchEvents } from './node/additions/collector/log-watch.ts'
+export type { Admitted, OwnerKeys } from './node/additions/pairing/admission-owner.ts'
+export type {
+  JoinedMachine,
+  Pairing,
+  PairingEvents,
+  PairingNetwork,
+  PairingOptions,
+  PairWithOptions,
+} from './node/additions/pairing/pairing.ts'
+export { type PrometheusRegistry, registerMetrics } from './node/additions/prometheus/prometheus.ts'
+export {
+  type TypedValue,
+  type TypedValueEvent,
+  type TypedValues,
+  typedValues,
+} from './node/additions/typed-values.ts'
 export {
   Channel,
   type ChannelEvents,
   type ChannelMessage,
   type Withdrawal,
 } from './node/channels/channel.ts'
-export type { CollectorEvents, CollectorOptions } from './node/collector/collector.ts'
-export { LogWatch, type LogWatchEvents } from './node/collector/log-watch.ts'
 export type {
   BeaconCounts,
   BeaconDiagnostics,
@@ -126,24 +151,14 @@ export type { InterfaceChoice, SkipCode, SkippedInterface } from './node/discove
 export type { MdnsDiagnostics } from './node/discovery/mdns.ts'
 export type { ScanDiagnostics } from './node/discovery/scan.ts'
 export type { ChosenInterface } from './node/lifecycle/node-addresses.ts'
+export type { Round } from './node/lifecycle/periodic-loop.ts'
 export type { StopHook } from './node/lifecycle/stop-participant.ts'
 export type { LogDiagnostics, Observation } from './node/log/event-logger.ts'
 export type { LogLine, LogLineNode, LogLineRecord } from './node/log/lines.ts'
 export type { LogSenderDiagnostics, LogTargetDiagnostics } from './node/log/pub-socket-sender.ts'
 export type { LogReceiverDiagnostics } from './node/log/receiver.ts'
 export type { LogStream } from './node/log/stream.ts'
-export type { LogOptions, LyreLimits, LyreOptions } from './node/options.ts'
-export type { Admitted, OwnerKeys } from './node/pairing/admission-owner.ts'
-export type {
-  JoinedMachine,
-  Pairing,
-  PairingEvents,
-  PairingNetwork,
-  PairingOptions,
-  PairWithOptions,
-} from './node/pairing/pairing.ts'
-export type { Round } from './node/periodic-loop.ts'
-export { type PrometheusRegistry, registerMetrics } from './node/prometheus/prometheus.ts'
+export type { LogOptions, LyreLimits, LyreOptions } from './node/options/options.ts'
 export {
   type EventOf,
   type HandlerEvent,
@@ -160,7 +175,7 @@ export type { WarningEvent } from './node/reporting/warning-event.ts'
 export { looksLikeKey } from './node/security/key-text.ts'
 export type { SecurityDiagnostics } from './node/security/membership.ts'
 export { NetworkKey } from './node/security/network-key.ts'
-export type { SiblingOptions } from './node/sibling-nodes.ts'
+export type { SiblingOptions } from './node/siblings/sibling-nodes.ts'
 export type { ReportOptions } from './node/status/application-problems.ts'
 export type { Diagnostics, RememberedPeer, StateDiagnostics } from './node/status/diagnostics.ts'
 export {
@@ -193,12 +208,6 @@ export type {
   WireMessage,
   WireMoment,
 } from './node/status/wire-reporter.ts'
-export {
-  type TypedValue,
-  type TypedValueEvent,
-  type TypedValues,
-  typedValues,
-} from './node/typed-values.ts'
 export type {
   InputAt,
   KeyOf,
@@ -333,4 +342,4 @@ export function openPairing(options: PairingOptions): Promise<Pairing> {
 export function pairWith(code: string, options: PairWithOptions = {}): Promise<NetworkKey> {
   return pairAt({ host: systemHost, createLyre }, code, options)
 }
-export type { FindOptions, Found } from './node/list-queries.ts'
+export type { FindOptions, Found } from './node/lists/list-queries.ts'

@@ -2,7 +2,7 @@
 // process.
 
 import { resolve } from 'node:path'
-import { type Environment, readVariable } from '../../src/node/flag-options.ts'
+import { type Environment, readVariable } from '../../src/node/options/flag-options.ts'
 
 /**
  * The variables that name a folder or port which only one process can use. LYRE_NAME is not listed,

@@ -11,7 +11,7 @@ import {
   type TextOption,
   type TextSettings,
   withOption,
-} from '../../src/node/flag-options.ts'
+} from '../../src/node/options/flag-options.ts'
 import { parseTimeoutMs } from '../../src/project/setting-parsers.ts'
 import { withDev } from './dev-flag.ts'
 import { type KeySettings, withKey } from './key-flags.ts'

@@ -3,7 +3,7 @@
 
 import { resolve } from 'node:path'
 import { hideSecrets, looksLikeKey, UsageError, userKeyFile } from '../../src/index.ts'
-import { readVariable } from '../../src/node/flag-options.ts'
+import { readVariable } from '../../src/node/options/flag-options.ts'
 import type { KeySettings } from './key-flags.ts'
 import type { ProcessIo } from './process-io.ts'
 

@@ -2,7 +2,7 @@
 
 import type { Command } from 'commander'
 import { looksLikeKey, readNetworkKey, UsageError, userKeyFile } from '../../src/index.ts'
-import { refuseStrayKey, TEXT_OPTIONS } from '../../src/node/flag-options.ts'
+import { refuseStrayKey, TEXT_OPTIONS } from '../../src/node/options/flag-options.ts'
 import { type ProjectSettings, withProject } from './project.ts'
 import { NodeFlag, SharedFlag, type Subcommand } from './subcommand.ts'
 

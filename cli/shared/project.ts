@@ -1,7 +1,11 @@
 // Gives a command its project file. The parser is loaded only if there is a file.
 
 import type { Command } from 'commander'
-import { DEFAULT_NAME_VARIABLE, readVariable, TEXT_OPTIONS } from '../../src/node/flag-options.ts'
+import {
+  DEFAULT_NAME_VARIABLE,
+  readVariable,
+  TEXT_OPTIONS,
+} from '../../src/node/options/flag-options.ts'
 import { findProjectFile, PROJECT_FILE } from '../../src/project/find.ts'
 import type { Project } from '../../src/project/model.ts'
 import type { ProcessIo } from './process-io.ts'

@@ -19,7 +19,7 @@ import {
   TEXT_OPTIONS,
   type TextOption,
   withoutReturn,
-} from '../../src/node/flag-options.ts'
+} from '../../src/node/options/flag-options.ts'
 import type { ProcessIo } from './process-io.ts'
 
 const HELP_WIDTH = 80

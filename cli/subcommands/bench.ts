@@ -4,7 +4,7 @@
 import { comparePeers } from '../../src/base/sort-order.ts'
 import { sanitize } from '../../src/base/wording.ts'
 import { type Lyre, type Peer, TimeoutError, text, UsageError } from '../../src/index.ts'
-import { splitList } from '../../src/node/flag-options.ts'
+import { splitList } from '../../src/node/options/flag-options.ts'
 import {
   formatDuration,
   integer,

@@ -28,7 +28,7 @@ import {
   readVariable,
   TEXT_OPTIONS,
   type TextSettings,
-} from '../../src/node/flag-options.ts'
+} from '../../src/node/options/flag-options.ts'
 import {
   formatDuration,
   parseDuration,

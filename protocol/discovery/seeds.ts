@@ -8,7 +8,7 @@ import { formatEndpoint, parseEndpoint } from '../base/endpoints.ts'
 import { Queue } from '../base/queue.ts'
 import { NEVER } from '../base/time.ts'
 import type { SeedOutcome } from '../peers/effects.ts'
-import type { ExitCause } from '../peers/peer-record.ts'
+import type { ExitCause } from '../peers/peer/peer-record.ts'
 import {
   FAILURES_MAX,
   type Lookup,

@@ -3,8 +3,8 @@
 // Spec: harmony.md 4.3, 4.9 and 7.2; elections.md.
 
 import type { Uuid } from '../base/bytes.ts'
-import { ElectedLeaders } from './elections.ts'
-import type { PeerRecord } from './peer-record.ts'
+import { ElectedLeaders } from './peer/elections.ts'
+import type { PeerRecord } from './peer/peer-record.ts'
 
 /** Limits for the groups of peers. */
 export interface GroupLimits {

@@ -15,7 +15,24 @@ import type { Sender } from '../links/link-load.ts'
 import type { Roll, RollCall } from '../zmtp/indirect-heartbeat-commands.ts'
 import type { KnownContact } from '../zmtp/session-mechanism.ts'
 import type { Frames, ZreMessage } from '../zre/zre.ts'
-import { mustWait } from './backpressure.ts'
+import type { LongQueue } from './delivery/long-queues.ts'
+import { isNearLimit } from './delivery/mailbox-limits.ts'
+import { isAccepted } from './dialling/connection-table.ts'
+import type { Effect, LinkChange } from './effects.ts'
+import type { Jam } from './liveness/stalled-sessions.ts'
+import type { HarmonyOptions } from './options.ts'
+import type { ConnectionId } from './peer/link-state.ts'
+import { sweepIntervalMs } from './peer/liveness.ts'
+import type { Mailbox, MessageCounts, Withdrawal } from './peer/mailbox.ts'
+import {
+  diagnose,
+  type Peer,
+  type PeerDiagnostics,
+  type PeerRecord,
+  type Source,
+} from './peer/peer-record.ts'
+import { PeerMachineState } from './peer-machine-state.ts'
+import { mustWait } from './rules/backpressure.ts'
 import {
   accept,
   enter,
@@ -23,25 +40,16 @@ import {
   handlePendingMessage,
   handleReached,
   handleRestart,
-} from './connection-setup.ts'
-import { receiveOverOutbound } from './connection-sharing.ts'
-import { isAccepted } from './connection-table.ts'
-import { reconsider } from './device-identity.ts'
-import { abortOutbound, dial } from './dial-rules.ts'
-import type { Effect, LinkChange } from './effects.ts'
-import { end, handleLoss, leave } from './exit-rules.ts'
-import { handleNoAnswer, handleReport, sweep } from './failure-detection.ts'
-import { advertisedEndpoint } from './hello-exchange.ts'
-import { handleCommand } from './incoming-messages.ts'
-import { handleRollCommand } from './indirect-heartbeats.ts'
-import type { ConnectionId } from './link-state.ts'
-import { sweepIntervalMs } from './liveness.ts'
-import type { LongQueue } from './long-queues.ts'
-import type { Mailbox, MessageCounts, Withdrawal } from './mailbox.ts'
-import { isNearLimit } from './mailbox-limits.ts'
-import { isEntering } from './member-list-responder.ts'
-import { Sync, type SyncContacts, type SyncOptions, type SyncState } from './member-sync.ts'
-import type { HarmonyOptions } from './options.ts'
+} from './rules/connection-setup.ts'
+import { receiveOverOutbound } from './rules/connection-sharing.ts'
+import { reconsider } from './rules/device-identity.ts'
+import { abortOutbound, dial } from './rules/dial-rules.ts'
+import { end, handleLoss, leave } from './rules/exit-rules.ts'
+import { handleNoAnswer, handleReport, sweep } from './rules/failure-detection.ts'
+import { advertisedEndpoint } from './rules/hello-exchange.ts'
+import { handleCommand } from './rules/incoming-messages.ts'
+import { handleRollCommand } from './rules/indirect-heartbeats.ts'
+import { isEntering } from './rules/member-list-responder.ts'
 import {
   askRead,
   estimateLink,
@@ -53,19 +61,11 @@ import {
   shout,
   whisper,
   write,
-} from './outgoing-messages.ts'
-import { discardMessages, forget } from './peer-cleanup.ts'
-import { PeerMachineState } from './peer-machine-state.ts'
-import {
-  diagnose,
-  type Peer,
-  type PeerDiagnostics,
-  type PeerRecord,
-  type Source,
-} from './peer-record.ts'
-import { handleAnswer, startProbe } from './probe-rules.ts'
-import { pingSuspects } from './quiet-peer-pings.ts'
-import type { Jam } from './stalled-sessions.ts'
+} from './rules/outgoing-messages.ts'
+import { discardMessages, forget } from './rules/peer-cleanup.ts'
+import { handleAnswer, startProbe } from './rules/probe-rules.ts'
+import { pingSuspects } from './rules/quiet-peer-pings.ts'
+import { Sync, type SyncContacts, type SyncOptions, type SyncState } from './sync/member-sync.ts'
 
 /** Where a message is on its way out. */
 export interface QueueWatch {

@@ -4,7 +4,7 @@
 
 import { type Uuid, utf8 } from '../base/bytes.ts'
 import { matches } from '../base/glob-patterns.ts'
-import type { Peer } from '../peers/peer-record.ts'
+import type { Peer } from '../peers/peer/peer-record.ts'
 import { type Frames, ID_HEADER } from '../zre/zre.ts'
 import { decodeScope, decodeValue, decodeValues, VALUES_BYTES_MAX, VALUES_MAX } from './values.ts'
 

@@ -2,7 +2,7 @@
 // third node can. Spec: values.md.
 
 import type { Uuid } from '../base/bytes.ts'
-import type { Peer } from '../peers/peer-record.ts'
+import type { Peer } from '../peers/peer/peer-record.ts'
 
 const PRIVATE = /^~lyre\/lyre\/private\/([0-9a-f]{32})\/([0-9a-f]{32})\/\d+$/
 

@@ -2,7 +2,7 @@
 // period with faults), it checks what must always be true. After the calm (the recovery period), it
 // also checks that all nodes agree.
 
-import type { Synced } from '../../protocol/peers/member-sync.ts'
+import type { Synced } from '../../protocol/peers/sync/member-sync.ts'
 import type { LogLine } from '../../src/node/log/lines.ts'
 import type { Simulation } from '../simulation.ts'
 import type { SimulatedNode } from '../world/history.ts'

@@ -1,7 +1,7 @@
 // Checks how much nodes dial, send and keep in memory, and that a stopped node keeps nothing. (I12,
 // I13, I17)
 
-import type { ExitCause } from '../../protocol/peers/peer-record.ts'
+import type { ExitCause } from '../../protocol/peers/peer/peer-record.ts'
 import type {
   ConnectionRecord,
   DatagramRecord,

@@ -4,7 +4,7 @@
 
 import type { Uuid } from '../../protocol/base/bytes.ts'
 import { channelOfGroup } from '../../protocol/channels/channels.ts'
-import type { Peer } from '../../protocol/peers/peer-record.ts'
+import type { Peer } from '../../protocol/peers/peer/peer-record.ts'
 import { INCARNATION_HEADER } from '../../protocol/zre/zre.ts'
 import type { LyreEvent } from '../../src/node/reporting/events.ts'
 import type { CheckedNode, CheckedNodes, KnownPeer } from './checked-nodes.ts'

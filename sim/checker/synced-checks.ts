@@ -1,7 +1,7 @@
 // Checks synced(): it settles, it omits no node that it could know of, and it reports none as
 // missing without a reason. (I25)
 
-import type { Synced } from '../../protocol/peers/member-sync.ts'
+import type { Synced } from '../../protocol/peers/sync/member-sync.ts'
 import type { CheckedNode, CheckedNodes } from './checked-nodes.ts'
 import type { Report } from './findings.ts'
 import type { RecentFaults } from './recent-faults.ts'

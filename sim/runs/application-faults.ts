@@ -4,7 +4,7 @@
 
 import { channelOfGroup, hasChannelPrefix } from '../../protocol/channels/channels.ts'
 import type { Lyre } from '../../src/node/lyre.ts'
-import type { LyreOptions } from '../../src/node/options.ts'
+import type { LyreOptions } from '../../src/node/options/options.ts'
 import { EVENT_TYPES, type LyreEvent, type OverrunEvent } from '../../src/node/reporting/events.ts'
 import type { Simulation } from '../simulation.ts'
 import type { SimulatedNode } from '../world/history.ts'

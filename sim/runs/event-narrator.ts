@@ -2,7 +2,7 @@
 
 import type { Uuid } from '../../protocol/base/bytes.ts'
 import { channelOfGroup } from '../../protocol/channels/channels.ts'
-import type { Peer } from '../../protocol/peers/peer-record.ts'
+import type { Peer } from '../../protocol/peers/peer/peer-record.ts'
 import type {
   LastingFault,
   Moment,

@@ -2,7 +2,7 @@
 // start and stop nodes, and faults crash and pause them, independently of each other.
 
 import type { Lyre } from '../../src/node/lyre.ts'
-import type { LyreOptions } from '../../src/node/options.ts'
+import type { LyreOptions } from '../../src/node/options/options.ts'
 import { SLOT_HEADER } from '../checker/encryption-checks.ts'
 import type { Simulation } from '../simulation.ts'
 import type { Random } from '../world/random.ts'

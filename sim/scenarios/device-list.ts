@@ -4,7 +4,7 @@
 import { KEY_ONLY, OWNER, type Right } from '../../protocol/devices/rights.ts'
 import { UsageError } from '../../src/errors.ts'
 import { checkNodes } from '../../src/node/devices/list-editor.ts'
-import type { LyreOptions } from '../../src/node/options.ts'
+import type { LyreOptions } from '../../src/node/options/options.ts'
 import type { NetworkKey } from '../../src/node/security/network-key.ts'
 import { grantedRoles, type SimulatedDevice } from '../devices.ts'
 import type { Simulation } from '../simulation.ts'

@@ -3,8 +3,8 @@
 
 import { UsageError } from '../../src/errors.ts'
 import type { Lyre } from '../../src/node/lyre.ts'
-import type { LyreOptions } from '../../src/node/options.ts'
-import { copyNodeOptions } from '../../src/node/settings.ts'
+import type { LyreOptions } from '../../src/node/options/options.ts'
+import { copyNodeOptions } from '../../src/node/options/settings.ts'
 import type { KeptIdentity, Repair } from '../runs/fault-target.ts'
 import type { CrashKind } from '../runs/faults/fault-options.ts'
 import type { SparedFault } from '../runs/faults/scheduled-fault.ts'

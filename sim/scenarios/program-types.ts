@@ -2,7 +2,7 @@
 
 import type { Disk } from '../../src/host/host.ts'
 import type { Lyre } from '../../src/node/lyre.ts'
-import type { LyreOptions } from '../../src/node/options.ts'
+import type { LyreOptions } from '../../src/node/options/options.ts'
 import type { SparedFault } from '../runs/faults/scheduled-fault.ts'
 
 declare global {

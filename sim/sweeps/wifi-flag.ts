@@ -1,6 +1,6 @@
 // The WiFi of a run as the text of `lyre sim --wifi`.
 
-import { splitList } from '../../src/node/flag-options.ts'
+import { splitList } from '../../src/node/options/flag-options.ts'
 import type { RunWifi } from '../runs/wifi.ts'
 import { resolveWifi } from '../world/wifi/settings.ts'
 

@@ -5,7 +5,7 @@
 import type { Uuid } from '../../protocol/base/bytes.ts'
 import { KeyMismatchError, WireError } from '../../protocol/base/errors.ts'
 import type { Continuation } from '../../protocol/peers/effects.ts'
-import { isContent, type KeptMessages } from '../../protocol/peers/mailbox.ts'
+import { isContent, type KeptMessages } from '../../protocol/peers/peer/mailbox.ts'
 import type { Roll, RollCall } from '../../protocol/zmtp/indirect-heartbeat-commands.ts'
 import { type ContactToken, TOKEN_BYTES, tokenOf } from '../../protocol/zmtp/session-mechanism.ts'
 import type { JamClaim } from '../../protocol/zmtp/stall-report.ts'

@@ -2,7 +2,7 @@
 
 import type { Uuid } from '../../protocol/base/bytes.ts'
 import type { Lyre } from '../../src/node/lyre.ts'
-import type { LyreOptions } from '../../src/node/options.ts'
+import type { LyreOptions } from '../../src/node/options/options.ts'
 import type { SimulatedNode } from './history.ts'
 import type { Process } from './network.ts'
 

@@ -1,7 +1,7 @@
 // Finds the peer that a program has named.
 
 import { listFirst } from '../../protocol/base/short-lists.ts'
-import type { Peer } from '../../protocol/peers/peer-record.ts'
+import type { Peer } from '../../protocol/peers/peer/peer-record.ts'
 import { UsageError } from '../errors.ts'
 import { shown } from './argument-checks.ts'
 

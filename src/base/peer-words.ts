@@ -1,6 +1,6 @@
 // The words by which a user can name a peer.
 
-import type { Peer } from '../../protocol/peers/peer-record.ts'
+import type { Peer } from '../../protocol/peers/peer/peer-record.ts'
 
 /** The first digits of a uuid, alone or as chat and watch show them: `bob#4f1c2a`. */
 export const SHORT_UUID = /^(?:(.*)#)?([0-9a-f]{6,32})$/s

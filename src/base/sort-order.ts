@@ -1,7 +1,7 @@
 // The sort order of all lists that the command prints. It matches the dashboard, and does not
 // depend on the locale.
 
-import type { Peer } from '../../protocol/peers/peer-record.ts'
+import type { Peer } from '../../protocol/peers/peer/peer-record.ts'
 
 /** Created lazily, because that takes some milliseconds and most subcommands list nothing. */
 let collator: Intl.Collator | undefined

@@ -2,8 +2,8 @@
 // answered.
 
 import { listFirst } from '../../protocol/base/short-lists.ts'
-import type { Synced } from '../../protocol/peers/member-sync.ts'
-import type { Peer } from '../../protocol/peers/peer-record.ts'
+import type { Peer } from '../../protocol/peers/peer/peer-record.ts'
+import type { Synced } from '../../protocol/peers/sync/member-sync.ts'
 import { TimeoutError, UsageError } from '../errors.ts'
 import type { Lyre } from '../node/lyre.ts'
 

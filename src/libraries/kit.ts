@@ -87,7 +87,7 @@ export type {
   ReportUnsent,
   Unsent,
 } from '../node/lifecycle/stop-participant.ts'
-export { type FindOptions, type Found, type List, listsOf } from '../node/list-queries.ts'
+export { type FindOptions, type Found, type List, listsOf } from '../node/lists/list-queries.ts'
 export { warnOfDates } from '../node/mistakes/dates.ts'
 export { isOwnCall, mistakesOf } from '../node/mistakes/mistakes.ts'
 export { text, type ValueEvent } from '../node/reporting/events.ts'

@@ -1,7 +1,7 @@
 import { type Uuid, utf8 } from '../../protocol/base/bytes.ts'
 import { hasOwnedFrames, holdFrames, shareFrame } from '../../protocol/base/frame-ownership.ts'
 import type { Harmony } from '../../protocol/peers/harmony.ts'
-import type { MessageCounts } from '../../protocol/peers/mailbox.ts'
+import type { MessageCounts } from '../../protocol/peers/peer/mailbox.ts'
 import { COPY_BYTES_MAX } from '../../protocol/zmtp/frame-writer.ts'
 import { type Frames, fits, HELLO_BYTES_MAX, TEXT_BYTES_MAX } from '../../protocol/zre/zre.ts'
 import { UsageError } from '../errors.ts'
@@ -9,8 +9,8 @@ import type { Withdrawal } from './channels/channel.ts'
 import type { Driver } from './driver.ts'
 import type { UnconfirmedWork } from './ending/unconfirmed-work.ts'
 import type { ChangedBuffers } from './mistakes/changed-buffers.ts'
-import type { Settings } from './settings.ts'
-import type { SimulationHooks } from './simulation-hooks.ts'
+import type { Settings } from './options/settings.ts'
+import type { SimulationHooks } from './transport/simulation-hooks.ts'
 
 /** What the commands need of their node. */
 interface CommandsNode {

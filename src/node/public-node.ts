@@ -4,7 +4,7 @@
 import type { EventEmitter } from 'eventemitter3'
 import type { Uuid } from '../../protocol/base/bytes.ts'
 import type { Device } from '../../protocol/devices/device.ts'
-import type { Peer } from '../../protocol/peers/peer-record.ts'
+import type { Peer } from '../../protocol/peers/peer/peer-record.ts'
 import type { Headers } from '../../protocol/zre/zre.ts'
 import type { NodeClock } from '../base/node-clock.ts'
 import type { Host } from '../host/host.ts'

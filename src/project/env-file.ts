@@ -3,7 +3,7 @@
 import { readFileSync, statSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { parse } from 'dotenv'
-import type { Environment } from '../node/flag-options.ts'
+import type { Environment } from '../node/options/flag-options.ts'
 import { encodingOf } from './encoding.ts'
 import type { Project } from './model.ts'
 import { readNamedPipe } from './named-pipe.ts'

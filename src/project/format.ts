@@ -3,7 +3,7 @@
 import { fits, TEXT_BYTES_MAX } from '../../protocol/zre/zre.ts'
 import { UsageError } from '../errors.ts'
 import { checkDeviceName, checkNodes, checkRoles } from '../node/devices/list-editor.ts'
-import { parsePort, TEXT_OPTIONS } from '../node/flag-options.ts'
+import { parsePort, TEXT_OPTIONS } from '../node/options/flag-options.ts'
 import { machineShapes } from './machine-settings.ts'
 import { DEFAULT_GROUP, parseTimeoutMs } from './setting-parsers.ts'
 import {

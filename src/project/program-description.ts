@@ -1,6 +1,6 @@
 // What a program gets on its machine. The units, `lyre dev` and `lyre sim` only render this.
 
-import { TEXT_OPTIONS } from '../node/flag-options.ts'
+import { TEXT_OPTIONS } from '../node/options/flag-options.ts'
 import type { Program, Settings, Variable } from './installed-settings.ts'
 import { commandOf, ownVariablesOf } from './installed-settings.ts'
 import { APPS, stateFolderOf } from './machine-paths.ts'

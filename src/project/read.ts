@@ -2,7 +2,7 @@
 
 import { homedir } from 'node:os'
 import { dirname, isAbsolute, parse, relative, resolve, sep } from 'node:path'
-import { TEXT_OPTIONS } from '../node/flag-options.ts'
+import { TEXT_OPTIONS } from '../node/options/flag-options.ts'
 import { conflictsIn, defaultDestinationOf, roleOf } from './conflicts.ts'
 import { PROJECT_FILE } from './find.ts'
 import { type FileSettings, FORMAT } from './format.ts'

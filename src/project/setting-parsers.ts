@@ -3,7 +3,7 @@
 import { suggestName } from '../base/nearest-name.ts'
 import { parseSize } from '../base/sizes.ts'
 import { UsageError } from '../errors.ts'
-import { parseDuration } from '../node/flag-options.ts'
+import { parseDuration } from '../node/options/flag-options.ts'
 
 export const DEFAULT_GROUP = 'FLEET'
 /** Matches names that need no escaping in a path, a shell or a unit name. */

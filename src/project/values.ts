@@ -6,7 +6,7 @@ import { KEY_ONLY, RIGHTS } from '../../protocol/devices/rights.ts'
 import { suggestName } from '../base/nearest-name.ts'
 import { UsageError } from '../errors.ts'
 import { checkRule, checkWrites } from '../node/devices/list-editor.ts'
-import { parseEndpoint } from '../node/flag-options.ts'
+import { parseEndpoint } from '../node/options/flag-options.ts'
 import { looksLikeKey } from '../node/security/key-text.ts'
 import type { Grants, Variables } from './model.ts'
 import {

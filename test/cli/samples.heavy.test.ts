@@ -17,7 +17,7 @@ import { createLyre, type LogLine, NetworkKey } from '../../src/index.ts'
 import { openMap } from '../../src/libraries/maps/index.ts'
 import { LogArchive, ROTATION } from '../../src/log-store/archive.ts'
 import { readHistory } from '../../src/log-store/history-reader.ts'
-import { State } from '../../src/node/state-folder.ts'
+import { State } from '../../src/node/state/state-folder.ts'
 import { lyre, run } from '../support/command.ts'
 import { freePort } from '../support/nodes.ts'
 

@@ -5,7 +5,7 @@ import t from 'tap'
 import type { Host } from '../../src/host/host.ts'
 import { systemHost } from '../../src/host/system/index.ts'
 import { Lyre } from '../../src/node/lyre.ts'
-import type { LyreOptions } from '../../src/node/options.ts'
+import type { LyreOptions } from '../../src/node/options/options.ts'
 import { eventually } from '../support/heard.ts'
 import { freePort, Node } from '../support/nodes.ts'
 

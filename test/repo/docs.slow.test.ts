@@ -193,8 +193,8 @@ t.test('the page about the API has each method, option, event and error', async 
   const errors = read('src/errors.ts').matchAll(/export class (\w+)/g)
   const named = [...methods, ...EVENT_TYPES, ...Array.from(errors, ([, name = '']) => name)]
   const rows = [
-    ...membersOf('src/node/options.ts', 'LyreOptions'),
-    ...membersOf('src/node/options.ts', 'LyreLimits'),
+    ...membersOf('src/node/options/options.ts', 'LyreOptions'),
+    ...membersOf('src/node/options/options.ts', 'LyreLimits'),
   ]
   t.ok(methods.length > 15 && rows.length > 20, 'there is something to look for')
   t.same(
@@ -241,7 +241,7 @@ t.test('the table of codes has each code', async (t) => {
 })
 
 t.test('the page about the API has the defaults of the code', async (t) => {
-  const source = read('src/node/settings.ts')
+  const source = read('src/node/options/settings.ts')
   const rows = [...read('docs/reference/api.md').matchAll(/^\| `(\w+)` \| ([\d,]+) \|/gm)]
   t.ok(rows.length > 15)
   for (const [, name = '', shown = ''] of rows) {

@@ -4,8 +4,8 @@
  */
 
 import { Harmony } from '../../protocol/peers/harmony.ts'
-import { Mailbox } from '../../protocol/peers/mailbox.ts'
-import { StalledSessions } from '../../protocol/peers/stalled-sessions.ts'
+import { StalledSessions } from '../../protocol/peers/liveness/stalled-sessions.ts'
+import { Mailbox } from '../../protocol/peers/peer/mailbox.ts'
 import type { Invariant } from '../../sim/index.ts'
 import { BeaconDiscovery } from '../../src/node/discovery/beacon.ts'
 import { Lyre } from '../../src/node/lyre.ts'

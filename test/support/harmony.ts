@@ -12,8 +12,8 @@ import {
   type PeerEvent,
   type Trace,
 } from '../../protocol/index.ts'
-import type { ConnectionId } from '../../protocol/peers/link-state.ts'
-import type { Source } from '../../protocol/peers/peer-record.ts'
+import type { ConnectionId } from '../../protocol/peers/peer/link-state.ts'
+import type { Source } from '../../protocol/peers/peer/peer-record.ts'
 import type { ContactToken } from '../../protocol/zmtp/session-mechanism.ts'
 import type { Frames, Headers, Hello, ZreCommand, ZreMessage } from '../../protocol/zre/zre.ts'
 

@@ -1,7 +1,7 @@
 /** Records of peers that have entered. */
 
-import { createMessageCounts, Mailbox } from '../../protocol/peers/mailbox.ts'
-import { PeerRecord, type Source } from '../../protocol/peers/peer-record.ts'
+import { createMessageCounts, Mailbox } from '../../protocol/peers/peer/mailbox.ts'
+import { PeerRecord, type Source } from '../../protocol/peers/peer/peer-record.ts'
 import { endpointOf, uuidOf } from './harmony.ts'
 
 const LIMITS = { queueBytesMax: 1_000, queueMessagesMax: 100 }

@@ -2,7 +2,7 @@
 
 import type { Test } from 'tap'
 import { type Lyre, type SimulatedNode, Simulation } from '../../sim/index.ts'
-import type { LyreOptions } from '../../src/node/options.ts'
+import type { LyreOptions } from '../../src/node/options/options.ts'
 import type { LyreEvent } from '../../src/node/reporting/events.ts'
 import { text } from '../../src/node/reporting/events.ts'
 

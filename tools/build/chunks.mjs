@@ -23,7 +23,7 @@ const WITHOUT_NODE = {
  * replaced since the start.
  */
 const ON_DEMAND = {
-  state: ['src/node/state-folder.ts'],
+  state: ['src/node/state/state-folder.ts'],
   discovery: [
     'src/node/discovery/gossip.ts',
     'src/node/discovery/mdns.ts',
@@ -38,7 +38,7 @@ const ON_DEMAND = {
     'src/node/devices/list-spreader.ts',
   ],
   // It loads its cryptography on first use anyway.
-  pairing: ['src/node/pairing/pairing.ts'],
+  pairing: ['src/node/additions/pairing/pairing.ts'],
 }
 const CLASS_NAME = /^[A-Z][a-z]/
 

@@ -5,8 +5,8 @@
  */
 
 import { HARMONY_LIMITS, type PeerEvent } from '../../protocol/index.ts'
-import type { ConnectionId } from '../../protocol/peers/link-state.ts'
-import type { Mailbox, Wire } from '../../protocol/peers/mailbox.ts'
+import type { ConnectionId } from '../../protocol/peers/peer/link-state.ts'
+import type { Mailbox, Wire } from '../../protocol/peers/peer/mailbox.ts'
 import type { Frames, ZreCommand, ZreMessage } from '../../protocol/zre/zre.ts'
 import { endpointOf, harmonyOf, uuidOf } from '../../test/support/harmony.ts'
 import type { Random } from './random.ts'

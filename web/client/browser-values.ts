@@ -1,14 +1,18 @@
 // typedValues() in a tab.
 
 import { UsageError } from '../../src/errors.ts'
-import type { TypedValueEvent, TypedValues } from '../../src/node/typed-values.ts'
-import { type InvalidHandler, topicOf, ValidatedValues } from '../../src/node/validated-values.ts'
+import type { TypedValueEvent, TypedValues } from '../../src/node/additions/typed-values.ts'
 import {
   type InputAt,
   type KeyOf,
   type KeySchemas,
   KeyValidators,
 } from '../../src/node/values/key-schemas.ts'
+import {
+  type InvalidHandler,
+  topicOf,
+  ValidatedValues,
+} from '../../src/node/values/validated-values.ts'
 import type { ValueOptions } from '../../src/node/values/values.ts'
 import { type JoinedTab, valueToJson } from './browser-lyre.ts'
 import { callsOf } from './tab-calls.ts'

@@ -26,15 +26,15 @@ import { followUpdates } from './page-updates.ts'
 import { ROOT } from './server-url-and-token.ts'
 import { callsOf, type TabCalls } from './tab-calls.ts'
 
-export type { Peer } from '../../protocol/peers/peer-record.ts'
+export type { Peer } from '../../protocol/peers/peer/peer-record.ts'
 export type { PeerValue } from '../../protocol/values/peer-values.ts'
 export { NetworkError, TimeoutError, UsageError } from '../../src/errors.ts'
 export { MapError, MapTimeoutError } from '../../src/libraries/maps/errors.ts'
 export { CallError } from '../../src/libraries/services/errors.ts'
 export { methodOf } from '../../src/libraries/services/remote-proxy.ts'
 export { defineService, inferService, service } from '../../src/libraries/services/service.ts'
+export type { TypedValue, TypedValueEvent } from '../../src/node/additions/typed-values.ts'
 export { type LyreEvent, text } from '../../src/node/reporting/events.ts'
-export type { TypedValue, TypedValueEvent } from '../../src/node/typed-values.ts'
 export type {
   BrowserEvents,
   BrowserLyre,

@@ -1,7 +1,7 @@
 // The peers and live values that a tab knows. It turns lines of the server into the events that
 // programs in Node.js get.
 
-import type { Peer } from '../../protocol/peers/peer-record.ts'
+import type { Peer } from '../../protocol/peers/peer/peer-record.ts'
 import type { PeerValue } from '../../protocol/values/peer-values.ts'
 import type { HeardEvent, LyreEvent } from '../../src/node/reporting/events.ts'
 import { bytesIn } from '../shared/json-encoding.ts'

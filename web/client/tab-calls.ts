@@ -1,6 +1,6 @@
 // Services in a tab: use(), all() and serve(), as in lyre/services.
 
-import type { Peer } from '../../protocol/peers/peer-record.ts'
+import type { Peer } from '../../protocol/peers/peer/peer-record.ts'
 import type { CallSite } from '../../src/base/call-site.ts'
 import { closable } from '../../src/base/closable.ts'
 import { jsonSchemaOf } from '../../src/base/json-schema.ts'

@@ -1,11 +1,11 @@
 // The stores of a tab: its values, its maps and its connection.
 
-import type { Peer } from '../../protocol/peers/peer-record.ts'
+import type { Peer } from '../../protocol/peers/peer/peer-record.ts'
 import type { PeerValue } from '../../protocol/values/peer-values.ts'
 import { isWanted } from '../../protocol/values/subscriptions.ts'
 import { UsageError } from '../../src/errors.ts'
 import type { MapEntry, TypedMapEntry } from '../../src/libraries/maps/types.ts'
-import type { TypedValue } from '../../src/node/typed-values.ts'
+import type { TypedValue } from '../../src/node/additions/typed-values.ts'
 import type { KeySchemas, PatternOf } from '../../src/node/values/key-schemas.ts'
 import type { ConnectionState, JoinedTab } from './browser-lyre.ts'
 import type { BrowserMap } from './browser-map.ts'

@@ -3,7 +3,7 @@
 import { fromBase64, toBase64 } from '../../protocol/base/base64.ts'
 import { toPlainData } from '../../protocol/base/plain-data.ts'
 import { fromExactData, toExactData } from '../../protocol/base/tagged-json.ts'
-import type { Peer } from '../../protocol/peers/peer-record.ts'
+import type { Peer } from '../../protocol/peers/peer/peer-record.ts'
 import { NetworkError, TimeoutError, UsageError } from '../../src/errors.ts'
 import { CallError, describeError } from '../../src/libraries/services/errors.ts'
 

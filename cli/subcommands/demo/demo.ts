@@ -5,7 +5,7 @@
 import { createSocket } from 'node:dgram'
 import { ownCommand } from '../../../src/fleet/common/typed-commands.ts'
 import { createLyre } from '../../../src/index.ts'
-import { parsePort } from '../../../src/node/flag-options.ts'
+import { parsePort } from '../../../src/node/options/flag-options.ts'
 import { type NodeSettings, nodeOptions, withJson, withName } from '../../shared/flags.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'

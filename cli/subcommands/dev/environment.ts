@@ -1,7 +1,7 @@
 // The variables of a program in development. None of them leads to a real network, key or secret.
 
 import { join } from 'node:path'
-import { DEV_NETWORK_VARIABLE, type Environment } from '../../../src/node/flag-options.ts'
+import { DEV_NETWORK_VARIABLE, type Environment } from '../../../src/node/options/flag-options.ts'
 import { readEnvFile } from '../../../src/project/env-file.ts'
 import type { Project, ProjectMachine, ProjectProgram } from '../../../src/project/model.ts'
 import type { ProgramDescription } from '../../../src/project/program-description.ts'

@@ -1,7 +1,7 @@
 // Keeps the values of `.env` from programs in other languages, which the preload does not reach.
 
 import { delimiter, join } from 'node:path'
-import type { Environment } from '../../../src/node/flag-options.ts'
+import type { Environment } from '../../../src/node/options/flag-options.ts'
 import { readEnvFile } from '../../../src/project/env-file.ts'
 import type { Project } from '../../../src/project/model.ts'
 import { devFolderOf } from '../../shared/dev-folder.ts'

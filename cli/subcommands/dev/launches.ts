@@ -3,7 +3,7 @@
 import { mkdirSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { UsageError } from '../../../src/index.ts'
-import type { Environment } from '../../../src/node/flag-options.ts'
+import type { Environment } from '../../../src/node/options/flag-options.ts'
 import { unreadValueWarnings } from '../../../src/project/env-file.ts'
 import { nodeNameOf, type Project } from '../../../src/project/model.ts'
 import type { ProgramDescription } from '../../../src/project/program-description.ts'

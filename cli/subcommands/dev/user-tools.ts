@@ -3,7 +3,7 @@
 import { spawnSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import type { Environment } from '../../../src/node/flag-options.ts'
+import type { Environment } from '../../../src/node/options/flag-options.ts'
 
 /** Variables that say where a tool keeps its files, each with its default in the user's home. */
 const PLACES: Readonly<Record<string, string>> = {

@@ -2,7 +2,7 @@
 
 import { hostname } from 'node:os'
 import type { Command } from 'commander'
-import { TEXT_OPTIONS } from '../../../src/node/flag-options.ts'
+import { TEXT_OPTIONS } from '../../../src/node/options/flag-options.ts'
 import {
   type NodeSettings,
   parseText,

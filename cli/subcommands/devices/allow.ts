@@ -2,7 +2,7 @@
 
 import { existsSync } from 'node:fs'
 import type { DeviceListing, Right } from '../../../src/libraries/devices/index.ts'
-import { splitList } from '../../../src/node/flag-options.ts'
+import { splitList } from '../../../src/node/options/flag-options.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
 import { type ListSettings, withList } from '../device-list/flags.ts'

@@ -1,6 +1,6 @@
 // The environment of the command of `lyre leader run`.
 
-import type { Environment } from '../../../src/node/flag-options.ts'
+import type { Environment } from '../../../src/node/options/flag-options.ts'
 import { childVariablesOf } from '../../shared/child-environment.ts'
 
 /**

@@ -14,7 +14,7 @@ import {
   type ReviewedEntry,
   type SharedMap,
 } from '../../../src/libraries/maps/index.ts'
-import { splitList } from '../../../src/node/flag-options.ts'
+import { splitList } from '../../../src/node/options/flag-options.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import { commaSeparated } from '../../shared/subcommand.ts'
 import type { Visit } from '../../shared/subcommand-runner.ts'

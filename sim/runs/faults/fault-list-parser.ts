@@ -6,7 +6,7 @@
 
 import { refuseUnknownOptions } from '../../../src/base/unknown-options.ts'
 import { UsageError } from '../../../src/errors.ts'
-import { splitList } from '../../../src/node/flag-options.ts'
+import { splitList } from '../../../src/node/options/flag-options.ts'
 import type { Random } from '../../world/random.ts'
 import { drawEveryday } from './default-fault-mix.ts'
 import type { NamedKind } from './fault-kind.ts'

@@ -2,7 +2,7 @@
 // validating those from a file.
 
 import { UsageError } from '../../../src/errors.ts'
-import { formatDuration } from '../../../src/node/flag-options.ts'
+import { formatDuration } from '../../../src/node/options/flag-options.ts'
 
 /** The range of a number. */
 interface Range {

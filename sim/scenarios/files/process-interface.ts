@@ -2,7 +2,7 @@
 
 import type { Host } from '../../../src/host/host.ts'
 import type { Lyre } from '../../../src/node/lyre.ts'
-import type { LyreOptions } from '../../../src/node/options.ts'
+import type { LyreOptions } from '../../../src/node/options/options.ts'
 import type { NetworkKey } from '../../../src/node/security/network-key.ts'
 import type { Sandbox } from '../../world/disk/sandbox.ts'
 import type { ExecutionContext } from '../execution-context.ts'

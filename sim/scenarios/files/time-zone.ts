@@ -1,6 +1,6 @@
 // The variable `TZ` of a program file.
 
-import { readVariable } from '../../../src/node/flag-options.ts'
+import { readVariable } from '../../../src/node/options/flag-options.ts'
 import { TimeZone } from '../time/zone.ts'
 import type { Machine } from './process-interface.ts'
 

@@ -14,7 +14,7 @@ import {
   type MissingBuild,
   type PutAside,
 } from '../../libraries/files/index.ts'
-import type { Environment } from '../../node/flag-options.ts'
+import type { Environment } from '../../node/options/flag-options.ts'
 import type { Changes, Program, Settings } from '../../project/installed-settings.ts'
 import {
   APPS,

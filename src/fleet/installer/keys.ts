@@ -2,7 +2,7 @@
 
 import { chmod, chown, stat } from 'node:fs/promises'
 import { NetworkKey, pairWith, readNetworkKey, saveNetworkKey } from '../../index.ts'
-import { readSwitch, splitList } from '../../node/flag-options.ts'
+import { readSwitch, splitList } from '../../node/options/flag-options.ts'
 import type { Variable } from '../../project/installed-settings.ts'
 import { DEVICE_KEY, KEYS, NETWORK_KEY } from '../../project/machine-paths.ts'
 import type { PublicKeys } from '../plan/findings.ts'

@@ -6,7 +6,7 @@ import { statSync } from 'node:fs'
 import { chmod, copyFile, mkdir, readFile, symlink, writeFile } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { SECRETS_VARIABLE } from '../../base/secret-redaction.ts'
-import { TEXT_OPTIONS } from '../../node/flag-options.ts'
+import { TEXT_OPTIONS } from '../../node/options/flag-options.ts'
 import type { Settings, Variable } from '../../project/installed-settings.ts'
 import {
   APPS,

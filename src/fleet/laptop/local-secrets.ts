@@ -1,6 +1,6 @@
 // Reads the values that this computer has for the secrets of a project.
 
-import type { Environment } from '../../node/flag-options.ts'
+import type { Environment } from '../../node/options/flag-options.ts'
 import { readEnvValues } from '../../project/env-file.ts'
 import type { FoundSecret } from '../plan/secrets.ts'
 

@@ -2,7 +2,7 @@
 
 import type { Lyre, PairingOptions } from '../../index.ts'
 import type { JsonLine } from '../../json-lines/event-lines.ts'
-import type { Environment } from '../../node/flag-options.ts'
+import type { Environment } from '../../node/options/flag-options.ts'
 import type { Project } from '../../project/model.ts'
 
 /** Tells the user what happens. */

@@ -3,7 +3,7 @@
 
 import { spawn } from 'node:child_process'
 import { createInterface } from 'node:readline'
-import type { Environment } from '../../node/flag-options.ts'
+import type { Environment } from '../../node/options/flag-options.ts'
 import { typedWord } from '../common/typed-commands.ts'
 import type { Installer } from '../installer/installer.ts'
 import type { Reply, Request } from '../installer/remote-calls.ts'

@@ -1,7 +1,7 @@
 // Plans the installation or the removal on one machine.
 
 import type { VersionMetadata } from '../../libraries/files/index.ts'
-import { readSwitch, TEXT_OPTIONS } from '../../node/flag-options.ts'
+import { readSwitch, TEXT_OPTIONS } from '../../node/options/flag-options.ts'
 import type { Settings } from '../../project/installed-settings.ts'
 import { commandOf, merge } from '../../project/installed-settings.ts'
 import { INSTALLATIONS, unitOf, updatesUnitOf } from '../../project/machine-paths.ts'

@@ -1,7 +1,7 @@
 // Finds an application's existing systemd units, and preserves the settings of hand-written ones.
 
 import { existsSync, lstatSync } from 'node:fs'
-import { TEXT_OPTIONS, type TextOption } from '../../node/flag-options.ts'
+import { TEXT_OPTIONS, type TextOption } from '../../node/options/flag-options.ts'
 import type { Changes, Program, Variable } from '../../project/installed-settings.ts'
 import {
   APPS,

@@ -3,7 +3,11 @@
 
 import { writeFileSync } from 'node:fs'
 import { uptime } from 'node:os'
-import { DEFAULT_NAME_VARIABLE, type Environment, readVariable } from '../../node/flag-options.ts'
+import {
+  DEFAULT_NAME_VARIABLE,
+  type Environment,
+  readVariable,
+} from '../../node/options/flag-options.ts'
 
 export const HEARTBEAT_VARIABLE = 'LYRE_HEARTBEAT_FOLDER'
 export const FIRST_COMMAND_FILE = 'first-command.json'

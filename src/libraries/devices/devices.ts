@@ -1,7 +1,7 @@
 // Reads and changes the list of devices through a node.
 
 import type { Right, Rule } from '../../../protocol/devices/rights.ts'
-import type { Peer } from '../../../protocol/peers/peer-record.ts'
+import type { Peer } from '../../../protocol/peers/peer/peer-record.ts'
 import { checkInteger, checkSignal } from '../../base/argument-checks.ts'
 import { type Subscription, subscription } from '../../base/closable.ts'
 import { refuseUnknownOptions, warnOfMqttPattern } from '../../base/unknown-options.ts'

@@ -1,7 +1,7 @@
 // Finds out which devices have the present list on their disks.
 // Spec: device.md 10.
 
-import type { Peer } from '../../../protocol/peers/peer-record.ts'
+import type { Peer } from '../../../protocol/peers/peer/peer-record.ts'
 import type { DeviceNode } from '../../node/devices/device-node.ts'
 import type { Lyre } from '../../node/lyre.ts'
 import { Scope } from '../kit.ts'

@@ -3,7 +3,7 @@
 // that lack a document are held back for a while.
 
 import type { Message } from '@automerge/automerge-repo'
-import type { Synced } from '../../../protocol/peers/member-sync.ts'
+import type { Synced } from '../../../protocol/peers/sync/member-sync.ts'
 import { doubtOf, type Lyre } from '../kit.ts'
 
 /**

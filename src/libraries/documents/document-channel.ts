@@ -10,8 +10,8 @@ import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { concatenate, NO_BYTES } from '../../../protocol/base/bytes.ts'
 import { Queue } from '../../../protocol/base/queue.ts'
 import { groupOfChannel } from '../../../protocol/channels/channels.ts'
-import type { Synced } from '../../../protocol/peers/member-sync.ts'
-import type { Peer } from '../../../protocol/peers/peer-record.ts'
+import type { Peer } from '../../../protocol/peers/peer/peer-record.ts'
+import type { Synced } from '../../../protocol/peers/sync/member-sync.ts'
 import {
   awaitAnswers,
   type CallSite,

@@ -19,7 +19,7 @@ import {
   splitMessage,
 } from '../../../protocol/feeds/message-fragments.ts'
 import { readerKeyOf } from '../../../protocol/feeds/reader-ids.ts'
-import type { Peer } from '../../../protocol/peers/peer-record.ts'
+import type { Peer } from '../../../protocol/peers/peer/peer-record.ts'
 import { ID_HEADER, TEXT_BYTES_MAX } from '../../../protocol/zre/zre.ts'
 import type { Channel, Scope, SlowPeers } from '../kit.ts'
 import type { FeedAccessControl } from './access-control.ts'

@@ -23,7 +23,7 @@ import { countOf, intersect, type Range, rangeAt, unite } from '../../../protoco
 import type { Position } from '../../../protocol/feeds/read-position.ts'
 import { Bookmark } from '../../../protocol/feeds/reader-bookmark.ts'
 import type { RemoteLog } from '../../../protocol/feeds/remote-log.ts'
-import type { Synced } from '../../../protocol/peers/member-sync.ts'
+import type { Synced } from '../../../protocol/peers/sync/member-sync.ts'
 import { awaitAnswers, doubtOf, noteDone, ResettableTimer, UsageError } from '../kit.ts'
 import { bulkOf } from './bulk-handler.ts'
 import type { CallStore, FeedContext, HandlerCalls } from './context.ts'

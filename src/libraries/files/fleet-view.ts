@@ -14,7 +14,7 @@ import {
   readStatus,
   statusKey,
 } from '../../../protocol/files/fleet.ts'
-import type { Peer } from '../../../protocol/peers/peer-record.ts'
+import type { Peer } from '../../../protocol/peers/peer/peer-record.ts'
 import { knownValues, type Scope, type ValueEvent } from '../kit.ts'
 import type { FilesHub } from './hub.ts'
 import { samplesOf } from './metrics.ts'

@@ -24,7 +24,7 @@ import {
 } from '../../../protocol/files/files.ts'
 import { decodeBundle } from '../../../protocol/files/message-bundles.ts'
 import { VersionCatalog } from '../../../protocol/files/version-catalog.ts'
-import type { Peer } from '../../../protocol/peers/peer-record.ts'
+import type { Peer } from '../../../protocol/peers/peer/peer-record.ts'
 import { isMember, pairOf, privateGroup } from '../../../protocol/values/private-groups.ts'
 import {
   type Channel,

@@ -5,7 +5,7 @@
 
 import { FILES_CHANNEL } from '../../../protocol/files/files.ts'
 import type { Proof } from '../../../protocol/files/signatures.ts'
-import type { Peer } from '../../../protocol/peers/peer-record.ts'
+import type { Peer } from '../../../protocol/peers/peer/peer-record.ts'
 import { sha256 } from '../../host/system/hash.ts'
 import { systemHost } from '../../host/system/index.ts'
 import { systemPlatform } from '../../host/system/platform.ts'

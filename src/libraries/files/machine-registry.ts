@@ -9,7 +9,7 @@ import {
   type MachineValue,
   readMachine,
 } from '../../../protocol/files/machine-status.ts'
-import type { Peer } from '../../../protocol/peers/peer-record.ts'
+import type { Peer } from '../../../protocol/peers/peer/peer-record.ts'
 
 /** The state that a peer announces for one folder that it keeps updated. */
 export interface MachineRecord {

@@ -18,7 +18,7 @@ import {
 } from '../../../protocol/files/files.ts'
 import { PieceSet } from '../../../protocol/files/piece-set.ts'
 import { manifestPiece } from '../../../protocol/files/piece-table.ts'
-import type { Peer } from '../../../protocol/peers/peer-record.ts'
+import type { Peer } from '../../../protocol/peers/peer/peer-record.ts'
 import {
   checkInteger,
   checkSignal,

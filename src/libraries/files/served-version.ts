@@ -3,7 +3,7 @@
 
 import type { LeftOutEntry, OfferValue } from '../../../protocol/files/files.ts'
 import type { PieceSet } from '../../../protocol/files/piece-set.ts'
-import type { Peer } from '../../../protocol/peers/peer-record.ts'
+import type { Peer } from '../../../protocol/peers/peer/peer-record.ts'
 
 /** A version of an offer that this node has pieces of. */
 export interface Holding {

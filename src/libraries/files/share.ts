@@ -10,7 +10,7 @@ import {
   TITLE_LENGTH_MAX,
 } from '../../../protocol/files/files.ts'
 import { PieceSet } from '../../../protocol/files/piece-set.ts'
-import type { Peer } from '../../../protocol/peers/peer-record.ts'
+import type { Peer } from '../../../protocol/peers/peer/peer-record.ts'
 import {
   checkType,
   isOn,

@@ -24,7 +24,7 @@ import {
   termsOf,
 } from '../../../protocol/files/signatures.ts'
 import { withSignedFacts } from '../../../protocol/files/version-catalog.ts'
-import type { Peer } from '../../../protocol/peers/peer-record.ts'
+import type { Peer } from '../../../protocol/peers/peer/peer-record.ts'
 import { type Actor, type Lyre, Rights, type Scope, UsageError } from '../kit.ts'
 import { warnOfOffer } from './warnings.ts'
 

@@ -4,7 +4,7 @@ import { NEVER } from '../../../protocol/base/time.ts'
 import { type Entry, hasSeen, hasValue, isKey } from '../../../protocol/maps/entry.ts'
 import type { TableEvent } from '../../../protocol/maps/entry-table.ts'
 import { Replica } from '../../../protocol/maps/replica.ts'
-import type { Synced } from '../../../protocol/peers/member-sync.ts'
+import type { Synced } from '../../../protocol/peers/sync/member-sync.ts'
 import {
   awaitAnswers,
   ClosableEmitter,

@@ -2,7 +2,7 @@
 
 import type { EventEmitter } from 'eventemitter3'
 import type { Via } from '../../../protocol/devices/device.ts'
-import type { Peer } from '../../../protocol/peers/peer-record.ts'
+import type { Peer } from '../../../protocol/peers/peer/peer-record.ts'
 import type {
   InputAt,
   KeyedValue,

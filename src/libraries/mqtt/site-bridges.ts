@@ -4,7 +4,7 @@
 
 import { fromUtf8 } from '../../../protocol/base/bytes.ts'
 import { idOf } from '../../../protocol/mqtt/home-assistant-entities.ts'
-import type { Peer } from '../../../protocol/peers/peer-record.ts'
+import type { Peer } from '../../../protocol/peers/peer/peer-record.ts'
 import { Rights, type Scope } from '../kit.ts'
 import type { BridgeSettings } from './options.ts'
 import { roleOf } from './standby.ts'

@@ -2,7 +2,7 @@
 // after a change. Spec: calls.md.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
-import type { Peer } from '../../../protocol/peers/peer-record.ts'
+import type { Peer } from '../../../protocol/peers/peer/peer-record.ts'
 import type { Callee } from '../../../protocol/services/callee.ts'
 import type { Catalog } from '../../../protocol/services/caller.ts'
 import {

@@ -3,7 +3,7 @@
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { NEVER } from '../../../protocol/base/time.ts'
-import type { Peer } from '../../../protocol/peers/peer-record.ts'
+import type { Peer } from '../../../protocol/peers/peer/peer-record.ts'
 import { Callee, type IncomingCall } from '../../../protocol/services/callee.ts'
 import { Caller, type CallRequest, type OutgoingCall } from '../../../protocol/services/caller.ts'
 import {

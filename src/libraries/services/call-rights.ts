@@ -2,7 +2,7 @@
 // Spec: calls.md 6.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
-import type { Peer } from '../../../protocol/peers/peer-record.ts'
+import type { Peer } from '../../../protocol/peers/peer/peer-record.ts'
 import type { CallRequest } from '../../../protocol/services/caller.ts'
 import { ID_HEADER } from '../../../protocol/zre/zre.ts'
 import { type Actor, type Lyre, Rights, type Scope } from '../kit.ts'

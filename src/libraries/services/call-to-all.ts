@@ -3,8 +3,8 @@
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { shareAllFrames } from '../../../protocol/base/frame-ownership.ts'
-import type { Synced } from '../../../protocol/peers/member-sync.ts'
-import type { Peer } from '../../../protocol/peers/peer-record.ts'
+import type { Peer } from '../../../protocol/peers/peer/peer-record.ts'
+import type { Synced } from '../../../protocol/peers/sync/member-sync.ts'
 import { beginAttempt, type CallSite, Scope } from '../kit.ts'
 import { Call } from './call.ts'
 import type { Hub } from './call-hub.ts'

@@ -4,7 +4,7 @@
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { sampleOf } from '../../../protocol/base/frame-samples.ts'
 import { Queue } from '../../../protocol/base/queue.ts'
-import type { Peer } from '../../../protocol/peers/peer-record.ts'
+import type { Peer } from '../../../protocol/peers/peer/peer-record.ts'
 import type { CallFailure, CallReceiver, OutgoingCall } from '../../../protocol/services/caller.ts'
 import {
   type CalleeMessage,

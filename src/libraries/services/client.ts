@@ -1,7 +1,7 @@
 // Calls services of peers.
 
 import { isUuid, type Uuid } from '../../../protocol/base/bytes.ts'
-import type { Peer } from '../../../protocol/peers/peer-record.ts'
+import type { Peer } from '../../../protocol/peers/peer/peer-record.ts'
 import { CALLS_CHANNEL } from '../../../protocol/services/calls.ts'
 import {
   type CallSite,

@@ -1,6 +1,6 @@
 // The errors of calls.
 
-import type { Peer } from '../../../protocol/peers/peer-record.ts'
+import type { Peer } from '../../../protocol/peers/peer/peer-record.ts'
 import type { CallFailure, CallRequest } from '../../../protocol/services/caller.ts'
 import {
   type CallSite,

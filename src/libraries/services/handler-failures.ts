@@ -1,7 +1,7 @@
 // Reports to the serving program that a handler has thrown, is missing, or blocks its method.
 
 import { ARCHIVE_SERVICE } from '../../../protocol/feeds/archive-lines.ts'
-import type { Peer } from '../../../protocol/peers/peer-record.ts'
+import type { Peer } from '../../../protocol/peers/peer/peer-record.ts'
 import type { IncomingCall } from '../../../protocol/services/callee.ts'
 import { noteHandlerFailure, type Scope, sanitize } from '../kit.ts'
 import { describeError } from './errors.ts'

@@ -1,6 +1,6 @@
 // Runs the handlers of an application for the calls of other nodes, and sends what they return.
 
-import type { Peer } from '../../../protocol/peers/peer-record.ts'
+import type { Peer } from '../../../protocol/peers/peer/peer-record.ts'
 import type { Callee, IncomingCall, Outcome } from '../../../protocol/services/callee.ts'
 import { isPromise, type Lyre, noteDone, type Scope, type SendQueues, UsageError } from '../kit.ts'
 import type { AnswerPacer } from './answer-pacer.ts'

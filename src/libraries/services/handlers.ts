@@ -1,6 +1,6 @@
 // Finds and calls the handlers of a service, in a node and in a browser tab.
 
-import type { Peer } from '../../../protocol/peers/peer-record.ts'
+import type { Peer } from '../../../protocol/peers/peer/peer-record.ts'
 import { UsageError } from '../kit.ts'
 import { CallError, noMethod } from './errors.ts'
 import type { AnyService } from './service.ts'

@@ -2,7 +2,7 @@
 // The program does not see that if it reads no replies of all(), or if the process exits, so those
 // calls get a warning.
 
-import type { Synced } from '../../../protocol/peers/member-sync.ts'
+import type { Synced } from '../../../protocol/peers/sync/member-sync.ts'
 import type { Caller, CallRequest } from '../../../protocol/services/caller.ts'
 import { CALLS_CHANNEL } from '../../../protocol/services/calls.ts'
 import {

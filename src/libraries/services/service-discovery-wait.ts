@@ -4,7 +4,7 @@
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import { groupOfChannel } from '../../../protocol/channels/channels.ts'
-import type { Synced } from '../../../protocol/peers/member-sync.ts'
+import type { Synced } from '../../../protocol/peers/sync/member-sync.ts'
 import type { OutgoingCall } from '../../../protocol/services/caller.ts'
 import { CALLS_CHANNEL } from '../../../protocol/services/calls.ts'
 import { type Channel, type Lyre, listsOf, type Scope } from '../kit.ts'

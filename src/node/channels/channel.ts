@@ -3,7 +3,7 @@
 import { EventEmitter } from 'eventemitter3'
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { isUuid } from '../../../protocol/base/bytes.ts'
-import type { Peer } from '../../../protocol/peers/peer-record.ts'
+import type { Peer } from '../../../protocol/peers/peer/peer-record.ts'
 import type { Content } from '../../base/message-content.ts'
 import { peerNamed } from '../../base/peer-names.ts'
 import { warnOfUnknownOptions } from '../../base/unknown-options.ts'

@@ -10,7 +10,7 @@ import {
   groupOfChannel,
   isChannelName,
 } from '../../../protocol/channels/channels.ts'
-import type { Peer } from '../../../protocol/peers/peer-record.ts'
+import type { Peer } from '../../../protocol/peers/peer/peer-record.ts'
 import type { Frames } from '../../../protocol/zre/zre.ts'
 import type { Content } from '../../base/message-content.ts'
 import { UsageError } from '../../errors.ts'

@@ -8,7 +8,7 @@ import {
   type Description,
 } from '../../../protocol/descriptions/descriptions.ts'
 import { decodeDescription } from '../../../protocol/descriptions/reading.ts'
-import type { Peer } from '../../../protocol/peers/peer-record.ts'
+import type { Peer } from '../../../protocol/peers/peer/peer-record.ts'
 import { checkNode } from '../../base/argument-checks.ts'
 import { type Closable, closable } from '../../base/closable.ts'
 import { internalsOf } from '../../base/internals.ts'

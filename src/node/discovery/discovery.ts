@@ -1,7 +1,7 @@
 // The interface of all ways to find nodes. A node can use several at once.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
-import type { ExitCause } from '../../../protocol/peers/peer-record.ts'
+import type { ExitCause } from '../../../protocol/peers/peer/peer-record.ts'
 import type { Whereabouts } from '../lifecycle/node-addresses.ts'
 
 /** A way to find other nodes, and to be found. */

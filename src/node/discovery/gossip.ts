@@ -27,7 +27,7 @@ import {
   type TupleDiagnostics,
 } from '../../../protocol/discovery/gossip-table.ts'
 import { Names } from '../../../protocol/discovery/host-lookups.ts'
-import type { ExitCause } from '../../../protocol/peers/peer-record.ts'
+import type { ExitCause } from '../../../protocol/peers/peer/peer-record.ts'
 import { NullMechanism, ZMTP_LIMITS, type ZmtpEvent } from '../../../protocol/zmtp/zmtp.ts'
 import { decodeIdentity, encodeIdentity } from '../../../protocol/zre/zre.ts'
 import { NetworkError } from '../../errors.ts'

@@ -10,7 +10,7 @@ import {
   MdnsTable,
   type MdnsTableDiagnostics,
 } from '../../../protocol/discovery/mdns-table.ts'
-import type { ExitCause } from '../../../protocol/peers/peer-record.ts'
+import type { ExitCause } from '../../../protocol/peers/peer/peer-record.ts'
 import type {
   Address,
   Host,

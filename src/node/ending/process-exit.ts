@@ -6,7 +6,7 @@ import type { Harmony } from '../../../protocol/peers/harmony.ts'
 import type { ProcessEnd } from '../../host/host.ts'
 import type { Exit } from '../lifecycle/stop-participant.ts'
 import type { Mistakes } from '../mistakes/mistakes.ts'
-import type { Links } from '../simulation-hooks.ts'
+import type { Links } from '../transport/simulation-hooks.ts'
 import type { Linger, Shutdown } from './shutdown.ts'
 
 /** What an exit needs of its node. */

@@ -4,7 +4,7 @@
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { groupOfChannel } from '../../../protocol/channels/channels.ts'
 import type { Harmony } from '../../../protocol/peers/harmony.ts'
-import type { Synced } from '../../../protocol/peers/member-sync.ts'
+import type { Synced } from '../../../protocol/peers/sync/member-sync.ts'
 import type { OwnValueRecord } from '../../../protocol/values/own-values.ts'
 import { captureSite } from '../../base/call-site.ts'
 import type { Channels } from '../channels/channels.ts'

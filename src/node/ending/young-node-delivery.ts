@@ -1,9 +1,9 @@
 // Lets a young node meet its peers before it stops, so that they get the work of the program.
 
 import { groupOfChannel } from '../../../protocol/channels/channels.ts'
-import type { Synced } from '../../../protocol/peers/member-sync.ts'
+import type { Synced } from '../../../protocol/peers/sync/member-sync.ts'
 import type { DeliveryLimits } from '../lifecycle/stop-participant.ts'
-import { listsOf } from '../list-queries.ts'
+import { listsOf } from '../lists/list-queries.ts'
 
 /** What a delivery needs of its node. */
 export interface DeliveringNode {

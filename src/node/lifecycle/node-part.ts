@@ -4,7 +4,7 @@
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import type { LinkChange, PeerEvent, Trace } from '../../../protocol/peers/effects.ts'
-import type { ConnectionId } from '../../../protocol/peers/link-state.ts'
+import type { ConnectionId } from '../../../protocol/peers/peer/link-state.ts'
 import type { Headers } from '../../../protocol/zre/zre.ts'
 import type { WarningEvent } from '../reporting/warning-event.ts'
 import type { Whereabouts } from './node-addresses.ts'

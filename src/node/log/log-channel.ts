@@ -14,7 +14,7 @@ import {
   type LogSubscription,
 } from '../../../protocol/log/log-batches.ts'
 import type { LoggingPeer } from '../../../protocol/log/log-collector.ts'
-import type { Peer } from '../../../protocol/peers/peer-record.ts'
+import type { Peer } from '../../../protocol/peers/peer/peer-record.ts'
 import { ID_HEADER } from '../../../protocol/zre/zre.ts'
 import { internalsOf } from '../../base/internals.ts'
 import type { NodeClock } from '../../base/node-clock.ts'

@@ -3,7 +3,7 @@
 
 import { sampleOf } from '../../../protocol/base/frame-samples.ts'
 import type { QueueWatch } from '../../../protocol/peers/harmony.ts'
-import type { ConnectionId } from '../../../protocol/peers/link-state.ts'
+import type { ConnectionId } from '../../../protocol/peers/peer/link-state.ts'
 import { COPY_BYTES_MAX } from '../../../protocol/zmtp/frame-writer.ts'
 import type { Frames } from '../../../protocol/zre/zre.ts'
 import { type CallSite, captureSite } from '../../base/call-site.ts'

@@ -2,7 +2,7 @@
 // is bounded so that a slow reader cannot fill the memory.
 
 import type { PeerEvent } from '../../../protocol/peers/effects.ts'
-import type { Peer } from '../../../protocol/peers/peer-record.ts'
+import type { Peer } from '../../../protocol/peers/peer/peer-record.ts'
 import { UsageError } from '../../errors.ts'
 import type { ProblemEvent } from './problems.ts'
 import type { WarningEvent } from './warning-event.ts'

@@ -3,7 +3,7 @@
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
-import type { Peer } from '../../../protocol/peers/peer-record.ts'
+import type { Peer } from '../../../protocol/peers/peer/peer-record.ts'
 import { ID_HEADER } from '../../../protocol/zre/zre.ts'
 import type { Problems } from '../reporting/problems.ts'
 import { ownedId } from './peer-identity.ts'

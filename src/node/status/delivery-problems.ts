@@ -4,7 +4,7 @@
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import type { Trace } from '../../../protocol/peers/effects.ts'
-import type { Jam } from '../../../protocol/peers/stalled-sessions.ts'
+import type { Jam } from '../../../protocol/peers/liveness/stalled-sessions.ts'
 import type { NodePart, PeerChange } from '../lifecycle/node-part.ts'
 import type { Problems } from '../reporting/problems.ts'
 import type { WarningEvent } from '../reporting/warning-event.ts'

@@ -2,7 +2,7 @@
 // because it would cost a check per read.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
-import type { Peer } from '../../../protocol/peers/peer-record.ts'
+import type { Peer } from '../../../protocol/peers/peer/peer-record.ts'
 import type { HeardEvent, LyreEvent } from '../reporting/events.ts'
 
 /** Tracks the peers that were last reported to the application as evasive or silent. */

@@ -3,7 +3,7 @@
 
 import { quotesKeyMismatch } from '../../../protocol/base/earlier-texts.ts'
 import { NEVER } from '../../../protocol/base/time.ts'
-import type { ConnectionId } from '../../../protocol/peers/link-state.ts'
+import type { ConnectionId } from '../../../protocol/peers/peer/link-state.ts'
 import type { ConnectionChange, NodePart } from '../lifecycle/node-part.ts'
 import type { Problems } from '../reporting/problems.ts'
 import type { WarningEvent } from '../reporting/warning-event.ts'

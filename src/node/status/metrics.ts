@@ -3,9 +3,9 @@
 // metrics.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
-import type { ConnectionId } from '../../../protocol/peers/link-state.ts'
-import type { MessageCounts } from '../../../protocol/peers/mailbox.ts'
-import type { ExitCause, PeerState } from '../../../protocol/peers/peer-record.ts'
+import type { ConnectionId } from '../../../protocol/peers/peer/link-state.ts'
+import type { MessageCounts } from '../../../protocol/peers/peer/mailbox.ts'
+import type { ExitCause, PeerState } from '../../../protocol/peers/peer/peer-record.ts'
 import type { ConnectionChange, Delay, NodePart, PeerChange } from '../lifecycle/node-part.ts'
 import type { Status } from '../log/event-logger.ts'
 import { COMMANDS, type Counts, createTraffic } from '../transport/traffic-counters.ts'

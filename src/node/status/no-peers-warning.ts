@@ -3,7 +3,7 @@
 
 import { NEVER } from '../../../protocol/base/time.ts'
 import type { Harmony } from '../../../protocol/peers/harmony.ts'
-import type { ExitCause } from '../../../protocol/peers/peer-record.ts'
+import type { ExitCause } from '../../../protocol/peers/peer/peer-record.ts'
 import type { NodePart, PeerChange } from '../lifecycle/node-part.ts'
 import type { WarningEvent } from '../reporting/warning-event.ts'
 import type { Diagnostics } from './diagnostics.ts'

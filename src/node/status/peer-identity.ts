@@ -1,6 +1,6 @@
 // Helpers to recognize a node across its restarts.
 
-import type { Peer } from '../../../protocol/peers/peer-record.ts'
+import type { Peer } from '../../../protocol/peers/peer/peer-record.ts'
 
 /**
  * Whether a node has only the first digits of its uuid as its name. A list of devices may put a

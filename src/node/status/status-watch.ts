@@ -4,7 +4,7 @@
 import { EventEmitter } from 'eventemitter3'
 import { NO_BYTES, type Uuid } from '../../../protocol/base/bytes.ts'
 import { WireError } from '../../../protocol/base/errors.ts'
-import type { Peer } from '../../../protocol/peers/peer-record.ts'
+import type { Peer } from '../../../protocol/peers/peer/peer-record.ts'
 import {
   channelOfAcknowledgement,
   decodeStatus,

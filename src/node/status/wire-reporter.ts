@@ -3,7 +3,7 @@
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import type { Harmony } from '../../../protocol/peers/harmony.ts'
-import type { ConnectionId } from '../../../protocol/peers/link-state.ts'
+import type { ConnectionId } from '../../../protocol/peers/peer/link-state.ts'
 import type { ZreMessage } from '../../../protocol/zre/zre.ts'
 import type { Clock } from '../../host/host.ts'
 import type { ConnectionChange, NodePart } from '../lifecycle/node-part.ts'

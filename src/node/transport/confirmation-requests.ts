@@ -1,7 +1,7 @@
 // Asks peers what they have read, so that this node can free the messages that it keeps for them.
 // Spec: zmtp.md 8.6.
 
-import type { Mailbox } from '../../../protocol/peers/mailbox.ts'
+import type { Mailbox } from '../../../protocol/peers/peer/mailbox.ts'
 import type { Host } from '../../host/host.ts'
 import type { Link } from './link.ts'
 import { PingNumbers } from './ping-nonces.ts'

@@ -3,7 +3,7 @@
 import fc from 'fast-check'
 import t from 'tap'
 import { type SeedEffect, type SeedOutcome, Seeds } from '../../../protocol/discovery/seeds.ts'
-import type { ExitCause } from '../../../protocol/peers/peer-record.ts'
+import type { ExitCause } from '../../../protocol/peers/peer/peer-record.ts'
 import { endpointOf, uuidOf } from '../../support/harmony.ts'
 import { holds } from '../../support/holds.ts'
 import { expect } from '../../support/witness.ts'

@@ -2,8 +2,8 @@
 
 import fc from 'fast-check'
 import t from 'tap'
-import type { ConnectionId } from '../../../protocol/peers/link-state.ts'
-import type { ContactOffer } from '../../../protocol/peers/session-resumption.ts'
+import type { ConnectionId } from '../../../protocol/peers/peer/link-state.ts'
+import type { ContactOffer } from '../../../protocol/peers/peer/session-resumption.ts'
 import type { ZreCommand } from '../../../protocol/zre/zre.ts'
 import {
   content,

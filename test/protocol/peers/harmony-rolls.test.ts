@@ -1,7 +1,7 @@
 // Signs of life in a crowd without beacons. Rules 10.1 to 10.4.
 
 import t from 'tap'
-import { idOf } from '../../../protocol/peers/indirect-heartbeat-lists.ts'
+import { idOf } from '../../../protocol/peers/liveness/indirect-heartbeat-lists.ts'
 import { uuidOf } from '../../support/harmony.ts'
 import { NEW, Village } from '../../support/village.ts'
 

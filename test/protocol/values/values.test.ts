@@ -3,7 +3,7 @@
 import fc from 'fast-check'
 import t from 'tap'
 import { WireError } from '../../../protocol/base/errors.ts'
-import type { Peer } from '../../../protocol/peers/peer-record.ts'
+import type { Peer } from '../../../protocol/peers/peer/peer-record.ts'
 import { OwnValues } from '../../../protocol/values/own-values.ts'
 import { PeerValues, type ValueChange } from '../../../protocol/values/peer-values.ts'
 import {

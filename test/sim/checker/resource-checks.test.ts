@@ -3,7 +3,7 @@
  */
 
 import t from 'tap'
-import type { ExitCause } from '../../../protocol/peers/peer-record.ts'
+import type { ExitCause } from '../../../protocol/peers/peer/peer-record.ts'
 import { CheckedNodes } from '../../../sim/checker/checked-nodes.ts'
 import { LimitChecks } from '../../../sim/checker/resource-checks.ts'
 

@@ -6,7 +6,7 @@ import { whileLeader } from '../../../src/libraries/leaders/index.ts'
 import { Scope } from '../../../src/libraries/scope.ts'
 import { all, defineService, serve, use } from '../../../src/libraries/services/index.ts'
 import { Lyre } from '../../../src/node/lyre.ts'
-import type { LyreOptions } from '../../../src/node/options.ts'
+import type { LyreOptions } from '../../../src/node/options/options.ts'
 import { startNodes } from '../../support/simulation.ts'
 import { World } from '../../support/world.ts'
 

@@ -4,7 +4,7 @@ import { encodeBeacon, Harmony, type Peer } from '../../../protocol/index.ts'
 import { NetworkError } from '../../../src/errors.ts'
 import type { Host, Stream } from '../../../src/host/host.ts'
 import { Lyre } from '../../../src/node/lyre.ts'
-import type { LyreOptions } from '../../../src/node/options.ts'
+import type { LyreOptions } from '../../../src/node/options/options.ts'
 import { text } from '../../../src/node/reporting/events.ts'
 import { World } from '../../support/world.ts'
 

@@ -4,7 +4,7 @@ import { parseData, type TypedData } from '../../../src/json-lines/argument-pars
 import { parseArguments } from '../../../src/json-lines/calls.ts'
 import { valueToJson } from '../../../src/json-lines/data.ts'
 import { encodeJson, piecesOf } from '../../../src/json-lines/json-writer.ts'
-import { parseDuration } from '../../../src/node/flag-options.ts'
+import { parseDuration } from '../../../src/node/options/flag-options.ts'
 import type { TypedValue } from '../../shared/maps.ts'
 import type { ShownValue } from '../../shared/operations.ts'
 

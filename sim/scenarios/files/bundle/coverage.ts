@@ -8,7 +8,7 @@ import type { SourceMapping } from 'node:module'
 import { extname, join, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import type { Metafile } from 'esbuild'
-import { readVariable } from '../../../../src/node/flag-options.ts'
+import { readVariable } from '../../../../src/node/options/flag-options.ts'
 import type { Edited } from './edits.ts'
 
 const BASE64 = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/'

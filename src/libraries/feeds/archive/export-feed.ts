@@ -3,7 +3,7 @@
 import { cellOf, headOf } from '../../../../protocol/base/csv.ts'
 import type { TimeRange } from '../../../../protocol/feeds/archive-coverage.ts'
 import type { SavedEntry } from '../../../../protocol/feeds/archive-lines.ts'
-import type { Peer } from '../../../../protocol/peers/peer-record.ts'
+import type { Peer } from '../../../../protocol/peers/peer/peer-record.ts'
 import {
   captureSite,
   checkNode,

@@ -4,7 +4,7 @@
 import { decodeShout, type NodeInfo } from '../../../../protocol/mqtt/payloads.ts'
 import { SiteRoster } from '../../../../protocol/mqtt/sites.ts'
 import { ANY, parseTopic, topicOf } from '../../../../protocol/mqtt/topics.ts'
-import type { Peer } from '../../../../protocol/peers/peer-record.ts'
+import type { Peer } from '../../../../protocol/peers/peer/peer-record.ts'
 import type { Message, Session } from '../session.ts'
 import { SiteCheck } from './digest-check.ts'
 import { LinkStatus } from './link-status.ts'

@@ -3,7 +3,7 @@
 
 import type { BridgedValue } from '../../../../protocol/mqtt/payloads.ts'
 import { BRIDGED_HEADER, ROOT } from '../../../../protocol/mqtt/topics.ts'
-import type { Peer } from '../../../../protocol/peers/peer-record.ts'
+import type { Peer } from '../../../../protocol/peers/peer/peer-record.ts'
 import { type Lyre, onAbort, Scope, UsageError } from '../../kit.ts'
 import type { Session } from '../session.ts'
 import { type HeldShouts, HOLD_MS, type Shout } from './shout-buffer.ts'

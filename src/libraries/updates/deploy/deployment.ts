@@ -10,8 +10,8 @@ import {
   readReason,
   type Stage,
 } from '../../../../protocol/files/releases.ts'
-import type { Synced } from '../../../../protocol/peers/member-sync.ts'
-import type { Peer } from '../../../../protocol/peers/peer-record.ts'
+import type { Peer } from '../../../../protocol/peers/peer/peer-record.ts'
+import type { Synced } from '../../../../protocol/peers/sync/member-sync.ts'
 import { shortId } from '../../files/display-names.ts'
 import { FleetView } from '../../files/fleet-view.ts'
 import type { FilesHub } from '../../files/hub.ts'

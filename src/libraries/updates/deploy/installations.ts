@@ -2,7 +2,7 @@
 // Spec: facts.md.
 
 import { asksForPackages } from '../../../../protocol/files/machine-status.ts'
-import type { Peer } from '../../../../protocol/peers/peer-record.ts'
+import type { Peer } from '../../../../protocol/peers/peer/peer-record.ts'
 import {
   groupOfInstallation,
   type InstallationFacts,

@@ -2,7 +2,7 @@
 // Spec: facts.md.
 
 import { decodeManifest } from '../../../../protocol/files/files.ts'
-import type { Peer } from '../../../../protocol/peers/peer-record.ts'
+import type { Peer } from '../../../../protocol/peers/peer/peer-record.ts'
 import type { MachineRecord } from '../../files/machine-registry.ts'
 import { isWithin } from '../../files/receiving/name-checks.ts'
 import { ExcludedPaths } from '../excluded-paths.ts'

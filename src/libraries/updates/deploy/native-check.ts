@@ -1,7 +1,7 @@
 // Compares the native packages of a deploy with what the machines have built.
 // Spec: facts.md.
 
-import type { Peer } from '../../../../protocol/peers/peer-record.ts'
+import type { Peer } from '../../../../protocol/peers/peer/peer-record.ts'
 import type { FileStore } from '../../files/file-store.ts'
 import { filesOf } from '../../files/hub.ts'
 import { emitOfferWarning } from '../../files/warnings.ts'

@@ -6,7 +6,10 @@ import {
   earlierUnreachableCode,
   isEarlierNamed,
 } from '../../../../protocol/base/earlier-texts.ts'
-import type { PeerDiagnostics, UnreachableCode } from '../../../../protocol/peers/peer-record.ts'
+import type {
+  PeerDiagnostics,
+  UnreachableCode,
+} from '../../../../protocol/peers/peer/peer-record.ts'
 import { type FailureCode, failureCodeOf } from '../../discovery/failure-codes.ts'
 import type { InterfaceChoice, SkipCode } from '../../discovery/interfaces.ts'
 import type { Evidence } from './evidence.ts'

@@ -1,6 +1,6 @@
 // The data from which findings are made.
 
-import type { PeerDiagnostics } from '../../../../protocol/peers/peer-record.ts'
+import type { PeerDiagnostics } from '../../../../protocol/peers/peer/peer-record.ts'
 import type { BeaconDiagnostics } from '../../discovery/beacon-diagnostics.ts'
 import type { GossipDiagnostics } from '../../discovery/gossip.ts'
 import type { InterfaceChoice } from '../../discovery/interfaces.ts'

@@ -1,6 +1,6 @@
 // Findings about peers, including those that a node cannot reach.
 
-import type { PeerDiagnostics } from '../../../../protocol/peers/peer-record.ts'
+import type { PeerDiagnostics } from '../../../../protocol/peers/peer/peer-record.ts'
 import type { Finding } from '../../reporting/finding.ts'
 import { isMalformed, unreachableCodeOf } from './derived-codes.ts'
 import type { Evidence } from './evidence.ts'

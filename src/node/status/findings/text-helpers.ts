@@ -1,7 +1,7 @@
 // Helpers for the texts of findings.
 
 import { listFirst } from '../../../../protocol/base/short-lists.ts'
-import type { Peer, PeerDiagnostics } from '../../../../protocol/peers/peer-record.ts'
+import type { Peer, PeerDiagnostics } from '../../../../protocol/peers/peer/peer-record.ts'
 import type { Finding, FindingCode } from '../../reporting/finding.ts'
 
 /** The most items that listOf() names. */

@@ -3,7 +3,7 @@ import { mkdirSync } from 'node:fs'
 import t from 'tap'
 import { devFolderOf, devNetworkOf } from '../../../../cli/shared/dev-folder.ts'
 import { prepareLaunches } from '../../../../cli/subcommands/dev/launches.ts'
-import { withDevNetwork } from '../../../../src/node/dev-network.ts'
+import { withDevNetwork } from '../../../../src/node/options/dev-network.ts'
 import { lyre } from '../../../support/command.ts'
 import { createProject } from './project-folder.ts'
 

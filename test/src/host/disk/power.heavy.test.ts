@@ -6,7 +6,7 @@ import { createFileSystem } from '../../../../sim/world/disk/file-system.ts'
 import { createStorage } from '../../../../src/host/disk/storage.ts'
 import { readKeyFile, writeKeyFile } from '../../../../src/node/security/key-file.ts'
 import { drawNetworkKey, succeed } from '../../../../src/node/security/network-key.ts'
-import { State } from '../../../../src/node/state-folder.ts'
+import { State } from '../../../../src/node/state/state-folder.ts'
 import { testCiphers } from '../../../support/ciphers.ts'
 
 /** A process on the machine `pi`, which loses power before the call with this number. */

@@ -1,5 +1,5 @@
 import t from 'tap'
-import { LISTEN_MS } from '../../../../protocol/peers/discovery-progress.ts'
+import { LISTEN_MS } from '../../../../protocol/peers/dialling/discovery-progress.ts'
 import { Simulation } from '../../../../sim/index.ts'
 import { bridgeMqtt, forgetMqttNode } from '../../../../src/libraries/mqtt/index.ts'
 import { callContext, defineService, serve } from '../../../../src/libraries/services/index.ts'

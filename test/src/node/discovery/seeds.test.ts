@@ -1,7 +1,7 @@
 import t from 'tap'
 import type { SeedDiagnostics } from '../../../../protocol/index.ts'
 import { Lyre } from '../../../../src/node/lyre.ts'
-import type { LyreOptions } from '../../../../src/node/options.ts'
+import type { LyreOptions } from '../../../../src/node/options/options.ts'
 import { World } from '../../../support/world.ts'
 
 function node(world: World, options: LyreOptions): Lyre {

@@ -11,7 +11,7 @@ import {
 } from '../../../../src/node/log/event-logger.ts'
 import { LogReceiver } from '../../../../src/node/log/receiver.ts'
 import { Lyre } from '../../../../src/node/lyre.ts'
-import type { LyreOptions } from '../../../../src/node/options.ts'
+import type { LyreOptions } from '../../../../src/node/options/options.ts'
 import { Problems } from '../../../../src/node/reporting/problems.ts'
 import { Meter } from '../../../../src/node/status/metrics.ts'
 import { linesOf, recordsOf } from '../../../support/log-records.ts'

@@ -14,7 +14,7 @@ import {
 } from '../../../../src/index.ts'
 import { Membership } from '../../../../src/node/security/membership.ts'
 import { drawNetworkKey, formatPublic, succeed } from '../../../../src/node/security/network-key.ts'
-import { State } from '../../../../src/node/state-folder.ts'
+import { State } from '../../../../src/node/state/state-folder.ts'
 import { testCiphers } from '../../../support/ciphers.ts'
 import { World } from '../../../support/world.ts'
 

@@ -4,7 +4,7 @@ import t from 'tap'
 import type { Disk } from '../../../../src/host/host.ts'
 import { updates } from '../../../../src/libraries/files/index.ts'
 import { Lyre } from '../../../../src/node/lyre.ts'
-import type { LyreOptions } from '../../../../src/node/options.ts'
+import type { LyreOptions } from '../../../../src/node/options/options.ts'
 import { World } from '../../../support/world.ts'
 
 /** Paths that contain `ram` are in memory, unless `whyVolatile` is replaced. */

@@ -18,7 +18,7 @@ import {
   createMessageCounts,
   Mailbox,
   type QueuedMessage,
-} from '../../../../protocol/peers/mailbox.ts'
+} from '../../../../protocol/peers/peer/mailbox.ts'
 import { AHEAD_BYTES_MAX, MemoryBudget } from '../../../../protocol/zmtp/memory-budget.ts'
 import type { Host, Stream } from '../../../../src/host/host.ts'
 import type { MeshOptions } from '../../../../src/node/transport/mesh.ts'

@@ -3,7 +3,7 @@
 import t from 'tap'
 import { Simulation } from '../../../../../sim/index.ts'
 import type { Lyre } from '../../../../../src/node/lyre.ts'
-import type { LyreOptions } from '../../../../../src/node/options.ts'
+import type { LyreOptions } from '../../../../../src/node/options/options.ts'
 import { drawNetworkKey } from '../../../../../src/node/security/network-key.ts'
 import { findingsOf } from '../../../../../src/node/status/findings.ts'
 import { testCiphers } from '../../../../support/ciphers.ts'

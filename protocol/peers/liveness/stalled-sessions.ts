@@ -1,0 +1,111 @@
+// Detects stalled sessions ("jams"). Each new connection succeeds, so the peer looks healthy, but
+// the same message never arrives.
+// Spec: harmony.md 5.18, zmtp.md 10.
+
+import { NEVER } from '../../base/time.ts'
+import type { JamCause, JamClaim } from '../../zmtp/stall-report.ts'
+import type { Peer, PeerRecord } from '../peer/peer-record.ts'
+import type { ContactOffer } from '../peer/session-resumption.ts'
+
+/** A stalled session: its messages do not get through in one direction. */
+export interface Jam {
+  readonly peer: Peer
+  /** `out`: our messages. */
+  readonly direction: 'in' | 'out'
+  readonly cause: JamCause
+}
+
+/**
+ * Connections within this time of each other count as one attempt. Several in quick succession are
+ * normal after an outage.
+ */
+const ATTEMPTS_APART_MS = 7_000
+/** How long the last attempt may take before the session counts as stalled. */
+const GRACE_MS = 3_000
+
+/** A possible stall: the message after the first `count` ones has not arrived. */
+interface Blockage {
+  readonly count: number
+  readonly since: number
+  cause: JamCause
+  /** Whether a second connection has begun by resending the blocked message. */
+  isRepeated?: boolean
+  /** When it starts to be reported as a jam. */
+  jamAt: number
+}
+
+/** The stalled sessions of one node. They are rare, so PeerRecord has no fields for them. */
+export class StalledSessions {
+  readonly #out = new Map<PeerRecord, Blockage>()
+  readonly #in = new Map<PeerRecord, Blockage>()
+
+  /** The stall to report in the next handshake with a peer, if any. */
+  claimFor(peer: PeerRecord, now: number): JamClaim | undefined {
+    const blockage = this.#out.get(peer)
+    if (blockage === undefined || peer.link.state === 'own') return undefined
+    const { count, cause, since } = blockage
+    return now - since >= ATTEMPTS_APART_MS ? { count, cause } : undefined
+  }
+
+  /** A connection resumes a session. Call this before the connection becomes the peer's link. */
+  handleContinued(peer: PeerRecord, { read, jam }: ContactOffer, now: number): void {
+    if (jam?.count === peer.resumption.received && this.#in.get(peer)?.count !== jam.count) {
+      this.#in.set(peer, { ...jam, since: now, jamAt: now + GRACE_MS })
+    }
+    if (peer.link.state === 'own' || read >= peer.mailbox.writtenCount) return
+    const blockage = this.#out.get(peer)
+    if (blockage?.count !== read) {
+      this.#out.set(peer, { count: read, since: now, cause: 'breaks', jamAt: NEVER })
+      return
+    }
+    blockage.isRepeated = true
+    if (this.claimFor(peer, now) !== undefined) {
+      blockage.jamAt = Math.min(blockage.jamAt, now + GRACE_MS)
+    }
+  }
+
+  /**
+   * Whether the last connection to a peer began by resending the same message as the previous
+   * connection.
+   */
+  repeats(peer: PeerRecord): boolean {
+    return this.#out.get(peer)?.isRepeated === true
+  }
+
+  /** This node replaces its connection to a peer, because nothing comes back. */
+  handleStall(peer: PeerRecord): void {
+    const blockage = this.#out.get(peer)
+    if (blockage !== undefined) blockage.cause = 'stalls'
+  }
+
+  /** The session with a peer is over. */
+  remove(peer: PeerRecord): void {
+    this.#out.delete(peer)
+    this.#in.delete(peer)
+  }
+
+  /** Removes the blockages whose message is no longer outstanding. */
+  sweep(): void {
+    for (const [peer, { count }] of this.#out) {
+      const { writtenCount, confirmedCount } = peer.mailbox
+      if (confirmedCount > count || writtenCount <= count) this.#out.delete(peer)
+    }
+    for (const [peer, { count }] of this.#in) {
+      if (peer.resumption.received !== count) this.#in.delete(peer)
+    }
+  }
+
+  list(now: number): Jam[] {
+    if (this.#out.size + this.#in.size === 0) return []
+    const of = (blockages: Map<PeerRecord, Blockage>, direction: Jam['direction']): Jam[] =>
+      [...blockages]
+        .filter(([peer, { jamAt }]) => peer.present && now >= jamAt)
+        .map(([peer, { cause }]) => ({ peer: peer.view(), direction, cause }))
+    return [...of(this.#out, 'out'), ...of(this.#in, 'in')]
+  }
+
+  clear(): void {
+    this.#out.clear()
+    this.#in.clear()
+  }
+}

@@ -1,0 +1,88 @@
+// The shouts with the policy `keep-latest` that wait for one peer: the newest of each group. They
+// wait beside its mailbox, so other messages overtake them.
+// Spec: links.md 6.
+
+import type { CountedMessage } from '../../links/link-load.ts'
+
+/** What this file needs of a waiting message. */
+export interface HeldMessage extends CountedMessage {
+  /** The number of peers for which it waits. */
+  holders: number
+}
+
+/** The counts of a node that a waiting shout changes. */
+interface Counts {
+  sent: number
+  waiting: number
+  waitingBytes: number
+  dropped: number
+}
+
+export class LatestShouts<Message extends HeldMessage> {
+  readonly #counts: Counts
+  readonly #byGroup = new Map<string, Message>()
+  #bytes = 0
+
+  constructor(counts: Counts) {
+    this.#counts = counts
+  }
+
+  get count(): number {
+    return this.#byGroup.size
+  }
+
+  /** The bytes of their content. */
+  get bytes(): number {
+    return this.#bytes
+  }
+
+  get largestBytes(): number {
+    let largest = 0
+    for (const { bytes } of this.#byGroup.values()) largest = Math.max(largest, bytes)
+    return largest
+  }
+
+  has(group: string): boolean {
+    return this.#byGroup.has(group)
+  }
+
+  /** The groups, the smallest shout first, so that a position does not wait behind a picture. */
+  groups(): string[] {
+    const entries = [...this.#byGroup].sort(([, one], [, other]) => one.bytes - other.bytes)
+    return entries.map(([group]) => group)
+  }
+
+  /** No other shout of the group may wait. */
+  add(group: string, message: Message): void {
+    this.#byGroup.set(group, message)
+    this.#bytes += message.bytes
+    this.#counts.sent++
+    this.#counts.waiting++
+    if (message.holders++ === 0) this.#counts.waitingBytes += message.bytes
+  }
+
+  /** Removes a shout as if it had never been sent, because the mailbox counts it again. */
+  take(group: string): Message | undefined {
+    const message = this.#remove(group)
+    if (message !== undefined) this.#counts.sent--
+    return message
+  }
+
+  /** @returns false if no shout of the group waits. */
+  drop(group: string): boolean {
+    if (this.#remove(group) === undefined) return false
+    this.#counts.dropped++
+    return true
+  }
+
+  #remove(group: string): Message | undefined {
+    const message = this.#byGroup.get(group)
+    if (message === undefined) return undefined
+
+    this.#byGroup.delete(group)
+    this.#bytes -= message.bytes
+    this.#counts.waiting--
+    if (--message.holders === 0) this.#counts.waitingBytes -= message.bytes
+    return message
+  }
+}

@@ -1,0 +1,446 @@
+// The data of one peer, and its view for the application. The record itself holds the peer's
+// identity and session state; other concerns have their own objects. Everything is small, because a
+// simulation of a thousand nodes has a million records.
+
+import type { Uuid } from '../../base/bytes.ts'
+import { NEVER } from '../../base/time.ts'
+import { publicGroups } from '../../channels/channels.ts'
+import type { Claim, Device } from '../../devices/device.ts'
+import { type Headers, type Hello, NO_HEADERS, type ZreMessage } from '../../zre/zre.ts'
+import { AddressBook } from './address-book.ts'
+import { DialBackoff } from './dial-backoff.ts'
+import type { ConnectionId, Link } from './link-state.ts'
+import { Liveness } from './liveness.ts'
+import type { Mailbox } from './mailbox.ts'
+import { Resumption } from './session-resumption.ts'
+import {
+  type ContactChange,
+  type ContactEvent,
+  type ContactState,
+  changeOf,
+} from './session-states.ts'
+
+/**
+ * How this node found a peer. `hello`: the peer connected first. `manual`: by requirePeer().
+ * `list`: a peer named it.
+ */
+export type Source = 'beacon' | 'gossip' | 'hello' | 'list' | 'manual' | 'mdns' | 'seed'
+
+/**
+ * The state of a peer (harmony.md 3.1). `discovered`: another source named it. `dialling`: this
+ * node is connecting to it. `greeted`: this node is connected and has sent its HELLO. `entered`:
+ * both directions work. `evasive`: it has been silent for a while. `silent`: it does not answer.
+ * `gone`: it has exited.
+ */
+export type PeerState =
+  | 'discovered'
+  | 'dialling'
+  | 'greeted'
+  | 'entered'
+  | 'evasive'
+  | 'silent'
+  | 'gone'
+
+/**
+ * The state of the connection over which this node sends to a peer. Only earlier versions use
+ * `asking`.
+ */
+export type LinkState = 'down' | 'dialling' | 'asking' | 'up'
+
+/** A snapshot of another node. It does not change: get a new one by `lyre.peer(uuid)`. */
+export interface Peer {
+  readonly uuid: Uuid
+  /**
+   * Names need not be unique. They are verified only in a network that enforces its list of
+   * devices.
+   */
+  readonly name: string
+  /**
+   * The machine that the peer has proved to be. Missing unless both nodes have a device key, and
+   * the peer's is listed.
+   */
+  readonly device?: Device | undefined
+  /** The endpoint that this node connects to, `tcp://HOST:PORT`. */
+  readonly endpoint: string
+  readonly headers: Headers
+  /** The groups that the peer is in, in the order in which it joined them. */
+  readonly groups: readonly string[]
+  readonly state: PeerState
+}
+
+/**
+ * Why a peer exited (harmony.md 6.1). `goodbye`: it stopped. `expired`: it was silent for
+ * `expiredTimeoutMs`. `restart`: it started again. `link`: a connection broke and did not come
+ * back. `sequence`: messages were missing. `limit`: its queue was too long, because it read too
+ * slowly. `refused`: it broke the protocol, joined too many groups, or its device was revoked.
+ * `stop`: this node stopped.
+ */
+export type ExitCause =
+  | 'goodbye'
+  | 'expired'
+  | 'restart'
+  | 'link'
+  | 'sequence'
+  | 'limit'
+  | 'refused'
+  | 'stop'
+
+const NO_MEMBERSHIPS: ReadonlySet<string> = new Set()
+const NO_GROUPS: readonly string[] = Object.freeze([])
+
+/**
+ * The record of one peer. Only its own methods change it, except that ConnectionTable writes
+ * `link`, `inbound` and `named`.
+ */
+export class PeerRecord {
+  /** The endpoint instead of a uuid while a seed has not identified itself (harmony.md 8.1). */
+  uuid: Uuid
+  readonly source: Source
+  readonly addressBook: AddressBook
+  readonly backoff = new DialBackoff()
+  readonly liveness: Liveness
+  readonly resumption = new Resumption()
+  /** The messages that wait for it. */
+  mailbox: Mailbox
+
+  link: Link
+  /** The connection over which the peer sends. It may be that of the link. */
+  inbound: ConnectionId | undefined = undefined
+  /**
+   * Whether the peer's inbox identifies itself by its uuid in the handshake, as Lyre's inboxes do.
+   */
+  named = false
+
+  /** The session state: which of the two HELLOs are valid. */
+  contact: ContactState = 'strange'
+  /** How many HELLO messages this node has sent to it. */
+  epoch = 0
+  /** When our last HELLO was sent. */
+  greetedAt = -NEVER
+  /**
+   * When this node began to wait for the peer to enter. While the peer is present: when it entered.
+   */
+  sinceAt: number
+  /** When discovery last reported it. */
+  reportedAt: number
+  /**
+   * Whether it has ever sent a HELLO. Until then, anybody may have invented it with one datagram.
+   */
+  proven = false
+  /** Whether it has ever entered. */
+  met = false
+  /** Why it cannot be reached, if a reason is known. */
+  unreachable: string | undefined = undefined
+  /** The code of `unreachable`, while that is set. */
+  unreachableCode: UnreachableCode = 'other'
+
+  /**
+   * The device key that the peer has proved. Its uuid is bound to that key, so all its connections
+   * prove the same key.
+   */
+  claim: Claim | undefined = undefined
+  device: Device | undefined = undefined
+  /** The name in its HELLO. */
+  givenName = ''
+  name = ''
+  headers: Headers = NO_HEADERS
+  /** Its own count of its joins and leaves, modulo 256. */
+  status = 0
+  /** The sequence of its last message. */
+  wantSequence = 0
+  /** Undefined while the peer is in no group, which saves memory in a large mesh. */
+  #groups: Set<string> | undefined = undefined
+  /**
+   * Whether the peer has sent ELECT, LEADER or GOODBYE (ids 8 to 10). If so, it is not one of the
+   * nodes that count modulo 65,535.
+   */
+  #isExtended = false
+  #view: Peer | undefined = undefined
+
+  constructor(
+    identity: { readonly uuid: Uuid; readonly endpoint: string; readonly source: Source },
+    mailbox: Mailbox,
+    now: number,
+  ) {
+    this.mailbox = mailbox
+    this.uuid = identity.uuid
+    this.addressBook = new AddressBook(identity.endpoint, now)
+    this.source = identity.source
+    this.sinceAt = now
+    this.reportedAt = now
+    this.liveness = new Liveness(now)
+    this.link = { state: 'down', downAt: now }
+  }
+
+  /** The endpoint that this node dials. */
+  get endpoint(): string {
+    return this.addressBook.endpoint
+  }
+
+  /** Whether only its endpoint is known. */
+  get isSeed(): boolean {
+    return this.uuid === this.endpoint
+  }
+
+  /** Whether the application sees the peer: from `enter` until `exit`. */
+  get present(): boolean {
+    return this.contact === 'entered'
+  }
+
+  /** The connection over which this node can send now. */
+  get outbound(): ConnectionId | undefined {
+    const { link } = this
+    return link.state === 'dialling' ? undefined : link.connection
+  }
+
+  /** Whether this node can send now. */
+  get isUp(): boolean {
+    return this.outbound !== undefined
+  }
+
+  /** Whether a ZMTP PING can be sent now, and will be answered. */
+  get answers(): boolean {
+    const { link } = this
+    return link.state === 'shared' || (link.state === 'own' && link.answers)
+  }
+
+  /** Whether the session can be resumed over another connection. True for Lyre nodes. */
+  get resumable(): boolean {
+    return this.resumption.isAgreed
+  }
+
+  /** Whether the peer notices by itself if its connection is dead (harmony.md 4.12). */
+  get detectsDeadLinks(): boolean {
+    return this.resumption.reportsProgress && this.whole
+  }
+
+  /** Whether its HELLO is valid. */
+  get heard(): boolean {
+    return this.contact === 'entered' || this.contact === 'heard'
+  }
+
+  /** Whether both sides can send now. */
+  get whole(): boolean {
+    return this.isUp && this.inbound !== undefined
+  }
+
+  get groups(): ReadonlySet<string> {
+    return this.#groups ?? NO_MEMBERSHIPS
+  }
+
+  get state(): PeerState {
+    if (this.contact === 'entered') return this.liveness.state
+    if (this.contact === 'greeted' && this.isUp) return 'greeted'
+    return this.link.state === 'dialling' ? 'dialling' : 'discovered'
+  }
+
+  /** The snapshot that the application gets. */
+  view(state: PeerState = this.state): Peer {
+    const view = this.#view
+    if (view?.state === state && view.endpoint === this.endpoint) return view
+    this.#view = Object.freeze({
+      uuid: this.uuid,
+      name: this.name,
+      endpoint: this.endpoint,
+      headers: this.headers,
+      groups: this.#groups === undefined ? NO_GROUPS : Object.freeze(publicGroups(this.groups)),
+      state,
+      ...(this.device && { device: this.device }),
+    })
+    return this.#view
+  }
+
+  // Session state.
+
+  /** A seed has said who it is. */
+  identify(uuid: Uuid): void {
+    this.uuid = uuid
+    this.#view = undefined
+  }
+
+  /** @returns the event to emit to the application, if any. */
+  change(event: ContactEvent): ContactChange['emit'] {
+    const { to, emit } = changeOf(this.contact, event)
+    this.contact = to
+    return emit
+  }
+
+  /** Our HELLO is sent. */
+  handleGreeted(now: number): void {
+    this.greetedAt = now
+    this.epoch++
+    // It may enter now, so it gets the full time again before it is forgotten.
+    if (this.resumable) this.sinceAt = now
+  }
+
+  /**
+   * Takes over the mailbox of `other`, because the HELLO that we sent to `other` reached this peer
+   * instead (harmony.md 2.15).
+   */
+  inheritGreeting(other: PeerRecord): void {
+    const { mailbox } = other
+    other.mailbox = this.mailbox
+    this.mailbox = mailbox
+    this.greetedAt = other.greetedAt
+    this.epoch++
+  }
+
+  handleReport(now: number): void {
+    this.reportedAt = now
+  }
+
+  /** @returns false if the peer was already marked unreachable. */
+  handleUnreachable(reason: string, code: UnreachableCode = 'other'): boolean {
+    const isNews = this.unreachable === undefined
+    this.unreachable = reason
+    this.unreachableCode = code
+    return isNews
+  }
+
+  handleEntered(now: number): void {
+    this.met = true
+    this.unreachable = undefined
+    this.sinceAt = now
+    this.liveness.handleData(now)
+    this.addressBook.handleHere(now)
+  }
+
+  /**
+   * Forgets the peer's HELLO and session data.
+   * @param sinceAt when the wait for its next HELLO begins.
+   */
+  reset(sinceAt = this.sinceAt): void {
+    this.sinceAt = sinceAt
+    this.status = 0
+    this.wantSequence = 0
+    this.#groups = undefined
+    this.#view = undefined
+    this.liveness.reset()
+    this.resumption.reset()
+  }
+
+  // Stores the data of the peer's HELLO.
+
+  handleHello({ name, headers, groups, status }: Hello): void {
+    this.proven = true
+    this.givenName = name
+    this.name = name
+    this.headers = headers
+    this.status = status
+    this.wantSequence = 1
+    this.#groups = groups.length > 0 ? new Set(groups) : undefined
+    this.#isExtended = false
+    this.#view = undefined
+    this.resumption.handleHello()
+  }
+
+  handleClaim(claim: Claim | undefined): void {
+    this.claim = claim
+  }
+
+  /** Sets the name and device that the list of devices gives the peer. */
+  handleIdentity(name: string, device: Device | undefined): void {
+    this.name = name
+    this.device = device
+    this.#view = undefined
+  }
+
+  /**
+   * @returns false if a message does not have the next sequence. Some nodes count modulo 65,535
+   *   (harmony.md 4.2).
+   */
+  followSequence({ sequence, type }: ZreMessage): boolean {
+    const next = (this.wantSequence + 1) & 0xffff
+    const skips = next === 0xffff && sequence === 0 && !this.#isExtended
+    if (sequence !== next && !skips) return false
+    this.wantSequence = sequence
+    if (type === 'elect' || type === 'leader' || type === 'goodbye') this.#isExtended = true
+    return true
+  }
+
+  /**
+   * Stores the status of a JOIN or LEAVE.
+   * @returns whether it was the expected one.
+   */
+  followStatus(status: number): boolean {
+    const isNext = status === ((this.status + 1) & 0xff)
+    this.status = status
+    return isNext
+  }
+
+  join(group: string): void {
+    this.#groups ??= new Set()
+    this.#groups.add(group)
+    this.#view = undefined
+  }
+
+  /** @returns false if the peer was not in the group. */
+  leave(group: string): boolean {
+    if (!this.#groups?.delete(group)) return false
+    this.#view = undefined
+    return true
+  }
+}
+
+export type UnreachableCode = NonNullable<PeerDiagnostics['unreachableCode']>
+
+/** A snapshot of one peer, with the state of its connections. */
+export interface PeerDiagnostics extends Peer {
+  readonly source: Source
+  /** Why this node cannot reach the peer, or null. */
+  readonly unreachable: string | null
+  /**
+   * Set with `unreachable`. `list-refused`: the device list of either side refuses the connection.
+   * `endpoint-taken`: another peer is there. `handshake-lost`: the connection ended before both
+   * sides had agreed on the protocol. Later versions may add codes.
+   */
+  readonly unreachableCode?: 'list-refused' | 'endpoint-taken' | 'handshake-lost' | 'other'
+  /** How many HELLO messages this node has sent to the peer. */
+  readonly epoch: number
+  readonly link: LinkState
+  /** Messages that wait in the queue for this peer. */
+  readonly waiting: number
+  /** Bytes of content in this queue. */
+  readonly waitingBytes: number
+  /** Messages that were written, but not yet confirmed. */
+  readonly unconfirmed: number
+  /** Whether the peer can confirm what it has read. False without a connection to it. */
+  readonly confirms: boolean
+  /** The sequence of the last message to the peer. */
+  readonly sentSequence: number
+  /** The sequence of the last message from the peer. */
+  readonly wantSequence: number
+  /** Time since the last data from the peer arrived over TCP, in milliseconds. */
+  readonly heardMsAgo: number
+  /** Time since its last beacon, in milliseconds. */
+  readonly beaconMsAgo: number
+  /** The last measured round trip in milliseconds, or null. */
+  readonly roundTripMs: number | null
+  /** Failed attempts to connect in a row. */
+  readonly failureCount: number
+  readonly connections: { readonly inbound: ConnectionId; readonly outbound: ConnectionId }
+}
+
+/** A snapshot of a peer for diagnostics(). */
+export function diagnose(peer: PeerRecord, now: number): PeerDiagnostics {
+  const { state, connection: outbound = 0 } = peer.link
+  return {
+    ...peer.view(),
+    source: peer.source,
+    unreachable: peer.unreachable ?? null,
+    ...(peer.unreachable !== undefined && { unreachableCode: peer.unreachableCode }),
+    epoch: peer.epoch,
+    link: state === 'own' || state === 'shared' ? 'up' : state,
+    waiting: peer.mailbox.waiting.messages,
+    waitingBytes: peer.mailbox.waiting.bytes,
+    unconfirmed: peer.mailbox.unconfirmed,
+    confirms: peer.answers,
+    sentSequence: peer.mailbox.sequence,
+    wantSequence: peer.wantSequence,
+    heardMsAgo: now - peer.liveness.heardAt,
+    beaconMsAgo: now - peer.liveness.beaconAt,
+    roundTripMs: peer.liveness.roundTripMs ?? null,
+    failureCount: peer.backoff.failureCount,
+    connections: { inbound: peer.inbound ?? 0, outbound },
+  }
+}

@@ -1,0 +1,190 @@
+// Session resumption: counts the messages between this node and a Lyre node, so that their session
+// ("contact") can continue over another connection without lost or duplicate messages.
+// Spec: harmony.md 5.7, zmtp.md 8.
+
+import type { ContactToken } from '../../zmtp/session-mechanism.ts'
+import type { JamClaim } from '../../zmtp/stall-report.ts'
+import type { Mailbox } from './mailbox.ts'
+import type { InboundIdentity } from './pending-connections.ts'
+
+/**
+ * What the handshake of a connection negotiated about the session. Only nodes that can resume a
+ * session have this.
+ */
+export interface ContactOffer {
+  /** Whether this connection continues a session. Otherwise a new one begins. */
+  readonly continues: boolean
+  /**
+   * How many of the peer's messages this node reported as received in the handshake. The peer
+   * resumes after them.
+   */
+  readonly told: number
+  /** How many of our messages the peer had received at the time of the handshake. */
+  readonly read: number
+  /** Whether the peer reports progress while it reads (zmtp.md 8.7). */
+  readonly reportsProgress?: boolean
+  /** Whether the peer can act as a monitor for indirect heartbeats (zmtp.md 9.1). */
+  readonly keepsRoll?: boolean
+  /** Whether the peer answers status requests (zmtp.md 10.1). */
+  readonly tellsStatus?: boolean
+  /** Set if the messages of the peer do not get through (zmtp.md 10.2). */
+  readonly jam?: JamClaim | undefined
+  /**
+   * For a connection that the peer dialled: proves later that another connection comes from the
+   * same peer.
+   */
+  readonly token?: ContactToken | undefined
+}
+
+/** What the handshakes with one peer have agreed, and how many of its messages have arrived. */
+export class Resumption {
+  #isAgreed = false
+  #reportsProgress = false
+  #keepsRoll = false
+  #tellsStatus = false
+  #token: ContactToken | undefined = undefined
+  #received = 0
+  /** How many of the next messages are duplicates to skip. */
+  #repeated = 0
+  /**
+   * The received count that we sent in the handshake of our own connection, if that resumed the
+   * session.
+   */
+  #reportedCount: number | undefined = undefined
+  /**
+   * The received count that the peer sent in the handshake of its connection, if that resumed the
+   * session.
+   */
+  #read: number | undefined = undefined
+
+  /** Whether the session can continue over another connection. */
+  get isAgreed(): boolean {
+    return this.#isAgreed
+  }
+
+  /** Whether the peer reports progress while it reads our data. */
+  get reportsProgress(): boolean {
+    return this.#reportsProgress
+  }
+
+  /** Whether the peer can act as a monitor for indirect heartbeats. */
+  get keepsRoll(): boolean {
+    return this.#keepsRoll
+  }
+
+  /** Whether the peer answers status requests. */
+  get tellsStatus(): boolean {
+    return this.#tellsStatus
+  }
+
+  /**
+   * Proves that a connection comes from the peer. Undefined unless its HELLO came over a connection
+   * that it dialled.
+   */
+  get token(): ContactToken | undefined {
+    return this.#token
+  }
+
+  /** How many messages of the peer have arrived in this session. */
+  get received(): number {
+    return this.#received
+  }
+
+  /** The handshake of our connection is done. */
+  handleReached(offer: ContactOffer | undefined): void {
+    this.#isAgreed = offer !== undefined
+    this.#reportsProgress = offer?.reportsProgress === true
+    this.#keepsRoll = offer?.keepsRoll === true
+    this.#tellsStatus = offer?.tellsStatus === true
+    this.#reportedCount = offer?.continues ? offer.told : undefined
+  }
+
+  /** A connection of the peer begins a session. */
+  handleAccepted({ token, reportsProgress, keepsRoll, tellsStatus }: InboundIdentity): void {
+    this.#reportsProgress = reportsProgress
+    this.#keepsRoll = keepsRoll
+    this.#tellsStatus = tellsStatus
+    this.#isAgreed = token !== undefined
+    this.#token = token
+    this.#read = undefined
+  }
+
+  /**
+   * A connection of the peer resumes the session. Messages that arrived after we sent our handshake
+   * will come again.
+   */
+  handleResumed({ told, read }: ContactOffer): void {
+    this.#repeated = this.#received - told
+    this.#read = read
+  }
+
+  /**
+   * Call this when the peer begins to send over our connection. It resends the messages that we
+   * received over its own connection after our handshake, including its HELLO if our handshake
+   * reported no messages.
+   * @returns whether its first message resumes the session. Otherwise that message is a HELLO that
+   *   begins a new one.
+   */
+  handleShared({ isHello }: { readonly isHello: boolean }): boolean {
+    // The token of the connection that brings the HELLO is used from now on.
+    if (isHello) this.#token = undefined
+    if (isHello && (this.#received === 0 || this.#reportedCount !== 0)) return false
+    this.#repeated = this.#received - (this.#reportedCount ?? 0)
+    return true
+  }
+
+  /** The HELLO of the peer is the first message of a session. */
+  handleHello(): void {
+    this.#received = 1
+    this.#repeated = 0
+  }
+
+  /**
+   * Another message has arrived.
+   * @returns false if it already arrived over an earlier connection.
+   */
+  handleMessage(): boolean {
+    if (this.#repeated > 0) {
+      this.#repeated--
+      return false
+    }
+    this.#received++
+    return true
+  }
+
+  /**
+   * Whether the received count in the peer's last handshake refers to our latest HELLO. If the peer
+   * has confirmed nothing since that HELLO, it may have missed it and be counting from an earlier
+   * one.
+   * @param epoch how many HELLO messages we have sent.
+   * @param isNew whether that handshake has just ended.
+   */
+  hasReportedCount(
+    mailbox: Mailbox,
+    epoch: number,
+    { isNew }: { readonly isNew: boolean },
+  ): boolean {
+    const read = this.#read
+    if (read === undefined) return false
+    // If we have no token from the peer, its handshake has proved that it knows the token of our
+    // last HELLO.
+    const isProved = isNew && this.#token === undefined
+    const isAboutLast = isProved || read === 0 || epoch <= 1 || (mailbox.kept?.confirmed ?? 0) > 0
+    return isAboutLast && canHaveRead(mailbox, read)
+  }
+
+  /** The session is over. */
+  reset(): void {
+    this.#token = undefined
+    this.#received = 0
+    this.#repeated = 0
+  }
+}
+
+/**
+ * Whether a peer can have this many of our messages: at least those that it confirmed, at most
+ * those that were written.
+ */
+export function canHaveRead({ kept, writtenCount }: Mailbox, count: number): boolean {
+  return count >= (kept?.confirmed ?? 0) && count <= writtenCount
+}

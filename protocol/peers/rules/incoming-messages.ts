@@ -1,0 +1,157 @@
+// Handles the messages of entered peers.
+// Spec: harmony.md 3.5, 4.1 to 4.3, 4.8 and 4.9; elections.md.
+
+import { EXIT_GROUP, MEMBERS_GROUP } from '../../channels/channels.ts'
+import type { ZreMessage } from '../../zre/zre.ts'
+import { answerTo, candidateOf, type ElectionMessage } from '../peer/elections.ts'
+import type { PeerRecord } from '../peer/peer-record.ts'
+import type { PeerMachineState } from '../peer-machine-state.ts'
+import { handleMembers } from './member-list-responder.ts'
+import { dropLatest, post } from './outgoing-messages.ts'
+import { startProbe } from './probe-rules.ts'
+import { renew } from './quiet-peer-pings.ts'
+
+/**
+ * If a peer pings us while its confirmation is overdue by this much, our connection to it counts as
+ * dead.
+ */
+const UNHEARD_MS = 1_000
+
+/**
+ * Handles all messages except HELLO and answers to probes. Keep this short, because each message
+ * passes here and V8 inlines only small functions.
+ */
+export function handleCommand(
+  state: PeerMachineState,
+  peer: PeerRecord,
+  message: ZreMessage,
+): void {
+  switch (message.type) {
+    case 'whisper':
+      state.effects.push({ type: 'whisper', peer: peer.view(), content: message.content })
+      break
+
+    case 'shout':
+      if (state.groups.own.has(message.group)) {
+        const { group, content } = message
+        state.effects.push({ type: 'shout', peer: peer.view(), group, content })
+      } else {
+        handleUnjoinedShout(state, peer, message)
+      }
+      break
+
+    case 'join':
+      handleJoin(state, peer, message)
+      break
+    case 'leave':
+      handleLeave(state, peer, message)
+      break
+
+    case 'ping':
+      if (isUnheard(state, peer))
+        renew(state, peer, 'link', 'the peer does not receive what we write')
+      if (peer.mailbox.isAnswerQueueFull) state.count('ping-unanswered')
+      else post(state, peer, { type: 'ping-ok', bytes: 0, holders: 0 })
+      break
+
+    case 'goodbye':
+      state.end(peer, { cause: 'goodbye', reason: 'it said GOODBYE' })
+      break
+
+    case 'elect':
+    case 'leader':
+      handleElection(state, peer, message)
+      break
+    case 'unknown':
+      state.count('ignored-unknown')
+      break
+  }
+}
+
+/**
+ * Whether our connection to a peer that has just pinged us is dead. A resumable peer sends a ZRE
+ * PING only after hearing nothing from us for seconds. If its confirmation is overdue too, our data
+ * does not reach it (harmony.md 5.7).
+ */
+function isUnheard({ confirmations, now }: PeerMachineState, peer: PeerRecord): boolean {
+  const request = confirmations.requestTo(peer)
+  return (
+    peer.resumable &&
+    request !== undefined &&
+    now - request.at >= UNHEARD_MS + 2 * peer.liveness.travelMs
+  )
+}
+
+/**
+ * If all peers together are in too many groups, the peer in the most groups has to go
+ * (harmony.md 7.2).
+ */
+export function limitGroups(state: PeerMachineState, newest: PeerRecord): void {
+  const peer = state.groups.inMostGroups(newest, state.peers.values())
+  if (peer === undefined) return
+  state.count('peer-groups-limit')
+  const reason = 'all peers together are in too many groups, and this one is in the most'
+  state.end(peer, { cause: 'refused', reason })
+}
+
+/** A shout to a group that this node has not joined. Two such groups are part of the protocol. */
+function handleUnjoinedShout(
+  state: PeerMachineState,
+  peer: PeerRecord,
+  { group, content }: Extract<ZreMessage, { readonly type: 'shout' }>,
+): void {
+  if (group === MEMBERS_GROUP) handleMembers(state, peer, content)
+  else if (group === EXIT_GROUP) startProbe(state, peer, 'goodbye')
+  else state.count('shout-after-leave')
+}
+
+function handleJoin(
+  state: PeerMachineState,
+  peer: PeerRecord,
+  { group, status }: { readonly group: string; readonly status: number },
+): void {
+  checkStatus(state, peer, status)
+  const outcome = state.groups.handleJoin(peer, group)
+  if (outcome === 'refused') {
+    state.count('peer-groups-limit')
+    state.end(peer, { cause: 'refused', reason: 'it is in too many groups' })
+  } else if (outcome === 'joined') {
+    state.effects.push({ type: 'join', peer: peer.view(), group })
+    limitGroups(state, peer)
+  }
+}
+
+function handleLeave(
+  state: PeerMachineState,
+  peer: PeerRecord,
+  { group, status }: { readonly group: string; readonly status: number },
+): void {
+  checkStatus(state, peer, status)
+  if (state.groups.handleLeave(peer, group)) {
+    dropLatest(state, peer, group)
+    state.effects.push({ type: 'leave', peer: peer.view(), group })
+  }
+}
+
+/** A wrong status is counted and accepted, because some nodes count modulo 255 (harmony.md 4.3). */
+function checkStatus(state: PeerMachineState, peer: PeerRecord, status: number): void {
+  const before = peer.status
+  if (peer.followStatus(status)) return
+  state.count('wrong-status')
+  state.trace({ type: 'wrong-status', uuid: peer.uuid, reason: `${before} to ${status}` })
+}
+
+function handleElection(state: PeerMachineState, peer: PeerRecord, message: ElectionMessage): void {
+  const { type, group } = message
+  const uuid = candidateOf(message)
+  if (uuid === undefined || !state.groups.own.has(group)) {
+    state.count(`ignored-${type}`)
+    return
+  }
+  if (peer.mailbox.isAnswerQueueFull) state.count('election-unanswered')
+  else post(state, peer, { ...answerTo(message), bytes: 0, holders: 0 })
+  const leader = type === 'leader' ? state.peers.get(uuid) : undefined
+  if (leader !== undefined && state.groups.elect(group, leader)) {
+    state.effects.push({ type: 'leader', peer: leader.view(), group })
+  }
+}

@@ -1,0 +1,233 @@
+// Queues messages to peers, and asks peers what they have read.
+// Spec: harmony.md 4.8, 4.9, 5.8 and 7.6 to 7.8.
+
+import { isOfLog } from '../../channels/channels.ts'
+import { LITTLE_BYTES } from '../../links/links.ts'
+import type { Frames } from '../../zre/zre.ts'
+import { CROWDED_SHARE, type OverflowPolicy, sizeOf } from '../delivery/mailbox-limits.ts'
+import type { Mark, QueuedMessage, Withdrawal } from '../peer/mailbox.ts'
+import type { PeerRecord } from '../peer/peer-record.ts'
+import type { PeerMachineState } from '../peer-machine-state.ts'
+import { mustKeep } from './backpressure.ts'
+
+/**
+ * @returns how many peers get the message: 1, or 0 if there is no such peer or its queue is full.
+ */
+export function whisper(
+  state: PeerMachineState,
+  peer: PeerRecord | undefined,
+  content: Frames,
+  signal?: Withdrawal,
+  work?: object,
+  sender?: string,
+): number {
+  if (peer === undefined || !peer.present) return 0
+  const bytes = isOfLog(content[0]) ? 0 : sizeOf(content)
+  const message: QueuedMessage = { type: 'whisper', content, bytes, holders: 0 }
+  if (signal !== undefined) message.signal = signal
+  if (sender !== undefined) message.sender = sender
+  return post(state, peer, message, work)
+}
+
+/** @returns how many peers get the message. */
+export function shout(
+  state: PeerMachineState,
+  group: string,
+  content: Frames,
+  work?: object,
+  sender?: string,
+): number {
+  const peers = state.groups.members(group)
+  if (peers === undefined) return 0
+  const message: QueuedMessage = {
+    type: 'shout',
+    group,
+    content,
+    bytes: sizeOf(content),
+    holders: 0,
+  }
+  const policy = state.mailboxLimiter.policyOf(group)
+  if (policy === 'keep-latest') return shoutLatest(state, group, message, work)
+  if (sender !== undefined) message.sender = sender
+
+  let count = 0
+  for (const peer of peers) {
+    if (policy !== undefined && !applyOverflowPolicy(state, peer, { group, policy })) continue
+    // A group with a policy expects losses.
+    count += post(state, peer, message, policy === undefined ? work : undefined)
+  }
+  return count
+}
+
+/** Shouts to a group with the policy `keep-latest` (links.md 6). */
+function shoutLatest(
+  state: PeerMachineState,
+  group: string,
+  message: QueuedMessage,
+  work: object | undefined,
+): number {
+  message.sender = senderOf(group)
+  if (work !== undefined) message.work = work
+  let count = 0
+  for (const peer of state.groups.members(group) ?? []) {
+    const { mailbox } = peer
+    dropLatest(state, peer, group)
+    if (!mustKeep(state, peer, message.sender) && !mailbox.full(CROWDED_SHARE)) {
+      count += post(state, peer, message, work)
+      continue
+    }
+
+    mailbox.keepLatest(group, message)
+    if (state.mailboxLimiter.isCrowded(mailbox)) dropLatest(state, peer, group)
+    else count++
+    confirmSoon(state, peer)
+  }
+  return count
+}
+
+/** Sends the waiting shouts with the policy `keep-latest` whose turn has come. */
+export function sendLatest(state: PeerMachineState, peer: PeerRecord): void {
+  const { mailbox } = peer
+  if (!mailbox.latest?.count) return
+  for (const group of mailbox.latest.groups()) {
+    if (mustKeep(state, peer, senderOf(group)) || mailbox.full(CROWDED_SHARE)) continue
+    const message = mailbox.latest.take(group) as QueuedMessage
+    post(state, peer, message, message.work)
+  }
+  confirmSoon(state, peer)
+}
+
+/** Sends all waiting shouts with the policy `keep-latest`, because no later turn will come. */
+export function sendAllLatest(state: PeerMachineState): void {
+  for (const peer of state.peers.values()) {
+    const { latest } = peer.mailbox
+    for (const group of latest?.groups() ?? []) {
+      const message = latest?.take(group) as QueuedMessage
+      if (peer.mailbox.push(message, message.work)) write(state, peer)
+    }
+  }
+}
+
+/** Drops the shout with the policy `keep-latest` that waits for a peer, if there is one. */
+export function dropLatest(state: PeerMachineState, { mailbox }: PeerRecord, group: string): void {
+  if (mailbox.latest?.drop(group)) state.count('keep-latest')
+}
+
+/** The name of a library begins with that of its channel, which has no line feed. */
+function senderOf(group: string): string {
+  return `\n${group}`
+}
+
+/** The next turn of a shout comes with an answer, so its PING does not wait for the other peers. */
+function confirmSoon(state: PeerMachineState, peer: PeerRecord): void {
+  if (peer.answers) measure(state, peer)
+  else if (peer.isUp) askRead(state, peer)
+}
+
+/** Sends JOIN or LEAVE to all peers that have our HELLO. */
+export function sendGroupChange(
+  state: PeerMachineState,
+  type: 'join' | 'leave',
+  group: string,
+): void {
+  const message: QueuedMessage = {
+    type,
+    group,
+    status: state.groups.ownStatus,
+    bytes: 0,
+    holders: 0,
+  }
+  for (const peer of state.peers.values()) post(state, peer, message)
+}
+
+/**
+ * @returns how many peers get the message: 1, or 0 if the peer does not have our HELLO or its queue
+ *   is full.
+ */
+export function post(
+  state: PeerMachineState,
+  peer: PeerRecord,
+  message: QueuedMessage,
+  work?: object,
+): number {
+  // A peer that has our HELLO but no connection gets the message over its next connection.
+  if (!peer.isUp && peer.mailbox.kept === undefined && !peer.present) return 0
+  const slowest = state.mailboxLimiter.slowest(peer, message, state.peers)
+  if (slowest !== undefined) endSlowest(state, slowest)
+  if (slowest === peer) return 0
+  if (peer.mailbox.push(message, work)) {
+    write(state, peer)
+    if (state.confirmations.isOccasional(peer, state.now)) measure(state, peer)
+  }
+  return 1
+}
+
+/** Asks the caller to write the mailbox of a peer, if there is a connection for it. */
+export function write(state: PeerMachineState, { outbound: connection }: PeerRecord): void {
+  if (connection !== undefined) state.effects.push({ type: 'write', connection })
+}
+
+/**
+ * Sends a ZRE PING.
+ * @returns false if there is no connection to the peer.
+ */
+export function ping(state: PeerMachineState, peer: PeerRecord): boolean {
+  return peer.isUp && post(state, peer, { type: 'ping', bytes: 0, holders: 0 }) > 0
+}
+
+/** Asks a peer by a ZMTP PING what it has read, if it can answer one. */
+export function measure(state: PeerMachineState, peer: PeerRecord): void {
+  const { outbound: connection, answers } = peer
+  if (connection === undefined || !answers) return
+  if (state.confirmations.request(peer, state.now))
+    state.effects.push({ type: 'measure', connection })
+}
+
+/** The answer to a ZMTP PING. */
+interface Answer {
+  readonly mark: Mark
+  readonly roundTripMs: number
+  readonly incomingBytes: number
+}
+
+/** Gives an answer to the estimate of a link. Call it before the liveness of the peer gets it. */
+export function estimateLink(state: PeerMachineState, peer: PeerRecord, answer: Answer): void {
+  const { mailbox, liveness } = peer
+  const { mark, roundTripMs, incomingBytes } = answer
+  const { bytes: position = 0, aheadBytes = 0 } = mark
+  if (mailbox.estimate === undefined && aheadBytes <= LITTLE_BYTES) return
+
+  const behindBytes = mailbox.load.bytes
+  const round = { roundTripMs, position, aheadBytes, behindBytes, incomingBytes }
+  if (!mailbox.estimateLink(liveness.roundTripMs, state.now).handleRound(round, state.now)) return
+
+  // New messages wait in the mailbox until the next write, so that the PING leaves before them.
+  mailbox.detach()
+  measure(state, peer)
+}
+
+/** Asks a peer by a ZRE PING what it has read, unless a PING already follows our last content. */
+export function askRead(state: PeerMachineState, peer: PeerRecord): void {
+  if (peer.mailbox.ask()) write(state, peer)
+}
+
+function endSlowest(state: PeerMachineState, peer: PeerRecord): void {
+  state.count('mailbox-overflow')
+  const { messages, bytes } = peer.mailbox.waiting
+  const reason = `it reads too slowly: ${messages} messages with ${bytes} bytes wait for it`
+  state.end(peer, { cause: 'limit', reason })
+}
+
+/** @returns false if the shout has to be left out (harmony.md 7.8). */
+function applyOverflowPolicy(
+  state: PeerMachineState,
+  { mailbox }: PeerRecord,
+  { group, policy }: { readonly group: string; readonly policy: OverflowPolicy },
+): boolean {
+  for (;;) {
+    const outcome = state.mailboxLimiter.relieve(mailbox, group)
+    if (outcome === 'room') return true
+    state.count(policy)
+    if (outcome === 'refused') return false
+  }
+}

@@ -1,0 +1,57 @@
+// Cleanup of connections, messages and peer records. Each of these has to update several parts of
+// the state.
+
+import type { Uuid } from '../../base/bytes.ts'
+import type { PeerRecord } from '../peer/peer-record.ts'
+import type { PendingConnection } from '../peer/pending-connections.ts'
+import type { PeerMachineState } from '../peer-machine-state.ts'
+
+/** Closes an accepted connection that belongs to no peer yet. */
+export function closePending(
+  state: PeerMachineState,
+  pending: PendingConnection,
+  reason: string,
+): void {
+  state.trace({ type: 'arrival-closed', uuid: pending.uuid, reason })
+  state.pendingConnections.remove(pending)
+  if (pending.hello !== undefined) state.probes.dismiss(pending)
+  state.connections.close(pending.connection, reason)
+}
+
+/**
+ * Counts a peer's waiting and unconfirmed messages as lost. Only a trace reports this, not an
+ * event.
+ */
+export function discardMessages(state: PeerMachineState, peer: PeerRecord): void {
+  const count = peer.mailbox.plainCount
+  const lost = peer.mailbox.endSession() + peer.mailbox.clear()
+  if (lost > 0) state.trace({ type: 'lost', uuid: peer.uuid, reason: `${lost} messages`, count })
+}
+
+/**
+ * Removes all data of a peer.
+ * @param uuid if the peer was a seed, the node that was found there.
+ */
+export function forget(
+  state: PeerMachineState,
+  peer: PeerRecord,
+  reason: string,
+  uuid?: Uuid,
+): void {
+  const { endpoint, isSeed, contact } = peer
+  state.discoveryProgress.unreached.keepHello(peer)
+  state.discoveryProgress.unreached.keepFailure(peer)
+  state.connections.closeOutbound(peer, reason)
+  state.connections.closeInbound(peer, reason)
+  const newcomer = state.probes.close(peer)?.newcomer
+  if (newcomer !== undefined) closePending(state, newcomer, reason)
+  state.dials.remove(peer)
+  state.stalledSessions.remove(peer)
+  state.evictionCandidates.forget(peer)
+  state.greeted.handleForgotten(peer)
+  discardMessages(state, peer)
+  if (state.peers.delete(peer.uuid) && peer.source === 'seed') state.seedCount--
+  state.trace({ type: 'forgotten', uuid: peer.uuid, endpoint, reason })
+  const greeted = contact === 'greeted'
+  if (isSeed) state.effects.push({ type: 'seed', endpoint, uuid, greeted, reason })
+}

@@ -1,0 +1,166 @@
+// The list of all parts (lifecycle plugins) of a node. A new feature gets one line here.
+
+import { LOG_HEADER } from '../../../protocol/log/log.ts'
+import { LOG_CHANNEL_HEADER } from '../../../protocol/log/log-batches.ts'
+import type { NodeClock } from '../../base/node-clock.ts'
+import type { Host } from '../../host/host.ts'
+import type { NodePart } from '../lifecycle/node-part.ts'
+import { EventLogger, type EventLoggerHandlers } from '../log/event-logger.ts'
+import { Traces } from '../log/trace-rate-limit.ts'
+import { CloneWarning } from '../status/clone-warning.ts'
+import { DeliveryProblems } from '../status/delivery-problems.ts'
+import type { Diagnostics } from '../status/diagnostics.ts'
+import { ExpectedPeers } from '../status/expected-peers.ts'
+import { FindingProblems } from '../status/finding-problems.ts'
+import { createHeartbeat } from '../status/heartbeat.ts'
+import { OutsiderWarning } from '../status/key-mismatch-warning.ts'
+import { Meter } from '../status/metrics.ts'
+import { MissingPeers } from '../status/missing-peers.ts'
+import { LonelyWarning } from '../status/no-peers-warning.ts'
+import { Status, type StatusHandlers } from '../status/status.ts'
+import { WireReporter } from '../status/wire-reporter.ts'
+import type { NodeContext } from './context.ts'
+import { Discoveries, type DiscoveriesHandlers } from './discovery-methods.ts'
+
+/** The callbacks from the parts to the driver. */
+export interface NodePartsHandlers
+  extends Omit<DiscoveriesHandlers, 'outsider'>,
+    Pick<EventLoggerHandlers, 'exchange' | 'settle' | 'write'> {
+  readonly diagnostics: () => Diagnostics
+  readonly clock: NodeClock
+  readonly changed: StatusHandlers['changed']
+}
+
+/** The fields of diagnostics() that come from parts. */
+type PartFields = Pick<
+  Diagnostics,
+  'beacon' | 'gossip' | 'mdns' | 'scan' | 'seeds' | 'identity' | 'log' | 'security'
+>
+
+/**
+ * All parts that the settings of a node ask for. driver.ts calls them through `list`, and a few
+ * also by name.
+ */
+export class NodeParts {
+  readonly list: readonly NodePart<Partial<Diagnostics>>[]
+  readonly discoveries: Discoveries
+  readonly log: EventLogger
+  readonly meter = new Meter()
+  readonly status: Status
+  /** Undefined without the option `wire`. */
+  readonly wire: WireReporter | undefined
+
+  constructor(node: NodeContext, handlers: NodePartsHandlers) {
+    const { host, uuid, identity, membership, harmony, settings, problems } = node
+    const { trace, wire } = settings
+
+    const outsiders = new OutsiderWarning(node, handlers)
+    this.discoveries = new Discoveries(node, {
+      ...handlers,
+      outsider: (kind, address) => outsiders.handleOutsider(kind, address),
+    })
+    this.log = createLog(node, handlers, this.meter)
+    this.wire = wire && new WireReporter(host.clock, { uuid, harmony }, guarded(host, wire))
+    identity?.reportTo(handlers.warn, problems)
+
+    this.status = new Status(node, handlers.clock, handlers)
+    const missing = new MissingPeers(problems, harmony, {
+      ...settings,
+      name: node.name,
+      isRevoked: (device) => membership.gate?.isRevoked(device) ?? false,
+    })
+
+    const list = [
+      // Membership comes first, because the other parts use it.
+      membership,
+      host.startHeartbeat && createHeartbeat(node),
+      this.discoveries,
+      identity,
+      this.meter,
+      this.wire,
+      trace && new Traces(guarded(host, trace)),
+      new LonelyWarning(node, handlers),
+      outsiders,
+      identity && new CloneWarning(identity, handlers),
+      node.volatile,
+      new FindingProblems(problems, handlers),
+      new DeliveryProblems(problems, () => harmony.jams(), handlers.warn),
+      missing,
+      ...(node.deviceParts ?? []),
+      // These follow the state folder (`identity`), because they use it from their start to their
+      // stop.
+      identity && new ExpectedPeers(identity, missing, handlers.clock),
+      this.status,
+      // Starts after discovery, because its record `start` says that others can find the node.
+      this.log,
+    ]
+    this.list = list.filter((part) => part !== undefined)
+  }
+
+  /** The earliest timeout of all parts. */
+  pollTimeout(): number {
+    let at = Number.POSITIVE_INFINITY
+    for (const part of this.list) at = Math.min(at, part.pollTimeout?.() ?? at)
+    return at
+  }
+
+  /** The fields of all parts. */
+  diagnostics(): PartFields {
+    const fields: Partial<Diagnostics> = { identity: null }
+    for (const part of this.list) Object.assign(fields, part.diagnostics?.())
+    return fields as PartFields
+  }
+}
+
+function createLog(
+  { host, uuid, name, settings, harmony, identity, membership, problems }: NodeContext,
+  { sooner, warn, exchange, settle, write, clock }: NodePartsHandlers,
+  meter: Meter,
+): EventLogger {
+  const { logRecordsMax: recordsMax, logBytesMax: bytesMax } = settings.limits
+  const { [LOG_HEADER]: header, [LOG_CHANNEL_HEADER]: channelHeader } = settings.headers
+  const node = {
+    uuid,
+    name,
+    stableId: identity?.id,
+    epoch: identity?.epoch,
+    header: channelHeader === undefined ? header : undefined,
+  }
+
+  return new EventLogger(
+    host,
+    { ...settings.log, ...node, recordsMax, bytesMax, membership },
+    {
+      sooner,
+      warn,
+      exchange,
+      settle,
+      write,
+      problems,
+      file: identity,
+      bootId: () => clock.bootId(),
+      endpointOf: (other) => harmony.peer(other)?.endpoint,
+      addresses: (uuid) => harmony.addresses(uuid),
+      status: () => {
+        const { lost, dropped } = harmony.messages()
+        const peers = harmony.peerCount()
+        const evasive = harmony.quietCount()
+        return meter.status({ peers, evasive, lost, dropped })
+      },
+    },
+  )
+}
+
+/**
+ * Wraps a callback of the application, so that its errors become uncaught exceptions and do not
+ * disrupt the node.
+ */
+function guarded<Value>(host: Host, callback: (value: Value) => void): (value: Value) => void {
+  return (value) => {
+    try {
+      callback(value)
+    } catch (error) {
+      host.surface(error)
+    }
+  }
+}

@@ -1,0 +1,284 @@
+// Who waits for a busy link: the turns of senders, the policy keep-latest, and long queues.
+
+import t from 'tap'
+import { Machine, uuidOf } from '../../../support/harmony.ts'
+
+const PEER = uuidOf(1)
+const LATEST = new Map([
+  ['CAMERA', 'keep-latest'],
+  ['POSITION', 'keep-latest'],
+])
+
+function whisper(machine, bytes, sender?) {
+  const content = [new Uint8Array(bytes)]
+  return machine.harmony.whisper(PEER, content, machine.now, undefined, undefined, sender)
+}
+
+/** The size of a shout tells it from the others. */
+function shout(machine, bytes, group = 'CAMERA') {
+  return machine.harmony.shout(group, [new Uint8Array(bytes)], machine.now)
+}
+
+/** The messages that leave now, as `CONNECTION:BYTES`. */
+function sent(machine) {
+  return machine
+    .effects()
+    .filter(({ command }) => command?.content !== undefined)
+    .map(({ connection, command }) => `${connection}:${command.content[0].length}`)
+}
+
+/** The peer confirms all that was written, and its answer is the only input. */
+function confirm(machine, connection = 1) {
+  const mark = machine.harmony.mailbox(connection).mark()
+  machine.harmony.handleLink(connection, { type: 'measured', roundTripMs: 0, mark }, machine.now)
+}
+
+/** Two Lyre peers in both groups, whose links are idle. */
+function withMembers(options = {}) {
+  const machine = new Machine({ overflow: LATEST, ...options })
+  for (const peer of [1, 2]) machine.enterLyre(peer, { groups: ['CAMERA', 'POSITION'] })
+  for (const peer of [1, 2]) machine.pong(peer)
+  return machine
+}
+
+/** Lets peer 1 confirm 25 kB in each step of 100 ms, while `act` sends. */
+function overload(machine, ms, act = () => whisper(machine, 100_000)) {
+  const mailbox = machine.harmony.mailbox(1)
+  machine.pings ??= []
+  for (const end = machine.now + ms; machine.now < end; ) {
+    act()
+    machine.lines()
+    machine.pings.push({ at: machine.now, mark: mailbox.mark() })
+    machine.at(machine.now + 100)
+    machine.harmony.handleActivity(-1, machine.now)
+    machine.readBytes = (machine.readBytes ?? 0) + 25_000
+    while (machine.pings[0]?.mark.bytes <= machine.readBytes) {
+      const { at, mark } = machine.pings.shift()
+      machine.link(1, { type: 'measured', roundTripMs: machine.now - at, mark })
+    }
+  }
+}
+
+t.test(
+  'a full mailbox holds up only the sender that has filled it (links.md 5.1, 5.3)',
+  async (t) => {
+    for (const [filler, other] of [
+      [undefined, 'feed'],
+      ['feed', undefined],
+      ['feed', 'values'],
+    ]) {
+      const machine = withMembers()
+      const { harmony } = machine
+      machine.stalled.add(1)
+      for (let count = 0; count < 11; count++) whisper(machine, 100_000, filler)
+      t.same([harmony.mustWait(PEER, filler), harmony.mustWait(PEER, other)], [true, false])
+
+      whisper(machine, 300_000, other)
+      t.equal(harmony.mustWait(PEER, other), true, 'the other one waits once it has had its share')
+      t.equal(harmony.isNearLimit(PEER), false)
+    }
+  },
+)
+
+t.test('all senders wait near the limit of a mailbox (links.md 5.4)', async (t) => {
+  const machine = withMembers({ limits: { queueMessagesMax: 8 } })
+  const { harmony } = machine
+  machine.stalled.add(1)
+  for (let count = 0; count < 3; count++) whisper(machine, 1)
+  t.same([harmony.congested(PEER), harmony.mustWait(PEER, 'feed')], [true, false])
+  for (let count = 0; count < 3; count++) whisper(machine, 1)
+  t.same([harmony.mustWait(PEER, 'feed'), harmony.isNearLimit(PEER)], [true, true])
+  t.same([harmony.mustWait(uuidOf(9), 'feed'), harmony.isNearLimit(uuidOf(9))], [false, false])
+})
+
+t.test('a standing queue is too long although no message waits here (links.md 5.2)', async (t) => {
+  const machine = withMembers()
+  overload(machine, 1_000)
+  t.equal(machine.harmony.congested(PEER), false, 'not during the first burst')
+  overload(machine, 5_000)
+  t.same([machine.harmony.congested(PEER), machine.harmony.mustWait(PEER, 'feed')], [true, false])
+  confirm(machine)
+  t.equal(machine.harmony.congested(PEER), false)
+})
+
+t.test('the link to a foreign peer has no bound and no warning (links.md 4.3)', async (t) => {
+  const machine = new Machine()
+  machine.enter(1)
+  overload(machine, 20_000)
+  t.same([machine.harmony.congested(PEER), machine.harmony.longQueue], [false, undefined])
+})
+
+t.test(
+  'a busy link gets PINGs between its messages, a burst none (links.md 1.2, 1.3)',
+  async (t) => {
+    const pingsFor = (machine, count) => {
+      let pingCount = 0
+      const mailbox = machine.harmony.mailbox(1)
+      mailbox.attach({ outputBytes: 0, send() {}, measure: () => mailbox.mark() && pingCount++ })
+      for (let index = 0; index < count; index++) whisper(machine, 10_000)
+      return pingCount
+    }
+    t.equal(pingsFor(withMembers(), 100), 0)
+    t.equal(pingsFor(withMembers(), 200), 3)
+
+    const busy = withMembers()
+    whisper(busy, 200_000)
+    busy.at(800)
+    busy.link(1, { type: 'measured', roundTripMs: 800, mark: busy.harmony.mailbox(1).mark() })
+    t.equal(pingsFor(busy, 20), 4)
+  },
+)
+
+t.test(
+  'only the newest shout waits, and only for a slow member (links.md 6.1, 6.2, 6.3)',
+  async (t) => {
+    const machine = withMembers()
+    const counts = []
+    for (const bytes of [100_001, 100_002, 100_003, 100_004]) {
+      counts.push(shout(machine, bytes))
+      const lines = sent(machine)
+      t.same(lines, bytes < 100_003 ? [`1:${bytes}`, `2:${bytes}`] : [`2:${bytes}`])
+      confirm(machine, 2)
+    }
+    t.same(counts, [2, 2, 2, 2])
+    t.match(machine.harmony.messages(), { sent: 8, waiting: 1, waitingBytes: 100_004, dropped: 1 })
+
+    whisper(machine, 5)
+    t.same(sent(machine), ['1:5'], 'another message overtakes it')
+    confirm(machine)
+    t.same(sent(machine), ['1:100004'])
+    t.match(machine.harmony.messages(), { sent: 9, waiting: 0, waitingBytes: 0, dropped: 1 })
+    t.equal(machine.count('keep-latest'), 1)
+  },
+)
+
+t.test('a group gets its turn in a queue that others keep long (links.md 6.1, 6.3)', async (t) => {
+  const machine = withMembers()
+  machine.say(-2, { type: 'goodbye' })
+  whisper(machine, 500_000)
+  for (const bytes of [1_001, 1_002]) shout(machine, bytes)
+  for (const bytes of [11, 12]) shout(machine, bytes, 'POSITION')
+  t.same(sent(machine), ['1:500000', '1:1001', '1:11'])
+
+  const mark = machine.harmony.mailbox(1).mark()
+  whisper(machine, 500_000)
+  sent(machine)
+  machine.harmony.handleLink(1, { type: 'measured', roundTripMs: 0, mark: { messages: 0 } }, 0)
+  t.same(sent(machine), [], 'not before its former shout is confirmed')
+  machine.harmony.handleLink(1, { type: 'measured', roundTripMs: 0, mark }, 0)
+  t.same(sent(machine), ['1:12', '1:1002'])
+})
+
+t.test('a member that pauses or has no connection gets no old shouts (links.md 6.1)', async (t) => {
+  const machine = withMembers()
+  machine.at(1_000)
+  machine.lost(2)
+  shout(machine, 1)
+  t.same(sent(machine), ['1:1'])
+  machine.at(1_200)
+  for (const bytes of [2, 3]) shout(machine, bytes)
+  t.same(sent(machine), [])
+  confirm(machine)
+  t.same(sent(machine), ['1:3'])
+
+  machine.continue(3, 2)
+  machine.at(1_400)
+  t.same(machine.pong(3), ['send 3 shout CAMERA 2'])
+})
+
+t.test('a peer that answers only PINGs of ZRE gets its shout too (links.md 6.3)', async (t) => {
+  const machine = new Machine({ overflow: LATEST })
+  machine.discover(1)
+  machine.up(1, undefined, { answers: false })
+  machine.greet(-1, 1, { groups: ['CAMERA'] })
+  for (const bytes of [200_000, 1]) shout(machine, bytes)
+  t.same(machine.lines(), ['send 1 shout CAMERA 2', 'send 1 ping 3'])
+  t.same(machine.say(-1, { type: 'ping-ok' }), ['send 1 shout CAMERA 4', 'send 1 ping 5'])
+})
+
+t.test(
+  'a waiting shout leaves at the end, unless its member has left (links.md 6.4)',
+  async (t) => {
+    const ends = [
+      (harmony) => harmony.sendLatest(),
+      (harmony) => harmony.stop(),
+      (harmony) => {
+        harmony.sayGoodbye(new Set())
+        harmony.handleWake(0)
+      },
+    ]
+    for (const end of ends) {
+      const machine = withMembers()
+      for (const bytes of [200_000, 7]) shout(machine, bytes)
+      sent(machine)
+      machine.say(-2, { type: 'leave', group: 'CAMERA', status: 3 })
+      end(machine.harmony)
+      t.same(sent(machine), ['1:7'])
+    }
+
+    const machine = withMembers()
+    for (const bytes of [200_000, 7]) shout(machine, bytes)
+    sent(machine)
+    for (const peer of [1, 2]) machine.say(-peer, { type: 'goodbye' })
+    t.match(machine.harmony.messages(), { waiting: 0, waitingBytes: 0, dropped: 2, lost: 2 })
+  },
+)
+
+t.test('a shout that has waited is a last message like any other (links.md 6.4)', async (t) => {
+  for (const leave of [confirm, ({ harmony }) => harmony.sendLatest()]) {
+    const machine = withMembers()
+    const work = {}
+    shout(machine, 200_000)
+    machine.harmony.shout('CAMERA', [new Uint8Array(7)], machine.now, work)
+    sent(machine)
+    leave(machine)
+    t.equal(machine.harmony.watchWork()()[0].work, work)
+  }
+})
+
+t.test('a long queue is noticed before it overflows (links.md 7.1)', async (t) => {
+  const machine = withMembers({ limits: { queueMessagesMax: 8 } })
+  overload(machine, 5_000)
+  const mailbox = machine.harmony.mailbox(1)
+  for (let count = 0; count < 7; count++) whisper(machine, 1_000_000)
+  t.equal(mailbox.waiting.messages, 7)
+  machine.harmony.handleTimeout(machine.now + 1_000)
+  t.equal(machine.harmony.longQueue.name, 'p1')
+})
+
+t.test('a loop waits only if a shout waits for each member (links.md 6.5)', async (t) => {
+  const machine = withMembers()
+  const isCongested = () => machine.harmony.congested(undefined, 'CAMERA')
+  for (const bytes of [200_000, 7]) shout(machine, bytes)
+  sent(machine)
+  t.same([isCongested(), machine.harmony.congested(PEER)], [true, false])
+  confirm(machine, 2)
+  t.equal(isCongested(), false)
+  t.equal(new Machine({ overflow: LATEST }).harmony.congested(undefined, 'CAMERA'), false)
+})
+
+t.test('waiting shouts count towards the limits, but end no contact (links.md 6.6)', async (t) => {
+  for (const limits of [{ queueBytesMax: 1_000 }, { queueTotalBytesMax: 400_000 }]) {
+    const machine = withMembers({ limits })
+    for (const group of LATEST.keys()) {
+      shout(machine, 200_000, group)
+      sent(machine)
+    }
+    t.same([shout(machine, 200_000), shout(machine, 200_000, 'POSITION')], [2, 0])
+    t.match(machine.diagnostics().peers[0], { waiting: 1, waitingBytes: 200_000 })
+    t.equal(whisper(machine, 10), 1)
+  }
+})
+
+t.test('a program that keeps adding to a long queue is noticed (links.md 7.1)', async (t) => {
+  const flooding = withMembers()
+  overload(flooding, 11_000)
+  t.equal(flooding.harmony.longQueue, undefined)
+  overload(flooding, 3_000)
+  t.equal(flooding.harmony.longQueue.name, 'p1')
+
+  const burst = withMembers()
+  overload(burst, 3_000)
+  overload(burst, 20_000, () => whisper(burst, 100, 'values'))
+  t.equal(burst.harmony.longQueue, undefined, 'one that has ended its burst is not')
+})
