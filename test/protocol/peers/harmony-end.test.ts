@@ -348,3 +348,32 @@ t.test('a peer that announces its exit leaves a moment later (harmony.md 6.10)',
   t.equal(machine.harmony.peerCount(), 1)
   t.match(machine.at(2_000).join(), 'exit p1 goodbye')
 })
+
+t.test('an exit loses no work before an answered message (harmony.md 6.11)', async (t) => {
+  const machine = new Machine()
+  const { harmony } = machine
+  const uuid = uuidOf(1)
+  const send = (text) => {
+    machine.whisper(1, text)
+    return harmony.positionOf(uuid)
+  }
+  const seen = () => {
+    const bytes = []
+    const left = harmony.unsentWork((_, unreadBytes) => bytes.push(unreadBytes) < 0)
+    return [left.length, ...bytes]
+  }
+  machine.enterLyre(1)
+  const before = send('a call')
+  send('work')
+  harmony.markWork(uuid, {})
+  const after = send('a call')
+  machine.settle()
+
+  t.same(seen(), [1, Infinity])
+  harmony.handleRead({ ...after, contents: 4 })
+  t.same(seen(), [1, Infinity], 'a position beyond all that was written proves nothing')
+  harmony.handleRead(before)
+  t.same(seen(), [1, after.bytes - before.bytes])
+  for (const position of [after, before]) harmony.handleRead(position)
+  t.same(seen(), [0, 0])
+})
