@@ -2,7 +2,7 @@
 
 import type { OwnEndpoint } from './base/endpoints.ts'
 import { FairSlots } from './base/fair-slots.ts'
-import type { MessageCounts, QueuedMessage } from './peers/peer/mailbox.ts'
+import type { MessageCounts, QueuedMessage } from './peers/peer/queued-message.ts'
 
 /** @deprecated Use `OwnEndpoint`. */
 export type Home = OwnEndpoint

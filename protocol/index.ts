@@ -186,15 +186,7 @@ export {
   type OverflowPolicy,
 } from './peers/options.ts'
 export type { ConnectionId } from './peers/peer/link-state.ts'
-export {
-  type KeptMessages,
-  Mailbox,
-  type Mark,
-  type MessageCounts,
-  type QueuedMessage,
-  type Wire,
-  type Withdrawal,
-} from './peers/peer/mailbox.ts'
+export { type KeptMessages, Mailbox, type Wire } from './peers/peer/mailbox.ts'
 export type {
   ExitCause,
   LinkState,
@@ -203,7 +195,9 @@ export type {
   PeerState,
   Source,
 } from './peers/peer/peer-record.ts'
+export type { MessageCounts, QueuedMessage, Withdrawal } from './peers/peer/queued-message.ts'
 export type { ContactOffer } from './peers/peer/session-resumption.ts'
+export type { Mark } from './peers/peer/written-messages.ts'
 export type {
   KnownAnswers,
   SyncContacts,

@@ -6,9 +6,10 @@ import type { Roll, RollCall } from '../zmtp/indirect-heartbeat-commands.ts'
 import type { JamClaim } from '../zmtp/stall-report.ts'
 import type { Frames } from '../zre/zre.ts'
 import type { ConnectionId } from './peer/link-state.ts'
-import type { KeptMessages, Mark } from './peer/mailbox.ts'
+import type { KeptMessages } from './peer/mailbox.ts'
 import type { ExitCause, Peer } from './peer/peer-record.ts'
 import type { ContactOffer } from './peer/session-resumption.ts'
+import type { Mark } from './peer/written-messages.ts'
 
 /** Something that happened to a connection. */
 export type LinkChange =

@@ -23,7 +23,7 @@ import type { Jam } from './liveness/stalled-sessions.ts'
 import type { HarmonyOptions } from './options.ts'
 import type { ConnectionId } from './peer/link-state.ts'
 import { sweepIntervalMs } from './peer/liveness.ts'
-import type { Mailbox, MessageCounts, Withdrawal } from './peer/mailbox.ts'
+import type { Mailbox } from './peer/mailbox.ts'
 import {
   diagnose,
   type Peer,
@@ -31,6 +31,7 @@ import {
   type PeerRecord,
   type Source,
 } from './peer/peer-record.ts'
+import type { MessageCounts, Withdrawal } from './peer/queued-message.ts'
 import { PeerMachineState } from './peer-machine-state.ts'
 import { mustWait } from './rules/backpressure.ts'
 import {

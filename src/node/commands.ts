@@ -1,7 +1,7 @@
 import { type Uuid, utf8 } from '../../protocol/base/bytes.ts'
 import { hasOwnedFrames, holdFrames, shareFrame } from '../../protocol/base/frame-ownership.ts'
 import type { Harmony } from '../../protocol/peers/harmony.ts'
-import type { MessageCounts } from '../../protocol/peers/peer/mailbox.ts'
+import type { MessageCounts } from '../../protocol/peers/peer/queued-message.ts'
 import { COPY_BYTES_MAX } from '../../protocol/zmtp/frame-writer.ts'
 import { type Frames, fits, HELLO_BYTES_MAX, TEXT_BYTES_MAX } from '../../protocol/zre/zre.ts'
 import { UsageError } from '../errors.ts'

@@ -1,7 +1,8 @@
 /** Records of peers that have entered. */
 
-import { createMessageCounts, Mailbox } from '../../protocol/peers/peer/mailbox.ts'
+import { Mailbox } from '../../protocol/peers/peer/mailbox.ts'
 import { PeerRecord, type Source } from '../../protocol/peers/peer/peer-record.ts'
+import { createMessageCounts } from '../../protocol/peers/peer/queued-message.ts'
 import { endpointOf, uuidOf } from './harmony.ts'
 
 const LIMITS = { queueBytesMax: 1_000, queueMessagesMax: 100 }

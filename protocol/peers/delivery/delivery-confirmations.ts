@@ -4,8 +4,8 @@
 // Spec: harmony.md 5.8 and 5.16.
 
 import { NEVER } from '../../base/time.ts'
-import type { Mark } from '../peer/mailbox.ts'
 import type { PeerRecord } from '../peer/peer-record.ts'
+import type { Mark } from '../peer/written-messages.ts'
 
 /** The delay between writing a message and sending the PING that asks the peer to confirm it. */
 const INTERVAL_MS = 100

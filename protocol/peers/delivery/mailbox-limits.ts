@@ -3,14 +3,14 @@
 // Spec: harmony.md 7.6 to 7.8.
 
 import type { Frames } from '../../zre/zre.ts'
+import { Mailbox } from '../peer/mailbox.ts'
+import type { MailboxLimits } from '../peer/message-queue.ts'
+import type { PeerRecord } from '../peer/peer-record.ts'
 import {
   createMessageCounts,
-  Mailbox,
-  type MailboxLimits,
   type MessageCounts,
   type QueuedMessage,
-} from '../peer/mailbox.ts'
-import type { PeerRecord } from '../peer/peer-record.ts'
+} from '../peer/queued-message.ts'
 
 /**
  * Which shouts a slow member misses. If its queue is half full, `drop-newest` drops the new shout,

@@ -6,7 +6,7 @@
 import type { Sender } from '../../links/link-load.ts'
 import { FRESH_MS, LITTLE_BYTES } from '../../links/links.ts'
 import { isNearLimit } from '../delivery/mailbox-limits.ts'
-import { CONGESTED_BYTES_MAX } from '../peer/mailbox.ts'
+import { CONGESTED_BYTES_MAX } from '../peer/message-queue.ts'
 import type { PeerRecord } from '../peer/peer-record.ts'
 import type { PeerMachineState } from '../peer-machine-state.ts'
 

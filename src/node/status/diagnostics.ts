@@ -2,8 +2,8 @@
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import type { SeedDiagnostics } from '../../../protocol/discovery/seeds.ts'
-import type { MessageCounts } from '../../../protocol/peers/peer/mailbox.ts'
 import type { PeerDiagnostics } from '../../../protocol/peers/peer/peer-record.ts'
+import type { MessageCounts } from '../../../protocol/peers/peer/queued-message.ts'
 import type { BeaconDiagnostics } from '../discovery/beacon-diagnostics.ts'
 import type { GossipDiagnostics } from '../discovery/gossip.ts'
 import type { InterfaceChoice } from '../discovery/interfaces.ts'

@@ -8,8 +8,9 @@ import type { WireError } from '../../../protocol/base/errors.ts'
 import type { Claim } from '../../../protocol/devices/device.ts'
 import type { Continuation } from '../../../protocol/peers/effects.ts'
 import type { ConnectionId } from '../../../protocol/peers/peer/link-state.ts'
-import type { KeptMessages, Mailbox, Mark, Wire } from '../../../protocol/peers/peer/mailbox.ts'
+import type { KeptMessages, Mailbox, Wire } from '../../../protocol/peers/peer/mailbox.ts'
 import type { ContactOffer } from '../../../protocol/peers/peer/session-resumption.ts'
+import type { Mark } from '../../../protocol/peers/peer/written-messages.ts'
 import type { Roll, RollCall } from '../../../protocol/zmtp/indirect-heartbeat-commands.ts'
 import type {
   Agreement,

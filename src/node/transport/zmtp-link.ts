@@ -4,7 +4,8 @@
 import { WireError } from '../../../protocol/base/errors.ts'
 import type { Claim } from '../../../protocol/devices/device.ts'
 import type { ConnectionId } from '../../../protocol/peers/peer/link-state.ts'
-import { isContent, type KeptMessages } from '../../../protocol/peers/peer/mailbox.ts'
+import type { KeptMessages } from '../../../protocol/peers/peer/mailbox.ts'
+import { isContent } from '../../../protocol/peers/peer/queued-message.ts'
 import type { Roll, RollCall } from '../../../protocol/zmtp/indirect-heartbeat-commands.ts'
 import {
   AcceptingMechanism,

@@ -2,7 +2,7 @@
 
 import t from 'tap'
 import { MailboxLimiter, sizeOf } from '../../../../protocol/peers/delivery/mailbox-limits.ts'
-import type { QueuedMessage } from '../../../../protocol/peers/peer/mailbox.ts'
+import type { QueuedMessage } from '../../../../protocol/peers/peer/queued-message.ts'
 import { peerOf } from '../../../support/peers.ts'
 
 const LIMITS = { queueBytesMax: 100, queueMessagesMax: 10, queueTotalBytesMax: 150 }

@@ -3,13 +3,12 @@
 
 import fc from 'fast-check'
 import t from 'tap'
+import { Mailbox, type Wire } from '../../../../protocol/peers/peer/mailbox.ts'
 import {
   createMessageCounts,
-  Mailbox,
   type MessageCounts,
   type QueuedMessage,
-  type Wire,
-} from '../../../../protocol/peers/peer/mailbox.ts'
+} from '../../../../protocol/peers/peer/queued-message.ts'
 import { encodeZre, type ZreCommand } from '../../../../protocol/zre/zre.ts'
 import { content, helloOf } from '../../../support/harmony.ts'
 import { holds } from '../../../support/holds.ts'

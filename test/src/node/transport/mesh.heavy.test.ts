@@ -14,11 +14,11 @@ import {
   type ZreCommand,
   type ZreMessage,
 } from '../../../../protocol/index.ts'
+import { Mailbox } from '../../../../protocol/peers/peer/mailbox.ts'
 import {
   createMessageCounts,
-  Mailbox,
   type QueuedMessage,
-} from '../../../../protocol/peers/peer/mailbox.ts'
+} from '../../../../protocol/peers/peer/queued-message.ts'
 import { AHEAD_BYTES_MAX, MemoryBudget } from '../../../../protocol/zmtp/memory-budget.ts'
 import type { Host, Stream } from '../../../../src/host/host.ts'
 import type { MeshOptions } from '../../../../src/node/transport/mesh.ts'

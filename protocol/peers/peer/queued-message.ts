@@ -1,0 +1,72 @@
+// A message on its way to a peer, and the counts of what has become of such messages.
+// Spec: harmony.md 5.7 to 5.10.
+
+import { isOfLog, MEMBERS_GROUP } from '../../channels/channels.ts'
+import type { ZreCommand, ZreMessage } from '../../zre/zre.ts'
+
+/**
+ * A waiting message, shared by the mailboxes of all members of a group. It extends the command
+ * instead of wrapping it, to save an allocation per message (docs/adr/0007).
+ */
+export type QueuedMessage = ZreCommand & {
+  /** Bytes of its content; 0 for messages that are not the application's. */
+  readonly bytes: number
+  /** Reference count: the number of mailboxes in which it waits. */
+  holders: number
+  /** Only for messages that can be withdrawn. */
+  signal?: Withdrawal
+  /** Takes turns with the other senders on a busy link. Missing for the program. */
+  sender?: string
+  /**
+   * Marks a shout with the policy `keep-latest` once it leaves.
+   * @internal
+   */
+  work?: object
+}
+
+/** Cancels a message while it is still queued. A subset of AbortSignal. */
+export interface Withdrawal {
+  readonly aborted: boolean
+}
+
+/**
+ * The whispers and shouts of an application by outcome, counted once for each recipient.
+ * `sent = waiting + unconfirmed + confirmed + lost + dropped`.
+ */
+export interface MessageCounts {
+  sent: number
+  /** In a queue. */
+  waiting: number
+  /** Written to the network, but not yet confirmed. */
+  unconfirmed: number
+  /** The peer has read it. */
+  confirmed: number
+  /**
+   * The peer exited, or a connection broke, before it was confirmed. The peer may have read it or
+   * not.
+   */
+  lost: number
+  /** Left out because a queue was too long and the group has the option `overflow`. */
+  dropped: number
+  /** Bytes of content in all queues. A shout counts once. */
+  waitingBytes: number
+}
+
+/** Counts that are all zero. */
+export function createMessageCounts(): MessageCounts {
+  return {
+    sent: 0,
+    waiting: 0,
+    unconfirmed: 0,
+    confirmed: 0,
+    lost: 0,
+    dropped: 0,
+    waitingBytes: 0,
+  }
+}
+
+/** Whether a message came from the application, and so counts in MessageCounts. */
+export function isContent(command: ZreCommand | ZreMessage): boolean {
+  if (command.type === 'whisper') return !isOfLog(command.content[0])
+  return command.type === 'shout' && command.group !== MEMBERS_GROUP
+}

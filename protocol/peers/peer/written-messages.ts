@@ -1,0 +1,128 @@
+// Numbers the messages that leave for one peer, and tracks how many of them the peer has read. ZRE
+// has no acknowledgements, but a peer answers a PING only after it has read all that came before.
+// Spec: harmony.md 4.1, 5.7 to 5.10.
+
+import type { LinkLoad } from '../../links/link-load.ts'
+import type { ZreCommand } from '../../zre/zre.ts'
+import type { MessageCounts, QueuedMessage } from './queued-message.ts'
+
+/**
+ * A position in everything that was written: how many messages, and how many of them came from the
+ * application.
+ */
+export interface Mark {
+  readonly messages: number
+  readonly contents: number
+  /** The bytes of the application's messages, as links.md 1.1 counts them. */
+  readonly bytes?: number
+  /** How many of these bytes were not confirmed yet. */
+  readonly aheadBytes?: number
+}
+
+/** A written ZRE PING: its number in the epoch, and the position just after it. */
+interface WrittenPing {
+  readonly number: number
+  readonly mark: Mark
+}
+
+const START: Mark = { messages: 0, contents: 0 }
+
+/** Only this class changes its numbers. They are fields, because each message reads them. */
+export class WrittenMessages {
+  /** The sequence of the last message of this epoch; 0 before its HELLO. */
+  sequence = 0
+  /** How many messages were written, over all epochs. */
+  count = 0
+  /** How many of them came from the application. */
+  contentCount = 0
+  /** How many messages were written before this epoch. */
+  epochStart = 0
+  /** The position up to which messages are known to be confirmed or lost. */
+  settled = START
+  /** The position in the link's load of the last mark(), which goes with a PING. */
+  markedBytes = 0
+  /** How many ZRE PINGs were written in this epoch. */
+  pingCount = 0
+  /** How many of them were answered. */
+  answerCount = 0
+  readonly #counts: MessageCounts
+  readonly #load: LinkLoad
+  /** Only the oldest and the newest open PING are remembered, so that their number needs no limit. */
+  #oldestPing: WrittenPing | undefined
+  #newestPing: WrittenPing | undefined
+
+  constructor(counts: MessageCounts, load: LinkLoad) {
+    this.#counts = counts
+    this.#load = load
+  }
+
+  /**
+   * Gives the next sequence to a message that leaves now.
+   * @param isContent whether it came from the application.
+   */
+  add(command: ZreCommand, isContent: boolean): void {
+    this.sequence = (this.sequence + 1) & 0xffff
+    this.count++
+    if (isContent) {
+      this.contentCount++
+      this.#counts.unconfirmed++
+      this.#load.write(command as QueuedMessage)
+    } else if (command.type === 'ping') {
+      this.#newestPing = { number: ++this.pingCount, mark: this.mark() }
+      this.#oldestPing ??= this.#newestPing
+    }
+  }
+
+  /** The HELLO of an epoch has the sequence 1. */
+  addHello(hello: ZreCommand): void {
+    this.sequence = 0
+    this.add(hello, false)
+  }
+
+  mark(): Mark {
+    const { position: bytes, unconfirmedBytes: aheadBytes } = this.#load
+    this.markedBytes = bytes
+    return { messages: this.count, contents: this.contentCount, bytes, aheadBytes }
+  }
+
+  /** The peer has read everything up to a position. */
+  confirm(mark: Mark): void {
+    if (mark.messages <= this.settled.messages) return
+    const contents = mark.contents - this.settled.contents
+    this.#counts.unconfirmed -= contents
+    this.#counts.confirmed += contents
+    this.settled = mark
+
+    const isAll = mark.contents === this.contentCount
+    this.#load.confirm(isAll ? this.#load.position : (mark.bytes ?? 0))
+  }
+
+  /** The peer has answered the oldest open ZRE PING. */
+  confirmPing(): void {
+    this.answerCount++
+    if (this.#oldestPing === undefined || this.answerCount < this.#oldestPing.number) return
+    this.confirm(this.#oldestPing.mark)
+    this.#oldestPing = this.answerCount < this.pingCount ? this.#newestPing : undefined
+  }
+
+  beginEpoch(): void {
+    this.epochStart = this.count
+  }
+
+  /**
+   * No confirmation can come any more, so unconfirmed messages count as lost.
+   * @returns how many of them came from the application.
+   */
+  endSession(): number {
+    const lostCount = this.contentCount - this.settled.contents
+    this.#counts.unconfirmed -= lostCount
+    this.#counts.lost += lostCount
+    this.settled = this.mark()
+    this.#load.confirm(this.#load.position)
+
+    this.pingCount = 0
+    this.answerCount = 0
+    this.#oldestPing = undefined
+    return lostCount
+  }
+}
