@@ -187,14 +187,17 @@ export class Harmony {
     return () => watches.every(({ peer, isDelivered }) => !peer.present || isDelivered())
   }
 
-  /** Marks the last message to a peer as if it had been sent with `work`. */
+  /**
+   * Labels the last message to a peer as one that a stop has to deliver. The label `work` is any
+   * object of the caller. whisper() and shout() take one too.
+   */
   markWork(uuid: Uuid, work: object): void {
     this.#state.peers.get(uuid)?.mailbox.markWork(work)
   }
 
   /**
    * Asks peers to confirm the messages that were sent with a `work` (harmony.md 6.8).
-   * @param ignored a work of markWork() that does not count.
+   * @param ignored a `work` whose messages are skipped.
    * @returns a function that lists the present peers that have not, each with its last `work`.
    */
   watchWork(ignored?: object): () => { readonly name: string; readonly work: object }[] {

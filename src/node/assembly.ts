@@ -28,7 +28,7 @@ import type { WithDevice } from './devices/device-node.ts'
 import { createDeviceNode, type DeviceNode } from './devices/device-node.ts'
 import type { WithRights } from './devices/rights.ts'
 import { Rights } from './devices/rights.ts'
-import { Dispatcher } from './dispatcher.ts'
+import { Dispatcher, type EventObserver } from './dispatcher.ts'
 import { Driver } from './driver.ts'
 import type { Shutdown } from './ending/shutdown.ts'
 import { UnconfirmedWork } from './ending/unconfirmed-work.ts'
@@ -54,6 +54,7 @@ import { LibraryListeners } from './reporting/library-listeners.ts'
 import type { WithProblems } from './reporting/problems.ts'
 import { Problems } from './reporting/problems.ts'
 import type { Membership } from './security/membership.ts'
+import type { WithFamily } from './siblings/sibling-creation.ts'
 import type { Siblings } from './siblings/sibling-nodes.ts'
 import { createSocketNode } from './sockets/socket-node.ts'
 import { State } from './state/state-folder.ts'
@@ -76,6 +77,7 @@ export class NodeAssembly
     WithDescriber,
     WithDescriptions,
     WithDevice,
+    WithFamily,
     WithListeners,
     WithLists,
     WithLogExchange,
@@ -138,6 +140,7 @@ export class NodeAssembly
 
   // Features that are created at their first use.
   siblings: Siblings | undefined
+  family: WithFamily['family']
   channels: Channels | undefined
   values: Values | undefined
   watches: StatusWatches | undefined
@@ -232,6 +235,21 @@ export class NodeAssembly
     this.commands = new Commands(this)
     this.metricSources.add(this.driver.status.samples)
     this.statusReporter = this.#createStatusReporter()
+  }
+
+  /** The features that follow the events of the node, in the order in which they get each. */
+  get observers(): readonly (EventObserver | undefined)[] {
+    return [
+      this.heardEvents,
+      this.siblings,
+      this.hooks,
+      this.channels,
+      this.values,
+      this.statusReporter,
+      this.describer,
+      this.watches,
+      this.earlyShouts,
+    ]
   }
 
   everyTick(ms: number, round: () => unknown, name: string): Promise<void> {

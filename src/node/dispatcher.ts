@@ -9,22 +9,27 @@ import type { CallSite } from '../base/call-site.ts'
 import type { Waiters } from '../base/waiters.ts'
 import type { Host } from '../host/host.ts'
 import type { Channels } from './channels/channels.ts'
-import type { Describer } from './descriptions/describer.ts'
 import type { Rights } from './devices/rights.ts'
 import type { Driver } from './driver.ts'
-import type { EarlyShouts } from './mistakes/early-shouts.ts'
 import { isOwnCall, type Mistakes } from './mistakes/mistakes.ts'
 import type { Settings } from './options/settings.ts'
 import type { PublicNode } from './public-node.ts'
-import { EventStream, type HandlerEvent, type LyreEvent } from './reporting/events.ts'
+import {
+  EventStream,
+  type HandlerEvent,
+  type LyreEvent,
+  type ReceivedMessage,
+} from './reporting/events.ts'
 import type { LibraryListeners } from './reporting/library-listeners.ts'
 import type { WarningEvent } from './reporting/warning-event.ts'
-import type { Siblings } from './siblings/sibling-nodes.ts'
 import type { HeardEvents } from './status/heard-events.ts'
-import type { StatusReporter } from './status/status-reporter.ts'
-import type { StatusWatches } from './status/status-watch.ts'
 import type { SimulationHooks } from './transport/simulation-hooks.ts'
-import type { Values } from './values/values.ts'
+
+/** A feature that follows the events of its node. */
+export interface EventObserver {
+  /** Gets each event that is no message, also those of channel groups, before the program does. */
+  handleEvent(event: LyreEvent): void
+}
 
 /** What the dispatcher needs of its node. A feature is undefined until its first use. */
 interface DispatchingNode {
@@ -34,16 +39,13 @@ interface DispatchingNode {
   readonly waiters: Waiters
   readonly driver: Driver
   readonly listeners: LibraryListeners
+  readonly mistakes: Mistakes
+  readonly observers: readonly (EventObserver | undefined)[]
+
+  // The features on the path of a message.
   readonly rights: Rights
   readonly heardEvents: HeardEvents
-  readonly earlyShouts: EarlyShouts
-  readonly mistakes: Mistakes
-  readonly statusReporter: StatusReporter
-  readonly siblings: Siblings | undefined
   readonly channels: Channels | undefined
-  readonly values: Values | undefined
-  readonly describer: Describer | undefined
-  readonly watches: StatusWatches | undefined
 }
 
 const SLOW_LOOP =
@@ -107,34 +109,45 @@ export class Dispatcher {
     hooks?.handleEmitted(warning)
   }
 
-  /**
-   * Passes an event of the driver to the features first. The program does not get the events that a
-   * feature consumes.
-   */
-  dispatch(given: LyreEvent): void {
-    this.#node.heardEvents.handleEvent(given)
-    if (given.type === 'enter') this.#node.siblings?.handleEnter(given.peer.uuid)
-    this.#node.hooks?.handleEvent(given)
-    const event = this.#node.channels === undefined ? given : this.#node.channels.take(given)
-    this.#node.values?.handleEvent(given)
-    if (given.type !== 'whisper' && given.type !== 'shout') {
-      this.#node.statusReporter.handleEvent(given)
-      this.#node.describer?.handleEvent(given)
-      this.#node.watches?.handleEvent(given)
-      if (given.type === 'stop') this.#node.earlyShouts.handleStop()
-    }
-    if (event === undefined || this.#isHidden(event)) {
-      this.#node.hooks?.handleWake()
-      this.#node.waiters.settle()
+  /** Passes an event of the driver to the features first, and then to the program. */
+  dispatch(event: LyreEvent): void {
+    if (event.type === 'whisper' || event.type === 'shout') {
+      this.#dispatchMessage(event)
       return
     }
-    if (CAN_FREE) this.#handOverIfLarge(event)
+
+    for (const observer of this.#node.observers) observer?.handleEvent(event)
+    // The groups of channels are not the program's.
+    if ('group' in event && channelOfGroup(event.group) !== undefined) this.#settle()
+    else this.emit(event)
+  }
+
+  /** Each message passes here, so it meets only the few features that need it, and no list. */
+  #dispatchMessage(given: ReceivedMessage): void {
+    const { heardEvents, hooks, channels, rights } = this.#node
+    heardEvents.handleEvent(given)
+    hooks?.handleEvent(given)
+
+    const event = channels === undefined ? given : channels.take(given)
+    if (event === undefined || (rights.hasDevices && this.#isForbidden(event))) {
+      this.#settle()
+      return
+    }
+
+    if (CAN_FREE && event.content.some(isLarge))
+      this.handOver(event.content, this.#receiverCount(event.type))
     this.emit(event)
   }
 
-  #handOverIfLarge(event: LyreEvent): void {
-    if (event.type !== 'whisper' && event.type !== 'shout') return
-    if (event.content.some(isLarge)) this.handOver(event.content, this.#receiverCount(event.type))
+  #isForbidden(event: ReceivedMessage): boolean {
+    if (event.type !== 'shout') return false
+    return this.#node.rights.refusal(event.peer, 'shout', event.group) !== undefined
+  }
+
+  /** A feature has consumed an event, which may have ended a wait. */
+  #settle(): void {
+    this.#node.hooks?.handleWake()
+    this.#node.waiters.settle()
   }
 
   /** Lets the receiver of a message free it, unless anything else gets the same frames. */
@@ -146,17 +159,6 @@ export class Dispatcher {
 
   #receiverCount(type: 'whisper' | 'shout'): number {
     return this.#lyre.listenerCount(type) + this.#node.listeners.countOf(type) + this.#streams.size
-  }
-
-  /**
-   * Whether to hide an event from the program: a join or leave of a channel's group, or a shout
-   * whose sender lacks the right.
-   */
-  #isHidden(event: LyreEvent): boolean {
-    if (event.type === 'join' || event.type === 'leave')
-      return channelOfGroup(event.group) !== undefined
-    if (event.type !== 'shout' || !this.#node.rights.hasDevices) return false
-    return this.#node.rights.refusal(event.peer, 'shout', event.group) !== undefined
   }
 
   /** Emits an event that only handlers get, not the streams of events(). */

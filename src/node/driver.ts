@@ -18,7 +18,7 @@ import { UsageError } from '../errors.ts'
 import type { ProcessEnd } from '../host/host.ts'
 import { type AddressState, AddressWatcher } from './discovery/address-watcher.ts'
 import { endAtExit } from './ending/process-exit.ts'
-import { type Linger, Shutdown, type Work } from './ending/shutdown.ts'
+import { type Linger, type RunningHandlers, Shutdown } from './ending/shutdown.ts'
 import type { ConnectionChange, PeerChange } from './lifecycle/node-part.ts'
 import { NodeTimer } from './lifecycle/node-timer.ts'
 import type { EventLogger } from './log/event-logger.ts'
@@ -277,7 +277,7 @@ export class Driver {
    * Says goodbye and closes everything, after earlier calls are done. An aborted `signal` ends
    * `lingerMs` at once.
    */
-  stop(linger: Linger, work: Work): Promise<void> {
+  stop(linger: Linger, work: RunningHandlers): Promise<void> {
     if (this.#lastStart !== undefined) this.#endings.add(linger)
     this.#lastStart = undefined
     this.#stopCount++
@@ -302,7 +302,7 @@ export class Driver {
     let mesh: Links | undefined
 
     try {
-      if (this.#parts.log.takeEarlyEnd()) await this.#sendVisitor(call)
+      if (this.#parts.log.takeEarlyEnd()) await this.#deliverEarlierLog(call)
       for (const part of list) await part.prepare?.()
       mesh = this.#createMesh()
       const watcher = new AddressWatcher(host, settings, mesh)
@@ -338,13 +338,16 @@ export class Driver {
     this.#started()
   }
 
-  /** A stop, or the signal of the start, ends the visit. */
-  async #sendVisitor({ signal }: StartCall): Promise<void> {
-    const visit = new AbortController()
-    const abandon = (): void => visit.abort()
+  /**
+   * The last run has ended before collectors got its records, and this one may end as early, so
+   * they go first. stop(), or the signal of start(), cancels that.
+   */
+  async #deliverEarlierLog({ signal }: StartCall): Promise<void> {
+    const delivery = new AbortController()
+    const abandon = (): void => delivery.abort()
     this.#opening = { abandon }
     const unlisten = onAbort(signal, abandon)
-    await this.#deliverEarlierRun(visit.signal)
+    await this.#deliverEarlierRun(delivery.signal)
     unlisten()
     signal?.throwIfAborted()
   }
@@ -354,7 +357,7 @@ export class Driver {
     if (homes.length > 0) this.#node.harmony.start(endpoint, homes, this.headers)
   }
 
-  #close({ mesh, timer }: Session, linger: Linger, work: Work): Promise<void> {
+  #close({ mesh, timer }: Session, linger: Linger, work: RunningHandlers): Promise<void> {
     return this.shutdown.run(linger, work, {
       mesh,
       leave: () => {
@@ -407,7 +410,7 @@ export class Driver {
 
   /**
    * Executes all effects of Harmony. Effects that a handler causes meanwhile are picked up by the
-   * running loop.
+   * running loop. An effect that throws must not hold up the others, or the node would fall silent.
    */
   #drain(): void {
     if (this.#isDraining) return
@@ -415,7 +418,11 @@ export class Driver {
     for (;;) {
       const effect = this.#node.harmony.pollEffect()
       if (effect === undefined) break
-      this.#execute(effect)
+      try {
+        this.#execute(effect)
+      } catch (error) {
+        this.#node.host.surface(error)
+      }
     }
     this.#isDraining = false
   }

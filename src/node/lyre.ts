@@ -21,7 +21,6 @@ import {
 } from '../../protocol/zre/zre.ts'
 import { checkObject, checkSignal, checkType } from '../base/argument-checks.ts'
 import { captureSite } from '../base/call-site.ts'
-import { codeOf } from '../base/disk-helpers.ts'
 import { noteLogged } from '../base/failure-observer.ts'
 import { type Content, framesOf } from '../base/message-content.ts'
 import { clockOf, lendClock, type NodeClock } from '../base/node-clock.ts'
@@ -55,14 +54,9 @@ import { EVENT_NAMES, type LyreEvent, type OverrunEvent } from './reporting/even
 import { LATE_WORK } from './reporting/library-listeners.ts'
 import type { WarningEvent } from './reporting/warning-event.ts'
 import { deliverEarlierRun, isCourier } from './siblings/earlier-run-courier.ts'
-import {
-  hooksOfSibling,
-  optionsOfSibling,
-  type SiblingNode,
-  type SiblingOptions,
-  Siblings,
-  stableIdOf,
-} from './siblings/sibling-nodes.ts'
+import { createSibling } from './siblings/sibling-creation.ts'
+import { hooksOfSibling, type SiblingOptions } from './siblings/sibling-nodes.ts'
+import { createSubfolder } from './state/subfolders.ts'
 import { type ReportOptions, reportOwn } from './status/application-problems.ts'
 import type { Diagnostics } from './status/diagnostics.ts'
 import { type MetricSource, withSources } from './status/library-metrics.ts'
@@ -92,11 +86,6 @@ export class Lyre extends EventEmitter<LyreEvents> {
   readonly #driver: Driver
   readonly #commands: Commands
   readonly #events: Dispatcher
-  /**
-   * Set if createSibling() made this node: the siblings of its parent, and its own entry among
-   * them.
-   */
-  #family: { readonly siblings: Siblings; readonly node: SiblingNode } | undefined
 
   /** @throws UsageError if an option is wrong. */
   constructor(options: LyreOptions, host: Host, hooks?: SimulationHooks, stableId?: string) {
@@ -184,20 +173,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
         `the name of a folder has 1 to 100 lower-case letters, digits, _ and -, not ${String(name)}`,
       )
     }
-    const { identity, volatile } = this.#node
-    if (identity === undefined) {
-      throw new UsageError(`${name} needs a state folder: set the option state (--state)`)
-    }
-    identity.checkOwner()
-    const { disk } = this
-    const { diskPath } = identity
-    await disk.mkdir(`${diskPath}/${name}`, { recursive: true })
-    await disk.sync(diskPath).catch((error: unknown) => {
-      // After an error has made ext4 read-only, each fsync fails, but its files can still be read.
-      if (codeOf(error) !== 'EROFS') throw error
-    })
-    if (volatile) await volatile.checkState(disk.path.join(diskPath, name))
-    return disk.path.join(await disk.realpath(diskPath), name)
+    return createSubfolder(this, this.#node, name)
   }
 
   /**
@@ -277,7 +253,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
     const { signal } = options
     checkSignal(signal)?.throwIfAborted()
     if (this.#node.settings.want?.length) this.#node.openValues()
-    const family = this.#family
+    const { family } = this.#node
     family?.siblings.add(family.node)
     const startCount = this.#driver.startCount + 1
     try {
@@ -327,7 +303,8 @@ export class Lyre extends EventEmitter<LyreEvents> {
 
   /** Detaches a sibling from its parent, unless start() was called again meanwhile. */
   #leaveFamily(startCount: number): void {
-    if (startCount === this.#driver.startCount) this.#family?.siblings.delete(this.#family.node)
+    const { family } = this.#node
+    if (startCount === this.#driver.startCount) family?.siblings.delete(family.node)
   }
 
   /**
@@ -338,36 +315,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
    */
   createSibling(options: SiblingOptions = {}): Lyre {
     checkObject('options', options)
-    const sibling = new Lyre(
-      optionsOfSibling(options, this.#node.settings, this.#node.membership.lendKey(options.via)),
-      options.host ?? this.#node.host,
-      this.#node.hooks && hooksOfSibling(this.#node.hooks),
-      stableIdOf(options),
-    )
-
-    this.#node.siblings ??= new Siblings({
-      isStarted: () => this.#driver.phase === 'started',
-      addresses: () => [this, ...this.peers()],
-    })
-
-    const node: SiblingNode = {
-      uuid: sibling.uuid,
-      clock: sibling.host.clock,
-      isLightweight: options.lightweight === true,
-      meet: (uuid, endpoint) => {
-        if (sibling.#driver.phase !== 'started' || sibling.peer(uuid) !== undefined) return
-        const canonical = canonicalEndpoint(endpoint)
-        if (canonical !== undefined) sibling.#commands.dial(uuid, canonical)
-      },
-      stop: (linger) => {
-        sibling.#driver.shutdown.follow(this.#driver.shutdown)
-        return sibling.stop(linger)
-      },
-    }
-
-    sibling.#driver.shutdown.awaitsRequests = options.via === undefined
-    sibling.#family = { siblings: this.#node.siblings, node }
-    return sibling
+    return createSibling<Lyre>(this, options, Lyre)
   }
 
   /**

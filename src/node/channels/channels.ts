@@ -4,18 +4,13 @@
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { CAN_FREE } from '../../../protocol/base/free-buffer.ts'
 import { ChannelBook, type ChannelEvent } from '../../../protocol/channels/channel-table.ts'
-import {
-  channelOfGroup,
-  encodeMark,
-  groupOfChannel,
-  isChannelName,
-} from '../../../protocol/channels/channels.ts'
+import { encodeMark, groupOfChannel, isChannelName } from '../../../protocol/channels/channels.ts'
 import type { Peer } from '../../../protocol/peers/peer/peer-record.ts'
 import type { Frames } from '../../../protocol/zre/zre.ts'
 import type { Content } from '../../base/message-content.ts'
 import { UsageError } from '../../errors.ts'
 import type { EarlyShouts } from '../mistakes/early-shouts.ts'
-import type { LyreEvent } from '../reporting/events.ts'
+import type { LyreEvent, ReceivedMessage } from '../reporting/events.ts'
 import { Channel, type Withdrawal } from './channel.ts'
 import type { SendQueues } from './slow-peers.ts'
 
@@ -174,38 +169,33 @@ export class Channels {
   }
 
   /**
-   * Consumes the events that belong to a channel.
-   * @returns the event for the application, or undefined if it was consumed.
+   * Passes a message to its channel, if it has one.
+   * @returns the event for the program, or undefined if a channel has taken it.
    */
-  take(event: LyreEvent): LyreEvent | undefined {
-    if (!('peer' in event)) return event
+  take(event: ReceivedMessage): ReceivedMessage | undefined {
     const { peer } = event
     this.#peer = peer
+    if (event.type === 'shout')
+      return this.#book.handleShout(peer.uuid, event.group, event.content) ? undefined : event
 
-    switch (event.type) {
-      case 'whisper': {
-        const content = this.#book.handleWhisper(peer.uuid, event.content)
-        if (content === event.content) return event
-        return content && { ...event, content }
-      }
+    const content = this.#book.handleWhisper(peer.uuid, event.content)
+    if (content === event.content) return event
+    return content && { ...event, content }
+  }
 
-      case 'shout':
-        return this.#book.handleShout(peer.uuid, event.group, event.content) ? undefined : event
-      case 'join':
-        return this.#book.handleJoin(peer.uuid, event.group) ? undefined : event
-      case 'leave':
-        return this.#book.handleLeave(peer.uuid, event.group) ? undefined : event
-      case 'leader':
-        return channelOfGroup(event.group) === undefined ? event : undefined
+  /** A peer is in a channel while it is in the group of that channel. */
+  handleEvent(event: LyreEvent): void {
+    if (!('peer' in event)) return
+    const { uuid } = event.peer
+    this.#peer = event.peer
 
-      case 'exit':
-        // If this node is stopping, it still sends the queued messages before its goodbye.
-        if (event.cause !== 'stop') this.#sessionWith(peer.uuid).aborted = true
-        this.#sessions.delete(peer.uuid)
-        this.#book.handleExit(peer.uuid)
-        return event
-      default:
-        return event
+    if (event.type === 'join') this.#book.handleJoin(uuid, event.group)
+    else if (event.type === 'leave') this.#book.handleLeave(uuid, event.group)
+    else if (event.type === 'exit') {
+      // If this node is stopping, it still sends the queued messages before its goodbye.
+      if (event.cause !== 'stop') this.#sessionWith(uuid).aborted = true
+      this.#sessions.delete(uuid)
+      this.#book.handleExit(uuid)
     }
   }
 

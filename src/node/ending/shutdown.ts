@@ -19,7 +19,7 @@ export interface Linger {
 }
 
 /** Running work of the program, for which stop() waits first. */
-export interface Work {
+export interface RunningHandlers {
   readonly ended: Promise<unknown> | undefined
   readonly timeoutMs: number
 }
@@ -116,7 +116,7 @@ export class Shutdown {
    * Step one of a stop, not queued behind start() or stop(): lets handlers finish.
    * @param lingerMs undefined if the program gave none.
    */
-  finishWork(lingerMs: number | undefined): Work {
+  finishWork(lingerMs: number | undefined): RunningHandlers {
     const ends = [...this.#participants].flatMap((participant) => participant.finishWork?.() ?? [])
     return {
       ended: ends.length === 0 ? undefined : Promise.allSettled(ends),
@@ -125,7 +125,7 @@ export class Shutdown {
   }
 
   /** Runs the steps that follow finishWork(), for a node that has started. */
-  async run(linger: Linger, work: Work, ending: Ending): Promise<void> {
+  async run(linger: Linger, work: RunningHandlers, ending: Ending): Promise<void> {
     const { harmony, now, run } = this.#node
     const { signal } = linger
     let { lingerMs } = linger

@@ -5,6 +5,7 @@ import { isUuid } from '../../../protocol/base/bytes.ts'
 import { channelOfGroup } from '../../../protocol/channels/channels.ts'
 import { type CallSite, captureSite } from '../../base/call-site.ts'
 import type { Exit, StopParticipant } from '../lifecycle/stop-participant.ts'
+import type { LyreEvent } from '../reporting/events.ts'
 import { isOwnCall, type Mistakes } from './mistakes.ts'
 
 /** A program that shouts again within this time repeats its news, and so has lost nothing. */
@@ -86,8 +87,9 @@ export class EarlyShouts implements StopParticipant {
     }
   }
 
-  /** The next run searches again. */
-  handleStop(): void {
+  /** After a stop, the next run searches again. */
+  handleEvent({ type }: LyreEvent): void {
+    if (type !== 'stop') return
     this.#unheard.clear()
     this.#searched.clear()
   }

@@ -325,3 +325,6 @@ function bytesOfData(data: unknown): number {
 function bytesOfText(text: string): number {
   return COSTS.text + 2 * text.length
 }
+
+/** The events on the path of a message. */
+export type ReceivedMessage = Extract<LyreEvent, { readonly type: 'whisper' | 'shout' }>

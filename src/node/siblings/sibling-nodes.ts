@@ -11,6 +11,7 @@ import type { Clock, Host, Timer } from '../../host/host.ts'
 import type { Linger } from '../ending/shutdown.ts'
 import type { LyreOptions } from '../options/options.ts'
 import type { Settings } from '../options/settings.ts'
+import type { LyreEvent } from '../reporting/events.ts'
 import type { NetworkKey } from '../security/network-key.ts'
 import type { SimulationHooks } from '../transport/simulation-hooks.ts'
 
@@ -43,7 +44,7 @@ export interface SiblingOptions extends Pick<LyreOptions, 'name' | 'headers' | '
 }
 
 /** A node that can be dialled. */
-interface Address {
+export interface Address {
   readonly uuid: Uuid
   readonly endpoint: string | undefined
 }
@@ -119,10 +120,11 @@ export class Siblings {
     }
   }
 
-  /** The parent has a new peer. */
-  handleEnter(uuid: Uuid): void {
+  /** Siblings dial each new peer of their parent at once. */
+  handleEvent(event: LyreEvent): void {
+    if (event.type !== 'enter') return
     for (const { node, timer } of this.#running.values()) {
-      if (this.#meets(node, uuid)) timer.set(node.clock.now())
+      if (this.#meets(node, event.peer.uuid)) timer.set(node.clock.now())
     }
   }
 

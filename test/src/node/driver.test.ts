@@ -105,3 +105,17 @@ t.test('a node survives a system that refuses everything for a while', async (t)
   t.equal(alice.diagnostics().state, 'stopped')
   t.same(world.surfaced, [])
 })
+
+t.test('a node whose effect has thrown reports that, and goes on', async (t) => {
+  const world = new World()
+  const host = world.host()
+  const connect = () => {
+    throw new Error('a bug')
+  }
+  const lyre = new Lyre({ beacon: false }, { ...host, streams: { ...host.streams, connect } })
+  await lyre.start()
+
+  for (const digit of '12')
+    lyre.requirePeer({ uuid: digit.repeat(32), endpoint: `tcp://10.0.0.${digit}:9` })
+  t.same(world.surfaced.map(String), ['Error: a bug', 'Error: a bug'])
+})
