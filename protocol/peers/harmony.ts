@@ -149,7 +149,7 @@ export class Harmony {
     const state = this.#begin(now)
     state.probes.renew(state.now)
     for (const peer of state.peers.values()) {
-      if (peer.isUp && !peer.answers) ping(state, peer)
+      if (peer.isUp && !peer.canAnswerPing) ping(state, peer)
       else if (peer.isUp) measure(state, peer)
       else if (peer.link.state === 'dialling') {
         abortOutbound(state, peer, 'this node slept, and a new dial is faster than the old one')
@@ -253,8 +253,8 @@ export class Harmony {
    */
   sayGoodbye(callees: ReadonlySet<Uuid>): void {
     sendAllLatest(this.#state)
-    for (const { uuid, isUp, named, mailbox } of this.#state.peers.values()) {
-      if (!isUp || !named) continue
+    for (const { uuid, isUp, hasNamedInbox, mailbox } of this.#state.peers.values()) {
+      if (!isUp || !hasNamedInbox) continue
       if (callees.has(uuid) && mailbox.unconfirmed > 0) {
         const content = [NO_BYTES]
         mailbox.push({ type: 'shout', group: EXIT_GROUP, content, bytes: 0, holders: 0 })
@@ -401,7 +401,8 @@ export class Harmony {
     if (peer === undefined) return
     // Keep a peer that has waiting messages, because the datagram may be forged.
     if (peer.present) startProbe(state, peer, 'goodbye')
-    else if (!peer.heard && peer.mailbox.waiting.messages === 0) forget(state, peer, 'said goodbye')
+    else if (!peer.hasValidHello && peer.mailbox.waiting.messages === 0)
+      forget(state, peer, 'said goodbye')
     this.#finish()
   }
 
@@ -565,7 +566,7 @@ export class Harmony {
     }
     pingSuspects(state)
     for (const peer of state.confirmations.take(state.now)) {
-      if (peer.answers) measure(state, peer)
+      if (peer.canAnswerPing) measure(state, peer)
       else askRead(state, peer)
     }
   }
@@ -737,7 +738,7 @@ export class Harmony {
     const peer = this.#state.peers.get(uuid)
     if (!peer?.present) return []
     const { host } = parseEndpoint(peer.endpoint) as { readonly host: string }
-    const reached = peer.named && isAddress(host) ? [host] : []
+    const reached = peer.hasNamedInbox && isAddress(host) ? [host] : []
     return [...reached, peer.addressBook.reportedBy].filter((address) => address !== '')
   }
 
@@ -904,7 +905,8 @@ export class Harmony {
     const peer = peers.get(uuid)
     // A peer that never dialled us has no token of its own, so use the token of the connection that
     // we dialled.
-    const token = peer?.resumption.token ?? (peer?.heard ? peer.mailbox.kept?.token : undefined)
+    const token =
+      peer?.resumption.token ?? (peer?.hasValidHello ? peer.mailbox.kept?.token : undefined)
     if (peer !== undefined && token !== undefined) {
       const jam = stalledSessions.claimFor(peer, now)
       return { token, received: peer.resumption.received, ...(jam && { jam }) }
@@ -943,6 +945,6 @@ function isInterrupted({ present, resumable, isUp, mailbox }: PeerRecord): boole
 }
 
 /** Whether a peer is not a Lyre node. Only inboxes of Lyre identify themselves. */
-function isForeign({ present, isUp, named }: PeerRecord): boolean {
-  return present && isUp && !named
+function isForeign({ present, isUp, hasNamedInbox }: PeerRecord): boolean {
+  return present && isUp && !hasNamedInbox
 }

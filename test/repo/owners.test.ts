@@ -28,8 +28,8 @@ t.test('only ConnectionTable assigns to the record of a peer from outside', asyn
         .map(([, field]) => `${basename(name)} ${field}`),
     )
   t.same([...new Set(found)].sort(), [
+    'connection-table.ts hasNamedInbox',
     'connection-table.ts inbound',
     'connection-table.ts link',
-    'connection-table.ts named',
   ])
 })

@@ -78,14 +78,14 @@ export class ConnectionTable {
   ): void {
     this.#listeners.dials.end(peer, { isAnswered: true })
     peer.link = { state: 'own', connection, answers, localAddress }
-    peer.named = uuid !== undefined
+    peer.hasNamedInbox = uuid !== undefined
   }
 
   /** The connection that came from a peer becomes its link. */
   share(peer: PeerRecord, connection: ConnectionId): void {
     this.#listeners.dials.remove(peer)
     peer.link = { state: 'shared', connection }
-    peer.named = true
+    peer.hasNamedInbox = true
     this.#listeners.effects.push({ type: 'share', connection })
   }
 
@@ -100,7 +100,7 @@ export class ConnectionTable {
     this.#detach(from)
     this.#listeners.dials.remove(to)
     this.#occupy(to, link)
-    to.named = false
+    to.hasNamedInbox = false
   }
 
   #occupy(peer: PeerRecord, link: Link & { readonly state: 'dialling' | 'own' }): void {

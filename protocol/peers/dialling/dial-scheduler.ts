@@ -269,7 +269,7 @@ export class Dials {
     const isFull = dials.size >= this.#dialsMax
     const { reportedBy, reporterKey } = peer.addressBook
     const isLocal = isLoopback(reportedBy)
-    const reporter = peer.met || isLocal ? undefined : reporterKey
+    const reporter = peer.hasEverEntered || isLocal ? undefined : reporterKey
     const source = sourceOf(peer)
     dials.set(peer, { beganAt: now, isLocal, reporter, source, congestionControl })
     peer.backoff.handleDial(now)
@@ -426,8 +426,8 @@ export class Dials {
    * How many dials in progress were caused by the address that reported this peer. 0 for peers that
    * have entered before.
    */
-  #reporterDialCount({ met, addressBook }: PeerRecord): number {
-    return met ? 0 : (this.#byReporter.get(addressBook.reporterKey) ?? 0)
+  #reporterDialCount({ hasEverEntered, addressBook }: PeerRecord): number {
+    return hasEverEntered ? 0 : (this.#byReporter.get(addressBook.reporterKey) ?? 0)
   }
 
   /**
@@ -440,8 +440,8 @@ export class Dials {
     return this.#uuid < peer.uuid === this.#jitter(peer) < 0.5 || peer.isSeed ? 0 : 1
   }
 
-  #queueOf({ proven, backoff }: PeerRecord): DialQueue {
-    const { usual, retries } = proven ? this.#proven : this.#unproven
+  #queueOf({ hasEverSentHello, backoff }: PeerRecord): DialQueue {
+    const { usual, retries } = hasEverSentHello ? this.#proven : this.#unproven
     return backoff.hasTimedOut && this.#surroundings.crowdCount > FEW_PEERS ? retries : usual
   }
 
@@ -452,9 +452,9 @@ export class Dials {
 }
 
 /** The source of a peer that never entered. Undefined if the application named the peer. */
-function sourceOf({ met, proven, source }: PeerRecord): Source | undefined {
-  if (met || source === 'manual' || source === 'seed') return undefined
-  return proven ? 'hello' : source
+function sourceOf({ hasEverEntered, hasEverSentHello, source }: PeerRecord): Source | undefined {
+  if (hasEverEntered || source === 'manual' || source === 'seed') return undefined
+  return hasEverSentHello ? 'hello' : source
 }
 
 function createPool(kind: Attempt['kind'], surroundings: Surroundings): DialPool {

@@ -26,7 +26,7 @@ export class EvictionCandidates {
 
   handleUnreachable(peer: PeerRecord): void {
     const isWanted = peer.source === 'manual' || peer.source === 'seed'
-    if (!peer.met && !isWanted) this.#unreached.add(peer)
+    if (!peer.hasEverEntered && !isWanted) this.#unreached.add(peer)
   }
 
   forget(peer: PeerRecord): void {

@@ -90,7 +90,7 @@ const NO_GROUPS: readonly string[] = Object.freeze([])
 
 /**
  * The record of one peer. Only its own methods change it, except that ConnectionTable writes
- * `link`, `inbound` and `named`.
+ * `link`, `inbound` and `hasNamedInbox`.
  */
 export class PeerRecord {
   /** The endpoint instead of a uuid while a seed has not identified itself (harmony.md 8.1). */
@@ -109,7 +109,7 @@ export class PeerRecord {
   /**
    * Whether the peer's inbox identifies itself by its uuid in the handshake, as Lyre's inboxes do.
    */
-  named = false
+  hasNamedInbox = false
 
   /** The session state: which of the two HELLOs are valid. */
   contact: ContactState = 'strange'
@@ -126,9 +126,9 @@ export class PeerRecord {
   /**
    * Whether it has ever sent a HELLO. Until then, anybody may have invented it with one datagram.
    */
-  proven = false
+  hasEverSentHello = false
   /** Whether it has ever entered. */
-  met = false
+  hasEverEntered = false
   /** Why it cannot be reached, if a reason is known. */
   unreachable: string | undefined = undefined
   /** The code of `unreachable`, while that is set. */
@@ -199,7 +199,7 @@ export class PeerRecord {
   }
 
   /** Whether a ZMTP PING can be sent now, and will be answered. */
-  get answers(): boolean {
+  get canAnswerPing(): boolean {
     const { link } = this
     return link.state === 'shared' || (link.state === 'own' && link.answers)
   }
@@ -211,16 +211,16 @@ export class PeerRecord {
 
   /** Whether the peer notices by itself if its connection is dead (harmony.md 4.12). */
   get detectsDeadLinks(): boolean {
-    return this.resumption.reportsProgress && this.whole
+    return this.resumption.reportsProgress && this.hasBothDirections
   }
 
   /** Whether its HELLO is valid. */
-  get heard(): boolean {
+  get hasValidHello(): boolean {
     return this.contact === 'entered' || this.contact === 'heard'
   }
 
   /** Whether both sides can send now. */
-  get whole(): boolean {
+  get hasBothDirections(): boolean {
     return this.isUp && this.inbound !== undefined
   }
 
@@ -298,7 +298,7 @@ export class PeerRecord {
   }
 
   handleEntered(now: number): void {
-    this.met = true
+    this.hasEverEntered = true
     this.unreachable = undefined
     this.sinceAt = now
     this.liveness.handleData(now)
@@ -322,7 +322,7 @@ export class PeerRecord {
   // Stores the data of the peer's HELLO.
 
   handleHello({ name, headers, groups, status }: Hello): void {
-    this.proven = true
+    this.hasEverSentHello = true
     this.givenName = name
     this.name = name
     this.headers = headers
@@ -434,7 +434,7 @@ export function diagnose(peer: PeerRecord, now: number): PeerDiagnostics {
     waiting: peer.mailbox.waiting.messages,
     waitingBytes: peer.mailbox.waiting.bytes,
     unconfirmed: peer.mailbox.unconfirmed,
-    confirms: peer.answers,
+    confirms: peer.canAnswerPing,
     sentSequence: peer.mailbox.sequence,
     wantSequence: peer.wantSequence,
     heardMsAgo: now - peer.liveness.heardAt,

@@ -67,7 +67,7 @@ export function handleReached(
 ): void {
   const { uuid, contact } = up
   if (peer.isSeed && uuid !== undefined && !identify(state, peer, uuid)) return
-  if (uuid !== peer.uuid && (uuid !== undefined || peer.named || isDeviceUuid(peer.uuid))) {
+  if (uuid !== peer.uuid && (uuid !== undefined || peer.hasNamedInbox || isDeviceUuid(peer.uuid))) {
     state.count('wrong-owner')
     leaveEndpoint(state, peer, { reason: 'another node is at its endpoint', nobodyListens: true })
     return
@@ -134,7 +134,7 @@ export function handleInbound(state: PeerMachineState, connection: ConnectionId,
   }
 
   const peer = state.peers.get(uuid)
-  if (contact?.continues && peer?.heard) {
+  if (contact?.continues && peer?.hasValidHello) {
     handleContinued(state, peer, connection, { ...contact, address })
     return
   }
@@ -232,7 +232,7 @@ export function handlePendingMessage(
 
   const seed = seedOf(state, pending, message)
   if (seed !== undefined) identify(state, seed, pending.uuid)
-  if (peer?.heard) handleNewcomer(state, peer, pending, message)
+  if (peer?.hasValidHello) handleNewcomer(state, peer, pending, message)
   else accept(state, pending, message)
 }
 
@@ -324,7 +324,7 @@ function adoptHelloEndpoint(
   peer.addressBook.handleHello(endpoint)
   if (isNew) {
     const isElsewhere = !leadsTo(state, address, peer)
-    const isDoubtful = isElsewhere || (!peer.named && peer.mailbox.waiting.messages > 0)
+    const isDoubtful = isElsewhere || (!peer.hasNamedInbox && peer.mailbox.waiting.messages > 0)
     if (peer.link.state !== 'down' && isDoubtful) {
       // Abort our dial or connection: only discovery says that the node there has this uuid, and
       // anybody can claim any uuid.
@@ -422,7 +422,7 @@ function identify(state: PeerMachineState, seed: PeerRecord, uuid: Uuid): boolea
   const { endpoint } = seed
   const peer = state.peers.get(uuid)
   const isReached = peer !== undefined && (peer.present || peer.isUp)
-  const isHeard = peer !== undefined && (peer.heard || peer.mailbox.waiting.messages > 0)
+  const isHeard = peer !== undefined && (peer.hasValidHello || peer.mailbox.waiting.messages > 0)
   if (uuid === state.options.uuid || isReached || isHeard) {
     forget(state, seed, 'its node is known already', uuid)
     if (peer === undefined) return false
@@ -521,5 +521,5 @@ function incarnationOf(headers: Headers): number {
 
 /** Whether a peer is silent, or lacks a connection in one of the two directions. */
 function isLost(peer: PeerRecord): boolean {
-  return !peer.whole || peer.liveness.state === 'silent'
+  return !peer.hasBothDirections || peer.liveness.state === 'silent'
 }

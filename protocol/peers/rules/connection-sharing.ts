@@ -115,7 +115,7 @@ export function receiveOverOutbound(
   }
 
   const isHello = message.type === 'hello'
-  if (!mayShare(peer) || !peer.isUp || (!isHello && !peer.heard)) {
+  if (!mayShare(peer) || !peer.isUp || (!isHello && !peer.hasValidHello)) {
     state.count('message-from-inbox')
     return false
   }
@@ -130,7 +130,7 @@ export function receiveOverOutbound(
     return false
   }
 
-  if (peer.heard) {
+  if (peer.hasValidHello) {
     // The peer began a new session instead of resuming the one on its own connection.
     if (state.change(peer, 'lose-theirs')) leave(state, peer, 'restart', { isRead: true })
     peer.reset()

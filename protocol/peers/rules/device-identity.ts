@@ -24,7 +24,7 @@ export function identifyPeer(state: PeerMachineState, peer: PeerRecord): void {
 export function reconsider(state: PeerMachineState): void {
   state.refusals.clear()
   for (const peer of [...state.peers.values()]) {
-    if (peer.heard) identifyPeer(state, peer)
+    if (peer.hasValidHello) identifyPeer(state, peer)
     else if (peer.claim !== undefined && state.options.identify?.(peer.claim, '') === undefined) {
       forget(state, peer, 'the list of devices refuses it')
     }

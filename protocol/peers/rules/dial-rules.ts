@@ -170,9 +170,9 @@ export function handleDialFailure(
  */
 function isOldGossip(
   { now }: PeerMachineState,
-  { source, proven, reportedAt }: PeerRecord,
+  { source, hasEverSentHello, reportedAt }: PeerRecord,
 ): boolean {
-  return source === 'gossip' && !proven && now - reportedAt >= UNREPORTED_MS
+  return source === 'gossip' && !hasEverSentHello && now - reportedAt >= UNREPORTED_MS
 }
 
 function outcomeOf(
@@ -310,8 +310,8 @@ export function inheritConnection(state: PeerMachineState, peer: PeerRecord): bo
 /**
  * Whether we sent our HELLO to this peer's endpoint, but the inbox there never identified itself.
  */
-function isUnclaimed({ contact, link, named, isSeed }: PeerRecord): boolean {
-  return contact === 'greeted' && link.state === 'own' && !named && !isSeed
+function isUnclaimed({ contact, link, hasNamedInbox, isSeed }: PeerRecord): boolean {
+  return contact === 'greeted' && link.state === 'own' && !hasNamedInbox && !isSeed
 }
 
 /**
@@ -323,7 +323,7 @@ function isUnclaimed({ contact, link, named, isSeed }: PeerRecord): boolean {
 function yieldsEndpoint(state: PeerMachineState, owner: PeerRecord, peer: PeerRecord): boolean {
   const isAbsent = owner.inbound === undefined || isUnanswered(state, owner)
   const isAtItsPlace =
-    connectsFromItsEndpoint(peer) || (peer.present && !owner.proven && !owner.isUp)
+    connectsFromItsEndpoint(peer) || (peer.present && !owner.hasEverSentHello && !owner.isUp)
   if (!isAtItsPlace || owner.present || !isAbsent) return false
   const reason = 'another peer sent a HELLO from its endpoint'
   state.connections.closeOutbound(owner, reason)
@@ -338,7 +338,7 @@ function yieldsEndpoint(state: PeerMachineState, owner: PeerRecord, peer: PeerRe
 function waitForEndpoint(state: PeerMachineState, peer: PeerRecord, owner: PeerRecord): void {
   state.count('endpoint-taken')
   const reason = 'another peer is at its endpoint'
-  if (peer.present && owner.isUp && owner.named) {
+  if (peer.present && owner.isUp && owner.hasNamedInbox) {
     // The inbox identified itself as `owner`, so `peer` does not listen at this endpoint.
     handleDialFailure(state, peer, { reason, nobodyListens: true })
     return

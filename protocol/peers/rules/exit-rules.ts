@@ -73,7 +73,7 @@ function handleInboundLoss(state: PeerMachineState, peer: PeerRecord, loss: Loss
   if (loss.type === 'refused') {
     state.count('peer-refused')
     state.end(peer, { cause: 'refused', reason })
-  } else if (peer.resumable && peer.heard) {
+  } else if (peer.resumable && peer.hasValidHello) {
     // The peer will connect again and report then which messages it has.
     state.trace({ type: 'link-lost', uuid: peer.uuid, reason })
     measure(state, peer)

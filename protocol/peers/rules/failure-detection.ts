@@ -100,9 +100,9 @@ function handleNewEndpoint(state: PeerMachineState, peer: PeerRecord, endpoint: 
   }
   // Once the peer has sent a HELLO, its endpoint takes precedence, so accept only reports on the
   // same host.
-  if (!peer.heard || peer.addressBook.isOnReporterHost(endpoint))
+  if (!peer.hasValidHello || peer.addressBook.isOnReporterHost(endpoint))
     peer.addressBook.handleReport(endpoint)
-  if (peer.heard) followMoveAfterHello(state, peer, endpoint)
+  if (peer.hasValidHello) followMoveAfterHello(state, peer, endpoint)
   else startProbe(state, peer, 'expired')
 }
 
@@ -122,7 +122,7 @@ function follow(state: PeerMachineState, peer: PeerRecord): void {
  */
 function followMoveAfterHello(state: PeerMachineState, peer: PeerRecord, endpoint: string): void {
   const isNews =
-    peer.heard && endpoint !== peer.endpoint && peer.addressBook.isOnReporterHost(endpoint)
+    peer.hasValidHello && endpoint !== peer.endpoint && peer.addressBook.isOnReporterHost(endpoint)
   if (!isNews || !isUnanswered(state, peer)) return
   abortOutbound(state, peer, 'no answer from the endpoint in its HELLO')
   redialElsewhere(state, peer)
@@ -237,8 +237,8 @@ function isUnasked(state: PeerMachineState, peer: PeerRecord): boolean {
  */
 function sendKeepalive(state: PeerMachineState, peer: PeerRecord): void {
   if (!peer.liveness.takeKeepalive(state.options, state.now)) return
-  const { outbound: connection, answers } = peer
-  if (connection !== undefined && answers) state.effects.push({ type: 'measure', connection })
+  const { outbound: connection, canAnswerPing } = peer
+  if (connection !== undefined && canAnswerPing) state.effects.push({ type: 'measure', connection })
 }
 
 /** Marks a peer that has not entered as unreachable after a while, and forgets it later. */
@@ -264,7 +264,7 @@ export function handleNoAnswer(state: PeerMachineState, peer: PeerRecord): void 
   if (probe === undefined) return
 
   const { cause, newcomer, isReplaced } = probe
-  const isActive = peer.whole && state.now - peer.liveness.heardAt < ACTIVE_MS
+  const isActive = peer.hasBothDirections && state.now - peer.liveness.heardAt < ACTIVE_MS
   if (peer.contact === 'greeted') {
     state.probes.withdraw(peer)
     state.connections.closeOutbound(peer, NO_HELLO)
@@ -277,8 +277,10 @@ export function handleNoAnswer(state: PeerMachineState, peer: PeerRecord): void 
   } else if (isActive) {
     handleAnswer(state, peer)
   } else {
-    const reason = peer.whole ? 'it did not answer in time' : 'its connection did not come back'
-    const isElsewhere = cause === 'link' && peer.whole
+    const reason = peer.hasBothDirections
+      ? 'it did not answer in time'
+      : 'its connection did not come back'
+    const isElsewhere = cause === 'link' && peer.hasBothDirections
 
     // Keep our connection if a resumable peer sent a new HELLO but answered over that unshared
     // connection, because it still knows us.

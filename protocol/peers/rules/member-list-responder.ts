@@ -54,7 +54,8 @@ export function handleMembers(state: PeerMachineState, peer: PeerRecord, content
  * @param group empty: all peers are members.
  */
 export function standingOf(peer: PeerRecord, group: string): Standing {
-  if (!peer.present) return peer.unreachable === undefined && !peer.met ? 'entering' : 'unreachable'
+  if (!peer.present)
+    return peer.unreachable === undefined && !peer.hasEverEntered ? 'entering' : 'unreachable'
   if (!answersIn(peer, group)) return 'outside'
   return peer.state === 'entered' ? 'member' : 'evasive'
 }
@@ -70,8 +71,8 @@ export function answersIn({ groups, headers }: PeerRecord, group: string): boole
 }
 
 /** Whether a node is known only second-hand, from a hub or a witness, and so may be long gone. */
-export function isSecondHand({ source, proven }: PeerRecord): boolean {
-  return !proven && (source === 'gossip' || source === 'list')
+export function isSecondHand({ source, hasEverSentHello }: PeerRecord): boolean {
+  return !hasEverSentHello && (source === 'gossip' || source === 'list')
 }
 
 /** Whether this node has discovered a node first-hand, and that node has not entered yet. */
@@ -157,7 +158,7 @@ function listedStandingOf(
 ): Standing {
   const { beaconAt = Number.NEGATIVE_INFINITY } = discoveryProgress.unreached.about(peer.uuid)
   const hasFailedBefore = peer.sinceAt - beaconAt < options.evasiveTimeoutMs
-  const isConnected = peer.present || peer.heard || peer.isUp
+  const isConnected = peer.present || peer.hasValidHello || peer.isUp
   return hasFailedBefore && !isConnected ? 'unreachable' : standingOf(peer, group)
 }
 

@@ -121,7 +121,7 @@ function senderOf(group: string): string {
 
 /** The next turn of a shout comes with an answer, so its PING does not wait for the other peers. */
 function confirmSoon(state: PeerMachineState, peer: PeerRecord): void {
-  if (peer.answers) measure(state, peer)
+  if (peer.canAnswerPing) measure(state, peer)
   else if (peer.isUp) askRead(state, peer)
 }
 
@@ -178,8 +178,8 @@ export function ping(state: PeerMachineState, peer: PeerRecord): boolean {
 
 /** Asks a peer by a ZMTP PING what it has read, if it can answer one. */
 export function measure(state: PeerMachineState, peer: PeerRecord): void {
-  const { outbound: connection, answers } = peer
-  if (connection === undefined || !answers) return
+  const { outbound: connection, canAnswerPing } = peer
+  if (connection === undefined || !canAnswerPing) return
   if (state.confirmations.request(peer, state.now))
     state.effects.push({ type: 'measure', connection })
 }

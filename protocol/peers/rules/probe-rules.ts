@@ -19,7 +19,7 @@ export function startProbe(
 ): void {
   const { probes } = state
   if (probes.isProbed(peer)) return
-  if (peer.answers && (peer.resumable || (cause === 'link' && peer.named))) {
+  if (peer.canAnswerPing && (peer.resumable || (cause === 'link' && peer.hasNamedInbox))) {
     // Use a ZMTP PING, which takes no sequence number, unlike a ZRE PING.
     measure(state, peer)
   } else if (!ping(state, peer) && !(peer.present && peer.resumable)) {
@@ -50,7 +50,7 @@ export function expectAnswer(
 /** A peer is still there. Another connection that claims to be it is closed. */
 export function handleAnswer(state: PeerMachineState, peer: PeerRecord): void {
   // Ignore the answer unless the connections in both directions are up.
-  if (!peer.whole) return
+  if (!peer.hasBothDirections) return
   const newcomer = state.probes.close(peer)?.newcomer
   if (newcomer === undefined) return
   state.count('second-connection')

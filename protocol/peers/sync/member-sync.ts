@@ -305,7 +305,7 @@ export class Sync {
   #isBlockedGuest(uuid: Uuid, now: number): boolean {
     const state = this.#state
     const peer = state.peers.get(uuid)
-    if (!this.#listCollector.guests.has(uuid) || peer?.heard || peer?.isUp) return false
+    if (!this.#listCollector.guests.has(uuid) || peer?.hasValidHello || peer?.isUp) return false
     const triedMs = peer === undefined ? now - this.#begunAt : state.now - peer.sinceAt
     return triedMs >= LISTEN_MS + DIAL.roundTripCount * this.#listCollector.roundTripMs
   }

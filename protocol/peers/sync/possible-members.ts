@@ -30,16 +30,16 @@ export function mayBeMember(
   if (peer.isSeed || standing === 'outside' || hasSaidNo(state, peer, evidence)) return false
   if (refusals.at(peer.endpoint, now) !== undefined) return false
 
-  const isRequired = peer.source === 'manual' && !peer.met
+  const isRequired = peer.source === 'manual' && !peer.hasEverEntered
   const hasEnded = peer.addressBook.isAbsent && peer.inbound === undefined
-  if (hasEnded && !isRequired && (peer.heard || hasList)) return false
-  if (peer.heard || (peer.contact === 'greeted' && peer.named)) return true
+  if (hasEnded && !isRequired && (peer.hasValidHello || hasList)) return false
+  if (peer.hasValidHello || (peer.contact === 'greeted' && peer.hasNamedInbox)) return true
 
   if (standing === 'unreachable') return false
   if (isRepeat && discoveryProgress.unreached.about(peer.uuid).isIsolated) return false
   if (standing === 'entering') return true
 
-  const isUntried = peer.unreachable === undefined && !peer.met
+  const isUntried = peer.unreachable === undefined && !peer.hasEverEntered
   if (isSecondHand(peer)) return isUntried && !isVouched && !(isRepeat && hasList)
   return isUntried || isRequired || now - peer.liveness.beaconAt < options.evasiveTimeoutMs / 2
 }
@@ -51,7 +51,8 @@ function hasSaidNo(
   { group, isRepeat }: Evidence,
 ): boolean {
   if (group === '') return false
-  if (!peer.heard) return discoveryProgress.unreached.about(peer.uuid).groups?.has(group) === false
+  if (!peer.hasValidHello)
+    return discoveryProgress.unreached.about(peer.uuid).groups?.has(group) === false
 
   // A connected Lyre node is about to enter, and a JOIN may wait behind its HELLO.
   const isEntering = peer.resumable && peer.inbound !== undefined

@@ -131,7 +131,7 @@ export interface OfferInternals {
 const internals = new WeakMap<Offer, OfferInternals>()
 
 /** The parts of an offer that are not in the API. */
-export function internalsOf(offer: Offer): OfferInternals {
+export function internalsOfOffer(offer: Offer): OfferInternals {
   return internals.get(offer) as OfferInternals
 }
 

@@ -117,5 +117,6 @@ t.test('a node whose effect has thrown reports that, and goes on', async (t) => 
 
   for (const digit of '12')
     lyre.requirePeer({ uuid: digit.repeat(32), endpoint: `tcp://10.0.0.${digit}:9` })
+  await world.advance(100)
   t.same(world.surfaced.map(String), ['Error: a bug', 'Error: a bug'])
 })

@@ -11,7 +11,7 @@ import {
 import { missedSettings } from '../../../../protocol/updates/settings-differences.ts'
 import type { FileStore } from '../../files/file-store.ts'
 import { filesOf } from '../../files/hub.ts'
-import { internalsOf, Offer } from '../../files/offer.ts'
+import { internalsOfOffer, Offer } from '../../files/offer.ts'
 import { Scope, TimeoutError } from '../../kit.ts'
 import { contentDigest } from '../content-digest.ts'
 import type { Installation } from './installations.ts'
@@ -68,7 +68,7 @@ async function fetchDates(
   const scope = Scope.overRestarts(lyre, signal)
   scope.after(DATES_MS, () => scope.end(new TimeoutError('no machine has sent its manifest')))
   const listing = scope.run(() =>
-    internalsOf(new Offer(store, hub, offered)).manifest(scope.signal),
+    internalsOfOffer(new Offer(store, hub, offered)).manifest(scope.signal),
   )
   const manifest = await listing.catch(() => undefined)
   signal.throwIfAborted()

@@ -21,7 +21,7 @@ import { listOf, shortId } from '../../files/display-names.ts'
 import { IncompleteFetchError, OfferEndedError } from '../../files/errors.ts'
 import { explain } from '../../files/fetch-error-messages.ts'
 import { fleetOf } from '../../files/fleet-status-publisher.ts'
-import { internalsOf, type Offer } from '../../files/offer.ts'
+import { internalsOfOffer, type Offer } from '../../files/offer.ts'
 import { isOn, pause, type ResettableTimer, Scope, TimeoutError, UsageError } from '../../kit.ts'
 import { VersionInstaller } from './installer.ts'
 import { type AnnouncerContext, MachineAnnouncer } from './machine-announcer.ts'
@@ -85,7 +85,10 @@ export class Updater {
       known: context.hub,
       overwrite: isOn(context.options.overwrite),
       state: () => this.state,
-      describe: (offer) => ({ key: internalsOf(offer).key, value: internalsOf(offer).version }),
+      describe: (offer) => ({
+        key: internalsOfOffer(offer).key,
+        value: internalsOfOffer(offer).version,
+      }),
       hasPeers: (offer) => offer.peers.length > 0,
       isUnfinished: (offer) => unfinishedOf(offer).length > 0,
       onRelease: (mark) => this.#rolloutStatus.handleOffer(mark),
@@ -148,7 +151,7 @@ export class Updater {
 
   /** Tells the publisher of a release that the program's `accept` has rejected it. */
   refuse(offer: Offer): void {
-    const { release } = internalsOf(offer).version
+    const { release } = internalsOfOffer(offer).version
     if (release === undefined) return
     this.#rolloutStatus.refuse(release.mark, offer.from)
     this.#announce()
@@ -262,7 +265,7 @@ export class Updater {
   }
 
   #reportChoice(offer: Offer, { verdict, rival }: Choice): void {
-    const { version } = internalsOf(offer).renew()
+    const { version } = internalsOfOffer(offer).renew()
     const { status } = this.#context
     status.handleConflict(rival && { name: offer.name, ids: [offer.id, rival.id] })
     status.handleNoVersion(
@@ -284,7 +287,7 @@ export class Updater {
       )
     }
     if (verdict === 'failed') {
-      const failure = failureIn(this.state, internalsOf(offer).version)
+      const failure = failureIn(this.state, internalsOfOffer(offer).version)
       report(
         'failed',
         `${name} has failed before: ${failure}. It is not tried again: publish a changed version`,
@@ -307,7 +310,7 @@ export class Updater {
 
   /** Why the installation of an offer has to stop, if the verdict is `refused` or `held`. */
   #haltOf(offer: Offer, verdict: Verdict): string | undefined {
-    const { key, version } = internalsOf(offer)
+    const { key, version } = internalsOfOffer(offer)
     if (verdict === 'refused') return this.#context.hub.signatures.refusal(key, version, 'update')
     return verdict === 'held' ? `the rollout of ${offer.name} has stopped` : undefined
   }
@@ -317,7 +320,7 @@ export class Updater {
    * version this machine is waiting for.
    */
   async #list(offer: Offer): Promise<void> {
-    const internals = internalsOf(offer)
+    const internals = internalsOfOffer(offer)
     const stored = await this.#versions.manifestOf(internals.version)
     if (stored !== undefined) internals.setManifest(stored)
     const scope = Scope.overRestarts(this.#context.hub.lyre, this.#signal)
@@ -364,7 +367,7 @@ export class Updater {
     const { hub, options, report, status } = this.#context
     const { current, pending } = this.state
     const { id, offer } = this.#subject
-    const { key = this.state.key, version } = (offer && internalsOf(offer)) ?? {}
+    const { key = this.state.key, version } = (offer && internalsOfOffer(offer)) ?? {}
     const has = current && idOf(current)
     const isEnd = state === 'done' || state === 'failed'
     const isIdle = state === 'outdated' || (state === 'waiting' && verdict !== 'take')

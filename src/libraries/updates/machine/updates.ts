@@ -14,7 +14,7 @@ import { PROBATION_MS_MAX } from '../../../../protocol/files/releases.ts'
 import { installationKey, readInstallation } from '../../../../protocol/updates/facts.ts'
 import type { UpdateState } from '../../../../protocol/updates/update-state.ts'
 import { type FilesHub, filesOf } from '../../files/hub.ts'
-import { checkBytesMax, internalsOf, type Offer } from '../../files/offer.ts'
+import { checkBytesMax, internalsOfOffer, type Offer } from '../../files/offer.ts'
 import { watchOffers } from '../../files/offer-watcher.ts'
 import { emitOfferWarning, warnOfOffer } from '../../files/warnings.ts'
 import {
@@ -294,7 +294,7 @@ export class Updates {
   }
 
   async #choose(run: Run, offer: Offer): Promise<void> {
-    const { key } = internalsOf(offer)
+    const { key } = internalsOfOffer(offer)
     const choice = Promise.all([this.#accepts(run, offer), run.ready]).then(
       async ([isAccepted]) => ({
         isAccepted,
@@ -320,7 +320,7 @@ export class Updates {
     // Match only by name: the right to update is granted per name, so an offer must never take over
     // another offer's folder.
     if (this.#hub.signatures.isEnforced) return updaterNamed(run, offer.name)
-    const { version, manifest } = internalsOf(offer)
+    const { version, manifest } = internalsOfOffer(offer)
     const mayTakeOver =
       isAccepted && (isOn(this.#options.overwrite) || version.release !== undefined)
     if (!mayTakeOver || run.updaters.size === 0 || followerOf(run, offer))
@@ -367,7 +367,7 @@ export class Updates {
   #handleOffer(run: Run, offer: Offer, owner: Updater | undefined): void {
     if (run.scope.isClosed) return
     const { id, name, from } = offer
-    const { key, version } = internalsOf(offer)
+    const { key, version } = internalsOfOffer(offer)
     const { signatures } = this.#hub
     const { isEnforced } = signatures
     const refuse = (text: string): void =>
@@ -475,7 +475,7 @@ function updaterNamed({ updaters }: Run, name: string): Updater | undefined {
  * matching name is enough.
  */
 function followerOf({ updaters }: Run, offer: Offer): Updater | undefined {
-  const { key, version } = internalsOf(offer)
+  const { key, version } = internalsOfOffer(offer)
   const hasSameName = ({ state }: Updater): boolean =>
     state.name === offer.name &&
     (version.release ?? state.current?.release ?? state.current?.isLocal) !== undefined

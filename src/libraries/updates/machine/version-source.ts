@@ -3,7 +3,7 @@
 
 import type { Manifest } from '../../../../protocol/files/files.ts'
 import { type Version, versionOf } from '../../../../protocol/updates/update-state.ts'
-import { internalsOf, type Offer } from '../../files/offer.ts'
+import { internalsOfOffer, type Offer } from '../../files/offer.ts'
 import { onAbort, type Scope } from '../../kit.ts'
 import type { UpdateOptions } from './options.ts'
 
@@ -54,7 +54,7 @@ export interface VersionSource {
 
 /** Creates the VersionSource for an offer. Closing the scope aborts its fetch. */
 export function versionSourceOf(offer: Offer, scope: Scope, options: UpdateOptions): VersionSource {
-  const internals = internalsOf(offer)
+  const internals = internalsOfOffer(offer)
   const { signal } = scope
   const { bytesMax, onProgress } = options
 

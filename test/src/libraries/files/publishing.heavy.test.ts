@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto'
 import t from 'tap'
 import { createStore } from '../../../../src/libraries/files/file-store.ts'
 import { offers, updates } from '../../../../src/libraries/files/index.ts'
-import { internalsOf } from '../../../../src/libraries/files/offer.ts'
+import { internalsOfOffer } from '../../../../src/libraries/files/offer.ts'
 import { Share } from '../../../../src/libraries/files/share.ts'
 import { failure } from '../../../support/files.ts'
 import { startNodes } from '../../../support/simulation.ts'
@@ -58,7 +58,7 @@ async function start(t, files) {
   /** The manifest of the next version, which has to come in this time. */
   const next = async (timeoutMs = 3_000) => {
     await simulation.runUntil(() => seen.length > taken, { timeoutMs })
-    return run(internalsOf(seen[taken++]).manifest(undefined))
+    return run(internalsOfOffer(seen[taken++]).manifest(undefined))
   }
 
   return { simulation, ada, bob, disk, calls, seen, warnings, run, share, next }
