@@ -1,5 +1,6 @@
-// Stores the groups of this node and of its peers, and the groups' leaders. The class Harmony emits
-// the events for changes.
+// Stores the groups of this node and of its peers, and the groups' leaders. The rules emit the
+// events for changes: rules/incoming-messages.ts at a JOIN or LEAVE, connection-setup.ts at a
+// HELLO.
 // Spec: harmony.md 4.3, 4.9 and 7.2; elections.md.
 
 import type { Uuid } from '../base/bytes.ts'

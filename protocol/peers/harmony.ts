@@ -1,7 +1,7 @@
 // The peer machine: one node's view of its peers and groups. Its inputs are events of connections
 // and the messages on them; its outputs are effects. It has no clock, no randomness and no socket:
 // the same inputs give the same effects. This file has the inputs, the commands of the application
-// and the outputs. The rules are in the files beside it.
+// and the outputs. The procedures in rules/ decide, and peer-machine-state.ts has the state.
 // Spec: harmony.md, after 36/ZRE and the Harmony pattern of the ZeroMQ guide, chapter 8.
 
 import { isAddress } from '../base/addresses.ts'

@@ -47,7 +47,9 @@ export class WrittenMessages {
   answerCount = 0
   readonly #counts: MessageCounts
   readonly #load: LinkLoad
-  /** Only the oldest and the newest open PING are remembered, so that their number needs no limit. */
+  /**
+   * Only the oldest and the newest open PING are remembered, so that their number needs no limit.
+   */
   #oldestPing: WrittenPing | undefined
   #newestPing: WrittenPing | undefined
 
