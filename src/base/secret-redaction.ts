@@ -51,7 +51,7 @@ let ownHider: Hide | undefined
 
 /** Lets errors and the log hide the secrets that this process has got from its project file. */
 export function hideOwnSecrets(variables: Readonly<Record<string, string | undefined>>): void {
-  const names = variables[SECRETS_VARIABLE]?.split(',').filter(Boolean) ?? []
+  const names = variables[SECRETS_VARIABLE]?.match(/[^\s,]+/g) ?? []
   const secrets = names.map((name): Variable => [name, variables[name] ?? ''])
   ownHider = secrets.length > 0 ? hiderOf(secrets) : undefined
 }

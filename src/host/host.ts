@@ -84,8 +84,8 @@ export type ProcessEnd =
       /** Writes a line to standard error before it returns. */
       readonly print?: (line: string) => void
       /**
-       * Calls back with the final code when the program's own handlers of the exit have run. It
-       * does not call back after an uncaught exception.
+       * Calls back with the final code when the program's own handlers of the exit have run. After
+       * an uncaught exception, it may call back twice.
        */
       readonly afterHandlers?: (callback: (code: number) => void) => void
     }

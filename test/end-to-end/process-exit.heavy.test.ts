@@ -92,6 +92,14 @@ for (const [name, program] of [
   }
 }
 
+t.test('a crash names what a listener of the exit has set', async (t) => {
+  const before = `let node; process.on('exit', () => node.set('mode', 1, { keepMs: 9_000 }))`
+  const after = "lyre.set('level', undefined); node = lyre; throw new Error('stuck')"
+  const { code, errors } = await runLone(t, { before, after })
+  t.equal(code, 1)
+  t.match(errors, 'the value of mode may be lost')
+})
+
 t.test('createLyre() adds no listener for a signal, or for new listeners', async (t) => {
   const before = `for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => {})
     const count = () => ['SIGINT', 'SIGTERM', 'newListener', 'removeListener']

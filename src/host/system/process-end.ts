@@ -14,6 +14,8 @@ interface EndingProcess {
 }
 
 const CALLBACKS = Symbol.for('lyre.endCallbacks')
+/** What nodes do after the program's own listeners of `exit`. */
+const lastSteps: ((code: number) => void)[] = []
 const collected = new FinalizationRegistry<WeakRef<Callback>>((gone) => callbacks().delete(gone))
 
 /** See `Host.watchEnd()`. */
@@ -28,16 +30,26 @@ function callbacks(): Set<WeakRef<Callback>> {
   const own = process as EndingProcess
   if (own[CALLBACKS] === undefined) {
     own[CALLBACKS] = new Set()
-    process.on('uncaughtExceptionMonitor', (error) => notify({ type: 'exception', error }))
+    process.on('uncaughtExceptionMonitor', handleException)
     // An earlier listener could end the process before this one runs.
     process.prependListener('exit', handleExit)
   }
   return own[CALLBACKS]
 }
 
+/** A crash does not call reallyExit(). But it emits `exit` next, so a new listener is the last. */
+function handleException(error: unknown): void {
+  process.off('exit', handleFailedExit).on('exit', handleFailedExit)
+  notify({ type: 'exception', error })
+}
+
+/** The program may also have survived the exception, so reallyExit() may still follow. */
+function handleFailedExit(code: number): void {
+  if (code !== 0) for (const step of lastSteps) ignoreError(() => step(code))
+}
+
 /** No listener can make sure that it is the last one, so the last steps wrap reallyExit(). */
 function handleExit(code: number): void {
-  const lastSteps: ((code: number) => void)[] = []
   notify({ type: 'exit', code, print, afterHandlers: (step) => lastSteps.push(step) })
 
   const own = process as EndingProcess

@@ -13,7 +13,7 @@ const PASSWORD = 'Secr3t!&x'
 const ERROR = new Error(`${PASSWORD} is wrong`)
 const HIDDEN = '$PASSWORD is wrong'
 
-t.beforeEach(() => hideOwnSecrets({ LYRE_SECRETS: 'PASSWORD', PASSWORD }))
+t.beforeEach(() => hideOwnSecrets({ LYRE_SECRETS: 'TOKEN, PASSWORD', PASSWORD }))
 t.afterEach(() => hideOwnSecrets({}))
 
 t.test('a failed offer hides the secret in its warning, and from the publisher', async (t) => {
