@@ -41,6 +41,7 @@ import {
 export type { Uuid } from '../protocol/base/bytes.ts'
 export { WireError } from '../protocol/base/errors.ts'
 export type { Device, Via } from '../protocol/devices/device.ts'
+export type { BeaconCounts, BeaconKind, HeardBeacon } from '../protocol/discovery/beacon-kinds.ts'
 export type {
   GossipKind,
   HeardTuple,
@@ -135,13 +136,7 @@ export {
   type ChannelMessage,
   type Withdrawal,
 } from './node/channels/channel.ts'
-export type {
-  BeaconCounts,
-  BeaconDiagnostics,
-  BeaconKind,
-  HeardBeacon,
-  SendFailure,
-} from './node/discovery/beacon-diagnostics.ts'
+export type { BeaconDiagnostics, SendFailure } from './node/discovery/beacon-diagnostics.ts'
 export type {
   GossipDiagnostics,
   HubAddressDiagnostics,

@@ -11,6 +11,7 @@ import {
   publicEndpoint,
 } from '../../../protocol/base/endpoints.ts'
 import { isAlmostDue } from '../../../protocol/base/time.ts'
+import { prefixOf } from '../../../protocol/discovery/subnets.ts'
 import { NetworkError, UsageError } from '../../errors.ts'
 import type { Host, NetworkInterface } from '../../host/host.ts'
 import type { Place, Whereabouts } from '../lifecycle/node-addresses.ts'
@@ -23,7 +24,6 @@ import {
   isOffline,
   isSame,
   listInterfaces,
-  prefixOf,
   type SkippedInterface,
   withAdviceToWait,
 } from './interfaces.ts'

@@ -14,9 +14,15 @@ import {
   encodeBeacon,
   isBeaconOf,
 } from '../../../protocol/discovery/beacon.ts'
+import type {
+  BeaconCounts,
+  BeaconKind,
+  HeardBeacon,
+} from '../../../protocol/discovery/beacon-kinds.ts'
 import { BeaconReplies, type BeaconSource } from '../../../protocol/discovery/beacon-replies.ts'
 import { isScanPort } from '../../../protocol/discovery/scan-ranges.ts'
 import { PortSharers } from '../../../protocol/discovery/shared-beacon-port.ts'
+import { networkOf, onNetwork } from '../../../protocol/discovery/subnets.ts'
 import type { Harmony } from '../../../protocol/peers/harmony.ts'
 import { NetworkError } from '../../errors.ts'
 import type {
@@ -28,16 +34,10 @@ import type {
 } from '../../host/host.ts'
 import type { ChosenInterface, Place, Whereabouts } from '../lifecycle/node-addresses.ts'
 import type { Membership, OutsiderKind } from '../security/membership.ts'
-import type {
-  BeaconCounts,
-  BeaconDiagnostics,
-  BeaconKind,
-  HeardBeacon,
-  SendFailure,
-} from './beacon-diagnostics.ts'
+import type { BeaconDiagnostics, SendFailure } from './beacon-diagnostics.ts'
 import type { Discovery } from './discovery.ts'
 import { failureCodeOf } from './failure-codes.ts'
-import { isSame, networkOf, onNetwork } from './interfaces.ts'
+import { isSame } from './interfaces.ts'
 
 /** The settings of the beacons. */
 export interface BeaconOptions {

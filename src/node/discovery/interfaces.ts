@@ -2,7 +2,6 @@
 // gets a reason.
 
 import {
-  bitsOf,
   canonicalIpv6,
   formatNetwork,
   isAddress,
@@ -11,6 +10,7 @@ import {
   withoutZone,
 } from '../../../protocol/base/addresses.ts'
 import { BEACON_MULTICAST, BEACON_MULTICAST_IPV6 } from '../../../protocol/discovery/beacon.ts'
+import { ipv4, networkOf, prefixOf } from '../../../protocol/discovery/subnets.ts'
 import { NetworkError, UsageError } from '../../errors.ts'
 import type { Host, NetworkInterface } from '../../host/host.ts'
 import type { ChosenInterface } from '../lifecycle/node-addresses.ts'
@@ -371,27 +371,9 @@ function refuseIpv6(
   return { code: 'ipv4-there', reason: 'it has IPv4, and IPv6 was not asked for' }
 }
 
-/** Whether an address is on the network of an interface. */
-export function onNetwork(address: string, found: NetworkInterface): boolean {
-  const { address: ours, netmask } = found
-  if (address.includes(':') || ours.includes(':')) return isNear(address, ours, prefixOf(found))
-  const mask = ipv4(netmask)
-  return (ipv4(address) & mask) === (ipv4(ours) & mask)
-}
-
 /** Whether name, address and network are the same. */
 export function isSame(one: ChosenInterface, other: ChosenInterface): boolean {
   return one.name === other.name && one.address === other.address && one.netmask === other.netmask
-}
-
-/** The network of an interface, such as `10.1.0.0/20`, `fd00:7::/64` or `fe80::%eth0/64`. */
-export function networkOf(found: NetworkInterface): string {
-  return formatNetwork(found.address, prefixOf(found))
-}
-
-/** The length of the network part of its address, in bits. */
-export function prefixOf({ netmask }: NetworkInterface): number {
-  return bitsOf(netmask)
 }
 
 /** The reason shown for a loopback interface without broadcast (beacon.md 2.7). */
@@ -452,25 +434,3 @@ function broadcastOf(found: NetworkInterface): string {
 function dotted(bits: number): string {
   return [24, 16, 8, 0].map((shift) => (bits >>> shift) & 0xff).join('.')
 }
-
-/**
- * Parses an IPv4 address into 32 bits. It avoids split(), because it runs several times for each
- * beacon.
- */
-function ipv4(text: string): number {
-  let bits = 0
-  let part = 0
-  for (let index = 0; index < text.length; index++) {
-    const unit = text.charCodeAt(index)
-    if (unit === DOT) {
-      bits = (bits << 8) | part
-      part = 0
-    } else {
-      part = 10 * part + unit - ZERO
-    }
-  }
-  return (bits << 8) | part
-}
-
-const DOT = 0x2e
-const ZERO = 0x30

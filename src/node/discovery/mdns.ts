@@ -10,6 +10,7 @@ import {
   MdnsTable,
   type MdnsTableDiagnostics,
 } from '../../../protocol/discovery/mdns-table.ts'
+import { onNetwork, prefixOf } from '../../../protocol/discovery/subnets.ts'
 import type { ExitCause } from '../../../protocol/peers/peer/peer-record.ts'
 import type {
   Address,
@@ -21,7 +22,7 @@ import type {
 import type { Place, Whereabouts } from '../lifecycle/node-addresses.ts'
 import type { Membership } from '../security/membership.ts'
 import type { Discovery, DiscoveryHandlers } from './discovery.ts'
-import { hasAddress, isSame, onNetwork, prefixOf } from './interfaces.ts'
+import { hasAddress, isSame } from './interfaces.ts'
 
 /** The settings of multicast DNS. */
 export interface MdnsOptions {

@@ -1,8 +1,8 @@
 // Which subnets a scan refuses. The findings of a node without a scan need that too.
 
 import { isScannable } from '../../../protocol/discovery/scan-ranges.ts'
+import { prefixOf } from '../../../protocol/discovery/subnets.ts'
 import type { ChosenInterface } from '../lifecycle/node-addresses.ts'
-import { prefixOf } from './interfaces.ts'
 
 /** What to do about a subnet that is too large. */
 export const SCAN_REMEDY =

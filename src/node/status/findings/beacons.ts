@@ -1,13 +1,10 @@
 // Findings about the beacons that a node sends and hears.
 
+import type { BeaconKind } from '../../../../protocol/discovery/beacon-kinds.ts'
+import { networkOf } from '../../../../protocol/discovery/subnets.ts'
 import { formatAsSeconds } from '../../../base/durations.ts'
-import type {
-  BeaconDiagnostics,
-  BeaconKind,
-  SendFailure,
-} from '../../discovery/beacon-diagnostics.ts'
+import type { BeaconDiagnostics, SendFailure } from '../../discovery/beacon-diagnostics.ts'
 import type { FailureCode } from '../../discovery/failure-codes.ts'
-import { networkOf } from '../../discovery/interfaces.ts'
 import type { ChosenInterface } from '../../lifecycle/node-addresses.ts'
 import type { Finding, Severity } from '../../reporting/finding.ts'
 import type { Evidence } from './evidence.ts'

@@ -1,13 +1,9 @@
 // Findings about the interfaces that a node uses, and those that it does not use.
 
 import { isLinkLocal } from '../../../../protocol/base/addresses.ts'
+import { prefixOf } from '../../../../protocol/discovery/subnets.ts'
 import { formatAsSeconds } from '../../../base/durations.ts'
-import {
-  type InterfaceChoice,
-  kindOf,
-  prefixOf,
-  type SkippedInterface,
-} from '../../discovery/interfaces.ts'
+import { type InterfaceChoice, kindOf, type SkippedInterface } from '../../discovery/interfaces.ts'
 import type { ChosenInterface } from '../../lifecycle/node-addresses.ts'
 import type { Finding } from '../../reporting/finding.ts'
 import type { Evidence } from './evidence.ts'

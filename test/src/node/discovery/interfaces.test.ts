@@ -1,12 +1,11 @@
 import t from 'tap'
+import { networkOf, onNetwork } from '../../../../protocol/discovery/subnets.ts'
 import { NetworkError } from '../../../../src/errors.ts'
 import type { NetworkInterface } from '../../../../src/host/host.ts'
 import {
   chooseInterfaces,
   hasAddress,
   listInterfaces,
-  networkOf,
-  onNetwork,
 } from '../../../../src/node/discovery/interfaces.ts'
 
 function ipv4(name: string, address: string, netmask = '255.255.255.0'): NetworkInterface {

@@ -4,14 +4,11 @@
  */
 
 import t from 'tap'
+import type { BeaconKind, HeardBeacon } from '../../../../protocol/discovery/beacon-kinds.ts'
 import type { PeerDiagnostics } from '../../../../protocol/index.ts'
 import { Simulation } from '../../../../sim/index.ts'
 import type { NetworkInterface } from '../../../../src/host/host.ts'
-import type {
-  BeaconDiagnostics,
-  BeaconKind,
-  HeardBeacon,
-} from '../../../../src/node/discovery/beacon-diagnostics.ts'
+import type { BeaconDiagnostics } from '../../../../src/node/discovery/beacon-diagnostics.ts'
 import type { GossipDiagnostics } from '../../../../src/node/discovery/gossip.ts'
 import { chooseInterfaces } from '../../../../src/node/discovery/interfaces.ts'
 import { Lyre } from '../../../../src/node/lyre.ts'
