@@ -7,7 +7,7 @@ import type { ConnectionId } from '../../../protocol/peers/peer/link-state.ts'
 import type { ExitCause, PeerState } from '../../../protocol/peers/peer/peer-record.ts'
 import type { MessageCounts } from '../../../protocol/peers/peer/queued-message.ts'
 import type { ConnectionChange, Delay, NodePart, PeerChange } from '../lifecycle/node-part.ts'
-import type { Status } from '../log/event-logger.ts'
+import type { Status } from '../log/health-logger.ts'
 import { COMMANDS, type Counts, createTraffic } from '../transport/traffic-counters.ts'
 import type { Diagnostics } from './diagnostics.ts'
 

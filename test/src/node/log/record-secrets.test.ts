@@ -3,7 +3,7 @@
 import t, { type Test } from 'tap'
 import { LOG_TEXT_BYTES_MAX, type LogRecordV2 } from '../../../../protocol/log/log.ts'
 import { hideOwnSecrets } from '../../../../src/base/secret-redaction.ts'
-import type { Observation } from '../../../../src/node/log/event-logger.ts'
+import type { Observation } from '../../../../src/node/log/recorder.ts'
 import { Lyre } from '../../../../src/node/lyre.ts'
 import { PORT, receiverOf } from '../../../support/log-world.ts'
 import { World } from '../../../support/world.ts'

@@ -1,6 +1,6 @@
 import t from 'tap'
 import type { ProcessEnd } from '../../../../src/host/host.ts'
-import type { Observation } from '../../../../src/node/log/event-logger.ts'
+import type { Observation } from '../../../../src/node/log/recorder.ts'
 import { StreamBackpressure } from '../../../../src/node/log/stream-backpressure.ts'
 import { Lyre } from '../../../../src/node/lyre.ts'
 import { PORT, receiverOf } from '../../../support/log-world.ts'
