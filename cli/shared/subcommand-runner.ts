@@ -2,8 +2,6 @@
 // run with a short-lived node, as in `lyre peers`, `send`, `watch`, `trace`, `doctor` and `bench`.
 
 import type { Writable } from 'node:stream'
-import { describeMissing } from '../../src/fleet/common/incomplete-results.ts'
-import { asVisitor } from '../../src/fleet/common/visitor-headers.ts'
 import {
   createCollector,
   createLyre,
@@ -16,6 +14,8 @@ import {
   UsageError,
 } from '../../src/index.ts'
 import type { JsonLine } from '../../src/json-lines/event-lines.ts'
+import { describeMissing } from '../../src/visitors/incomplete-results.ts'
+import { asVisitor } from '../../src/visitors/visitor-headers.ts'
 import { JsonOutput } from '../terminal/json-output.ts'
 import type { Output } from '../terminal/output.ts'
 import { wrapLine } from '../terminal/text-width.ts'

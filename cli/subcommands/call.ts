@@ -4,7 +4,6 @@ import { isUtf8 } from 'node:buffer'
 import { createReadStream } from 'node:fs'
 import { addAbortSignal } from 'node:stream'
 import { listNames, sanitize } from '../../src/base/wording.ts'
-import { describeMissing, missingNames } from '../../src/fleet/common/incomplete-results.ts'
 import { type Peer, TimeoutError, UsageError } from '../../src/index.ts'
 import { parseData } from '../../src/json-lines/argument-parser.ts'
 import { parseArguments, parseTarget } from '../../src/json-lines/calls.ts'
@@ -26,6 +25,7 @@ import {
   use,
   watchServers,
 } from '../../src/libraries/services/index.ts'
+import { describeMissing, missingNames } from '../../src/visitors/incomplete-results.ts'
 import { hintsOf, showValue } from '../shared/event-formatter.ts'
 import {
   formatDuration,

@@ -2,8 +2,8 @@
 
 import { comparePeers, sorted } from '../../src/base/sort-order.ts'
 import { sanitize } from '../../src/base/wording.ts'
-import { completenessOf, describeMissing } from '../../src/fleet/common/incomplete-results.ts'
 import type { Peer } from '../../src/index.ts'
+import { completenessOf, describeMissing } from '../../src/visitors/incomplete-results.ts'
 import { headersOf } from '../shared/event-formatter.ts'
 import {
   integer,

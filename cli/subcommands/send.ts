@@ -3,14 +3,14 @@
 
 import { comparePeers, sorted } from '../../src/base/sort-order.ts'
 import { listNames, sanitize } from '../../src/base/wording.ts'
+import { type Lyre, type Peer, type Synced, TimeoutError, UsageError } from '../../src/index.ts'
+import type { JsonLine } from '../../src/json-lines/event-lines.ts'
 import {
   completenessOf,
   describeMissing,
   FIREWALL_ADVICE,
-} from '../../src/fleet/common/incomplete-results.ts'
-import { isVisitor } from '../../src/fleet/common/visitor-headers.ts'
-import { type Lyre, type Peer, type Synced, TimeoutError, UsageError } from '../../src/index.ts'
-import type { JsonLine } from '../../src/json-lines/event-lines.ts'
+} from '../../src/visitors/incomplete-results.ts'
+import { isVisitor } from '../../src/visitors/visitor-headers.ts'
 import { waitForDelivery } from '../shared/delivery-wait.ts'
 import {
   integer,

@@ -2,7 +2,6 @@
 
 import { comparePeers, sorted } from '../../src/base/sort-order.ts'
 import { sanitize } from '../../src/base/wording.ts'
-import { completenessOf } from '../../src/fleet/common/incomplete-results.ts'
 import { serverToJson } from '../../src/json-lines/calls.ts'
 import {
   type Description,
@@ -10,6 +9,7 @@ import {
   type Server,
   watchDescriptions,
 } from '../../src/libraries/services/index.ts'
+import { completenessOf } from '../../src/visitors/incomplete-results.ts'
 import {
   type MinimumWaitSettings,
   type NodeSettings,

@@ -2,9 +2,9 @@
 
 import { comparePeers, compareTexts } from '../../src/base/sort-order.ts'
 import { sanitize } from '../../src/base/wording.ts'
-import { completenessOf } from '../../src/fleet/common/incomplete-results.ts'
 import type { PeerValue } from '../../src/index.ts'
 import { eventToJson, peerValueToJson } from '../../src/json-lines/event-lines.ts'
+import { completenessOf } from '../../src/visitors/incomplete-results.ts'
 import { isInternal, showValue } from '../shared/event-formatter.ts'
 import {
   type MinimumWaitSettings,

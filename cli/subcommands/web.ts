@@ -1,8 +1,8 @@
 // `lyre web`: serves a page that shows the network, and lets browsers take part.
 
-import { isPassiveVisitor } from '../../src/fleet/common/visitor-headers.ts'
 import { disk, type Lyre, type Peer, saveFile } from '../../src/index.ts'
 import { APPS } from '../../src/project/machine-paths.ts'
+import { isPassiveVisitor } from '../../src/visitors/visitor-headers.ts'
 import { serveWeb, type WebServer } from '../../web/server/index.ts'
 import { warningLines } from '../shared/event-formatter.ts'
 import {

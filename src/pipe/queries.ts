@@ -1,7 +1,6 @@
 // The `lyre pipe` commands that query other nodes: peers, values and services. The format is
 // documented in docs/reference/pipe.md.
 
-import { completenessOf } from '../fleet/common/incomplete-results.ts'
 import type { FindOptions, Lyre } from '../index.ts'
 import { serverToJson } from '../json-lines/calls.ts'
 import {
@@ -15,6 +14,7 @@ import {
 import { type CommandReply, NODE_COMMANDS, runCommand } from '../json-lines/commands.ts'
 import { type JsonLine, peerValueToJson } from '../json-lines/event-lines.ts'
 import { findServers, servers } from '../libraries/services/index.ts'
+import { completenessOf } from '../visitors/incomplete-results.ts'
 
 /**
  * warnOfSnapshots() ignores queries older than this, because a program that kept running has seen

@@ -1,8 +1,8 @@
 // `lyre chat`: starts and stops the node and the terminal. conversation.ts handles the messages and
 // commands.
 
-import { describeMissing } from '../../../src/fleet/common/incomplete-results.ts'
 import { createLyre, type Lyre } from '../../../src/index.ts'
+import { describeMissing } from '../../../src/visitors/incomplete-results.ts'
 import { type NodeSettings, nodeOptions } from '../../shared/flags.ts'
 import { serveMetrics } from '../../shared/metrics-server.ts'
 import { pauseOrThrow, search } from '../../shared/subcommand-runner.ts'

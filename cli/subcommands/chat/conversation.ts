@@ -5,8 +5,6 @@
 import type { AgedLine } from '../../../protocol/chat/earlier.ts'
 import { sorted } from '../../../src/base/sort-order.ts'
 import { pluralize, sanitize } from '../../../src/base/wording.ts'
-import { FIREWALL_ADVICE } from '../../../src/fleet/common/incomplete-results.ts'
-import { isVisitor } from '../../../src/fleet/common/visitor-headers.ts'
 import {
   type Lyre,
   type LyreEvent,
@@ -15,6 +13,8 @@ import {
   UsageError,
 } from '../../../src/index.ts'
 import { encodeLine, eventToJson, type JsonLine } from '../../../src/json-lines/event-lines.ts'
+import { FIREWALL_ADVICE } from '../../../src/visitors/incomplete-results.ts'
+import { isVisitor } from '../../../src/visitors/visitor-headers.ts'
 import { AbsentPeers } from '../../shared/absent-peers.ts'
 import { ROOM_LINES_MAX, type RoomSummary, Rooms } from '../../shared/chat-rooms.ts'
 import { EventFormatter, formatTime } from '../../shared/event-formatter.ts'

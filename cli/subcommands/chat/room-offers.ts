@@ -5,7 +5,6 @@ import { BoundedCache } from '../../../src/base/bounded-cache.ts'
 import { formatSize } from '../../../src/base/sizes.ts'
 import { sortedOffers } from '../../../src/base/sort-order.ts'
 import { sanitize } from '../../../src/base/wording.ts'
-import { describeMissing } from '../../../src/fleet/common/incomplete-results.ts'
 import type { Lyre, Peer } from '../../../src/index.ts'
 import {
   findOffers,
@@ -14,6 +13,7 @@ import {
   offers,
   privateOffers,
 } from '../../../src/libraries/files/index.ts'
+import { describeMissing } from '../../../src/visitors/incomplete-results.ts'
 
 /** How many offers of a room are kept. */
 export const OFFERS_MAX = 256

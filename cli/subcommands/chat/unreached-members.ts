@@ -3,8 +3,8 @@
 
 import { sorted } from '../../../src/base/sort-order.ts'
 import { listNames, sanitize } from '../../../src/base/wording.ts'
-import { FIREWALL_ADVICE } from '../../../src/fleet/common/incomplete-results.ts'
 import type { Lyre, Peer } from '../../../src/index.ts'
+import { FIREWALL_ADVICE } from '../../../src/visitors/incomplete-results.ts'
 
 /** A search pings each member, so the lines within this time share one. */
 const SEARCH_INTERVAL_MS = 10_000

@@ -4,7 +4,6 @@ import { basename } from 'node:path'
 import { sanitize } from '../../../src/base/wording.ts'
 import { checkPackages } from '../../../src/fleet/common/stale-packages.ts'
 import { commandFor, ownCommand, typedWord } from '../../../src/fleet/common/typed-commands.ts'
-import { PUBLISHER_HEADERS } from '../../../src/fleet/common/visitor-headers.ts'
 import { describeReported, warnOfStatus } from '../../../src/fleet/deploy/deploy-verdict.ts'
 import { SettingsError } from '../../../src/fleet/deploy/project-deploy.ts'
 import { refuseOtherPackage } from '../../../src/fleet/laptop/installed-project.ts'
@@ -26,6 +25,7 @@ import {
 } from '../../../src/project/app-programs.ts'
 import type { Project } from '../../../src/project/model.ts'
 import { DEFAULT_GROUP } from '../../../src/project/setting-parsers.ts'
+import { PUBLISHER_HEADERS } from '../../../src/visitors/visitor-headers.ts'
 import {
   integer,
   listed,

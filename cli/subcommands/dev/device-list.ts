@@ -3,7 +3,6 @@
 import { cpSync, existsSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { FORMER_ROLE } from '../../../src/fleet/common/device-listing.ts'
-import { asVisitor } from '../../../src/fleet/common/visitor-headers.ts'
 import { createLyre, openPairing, pairWith, TimeoutError } from '../../../src/index.ts'
 import { type Devices, devices, initDevices } from '../../../src/libraries/devices/index.ts'
 import type { Project } from '../../../src/project/model.ts'
@@ -14,6 +13,7 @@ import {
   rulesOf,
   withdrawnRightsOf,
 } from '../../../src/project/rights.ts'
+import { asVisitor } from '../../../src/visitors/visitor-headers.ts'
 import { DEV_OWNER, devNetworkOf } from '../../shared/dev-folder.ts'
 import { devHomeOf } from './environment.ts'
 

@@ -1,7 +1,6 @@
 // Changes the device list through a short-lived node, and reports which devices have saved the
 // change.
 
-import { describeMissing } from '../../../src/fleet/common/incomplete-results.ts'
 import { ownCommand } from '../../../src/fleet/common/typed-commands.ts'
 import { TimeoutError, UsageError } from '../../../src/index.ts'
 import {
@@ -10,6 +9,7 @@ import {
   type Spread,
   type SpreadOptions,
 } from '../../../src/libraries/devices/index.ts'
+import { describeMissing } from '../../../src/visitors/incomplete-results.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import { type Visit, type VisitHooks, visit } from '../../shared/subcommand-runner.ts'
 import type { ListSettings } from './flags.ts'

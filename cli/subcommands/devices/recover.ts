@@ -2,10 +2,10 @@
 // that are lost.
 
 import { ownCommand } from '../../../src/fleet/common/typed-commands.ts'
-import { asVisitor } from '../../../src/fleet/common/visitor-headers.ts'
 import { TimeoutError, UsageError } from '../../../src/index.ts'
 import { openRecovery, type Recovery } from '../../../src/libraries/devices/index.ts'
 import { splitList } from '../../../src/node/options/flag-options.ts'
+import { asVisitor } from '../../../src/visitors/visitor-headers.ts'
 import { nodeOptions, parseText } from '../../shared/flags.ts'
 import { keyFileOf } from '../../shared/key-advice.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'

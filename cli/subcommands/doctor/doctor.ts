@@ -2,7 +2,6 @@
 // with their remedies.
 
 import { sanitize } from '../../../src/base/wording.ts'
-import { asVisitor } from '../../../src/fleet/common/visitor-headers.ts'
 import {
   hideSecrets,
   type Lyre,
@@ -12,6 +11,7 @@ import {
   type Severity,
   UsageError,
 } from '../../../src/index.ts'
+import { asVisitor } from '../../../src/visitors/visitor-headers.ts'
 import {
   type NodeSettings,
   nodeOptions,

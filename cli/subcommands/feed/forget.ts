@@ -1,13 +1,13 @@
 // `lyre feed forget`: removes a reader that will not return from the status of all present nodes.
 
 import { sanitize } from '../../../src/base/wording.ts'
-import { completenessOf } from '../../../src/fleet/common/incomplete-results.ts'
 import {
   type FeedStatus,
   findFeeds,
   listFeeds,
   openFeed,
 } from '../../../src/libraries/feeds/index.ts'
+import { completenessOf } from '../../../src/visitors/incomplete-results.ts'
 import {
   type MinimumWaitSettings,
   type NodeSettings,

@@ -4,8 +4,8 @@
 import { formatSize } from '../../../src/base/sizes.ts'
 import { comparePeers, compareTexts, sorted } from '../../../src/base/sort-order.ts'
 import { sanitize } from '../../../src/base/wording.ts'
-import { completenessOf } from '../../../src/fleet/common/incomplete-results.ts'
 import { findFeeds, type PeerFeedStatus } from '../../../src/libraries/feeds/index.ts'
+import { completenessOf } from '../../../src/visitors/incomplete-results.ts'
 import {
   type MinimumWaitSettings,
   type NodeSettings,

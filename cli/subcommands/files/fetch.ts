@@ -4,7 +4,6 @@ import { InvalidArgumentError } from 'commander'
 import { formatSize, parseSize } from '../../../src/base/sizes.ts'
 import { sortedOffers } from '../../../src/base/sort-order.ts'
 import { pluralize, sanitize } from '../../../src/base/wording.ts'
-import { describeMissing } from '../../../src/fleet/common/incomplete-results.ts'
 import { undoInterruptedTrial } from '../../../src/fleet/installer/undo-record.ts'
 import { DeployTrials } from '../../../src/fleet/updater/deploy-trials.ts'
 import {
@@ -17,6 +16,7 @@ import { monitorPrograms } from '../../../src/fleet/updater/program-monitor.ts'
 import { servePrograms } from '../../../src/fleet/updater/program-server.ts'
 import { type Peer, UsageError } from '../../../src/index.ts'
 import { findOffers, type Offer, offers } from '../../../src/libraries/files/index.ts'
+import { describeMissing } from '../../../src/visitors/incomplete-results.ts'
 import { childVariablesOf } from '../../shared/child-environment.ts'
 import {
   parsePath,

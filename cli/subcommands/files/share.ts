@@ -2,9 +2,9 @@
 
 import { comparePeers } from '../../../src/base/sort-order.ts'
 import { pluralize, sanitize } from '../../../src/base/wording.ts'
-import { PUBLISHER_HEADERS } from '../../../src/fleet/common/visitor-headers.ts'
 import { UsageError } from '../../../src/index.ts'
 import { type FleetMember, publish, type Share } from '../../../src/libraries/files/index.ts'
+import { PUBLISHER_HEADERS } from '../../../src/visitors/visitor-headers.ts'
 import {
   formatDuration,
   integer,

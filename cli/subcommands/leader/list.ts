@@ -2,8 +2,8 @@
 
 import { compareTexts, sorted } from '../../../src/base/sort-order.ts'
 import { sanitize } from '../../../src/base/wording.ts'
-import { completenessOf } from '../../../src/fleet/common/incomplete-results.ts'
 import { findRoles, type RoleStatus } from '../../../src/libraries/leaders/index.ts'
+import { completenessOf } from '../../../src/visitors/incomplete-results.ts'
 import type { MinimumWaitSettings, NodeSettings } from '../../shared/flags.ts'
 import { isNameChosen, type PeerFilterSettings, reportEmpty } from '../../shared/peer-flags.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'

@@ -1,11 +1,11 @@
 // `lyre map get`: prints the entries of a map, or each change.
 
 import { listNames, pluralize, sanitize } from '../../../src/base/wording.ts'
-import { completenessOf } from '../../../src/fleet/common/incomplete-results.ts'
 import { defaultsInUse } from '../../../src/json-lines/map-defaults.ts'
 import { conflictToJson, entryToJson, followMap, strandedOf } from '../../../src/json-lines/maps.ts'
 import type { MapEntry, SharedMap } from '../../../src/libraries/maps/index.ts'
 import { watchDescriptions } from '../../../src/libraries/services/index.ts'
+import { completenessOf } from '../../../src/visitors/incomplete-results.ts'
 import { showValue } from '../../shared/event-formatter.ts'
 import { parseText } from '../../shared/flags.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'

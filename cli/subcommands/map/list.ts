@@ -1,8 +1,8 @@
 // `lyre map list`: lists the maps that peers have open.
 
 import { listNames, sanitize } from '../../../src/base/wording.ts'
-import { completenessOf } from '../../../src/fleet/common/incomplete-results.ts'
 import { findMaps } from '../../../src/libraries/maps/index.ts'
+import { completenessOf } from '../../../src/visitors/incomplete-results.ts'
 import {
   type MinimumWaitSettings,
   type NodeSettings,

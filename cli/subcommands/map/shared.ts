@@ -3,10 +3,10 @@
 
 import type { Command } from 'commander'
 import { listNames, sanitize } from '../../../src/base/wording.ts'
-import { describeMissing } from '../../../src/fleet/common/incomplete-results.ts'
 import { type Synced, TimeoutError } from '../../../src/index.ts'
 import { type ViewedMap, viewMap } from '../../../src/json-lines/maps.ts'
 import { listMaps, MapError } from '../../../src/libraries/maps/index.ts'
+import { describeMissing } from '../../../src/visitors/incomplete-results.ts'
 import {
   type NodeSettings,
   type WaitSettings,

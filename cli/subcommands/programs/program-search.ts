@@ -2,9 +2,9 @@
 
 import { compareTexts, sorted } from '../../../src/base/sort-order.ts'
 import { listNames, sanitize } from '../../../src/base/wording.ts'
-import { describeMissing } from '../../../src/fleet/common/incomplete-results.ts'
 import { surveyOf } from '../../../src/fleet/survey/node-summary.ts'
 import type { Peer, Synced } from '../../../src/index.ts'
+import { describeMissing } from '../../../src/visitors/incomplete-results.ts'
 import { isInternal } from '../../shared/event-formatter.ts'
 import { hintsOfSearch } from '../../shared/peer-flags.ts'
 import { tryJoin } from '../../shared/subcommand-runner.ts'

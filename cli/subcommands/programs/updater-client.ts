@@ -9,8 +9,8 @@ import {
   type Reply,
   type Request,
 } from '../../../src/fleet/common/program-messages.ts'
-import { isVisitor } from '../../../src/fleet/common/visitor-headers.ts'
 import { type Channel, type Peer, UsageError } from '../../../src/index.ts'
+import { isVisitor } from '../../../src/visitors/visitor-headers.ts'
 import type { Visit } from '../../shared/subcommand-runner.ts'
 import { formatAge } from '../../terminal/durations.ts'
 import type { RemoteProgram } from './targets.ts'

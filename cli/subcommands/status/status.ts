@@ -4,7 +4,6 @@ import { withMore } from '../../../protocol/base/short-lists.ts'
 import { formatCompactAge } from '../../../src/base/durations.ts'
 import { listNames, sanitize } from '../../../src/base/wording.ts'
 import { listingOf } from '../../../src/fleet/common/device-listing.ts'
-import { FIREWALL_ADVICE } from '../../../src/fleet/common/incomplete-results.ts'
 import { addressOf } from '../../../src/fleet/common/program-nodes.ts'
 import { sightOf, subjectOf } from '../../../src/fleet/laptop/fleet-look.ts'
 import { findMachines } from '../../../src/fleet/laptop/installed-machines.ts'
@@ -31,6 +30,7 @@ import {
   UsageError,
 } from '../../../src/index.ts'
 import type { Project } from '../../../src/project/model.ts'
+import { FIREWALL_ADVICE } from '../../../src/visitors/incomplete-results.ts'
 import {
   type NodeSettings,
   parseText,

@@ -2,7 +2,7 @@
 
 import { fieldsOf, isCount } from '../../../protocol/base/json-fields.ts'
 import type { Peer } from '../../index.ts'
-import { isTab } from './visitor-headers.ts'
+import { isTab } from '../../visitors/visitor-headers.ts'
 
 export const CHANNEL = 'lyre/programs'
 export const LINE_COUNT_MAX = 1_000_000

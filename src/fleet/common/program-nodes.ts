@@ -2,7 +2,7 @@
 // looks healthy to systemd.
 
 import type { Peer } from '../../index.ts'
-import { isTab, isVisitor } from './visitor-headers.ts'
+import { isTab, isVisitor } from '../../visitors/visitor-headers.ts'
 
 /** The IP address of a peer, without brackets, zone and port. */
 export function addressOf({ endpoint }: Pick<Peer, 'endpoint'>): string {

@@ -2,8 +2,8 @@
 
 import type { Peer } from '../../index.ts'
 import { deviceOf } from '../../project/rights.ts'
+import { isNameless, isTab, isVisitor } from '../../visitors/visitor-headers.ts'
 import { addressOf } from '../common/program-nodes.ts'
-import { isNameless, isTab, isVisitor } from '../common/visitor-headers.ts'
 import type { Expected, Sight } from './sight.ts'
 
 /**

@@ -1,9 +1,9 @@
 /** Each command gives the whole answer, or names the nodes that are missing. */
 
 import t from 'tap'
-import { asVisitor } from '../../../src/fleet/common/visitor-headers.ts'
 import { openMap } from '../../../src/libraries/maps/index.ts'
 import { defineService, serve } from '../../../src/libraries/services/index.ts'
+import { asVisitor } from '../../../src/visitors/visitor-headers.ts'
 import { lyre } from '../../support/command.ts'
 import { equip, startDoors } from '../../support/fleet.ts'
 

@@ -1,8 +1,8 @@
 /** What the deploy of a project waits for, what stops it, and what it leaves running. */
 
 import t from 'tap'
-import { asVisitor } from '../../../../src/fleet/common/visitor-headers.ts'
 import { servePrograms } from '../../../../src/fleet/updater/program-server.ts'
+import { asVisitor } from '../../../../src/visitors/visitor-headers.ts'
 import { begin, FAN, POSIX } from '../../../support/project-site.ts'
 
 t.test('a problem that clears within a minute is named, and fails no deploy', POSIX, async (t) => {

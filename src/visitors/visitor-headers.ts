@@ -1,7 +1,7 @@
 // Some subcommands, such as `lyre peers`, join the network only to look around or to do one thing.
 // Their nodes are visitors, and a header says so, so that chats do not announce or count them.
 
-import type { LyreOptions, Peer } from '../../index.ts'
+import type { LyreOptions, Peer } from '../index.ts'
 
 const HEADER = 'lyre-visitor'
 const OBSERVER_HEADER = 'lyre-observer'

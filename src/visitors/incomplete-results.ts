@@ -1,8 +1,8 @@
 // Reports that a result is incomplete because some nodes have not answered.
 
-import { comparePeers } from '../../base/sort-order.ts'
-import { listNames, sanitize } from '../../base/wording.ts'
-import type { Peer, StatusWatch, Synced } from '../../index.ts'
+import { comparePeers } from '../base/sort-order.ts'
+import { listNames, sanitize } from '../base/wording.ts'
+import type { Peer, StatusWatch, Synced } from '../index.ts'
 
 /** Why this node has no connection to a node that its peers know, and what to do. */
 export const FIREWALL_ADVICE =
