@@ -1,5 +1,5 @@
-// `lyre chat`: starts and stops the node and the terminal. conversation.ts handles the messages and
-// commands.
+// `lyre chat`: starts and stops the node and the terminal. It hands events to event-announcer.ts,
+// and typed lines to command-runner.ts.
 
 import { createLyre, type Lyre } from '../../../src/index.ts'
 import { describeMissing } from '../../../src/visitors/incomplete-results.ts'
@@ -8,9 +8,11 @@ import { serveMetrics } from '../../shared/metrics-server.ts'
 import { pauseOrThrow, search } from '../../shared/subcommand-runner.ts'
 import { defaultName, withIdentity } from '../../shared/user-identity.ts'
 import { isInteractive, Terminal, type TerminalHandlers } from '../../terminal/terminal.ts'
-import { describeOutcome } from './command-output.ts'
-import { type ChatEvent, Conversation } from './conversation.ts'
+import { describeOutcome, describeSelf } from './command-output.ts'
+import { CommandRunner } from './command-runner.ts'
+import { Conversation } from './conversation.ts'
 import { unreadCounts } from './delivery-tracker.ts'
+import { type ChatEvent, EventAnnouncer } from './event-announcer.ts'
 import { InputHistory } from './input-history.ts'
 
 /** After /nick, how long to wait until the new node has found the former peers again. */
@@ -92,6 +94,8 @@ class Chat {
   readonly #options: ChatOptions
   readonly #interactive: boolean
   readonly #conversation: Conversation
+  readonly #events: EventAnnouncer
+  readonly #commands: CommandRunner
   readonly #history: InputHistory | undefined
   readonly #left = new AbortController()
   #terminal: ChatTerminal | undefined
@@ -121,6 +125,8 @@ class Chat {
       pause: (work) => this.#pause(work),
       quit: () => this.#left.abort(),
     })
+    this.#events = new EventAnnouncer(this.#conversation)
+    this.#commands = new CommandRunner(this.#conversation)
     if (history !== undefined) {
       this.#history = new InputHistory(history, (line) => this.#conversation.notice(line))
     }
@@ -141,9 +147,9 @@ class Chat {
 
     if (intro !== undefined && !json) terminal.print(intro)
     this.#follow(events)
-    this.#conversation.greet()
+    for (const line of describeSelf(this.#conversation.lyre)) this.#conversation.notice(line)
     const presenceTimer = setInterval(
-      () => this.#conversation.pollPresence(Date.now()),
+      () => this.#events.pollPresence(Date.now()),
       PRESENCE_INTERVAL_MS,
     )
 
@@ -167,10 +173,10 @@ class Chat {
     }
 
     await this.#shown
-    this.#conversation.close()
+    this.#conversation.output.closeTranscript()
 
     if (this.#failure !== undefined) throw this.#failure
-    const hasFailed = !this.#interactive && this.#conversation.hasFailed
+    const hasFailed = !this.#interactive && this.#conversation.output.hasFailed
     return terminal.broken || !isHeard || hasFailed ? 1 : 0
   }
 
@@ -182,28 +188,28 @@ class Chat {
         line: (line) => {
           if (this.#left.signal.aborted) return undefined
           if (this.#interactive) this.#history?.add(line)
-          this.#inOrder(() => conversation.handleLine(line))
+          this.#inOrder(() => this.#commands.handleLine(line))
           return this.#pausing ?? this.#drained()
         },
         typing: () => {
           // Ignore typing while input is queued, because handleTyping() would change the recipient
           // of a queued /reply.
-          if (this.#held.length === 0) conversation.handleTyping()
+          if (this.#held.length === 0) conversation.whispers.handleTyping()
         },
         unreadable: (why) => {
           conversation.deliveries.add([])
           conversation.notice(why)
         },
         end: () => this.#left.abort(),
-        complete: (before) => conversation.complete(before),
-        shortcut: (key) => this.#inOrder(() => conversation.handleShortcut(key)),
+        complete: (before) => this.#commands.complete(before),
+        shortcut: (key) => this.#inOrder(() => this.#commands.handleShortcut(key)),
         notice: (line) => conversation.notice(line),
       },
       { interactive: this.#interactive, history: this.#history?.lines ?? [] },
     )
 
     this.#terminal = terminal
-    conversation.show(terminal)
+    conversation.output.display = terminal
     return terminal
   }
 
@@ -259,7 +265,7 @@ class Chat {
     this.#conversation.enter(this.#lyre)
     const show = async () => {
       for await (const event of events) {
-        this.#conversation.handleEvent(event)
+        this.#events.handleEvent(event)
         await this.#terminal?.ready()
       }
     }
@@ -270,7 +276,7 @@ class Chat {
   async #rename(next: Lyre): Promise<void> {
     const before = this.#lyre
     const peers = before.peers()
-    this.#conversation.beginRenaming()
+    this.#events.beginRenaming()
     await before.stop()
     await this.#shown
     if (this.#left.signal.aborted) return
@@ -278,7 +284,7 @@ class Chat {
     const waitOptions = { timeoutMs: RETURN_TIMEOUT_MS, signal: this.#left.signal }
     // A timeout is not an error: endRenaming() lists the peers that are still missing.
     await next.waitForPeers(peers.length, waitOptions).catch(() => undefined)
-    this.#conversation.endRenaming(peers)
+    this.#events.endRenaming(peers)
   }
 
   // A script writes its lines at once and exits, so the chat waits for peers at the start and for
