@@ -4,7 +4,6 @@
 
 import { isLinkLocal } from '../base/addresses.ts'
 import type { Uuid } from '../base/bytes.ts'
-import { Queue } from '../base/queue.ts'
 import { EARLY_SHARE, NEVER } from '../base/time.ts'
 import {
   BeaconClassifier,
@@ -62,7 +61,9 @@ export class BeaconMachine {
   readonly #classifier: BeaconClassifier
   readonly #replies = new BeaconReplies()
   readonly #sharers = new PortSharers()
-  readonly #effects = new Queue<BeaconEffect>()
+  readonly #effects: BeaconEffect[] = []
+  /** What pollEffect() will return. Few beacons have an effect, and a look here costs no call. */
+  readonly pendingEffects: readonly BeaconEffect[] = this.#effects
   /** The addresses of heardAddresses(), with the time of the last beacon. */
   readonly #heardElsewhereAt = new Map<string, number>()
   #nextBeaconAt = NEVER

@@ -23,7 +23,7 @@ export interface BeaconSocketHandlers {
   /** Senders are open on these interfaces, and on no others. */
   opened(used: readonly ChosenInterface[]): void
   /** A datagram arrived at the beacon port. Only an IPv6 listener knows its interface. */
-  receive(bytes: Uint8Array, from: Address, at: ChosenInterface | undefined): void
+  readonly receive: (bytes: Uint8Array, from: Address, at?: ChosenInterface) => void
   /** A datagram arrived at the socket of a sender. */
   receiveReply(bytes: Uint8Array, from: Address, at: ChosenInterface): void
 }
@@ -187,8 +187,9 @@ export class BeaconSockets {
 
   /** @param at the interface of the listener, if it has only one. */
   #listenerHandlers(at: ChosenInterface | undefined): DatagramHandlers {
+    const { receive } = this.#handlers
     return {
-      receive: (bytes, from) => this.#handlers.receive(bytes, from, at),
+      receive: at === undefined ? receive : (bytes, from) => receive(bytes, from, at),
       fail: (error) => this.#countError(error),
     }
   }

@@ -144,7 +144,7 @@ export class BeaconDiscovery implements Discovery {
   receive(bytes: Uint8Array, from: Address, at?: ChosenInterface): void {
     const now = this.#host.clock.now()
     const { kind, uuid, endpoint, counter } = this.#machine.handleDatagram(bytes, from, now, at)
-    this.#drain()
+    if (this.#machine.pendingEffects.length > 0) this.#drain()
     if (uuid === null) return
 
     switch (kind) {
