@@ -3,13 +3,10 @@ import type { CollectedEvent, Peer } from '../../../../protocol/index.ts'
 import { nameOfEvent } from '../../../../protocol/log/log.ts'
 import { type Place, Simulation } from '../../../../sim/index.ts'
 import { UsageError } from '../../../../src/errors.ts'
-import {
-  EventLogger,
-  type EventLoggerOptions,
-  type Observation,
-} from '../../../../src/node/log/event-logger.ts'
+import { EventLogger, type EventLoggerOptions } from '../../../../src/node/log/event-logger.ts'
 import type { Status } from '../../../../src/node/log/health-logger.ts'
 import { LogReceiver } from '../../../../src/node/log/receiver.ts'
+import type { Observation } from '../../../../src/node/log/recorder.ts'
 import { Lyre } from '../../../../src/node/lyre.ts'
 import type { LyreOptions } from '../../../../src/node/options/options.ts'
 import { Problems } from '../../../../src/node/reporting/problems.ts'
