@@ -26,7 +26,7 @@ import {
   pulseNameOf,
   readTexts,
 } from './mdns.ts'
-import { MdnsPulse } from './mdns-heartbeat.ts'
+import { MdnsPulse } from './mdns-pulse.ts'
 import {
   type MdnsObstacle,
   MdnsRepeaters,
