@@ -1,6 +1,7 @@
-// Decides which gossip entries a node accepts, to which nodes it forwards them, and for how long.
-// Between Lyre nodes each entry is a lease, so that crashed nodes are forgotten. The table does no
-// I/O: its owner manages the connections.
+// Gossip spreads tuples: the uuid of a node with its endpoint. This table decides which tuples a
+// node accepts, to which nodes it forwards them, and for how long. Between Lyre nodes each tuple is
+// a lease, so that crashed nodes are forgotten. The table does no I/O: its owner manages the
+// connections.
 // Spec: gossip.md 3 to 6.
 
 import { isAddress, isLinkLocal, isLoopback } from '../base/addresses.ts'
@@ -19,7 +20,7 @@ import {
 } from './gossip.ts'
 
 /**
- * How the node classified a gossip entry: a uuid with an endpoint. Only `told` (accepted) leads to
+ * How the node classified a gossip tuple: a uuid with an endpoint. Only `told` (accepted) leads to
  * a peer.
  */
 export type GossipKind =
@@ -27,9 +28,9 @@ export type GossipKind =
   | 'told'
   /** The node has it already. */
   | 'known'
-  /** It has our uuid and another endpoint: our own old entry, or a copy of this node. */
+  /** It has our uuid and another endpoint: our own old tuple, or a copy of this node. */
   | 'impostor'
-  /** The entry contradicts a stored entry that the node in question has confirmed itself. */
+  /** The tuple contradicts a stored tuple that the node in question has confirmed itself. */
   | 'outdated'
   /** Its node has gone, and is not accepted again for a while. */
   | 'gone'
@@ -45,7 +46,7 @@ export type GossipKind =
   /** It is not a uuid with an endpoint. */
   | 'noise'
 
-/** Why an entry of each kind is not used, or null if it is. */
+/** Why a tuple of each kind is not used, or null if it is. */
 const GOSSIP_REASONS: Readonly<Record<GossipKind, string | null>> = {
   told: null,
   known: null,
@@ -62,7 +63,7 @@ const GOSSIP_REASONS: Readonly<Record<GossipKind, string | null>> = {
 export interface Contact {
   readonly role: 'hub' | 'client'
   readonly leases: boolean
-  /** Whether the other side supports goodbye entries. */
+  /** Whether the other side supports goodbye tuples. */
   readonly goodbyes?: boolean
   readonly address: string
   /** Our own address on that connection. */
@@ -71,30 +72,30 @@ export interface Contact {
   readonly uuid?: Uuid | undefined
 }
 
-/** The last gossip entry of a kind. */
+/** The last gossip tuple of a kind. */
 export interface HeardTuple {
   /** The address of the node that sent it. */
   readonly address: string
   readonly msAgo: number
-  /** The uuid in the entry, or null if it is malformed. */
+  /** The uuid in the tuple, or null if it is malformed. */
   readonly uuid: Uuid | null
   /** Why the node does not use it, or null. */
   readonly reason: string | null
 }
 
 /**
- * A gossip entry. Entries that are `gone` stay for a while, so that they are not accepted again.
+ * A gossip tuple. Tuples that are `gone` stay for a while, so that they are not accepted again.
  */
 export interface TupleDiagnostics {
   readonly uuid: Uuid
   readonly endpoint: string
   readonly state: TupleState
-  /** Milliseconds until the entry ends. */
+  /** Milliseconds until the tuple ends. */
   readonly msLeft: number
 }
 
 /**
- * The state of a gossip entry. `hearsay`: nobody confirms it. `leased`: its node renews it. `gone`:
+ * The state of a gossip tuple. `hearsay`: nobody confirms it. `leased`: its node renews it. `gone`:
  * its node has left.
  */
 export type TupleState = 'hearsay' | 'leased' | 'gone'
@@ -135,7 +136,7 @@ export type GossipEffect =
       readonly endpoint: string
       readonly isNews: boolean
       /**
-       * Set once, if the entry is not dialled because it has a host name, and its node has not
+       * Set once, if the tuple is not dialled because it has a host name, and its node has not
        * dialled us in time (gossip.md 3.14).
        */
       readonly isOverdue?: true
@@ -161,21 +162,21 @@ interface Tuple extends Location {
   readonly uuid: Uuid
   readonly key: string
   readonly value: string
-  /** Whether this node can dial the entry's endpoint. */
+  /** Whether this node can dial the tuple's endpoint. */
   readonly dialable: boolean
   state: TupleState
   /**
-   * When to report that the entry is not dialled because it has a host name. Infinity without a
+   * When to report that the tuple is not dialled because it has a host name. Infinity without a
    * host name, or once reported.
    */
   overdueAt: number
   /**
-   * When the entry expires. For an entry that is gone without a goodbye: when its node is dialled
+   * When the tuple expires. For a tuple that is gone without a goodbye: when its node is dialled
    * again.
    */
   until: number
   goneAt: number
-  /** For an entry in the state `gone`: whether its node said goodbye. */
+  /** For a tuple in the state `gone`: whether its node said goodbye. */
   hasLeft: boolean
 }
 
@@ -190,8 +191,8 @@ interface Published {
   readonly named: string | undefined
 }
 
-/** An entry as it arrives in a message. */
-interface ReceivedEntry extends Location {
+/** A tuple as it arrives in a message. */
+interface ReceivedTuple extends Location {
   readonly uuid: Uuid
   readonly key: string
   readonly value: string
@@ -208,12 +209,12 @@ interface GossipLink extends Contact {
   pingCount: number
   /** When we sent the oldest unanswered PING, or Infinity. */
   askedAt: number
-  /** A token bucket: how many new entries the other side may still send. */
+  /** A token bucket: how many new tuples the other side may still send. */
   credit: number
   readonly openedAt: number
   /** When `credit` was last updated. */
   creditAt: number
-  /** When we last sent it a correction of a wrong entry. */
+  /** When we last sent it a correction of a wrong tuple. */
   correctedAt: number
 }
 
@@ -237,11 +238,11 @@ const CORRECT_MS = 1_000
 const ECHO_MS = 1_000
 /**
  * How many HELLOs in a row a client may send. Each is answered with the whole table, so it costs as
- * much credit as many entries.
+ * much credit as many tuples.
  */
 const HELLOS_MAX = 16
 /**
- * The longest pause between two dials to a node that is gone, until its entry is forgotten
+ * The longest pause between two dials to a node that is gone, until its tuple is forgotten
  * (gossip.md 4.7).
  */
 const RETRY_MAX_MS = 600_000
@@ -266,7 +267,7 @@ const ZERO_COUNTS: Readonly<Record<GossipKind, number>> = {
   noise: 0,
 }
 
-/** The gossip entries of one node, and its side of each connection. */
+/** The gossip tuples of one node, and its side of each connection. */
 export class GossipTable {
   readonly #options: GossipTableOptions
   readonly #links = new Map<number, GossipLink>()
@@ -333,7 +334,7 @@ export class GossipTable {
     if (link.role === 'hub') this.#greet(link, now)
   }
 
-  /** A connection is over. Its entries stay until their leases end. */
+  /** A connection is over. Its tuples stay until their leases end. */
   handleClose(connection: number): void {
     this.#links.delete(connection)
   }
@@ -359,7 +360,7 @@ export class GossipTable {
   }
 
   /**
-   * Renews the lease of a peer that was heard `quietMs` ago at the endpoint of its entry
+   * Renews the lease of a peer that was heard `quietMs` ago at the endpoint of its tuple
    * (gossip.md 4.3).
    */
   handleSeen(
@@ -376,7 +377,7 @@ export class GossipTable {
     if (until - (wasGone ? now : tuple.until) < ttlMs / 4) return
     tuple.state = 'leased'
     tuple.until = until
-    // Forward to nodes without lease support only if the entry was gone. Otherwise they have it
+    // Forward to nodes without lease support only if the tuple was gone. Otherwise they have it
     // already.
     this.#forward(tuple, { now, toAll: wasGone })
   }
@@ -429,7 +430,7 @@ export class GossipTable {
     return this.#links.get(connection)?.leases ?? null
   }
 
-  /** All entries, and how received ones were classified. */
+  /** All tuples, and how received ones were classified. */
   diagnostics(now: number): {
     readonly tuples: readonly TupleDiagnostics[]
     readonly told: Readonly<Record<GossipKind, number>>
@@ -445,37 +446,38 @@ export class GossipTable {
     return { tuples, told: { ...this.#kindCounts }, last }
   }
 
-  // Entries that arrive.
+  // Tuples that arrive.
 
   #handleTuple(link: GossipLink, message: GossipMessage & { type: 'publish' }, now: number): void {
     const text = message.key.toLowerCase()
     const uuid = isUuid(text) ? text : null
     const location = parseLocation(message.value)
     const isTuple = uuid !== null && location !== undefined
-    const kind = isTuple ? this.#applyEntry(link, { ...message, ...location, uuid }, now) : 'noise'
+    const kind = isTuple ? this.#applyTuple(link, { ...message, ...location, uuid }, now) : 'noise'
     if (kind === undefined) return
     this.#kindCounts[kind]++
     this.#last.set(kind, { address: link.address, uuid, reason: GOSSIP_REASONS[kind], at: now })
   }
 
-  /** @returns the kind of the entry, or undefined if its connection is closed because of it. */
-  #applyEntry(link: GossipLink, entry: ReceivedEntry, now: number): GossipKind | undefined {
-    const { uuid, value } = entry
-    if (link.goodbyes && entry.ttlMs === GOODBYE_TTL) return this.#applyGoodbye(link, entry, now)
+  /** @returns the kind of the tuple, or undefined if its connection is closed because of it. */
+  #applyTuple(link: GossipLink, received: ReceivedTuple, now: number): GossipKind | undefined {
+    const { uuid, value } = received
+    if (link.goodbyes && received.ttlMs === GOODBYE_TTL)
+      return this.#applyGoodbye(link, received, now)
 
     if (uuid === this.#options.uuid) {
       if (this.#isOwn(value)) return 'known'
-      // Our correction has to outlast the false entry's lease, or others would keep believing the
-      // false entry.
+      // Our correction has to outlast the false tuple's lease, or others would keep believing the
+      // false tuple.
       const leaseMs = Math.min(
         LEASE_MAX_MS,
-        Math.max(this.#options.ttlMs, entry.ttlMs + CORRECT_MS),
+        Math.max(this.#options.ttlMs, received.ttlMs + CORRECT_MS),
       )
       if (this.#mayCorrect(link, now)) this.#sendOwn(link, leaseMs)
       return 'impostor'
     }
 
-    const leaseMs = link.leases ? Math.min(entry.ttlMs, LEASE_MAX_MS) : 0
+    const leaseMs = link.leases ? Math.min(received.ttlMs, LEASE_MAX_MS) : 0
     const known = this.#tuples.get(uuid)
     if (known?.value === value) {
       // A lease from before the goodbye may still be on its way (gossip.md 4.8).
@@ -490,20 +492,20 @@ export class GossipTable {
       return 'known'
     }
 
-    // The value whose lease ends later wins. An entry without a lease replaces only another one
+    // The value whose lease ends later wins. A tuple without a lease replaces only another one
     // without a lease (gossip.md 4.5).
     if (known?.state === 'leased' && known.until >= now + leaseMs) {
-      if (!link.leases && this.#mayCorrect(link, now)) this.#sendEntry(link, known, now)
+      if (!link.leases && this.#mayCorrect(link, now)) this.#sendTuple(link, known, now)
       return 'outdated'
     }
     return this.#spend(link, { cost: 1, now })
-      ? this.#learn(link, entry, { leaseMs, now })
+      ? this.#learn(link, received, { leaseMs, now })
       : undefined
   }
 
-  #applyGoodbye(link: GossipLink, { uuid, value }: ReceivedEntry, now: number): GossipKind {
+  #applyGoodbye(link: GossipLink, { uuid, value }: ReceivedTuple, now: number): GossipKind {
     if (uuid === this.#options.uuid) {
-      // The goodbye is from our previous run, so correct it by publishing our entry again.
+      // The goodbye is from our previous run, so correct it by publishing our tuple again.
       if (this.#mayCorrect(link, now)) this.#sendOwn(link)
       return 'known'
     }
@@ -515,7 +517,7 @@ export class GossipTable {
     return 'gone'
   }
 
-  /** Extends the lease of a known entry if the new one is longer. */
+  /** Extends the lease of a known tuple if the new one is longer. */
   #prolong(
     tuple: Tuple,
     {
@@ -542,7 +544,7 @@ export class GossipTable {
 
   #learn(
     link: GossipLink,
-    { uuid, key, value, endpoint, publicKey }: ReceivedEntry,
+    { uuid, key, value, endpoint, publicKey }: ReceivedTuple,
     { leaseMs, now }: { readonly leaseMs: number; readonly now: number },
   ): GossipKind {
     const { ttlMs, accepts = (key) => key === undefined } = this.#options
@@ -566,7 +568,7 @@ export class GossipTable {
     }
 
     const isRemembered = this.#takeSlot(uuid, link.address)
-    // Forward an entry only if it is stored. Otherwise it would look new each time, and circulate
+    // Forward a tuple only if it is stored. Otherwise it would look new each time, and circulate
     // for ever.
     if (isRemembered) {
       this.#tuples.set(uuid, tuple)
@@ -585,7 +587,7 @@ export class GossipTable {
     this.#tuples.delete(uuid)
     let evicted = this.#slots.take(uuid, address)
     if (evicted === uuid) {
-      // Entries of nodes that are gone are the first to go.
+      // Tuples of nodes that are gone are the first to go.
       evicted = this.#slots.oldest((key) => this.#tuples.get(key)?.state === 'gone')
       if (evicted === undefined) return false
       this.#slots.free(evicted)
@@ -596,7 +598,7 @@ export class GossipTable {
   }
 
   /**
-   * @returns false if the peer sent too many new entries and its connection was closed
+   * @returns false if the peer sent too many new tuples and its connection was closed
    *   (gossip.md 6.2).
    */
   #spend(
@@ -667,7 +669,7 @@ export class GossipTable {
     this.#effects.push({ type: dialable ? 'alive' : 'ask', uuid, endpoint, isNews })
   }
 
-  // Entries that are sent.
+  // Tuples that are sent.
 
   #greet(link: GossipLink, now: number): void {
     link.greeted = true
@@ -702,12 +704,12 @@ export class GossipTable {
   #sendAll(link: GossipLink, now: number): void {
     this.#sendOwn(link)
     for (const tuple of this.#tuples.values()) {
-      if (tuple.state !== 'gone') this.#sendEntry(link, tuple, now)
+      if (tuple.state !== 'gone') this.#sendTuple(link, tuple, now)
     }
   }
 
   /**
-   * @param scope `toAll`: includes peers without leases; `except`: the peer that sent the entry.
+   * @param scope `toAll`: includes peers without leases; `except`: the peer that sent the tuple.
    */
   #forward(
     tuple: Tuple,
@@ -719,11 +721,11 @@ export class GossipTable {
   ): void {
     for (const link of this.#links.values()) {
       if (link !== except && link.greeted && (toAll || link.leases))
-        this.#sendEntry(link, tuple, now)
+        this.#sendTuple(link, tuple, now)
     }
   }
 
-  #sendEntry(link: GossipLink, tuple: Tuple, now: number): void {
+  #sendTuple(link: GossipLink, tuple: Tuple, now: number): void {
     this.#publish(link, tuple, tuple.state === 'leased' ? tuple.until - now : 0)
   }
 
@@ -752,7 +754,7 @@ export class GossipTable {
     this.#send(link, { type: 'publish', key, value, ttlMs })
   }
 
-  /** Whether a wrong entry may be corrected now. The interval is limited. */
+  /** Whether a wrong tuple may be corrected now. The interval is limited. */
   #mayCorrect(link: GossipLink, now: number): boolean {
     if (now - link.correctedAt < CORRECT_MS) return false
     link.correctedAt = now

@@ -1,5 +1,5 @@
-// Elects the node ("keeper") that multicasts a periodic heartbeat ("pulse") on its link. No machine
-// is notified when a switch begins to forward, so one node has to send at short intervals for all.
+// No machine is notified when a switch begins to forward. So one node of each link multicasts a
+// short-lived record, the pulse, at short intervals. This file elects that node, the keeper.
 // Spec: mdns.md 8.
 
 import type { Uuid } from '../base/bytes.ts'
@@ -22,8 +22,8 @@ const CONTEST_MS = 1_000
 export class MdnsPulse {
   readonly #uuid: Uuid
   readonly #jitter: Jitter
-  #askAt = NEVER
-  #keptSince = NEVER
+  #queryAt = NEVER
+  #keeperSince = NEVER
 
   constructor(uuid: Uuid) {
     this.#uuid = uuid
@@ -31,12 +31,12 @@ export class MdnsPulse {
   }
 
   get isKeeper(): boolean {
-    return this.#keptSince !== NEVER
+    return this.#keeperSince !== NEVER
   }
 
-  /** Whether this node keeps the pulse, and other keepers have had time to contest that. */
+  /** Whether this node is the keeper, and other keepers have had time to contest that. */
   isSoleKeeper(now: number): boolean {
-    return now >= this.#keptSince + CONTEST_MS
+    return now >= this.#keeperSince + CONTEST_MS
   }
 
   start(now: number): void {
@@ -48,20 +48,20 @@ export class MdnsPulse {
     if (!this.isKeeper || uuid < this.#uuid) this.#listen(now + SILENCE_MS)
   }
 
-  /** @returns whether to ask for the pulse now. */
+  /** @returns whether to send a query for the pulse now. */
   take(now: number): boolean {
-    if (now < this.#askAt) return false
-    this.#keptSince = Math.min(this.#keptSince, now)
-    this.#askAt = now + INTERVAL_MS + this.#jitter(120, 200)
+    if (now < this.#queryAt) return false
+    this.#keeperSince = Math.min(this.#keeperSince, now)
+    this.#queryAt = now + INTERVAL_MS + this.#jitter(120, 200)
     return true
   }
 
   pollTimeout(): number {
-    return this.#askAt
+    return this.#queryAt
   }
 
   #listen(until: number): void {
-    this.#keptSince = NEVER
-    this.#askAt = until + this.#jitter(0, SPREAD_MS)
+    this.#keeperSince = NEVER
+    this.#queryAt = until + this.#jitter(0, SPREAD_MS)
   }
 }

@@ -135,12 +135,12 @@ export function recordsOf(node: MdnsNode, instance: string): MdnsRecords {
   }
 }
 
-/** The DNS name of a network's periodic heartbeat ("pulse", mdns.md 8). */
+/** The DNS name of a network's pulse, which one node multicasts periodically (mdns.md 8). */
 export function pulseNameOf(network: number): string {
   return `_zre-pulse-${network}.local`
 }
 
-/** The heartbeat record that the keeper of a network sends. */
+/** The pulse record that the keeper of a network sends. */
 export function pulseOf(network: number, instance: string): MdnsRecord {
   return { name: pulseNameOf(network), type: 'PTR', target: instance, ttl: PULSE_TTL, flush: false }
 }

@@ -273,9 +273,9 @@ export class Narrator implements HistoryObserver {
   }
 
   #ofLink({ from: node, to: peer, settings }: Extract<Fault, { type: 'links' }>): MomentFields {
-    const isDeaf = 'broadcast' in settings
-    const text = `Beacons from ${this.#list([node])} to ${this.#list([peer])} ${isDeaf ? 'are lost' : 'arrive again'}`
-    return { kind: isDeaf ? 'fault' : 'change', text, node, peer }
+    const areBeaconsLost = 'broadcast' in settings
+    const text = `Beacons from ${this.#list([node])} to ${this.#list([peer])} ${areBeaconsLost ? 'are lost' : 'arrive again'}`
+    return { kind: areBeaconsLost ? 'fault' : 'change', text, node, peer }
   }
 
   #ofLinks({

@@ -63,8 +63,10 @@ export class SettingsLayers {
     else this.#simulation.setMachine(machine, combine(faults as FaultOf<'machine'>[]))
   }
 
-  #deafen({ machines: [from = '', to = ''] }: FaultOf<'deaf'>, isDeaf: boolean): void {
-    this.#simulation.setLink(from, to, isDeaf ? { broadcast: false } : undefined, { oneWay: true })
+  #deafen({ machines: [from = '', to = ''] }: FaultOf<'deaf'>, areBeaconsLost: boolean): void {
+    this.#simulation.setLink(from, to, areBeaconsLost ? { broadcast: false } : undefined, {
+      oneWay: true,
+    })
   }
 
   #setsOf({ kind, machines }: Layer): Set<Layer>[] {
