@@ -27,6 +27,8 @@ export class BeaconInterfaces {
   used: readonly UsedInterface[] = []
   /** The node only listens on these. */
   unused: readonly BeaconInterface[] = []
+  /** Each new neighbour needs the name of its subnet, and formatting that is slow. */
+  readonly #subnets = new WeakMap<BeaconInterface, string>()
 
   /** The used interface whose subnet has this address. */
   usedFor(address: string): UsedInterface | undefined {
@@ -44,10 +46,17 @@ export class BeaconInterfaces {
     return isLoopback(address) || this.chosen.some(hasAddress) || this.unused.some(hasAddress)
   }
 
+  /** The subnet of an interface, such as `10.1.0.0/20`. */
+  subnetOf(own: BeaconInterface): string {
+    const subnet = this.#subnets.get(own) ?? networkOf(own)
+    this.#subnets.set(own, subnet)
+    return subnet
+  }
+
   /** The subnet of an address. A foreign netmask is unknown, so the usual one is assumed. */
   networkOf(address: string): string {
     const own = this.usedFor(address) ?? this.unusedFor(address)
-    if (own !== undefined) return networkOf(own)
+    if (own !== undefined) return this.subnetOf(own)
     return formatNetwork(address, address.includes(':') ? 64 : 24)
   }
 }

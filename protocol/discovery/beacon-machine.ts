@@ -16,7 +16,7 @@ import { BeaconReplies, type BeaconSource } from './beacon-replies.ts'
 import { BeaconStatistics, type ReceivedBeacons } from './beacon-statistics.ts'
 import { isScanPort } from './scan-ranges.ts'
 import { PortSharers } from './shared-beacon-port.ts'
-import { networkOf, onNetwork } from './subnets.ts'
+import { onNetwork } from './subnets.ts'
 
 /** This node, and the settings of its beacons. */
 export interface BeaconMachineOptions extends BeaconReceiver {
@@ -79,10 +79,12 @@ export class BeaconMachine {
   /** The node wants to send beacons on these interfaces. */
   setChosen(chosen: readonly UsedInterface[]): void {
     this.#interfaces.chosen = chosen
-    for (const own of chosen) this.#statistics.addNetwork(networkOf(own))
+    for (const own of chosen) this.#statistics.addNetwork(this.#interfaces.subnetOf(own))
   }
 
-  /** The node has opened sockets on these interfaces. It accepts beacons only from their subnets. */
+  /**
+   * The node has opened sockets on these interfaces. It accepts beacons only from their subnets.
+   */
   setUsed(used: readonly UsedInterface[]): void {
     this.#interfaces.used = used
   }
@@ -92,7 +94,9 @@ export class BeaconMachine {
     this.#interfaces.unused = unused
   }
 
-  /** Call it when the interfaces have changed, because the same beacon may now be of another kind. */
+  /**
+   * Call it when the interfaces have changed, because the same beacon may now be of another kind.
+   */
   clearCache(): void {
     this.#classifier.clearCache()
   }
@@ -194,7 +198,9 @@ export class BeaconMachine {
     return Math.min(this.#nextBeaconAt, this.#replies.pollTimeout())
   }
 
-  /** Addresses of this machine that the node should use, because a neighbour is heard only there. */
+  /**
+   * Addresses of this machine that the node should use, because a neighbour is heard only there.
+   */
   heardAddresses(now: number): readonly string[] {
     const heard = this.#heardElsewhereAt
     const since = now - Math.max(HEARD_MS, HEARD_INTERVALS_MIN * this.#options.intervalMs)
@@ -222,7 +228,9 @@ export class BeaconMachine {
     return verdict
   }
 
-  /** Answers a scan for the other nodes on this machine, which have not received it (scan.md 3.2). */
+  /**
+   * Answers a scan for the other nodes on this machine, which have not received it (scan.md 3.2).
+   */
   #handleScan(by: UdpAddress, now: number): void {
     const used = this.#interfaces.usedFor(by.address)
     if (used?.family !== 'IPv4') return
@@ -245,8 +253,8 @@ export class BeaconMachine {
     const on = this.#interfaces.usedFor(address)
     if (on === undefined || !this.#options.isUnreached(uuid)) return
 
-    // A strict firewall expects the port to which the beacon went. But the system chooses the source
-    // address for that socket, and might choose one at which this node has no inbox.
+    // A strict firewall expects the port to which the beacon went. But the system chooses the
+    // source address for that socket, and might choose one at which this node has no inbox.
     const isFromBeaconPort =
       on.family === 'IPv4' && this.#interfaces.unusedFor(address) === undefined
     this.#effects.push({ type: 'reply', on, to: { address, port }, isFromBeaconPort })

@@ -60,7 +60,7 @@ export class BeaconDiscovery implements Discovery {
       isUnreached: (uuid) => handlers.reachability?.(uuid) === 'unreached',
     })
     this.#sockets = new BeaconSockets(host, options.port, {
-      encode: (inboxPort) => this.encode(inboxPort),
+      encode: this.encode.bind(this),
       opened: (used) => {
         this.#machine.setUsed(used)
         this.#announce()
@@ -125,7 +125,7 @@ export class BeaconDiscovery implements Discovery {
   handleTimeout(now: number): void {
     if (this.#machine.isBeaconDue(now)) this.#announce()
     this.#machine.handleTimeout(now)
-    this.#drain()
+    if (this.#machine.pendingEffects.length > 0) this.#drain()
   }
 
   /** Sends our beacon on all interfaces, and schedules the next one. */
@@ -178,7 +178,7 @@ export class BeaconDiscovery implements Discovery {
   /** Reads such a reply to one of our own beacons. */
   #receiveReply(bytes: Uint8Array, from: Address, at: ChosenInterface): void {
     const neighbour = this.#machine.handleReply(bytes, from, this.#host.clock.now(), at)
-    this.#drain()
+    if (this.#machine.pendingEffects.length > 0) this.#drain()
     if (neighbour?.uuid) this.#handlers.alive(neighbour.uuid, neighbour.endpoint)
   }
 
@@ -218,7 +218,9 @@ export class BeaconDiscovery implements Discovery {
     return this.#sockets.isPartial
   }
 
-  /** Addresses of this machine that the node should use, because a neighbour is heard only there. */
+  /**
+   * Addresses of this machine that the node should use, because a neighbour is heard only there.
+   */
   heardAddresses(): readonly string[] {
     return this.#machine.heardAddresses(this.#host.clock.now())
   }

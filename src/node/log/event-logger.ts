@@ -82,8 +82,9 @@ export class EventLogger implements NodePart<{ readonly log: LogDiagnostics }> {
   readonly #recorder: Recorder
   readonly #peers: PeerLogger
   readonly #health: HealthLogger
-  readonly #exit: ExitLogger
   readonly #collectors: CollectorFinder
+  /** Created when the process first has an exception, or exits. */
+  #exit: ExitLogger | undefined
   /** Created when the level is first above `off`. Undefined without `publish`. */
   #outlets: LogOutlets | undefined
   /** Slows down the lines that are piped into logStream(). Created with `#outlets`. */
@@ -103,7 +104,6 @@ export class EventLogger implements NodePart<{ readonly log: LogDiagnostics }> {
     this.#recorder = new Recorder(host, options, options.level)
     this.#peers = new PeerLogger(this.#recorder)
     this.#health = new HealthLogger(host, this.#recorder, () => handlers.status())
-    this.#exit = new ExitLogger(host, this.#recorder)
     this.#collectors = new CollectorFinder({
       uuid: options.uuid,
       header: options.header,
@@ -210,6 +210,7 @@ export class EventLogger implements NodePart<{ readonly log: LogDiagnostics }> {
   /** The process has an uncaught exception, or exits. */
   handleEnd(end: ProcessEnd): void {
     if (this.#outlets === undefined || end.type === 'signal') return
+    this.#exit ??= new ExitLogger(this.#host, this.#recorder)
     if (end.type === 'exception') {
       this.#backpressure?.flush()
       this.#exit.handleException(end.error)
@@ -316,8 +317,8 @@ export class EventLogger implements NodePart<{ readonly log: LogDiagnostics }> {
 
   /** Starts the outlets if the node runs, and connects them to all known collectors. */
   #connect(): void {
-    if (this.#endpoint === undefined) return
-    this.#outlets?.start(this.#endpoint)
+    if (this.#endpoint === undefined || this.#outlets === undefined) return
+    this.#outlets.start(this.#endpoint)
     this.#collectors.announceAll()
   }
 }

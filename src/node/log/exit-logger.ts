@@ -1,4 +1,5 @@
-// Logs an uncaught exception or the exit of the process, so that the log shows why the program died.
+// Logs an uncaught exception or the exit of the process, so that the log shows why the program
+// died.
 
 import { isSignalCode } from '../../base/signalled-stop.ts'
 import type { Host } from '../../host/host.ts'

@@ -1,5 +1,5 @@
-// Logs how the node itself is doing: a `status` record at an interval, and a `late` record after its
-// process has slept or stood still.
+// Logs how the node itself is doing: a `status` record at an interval, and a `late` record after
+// its process has slept or stood still.
 // Spec: log.md.
 
 import { NEVER } from '../../../protocol/base/time.ts'

@@ -41,9 +41,9 @@ interface Author {
   readonly name: string
 }
 
-const CHANNELS = Object.fromEntries(
-  Object.keys(LOG_EVENTS).map((event) => [event, `lyre:${event}`]),
-) as Readonly<Record<LogEventName, string>>
+/** The name of the diagnostics channel for each event. */
+const CHANNELS = {} as Record<LogEventName, string>
+for (const event of Object.keys(LOG_EVENTS) as LogEventName[]) CHANNELS[event] = `lyre:${event}`
 
 /** The one way into the log of a node. */
 export class Recorder {
