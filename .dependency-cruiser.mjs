@@ -11,7 +11,7 @@ const ORDER = {
   'protocol/peers/':
     'peer < effects.ts < delivery, liveness < dialling < groups.ts, options.ts < peer-machine-state.ts < rules < sync < harmony.ts',
   'src/':
-    'errors.ts + base + host < node < libraries < create.ts < index.ts < formats, json-lines, project < fleet, log-store < pipe',
+    'errors.ts + base + host < node < libraries < create.ts < index.ts < formats, json-lines, project, visitors < fleet, log-store < pipe',
   'src/fleet/': 'common < plan < survey < verdict < systemd < installer < laptop, updater < deploy',
   'src/host/': 'host.ts + socket-host.ts < saving < disk < system',
   'src/node/':
@@ -39,7 +39,7 @@ const WITH_KIT = 'src/libraries/(?!devices/|zeromq/)'
 /** The engines of subcommands. They know neither flags nor the terminal. */
 const ENGINES = 'src/fleet/ src/log-store/ src/pipe/'
 /** These give a node the real machine, or need Node.js. */
-const REAL = `src/index.ts src/create.ts src/host/system/ src/formats/ src/json-lines/ ${ENGINES} ${ZEROMQ} ${LIBRARY_ENTRIES}`
+const REAL = `src/index.ts src/create.ts src/host/system/ src/formats/ src/json-lines/ src/visitors/ ${ENGINES} ${ZEROMQ} ${LIBRARY_ENTRIES}`
 
 /**
  * Gives the entries to programs that are files, with a simulated machine in place of the real one
@@ -60,10 +60,8 @@ const FIELDS = 'protocol/descriptions/fields.ts'
 const HELPERS =
   'protocol/base/short-lists.ts protocol/base/plain-data.ts src/base/bounded-cache.ts src/base/durations.ts src/base/process-stat.ts src/base/sizes.ts src/base/sort-order.ts src/base/times.ts src/base/wording.ts src/base/nearest-name.ts src/base/peer-words.ts'
 
-/**
- * The project file, the lines of JSON and the formats of downloads, which are no part of the API.
- */
-const SHARED = 'src/project/ src/json-lines/ src/formats/'
+/** The project file, lines of JSON, formats of downloads and visitors: no part of the API. */
+const SHARED = 'src/project/ src/json-lines/ src/formats/ src/visitors/'
 
 /** Of Lyre, these folders import only their own files and what is listed. */
 const IMPORTS_ONLY = {
@@ -81,7 +79,7 @@ const IMPORTS_ONLY = {
   'src/fleet/': `protocol/base/ protocol/updates/ src/index.ts ${LIBRARY_ENTRIES} ${UPDATES} src/libraries/files/file-store.ts src/base/tick-loops.ts src/base/secret-redaction.ts src/host/system/ ${TEXT_OPTIONS} ${HELPERS} ${SHARED}`,
   'src/json-lines/': `protocol/base/ src/base/nearest-name.ts src/index.ts ${LIBRARY_ENTRIES}`,
   'src/log-store/': `src/index.ts src/json-lines/ ${HELPERS}`,
-  'src/pipe/': `src/index.ts ${LIBRARY_ENTRIES} src/json-lines/ src/fleet/common/incomplete-results.ts ${FIELDS} ${HELPERS}`,
+  'src/pipe/': `src/index.ts ${LIBRARY_ENTRIES} src/json-lines/ src/visitors/ ${FIELDS} ${HELPERS}`,
   'sim/world/disk/': 'protocol/ src/host/host.ts src/errors.ts src/base/ src/host/disk/ sim/world/',
   'sim/world/wifi/': 'src/errors.ts src/base/copy-options.ts sim/world/',
   [PROGRAM_ENTRIES]: `protocol/index.ts src/index.ts ${LIBRARY_ENTRIES} ${ZEROMQ} src/host/system/signal-handling.ts src/host/host.ts src/base/ src/node/*.ts src/node/additions/ src/node/options/ src/node/reporting/ src/node/security/ sim/scenarios/files/`,
@@ -89,7 +87,7 @@ const IMPORTS_ONLY = {
     'protocol/ src/fleet/verdict/table.ts src/fleet/verdict/problem-kinds.ts sim/scenarios/',
   // What the command cannot do through the entries is a gap in the API.
   'cli/': `src/index.ts ${LIBRARY_ENTRIES} ${TEXT_OPTIONS} ${FIELDS} ${HELPERS} ${SHARED} ${ENGINES} protocol/chat/ sim/index.ts sim/sweeps/ web/server/index.ts dist/web/built.js`,
-  'cli/shared/': `src/index.ts ${TEXT_OPTIONS} ${HELPERS} ${SHARED} src/fleet/common/ cli/terminal/`,
+  'cli/shared/': `src/index.ts ${TEXT_OPTIONS} ${HELPERS} ${SHARED} cli/terminal/`,
   'cli/terminal/': `src/index.ts ${HELPERS} src/json-lines/`,
   'test/protocol/': 'protocol/ test/',
 }
@@ -97,6 +95,7 @@ const IMPORTS_ONLY = {
 /** These folders import nothing of what is listed. */
 const IMPORTS_NONE = {
   'sim/': REAL,
+  'cli/subcommands/chat/': 'src/fleet/',
   'web/shared/ web/client/ web/page/': `${REAL} sim/ web/server/`,
 }
 

@@ -28,7 +28,7 @@ export class QuietPeerQueue {
   readonly #renewals = new Map<PeerRecord, Renewal>()
   /** How many more peers may be pinged before the next sweep or the next answer. */
   #allowance = NEVER
-  #isDeaf = false
+  #suspectsOwnLink = false
   /** The peers that fell silent together with many others, and have not been heard since. */
   readonly #absent = new Set<PeerRecord>()
   #backAt = -NEVER
@@ -49,8 +49,8 @@ export class QuietPeerQueue {
   }
 
   /** Whether this node hears none of many peers, and so suspects its own link. */
-  get isDeaf(): boolean {
-    return this.#isDeaf
+  get suspectsOwnLink(): boolean {
+    return this.#suspectsOwnLink
   }
 
   /** Whether this node has heard no peer for so long that its peers are evasive. */
@@ -78,9 +78,9 @@ export class QuietPeerQueue {
   ): void {
     if (this.#isCutOff && link === 'works') this.#holdUntil = now + holdMs
     this.#isCutOff = link === 'cut'
-    this.#isDeaf = link !== 'works'
+    this.#suspectsOwnLink = link !== 'works'
     this.#waiting = waiting
-    this.#allowance = this.#isDeaf || now < this.#holdUntil ? 1 : NEVER
+    this.#allowance = this.#suspectsOwnLink || now < this.#holdUntil ? 1 : NEVER
   }
 
   /**
@@ -162,6 +162,6 @@ export class QuietPeerQueue {
     this.#renewals.clear()
     this.#absent.clear()
     this.#isCutOff = false
-    this.#isDeaf = false
+    this.#suspectsOwnLink = false
   }
 }

@@ -154,7 +154,7 @@ export function sweep(state: PeerMachineState): void {
   planPings(state, quiet)
   if (quiet.some((peer) => isLate(state, peer))) reconnectSilent(state)
   callRolls(state)
-  if (!state.quietPeers.isDeaf) pingIdlePeers(state)
+  if (!state.quietPeers.suspectsOwnLink) pingIdlePeers(state)
 
   state.sweepAt =
     peers.size === 0 && pendingConnections.idle ? NEVER : now + sweepIntervalMs(options)

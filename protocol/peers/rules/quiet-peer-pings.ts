@@ -38,7 +38,7 @@ export function planPings(state: PeerMachineState, quiet: readonly PeerRecord[])
   const remote = [...state.peers.values()].filter((peer) => peer.present && isRemote(peer))
   const lastAt = Math.max(...remote.map(({ liveness }) => liveness.lastAt))
   // Once we hear no peer, keep suspecting our own link even if expiry leaves only a few peers.
-  const isCrowd = remote.length > (quietPeers.isDeaf ? 0 : FEW_PEERS)
+  const isCrowd = remote.length > (quietPeers.suspectsOwnLink ? 0 : FEW_PEERS)
   const deafMs = isCrowd ? now - lastAt : 0
   const link =
     deafMs >= options.evasiveTimeoutMs ? 'cut' : deafMs >= quietMs(options) / 2 ? 'deaf' : 'works'

@@ -144,9 +144,9 @@ export class Sync {
     const { discoveryProgress, endpoint, options } = this.#state
     const { group, listens, timeoutMs = Number.POSITIVE_INFINITY } = this.#options
     const hasStoodStill = now - this.#steppedAt > STANDSTILL_MS
-    const isDeaf = endpoint === undefined || contacts === 'pending'
+    const cannotListenYet = endpoint === undefined || contacts === 'pending'
     if (hasStoodStill) this.#progressAt = now
-    if (hasStoodStill || isDeaf) this.#listensUntil = now + LISTEN_MS
+    if (hasStoodStill || cannotListenYet) this.#listensUntil = now + LISTEN_MS
 
     this.#ask()
     const isVouched = contacts !== 'pending' && this.#listCollector.vouch
@@ -161,7 +161,7 @@ export class Sync {
     const hasListened = now >= this.#listensUntil && this.#state.now >= discoveryProgress.endAt
     const hasSearched = needsNoSearch || hasListened || listens === 'never'
     // Listening counts as progress too, because a scan takes longer than #patienceMs.
-    if (!hasSearched && !isDeaf) this.#progressAt = now
+    if (!hasSearched && !cannotListenYet) this.#progressAt = now
     const isStuck = now - this.#progressAt >= this.#patienceMs
     if (isStuck)
       for (const { uuid } of awaited) discoveryProgress.unreached.note(uuid, { isGivenUp: true })
@@ -172,7 +172,7 @@ export class Sync {
     this.#steppedAt = now
 
     // A wait that has run out of time counts too, or short waits would search for ever.
-    if (isFinal && (isVouched || !isDeaf) && listens === 'once' && !this.#isRepeat)
+    if (isFinal && (isVouched || !cannotListenYet) && listens === 'once' && !this.#isRepeat)
       discoveryProgress.handleSearched(group, isVouched ? this.#state.now : discoveryProgress.endAt)
     if (isFinal) this.#noteUnreached()
     return {
