@@ -8,7 +8,7 @@ import { Simulation } from '../../sim/index.ts'
 import { createStore } from '../../src/libraries/files/file-store.ts'
 import { filesOf } from '../../src/libraries/files/hub.ts'
 import { offers, publish } from '../../src/libraries/files/index.ts'
-import { internalsOf, Offer } from '../../src/libraries/files/offer.ts'
+import { internalsOfOffer, Offer } from '../../src/libraries/files/offer.ts'
 import { pause, Scope } from '../../src/libraries/kit.ts'
 import { VersionInstaller } from '../../src/libraries/updates/machine/installer.ts'
 import { versionSourceOf } from '../../src/libraries/updates/machine/version-source.ts'
@@ -109,7 +109,7 @@ export async function createMachine({ seed = 1, home = '.lyre-0123abcd', ...opti
       share = await run(publish(ada, 'G', [`${folder}/app`]))
       former?.close()
       await run(() => seen.has(share.id))
-      const { key, version } = internalsOf(seen.get(share.id))
+      const { key, version } = internalsOfOffer(seen.get(share.id))
       return { key, value: version }
     },
     /** Begins to install an offer. With `data`, it is a release. */
