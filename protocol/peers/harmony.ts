@@ -161,170 +161,6 @@ export class Harmony {
     this.#finish()
   }
 
-  /**
-   * Call this before stop(), and call stop() when `awaited` is false. Nodes other than Lyre discard
-   * unread messages when they get our GOODBYE, so this asks them whether they have read everything
-   * (harmony.md 6.6).
-   */
-  askForeign(): void {
-    for (const peer of this.#state.peers.values()) if (isForeign(peer)) askRead(this.#state, peer)
-  }
-
-  /**
-   * Lets the shouts leave that wait for their turn, because the node ends (links.md 6.4). stop()
-   * and sayGoodbye() do that too.
-   * @internal
-   */
-  sendLatest(): void {
-    sendAllLatest(this.#state)
-  }
-
-  /** @returns a function that says whether Lyre peers have all messages so far (harmony.md 6.7). */
-  watchDelivery(): () => boolean {
-    const watches = [...this.#state.peers.values()]
-      .filter((peer) => peer.resumable)
-      .map((peer) => ({ peer, isDelivered: peer.mailbox.watchDelivery() }))
-    return () => watches.every(({ peer, isDelivered }) => !peer.present || isDelivered())
-  }
-
-  /**
-   * Labels the last message to a peer as one that a stop has to deliver. The label `work` is any
-   * object of the caller. whisper() and shout() take one too.
-   */
-  markWork(uuid: Uuid, work: object): void {
-    this.#state.peers.get(uuid)?.mailbox.markWork(work)
-  }
-
-  /**
-   * Asks peers to confirm the messages that were sent with a `work` (harmony.md 6.8).
-   * @param ignored a `work` whose messages are skipped.
-   * @returns a function that lists the present peers that have not, each with its last `work`.
-   */
-  watchWork(ignored?: object): () => { readonly name: string; readonly work: object }[] {
-    const watches = [...this.#state.peers.values()]
-      .map((peer) => ({ peer, workLeft: peer.mailbox.watchWork(ignored) }))
-      .filter(({ peer, workLeft }) => peer.present && workLeft())
-    for (const { peer } of watches) askRead(this.#state, peer)
-    return () =>
-      watches.flatMap(({ peer, workLeft }) => {
-        const work = workLeft()
-        return work && peer.present ? { name: peer.name, work } : []
-      })
-  }
-
-  /**
-   * The end of the last message to a peer.
-   * @internal
-   */
-  positionOf(uuid: Uuid): QueuePosition | undefined {
-    const mailbox = this.#state.peers.get(uuid)?.mailbox
-    return mailbox && { uuid, contents: mailbox.contentCount, bytes: mailbox.load.endPosition }
-  }
-
-  /**
-   * A peer has answered the message that ends here, so an exit loses nothing before it
-   * (harmony.md 6.11).
-   * @internal
-   */
-  handleRead(position: QueuePosition): void {
-    this.#state.peers.get(position.uuid)?.mailbox.handleRead(position)
-  }
-
-  /**
-   * Like watchWork(), for a process that exits: lists the work that has not left it.
-   * @param isFlushed whether all that was written to a connection can arrive without the process,
-   *   if the peer has read all but the last `unreadBytes`.
-   */
-  unsentWork(
-    isFlushed: (connection: ConnectionId, unreadBytes: number) => boolean,
-    ignored?: object,
-  ): { readonly name: string; readonly work: object }[] {
-    return [...this.#state.peers.values()].flatMap(({ name, present, outbound, mailbox }) => {
-      const hasLeft = outbound !== undefined && isFlushed(outbound, mailbox.unreadBytes)
-      const work = hasLeft ? mailbox.waitingWork(ignored) : mailbox.unreadWork(ignored)
-      return work && present ? { name, work } : []
-    })
-  }
-
-  /**
-   * Queues a GOODBYE for each Lyre peer, because the process exits without stop() (harmony.md 6.9).
-   * The caller writes all mailboxes at once.
-   * @param callees peers that would drop an unread call at a GOODBYE (harmony.md 6.10).
-   */
-  sayGoodbye(callees: ReadonlySet<Uuid>): void {
-    sendAllLatest(this.#state)
-    for (const { uuid, isUp, hasNamedInbox, mailbox } of this.#state.peers.values()) {
-      if (!isUp || !hasNamedInbox) continue
-      if (callees.has(uuid) && mailbox.unconfirmed > 0) {
-        const content = [NO_BYTES]
-        mailbox.push({ type: 'shout', group: EXIT_GROUP, content, bytes: 0, holders: 0 })
-      } else mailbox.push({ type: 'goodbye', bytes: 0, holders: 0 })
-    }
-  }
-
-  /** Follows the last message to the peer `uuid`, or else to the members of `group`. */
-  watchQueues(uuid: Uuid | undefined, group: string | undefined): QueueWatch {
-    const peers = uuid === undefined ? [...this.#members(group)] : [this.#state.peers.get(uuid)]
-    const watches = peers.flatMap((peer) => peer?.mailbox.watchQueue() ?? [])
-    const connections = peers.flatMap((peer) => peer?.outbound ?? [])
-    return { connections, isQueued: () => watches.some((isQueued) => isQueued()) }
-  }
-
-  /** Like messages(), but the object stays current. */
-  get liveMessages(): Readonly<MessageCounts> {
-    return this.#state.mailboxLimiter.liveCounts
-  }
-
-  /**
-   * Whether stop() has to wait: an answer to askForeign() is outstanding, or messages are queued
-   * for a disconnected Lyre node.
-   */
-  get awaited(): boolean {
-    for (const peer of this.#state.peers.values()) {
-      if (isForeign(peer) ? peer.mailbox.asked : isInterrupted(peer)) return true
-    }
-    return false
-  }
-
-  /**
-   * Sends GOODBYE to all peers and forgets them, but keeps our groups. The caller writes what is
-   * left in the mailboxes, closes all connections, and calls finish().
-   */
-  stop(): void {
-    const state = this.#state
-    state.endpoint = undefined
-    sendAllLatest(state)
-
-    // Stop reading first: an answer to a PING would say that messages were read, but the
-    // application no longer gets them (harmony.md 6.5).
-    for (const { inbound: connection } of state.peers.values()) {
-      if (connection !== undefined) state.effects.push({ type: 'hold', connection })
-    }
-    for (const connection of state.pendingConnections.connections)
-      state.effects.push({ type: 'hold', connection })
-
-    state.connections.stop()
-    for (const peer of state.peers.values()) {
-      state.greeted.handleForgotten(peer)
-      if (peer.isUp) {
-        // Peers that have not sent a HELLO get none of the waiting messages.
-        if (!peer.present) peer.mailbox.clear()
-        peer.mailbox.push({ type: 'goodbye', bytes: 0, holders: 0 })
-        write(state, peer)
-      } else {
-        discardMessages(state, peer)
-      }
-      if (state.change(peer, 'end')) leave(state, peer, 'stop')
-    }
-
-    state.clear()
-  }
-
-  /** All connections were closed after stop(). Counts the messages that were not sent as lost. */
-  finish(): void {
-    for (const peer of this.#state.connections.finish()) discardMessages(this.#state, peer)
-  }
-
   // Inputs.
 
   /** A node was reported at an endpoint. A beacon is also a sign of life. */
@@ -913,6 +749,172 @@ export class Harmony {
     }
     const unheard = pendingConnections.tokenOf(uuid)
     return unheard === undefined ? undefined : { token: unheard, received: 0 }
+  }
+
+  /** Follows the last message to the peer `uuid`, or else to the members of `group`. */
+  watchQueues(uuid: Uuid | undefined, group: string | undefined): QueueWatch {
+    const peers = uuid === undefined ? [...this.#members(group)] : [this.#state.peers.get(uuid)]
+    const watches = peers.flatMap((peer) => peer?.mailbox.watchQueue() ?? [])
+    const connections = peers.flatMap((peer) => peer?.outbound ?? [])
+    return { connections, isQueued: () => watches.some((isQueued) => isQueued()) }
+  }
+
+  /** Like messages(), but the object stays current. */
+  get liveMessages(): Readonly<MessageCounts> {
+    return this.#state.mailboxLimiter.liveCounts
+  }
+
+  // Stopping, and what has to be delivered first.
+
+  /**
+   * Call this before stop(), and call stop() when `awaited` is false. Nodes other than Lyre discard
+   * unread messages when they get our GOODBYE, so this asks them whether they have read everything
+   * (harmony.md 6.6).
+   */
+  askForeign(): void {
+    for (const peer of this.#state.peers.values()) if (isForeign(peer)) askRead(this.#state, peer)
+  }
+
+  /**
+   * Lets the shouts leave that wait for their turn, because the node ends (links.md 6.4). stop()
+   * and sayGoodbye() do that too.
+   * @internal
+   */
+  sendLatest(): void {
+    sendAllLatest(this.#state)
+  }
+
+  /** @returns a function that says whether Lyre peers have all messages so far (harmony.md 6.7). */
+  watchDelivery(): () => boolean {
+    const watches = [...this.#state.peers.values()]
+      .filter((peer) => peer.resumable)
+      .map((peer) => ({ peer, isDelivered: peer.mailbox.watchDelivery() }))
+    return () => watches.every(({ peer, isDelivered }) => !peer.present || isDelivered())
+  }
+
+  /**
+   * Labels the last message to a peer as one that a stop has to deliver. The label `work` is any
+   * object of the caller. whisper() and shout() take one too.
+   */
+  markWork(uuid: Uuid, work: object): void {
+    this.#state.peers.get(uuid)?.mailbox.markWork(work)
+  }
+
+  /**
+   * Asks peers to confirm the messages that were sent with a `work` (harmony.md 6.8).
+   * @param ignored a `work` whose messages are skipped.
+   * @returns a function that lists the present peers that have not, each with its last `work`.
+   */
+  watchWork(ignored?: object): () => { readonly name: string; readonly work: object }[] {
+    const watches = [...this.#state.peers.values()]
+      .map((peer) => ({ peer, workLeft: peer.mailbox.watchWork(ignored) }))
+      .filter(({ peer, workLeft }) => peer.present && workLeft())
+    for (const { peer } of watches) askRead(this.#state, peer)
+    return () =>
+      watches.flatMap(({ peer, workLeft }) => {
+        const work = workLeft()
+        return work && peer.present ? { name: peer.name, work } : []
+      })
+  }
+
+  /**
+   * The end of the last message to a peer.
+   * @internal
+   */
+  positionOf(uuid: Uuid): QueuePosition | undefined {
+    const mailbox = this.#state.peers.get(uuid)?.mailbox
+    return mailbox && { uuid, contents: mailbox.contentCount, bytes: mailbox.load.endPosition }
+  }
+
+  /**
+   * A peer has answered the message that ends here, so an exit loses nothing before it
+   * (harmony.md 6.11).
+   * @internal
+   */
+  handleRead(position: QueuePosition): void {
+    this.#state.peers.get(position.uuid)?.mailbox.handleRead(position)
+  }
+
+  /**
+   * Like watchWork(), for a process that exits: lists the work that has not left it.
+   * @param isFlushed whether all that was written to a connection can arrive without the process,
+   *   if the peer has read all but the last `unreadBytes`.
+   */
+  unsentWork(
+    isFlushed: (connection: ConnectionId, unreadBytes: number) => boolean,
+    ignored?: object,
+  ): { readonly name: string; readonly work: object }[] {
+    return [...this.#state.peers.values()].flatMap(({ name, present, outbound, mailbox }) => {
+      const hasLeft = outbound !== undefined && isFlushed(outbound, mailbox.unreadBytes)
+      const work = hasLeft ? mailbox.waitingWork(ignored) : mailbox.unreadWork(ignored)
+      return work && present ? { name, work } : []
+    })
+  }
+
+  /**
+   * Queues a GOODBYE for each Lyre peer, because the process exits without stop() (harmony.md 6.9).
+   * The caller writes all mailboxes at once.
+   * @param callees peers that would drop an unread call at a GOODBYE (harmony.md 6.10).
+   */
+  sayGoodbye(callees: ReadonlySet<Uuid>): void {
+    sendAllLatest(this.#state)
+    for (const { uuid, isUp, hasNamedInbox, mailbox } of this.#state.peers.values()) {
+      if (!isUp || !hasNamedInbox) continue
+      if (callees.has(uuid) && mailbox.unconfirmed > 0) {
+        const content = [NO_BYTES]
+        mailbox.push({ type: 'shout', group: EXIT_GROUP, content, bytes: 0, holders: 0 })
+      } else mailbox.push({ type: 'goodbye', bytes: 0, holders: 0 })
+    }
+  }
+
+  /**
+   * Whether stop() has to wait: an answer to askForeign() is outstanding, or messages are queued
+   * for a disconnected Lyre node.
+   */
+  get awaited(): boolean {
+    for (const peer of this.#state.peers.values()) {
+      if (isForeign(peer) ? peer.mailbox.asked : isInterrupted(peer)) return true
+    }
+    return false
+  }
+
+  /**
+   * Sends GOODBYE to all peers and forgets them, but keeps our groups. The caller writes what is
+   * left in the mailboxes, closes all connections, and calls finish().
+   */
+  stop(): void {
+    const state = this.#state
+    state.endpoint = undefined
+    sendAllLatest(state)
+
+    // Stop reading first: an answer to a PING would say that messages were read, but the
+    // application no longer gets them (harmony.md 6.5).
+    for (const { inbound: connection } of state.peers.values()) {
+      if (connection !== undefined) state.effects.push({ type: 'hold', connection })
+    }
+    for (const connection of state.pendingConnections.connections)
+      state.effects.push({ type: 'hold', connection })
+
+    state.connections.stop()
+    for (const peer of state.peers.values()) {
+      state.greeted.handleForgotten(peer)
+      if (peer.isUp) {
+        // Peers that have not sent a HELLO get none of the waiting messages.
+        if (!peer.present) peer.mailbox.clear()
+        peer.mailbox.push({ type: 'goodbye', bytes: 0, holders: 0 })
+        write(state, peer)
+      } else {
+        discardMessages(state, peer)
+      }
+      if (state.change(peer, 'end')) leave(state, peer, 'stop')
+    }
+
+    state.clear()
+  }
+
+  /** All connections were closed after stop(). Counts the messages that were not sent as lost. */
+  finish(): void {
+    for (const peer of this.#state.connections.finish()) discardMessages(this.#state, peer)
   }
 
   // Outputs.
