@@ -32,9 +32,9 @@ export class LinkEstimate {
   /** When a PING last waited in a queue. */
   #queuedAt: number
 
-  /** @param lightMs a round trip with little in front of it, if there was one. */
-  constructor(lightMs: number | undefined, now: number) {
-    this.#ownRoundTrip = new OwnRoundTrip(lightMs, now)
+  /** @param idleRoundTripMs a round trip with little in front of it, if there was one. */
+  constructor(idleRoundTripMs: number | undefined, now: number) {
+    this.#ownRoundTrip = new OwnRoundTrip(idleRoundTripMs, now)
     this.#queuedAt = now
   }
 

@@ -14,8 +14,8 @@ export interface GroupLimits {
   readonly peerGroupsTotalMax: number
 }
 
-/** The result of a peer's JOIN. `refused`: it is in too many groups. */
-export type JoinOutcome = 'joined' | 'known' | 'refused'
+/** The result of a peer's JOIN. For the groups of a HELLO, refusalOf() has the same limit. */
+export type JoinOutcome = 'joined' | 'known' | 'too-many'
 
 /** The groups of this node and of its peers. */
 export class Groups {
@@ -83,7 +83,7 @@ export class Groups {
 
   handleJoin(peer: PeerRecord, group: string): JoinOutcome {
     if (peer.groups.has(group)) return 'known'
-    if (peer.groups.size >= this.#limits.peerGroupsMax) return 'refused'
+    if (peer.groups.size >= this.#limits.peerGroupsMax) return 'too-many'
     peer.join(group)
     this.#add(peer, group)
     return 'joined'

@@ -138,7 +138,7 @@ export class Harmony {
       peer.mailbox.endSession()
       state.dials.retrySoon(peer)
     }
-    this.#finish()
+    this.#applyExitsAndEntries()
   }
 
   /**
@@ -158,7 +158,7 @@ export class Harmony {
         state.dials.hurry(peer)
       }
     }
-    this.#finish()
+    this.#applyExitsAndEntries()
   }
 
   // Inputs.
@@ -171,7 +171,7 @@ export class Harmony {
     const state = this.#begin(now)
     if (state.endpoint === undefined || node.uuid === state.options.uuid) return
     handleReport(state, node)
-    this.#finish()
+    this.#applyExitsAndEntries()
   }
 
   /**
@@ -202,7 +202,7 @@ export class Harmony {
       const reason = isOurs ? '' : 'we know too many peers'
       state.effects.push({ type: 'seed', endpoint, uuid, greeted: false, reason })
     }
-    this.#finish()
+    this.#applyExitsAndEntries()
   }
 
   /**
@@ -239,13 +239,13 @@ export class Harmony {
     if (peer.present) startProbe(state, peer, 'goodbye')
     else if (!peer.hasValidHello && peer.mailbox.waiting.messages === 0)
       forget(state, peer, 'said goodbye')
-    this.#finish()
+    this.#applyExitsAndEntries()
   }
 
   /** Checks all peers again, because the option `identify` may now give other results. */
   reconsider(now: number): void {
     reconsider(this.#begin(now))
-    this.#finish()
+    this.#applyExitsAndEntries()
   }
 
   /** Something happened to a connection. */
@@ -262,7 +262,7 @@ export class Harmony {
       handleInbound(state, connection, change)
     else if (change.type !== 'up' && change.type !== 'measured')
       this.#handlePendingLoss(connection, change)
-    this.#finish()
+    this.#applyExitsAndEntries()
   }
 
   #handlePeerLink(peer: PeerRecord, connection: ConnectionId, change: LinkChange): void {
@@ -346,7 +346,7 @@ export class Harmony {
     ) {
       this.#handlePeer(peer, connection, message)
     }
-    this.#finish()
+    this.#applyExitsAndEntries()
   }
 
   #handlePeer(peer: PeerRecord, connection: ConnectionId, message: ZreMessage): void {
@@ -394,11 +394,11 @@ export class Harmony {
     if (state.now < state.wakeAt) return
     if (state.now >= state.sweepAt) sweep(state)
     for (const peer of state.probes.due(state.now)) handleNoAnswer(state, peer)
-    this.#finish()
+    this.#applyExitsAndEntries()
     // One at a time, because each dial can unblock a peer that is ahead in the queue.
     for (let peer = state.dials.due(); peer; peer = state.dials.due()) {
       dial(state, peer)
-      this.#finish()
+      this.#applyExitsAndEntries()
     }
     pingSuspects(state)
     for (const peer of state.confirmations.take(state.now)) {
@@ -417,7 +417,7 @@ export class Harmony {
    * Applies an input's deferred decisions in order: ends sessions, accepts the connections that
    * waited for that, and lets peers enter.
    */
-  #finish(): void {
+  #applyExitsAndEntries(): void {
     const state = this.#state
     while (state.endings.size + state.entering.size > 0) {
       for (const [peer, ending] of state.endings) {
@@ -440,7 +440,7 @@ export class Harmony {
     const state = this.#begin(now)
     if (!state.groups.join(group)) return false
     sendGroupChange(state, 'join', group)
-    this.#finish()
+    this.#applyExitsAndEntries()
     return true
   }
 
@@ -449,7 +449,7 @@ export class Harmony {
     const state = this.#begin(now)
     if (!state.groups.leave(group)) return false
     sendGroupChange(state, 'leave', group)
-    this.#finish()
+    this.#applyExitsAndEntries()
     return true
   }
 
@@ -466,7 +466,7 @@ export class Harmony {
   ): number {
     const state = this.#begin(now)
     const count = whisper(state, state.peers.get(uuid), content, signal, work, sender)
-    if (state.endings.size > 0) this.#finish()
+    if (state.endings.size > 0) this.#applyExitsAndEntries()
     return count
   }
 
@@ -478,7 +478,7 @@ export class Harmony {
    */
   shout(group: string, content: Frames, now: number, work?: object, sender?: string): number {
     const count = shout(this.#begin(now), group, content, work, sender)
-    if (this.#state.endings.size > 0) this.#finish()
+    if (this.#state.endings.size > 0) this.#applyExitsAndEntries()
     return count
   }
 
@@ -494,7 +494,7 @@ export class Harmony {
       step: (contacts, at) => {
         this.#begin(at)
         const state = sync.step(contacts, at)
-        this.#finish()
+        this.#applyExitsAndEntries()
         return state
       },
       close: () => void state.syncs.delete(sync),

@@ -1,6 +1,7 @@
 // Runs a node. Harmony decides, and the driver carries that out: it dials and writes through the
-// mesh, emits events to the application, and calls the other parts of the node. There is no promise
-// between the bytes of a message and its event.
+// mesh, emits events to the application, and calls the parts beside the path of messages, such as
+// discovery and the log (parts/node-parts.ts). There is no promise between the bytes of a message
+// and its event.
 
 import { NEVER } from '../../protocol/base/time.ts'
 import { channelOfGroup } from '../../protocol/channels/channels.ts'

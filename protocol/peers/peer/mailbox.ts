@@ -424,11 +424,11 @@ export class Mailbox {
 
   /**
    * Returns the estimate, which the first call creates.
-   * @param lightMs the last round trip before that.
+   * @param idleRoundTripMs the last round trip without a queue.
    * @internal
    */
-  estimateLink(lightMs: number | undefined, now: number): LinkEstimate {
-    this.estimate ??= new LinkEstimate(lightMs, now)
+  estimateLink(idleRoundTripMs: number | undefined, now: number): LinkEstimate {
+    this.estimate ??= new LinkEstimate(idleRoundTripMs, now)
     return this.estimate
   }
 

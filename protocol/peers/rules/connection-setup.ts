@@ -1,5 +1,6 @@
 // Connection setup: handles connections whose handshake is done, assigns each to its peer, and lets
-// the peer enter.
+// the peer enter. The plain way is handleReached() for our connection, handleInbound() and accept()
+// for the peer's, and then enter(). The rest is for sessions that resume, seeds and restarts.
 // Spec: harmony.md 2.1 to 2.7, 2.13, 3.2, 3.3, 5.1, 5.4, 5.7, 5.14, 8.2, 8.3 and 9.
 
 import { isLoopback } from '../../base/addresses.ts'
@@ -127,6 +128,7 @@ export function handleInbound(state: PeerMachineState, connection: ConnectionId,
     return
   }
 
+  // Only an older Lyre sends a sequence to resume its session.
   if (up.sequence !== undefined) {
     state.count('return-refused')
     state.connections.close(connection, 'a contact with an older Lyre begins again')
@@ -138,6 +140,7 @@ export function handleInbound(state: PeerMachineState, connection: ConnectionId,
     handleContinued(state, peer, connection, { ...contact, address })
     return
   }
+  // Our handshake has reported messages of a session that has ended since.
   if (contact !== undefined && contact.told > 0) {
     state.connections.close(connection, 'its contact has just ended')
     return
@@ -232,7 +235,7 @@ export function handlePendingMessage(
 
   const seed = seedOf(state, pending, message)
   if (seed !== undefined) identify(state, seed, pending.uuid)
-  if (peer?.hasValidHello) handleNewcomer(state, peer, pending, message)
+  if (peer?.hasValidHello) handleDuplicateHello(state, peer, pending, message)
   else accept(state, pending, message)
 }
 
@@ -240,7 +243,7 @@ export function handlePendingMessage(
  * Another connection sends a HELLO with the uuid of a peer. It is held while we probe the peer
  * (harmony.md 5.4).
  */
-function handleNewcomer(
+function handleDuplicateHello(
   state: PeerMachineState,
   peer: PeerRecord,
   pending: PendingConnection,
@@ -296,6 +299,7 @@ export function accept(state: PeerMachineState, pending: PendingConnection, hell
   applyHello(state, peer, hello)
   peer.resumption.handleAccepted(pending)
   endPreviousIncarnation(state, peer)
+  // If our HELLO is sent, this queues the peer for enter(), which follows at the end of the input.
   state.change(peer, 'hello')
 
   if (peer.present || (peer.link.state === 'down' && inheritConnection(state, peer))) return

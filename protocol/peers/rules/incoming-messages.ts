@@ -112,7 +112,7 @@ function handleJoin(
 ): void {
   checkStatus(state, peer, status)
   const outcome = state.groups.handleJoin(peer, group)
-  if (outcome === 'refused') {
+  if (outcome === 'too-many') {
     state.count('peer-groups-limit')
     state.end(peer, { cause: 'refused', reason: 'it is in too many groups' })
   } else if (outcome === 'joined') {

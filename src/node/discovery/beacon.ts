@@ -1,5 +1,6 @@
 // Discovery by UDP beacons. Each node broadcasts its uuid and the port of its inbox at an interval.
-// This file reports the beacons of other nodes to the peer machine (harmony.ts), which dials them.
+// This file reports the beacons of other nodes through parts/discovery-methods.ts to
+// Harmony.handleDiscovered(), which dials them.
 // It connects two parts: BeaconSockets does the I/O, and BeaconMachine has the rules.
 // Spec: beacon.md.
 
@@ -138,7 +139,7 @@ export class BeaconDiscovery implements Discovery {
   // Receiving.
 
   /**
-   * Reads a datagram at the beacon port. Those of the kinds that are missing here are only counted.
+   * Reads a datagram at the beacon port. Kinds without a case below are only counted.
    * @param at the interface on which it arrived, if that is known.
    */
   receive(bytes: Uint8Array, from: Address, at?: ChosenInterface): void {

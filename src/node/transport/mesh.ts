@@ -590,8 +590,8 @@ export class Mesh {
   }
 
   /**
-   * Writes the answers to what was read. If a peer may have left while its messages took time, they
-   * wait for a whole turn without new bytes, because an answer makes its system discard the rest.
+   * Writes the answers to what was read. If the peer may have exited during slow handlers, they
+   * wait for a turn without new bytes, because an answer makes its kernel discard unsent data.
    */
   #answer(link: Link, now: number): void {
     if (link.spentMs === 0 || !this.#readFairness.isUntimed(link, now)) {

@@ -21,7 +21,7 @@ t.test('a peer is a member from JOIN to LEAVE, or until it exits', async (t) => 
   t.equal(groups.handleJoin(ada, 'A'), 'joined')
   t.equal(groups.handleJoin(ada, 'A'), 'known')
   t.equal(groups.handleJoin(ada, 'B'), 'joined')
-  t.equal(groups.handleJoin(ada, 'C'), 'refused')
+  t.equal(groups.handleJoin(ada, 'C'), 'too-many')
   t.same(groups.names, ['A', 'B'])
   t.ok(groups.handleLeave(ada, 'A'))
   t.notOk(groups.handleLeave(ada, 'A'))
