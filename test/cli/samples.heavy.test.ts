@@ -19,6 +19,7 @@ import { LogArchive, ROTATION } from '../../src/log-store/archive.ts'
 import { readHistory } from '../../src/log-store/history-reader.ts'
 import { State } from '../../src/node/state/state-folder.ts'
 import { lyre, run } from '../support/command.ts'
+import { wholeList } from '../support/list-patterns.ts'
 import { freePort } from '../support/nodes.ts'
 
 const SAMPLES = fileURLToPath(new URL('../fixtures/samples/', import.meta.url))
@@ -63,7 +64,18 @@ t.test('a capture is read', async (t) => {
   for await (const line of readCapture(join(SAMPLES, 'trace.ndjson'))) lines.push(line)
   t.equal(lines.length, 31)
   const said = lines.filter((line) => line.type === 'message' && line.command === 'shout')
-  t.match(said, [{ direction: 'in', sequence: 2, group: 'CHAT', frames: [5], content: ['hello'] }])
+  t.match(
+    said,
+    wholeList([
+      {
+        direction: 'in',
+        sequence: 2,
+        group: 'CHAT',
+        frames: wholeList([5]),
+        content: wholeList(['hello']),
+      },
+    ]),
+  )
 })
 
 t.test('a repro file is read', async (t) => {

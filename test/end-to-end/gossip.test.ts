@@ -10,6 +10,7 @@ import { encodeGossip, type GossipMessage } from '../../protocol/discovery/gossi
 import { type LyreOptions, text } from '../../src/index.ts'
 import { eventually } from '../support/heard.ts'
 import { dial, dialAs, type Link } from '../support/link.ts'
+import { wholeList } from '../support/list-patterns.ts'
 import { createNode, freePort, type Node, portOf } from '../support/nodes.ts'
 import { headerOf, Inbox, serve, tellHello, uuidOf } from '../support/stranger.ts'
 
@@ -83,7 +84,10 @@ t.test('a restarted hub is found again, also by its name (W15)', async (t) => {
   const again = await start(t, 'again', { gossipBind: at })
   await met([again, alice])
   t.ok(lookups().length > before, 'the name is looked up anew')
-  t.match(alice.lyre.diagnostics().gossip?.hubs, [{ endpoint: gossipConnect, state: 'connected' }])
+  t.match(
+    alice.lyre.diagnostics().gossip?.hubs,
+    wholeList([{ endpoint: gossipConnect, state: 'connected' }]),
+  )
 })
 
 t.test('a node behind a forwarded port is reached where it advertises', async (t) => {
@@ -109,10 +113,10 @@ t.test('one reachable hub is enough, because hubs tell each other', async (t) =>
   const alice = await start(t, 'alice', { gossipConnect: [nowhere, atOne] })
   const bob = await start(t, 'bob', { gossipConnect: [atTwo, nowhere] })
   await met([one, two, alice, bob])
-  t.match(alice.lyre.diagnostics().gossip?.hubs, [
-    { state: /waiting|dialling/ },
-    { state: 'connected' },
-  ])
+  t.match(
+    alice.lyre.diagnostics().gossip?.hubs,
+    wholeList([{ state: /waiting|dialling/ }, { state: 'connected' }]),
+  )
 })
 
 t.test('a dead node is forgotten after its time to live', async (t) => {

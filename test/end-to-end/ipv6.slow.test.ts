@@ -9,6 +9,7 @@ import { fileURLToPath } from 'node:url'
 import t, { type Test } from 'tap'
 import type { LyreOptions } from '../../src/index.ts'
 import { type Child, type Line, startProgram } from '../support/child.ts'
+import { wholeList } from '../support/list-patterns.ts'
 
 const SCRIPT = fileURLToPath(new URL('./ipv6.mjs', import.meta.url))
 const UNSHARE = ['--map-root-user', '--net']
@@ -47,7 +48,7 @@ async function talk(t: Test, nodes: Child): Promise<void> {
     t.match(beacon, { sendErrors: 0, lastError: null })
     t.ok(beacon.heard.own >= 10)
     t.ok((counters['endpoint-changed'] ?? 0) <= 2, 'nobody is asked again and again')
-    t.match(await told(nodes, 'shout', by), { name, content: [`hello from ${name}`] })
+    t.match(await told(nodes, 'shout', by), { name, content: wholeList([`hello from ${name}`]) })
   }
   nodes.end()
   t.equal(await nodes.exited, 0)
@@ -60,8 +61,11 @@ t.test('two nodes find each other by multicast on ::1', { skip }, async (t) => {
   const nodes = startNodes(t, LOOPBACK, { interface: '::1' })
   t.match((await told(nodes, 'started', 'alice')).endpoint, /^tcp:\/\/\[::1\]:\d+$/)
   const diagnostics = await told(nodes, 'diagnostics', 'alice')
-  t.match(diagnostics.interface.chosen, [{ address: '::1', beaconsTo: 'ff02::1%lo' }])
-  t.match(diagnostics.beacon, { to: ['ff02::1%lo'], last: { alive: { address: '::1' } } })
+  t.match(diagnostics.interface.chosen, wholeList([{ address: '::1', beaconsTo: 'ff02::1%lo' }]))
+  t.match(diagnostics.beacon, {
+    to: wholeList(['ff02::1%lo']),
+    last: { alive: { address: '::1' } },
+  })
   await talk(t, nodes)
 })
 

@@ -6,6 +6,7 @@ import t from 'tap'
 import { createCollector } from '../../src/index.ts'
 import { startProgram } from '../support/child.ts'
 import { eventually } from '../support/heard.ts'
+import { wholeList } from '../support/list-patterns.ts'
 import { freePort } from '../support/nodes.ts'
 
 const LIBRARY = fileURLToPath(new URL('../../dist/src/index.js', import.meta.url))
@@ -36,14 +37,17 @@ t.test('an uncaught exception reaches a collector after the restart (log.md 8)',
   await collector.start()
   run('lyre.start()', options)
   await eventually('the restart', () => lines.includes('restart'))
-  t.match(lines, [
-    {
-      event: 'crash',
-      text: /the bus is stuck/,
-      fields: { error: { stack: /at /, cause: { message: 'EIO' } } },
-    },
-    'restart',
-  ])
+  t.match(
+    lines,
+    wholeList([
+      {
+        event: 'crash',
+        text: /the bus is stuck/,
+        fields: { error: { stack: /at /, cause: { message: 'EIO' } } },
+      },
+      'restart',
+    ]),
+  )
 })
 
 t.test(
@@ -57,7 +61,7 @@ t.test(
     process.exit(3)
   }, 10)`)
     await eventually('both records', () => lines.length === 2)
-    t.match(lines, [{ text: 'no sensor' }, { event: 'crash', fields: { code: 3 } }])
+    t.match(lines, wholeList([{ text: 'no sensor' }, { event: 'crash', fields: { code: 3 } }]))
   },
 )
 
@@ -69,7 +73,7 @@ t.test('an error from a handler of the event exit is saved too', async (t) => {
   await collector.start()
   run('lyre.start()', options)
   await eventually('the restart', () => lines.includes('restart'))
-  t.match(lines, [{ event: 'crash' }, { text: 'the valve is open' }, 'restart'])
+  t.match(lines, wholeList([{ event: 'crash' }, { text: 'the valve is open' }, 'restart']))
 })
 
 t.test('a program without a state folder is warned of an exception after stop()', async (t) => {

@@ -12,6 +12,7 @@ import { fileURLToPath } from 'node:url'
 import t, { type Test } from 'tap'
 import { ended, network, startCommand } from '../support/command.ts'
 import { Heard } from '../support/heard.ts'
+import { wholeList } from '../support/list-patterns.ts'
 import { NEEDS_PROC, NEEDS_SIGNALS } from '../support/platform.ts'
 
 const WORKER = fileURLToPath(new URL('worker.mjs', import.meta.url))
@@ -114,10 +115,13 @@ t.test('with --json, the output of the command goes to standard error', OPTIONS,
   const { code, lines, errors } = await ended(start('run', 'a', '--json', '--', 'echo', 'hello'))
   t.match({ code, errors }, { code: 0, errors: /^hello$/m })
   const events = lines.map((line) => JSON.parse(line))
-  t.match(events.filter(({ event }) => event === 'run' || event === 'end').slice(-2), [
-    { event: 'run', role: 'pump', term: Number },
-    { event: 'end', role: 'pump', term: Number, code: 0 },
-  ])
+  t.match(
+    events.filter(({ event }) => event === 'run' || event === 'end').slice(-2),
+    wholeList([
+      { event: 'run', role: 'pump', term: Number },
+      { event: 'end', role: 'pump', term: Number, code: 0 },
+    ]),
+  )
 })
 
 t.test('after SIGKILL, a command and a child that ignore SIGTERM end', OPTIONS, async (t) => {

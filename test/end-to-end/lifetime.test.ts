@@ -5,6 +5,7 @@ import { once } from 'node:events'
 import t from 'tap'
 import { createLyre, NetworkError, TimeoutError, UsageError } from '../../src/index.ts'
 import { startChild } from '../support/child.ts'
+import { wholeList } from '../support/list-patterns.ts'
 import { createNode, createNodes, freePort, portOf } from '../support/nodes.ts'
 import { LOOPBACK_BEACONS, PORT_NOT_SHARED } from '../support/platform.ts'
 
@@ -124,7 +125,7 @@ t.test('waitForPeers() can wait for members of a group', async (t) => {
   const [alice, bob] = await createNodes(t, ['alice', 'bob'])
   const waiting = alice.lyre.waitForPeers(1, { group: 'CHAT', timeoutMs: 20_000 })
   bob.lyre.join('CHAT')
-  t.match(await waiting, [{ name: 'bob', groups: ['CHAT'] }])
+  t.match(await waiting, wholeList([{ name: 'bob', groups: wholeList(['CHAT']) }]))
 })
 
 t.test('a loop over events ends with the node or with its signal', async (t) => {
@@ -171,8 +172,8 @@ t.test('diagnostics are plain JSON', async (t) => {
     uuid: alice.lyre.uuid,
     name: 'alice',
     state: 'started',
-    interface: { chosen: [{ address: '127.0.0.1', beaconsTo: LOOPBACK_BEACONS }] },
-    peers: [{ name: 'bob', unreachable: null }],
+    interface: { chosen: wholeList([{ address: '127.0.0.1', beaconsTo: LOOPBACK_BEACONS }]) },
+    peers: wholeList([{ name: 'bob', unreachable: null }]),
     connections: 2,
   })
 })
@@ -208,12 +209,10 @@ t.test('an error in a handler is reported, and the next event follows', async (t
     )
   }
 
-  t.match(lines.map(({ event, content, message }) => content ?? `${event}: ${message}`).sort(), [
-    ['one'],
-    ['two'],
-    'uncaught: a handler threw',
-    'uncaught: a handler threw',
-  ])
+  t.match(
+    lines.map(({ event, content, message }) => content ?? `${event}: ${message}`).sort(),
+    wholeList([['one'], ['two'], 'uncaught: a handler threw', 'uncaught: a handler threw']),
+  )
   t.equal(lines[0].event, 'whisper', 'it surfaces when the event is done with')
 
   child.send({ call: 'stop' })

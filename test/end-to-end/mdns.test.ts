@@ -7,6 +7,7 @@ import { systemHost } from '../../src/host/system/index.ts'
 import { Lyre } from '../../src/node/lyre.ts'
 import type { LyreOptions } from '../../src/node/options/options.ts'
 import { eventually } from '../support/heard.ts'
+import { wholeList } from '../support/list-patterns.ts'
 import { freePort, Node } from '../support/nodes.ts'
 
 /** A host on whose network broadcasts are lost. */
@@ -32,8 +33,10 @@ t.test('nodes find each other by multicast DNS alone, talk and leave', async (t)
   await Promise.all([alice, bob].map(({ lyre }) => lyre.waitForPeers(1, PATIENCE)))
   t.match(alice.lyre.diagnostics(), {
     beacon: { heard: { alive: 0 } },
-    mdns: [{ open: true, port: 5353, instance: `alice (${alice.lyre.uuid.slice(0, 8)})` }],
-    peers: [{ name: 'bob', state: 'entered' }],
+    mdns: wholeList([
+      { open: true, port: 5353, instance: `alice (${alice.lyre.uuid.slice(0, 8)})` },
+    ]),
+    peers: wholeList([{ name: 'bob', state: 'entered' }]),
   })
   t.equal(bob.lyre.whisper(alice.lyre.uuid, 'hello'), 1)
   await alice.next('whisper', 'bob')

@@ -7,6 +7,7 @@ import { systemHost } from '../../src/host/system/index.ts'
 import { type LyreOptions, text } from '../../src/index.ts'
 import { Lyre } from '../../src/node/lyre.ts'
 import { eventually } from '../support/heard.ts'
+import { wholeList } from '../support/list-patterns.ts'
 import { freePort, Node } from '../support/nodes.ts'
 
 const GROUP = '239.255.22.38'
@@ -58,7 +59,7 @@ t.test('nodes find each other by multicast on loopback, and talk', async (t) => 
     'asked for as 127.0.0.1; it has no broadcast on this system, ' +
       `so beacons go to the multicast group ${GROUP}`,
   )
-  t.match(beacon, { to: [GROUP], port: beaconPort, sendErrors: 0, lastError: null })
+  t.match(beacon, { to: wholeList([GROUP]), port: beaconPort, sendErrors: 0, lastError: null })
   t.match(beacon?.last.alive, { address: '127.0.0.1', reason: null })
 
   await bob.lyre.stop()

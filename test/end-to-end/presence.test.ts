@@ -3,6 +3,7 @@
 import t from 'tap'
 import { text } from '../../src/index.ts'
 import { eventually } from '../support/heard.ts'
+import { wholeList } from '../support/list-patterns.ts'
 import { createNode, createNodes, forgeBeacon, freePort, portOf } from '../support/nodes.ts'
 
 t.test('a node enters at its first beacon, and whispers in `enter` arrive', async (t) => {
@@ -71,7 +72,7 @@ t.test('peers see each join and leave, before and after start()', async (t) => {
   await Promise.all([alice.lyre.start(), bob.lyre.start()])
   await Promise.all([alice.next('enter'), bob.next('join')])
   t.equal(alice.lyre.join('LATE'), true)
-  t.match(await bob.next('join'), { group: 'LATE', peer: { groups: ['EARLY', 'LATE'] } })
+  t.match(await bob.next('join'), { group: 'LATE', peer: { groups: wholeList(['EARLY', 'LATE']) } })
   t.same(bob.lyre.peerGroups(), ['EARLY', 'LATE'])
   t.same(
     bob.lyre.peersInGroup('LATE').map(({ name }) => name),
@@ -79,7 +80,7 @@ t.test('peers see each join and leave, before and after start()', async (t) => {
   )
   t.equal(alice.lyre.leave('EARLY'), true)
   t.equal(alice.lyre.leave('EARLY'), false)
-  t.match(await bob.next('leave'), { group: 'EARLY', peer: { groups: ['LATE'] } })
+  t.match(await bob.next('leave'), { group: 'EARLY', peer: { groups: wholeList(['LATE']) } })
   t.same(bob.lyre.peersInGroup('EARLY'), [])
   t.same(alice.lyre.ownGroups(), ['LATE'])
   t.same(bob.story, ['enter alice', 'join alice EARLY', 'join alice LATE', 'leave alice EARLY'])

@@ -4,6 +4,7 @@ import dns from 'node:dns'
 import t, { type Test } from 'tap'
 import { type LyreOptions, text } from '../../src/index.ts'
 import { eventually } from '../support/heard.ts'
+import { wholeList } from '../support/list-patterns.ts'
 import { createNode, freePort, type Node } from '../support/nodes.ts'
 
 async function start(t: Test, name: string, options: LyreOptions): Promise<Node> {
@@ -58,7 +59,7 @@ t.test('a restarted seed enters again', async (t) => {
   await alice.next('enter', 'hub')
   await hub.lyre.stop()
   t.equal((await alice.next('exit', 'hub')).cause, 'goodbye')
-  t.match(alice.lyre.diagnostics().seeds, [{ state: 'waiting' }])
+  t.match(alice.lyre.diagnostics().seeds, wholeList([{ state: 'waiting' }]))
   const other = await start(t, 'other', { mailboxPort, seeds: String(alice.lyre.endpoint) })
   await Promise.all([alice.next('enter', 'other'), other.next('enter', 'alice')])
   t.equal(alice.lyre.diagnostics().peers.length, 1)

@@ -15,6 +15,7 @@ import { promisify } from 'node:util'
 import t, { type Test } from 'tap'
 import ts from 'typescript'
 import { EVENT_TYPES } from '../../src/node/reporting/events.ts'
+import { wholeList } from '../support/list-patterns.ts'
 import { MANUAL } from '../support/manual.ts'
 import { freePort } from '../support/nodes.ts'
 
@@ -171,7 +172,10 @@ t.test('a program that does not fit the API is found', async (t) => {
   ]
   const page = ['```ts', ...wrong, '```'].join('\n')
   const complaints = complaintsOf(programsOf('docs/guide/a.md', page))
-  t.match(complaints, [/line 2: .*shoot/, /line 3: /, /line 4: .*content/, /line 5: .*nmae/])
+  t.match(
+    complaints,
+    wholeList([/line 2: .*shoot/, /line 3: /, /line 4: .*content/, /line 5: .*nmae/]),
+  )
 })
 
 const programs = MANUAL.flatMap((path) => programsOf(path, read(path)))

@@ -1,6 +1,7 @@
 /** How random scenarios choose their seeds, and report one that fails. */
 
 import t from 'tap'
+import { wholeList } from '../support/list-patterns.ts'
 import { chooseSeeds, playSeeds } from '../support/seeds.ts'
 
 t.test('LYRE_SEEDS replaces the sample by a range, or by one seed', async (t) => {
@@ -20,11 +21,14 @@ t.test('a seed that fails names the command that repeats it, and the others go o
     if (outcomes[seed] instanceof Error) throw outcomes[seed]
     return outcomes[seed]
   })
-  t.match(told, [
-    [/^seed 0$/],
-    [/LYRE_SEEDS=1 node --import tsx test/, { wrong: ['a is lost'] }],
-    [/LYRE_SEEDS=2 /, { wrong: [/b is lost/] }],
-    [/LYRE_SEEDS=3 /, { wrong: [/c is lost/] }],
-    [/^seed 4$/],
-  ])
+  t.match(
+    told,
+    wholeList([
+      [/^seed 0$/],
+      [/LYRE_SEEDS=1 node --import tsx test/, { wrong: ['a is lost'] }],
+      [/LYRE_SEEDS=2 /, { wrong: [/b is lost/] }],
+      [/LYRE_SEEDS=3 /, { wrong: [/c is lost/] }],
+      [/^seed 4$/],
+    ]),
+  )
 })

@@ -7,6 +7,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path/posix'
 import { fileURLToPath } from 'node:url'
 import t from 'tap'
+import { wholeList } from '../support/list-patterns.ts'
 import {
   checkAnchors,
   checkDeclarations,
@@ -79,11 +80,11 @@ t.test('dead links and missing scripts are found', async (t) => {
   const exists = (path: string) => path === 'docs/guide' || path === 'README.md'
   const links =
     '[a](guide) [b](../README.md#top) [c](#d) [d](https://e.f/g) [e](gone.md) ![f](h.png)'
-  t.match(checkLinks(file('docs/index.md', links), exists), [/gone\.md/, /h\.png/])
+  t.match(checkLinks(file('docs/index.md', links), exists), wholeList([/gone\.md/, /h\.png/]))
   t.equal(checkLinks(file('docs/index.md', links), exists).length, 2)
   const text = '`npm test`, `npm start`, `npm run check` and `npm run test:gone`'
   const scripts = { test: '', start: '', check: '' }
-  t.match(checkScripts(file('README.md', text), scripts), [/test:gone/])
+  t.match(checkScripts(file('README.md', text), scripts), wholeList([/test:gone/]))
   t.equal(checkScripts(file('README.md', text), scripts).length, 1)
 })
 
@@ -91,7 +92,7 @@ t.test('links to missing headings are found', async (t) => {
   const api = file('docs/api.md', '# Start, `stop()`', '```sh', '# a comment', '```', '[a](#gone)')
   const links = '[a](docs/api.md#start-stop) [b](docs/api.md#a-comment) [c](https://d.e/f.md#g)'
   const complaints = checkAnchors([api, file('README.md', links)])
-  t.match(complaints, [/#gone/, /#a-comment/])
+  t.match(complaints, wholeList([/#gone/, /#a-comment/]))
   t.equal(complaints.length, 2)
 })
 
@@ -113,13 +114,16 @@ t.test('files that no other file imports are found', async (t) => {
     file('test/support/lonely.ts', ''),
   ]
 
-  t.match(checkOrphans(tree), [
-    /^protocol\/b\.ts: no test in test\/protocol/,
-    /^protocol\/lonely\.ts/,
-    /^src\/lonely\.ts/,
-    /^sim\/lonely\.ts/,
-    /^test\/support\/lonely\.ts/,
-  ])
+  t.match(
+    checkOrphans(tree),
+    wholeList([
+      /^protocol\/b\.ts: no test in test\/protocol/,
+      /^protocol\/lonely\.ts/,
+      /^src\/lonely\.ts/,
+      /^sim\/lonely\.ts/,
+      /^test\/support\/lonely\.ts/,
+    ]),
+  )
   t.equal(checkOrphans(tree).length, 5)
 })
 
@@ -128,10 +132,10 @@ t.test('rules without a test, and references to missing rules, are found', async
   const code = file('protocol/a.ts', '// Spec: a.md 1.1')
   const tests = file('test/protocol/a.test.ts', '// a.md 1.1 and 2.1', "t.test('y (a.md 1.2)')")
   t.same(checkRules([page, code, tests]), [])
-  t.match(checkRules([page, code]), [/a\.md 1\.1 is cited/, /a\.md 1\.2/, /a\.md 2\.1/])
-  t.match(checkRules([page, tests]), [/no code beside it/])
+  t.match(checkRules([page, code]), wholeList([/a\.md 1\.1 is cited/, /a\.md 1\.2/, /a\.md 2\.1/]))
+  t.match(checkRules([page, tests]), wholeList([/no code beside it/]))
   const wrong = file('protocol/a.ts', "throw new WireError('a.md 1.3')")
-  t.match(checkRules([page, wrong, tests]), [/protocol\/a\.ts cites a\.md 1\.3/])
+  t.match(checkRules([page, wrong, tests]), wholeList([/protocol\/a\.ts cites a\.md 1\.3/]))
 })
 
 t.test('the tree is tidy', async (t) => {

@@ -6,6 +6,7 @@
 import t from 'tap'
 import { Simulation } from '../../sim/index.ts'
 import type { Lyre, LyreEvent } from '../../src/index.ts'
+import { wholeList } from '../support/list-patterns.ts'
 import { FIDELITIES } from '../support/simulation.ts'
 
 function storyOf(lyre: Lyre): string[] {
@@ -38,11 +39,14 @@ for (const fidelity of FIDELITIES) {
           [hall, ada, bob].map((node) => node.peers().length),
           [2, 1, 1],
         )
-        t.match(ada.diagnostics().seeds, [
-          { state: 'entered', uuid: hall.uuid },
-          { lastReason: 'cannot look up nobody: no machine has that name' },
-          { lastReason: String },
-        ])
+        t.match(
+          ada.diagnostics().seeds,
+          wholeList([
+            { state: 'entered', uuid: hall.uuid },
+            { lastReason: 'cannot look up nobody: no machine has that name' },
+            { lastReason: String },
+          ]),
+        )
         t.match(hall.diagnostics().seeds[0], { state: 'self' })
 
         simulation.crash(hall)
@@ -51,7 +55,7 @@ for (const fidelity of FIDELITIES) {
         await again.start()
         await simulation.run(60_000)
         t.equal(again.peers().length, 2)
-        t.match(story, ['enter hall', /^exit hall/, 'enter hall'])
+        t.match(story, wholeList(['enter hall', /^exit hall/, 'enter hall']))
 
         await simulation.stop()
         return simulation.digest()
@@ -71,7 +75,10 @@ for (const fidelity of FIDELITIES) {
       await ada.start()
       await bob.start()
       await simulation.run(5_000)
-      t.match(ada.peers(), [{ headers: { 'X-LYRE-ID': bob.stableId, 'X-LYRE-INCARNATION': '1' } }])
+      t.match(
+        ada.peers(),
+        wholeList([{ headers: { 'X-LYRE-ID': bob.stableId, 'X-LYRE-INCARNATION': '1' } }]),
+      )
 
       simulation.crash(bob)
       const again = simulation.restart(bob)
@@ -108,9 +115,9 @@ for (const fidelity of FIDELITIES) {
     simulation.crash(ada)
     const again = simulation.restart(ada)
     await again.start()
-    t.match(again.diagnostics().seeds, [{ endpoint: bob.endpoint, remembered: true }])
+    t.match(again.diagnostics().seeds, wholeList([{ endpoint: bob.endpoint, remembered: true }]))
     await simulation.run(5_000)
-    t.match(again.diagnostics().seeds, [{ state: 'entered' }])
+    t.match(again.diagnostics().seeds, wholeList([{ state: 'entered' }]))
     await simulation.stop()
   })
 }

@@ -6,6 +6,7 @@
 import t from 'tap'
 import { encodeBeacon, type Peer, parseEndpoint } from '../../protocol/index.ts'
 import { type Lyre, Simulation } from '../../sim/index.ts'
+import { wholeList } from '../support/list-patterns.ts'
 import { FIDELITIES, Told } from '../support/simulation.ts'
 
 type Options = Omit<ConstructorParameters<typeof Simulation>[0], 'seed' | 'fidelity'>
@@ -90,7 +91,7 @@ for (const fidelity of FIDELITIES) {
     const places = { ada: BOTH, bob: ['left'], eve: ['right'] }
     const { simulation, told, lyres } = await village(fidelity, places)
     const [ada, bob, eve] = lyres as [Lyre, Lyre, Lyre]
-    t.match(ada.diagnostics().interface?.chosen, [{ name: 'eth0' }, { name: 'eth1' }])
+    t.match(ada.diagnostics().interface?.chosen, wholeList([{ name: 'eth0' }, { name: 'eth1' }]))
     t.same(
       ada
         .peers()
@@ -98,8 +99,12 @@ for (const fidelity of FIDELITIES) {
         .sort(),
       ['bob', 'eve'],
     )
-    t.match(bob.peers(), [{ name: 'ada', endpoint: /10\.0\./ }])
-    t.match(eve.peers(), [{ name: 'ada', endpoint: /10\.1\./ }], 'each is told what it can reach')
+    t.match(bob.peers(), wholeList([{ name: 'ada', endpoint: /10\.0\./ }]))
+    t.match(
+      eve.peers(),
+      wholeList([{ name: 'ada', endpoint: /10\.1\./ }]),
+      'each is told what it can reach',
+    )
     await simulation.run(60_000)
     t.same(told.all, [])
     await simulation.stop()
@@ -239,7 +244,7 @@ for (const fidelity of FIDELITIES) {
         await simulation.run(60_000)
         simulation.crash(eve)
         await simulation.run(3_540_000)
-        t.match(told.take('bob', 'ada'), ['evasive', 'silent', 'exit expired'])
+        t.match(told.take('bob', 'ada'), wholeList(['evasive', 'silent', 'exit expired']))
         told.take('ada', 'bob')
 
         simulation.resume(ada)

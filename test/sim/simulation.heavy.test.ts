@@ -5,6 +5,7 @@
 
 import t from 'tap'
 import { type HistoryObserver, Simulation } from '../../sim/index.ts'
+import { wholeList } from '../support/list-patterns.ts'
 import { FIDELITIES, Told } from '../support/simulation.ts'
 
 interface Story {
@@ -182,7 +183,7 @@ for (const fidelity of FIDELITIES) {
     }
 
     const { early, all, codes } = await lonely()
-    t.match(early, [/^1000\d\.?\d* ada/], 'once while it is alone')
+    t.match(early, wholeList([/^1000\d\.?\d* ada/]), 'once while it is alone')
     t.equal(all.length, 2, 'and again after somebody had been there')
     t.ok(codes.includes('only-own-beacons') && codes.includes('fell-silent'), codes.join())
     t.same(await lonely(), { early, all, codes })

@@ -20,6 +20,7 @@ import {
 import { exportFeed, openFeed, saveFeed } from '../../src/libraries/feeds/index.ts'
 import { fence, vote, whileLeader } from '../../src/libraries/leaders/index.ts'
 import { serveRun, serveWeb } from '../../web/server/index.ts'
+import { wholeList } from '../support/list-patterns.ts'
 import { playProgram } from '../support/scenarios.ts'
 
 const LOOPBACK = { interface: '127.0.0.1' }
@@ -196,7 +197,7 @@ for (const [where, calls] of Object.entries({ emitted: EMITTING, printed: PRINTI
       const wrong = await outcomeOf(t, call, { [typo]: idle })
       t.same([...right.emitted, ...right.printed], [], 'correct options cause no warning')
       t.equal(wrong.error, undefined)
-      t.match(wrong[where], [`ignores the unknown option ${typo};`])
+      t.match(wrong[where], wholeList([`ignores the unknown option ${typo};`]))
       t.equal(wrong.emitted.length + wrong.printed.length, 1)
       t.equal(wrong.digest, right.digest)
     })
@@ -211,14 +212,17 @@ t.test('the disk warns of an option of node:fs that it does not obey', async (t)
     await disk.rm('/file', { maxRetries: 3 })
     await disk.rmdir('/empty', { recursive: true })
   })
-  t.match(printed, [
-    'readFile() ignores the unknown option flag; did you mean flag: r?',
-    'readFile() ignores the unknown option signal;',
-    'stat() ignores the unknown option bigint; the only option is bigint: false',
-    'readdir() ignores the unknown option encoding;',
-    'rm() ignores the unknown option maxRetries;',
-    'rmdir() ignores the unknown option recursive;',
-  ])
+  t.match(
+    printed,
+    wholeList([
+      'readFile() ignores the unknown option flag; did you mean flag: r?',
+      'readFile() ignores the unknown option signal;',
+      'stat() ignores the unknown option bigint; the only option is bigint: false',
+      'readdir() ignores the unknown option encoding;',
+      'rm() ignores the unknown option maxRetries;',
+      'rmdir() ignores the unknown option recursive;',
+    ]),
+  )
 })
 
 t.test('an option of node:fs that changes nothing causes no warning', async (t) => {
@@ -256,7 +260,10 @@ t.test(
       })
     const right = await playWith({})
     const wrong = await playWith({ inScenario: 1 })
-    t.match(wrong.warnings.toSorted(), [/^lyre: mkdir\(\) ignores/, /^lyre: set\(\) ignores/])
+    t.match(
+      wrong.warnings.toSorted(),
+      wholeList([/^lyre: mkdir\(\) ignores/, /^lyre: set\(\) ignores/]),
+    )
     t.same([right.warnings, wrong.digest], [[], right.digest])
   },
 )
@@ -264,11 +271,11 @@ t.test(
 t.test('check() warns of a misspelt key in a range of seeds', async (t) => {
   const printed = t.capture(console, 'warn', idle).args
   await t.rejects(check('missing.mjs', { seeds: { first: 1, last: 2, step: 2 } }), /missing\.mjs/)
-  t.match(printed(), [[/seeds ignores the unknown option step;/]])
+  t.match(printed(), wholeList([[/seeds ignores the unknown option step;/]]))
 })
 
 t.test('serveRun() warns of an option that needs a node', async (t) => {
   const printed = t.capture(console, 'warn', idle).args
   await (await serveRun('run', { host: '127.0.0.1', port: 0, room: 'CHAT' })).close()
-  t.match(printed(), [[/serveRun\(\) ignores the unknown option room;/]])
+  t.match(printed(), wholeList([[/serveRun\(\) ignores the unknown option room;/]]))
 })

@@ -5,6 +5,7 @@ import { defineService, join, use } from '../../web/client/index.ts'
 import { findRoot } from '../../web/client/server-url-and-token.ts'
 import { checkServerVersion } from '../../web/client/server-version.ts'
 import { SERVED_VERSIONS, TAB_VERSION } from '../../web/shared/tab-protocol.ts'
+import { wholeList } from '../support/list-patterns.ts'
 
 t.test('a page finds its server above app/, or else at the root of its site', async (t) => {
   for (const [page, root] of [
@@ -25,7 +26,7 @@ t.test('a page says which side to upgrade', async (t) => {
   t.same(warnings.args(), [])
 
   t.equal(checkServerVersion('yes'), undefined)
-  t.match(warnings.args(), [[/upgrade lyre on the server/]])
+  t.match(warnings.args(), wholeList([[/upgrade lyre on the server/]]))
   checkServerVersion('yes')
   t.same(warnings.args(), [])
 })

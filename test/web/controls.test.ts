@@ -15,6 +15,7 @@ import { LiveView } from '../../web/server/view-models/live-view.ts'
 import { wordingOf } from '../../web/server/view-models/value-fields.ts'
 import { TABLE_START } from '../../web/shared/values.ts'
 import { simulatedDevices } from '../support/devices.ts'
+import { wholeList } from '../support/list-patterns.ts'
 import { startNodes } from '../support/simulation.ts'
 import { catchWarnings } from '../support/warnings.ts'
 
@@ -90,9 +91,9 @@ t.test('valid hints for Home Assistant give controls, until they are withdrawn',
 t.test('rows have the title and unit of their validator, and a hint wins', async (t) => {
   const { host, look } = await start(t)
   typedValues(host, { air: z.number().meta({ title: 'Air', unit: '°C' }) }).set('air', 20)
-  t.match((await look()).table.rows, [{ title: 'Air', unit: '°C' }])
+  t.match((await look()).table.rows, wholeList([{ title: 'Air', unit: '°C' }]))
   host.set('homeassistant/air', { unit_of_measurement: 'K' })
-  t.match((await look()).table.rows, [{ title: 'Air', unit: 'K' }])
+  t.match((await look()).table.rows, wholeList([{ title: 'Air', unit: 'K' }]))
 })
 
 t.test('on a device, controls have the rights of a tab, and calls share a node', async (t) => {
@@ -105,7 +106,7 @@ t.test('on a device, controls have the rights of a tab, and calls share a node',
   host.set('homeassistant/light', { call })
   host.set('homeassistant/safe', { call: 'room.open' })
   const { controls } = await watch(t, simulation, host)()
-  t.match(controls, [{ isAllowed: true }, { isAllowed: false }])
+  t.match(controls, wholeList([{ isAllowed: true }, { isAllowed: false }]))
 
   let enterCount = 0
   host.on('enter', () => enterCount++)
@@ -158,7 +159,7 @@ t.test('a tap starts in time or never, and may then run for long', async (t) => 
   const errors = []
   tap(0).catch((error) => errors.push(error.reason))
   await simulation.run(START_MS + 100)
-  t.match(errors, [/did not reach the device/])
+  t.match(errors, wholeList([/did not reach the device/]))
   simulation.heal()
   await simulation.run(40_000)
   t.equal(startCount, 1)
@@ -234,7 +235,7 @@ t.test('the last position of a drag waits for a slow device', async (t) => {
   mock.timers.tick(3 * START_MS)
   mock.timers.reset()
   await Promise.all(moves)
-  t.match(sent[1], { args: ['2'], startBy: 9 })
+  t.match(sent[1], { args: wholeList(['2']), startBy: 9 })
 })
 
 t.test('a reading has the words of its options', async (t) => {
@@ -247,8 +248,8 @@ t.test('a reading has the words of its options', async (t) => {
 
 t.test('a validator without a form or a control gets advice', async (t) => {
   const values = [{ key: 'light' }, { key: 'route', schema: { type: 'array', call: 'cart.go' } }]
-  t.match(adviceOn({ values, settings: [], methods: [] }), [
-    /^light: .*zod\/mini/,
-    /^route: call needs/,
-  ])
+  t.match(
+    adviceOn({ values, settings: [], methods: [] }),
+    wholeList([/^light: .*zod\/mini/, /^route: call needs/]),
+  )
 })

@@ -6,6 +6,7 @@ import { readArguments, readField } from '../../protocol/descriptions/fields.ts'
 import { jsonSchemaOf } from '../../src/base/json-schema.ts'
 import { fill } from '../../web/page/fields/field-texts.ts'
 import { argumentFieldsOf, fillArguments } from '../../web/page/operations/described-arguments.ts'
+import { wholeList } from '../support/list-patterns.ts'
 
 const resultOf = ({ inputs, word }) => inputs.find(({ mistake }) => mistake)?.mistake ?? word
 
@@ -66,7 +67,7 @@ t.test(
     const rows = [{ nodes: ['new'], methods, settings: [], isPartial: false }]
     const nodeOf = (uuid) => ({ uuid, name: uuid, methods: ['lock'] })
     const fieldsOf = (...uuids) => argumentFieldsOf(rows, uuids.map(nodeOf), 'door', 'lock')
-    t.match(fieldsOf('new'), [{ kind: 'boolean' }])
+    t.match(fieldsOf('new'), wholeList([{ kind: 'boolean' }]))
     t.equal(fieldsOf('new', 'old'), undefined)
   },
 )

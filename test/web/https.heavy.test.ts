@@ -13,6 +13,7 @@ import { Certificate } from '../../web/server/http/certificate.ts'
 import { serveWeb } from '../../web/server/index.ts'
 import { makeCertificate, NEEDS_OPENSSL } from '../support/certificates.ts'
 import { callCommand, network } from '../support/command.ts'
+import { wholeList } from '../support/list-patterns.ts'
 import { createNodes } from '../support/nodes.ts'
 import { ask, elsewhere, POST, start, TOKEN } from '../support/web-requests.ts'
 
@@ -63,7 +64,10 @@ t.test(
     const { server } = await start(t, old)
     copyFileSync(renewed.cert, old.cert)
     for (const time of ['once', 'twice']) t.equal(await statusOf(server, ca), 200, time)
-    t.match(warnings.args().map(String), [/keeps its earlier certificate.*does not belong/])
+    t.match(
+      warnings.args().map(String),
+      wholeList([/keeps its earlier certificate.*does not belong/]),
+    )
     copyFileSync(renewed.certKey, old.certKey)
     t.equal(await statusOf(server, read(renewed.cert)), 200)
   },

@@ -3,6 +3,7 @@
 import t from 'tap'
 import { LiveLog } from '../../web/server/log/live-log.ts'
 import type { LogQuery } from '../../web/shared/log.ts'
+import { wholeList } from '../support/list-patterns.ts'
 import { startNodes } from '../support/simulation.ts'
 
 /** The log at the node `host`, whose peers ada and bob log. */
@@ -61,9 +62,12 @@ t.test('lost records and restarts are rows, and records name their peers', async
   const { simulation, ada, look } = await start(t)
   await look()
   for (let count = 0; count < 5_000; count++) ada.log('warning', 'dry')
-  t.match((await look({ search: 'missing' })).rows, [
-    { node: 'ada', event: 'gap', level: 'warning', text: /^\d+ warning records are missing$/ },
-  ])
+  t.match(
+    (await look({ search: 'missing' })).rows,
+    wholeList([
+      { node: 'ada', event: 'gap', level: 'warning', text: /^\d+ warning records are missing$/ },
+    ]),
+  )
   const options = { name: 'cy', state: '/state', log: { level: 'info' } } as const
   for (let count = 0; count < 2; count++) {
     const cy = simulation.createLyre(options, { machine: 'cy' })
@@ -71,6 +75,9 @@ t.test('lost records and restarts are rows, and records name their peers', async
     await look()
     simulation.crash(cy, { by: 'kill' })
   }
-  t.match((await look({ level: 'error' })).rows, [{ node: 'cy', event: 'restart' }])
-  t.match((await look({ node: 'bob', search: 'enter host' })).rows, [{ fields: /"peer":"host"/ }])
+  t.match((await look({ level: 'error' })).rows, wholeList([{ node: 'cy', event: 'restart' }]))
+  t.match(
+    (await look({ node: 'bob', search: 'enter host' })).rows,
+    wholeList([{ fields: /"peer":"host"/ }]),
+  )
 })

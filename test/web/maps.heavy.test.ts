@@ -7,6 +7,7 @@ import { join, openMap } from '../../web/client/index.ts'
 import { serveWeb } from '../../web/server/index.ts'
 import { TabMaps } from '../../web/server/maps/tab-maps.ts'
 import { startHolder } from '../support/holders.ts'
+import { wholeList } from '../support/list-patterns.ts'
 import { createNodes, freePort } from '../support/nodes.ts'
 import { pretendBrowser } from '../support/pretended-browser.ts'
 
@@ -43,10 +44,10 @@ t.test('a tab reads, follows and changes a map that needs several replies', asyn
   await Promise.all([1, 2, 3, 4, 5, 6].map((number) => door.set(`plan/${number}`, large)))
   const map = await openMap(tab, 'doors')
   t.equal(map.entries('plan/*').length, 6)
-  t.match(map.status(), { holders: ['door'], isCaughtUp: true })
+  t.match(map.status(), { holders: wholeList(['door']), isCaughtUp: true })
   await map.set('card/1', Uint8Array.of(255), { expiresMs: 60_000 })
   t.strictSame([door.get('card/1'), map.get('card/1')], [Uint8Array.of(255), Uint8Array.of(255)])
-  t.match(door.entries('card/*'), [{ writer: 'page', expiresInMs: Number }])
+  t.match(door.entries('card/*'), wholeList([{ writer: 'page', expiresInMs: Number }]))
   for (const base64 of ['aGk=', 'no base64', large]) {
     await map.set('object', { base64 })
     t.strictSame([door.get('object'), map.get('object')], [{ base64 }, { base64 }])
@@ -102,7 +103,7 @@ t.test('a tab asks the holders with check(), while its set() does not', async (t
   const map = await openMap(tab, 'doors')
   t.strictSame(await map.check([{ key: 'limit', value: 5 }]), { refusals: [], unknown: [] })
   const { refusals } = await map.check([{ key: 'limit', value: 'high' }])
-  t.match(refusals, [{ node: 'door', key: 'limit', reason: /no number/ }])
+  t.match(refusals, wholeList([{ node: 'door', key: 'limit', reason: /no number/ }]))
   t.equal(door.get('limit'), 20)
   await map.set('limit', 'high')
   t.equal(door.get('limit'), undefined)

@@ -7,6 +7,7 @@ import { vote } from '../../src/libraries/leaders/index.ts'
 import { callContext, defineService, serve } from '../../src/libraries/services/index.ts'
 import { readArguments, show } from '../../web/server/operations/value-texts.ts'
 import { Tabs } from '../../web/server/tabs/tabs.ts'
+import { wholeList } from '../support/list-patterns.ts'
 import { startNodes } from '../support/simulation.ts'
 
 /** A tab of the node `host`. Its peer ada serves a pump. */
@@ -78,7 +79,9 @@ t.test('a call has a result, no result, or an error', async (t) => {
 
 t.test('an argument that looks like a mistake is sent only after a confirmation', async (t) => {
   const { story, ask, invoke } = await start(t)
-  t.match(await ask(invoke('echo', { args: ['False'] })), { doubts: [/argument 1 .*lower case/] })
+  t.match(await ask(invoke('echo', { args: ['False'] })), {
+    doubts: wholeList([/argument 1 .*lower case/]),
+  })
   t.same(story, [])
   t.match(await ask(invoke('echo', { args: ['False'], isConfirmed: true })), { step: 'result' })
 })
@@ -146,10 +149,15 @@ t.test('a page that only shows lists everything, and refuses each action', async
   t.match(
     { ...first, ...(await ask({ overview: true })) },
     {
-      services: [{ name: 'pump', nodes: [{ name: 'ada', methods: ['count', 'echo'] }] }],
-      offers: [{ id, name: 'plan.txt', from: 'ada', bytes: 5 }],
-      roles: [{ role: 'watering', missing: ['other'] }],
-      feeds: [{ name: 'climate', node: 'host', entries: 1 }, { node: 'ada' }],
+      services: wholeList([
+        {
+          name: 'pump',
+          nodes: wholeList([{ name: 'ada', methods: ['count', 'echo'] }]),
+        },
+      ]),
+      offers: wholeList([{ id, name: 'plan.txt', from: 'ada', bytes: 5 }]),
+      roles: wholeList([{ role: 'watering', missing: wholeList(['other']) }]),
+      feeds: wholeList([{ name: 'climate', node: 'host', entries: 1 }, { node: 'ada' }]),
     },
   )
 
@@ -183,7 +191,7 @@ t.test('a tab that is a version behind gets the files of the latest one', async 
   await ask({ overview: true })
   simulation.disk(ada).writeFile('/log', 'one, two')
   await simulation.run(5_000)
-  t.match(await ask({ offerFiles: offer }), { files: [{ bytes: 8 }] })
+  t.match(await ask({ offerFiles: offer }), { files: wholeList([{ bytes: 8 }]) })
   t.match(await ask({ download: offer, file: 'log' }), /^[0-9a-f]{32}$/)
   t.match(await ask({ download: { ...offer, from: 'bob' } }), { text: /not offered any more/ })
 })

@@ -10,6 +10,7 @@ import { Problems } from '../../src/node/reporting/problems.ts'
 import { troublesOf } from '../../web/page/overview/problems.ts'
 import { LiveView } from '../../web/server/view-models/live-view.ts'
 import { simulatedDevices } from '../support/devices.ts'
+import { wholeList } from '../support/list-patterns.ts'
 import { startNodes } from '../support/simulation.ts'
 
 /** The view of the node `host`, whose peers are ada and bob. */
@@ -215,7 +216,13 @@ t.test('nodes have their devices, and a device without a node is wrong', async (
 
   await simulation.run(5_000)
   const { nodes, details, missingDevices } = view.viewModel({ node: door.uuid })
-  t.has(nodes, [{ device: { name: 'host' } }, { device: { name: 'door', roles: ['doors'] } }])
+  t.has(
+    nodes,
+    wholeList([
+      { device: { name: 'host' } },
+      { device: { name: 'door', roles: wholeList(['doors']) } },
+    ]),
+  )
   t.has(Object.fromEntries(details.Device), { Name: 'door', Roles: 'doors' })
   t.same(wrong(), ['shed is missing: no node of this device is here. It has the role sheds'])
 

@@ -9,6 +9,7 @@ import * as browser from '../../web/client/index.ts'
 import { CLIENTS, type Client, joinTab } from '../support/clients.ts'
 import { newFolder } from '../support/folders.ts'
 import { eventually } from '../support/heard.ts'
+import { wholeList } from '../support/list-patterns.ts'
 import { createNodes, freePort } from '../support/nodes.ts'
 
 const TIMEOUT = { code: /timeout/i }
@@ -81,7 +82,7 @@ const PROMISES: Record<string, (t: Test, client: Client, door: Door) => Promise<
   async 'a holder and the writer have a change once it has resolved'(t, client, { map }) {
     await client.mapSet('card/1', 'ada', { expiresMs: 600_000 })
     t.equal(map.get('card/1'), 'ada')
-    t.match(await client.mapEntries('card/*'), [{ value: 'ada', expiresInMs: Number }])
+    t.match(await client.mapEntries('card/*'), wholeList([{ value: 'ada', expiresInMs: Number }]))
     await client.mapDelete('card/1')
     t.same([map.entries(), await client.mapEntries('*')], [[], []])
   },

@@ -4,6 +4,7 @@ import { once } from 'node:events'
 import t from 'tap'
 import * as calls from '../../src/libraries/services/index.ts'
 import { defineService, join, serve, use } from '../../web/client/index.ts'
+import { wholeList } from '../support/list-patterns.ts'
 import { pretendBrowser } from '../support/pretended-browser.ts'
 import { start } from '../support/web-requests.ts'
 
@@ -16,10 +17,10 @@ t.test('a tab of a server with readOnly reads values and shouts, and cannot act'
   pretendBrowser(t, server)
   const tab = await join({ name: 'wall', groups: ['HALL'] })
   try {
-    t.match(await once(tab, 'value'), [{ key: 'moisture', value: 40 }])
+    t.match(await once(tab, 'value'), wholeList([{ key: 'moisture', value: 40 }]))
     await lyre.waitForPeers(1, { group: 'HALL' })
     lyre.shout('HALL', 'dry')
-    t.match(await once(tab, 'shout'), [{ group: 'HALL' }])
+    t.match(await once(tab, 'shout'), wholeList([{ group: 'HALL' }]))
     t.ok(tab.isReadOnly)
     await t.rejects(tab.shout('HALL', 'water'), REFUSAL)
     await t.rejects(tab.whisper(lyre.uuid, 'water'), REFUSAL)

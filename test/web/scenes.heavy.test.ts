@@ -5,6 +5,7 @@ import { planRun, run, Simulation } from '../../sim/index.ts'
 import { Narrator } from '../../sim/runs/event-narrator.ts'
 import { LiveView } from '../../web/server/view-models/live-view.ts'
 import { Recording } from '../../web/server/view-models/run-recording.ts'
+import { wholeList } from '../support/list-patterns.ts'
 import { memory } from '../support/memory.ts'
 import { startNodes } from '../support/simulation.ts'
 
@@ -89,7 +90,7 @@ t.test('a failed check stands among the events at its time', async (t) => {
   recording.end({ verdict: 'failed', ...failure })
   const { events, nodes, run } = recording.viewModel({ at: 2_000 })
   t.match(events[0], { at: 2_000, text: 'The check “kept” fails' })
-  t.match(nodes, [{ name: 'store' }, { name: 'till' }])
+  t.match(nodes, wholeList([{ name: 'store' }, { name: 'till' }]))
   t.match(run.result, failure)
 })
 
@@ -118,7 +119,7 @@ t.test('a long run keeps its end, and the nodes of its beginning', async (t) => 
   recording.add({ at: 0, kind: 'change', text: '', node: 'a', facts: { name: 'n0', groups: [] } })
   for (let at = 1; at <= 500_000; at++) recording.add({ at, kind: 'change', text: '' })
   t.match(recording.viewModel({ at: 0 }), {
-    nodes: [{ name: 'n0' }],
+    nodes: wholeList([{ name: 'n0' }]),
     timeline: { fromAt: 50_000, toAt: 500_000 },
   })
 })

@@ -14,6 +14,7 @@ import {
 } from '../../web/client/index.ts'
 import { serveWeb } from '../../web/server/index.ts'
 import { startHolder } from '../support/holders.ts'
+import { wholeList } from '../support/list-patterns.ts'
 import { createNodes, freePort } from '../support/nodes.ts'
 import { pretendBrowser } from '../support/pretended-browser.ts'
 
@@ -45,7 +46,7 @@ t.test('a snapshot of values changes only with its keys, or when their peer exit
   t.equal(store.getSnapshot(), first)
 
   await sensor.stop()
-  t.match(await until(store, ([value]) => value?.isOld), [{ key: 'room/a', value: 1 }])
+  t.match(await until(store, ([value]) => value?.isOld), wholeList([{ key: 'room/a', value: 1 }]))
 })
 
 t.test('times in snapshots run, and a page that reads them gets new snapshots', async (t) => {
@@ -74,13 +75,13 @@ t.test('typed values hide and report an invalid value, and refuse to set one', a
   const warned = once(tab, 'warning')
   lyre.set('room/a', 'warm')
   lyre.set('room/b', 21)
-  t.match(await until(valueStore(typed), (values) => values.length), [{ value: 21 }])
-  t.match(await warned, [{ code: 'value-invalid', text: /host is hidden/ }])
+  t.match(await until(valueStore(typed), (values) => values.length), wholeList([{ value: 21 }]))
+  t.match(await warned, wholeList([{ code: 'value-invalid', text: /host is hidden/ }]))
 
   await t.rejects(typed.set('room/c', 'cold'), { name: 'UsageError' })
   const heard = once(lyre, 'value')
   await typed.set('room/c', 3)
-  t.match(await heard, [{ key: 'room/c', value: 3 }])
+  t.match(await heard, wholeList([{ key: 'room/c', value: 3 }]))
 })
 
 t.test('the store of a map follows it, and stays readable after it closes', async (t) => {
@@ -94,7 +95,7 @@ t.test('the store of a map follows it, and stays readable after it closes', asyn
   await map.set('other', 2)
   t.equal(getSnapshot(), first)
   await map.set('card/a', 3)
-  t.match(getSnapshot(), [{ value: 3 }])
+  t.match(getSnapshot(), wholeList([{ value: 3 }]))
 
   await map.delete('card/a')
   await map.close()

@@ -7,6 +7,7 @@ import t from 'tap'
 import { defineService } from '../../src/libraries/services/index.ts'
 import { TabCalls } from '../../web/client/tab-calls.ts'
 import { CallBridge } from '../../web/shared/call-bridge.ts'
+import { wholeList } from '../support/list-patterns.ts'
 
 const MOTOR = defineService('motor', { move: { oneAtATime: true } })
 
@@ -103,7 +104,7 @@ t.test('the console names a handler that blocks its method', async (t) => {
   cancel()
   const schedule = mock.method(globalThis, 'setTimeout', (act) => act())
   await call('second').finally(() => schedule.mock.restore())
-  t.match(warn.mock.calls, [{ arguments: [/^lyre: motor\.move .* of ada/] }])
+  t.match(warn.mock.calls, wholeList([{ arguments: wholeList([/^lyre: motor\.move .* of ada/]) }]))
   await end()
 })
 

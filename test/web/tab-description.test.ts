@@ -7,6 +7,7 @@ import { inferService, watchDescriptions } from '../../src/libraries/services/in
 import { TabCalls } from '../../web/client/tab-calls.ts'
 import { TAB_COMMANDS } from '../../web/server/tabs/tab-commands.ts'
 import { TabNodeCalls } from '../../web/server/tabs/tab-node-calls.ts'
+import { wholeList } from '../support/list-patterns.ts'
 import { startNodes } from '../support/simulation.ts'
 
 t.test('a tab describes its methods and values, also after it has rejoined', async (t) => {
@@ -26,8 +27,10 @@ t.test('a tab describes its methods and values, also after it has rejoined', asy
   const watch = watchDescriptions(first)
   await simulation.run(500)
   t.has(watch.get(second.uuid), {
-    methods: [{ method: 'show', schema: { prefixItems: [{ type: 'boolean' }] } }],
-    values: [{ key: 'on', schema: { call: 'screen.show' } }],
+    methods: wholeList([
+      { method: 'show', schema: { prefixItems: wholeList([{ type: 'boolean' }]) } },
+    ]),
+    values: wholeList([{ key: 'on', schema: { call: 'screen.show' } }]),
   })
 
   serving.close()

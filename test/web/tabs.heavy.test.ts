@@ -4,6 +4,7 @@ import t from 'tap'
 import { defineService, serve } from '../../src/libraries/services/index.ts'
 import { Tabs } from '../../web/server/tabs/tabs.ts'
 import { pack, unpack } from '../../web/shared/json-encoding.ts'
+import { wholeList } from '../support/list-patterns.ts'
 import { startNodes, tell } from '../support/simulation.ts'
 
 /** A tab that has met ada. It answers each beat while it is awake. */
@@ -154,7 +155,7 @@ t.test('a tab cannot wait for peers without a limit', async (t) => {
   await simulation.run(1)
   t.match(
     tab.lines.filter(({ error }) => error),
-    [{ to: 259, error: { text: /256 calls of waitForPeers/ } }],
+    wholeList([{ to: 259, error: { text: /256 calls of waitForPeers/ } }]),
   )
 })
 

@@ -6,6 +6,7 @@
 import { once } from 'node:events'
 import t from 'tap'
 import { all, defineService, join, serve, use } from '../../web/client/index.ts'
+import { wholeList } from '../support/list-patterns.ts'
 import { pretendBrowser } from '../support/pretended-browser.ts'
 import { start } from '../support/web-requests.ts'
 
@@ -25,9 +26,10 @@ t.test('a tab warns of a misspelt option, or its server refuses it', async (t) =
     }
     for (const [name, call] of Object.entries(warning)) {
       call()
-      t.match(await once(tab, 'warning'), [
-        { code: 'option-unknown', text: `${name} ignores the unknown option typo;` },
-      ])
+      t.match(
+        await once(tab, 'warning'),
+        wholeList([{ code: 'option-unknown', text: `${name} ignores the unknown option typo;` }]),
+      )
     }
 
     const refusal = { name: 'UsageError', message: /the keys of this command are/ }

@@ -10,6 +10,7 @@ import { findToken, rememberToken } from '../../web/client/server-url-and-token.
 import { translateHeaders } from '../../web/server/vite/forward.ts'
 import { lyre } from '../../web/server/vite/index.ts'
 import { findLink } from '../../web/server/vite/server-link.ts'
+import { wholeList } from '../support/list-patterns.ts'
 import { ask, POST, start, TOKEN } from '../support/web-requests.ts'
 
 async function startVite(t: Test, link: string) {
@@ -43,7 +44,7 @@ t.test('the checks of token, origin and host apply behind Vite', async (t) => {
   ])
     t.match(await ask(vite, '/lyre/post', { ...own, ...changes }, POST), { status })
 
-  t.match(vite.warnings, [`#token=${TOKEN}`])
+  t.match(vite.warnings, wholeList([`#token=${TOKEN}`]))
   t.match(await ask(vite, '/%2Elyre/dev-lyre/token'), { status: 403 })
   t.match(await ask(vite, '/lyre/shared.ts'), { body: 'Vite' })
 })

@@ -3,6 +3,7 @@
 import t from 'tap'
 import { utf8 } from '../../protocol/base/bytes.ts'
 import type { ExitCause, LyreEvent, Peer } from '../../src/index.ts'
+import { wholeList } from '../../test/support/list-patterns.ts'
 import { checkPhases, type Phase } from './churn.ts'
 import { grown } from './cycles.ts'
 import { EVERYBODY, Observer } from './observer.ts'
@@ -79,36 +80,56 @@ t.test('work-unsent is a fault unless it names a peer, which the run then judges
 
 t.test('events in an impossible order are found', async (t) => {
   const evasive: LyreEvent = { type: 'evasive', peer: BOB }
-  t.match(faultsOf(JOIN), [/join of bob, expected events only between enter and exit/])
-  t.match(faultsOf(ENTER, LINK, LINK), [/exit of bob, expected events only between enter and exit/])
-  t.match(faultsOf(ENTER, LINK, evasive), [
-    /evasive of bob, expected events only between enter and exit/,
-  ])
-  t.match(faultsOf(ENTER, ENTER), [/enter of bob, expected an exit before the next enter/])
-  t.match(faultsOf(ENTER, JOIN, JOIN), [/join of bob, expected one join of a group/])
-  t.match(faultsOf(ENTER, { ...JOIN, type: 'leave' } as LyreEvent), [
-    /leave of bob, expected a join before a leave/,
-  ])
-  t.match(faultsOf(ENTER, { type: 'stop' }), [/1 had no exit/])
-  t.match(faultsOf(ENTER, { ...LINK, peer: { ...BOB, name: 'eve' } } as LyreEvent), [/became eve/])
+  t.match(faultsOf(JOIN), wholeList([/join of bob, expected events only between enter and exit/]))
+  t.match(
+    faultsOf(ENTER, LINK, LINK),
+    wholeList([/exit of bob, expected events only between enter and exit/]),
+  )
+  t.match(
+    faultsOf(ENTER, LINK, evasive),
+    wholeList([/evasive of bob, expected events only between enter and exit/]),
+  )
+  t.match(
+    faultsOf(ENTER, ENTER),
+    wholeList([/enter of bob, expected an exit before the next enter/]),
+  )
+  t.match(faultsOf(ENTER, JOIN, JOIN), wholeList([/join of bob, expected one join of a group/]))
+  t.match(
+    faultsOf(ENTER, { ...JOIN, type: 'leave' } as LyreEvent),
+    wholeList([/leave of bob, expected a join before a leave/]),
+  )
+  t.match(faultsOf(ENTER, { type: 'stop' }), wholeList([/1 had no exit/]))
+  t.match(
+    faultsOf(ENTER, { ...LINK, peer: { ...BOB, name: 'eve' } } as LyreEvent),
+    wholeList([/became eve/]),
+  )
   for (const cause of ['sequence', 'refused', 'limit']) {
-    t.match(faultsOf(ENTER, exit(cause)), [/exit of bob, cause/], cause)
+    t.match(faultsOf(ENTER, exit(cause)), wholeList([/exit of bob, cause/]), cause)
   }
 })
 
 t.test('lost, doubled, swapped and damaged contents are found', async (t) => {
-  t.match(faultsOf(ENTER, whisper(2, 1)), [/1 are missing, and exits told of 0/])
-  t.match(faultsOf(ENTER, whisper(1, 1), LINK, ENTER, whisper(4, 2, 1)), [/2 are missing/])
-  t.match(faultsOf(ENTER, whisper(2, 1, 0, 1), whisper(3, 2)), [/1 are missing/])
-  t.match(faultsOf(ENTER, whisper(1, 2), whisper(2, 1)), [/after contact 2/])
-  t.match(faultsOf(ENTER, whisper(1, 1), whisper(3, 1)), [/a gap/])
-  t.match(faultsOf(ENTER, shout(1), shout(3)), [/a gap/])
-  t.match(faultsOf(ENTER, shout(1), shout(1)), [/twice, or out of order/, /a gap/])
-  t.match(faultsOf(ENTER, shout(2, 'BASS'), shout(1, 'BASS')), [/twice, or out of order/])
+  t.match(faultsOf(ENTER, whisper(2, 1)), wholeList([/1 are missing, and exits told of 0/]))
+  t.match(
+    faultsOf(ENTER, whisper(1, 1), LINK, ENTER, whisper(4, 2, 1)),
+    wholeList([/2 are missing/]),
+  )
+  t.match(faultsOf(ENTER, whisper(2, 1, 0, 1), whisper(3, 2)), wholeList([/1 are missing/]))
+  t.match(faultsOf(ENTER, whisper(1, 2), whisper(2, 1)), wholeList([/after contact 2/]))
+  t.match(faultsOf(ENTER, whisper(1, 1), whisper(3, 1)), wholeList([/a gap/]))
+  t.match(faultsOf(ENTER, shout(1), shout(3)), wholeList([/a gap/]))
+  t.match(faultsOf(ENTER, shout(1), shout(1)), wholeList([/twice, or out of order/, /a gap/]))
+  t.match(
+    faultsOf(ENTER, shout(2, 'BASS'), shout(1, 'BASS')),
+    wholeList([/twice, or out of order/]),
+  )
   const again = [ENTER, whisper(1, 1), LINK, ENTER, whisper(1, 1)]
-  t.match(faultsOf(...again), [/twice, or out of order/])
+  t.match(faultsOf(...again), wholeList([/twice, or out of order/]))
   const damaged = contentOf({ number: 1, contact: 1, lost: 0, size: 2 }, Uint8Array.of(1, 2))
-  t.match(faultsOf(ENTER, { type: 'whisper', peer: BOB, content: damaged }), [/damaged whisper/])
+  t.match(
+    faultsOf(ENTER, { type: 'whisper', peer: BOB, content: damaged }),
+    wholeList([/damaged whisper/]),
+  )
 })
 
 t.test('growing memory, and a run without all kinds of events, are found', async (t) => {
@@ -122,8 +143,8 @@ t.test('growing memory, and a run without all kinds of events, are found', async
   const flat = [50, 52, 49, 53].map((mib) => phase(mib * 2 ** 20, all))
   t.same(checkPhases(flat), [])
   const growing = [50, 60, 90, 110].map((mib) => phase(mib * 2 ** 20, all))
-  t.match(checkPhases([...growing, phase(2 ** 27, all)]), [/heapUsed grows/])
-  t.match(checkPhases([phase(0, {}), phase(0, {})]), [/no enter was seen/])
+  t.match(checkPhases([...growing, phase(2 ** 27, all)]), wholeList([/heapUsed grows/]))
+  t.match(checkPhases([phase(0, {}), phase(0, {})]), wholeList([/no enter was seen/]))
 })
 
 t.test('a node that keeps data of past peers is found', async (t) => {
@@ -133,6 +154,9 @@ t.test('a node that keeps data of past peers is found', async (t) => {
   t.same(grown(outcome, 10), [])
   const late = { ...sample, heapUsed: 2 ** 24, descriptors: 40 }
   const leaky = { ...outcome, samples: [sample, sample, late], peersLeft: 1, connectionsLeft: 2 }
-  t.match(grown(leaky, 10), [/heapUsed grew/, /descriptors/, /peers are left/, /connections/])
-  t.match(grown(outcome, 11), [/10 times enter, not 11/])
+  t.match(
+    grown(leaky, 10),
+    wholeList([/heapUsed grew/, /descriptors/, /peers are left/, /connections/]),
+  )
+  t.match(grown(outcome, 11), wholeList([/10 times enter, not 11/]))
 })

@@ -3,6 +3,7 @@
 import t from 'tap'
 import { AbsentPeers, personOf } from '../../../cli/shared/absent-peers.ts'
 import type { Peer } from '../../../src/index.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 
 const ID = 'a1'.repeat(16)
 
@@ -32,7 +33,7 @@ t.test('a person who does not come back is reported once, a little later', async
   const absentPeers = new AbsentPeers()
   absentPeers.postpone(peer('a', 'ada', ID), goodbye)
   t.same(absentPeers.takeDepartures(500), [])
-  t.match(absentPeers.takeDepartures(2_000), [{ text: 'ada exits', at: 0 }])
+  t.match(absentPeers.takeDepartures(2_000), wholeList([{ text: 'ada exits', at: 0 }]))
   t.same(absentPeers.takeDepartures(9_000), [])
   t.match(absentPeers.takeFormer(peer('b', 'eva', ID)), { reported: true }, 'who comes later, too')
 })

@@ -2,6 +2,7 @@
 
 import t from 'tap'
 import { ROOM_LINES_MAX, Rooms } from '../../../cli/shared/chat-rooms.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 
 const line = (text: string) => ({ at: 0, text })
 const MESSAGE = { message: true }
@@ -17,10 +18,13 @@ t.test('messages in the current room are shown, others wait and are counted', as
   t.equal(rooms.keep('CHAT', line('here'), MESSAGE), true)
   t.equal(rooms.keep('OPS', line('a notice')), false)
   t.equal(rooms.keep('OPS', line('there'), MESSAGE), false)
-  t.match(rooms.list(), [{ unreadCount: 0 }, { group: 'OPS', unreadCount: 1, named: false }])
+  t.match(
+    rooms.list(),
+    wholeList([{ unreadCount: 0 }, { group: 'OPS', unreadCount: 1, named: false }]),
+  )
   t.same(rooms.enter('OPS'), { lines: [line('a notice'), line('there')], droppedCount: 0 })
   t.equal(rooms.current, 'OPS')
-  t.match(rooms.list(), [{ unreadCount: 0 }, { unreadCount: 0 }])
+  t.match(rooms.list(), wholeList([{ unreadCount: 0 }, { unreadCount: 0 }]))
   t.same(rooms.enter('CHAT').lines, [], 'that was shown')
   t.same(rooms.newest('OPS', 1), [line('there')])
   t.equal(rooms.keep('NONE', line('nowhere')), false)

@@ -6,6 +6,7 @@ import { defineService, serve } from '../../../src/libraries/services/index.ts'
 import { asVisitor } from '../../../src/visitors/visitor-headers.ts'
 import { lyre } from '../../support/command.ts'
 import { equip, startDoors } from '../../support/fleet.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 
 /** Each list, with the field of its JSON reply that has an item for each door. */
 const LISTS = new Map([
@@ -44,7 +45,7 @@ t.test('a list is printed as soon as all nodes have answered', async (t) => {
   await equip(simulation, doors)
   for (const [words, field] of LISTS) {
     const { code, errors, json, tookMs } = await run(`${words} --json`)
-    t.match({ code, json }, { code: 0, json: [{ isComplete: true }] }, words)
+    t.match({ code, json }, { code: 0, json: wholeList([{ isComplete: true }]) }, words)
     t.same([json[0][field].length, json[0].missing, errors], [3, [], ''], words)
     t.ok(tookMs < 300, `${words} took ${tookMs} ms`)
   }
@@ -59,7 +60,7 @@ t.test('a list names the node that it cannot reach, and keeps its exit code', as
   for (const [words, field] of LISTS) {
     const { code, errors, json } = await run(`${words} --json`)
     t.same([code, errors, json[0][field].length], [0, NO_ANSWER, 2], words)
-    t.has(json[0], { isComplete: false, missing: [{ uuid, name, endpoint }] }, words)
+    t.has(json[0], { isComplete: false, missing: wholeList([{ uuid, name, endpoint }]) }, words)
   }
   t.match(await run('send --peer door-1 hello'), { code: 1, errors: NO_ANSWER })
 })
@@ -92,7 +93,12 @@ t.test('send serves the others and ends with 1 if it cannot reach a member', asy
   const { code, errors, json } = await run('send --group DOORS --json hello')
   t.equal(code, 1)
   t.match(errors, 'the message was not sent to door-1, which cannot be reached')
-  t.has(json[0], { count: 2, confirmed: 2, isComplete: false, missing: [{ name: 'door-1' }] })
+  t.has(json[0], {
+    count: 2,
+    confirmed: 2,
+    isComplete: false,
+    missing: wholeList([{ name: 'door-1' }]),
+  })
   doors[1].join('LAMPS')
   t.has(await run('send --group LAMPS hello'), { code: 0, errors: '' }, 'only members matter')
 })
@@ -170,7 +176,7 @@ t.test('a script behind pipe gets a complete answer to its only question', async
   t.has(await replyOf({ synced: true, group: 'DOORS' }), {
     reply: 'synced',
     isComplete: false,
-    missing: [{ name: 'door-1' }],
+    missing: wholeList([{ name: 'door-1' }]),
   })
 })
 

@@ -7,6 +7,7 @@ import { PassThrough } from 'node:stream'
 import t from 'tap'
 import { wrapToTerminal } from '../../../cli/shared/subcommand-runner.ts'
 import { callCommand, ended, lyre, network } from '../../support/command.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 import { startNodes } from '../../support/simulation.ts'
 
 t.test('peers lists the peers', async (t) => {
@@ -116,7 +117,7 @@ t.test('watch --json prints the events of pipe, in the groups of --group', async
   )
   t.match(
     events.find(({ event }) => event === 'shout'),
-    { group: 'OPS', content: ['hello'] },
+    { group: 'OPS', content: wholeList(['hello']) },
   )
   t.match(events.at(-1), { event: 'stop' })
   t.same(joined, ['OPS'])

@@ -5,6 +5,7 @@ import { z } from 'zod'
 import type { Lyre } from '../../../src/index.ts'
 import { defineService, serve, service } from '../../../src/libraries/services/index.ts'
 import { lyre } from '../../support/command.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 import { startNodes } from '../../support/simulation.ts'
 
 interface Lamp {
@@ -41,15 +42,15 @@ t.test('services lists them, and call calls them', async (t) => {
   const json = await lyre(['services', '--json'], { simulation })
   t.match(JSON.parse(json.text), {
     reply: 'services',
-    servers: [
+    servers: wholeList([
       {
         uuid: ada.uuid,
         name: 'ada',
-        services: ['desk.lamp'],
-        methods: { 'desk.lamp': ['level', 'photo', 'reset', 'set'] },
+        services: wholeList(['desk.lamp']),
+        methods: { 'desk.lamp': wholeList(['level', 'photo', 'reset', 'set']) },
       },
       { name: 'bob' },
-    ],
+    ]),
   })
 
   const call = (...args: string[]) => lyre(['call', ...args], { simulation })

@@ -7,6 +7,7 @@ import { openMap } from '../../../src/libraries/maps/index.ts'
 import { callCommand, ended, lyre } from '../../support/command.ts'
 import { realDevices } from '../../support/devices.ts'
 import { newFolder } from '../../support/folders.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 import { freePort } from '../../support/nodes.ts'
 import { assertPrivate } from '../../support/platform.ts'
 
@@ -73,10 +74,13 @@ t.test(
       lyre(['pair', '--invitation', file, ...key('laptop'), ...flags]),
       lyre(['pair', '--join', '--invitation', copy, ...key('bed'), ...flags]),
     ])
-    t.match(both, [
-      { code: 0, text: '1 of 1 places' },
-      { code: 0, text: 'the device bed (no role)' },
-    ])
+    t.match(
+      both,
+      wholeList([
+        { code: 0, text: '1 of 1 places' },
+        { code: 0, text: 'the device bed (no role)' },
+      ]),
+    )
     t.notOk(existsSync(copy))
 
     t.match(await on('bed', 'devices --wait 10ms'), {
@@ -191,7 +195,10 @@ t.test('recover shows the changes of the lost owner, and needs a decision', asyn
   const { devices, revoked } = JSON.parse((await on('door', 'devices --json --wait 10ms')).text)
   t.match(
     [devices, revoked],
-    [[{ name: 'door' }, { name: 'new', roles: ['owner'] }], [{ name: 'laptop' }]],
+    [
+      wholeList([{ name: 'door' }, { name: 'new', roles: wholeList(['owner']) }]),
+      wholeList([{ name: 'laptop' }]),
+    ],
   )
 })
 
@@ -241,10 +248,13 @@ t.test('the entries of a writer that loses its right are shown, and then decided
     code: 0,
     text: /bob +3 +till/,
   })
-  t.match(door.entries(), [
-    { key: 'ada', writer: /^laptop/, expiresInMs: Number },
-    { key: 'bob', writer: /^laptop/ },
-  ])
+  t.match(
+    door.entries(),
+    wholeList([
+      { key: 'ada', writer: /^laptop/, expiresInMs: Number },
+      { key: 'bob', writer: /^laptop/ },
+    ]),
+  )
   t.match(door.status(), { keys: 2, stranded: 0 })
 })
 

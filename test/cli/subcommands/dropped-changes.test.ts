@@ -7,6 +7,7 @@ import {
   idsOf,
 } from '../../../cli/subcommands/devices/dropped-changes.ts'
 import type { LostChange } from '../../../src/libraries/devices/index.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 
 const CHANGES: LostChange[] = [
   { id: 'new-card', kind: 'grant', name: 'door', text: '' },
@@ -27,8 +28,8 @@ t.test('a replacement is dropped only by its id, or together with the successor'
 })
 
 t.test('a replaced card is not announced as back if only its revocation is dropped', async (t) => {
-  t.match(describeReturns(CHANGES, droppedOf(CHANGES, ['revocations'], [])), [
-    'No longer revoked: gate.',
-    'stay locked out: door (change replaced).',
-  ])
+  t.match(
+    describeReturns(CHANGES, droppedOf(CHANGES, ['revocations'], [])),
+    wholeList(['No longer revoked: gate.', 'stay locked out: door (change replaced).']),
+  )
 })

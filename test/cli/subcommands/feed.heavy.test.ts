@@ -12,6 +12,7 @@ import { devices } from '../../../src/libraries/devices/index.ts'
 import { openFeed } from '../../../src/libraries/feeds/index.ts'
 import { callCommand, lyre, network } from '../../support/command.ts'
 import { simulatedDevices } from '../../support/devices.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 
 const STATE = ['--state', '/state']
 
@@ -64,10 +65,13 @@ t.test('a cron job gets its entries to all readers, also those of earlier calls'
   const readers = [await startReader('ada'), await startReader('bob')]
   const { code, lines, errors } = await feed('sensor', ['append', 'farm', '-3', '--json'])
   t.same([code, errors], [0, ''])
-  t.match(lines.map(JSON.parse), [
-    { reply: 'append', feed: 'farm', id: /-2$/ },
-    { reply: 'fetched', isFetched: true },
-  ])
+  t.match(
+    lines.map(JSON.parse),
+    wholeList([
+      { reply: 'append', feed: 'farm', id: /-2$/ },
+      { reply: 'fetched', isFetched: true },
+    ]),
+  )
   for (const { values } of readers) t.same(values, [21.5, -3])
 })
 
@@ -128,7 +132,7 @@ t.test('forget removes an absent reader from the running nodes', async (t) => {
   const sensor = await open('sensor', {}, [1, 2])
   await feed('guest', ['read', 'farm', '--count', '1'])
   const forget = () => feed('sensor', ['forget', 'farm', 'guest'])
-  t.has(await forget(), { code: 0, lines: ['guest is forgotten by sensor'] })
+  t.has(await forget(), { code: 0, lines: wholeList(['guest is forgotten by sensor']) })
   t.same(sensor.feed.status().readers, [])
   t.match(await forget(), { code: 1, errors: /no running node lists an absent reader guest/ })
 })
@@ -144,7 +148,10 @@ t.test('append takes lines of input, and goes on after a bad one', async (t) => 
   const input = `{"a":1}\r\n\n[1e400]\n${'x'.repeat(300_000)}\ndoor open`
   const { code, errors } = await feed('sensor', ['append', 'farm', '-'], input)
   t.equal(code, 1)
-  t.match(errors.trimEnd().split('\n'), [/line 3: .*Infinity/, /line 4: this line is too long/])
+  t.match(
+    errors.trimEnd().split('\n'),
+    wholeList([/line 3: .*Infinity/, /line 4: this line is too long/]),
+  )
   t.same(values, [{ a: 1 }, 'door open'])
 })
 
@@ -226,10 +233,13 @@ t.test('status lists sizes and backlogs, also while its --state is in use', asyn
   await feed('logger', ['read', 'farm', '--count', '1'])
   await simulation.run(60_000)
   const { lines } = await feed('sensor', ['status'])
-  t.match(lines, [/^FEED +NODE/, /^farm +sensor +writer +3 .* logger \(absent\) +2$/])
+  t.match(lines, wholeList([/^FEED +NODE/, /^farm +sensor +writer +3 .* logger \(absent\) +2$/]))
   t.same((await feed('sensor', ['status', '--peer', 'logger'])).lines, lines, 'also for a reader')
   const { text } = await lyre(['feed', 'status', 'farm', '--json'], { simulation })
-  t.match(JSON.parse(text).feeds, [{ feed: 'farm', name: 'sensor', readers: [{ backlog: 2 }] }])
+  t.match(
+    JSON.parse(text).feeds,
+    wholeList([{ feed: 'farm', name: 'sensor', readers: wholeList([{ backlog: 2 }]) }]),
+  )
 })
 
 t.test('keep passes entries from a writer to a reader that it never meets', async (t) => {
@@ -323,7 +333,7 @@ t.test('read fails if it leaves out a revoked writer, unless --revoked chooses',
   t.match(await read('--state /state --from start --count 0'), { code: 0 })
   t.match(await read('--state /state --revoked show'), {
     code: 0,
-    lines: ['door (revoked)  1', 'door (revoked)  2'],
+    lines: wholeList(['door (revoked)  1', 'door (revoked)  2']),
     errors: /^$/,
   })
 })

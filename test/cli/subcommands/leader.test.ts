@@ -5,6 +5,7 @@ import t from 'tap'
 import { Simulation } from '../../../sim/index.ts'
 import { whileLeader } from '../../../src/libraries/leaders/index.ts'
 import { lyre } from '../../support/command.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 import { NEEDS_MODES } from '../../support/platform.ts'
 
 t.test('list shows leaders, missing voters, and nodes that disagree', async (t) => {
@@ -31,10 +32,10 @@ t.test('list shows leaders, missing voters, and nodes that disagree', async (t) 
   t.match(lines[2], /^pump +[ab] +\d+ +a,b +a,b,c +c$/)
   t.match(JSON.parse((await list('--json')).text), {
     reply: 'roles',
-    roles: [
+    roles: wholeList([
       { role: 'fan', leader: null },
-      { role: 'pump', leader: { name: String, term: Number }, missing: ['c'] },
-    ],
+      { role: 'pump', leader: { name: String, term: Number }, missing: wholeList(['c']) },
+    ]),
   })
 
   await contend('g', 'pump', ['a', 'b', 'g'])

@@ -5,6 +5,7 @@ import { z } from 'zod'
 import { Simulation } from '../../../sim/index.ts'
 import { openMap } from '../../../src/libraries/maps/index.ts'
 import { callCommand, lyre } from '../../support/command.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 
 async function simulate(t) {
   const simulation = new Simulation({ seed: 1 })
@@ -23,11 +24,13 @@ t.test('a person sets, reads and deletes keys, and learns who has saved them', a
   await hold('door-2')
   t.match(await map('set doors card/17 Ada --expires 24h --name laptop --state /unused'), {
     code: 0,
-    lines: ['card/17 is Ada for 24h.', 'Saved on door-1, door-2.'],
+    lines: wholeList(['card/17 is Ada for 24h.', 'Saved on door-1, door-2.']),
   })
   t.match(await map('set doors plan -', '{\r\n "from": 8\r\n}\r\n'), { code: 0 })
   t.same(door.map.get('plan'), { from: 8 })
-  t.match(await map('get doors card/*'), { lines: [/^KEY/, /^card\/17 +Ada +laptop .* in 23 h$/] })
+  t.match(await map('get doors card/*'), {
+    lines: wholeList([/^KEY/, /^card\/17 +Ada +laptop .* in 23 h$/]),
+  })
   t.match(await map('get doors plan'), { code: 0, text: /^{"from":8}$/ })
   t.match(await map('set doors plan 1,5'), { errors: /not JSON.*\n.*from object to string/ })
   t.match(JSON.parse((await map('delete doors card/17 --json')).text), {
@@ -36,7 +39,7 @@ t.test('a person sets, reads and deletes keys, and learns who has saved them', a
   })
   t.match(await map('get doors card/17'), { code: 1, errors: 'has 1 key, and none is card/17' })
   t.match(await map('delete doors card/71'), { code: 0, errors: 'card/71 had no value' })
-  t.match(await map('list'), { lines: [/^MAP/, /^doors +door-1, door-2$/] })
+  t.match(await map('list'), { lines: wholeList([/^MAP/, /^doors +door-1, door-2$/]) })
 })
 
 t.test('a key that expires becomes permanent only with --expires never', async (t) => {
@@ -45,7 +48,7 @@ t.test('a key that expires becomes permanent only with --expires never', async (
   t.match(await map('set doors card/17 Eve'), { code: 1, errors: /in 23 h.*--expires never/s })
   t.equal(door.map.get('card/17'), 'Ada')
   t.match(await map('set doors card/17 Eve --expires never'), { code: 0, text: 'is Eve, and was' })
-  t.match(door.map.entries(), [{ value: 'Eve', expiresInMs: undefined }])
+  t.match(door.map.entries(), wholeList([{ value: 'Eve', expiresInMs: undefined }]))
 })
 
 t.test('a subcommand fails unless all of it has worked', async (t) => {

@@ -8,6 +8,7 @@ import { servePrograms } from '../../../src/fleet/updater/program-server.ts'
 import { text } from '../../../src/index.ts'
 import { updates } from '../../../src/libraries/files/index.ts'
 import { callCommand, ended, lyre } from '../../support/command.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 import { household } from '../../support/rights.ts'
 
 const VISITOR = { 'lyre-visitor': 'yes' }
@@ -213,7 +214,10 @@ t.test('a device needs the right update, also for each later line (programs.md 1
   })
   const seen = serve(pi, { texts: [later as never] })
   const refusal = { error: /lyre allow \w+ update app/, lines: undefined }
-  t.match(await ask(simulation, await node('door'), pi, READ, RESTART), [refusal, refusal])
+  t.match(
+    await ask(simulation, await node('door'), pi, READ, RESTART),
+    wholeList([refusal, refusal]),
+  )
 
   const tab = laptop.createSibling({ via: 'tab' })
   void tab.start()
@@ -224,7 +228,7 @@ t.test('a device needs the right update, also for each later line (programs.md 1
   await change('-ci update app')
   print('secret')
   await simulation.run(500)
-  t.match(replies, [{ id: 2, error: undefined }, refusal])
+  t.match(replies, wholeList([{ id: 2, error: undefined }, refusal]))
 })
 
 t.test('a position in the journal counts only in its own boot (programs.md 2.2)', async (t) => {

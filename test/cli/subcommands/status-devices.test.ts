@@ -4,6 +4,7 @@ import t from 'tap'
 import { devices } from '../../../src/libraries/devices/index.ts'
 import { lyre } from '../../support/command.ts'
 import { simulatedDevices } from '../../support/devices.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 import { startNodes } from '../../support/simulation.ts'
 
 /** The door and the reader run. Commands run on the laptop, or on the machine that `on` names. */
@@ -59,7 +60,10 @@ t.test('status names a listed device without a node, unless it may be away', asy
   })
   t.has(JSON.parse((await command('status', '--json')).text), {
     isWell: false,
-    nodes: [{ name: 'lock', device: { name: 'door', roles: ['door'] } }],
+    nodes: wholeList([
+      { name: 'lock', device: { name: 'door', roles: wholeList(['door']) } },
+      { name: 'reader' },
+    ]),
     devices: ['here', 'here', 'here', 'missing'].map((state) => ({ state })),
   })
   t.match(await command('status', '--optional', 'sensor,barn'), { code: 0, errors: /names barn/ })
@@ -112,7 +116,14 @@ t.test('status suggests no revocation if it has heard only its own machine', asy
 
 t.test('peers shows devices and roles', async (t) => {
   const { command } = await house(t)
-  t.match((await command('peers')).lines, [/^NAME +DEVICE +ROLES +UUID/, /^lock +door +door +\w/])
+  t.match(
+    (await command('peers')).lines,
+    wholeList([
+      /^NAME +DEVICE +ROLES +UUID/,
+      /^lock +door +door +\w/,
+      /^reader +reader +reader +\w/,
+    ]),
+  )
 })
 
 t.test('a machine that is off is one line, however many programs it had', async (t) => {

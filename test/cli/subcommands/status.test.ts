@@ -8,6 +8,7 @@ import { vote } from '../../../src/libraries/leaders/index.ts'
 import { defineService, serve } from '../../../src/libraries/services/index.ts'
 import { Problems } from '../../../src/node/reporting/problems.ts'
 import { callCommand, lyre } from '../../support/command.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 import { startNodes } from '../../support/simulation.ts'
 
 async function house(t) {
@@ -49,7 +50,13 @@ t.test('a problem fails, and a warning does not', async (t) => {
     reply: 'status',
     isWell: false,
     doubts: { length: 0 },
-    nodes: { 2: { name: 'pump', state: 'problem', problems: [{ code: 'dry' }] } },
+    nodes: {
+      2: {
+        name: 'pump',
+        state: 'problem',
+        problems: wholeList([{ code: 'dry' }, { code: 'filter-old' }]),
+      },
+    },
   })
 })
 
@@ -60,7 +67,7 @@ t.test('a node is missing if it is expected, or if its peers have lost it', asyn
   await simulation.run(60_000)
   const { code, lines } = await status()
   t.match([code, lines.length], [1, 4])
-  t.match(lines.slice(1), [/ok$/, /^bed-2 .* missing: bed-2 has fallen silent/, /ok$/])
+  t.match(lines.slice(1), wholeList([/ok$/, /^bed-2 .* missing: bed-2 has fallen silent/, /ok$/]))
 })
 
 t.test('a silent node that its updater reports as blocked is not called missing', async (t) => {
@@ -100,7 +107,7 @@ t.test('a crash loop is in the row of its node, once', async (t) => {
   }
   const { code, lines } = await status()
   t.same([code, lines.length], [1, 4])
-  t.match(lines.slice(1), [/ok$/, /ok$/, /^pump .*peer-restarting/])
+  t.match(lines.slice(1), wholeList([/ok$/, /ok$/, /^pump .*peer-restarting/]))
 })
 
 t.test('it finds a node that only a peer knows', async (t) => {
@@ -119,7 +126,7 @@ t.test('it says if a peer counts nodes that no member list has brought', async (
   const status = { peer, state: 'known', problems: [], omittedCount: 0, peerCount: 1 }
   t.match(judged(surveyOf(own, [status], [])), {
     isWell: false,
-    doubts: [/^pump sees 1 more node, perhaps .* interface: '127.0.0.1'/],
+    doubts: wholeList([/^pump sees 1 more node, perhaps .* interface: '127.0.0.1'/]),
   })
 })
 
@@ -143,8 +150,8 @@ t.test('a node that cannot tell fails nothing, and one that does not answer does
   const peer = { name: 'zyre', uuid: 'a'.repeat(32), state: 'entered', headers: {} }
   const surveyWith = (state) =>
     judged(surveyOf(own, [{ peer, state, problems: [], omittedCount: 0, peerCount: 0 }], []))
-  t.has(surveyWith('unknown'), { isWell: true, nodes: [{ state: 'unknown' }] })
-  t.has(surveyWith('pending'), { isWell: false, doubts: ['no answer from zyre'] })
+  t.has(surveyWith('unknown'), { isWell: true, nodes: wholeList([{ state: 'unknown' }]) })
+  t.has(surveyWith('pending'), { isWell: false, doubts: wholeList(['no answer from zyre']) })
 })
 
 t.test('with --watch, each change brings a new table', async (t) => {

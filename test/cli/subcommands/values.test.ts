@@ -3,6 +3,7 @@
 import t from 'tap'
 import type { Lyre } from '../../../src/index.ts'
 import { callCommand, lyre, network } from '../../support/command.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 import { freePort } from '../../support/nodes.ts'
 import { startNodes } from '../../support/simulation.ts'
 
@@ -28,9 +29,9 @@ t.test('values lists what the peers say about themselves', async (t) => {
   const json = await lyre(['values', 'picture', '--json'], { simulation })
   t.match(JSON.parse(json.text), {
     reply: 'values',
-    values: [
+    values: wholeList([
       { name: 'ada', uuid: ada.uuid, key: 'picture', value: { base64: 'AQID' }, isOld: false },
-    ],
+    ]),
   })
 
   const none = await lyre(['values', 'humidity'], { simulation })
@@ -43,7 +44,7 @@ t.test('values shows the keys of the libraries only if one is named, or with --j
   nodes[0]?.set('lyre/leaders/pump', 7)
   t.same(await run().then(({ text, errors }) => [text, /has a value/.test(errors)]), ['', true])
   t.match((await run('lyre/leaders/pump')).text, /ada +lyre\/leaders\/pump +7/)
-  t.match(JSON.parse((await run('--json')).text).values, [{ key: 'lyre/leaders/pump' }])
+  t.match(JSON.parse((await run('--json')).text).values, wholeList([{ key: 'lyre/leaders/pump' }]))
 })
 
 t.test('set keeps its value there until it ends, and values --watch shows both', async (t) => {
@@ -90,7 +91,7 @@ t.test('pipe sets and reads values', async (t) => {
   t.match(told.filter(({ event }) => event === 'value')[0], temperature)
   t.match(
     told.filter(({ reply }) => reply === 'values'),
-    [{ values: [temperature] }, { values: [temperature] }],
+    wholeList([{ values: wholeList([temperature]) }, { values: wholeList([temperature]) }]),
   )
   t.equal(told.filter(({ event }) => event === 'error').length, 3)
   t.same(heard, [
@@ -107,7 +108,10 @@ t.test('set keeps digits, warns once of almost JSON, and goes on after a bad lin
   await set.next('"value":"89490200001234567891"')
   set.process.kill('SIGINT')
   t.equal(await set.exited, 0)
-  t.match(set.errors.trimEnd().split('\n'), [/is not JSON/, /would become Infinity/, /lose digits/])
+  t.match(
+    set.errors.trimEnd().split('\n'),
+    wholeList([/is not JSON/, /would become Infinity/, /lose digits/]),
+  )
 })
 
 t.test('pipe gets only the values that its flags name', async (t) => {

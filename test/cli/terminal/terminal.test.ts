@@ -2,6 +2,7 @@
 
 import t from 'tap'
 import { Terminal } from '../../../cli/terminal/terminal.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 
 t.test('Ctrl-Z does nothing on systems that cannot suspend a process', async (t) => {
   const { stdin, stdout } = process
@@ -35,7 +36,7 @@ t.test('Ctrl-Z does nothing on systems that cannot suspend a process', async (t)
   if (before === undefined) Reflect.deleteProperty(stdin, 'setRawMode')
   else Object.defineProperty(stdin, 'setRawMode', before)
 
-  t.match(kill.args(), [[0, 'SIGTSTP']])
+  t.match(kill.args(), wholeList([[0, 'SIGTSTP']]))
   t.same(lines, ['ab'])
   t.equal(isRaw, true)
 })

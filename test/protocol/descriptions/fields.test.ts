@@ -3,6 +3,7 @@
 import t from 'tap'
 import { z } from 'zod'
 import { readArguments, readField } from '../../../protocol/descriptions/fields.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 
 const schemaOf = (validator) => z.toJSONSchema(validator, { io: 'input' })
 const fieldOf = (validator) => readField(schemaOf(validator))
@@ -37,7 +38,7 @@ t.test('arguments and properties say whether they are optional', async (t) => {
     fields.map(({ isOptional }) => isOptional),
     [false, true, false, true],
   )
-  t.has(readArguments({ prefixItems: [{}] }), [{ isOptional: false }])
+  t.has(readArguments({ prefixItems: [{}] }), wholeList([{ isOptional: false }]))
   t.same(readArguments(schemaOf(z.tuple([]))), [])
   t.equal(readArguments(schemaOf(z.tuple([z.string()], z.string()))), undefined)
 })

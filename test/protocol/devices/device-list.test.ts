@@ -27,6 +27,7 @@ import {
   testSignatures,
 } from '../../support/device-list.ts'
 import { holds } from '../../support/holds.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 
 const BASE = baseOf()
 const namesOf = ({ effectiveRights }: ReturnType<typeof listOf>) =>
@@ -118,7 +119,10 @@ t.test(
     ]
     const rules = [roleOf('b', ['call *', 'set x']), roleOf('b', ['call door.*'], { by: DESKTOP })]
     const list = listOf(BASE, ...grants, ...rules)
-    t.match(list.effectiveRights.devices.get(DOOR.id), { roles: ['b'], nodes: { length: 0 } })
+    t.match(list.effectiveRights.devices.get(DOOR.id), {
+      roles: wholeList(['b']),
+      nodes: { length: 0 },
+    })
     t.same(list.effectiveRights.roles.get('b')?.rules, [{ right: 'call', pattern: 'door.*' }])
     list.add([grantOf(DOOR, 'door', { roles: ['c'], replaces: grants })])
     t.same(list.effectiveRights.deviceOf(DOOR)?.roles, ['c'])

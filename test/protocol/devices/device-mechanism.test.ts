@@ -33,6 +33,7 @@ import {
   READER,
   revocationOf,
 } from '../../support/device-list.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 
 const BASE = baseOf()
 const SALT = new Uint8Array(16).fill(7)
@@ -117,8 +118,8 @@ t.test('both sides prove their keys, and have marked uuids (device.md 4.1 and 4.
   const client = deviceOf('client', READER, { via: 'tab' })
   const server = deviceOf('server', DOOR)
   shake(client.curve, server.curve)
-  t.match(server.checkedClaims, [{ id: READER.id, via: 'tab' }])
-  t.match(client.checkedClaims, [{ id: DOOR.id, via: undefined }])
+  t.match(server.checkedClaims, wholeList([{ id: READER.id, via: 'tab' }]))
+  t.match(client.checkedClaims, wholeList([{ id: DOOR.id, via: undefined }]))
   t.ok(client.curve.peer && server.curve.peer)
   const hash = testCiphers.prove(DOOR.publicKey, Uint8Array.of(...SALT, 0))
   t.same(uuidToBytes(uuidOf(DOOR)), concatenate([hash.subarray(0, 12), fromHex('4c595245')]))
@@ -165,7 +166,11 @@ t.test('the uuid of a device is valid only with its own proof (device.md 4.4)', 
   }
   const socket = deviceOf('server', DOOR, { isContact: false })
   shake(deviceOf('client', READER, { uuid: stolen }).curve, socket.curve)
-  t.match(socket.checkedClaims, [{ id: READER.id }], 'the identity of a socket is no uuid')
+  t.match(
+    socket.checkedClaims,
+    wholeList([{ id: READER.id }]),
+    'the identity of a socket is no uuid',
+  )
 })
 
 t.test('the sides exchange their lists before they judge (device.md 5.1)', async (t) => {

@@ -8,6 +8,7 @@ import {
   GossipTable,
 } from '../../../protocol/discovery/gossip-table.ts'
 import { TTL_MS, uuidOf } from '../../support/gossip.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 
 const OPTIONS = { uuid: uuidOf(1), ttlMs: TTL_MS, tuplesMax: 100 }
 const HUB = { role: 'hub', leases: true, address: '10.0.0.9' } as const
@@ -24,10 +25,13 @@ t.test('a node closes a connection to itself (gossip.md 3.10)', async (t) => {
   table.handleOpen(1, { ...HUB, role: 'client', uuid: uuidOf(1) }, 0)
   t.same(effectsOf(table), [], 'the side that dialled closes the connection')
   table.handleOpen(2, { ...HUB, uuid: uuidOf(1) }, 0)
-  t.match(effectsOf(table), [{ type: 'close', connection: 2, restMs: 30_000 }])
+  t.match(effectsOf(table), wholeList([{ type: 'close', connection: 2, restMs: 30_000 }]))
   t.equal(table.leases(2), null)
   table.handleOpen(3, { ...HUB, uuid: uuidOf(2) }, 0)
-  t.match(effectsOf(table), [{ type: 'send', message: { type: 'hello' } }, { type: 'send' }])
+  t.match(
+    effectsOf(table),
+    wholeList([{ type: 'send', message: { type: 'hello' } }, { type: 'send' }]),
+  )
 })
 
 t.test('all nodes choose the same hubs of a name (gossip.md 3.12)', async (t) => {

@@ -4,6 +4,7 @@ import { GOODBYE_TTL, type GossipMessage } from '../../../protocol/discovery/gos
 import { type GossipEffect, GossipTable } from '../../../protocol/discovery/gossip-table.ts'
 import { Circle, endpointOf, TTL_MS, uuidOf } from '../../support/gossip.ts'
 import { holds } from '../../support/holds.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 
 const KEY = '2obo%N]DxN-)WU$s+pRk>1ly}DE%[mM7A2RD#fmp'
 const CLIENT = { role: 'client', leases: false, address: '10.0.0.9' } as const
@@ -264,10 +265,13 @@ t.test('only Lyre nodes send and read a ttl (gossip.md 4.1)', async (t) => {
   table.handleMessage(2, publish(6, 5_000), 0)
   t.same(words(table), ['1 publish 6 0', 'alive 6'])
   const { tuples } = table.diagnostics(1_000)
-  t.match(tuples, [
-    { uuid: uuidOf(5), state: 'hearsay', msLeft: TTL_MS - 1_000 },
-    { uuid: uuidOf(6), state: 'leased', msLeft: 4_000 },
-  ])
+  t.match(
+    tuples,
+    wholeList([
+      { uuid: uuidOf(5), state: 'hearsay', msLeft: TTL_MS - 1_000 },
+      { uuid: uuidOf(6), state: 'leased', msLeft: 4_000 },
+    ]),
+  )
 })
 
 t.test('a node renews its lease when a third of it has passed (gossip.md 4.2)', async (t) => {
@@ -458,7 +462,7 @@ t.test('after its GOODBYE, a node is not tried for an hour (gossip.md 4.8)', asy
   drain(table)
   for (const index of [5, 5, 6]) table.handleGoodbye(uuidOf(index), 10)
   table.handleSeen({ uuid: uuidOf(6), quietMs: 0 }, 0)
-  t.match(table.diagnostics(10).tuples, [{ state: 'gone' }])
+  t.match(table.diagnostics(10).tuples, wholeList([{ state: 'gone' }]))
   for (let now = 1_000; now <= 3_601_000; now += 10_000) table.handleTimeout(now)
   t.notMatch(words(table).join(), /alive|publish 5/)
   t.same(table.diagnostics(3_601_000).tuples, [])

@@ -2,6 +2,7 @@
 
 import t from 'tap'
 import { MDNS_SERVICE, pulseNameOf, pulseOf } from '../../../protocol/discovery/mdns.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 import { nodeOf, recordsFrom, Tested } from '../../support/mdns.ts'
 
 /** Node 5, which has heard the pulse of node 7 each 4 s since its start. */
@@ -95,7 +96,7 @@ t.test('the keeper asks for all nodes if an unknown peer enters (mdns.md 8.5)', 
   tested.table.handleEnter(nodeOf(2).uuid, tested.now)
   t.same(tested.until(60_200).questions(), [])
   tested.table.handleEnter(nodeOf(3).uuid, tested.now)
-  t.match(tested.until(60_400).questions(), [{ asked: 'PTR _zre._tcp.local' }])
+  t.match(tested.until(60_400).questions(), wholeList([{ asked: 'PTR _zre._tcp.local' }]))
 })
 
 t.test('a node that has lost more than 12 peers asks for none of them (mdns.md 5.5)', async (t) => {

@@ -2,6 +2,7 @@
 
 import t from 'tap'
 import type { MdnsNode, MdnsRecord } from '../../../protocol/discovery/mdns.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 import { nodeOf, recordsFrom, Tested } from '../../support/mdns.ts'
 
 const ROUTER = '10.1.0.254'
@@ -48,7 +49,10 @@ class Near extends Tested {
 t.test('the keeper dials the node behind a repeater (mdns.md 3.3, 9.3)', async (t) => {
   const near = new Near({ isKeeper: true }).repeat(far(2))
   t.same(near.wait(1), ['02 at 10.2.0.2:1002'])
-  t.match(near.table.diagnostics(near.now).instances, [{ address: '10.2.0.2', repeater: ROUTER }])
+  t.match(
+    near.table.diagnostics(near.now).instances,
+    wholeList([{ address: '10.2.0.2', repeater: ROUTER }]),
+  )
 })
 
 t.test(

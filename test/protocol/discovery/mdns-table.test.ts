@@ -7,6 +7,7 @@ import {
   type MdnsPacket,
   type MdnsRecord,
 } from '../../../protocol/discovery/mdns.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 import { bytesOf, NOTHING, nodeOf, recordsFrom, settled, Tested } from '../../support/mdns.ts'
 import { findVector, loadVectors } from '../../support/vectors.ts'
 
@@ -137,7 +138,7 @@ t.test('missing records are asked for four times, then forgotten (mdns.md 5.3)',
   const { pointer, srv, txt, address } = recordsFrom(nodeOf(2))
   const tested = settled().hear({ answers: [pointer] })
   const nothing = { instance: 'n2 (02020202)', uuid: null, port: null, ours: null }
-  t.match(tested.table.diagnostics(10_000).instances, [nothing])
+  t.match(tested.table.diagnostics(10_000).instances, wholeList([nothing]))
   tested.until(60_000)
   const asked = tested.questions().filter(({ asked }) => asked.includes('n2'))
   t.same(
@@ -161,9 +162,10 @@ t.test('missing records are asked for four times, then forgotten (mdns.md 5.3)',
     ['SRV n2'],
   )
   t.same(tested.told, ['02 at 10.1.0.2:1002'])
-  t.match(tested.table.diagnostics(60_200).instances, [
-    { instance: 'n2 (02020202)', uuid: nodeOf(2).uuid, ours: true, secondsLeft: 120 },
-  ])
+  t.match(
+    tested.table.diagnostics(60_200).instances,
+    wholeList([{ instance: 'n2 (02020202)', uuid: nodeOf(2).uuid, ours: true, secondsLeft: 120 }]),
+  )
 })
 
 t.test('a SRV is asked for again before it runs out (mdns.md 5.4 and 3.6)', async (t) => {
@@ -177,7 +179,7 @@ t.test('a SRV is asked for again before it runs out (mdns.md 5.4 and 3.6)', asyn
     const was = refreshes[index] as number
     t.ok(was >= share && was <= share + 0.02, `${was}`)
   }
-  t.match(tested.table.diagnostics(tested.now).instances, [{ secondsLeft: 0 }])
+  t.match(tested.table.diagnostics(tested.now).instances, wholeList([{ secondsLeft: 0 }]))
   tested.hear({ answers: [srv] })
   t.equal(tested.told.length, 2, 'it is alive')
   tested.until(tested.now + 119_999)
@@ -190,7 +192,7 @@ t.test('a SRV is asked for again before it runs out (mdns.md 5.4 and 3.6)', asyn
 t.test('no record is believed for longer than 4,500 s (mdns.md 3.6)', async (t) => {
   const { srv, ...others } = recordsFrom(nodeOf(2))
   const tested = settled().meet(nodeOf(2), { ...others, srv: { ...srv, ttl: 2 ** 31 } })
-  t.match(tested.table.diagnostics(tested.now).instances, [{ secondsLeft: 4_500 }])
+  t.match(tested.table.diagnostics(tested.now).instances, wholeList([{ secondsLeft: 4_500 }]))
   tested.until(tested.now + 4_500_000)
   t.same(tested.table.diagnostics(tested.now).instances, [])
 })
@@ -213,7 +215,7 @@ t.test('questions are sent together, 12 in a packet', async (t) => {
 t.test('a node of another network is not reported (mdns.md 2.5)', async (t) => {
   const tested = settled().meet(nodeOf(2, 5671))
   t.match(tested.heard, { otherNetwork: 1, alive: 0 })
-  t.match(tested.table.diagnostics(tested.now).instances, [{ ours: false }])
+  t.match(tested.table.diagnostics(tested.now).instances, wholeList([{ ours: false }]))
   const { pointer } = recordsFrom(nodeOf(2))
   tested.hear({ answers: [{ ...pointer, ttl: 0 }] }).until(tested.now + 200_000)
   t.same(tested.told, [], 'nor is its goodbye')
@@ -554,7 +556,10 @@ t.test('packets of avahi are understood (mdns.md 2.5, 3.5, 4.4 and 4.6)', async 
     [[recordsFrom(nodeOf(1)).pointer]],
   )
   t.same(hear('avahi-probe'), [], 'it is not our name')
-  t.match(hear('legacy-question', 57_745), [{ to: { port: 57_745 }, packet: { id: 0x1234 } }])
+  t.match(
+    hear('legacy-question', 57_745),
+    wholeList([{ to: { port: 57_745 }, packet: { id: 0x1234 } }]),
+  )
 
   hear('avahi-announcement')
   hear('avahi-goodbye')

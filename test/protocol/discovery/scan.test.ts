@@ -8,6 +8,7 @@ import { isScannable, isScanPort } from '../../../protocol/discovery/scan-ranges
 import { PortSharers } from '../../../protocol/discovery/shared-beacon-port.ts'
 import { uuidOf } from '../../support/harmony.ts'
 import { holds } from '../../support/holds.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 
 function scanOf(bits: number, address = '192.168.5.9', shuffleKey = 7): Scan {
   return new Scan({ address, bits, shuffleKey }, 0)
@@ -174,7 +175,10 @@ t.test('an answer is the beacon of another node, with its key (scan.md 3.2)', as
   const sharers = new PortSharers()
   const beacon = { port: 7, publicKey: new Uint8Array(32).fill(1) }
   sharers.handleBeacon(uuidOf(1), { address: '10.0.0.1', ...beacon }, 0)
-  t.match(sharers.answer('10.0.0.1', 0).map(decodeBeacon), [{ uuid: uuidOf(1), ...beacon }])
+  t.match(
+    sharers.answer('10.0.0.1', 0).map(decodeBeacon),
+    wholeList([{ uuid: uuidOf(1), ...beacon }]),
+  )
 })
 
 t.test('answers have limits, and name only nodes that are here (scan.md 3.3)', async (t) => {

@@ -6,6 +6,7 @@ import { type SeedEffect, type SeedOutcome, Seeds } from '../../../protocol/disc
 import type { ExitCause } from '../../../protocol/peers/peer/peer-record.ts'
 import { endpointOf, uuidOf } from '../../support/harmony.ts'
 import { holds } from '../../support/holds.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 import { expect } from '../../support/witness.ts'
 
 const NAME = 'tcp://kitchen.example:49152'
@@ -83,15 +84,18 @@ t.test('a seed is tried until it answers (harmony.md 8.5, seeds.md 2.1)', async 
   }
   t.ok(new Set(waits.slice(-8)).size > 3, 'each wait has a length of its own')
 
-  t.match(garden.seeds.diagnostics(garden.now), [
-    {
-      endpoint: endpointOf(1),
-      state: 'dialling',
-      uuid: null,
-      attemptCount: 21,
-      lastReason: 'refused',
-    },
-  ])
+  t.match(
+    garden.seeds.diagnostics(garden.now),
+    wholeList([
+      {
+        endpoint: endpointOf(1),
+        state: 'dialling',
+        uuid: null,
+        attemptCount: 21,
+        lastReason: 'refused',
+      },
+    ]),
+  )
 })
 
 t.test('the time of a dial without an answer counts as pause (seeds.md 2.1)', async (t) => {
@@ -160,7 +164,10 @@ t.test('a seed is not dialled while its peer is here (harmony.md 8.5, seeds.md 2
   garden.seeds.handleEnter(uuidOf(2))
   t.equal(garden.state, 'found')
   garden.seeds.handleEnter(uuidOf(1))
-  t.match(garden.seeds.diagnostics(0), [{ state: 'entered', uuid: uuidOf(1), nextInMs: null }])
+  t.match(
+    garden.seeds.diagnostics(0),
+    wholeList([{ state: 'entered', uuid: uuidOf(1), nextInMs: null }]),
+  )
   t.equal(garden.seeds.pollTimeout(), Number.POSITIVE_INFINITY)
   garden.seeds.handleExit(uuidOf(2), 'link', 0)
   t.equal(garden.state, 'entered')
@@ -182,9 +189,10 @@ t.test('a seed that was found and does not enter is tried again (harmony.md 8.5)
   garden.start(endpointOf(1))
   garden.outcome(endpointOf(1), { uuid: uuidOf(1) })
   t.equal(garden.next(), 10_000)
-  t.match(garden.seeds.diagnostics(garden.now), [
-    { state: 'waiting', lastReason: 'it answered but did not enter' },
-  ])
+  t.match(
+    garden.seeds.diagnostics(garden.now),
+    wholeList([{ state: 'waiting', lastReason: 'it answered but did not enter' }]),
+  )
 })
 
 t.test('a seed that is this node waits for five minutes (harmony.md 8.5)', async (t) => {
@@ -220,9 +228,10 @@ t.test('the seed of a peer that has moved is dialled again (seeds.md 2.5)', asyn
 t.test('each address of a name is a seed (harmony.md 8.6)', async (t) => {
   const garden = new Garden()
   t.same(garden.start(NAME), ['resolve kitchen.example'])
-  t.match(garden.seeds.diagnostics(0), [
-    { state: 'resolving', nextInMs: null, addresses: { length: 0 } },
-  ])
+  t.match(
+    garden.seeds.diagnostics(0),
+    wholeList([{ state: 'resolving', nextInMs: null, addresses: { length: 0 } }]),
+  )
 
   t.same(
     garden.resolved('10.0.0.1', '10.0.0.2', '10.0.0.3', '10.0.0.1'),
@@ -233,25 +242,31 @@ t.test('each address of a name is a seed (harmony.md 8.6)', async (t) => {
 
   garden.outcome(endpointOf(2), { uuid: uuidOf(2), present: true })
   garden.outcome(endpointOf(3), { uuid: uuidOf(3), present: true })
-  t.match(garden.seeds.diagnostics(0), [
-    {
-      endpoint: NAME,
-      state: 'entered',
-      uuid: uuidOf(2),
-      addresses: [
-        { endpoint: endpointOf(1), state: 'self' },
-        { endpoint: endpointOf(2), state: 'entered' },
-        { endpoint: endpointOf(3), state: 'entered' },
-      ],
-    },
-  ])
+  t.match(
+    garden.seeds.diagnostics(0),
+    wholeList([
+      {
+        endpoint: NAME,
+        state: 'entered',
+        uuid: uuidOf(2),
+        addresses: wholeList([
+          { endpoint: endpointOf(1), state: 'self' },
+          { endpoint: endpointOf(2), state: 'entered' },
+          { endpoint: endpointOf(3), state: 'entered' },
+        ]),
+      },
+    ]),
+  )
 })
 
 t.test('a name is looked up repeatedly (harmony.md 8.6, seeds.md 3.1)', async (t) => {
   const garden = new Garden()
   garden.start(NAME)
   t.same(garden.resolved(), [])
-  t.match(garden.seeds.diagnostics(0), [{ state: 'waiting', lastReason: 'no such name' }])
+  t.match(
+    garden.seeds.diagnostics(0),
+    wholeList([{ state: 'waiting', lastReason: 'no such name' }]),
+  )
   t.same(garden.resolved('10.0.0.1'), [], 'an answer that nobody waits for')
   for (let count = 0; count < 10; count++) {
     t.ok(garden.next() <= 4_000)

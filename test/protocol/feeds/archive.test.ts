@@ -5,6 +5,7 @@ import { findGaps, pendingGaps } from '../../../protocol/feeds/archive-gaps.ts'
 import { clockOffsetOf, readEntryLine, readGapLine } from '../../../protocol/feeds/archive-lines.ts'
 import { FIELDS_MAX, Summarizer, touches } from '../../../protocol/feeds/archive-summary.ts'
 import { SavedIds } from '../../../protocol/feeds/archived-id-set.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 
 const DAY_MS = 86_400_000
 
@@ -68,7 +69,7 @@ t.test('a summary stays small with many holes and many fields', async (t) => {
   const words = Array.from({ length: 1_000 }, (_, index) => `a${2 * index + 1}`)
   const { fields } = summarize(words.map((word) => lineOf(word, { value: { [word]: 1 } })))
   t.same([fields.length, fields.at(-1)], [FIELDS_MAX + 1, []])
-  t.match(gapsIn([words.join(' ')]).slice(-2), ['unsaved 5110..19990', String])
+  t.match(gapsIn([words.join(' ')]).slice(-2), wholeList(['unsaved 5110..19990', String]))
 })
 
 t.test("the logger's clock gives the time, and a file counts for the days of both", async (t) => {
@@ -98,6 +99,6 @@ t.test('ranges of saved ids may overlap', async (t) => {
 
 t.test('a backlog begins at the last entry of its writer', async (t) => {
   const outline = { files: [summarize([lineOf('a1'), lineOf('b2', { ageMs: undefined })])] }
-  t.has(pendingGaps(outline, ['a', 'c']), [{ since: 10 }, { since: undefined }])
-  t.has(pendingGaps(outline, 'all'), [{ since: 20 }])
+  t.has(pendingGaps(outline, ['a', 'c']), wholeList([{ since: 10 }, { since: undefined }]))
+  t.has(pendingGaps(outline, 'all'), wholeList([{ since: 20 }]))
 })

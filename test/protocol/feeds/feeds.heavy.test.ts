@@ -24,6 +24,7 @@ import {
   encodePeers,
   encodePosition,
 } from '../../../protocol/feeds/saved-state.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 
 const name = (id) => `${id}`.padStart(16, '0')
 const hex = (text) => new Uint8Array(Buffer.from(text.replaceAll(' ', ''), 'hex'))
@@ -264,14 +265,17 @@ t.test('a position grows with branches, not with epochs (feeds.md 4.1)', async (
       epochRange(at, at, at),
     )(range(at, at), at === 5)
   }
-  t.has(position.all(), [[origin, [{ epochRanges: { length: 96 }, ranges: [range(1, 3_000)] }]]])
+  t.has(
+    position.all(),
+    wholeList([[origin, [{ epochRanges: { length: 96 }, ranges: [range(1, 3_000)] }]]]),
+  )
   const branch = (id) => [epochRange(2_990, 2_990, 2_990), epochRange(`a${id}`, 2_991, 3_005)]
   t.same(finishedIn(position.branchPositionsOf(origin), branch(0)), [range(1, 2_990)])
   for (const id of many(5, String))
     position.open(origin, branch(id), branch(id)[1])(range(2_991, 2_991), false)
   t.has(position.branchPositionsOf(origin).at(-1), {
-    ranges: [range(1, 2_991)],
-    passed: [range(5, 5)],
+    ranges: wholeList([range(1, 2_991)]),
+    passed: wholeList([range(5, 5)]),
   })
   t.same([position.isChanged, position.takeChanged(), position.isChanged], [true, [origin], false])
   t.ok(new Position(many(9_000, (id) => [name(id), ack(1).branchPositions])).all().length < 6_000)
@@ -414,7 +418,10 @@ t.test('damage is declared when the keepers are here, or late (feeds.md 5.3)', a
   )
 
   const copies = [stored({ isOwn: false, ranges: [range(5, 9)] })]
-  t.has(carrier.describe(copies, 0), [{ deleted: [range(1, 3)], lost: [range(4, 4)] }])
+  t.has(
+    carrier.describe(copies, 0),
+    wholeList([{ deleted: wholeList([range(1, 3)]), lost: wholeList([range(4, 4)]) }]),
+  )
   t.equal(carrier.describe(copies, 0)[0], carrier.describe(copies, 1)[0])
 })
 

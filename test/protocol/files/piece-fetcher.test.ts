@@ -8,6 +8,7 @@ import {
 } from '../../../protocol/files/piece-fetcher.ts'
 import { PieceSet } from '../../../protocol/files/piece-set.ts'
 import { manifestPiece, type PieceList } from '../../../protocol/files/piece-table.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 
 const MIB = 1_048_576
 
@@ -97,7 +98,7 @@ t.test('requests are limited for each holder and in total (files.md 4.3)', async
     const content = new Uint8Array(MIB / 2).fill(piece)
     fetcher.handlePart('1', { piece, offset, size: MIB, content }, 0)
   }
-  t.match(take(), [{ type: 'write', piece }], 'a piece that waits for the disk counts')
+  t.match(take(), wholeList([{ type: 'write', piece }]), 'a piece that waits for the disk counts')
   fetcher.handleWritten(piece, 0)
   t.equal(take().length, 1)
   const small = create(list(100, 1))

@@ -4,6 +4,7 @@ import t from 'tap'
 import { TERM_MAX } from '../../../protocol/leaders/leaders.ts'
 import { MajorityContender } from '../../../protocol/leaders/majority-contender.ts'
 import { VoterlessContender } from '../../../protocol/leaders/voterless-contender.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 
 /** `at()` and `hear()` return what the machine has sent. */
 function script(machine) {
@@ -58,7 +59,7 @@ t.test('without a majority it only probes (leaders.md 4.1)', async (t) => {
 t.test('a free majority is asked for the term after its highest (leaders.md 4.2)', async (t) => {
   const { hear } = probing()
   hear(1, 'a', state(7))
-  t.match(hear(1, 'b', state(3)), [{ to: 'voters', type: 'ask', claim: { term: 8 } }])
+  t.match(hear(1, 'b', state(3)), wholeList([{ to: 'voters', type: 'ask', claim: { term: 8 } }]))
   t.same(hear(1, 'c', state(3)), [])
 })
 
@@ -77,7 +78,7 @@ t.test('only named voters count, each once, for this claim (leaders.md 4.3)', as
   hear(1, 'b', { type: 'grant', claim: { ...claim, id: 1 }, round: 0 })
   grant(1, 5, 'b')
   t.equal(machine.lease, undefined)
-  t.match(grant(1, 0, 'c'), [{ to: 'voters', type: 'renew', claim, round: 1 }])
+  t.match(grant(1, 0, 'c'), wholeList([{ to: 'voters', type: 'renew', claim, round: 1 }]))
   t.same(machine.lease, { term: 1, endsAt: 4_000 })
 })
 
@@ -85,7 +86,7 @@ t.test('a lease starts at the request, however late the answer is (leaders.md 4.
   const { machine, at, grant } = asking()
   grant(2_000, 0)
   t.equal(machine.lease.endsAt, 4_000)
-  t.match(at(3_000), [{ type: 'renew', round: 2 }])
+  t.match(at(3_000), wholeList([{ type: 'renew', round: 2 }]))
   grant(3_900, 1)
   t.equal(machine.lease.endsAt, 6_000)
   grant(3_950, 2, 'a')
@@ -107,13 +108,13 @@ t.test('a lease never revives, and is released after the work (leaders.md 4.5, 4
   t.equal(machine.lease, undefined)
   t.same([at(9_000), machine.pollTimeout()], [[], Number.POSITIVE_INFINITY])
   t.same(resign(9_000), [{ to: 'all', type: 'release', claim }])
-  t.match(at(9_150), [{ type: 'probe' }])
+  t.match(at(9_150), wholeList([{ type: 'probe' }]))
 })
 
 t.test('it gives up when the voters that answer are too few (leaders.md 4.6)', async (t) => {
   const split = asking()
   const refusal = { type: 'refuse', claim: split.claim }
-  t.match(split.hear(1, 'b', refusal), [{ type: 'release' }])
+  t.match(split.hear(1, 'b', refusal), wholeList([{ type: 'release' }]))
   const open = asking()
   open.hear(1, 'c', state(0))
   t.same(open.hear(1, 'b', refusal), [])
@@ -124,7 +125,7 @@ t.test(
   async (t) => {
     const { machine, at, grant } = asking()
     for (let round = 1; round <= 6; round++) {
-      t.match(at(round * 1_000), [{ type: 'renew', round }])
+      t.match(at(round * 1_000), wholeList([{ type: 'renew', round }]))
       grant(round * 1_000, round)
     }
     grant(6_500, 0, 'a')
@@ -151,7 +152,7 @@ t.test('it asks for a term above those that other nodes know (leaders.md 4.2)', 
   const { machine, hear } = probing()
   machine.handleConstraints(constraints({ term: 9 }))
   hear(1, 'a', state(7))
-  t.match(hear(1, 'b', state(3)), [{ type: 'ask', claim: { term: 10 } }])
+  t.match(hear(1, 'b', state(3)), wholeList([{ type: 'ask', claim: { term: 10 } }]))
 })
 
 t.test('a higher term or a bar ends an attempt (leaders.md 6.3, 6.7)', async (t) => {
@@ -160,7 +161,7 @@ t.test('a higher term or a bar ends an attempt (leaders.md 6.3, 6.7)', async (t)
     machine.handleConstraints(constraints(change))
     grant(1, 0)
     t.equal(machine.lease, undefined)
-    t.match(at(1_000), [{ type: 'release' }])
+    t.match(at(1_000), wholeList([{ type: 'release' }]))
   }
 })
 
@@ -195,7 +196,7 @@ t.test('without voters it leads after a silent lease (leaders.md 5.1, 5.2)', asy
   hear(500, 'z', lead(4))
   t.equal(leadsAt(), 5_650)
   t.same(machine.lease, { term: 5, endsAt: 9_650 })
-  t.match(at(6_650), [{ to: 'all', type: 'lead', claim: { term: 5 } }])
+  t.match(at(6_650), wholeList([{ to: 'all', type: 'lead', claim: { term: 5 } }]))
   t.same([at(10_650), machine.lease], [[], undefined])
 })
 
@@ -246,7 +247,7 @@ t.test('an answer far above the known term does not count (leaders.md 3.8)', asy
   const { hear } = probing()
   hear(1, 'a', state(7))
   t.same(hear(1, 'b', state(TERM_MAX - 1)), [])
-  t.match(hear(1, 'c', state(3)), [{ type: 'ask', claim: { term: 8 } }])
+  t.match(hear(1, 'c', state(3)), wholeList([{ type: 'ask', claim: { term: 8 } }]))
 })
 
 t.test('it asks for no term above the highest possible one (leaders.md 4.2)', async (t) => {

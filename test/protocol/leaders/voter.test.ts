@@ -3,6 +3,7 @@
 import t from 'tap'
 import { TERM_STEP_MAX } from '../../../protocol/leaders/leaders.ts'
 import { Voter } from '../../../protocol/leaders/voter.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 
 const [ADA, BOB, CAROL] = [1, 2, 3].map((term) => ({ id: 10 * term, term }))
 
@@ -78,7 +79,7 @@ t.test('a voter that has missed the election saves the term once (leaders.md 3.7
     voter.handleMessage('carol', { type: 'renew', claim: CAROL, round: 7 }, 0)
     return [voter.pollEffect(), voter.pollEffect()]
   }
-  t.match(renew(), [{ message: { round: 7 } }, { type: 'save', vote: { claim: CAROL } }])
+  t.match(renew(), wholeList([{ message: { round: 7 } }, { type: 'save', vote: { claim: CAROL } }]))
   voter.handleSaved()
   t.match(voter.pollEffect(), { message: { type: 'grant', round: 0 } })
   t.equal(renew()[1], undefined)

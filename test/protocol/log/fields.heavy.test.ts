@@ -5,6 +5,7 @@ import fc from 'fast-check'
 import t from 'tap'
 import { decodeLog, encodeLog, jsonFor, type LogFields } from '../../../protocol/log/log.ts'
 import { holds } from '../../support/holds.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 import { NODE } from '../../support/log.ts'
 
 const HEAD = { version: 2, level: 1, event: 16, epoch: 1, sequence: 1, timeMs: 1 } as const
@@ -25,7 +26,7 @@ t.test('an error keeps its name, message, stack, fields and causes (log.md 4.4)'
   const error = Object.assign(new RangeError('stuck', { cause }), { code: 'EIO', bus: 2 })
   t.match(arrived({ error }).error, {
     ...{ name: 'RangeError', message: 'stuck', stack: error.stack, code: 'EIO', bus: 2 },
-    cause: { message: 'all failed', errors: [{ name: 'TypeError', message: 'far' }, 7] },
+    cause: { message: 'all failed', errors: wholeList([{ name: 'TypeError', message: 'far' }, 7]) },
   })
   t.match(arrived(error), { message: 'stuck' }, 'also in place of the fields')
 })

@@ -10,6 +10,7 @@ import { decodeLogMessage, encodeLogMessage } from '../../../protocol/log/log-ba
 import { endsEarly, OwnRun } from '../../../protocol/log/log-buffers.ts'
 import { LogCollector } from '../../../protocol/log/log-collector.ts'
 import { restoreRuns, saveRuns } from '../../../protocol/log/saved-log-format.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 
 const [NODE, FORMER, DESK, ID] = ['1', '2', '3', '4'].map((digit) => digit.repeat(32))
 const TODAY = Date.UTC(2026, 0)
@@ -315,7 +316,7 @@ t.test(
     world.take(batches[0])
     t.ok(wordsOf(world.events()).includes('the last words'))
     for (const batch of batches.slice(1)) world.take(batch)
-    t.has(world.collector.diagnostics(0).nodes, [{ records: 62, lost: 939 }])
+    t.has(world.collector.diagnostics(0).nodes, wholeList([{ records: 62, lost: 939 }]))
   },
 )
 
@@ -324,14 +325,14 @@ t.test('a record has its true time, whichever clock is set (log.md 6.11, 7.6)', 
   world.now = 1_000
   world.log(ERROR, 'at the boot')
   world.now = HOUR_MS
-  t.has(world.deliver(), [{ timeMs: TODAY + 1_000, offsetMs: TODAY }])
-  t.has(world.collector.diagnostics(0).nodes, [{ offsetMs: TODAY, stableId: ID }])
+  t.has(world.deliver(), wholeList([{ timeMs: TODAY + 1_000, offsetMs: TODAY }]))
+  t.has(world.collector.diagnostics(0).nodes, wholeList([{ offsetMs: TODAY, stableId: ID }]))
   world.todayMs -= 24 * HOUR_MS
   for (const _ of [1, 2]) {
     world.now += 1_000
     const timeMs = world.todayMs + world.now
     world.log(ERROR, 'later')
-    t.has(world.deliver(), [{ timeMs }])
+    t.has(world.deliver(), wholeList([{ timeMs }]))
   }
 })
 
@@ -344,7 +345,7 @@ t.test('records that wait while the clock is set keep their order (log.md 6.11)'
     world.log(ERROR, `at ${todayMs}`)
     world.take({ ...world.poll()[0], timeMs: TODAY + world.now })
   }
-  t.has(world.events(), [{ record: { sequence: 1 } }, { record: { sequence: 2 } }])
+  t.has(world.events(), wholeList([{ record: { sequence: 1 } }, { record: { sequence: 2 } }]))
 })
 
 t.test('a collector whose clock was never set takes that of the node (log.md 7.6)', async (t) => {
@@ -353,7 +354,7 @@ t.test('a collector whose clock was never set takes that of the node (log.md 7.6
   world.subscription()
   world.todayMs = 0
   world.take({ ...world.poll()[0], timeMs: TODAY })
-  t.has(world.events(), [{ timeMs: TODAY }])
+  t.has(world.events(), wholeList([{ timeMs: TODAY }]))
 })
 
 t.test(
@@ -470,7 +471,7 @@ t.test('healthy runs push no crash out, and old ones are only counted (log.md 8.
   t.same([told.length, told[0], told[1]], [9, 'run 10', 'run 52'])
   t.has(
     events.filter(({ type }) => type === 'gap'),
-    [{ count: 51 }],
+    wholeList([{ count: 51 }]),
   )
 })
 

@@ -9,6 +9,7 @@ import {
 } from '../../../protocol/log/log.ts'
 import type { LogCollector } from '../../../protocol/log/log-collector.ts'
 import { holds } from '../../support/holds.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 import {
   collectedOf,
   collectorOf,
@@ -95,17 +96,22 @@ t.test('version 1 is ignored over a connection that has version 2 (log.md 6.2)',
   t.equal(comeV1(opened(), {}), 'doubled', 'where it is known from the beginning, too')
   t.same(linesOf(unsaid), ['one', '1'])
   const { nodes } = unsaid.diagnostics(0)
-  t.match(nodes, [
-    { uuid: undefined, hash: 7, address: ADDRESS, name: '' },
-    { uuid: NODE, hash: undefined, address: ADDRESS, name: '' },
-  ])
+  t.match(
+    nodes,
+    wholeList([
+      { uuid: undefined, hash: 7, address: ADDRESS, name: '' },
+      { uuid: NODE, hash: undefined, address: ADDRESS, name: '' },
+    ]),
+  )
 })
 
 t.test('a PUB that names its node cannot publish for others (log.md 6.3)', async (t) => {
   const collector = opened()
   t.equal(come(collector, { sequence: 1, node: OTHER }), 'foreign')
   t.equal(come(collector, { sequence: 1 }), undefined)
-  t.match(collector.diagnostics(0), { nodes: [{ uuid: NODE, name: 'kitchen', records: 1 }] })
+  t.match(collector.diagnostics(0), {
+    nodes: wholeList([{ uuid: NODE, name: 'kitchen', records: 1 }]),
+  })
 })
 
 t.test('a malformed record is counted, and the connection stays (log.md 2.1, 2.2)', async (t) => {
@@ -136,7 +142,7 @@ t.test('a gap is reported before the record after it (log.md 6.4)', async (t) =>
   come(collector, { sequence: 9, sentMs: 1 })
   come(collector, { sequence: 4, level: 1, text: 'another level' })
   t.same(linesOf(collector), ['5', '6', 'another level', 'gap 3: 7+2', '9'])
-  t.match(collector.diagnostics(7), { nodes: [{ records: 4, lost: 2, msAgo: 7 }] })
+  t.match(collector.diagnostics(7), { nodes: wholeList([{ records: 4, lost: 2, msAgo: 7 }]) })
 })
 
 t.test('a missing record is given when it comes, a known one is not (log.md 6.5)', async (t) => {
@@ -145,7 +151,7 @@ t.test('a missing record is given when it comes, a known one is not (log.md 6.5)
   come(collector, { sequence: 9 })
   for (const sequence of [5, 5, 2, 8, 9, 1, 4, 3]) come(collector, { sequence })
   t.same(linesOf(collector), ['1', 'gap 3: 2+7', '9', '5', '2', '8', '4', '3'])
-  t.match(collector.diagnostics(0), { nodes: [{ lost: 2 }], refused: { duplicate: 3 } })
+  t.match(collector.diagnostics(0), { nodes: wholeList([{ lost: 2 }]), refused: { duplicate: 3 } })
 })
 
 t.test('the latest gaps are remembered, older ones forgotten (log.md 6.5)', async (t) => {
@@ -170,7 +176,7 @@ t.test('the restart of a node is reported once (log.md 6.6)', async (t) => {
   come(collector, { sequence: 1, epoch: EPOCH + 60, text: 'third', sentMs: 4 })
   come(collector, { sequence: 9, sentMs: 5 })
   t.same(linesOf(collector), [`restart ${EPOCH + 60}`, 'third', '9'])
-  t.match(collector.diagnostics(0), { nodes: [{ restarts: 2, lost: 0 }] })
+  t.match(collector.diagnostics(0), { nodes: wholeList([{ restarts: 2, lost: 0 }]) })
   for (let sequence = 1; sequence <= 12; sequence++) {
     come(collector, { sequence, epoch: EPOCH + 70 + (sequence % 3), sentMs: 6 })
   }
@@ -189,7 +195,7 @@ t.test('the 64 highest epochs are remembered, lower ones count as old (log.md 6.
     return linesOf(collector).filter((line) => line.startsWith('restart')).length
   }
   for (let epoch = 1_000; epoch <= 1_064; epoch++) restartsAt(epoch)
-  t.match(collector.diagnostics(0), { nodes: [{ restarts: 64 }] })
+  t.match(collector.diagnostics(0), { nodes: wholeList([{ restarts: 64 }]) })
   const told = [1_000, 999, 1_001, 1_064, 1_065, 1_066, 1_001, 1_002, 1_003].map(restartsAt)
   t.same(told, [0, 0, 0, 0, 1, 1, 0, 0, 0])
 })
@@ -214,11 +220,18 @@ t.test('the offset of a clock is corrected (log.md 6.7)', async (t) => {
   // The clock is an hour behind, the way takes 40 ms, and the ring has a record that is an hour
   // old.
   come(collector, { sequence: 1, sentMs: -7_200_000 }, 41)
-  t.match(collectedOf(collector, 1e9), [{ timeMs: EPOCH - 3_600_000 + 40, offsetMs: 3_600_040 }])
+  t.match(
+    collectedOf(collector, 1e9),
+    wholeList([{ timeMs: EPOCH - 3_600_000 + 40, offsetMs: 3_600_040 }]),
+  )
   come(collector, { sequence: 2, sentMs: 100 - 3_600_000 }, 105)
-  t.match(collectedOf(collector, 1e9), [{ timeMs: EPOCH + 105, offsetMs: 3_600_005 }])
+  t.match(collectedOf(collector, 1e9), wholeList([{ timeMs: EPOCH + 105, offsetMs: 3_600_005 }]))
   come(collector, { sequence: 3, sentMs: 200 - 3_600_000 }, 900)
-  t.match(collectedOf(collector, 1e9), [{ timeMs: EPOCH + 205, offsetMs: 3_600_005 }], 'a late one')
+  t.match(
+    collectedOf(collector, 1e9),
+    wholeList([{ timeMs: EPOCH + 205, offsetMs: 3_600_005 }]),
+    'a late one',
+  )
 })
 
 t.test('a changed clock is corrected within two minutes (log.md 6.7)', async (t) => {
@@ -440,5 +453,5 @@ holds(t, 'the lost records are those that never came, in any order', shuffled, (
   for (const sequence of shuffled) come(collector, { sequence })
   const came = new Set([1, ...shuffled])
   const lost = Math.max(...came) - came.size
-  t.match(collector.diagnostics(0).nodes, [{ records: came.size, lost }])
+  t.match(collector.diagnostics(0).nodes, wholeList([{ records: came.size, lost }]))
 })

@@ -11,6 +11,7 @@ import {
 } from '../../../protocol/log/log.ts'
 import { type LogPublisher, TOPICS_MAX } from '../../../protocol/log/log-publisher.ts'
 import { holds } from '../../support/holds.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 import {
   EPOCH,
   effectsOf,
@@ -99,7 +100,7 @@ t.test('each level has its own sequence (log.md 4.1)', async (t) => {
 t.test('a node that restarts has another epoch (log.md 4.2)', async (t) => {
   const publisher = subscribed(publisherOf({ epoch: EPOCH + 1 }), topicOf(2, 3))
   publisher.log(entryOf(''), EPOCH)
-  t.match(recordsOf(publisher), [{ epoch: EPOCH + 1, sequence: 1 }])
+  t.match(recordsOf(publisher), wholeList([{ epoch: EPOCH + 1, sequence: 1 }]))
 })
 
 t.test('a record is sent once to each subscriber (zmtp.md 7.5)', async (t) => {
@@ -148,7 +149,7 @@ t.test('a new subscriber gets the latest records of each level, once (log.md 5.3
   t.match(publisher.diagnostics(), {
     records: 6,
     kept: 4,
-    connections: [{ connection: 1, topics: 3, sent: 10, dropped: 0 }],
+    connections: wholeList([{ connection: 1, topics: 3, sent: 10, dropped: 0 }]),
   })
 })
 
@@ -172,7 +173,11 @@ t.test('a slow collector loses the oldest records, which are counted (log.md 5.4
   }
   t.same(effectsOf(publisher), [])
   t.same(textsOf(publisher), ['2 21', '2 22', '2 23', '2 24', '2 25'])
-  t.match(publisher.diagnostics().connections, [{ sent: 5, dropped: 20 }], 'not those of level 1')
+  t.match(
+    publisher.diagnostics().connections,
+    wholeList([{ sent: 5, dropped: 20 }]),
+    'not those of level 1',
+  )
   publisher.log(entryOf('26'), EPOCH)
   t.same(effectsOf(publisher), ['write 1'])
   t.same(textsOf(publisher), ['2 26'])
@@ -182,7 +187,11 @@ t.test('sent and dropped records are counted by message (log.md 5.4)', async (t)
   const publisher = subscribed(publisherOf({ recordsMax: 2 }), Uint8Array.of(0xaa, 0xa2))
   for (const text of ['a', 'b', 'c', 'd', 'e']) publisher.log(entryOf(text), EPOCH)
   t.same(textsOf(publisher), ['2 d', '1 d', '2 e', '1 e'])
-  t.match(publisher.diagnostics().connections, [{ sent: 4, dropped: 6 }], 'of both versions')
+  t.match(
+    publisher.diagnostics().connections,
+    wholeList([{ sent: 4, dropped: 6 }]),
+    'of both versions',
+  )
 })
 
 t.test('records above the level are neither made nor counted (log.md 5.5)', async (t) => {
@@ -284,9 +293,10 @@ t.test('a node that stops forgets its collectors and keeps its records (log.md 5
   publisher.announce('2', at(2), ['10.0.0.2'])
   t.same(effectsOf(publisher), [`dial ${at(2)}`])
   publisher.handleEndpoint('tcp://10.0.0.7:1')
-  t.match(recordsOf(subscribed(publisher, topicOf(1, 3))), [
-    { node: hashOf('tcp://10.0.0.7:1'), text: 'before' },
-  ])
+  t.match(
+    recordsOf(subscribed(publisher, topicOf(1, 3))),
+    wholeList([{ node: hashOf('tcp://10.0.0.7:1'), text: 'before' }]),
+  )
 })
 
 t.test('READY names the node of the records (log.md 5.2)', async (t) => {
@@ -299,7 +309,7 @@ t.test('fields that change after log() do not change the record', async (t) => {
   const fields = { count: 1 }
   publisher.log(entryOf('', { fields }), EPOCH)
   fields.count = 2
-  t.match(recordsOf(publisher), [{ fields: { count: 1 } }])
+  t.match(recordsOf(publisher), wholeList([{ fields: { count: 1 } }]))
 })
 
 t.test('all collectors share the bytes of a record', async (t) => {

@@ -11,6 +11,7 @@ import {
 } from '../../../protocol/maps/entry.ts'
 import { KEYS_MAX } from '../../../protocol/maps/maps.ts'
 import { holds } from '../../support/holds.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 import { Copy, entryOf, hash, runOf } from './copies.ts'
 
 function copyWith(...entries) {
@@ -39,11 +40,14 @@ t.test('a write raises the counters of the entry that it replaces (maps.md 2.1)'
     copy.createPending('k', undefined),
     copy.createPending('k', 2),
   ]
-  t.has(pendingWrites.map(headOf), [
-    { deletes: 3, writes: 8 },
-    { deletes: 4, writes: 9 },
-    { deletes: 4, writes: 10 },
-  ])
+  t.has(
+    pendingWrites.map(headOf),
+    wholeList([
+      { deletes: 3, writes: 8 },
+      { deletes: 4, writes: 9 },
+      { deletes: 4, writes: 10 },
+    ]),
+  )
   t.same(copy.all(), { k: 0 }, 'a draft does not show before it is saved (maps.md 2.5)')
   copy.table.receive(entryOf('k', 3, { deletes: 5, writes: 1 }), 0)
   t.has(
@@ -116,7 +120,7 @@ t.test('a forged or forbidden entry is refused (maps.md 7.2)', async (t) => {
   const { table } = stranding()
   t.equal(table.receive(entryOf('k', 1, { writer: 'forger' }), 0, true), 'forged')
   t.equal(table.receive(entryOf('k', 1, { writer: 'eve' }), 0), 'forbidden')
-  t.has(table.takeEvents(), [{ cause: 'forged' }, { cause: 'forbidden' }])
+  t.has(table.takeEvents(), wholeList([{ cause: 'forged' }, { cause: 'forbidden' }]))
   t.equal(table.keyCount, 0)
 })
 

@@ -6,6 +6,7 @@ import { KEYS_MAX, PIECE_BYTES } from '../../../protocol/maps/maps.ts'
 import { MerkleSync } from '../../../protocol/maps/merkle-sync.ts'
 import { MerkleTree } from '../../../protocol/maps/merkle-tree.ts'
 import { encodeValue } from '../../../protocol/values/values.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 import { entryOf, hash, Network } from './copies.ts'
 
 const LARGE = new Uint8Array(65_536)
@@ -374,7 +375,7 @@ t.test('stranded entries reach only a node that reviews them (maps.md 7.3)', asy
   owner.replica.review(network.now)
   network.run(2_000)
   t.same([owner.all(), owner.table.stranded.size, viewer.all()], [{ k: 1, new: 2 }, 1, {}])
-  t.has(owner.replica.holders(), [{ isUnderReview: false }])
+  t.has(owner.replica.holders(), wholeList([{ isUnderReview: false }]))
 })
 
 t.test(
@@ -392,10 +393,13 @@ t.test(
     const writer = network.add('c', { isHolder: false, findMs: 3_000, peerCount: 2 })
     network.meet(writer, a, b)
     t.same([writer.replica.isOpen, writer.all(), network.ways('get')], [true, {}, ['c>a']])
-    t.has([writer.createPending('k', 2), writer.createPending('blocked', 2)].map(headOf), [
-      { deletes: 2, writes: 8 },
-      { deletes: 0, writes: 1 },
-    ])
+    t.has(
+      [writer.createPending('k', 2), writer.createPending('blocked', 2)].map(headOf),
+      wholeList([
+        { deletes: 2, writes: 8 },
+        { deletes: 0, writes: 1 },
+      ]),
+    )
   },
 )
 

@@ -15,6 +15,7 @@ import {
   rulesFor,
 } from '../../../protocol/mqtt/device-rules.ts'
 import { decodeReport, encodeCommand } from '../../../protocol/mqtt/devices.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 
 const read = (pattern: string, topic: string, payload: string, parse = parseValuesRule) =>
   decodeReport(parse(pattern), topic, utf8(payload))
@@ -164,11 +165,10 @@ t.test('users give the words that mean offline (devices.md 3.2)', async (t) => {
 })
 
 t.test('a command has a method, a topic and a payload (devices.md 4.1, 4.2, 4.3)', async (t) => {
-  t.match(['c/+/POWER', '{node}/c/{key}', '{node}/c=on'].map(parseCommandRule), [
-    { method: 'POWER' },
-    { method: 'c' },
-    { method: 'on' },
-  ])
+  t.match(
+    ['c/+/POWER', '{node}/c/{key}', '{node}/c=on'].map(parseCommandRule),
+    wholeList([{ method: 'POWER' }, { method: 'c' }, { method: 'on' }]),
+  )
   const topicOf = (pattern: string, node: string, ...keys: string[]) => {
     const levels = withNode(parseLevels(pattern), node)
     return levels && withKeys(levels, keys)

@@ -3,6 +3,7 @@
 import t from 'tap'
 import { withDescribedHints } from '../../../protocol/mqtt/home-assistant-described.ts'
 import { describe } from '../../../protocol/mqtt/home-assistant-entities.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 
 const call = 'lamp.set'
 const WATTS = { type: 'number', title: 'Power', unit: 'W' }
@@ -40,7 +41,7 @@ t.test('a select shows titles and sends values (home-assistant.md 6.3)', async (
   const anyOf = [{ const: 1, title: 'Bell' }, { const: 2, title: 'Bell' }, { const: null }]
   t.has(entityOf(1, { anyOf, call }), {
     platform: 'select',
-    options: ['Bell', '2'],
+    options: wholeList(['Bell', '2']),
     command_template: '{{ {"Bell": "[1]", "2": "[2]"}[value] }}',
     value_template:
       '{{ {1: "Bell", 2: "2"}.get(value_json) if value_json is string or value_json is number else none }}',

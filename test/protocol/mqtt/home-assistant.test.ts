@@ -15,6 +15,7 @@ import {
 import { PAYLOAD_BYTES_MAX } from '../../../protocol/mqtt/payloads.ts'
 import { valueOfProblems } from '../../../protocol/mqtt/problems-value.ts'
 import { isResponseTopic } from '../../../protocol/mqtt/topics.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 
 const NAMES = { site: 'house', name: 'kitchen' }
 const SWITCH = { platform: 'switch', call: 'lamp.set' }
@@ -99,39 +100,53 @@ t.test(
       room: { 'a"}}\ud800': 1, deep: { b: 2 } },
     })
 
-    t.match(entities, [
-      {
-        platform: 'binary_sensor',
-        payload_on: 'true',
-        payload_off: 'false',
-        value_template: '{{ value_json | lower if value_json is boolean else none }}',
-      },
-      { platform: 'sensor', state_class: undefined, value_template: '(value_json | string)[:255]' },
-      {
-        name: 'room a"}} ',
-        state_topic: /\/value\/room$/,
-        value_template: '{% set v = value_json.get("a\\"}}\\ud800") if value_json is mapping else',
-      },
-    ])
+    t.match(
+      entities,
+      wholeList([
+        {
+          platform: 'binary_sensor',
+          payload_on: 'true',
+          payload_off: 'false',
+          value_template: '{{ value_json | lower if value_json is boolean else none }}',
+        },
+        {
+          platform: 'sensor',
+          state_class: undefined,
+          value_template: '(value_json | string)[:255]',
+        },
+        {
+          name: 'room a"}} ',
+          state_topic: /\/value\/room$/,
+          value_template:
+            '{% set v = value_json.get("a\\"}}\\ud800") if value_json is mapping else',
+        },
+      ]),
+    )
     t.equal(entities.length, 3)
     t.same(problems, [])
   },
 )
 
 t.test('a switch calls a listed method (home-assistant.md 2.2)', async (t) => {
-  t.has(plan({ on: false }, { on: SWITCH }).entities, [
-    {
-      platform: 'switch',
-      state_topic: 'lyre/house/node/kitchen/value/on',
-      command_topic: 'lyre/house/node/kitchen/call/lamp/set',
-      ...{ payload_on: '[true]', payload_off: '[false]', state_on: 'true', state_off: 'false' },
-    },
-  ])
+  t.has(
+    plan({ on: false }, { on: SWITCH }).entities,
+    wholeList([
+      {
+        platform: 'switch',
+        state_topic: 'lyre/house/node/kitchen/value/on',
+        command_topic: 'lyre/house/node/kitchen/call/lamp/set',
+        ...{ payload_on: '[true]', payload_off: '[false]', state_on: 'true', state_off: 'false' },
+      },
+    ]),
+  )
   const stateless = plan({}, { on: { call: 'a.b.c/d' } })
-  t.match(stateless.entities, [{ command_topic: /\/call\/a\.b\/c%2Fd$/ }])
+  t.match(stateless.entities, wholeList([{ command_topic: /\/call\/a\.b\/c%2Fd$/ }]))
   const unlisted = plan({ on: true }, { on: { call: 'door.open' } })
   t.same(unlisted.entities, [])
-  t.match(unlisted.problems, [/homeassistant\/on of kitchen names door.open: .* \(--call\)/])
+  t.match(
+    unlisted.problems,
+    wholeList([/homeassistant\/on of kitchen names door.open: .* \(--call\)/]),
+  )
 })
 
 t.test('a hint adds options or hides an entity (home-assistant.md 3.1)', async (t) => {
@@ -148,13 +163,16 @@ t.test('a hint adds options or hides an entity (home-assistant.md 3.1)', async (
       later: { device_class: 'door', unknown: 1 },
     },
   )
-  t.match(entities, [
-    { ...celsius, name: 'Air', state_class: undefined },
-    { device_class: 'date', value_template: 'is string' },
-    { state_class: 'measurement', value_template: 'is not boolean' },
-  ])
+  t.match(
+    entities,
+    wholeList([
+      { ...celsius, name: 'Air', state_class: undefined },
+      { device_class: 'date', value_template: 'is string' },
+      { state_class: 'measurement', value_template: 'is not boolean' },
+    ]),
+  )
   t.equal(entities.length, 3)
-  t.match(problems, [/list of kitchen has no effect/, /watts of kitchen needs a number/])
+  t.match(problems, wholeList([/list of kitchen has no effect/, /watts of kitchen needs a number/]))
   t.equal(problems.length, 2)
 })
 
@@ -181,7 +199,7 @@ t.test('a wrong hint is ignored with its cause (home-assistant.md 3.2)', async (
 
   for (const [hint, cause] of wrong) {
     const { messages, problems } = plan({ a: 1 }, { a: hint })
-    t.match(problems, [cause])
+    t.match(problems, wholeList([cause]))
     t.same(messages, plan({ a: 1 }).messages)
   }
 })
@@ -189,7 +207,7 @@ t.test('a wrong hint is ignored with its cause (home-assistant.md 3.2)', async (
 t.test('an entity is removed in two messages (home-assistant.md 4.1)', async (t) => {
   const { announced: former } = plan({ on: true, t: 1 })
   const { messages, entities } = plan({ on: true, t: 1 }, { on: SWITCH, t: false }, { former })
-  t.match(entities, [{ platform: 'switch' }])
+  t.match(entities, wholeList([{ platform: 'switch' }]))
   t.strictSame(Object.values(messages[0].components), [
     { platform: 'binary_sensor' },
     { platform: 'sensor' },
@@ -244,10 +262,14 @@ t.test('buttons and numbers call a listed method (home-assistant.md 2.5)', async
       '{{ value_json if value_json is number and value_json is not boolean else none }}',
   })
   t.same(problems, [])
-  t.match(plan({ level: 101 }, { level: NUMBER }).problems, [
-    /allows 0 to 100, so .* set min and max/,
-  ])
-  t.match(plan({}, { blink: { ...BUTTON, min: 1 } }).problems, [/a button has no field min/])
+  t.match(
+    plan({ level: 101 }, { level: NUMBER }).problems,
+    wholeList([/allows 0 to 100, so .* set min and max/]),
+  )
+  t.match(
+    plan({}, { blink: { ...BUTTON, min: 1 } }).problems,
+    wholeList([/a button has no field min/]),
+  )
 })
 
 t.test(
@@ -265,7 +287,7 @@ t.test(
     )
     const tooMany = plan({ a: many(1_100) })
     t.equal(tooMany.announced.size, ENTITIES_MAX)
-    t.match(tooMany.problems, [/kitchen has too many values/])
+    t.match(tooMany.problems, wholeList([/kitchen has too many values/]))
     t.ok(tooMany.bodies.every(({ payload }) => payload.length <= PAYLOAD_BYTES_MAX))
   },
 )
@@ -275,9 +297,10 @@ t.test('an entity that fits nowhere harms no other (home-assistant.md 1.4)', asy
   const long = { name: 'n'.repeat(255) }
   const next = plan({ a: 1, b: 1, c: 1, d: 1 }, { a: long, c: long }, { former, bytesMax: 700 })
   t.same([next.parts, next.names], [[1], ['d']])
-  t.match(next.problems, [
-    /ha\/device\/\w+\/config is too large .* has \d+ bytes, and the broker takes 700/,
-  ])
+  t.match(
+    next.problems,
+    wholeList([/ha\/device\/\w+\/config is too large .* has \d+ bytes, and the broker takes 700/]),
+  )
   const tiny = plan({ a: 1, b: 1 }, {}, { former, bytesMax: 400, isRepeated: true })
   t.same(tiny.names, ['a', 'b'], 'they are not unloaded')
 })
@@ -361,8 +384,8 @@ t.test('an entity stays while its value is not listed (home-assistant.md 4.2)', 
 
 t.test('a field with the name of another value is left out (home-assistant.md 2.1)', async (t) => {
   const { entities, problems } = plan({ 'room/heat': 1, room: { heat: 2 } })
-  t.match(entities, [{ state_topic: /value\/room%2Fheat$/ }])
-  t.match(problems, [/the field heat of the value room of kitchen is no entity/])
+  t.match(entities, wholeList([{ state_topic: /value\/room%2Fheat$/ }]))
+  t.match(problems, wholeList([/the field heat of the value room of kitchen is no entity/]))
 })
 
 t.test('a node that sleeps has the listed methods that its hints name', async (t) => {
@@ -377,7 +400,10 @@ t.test('a number of the class timestamp becomes a date (home-assistant.md 2.3)',
     { watered: 1_767_225_600_000 },
     { watered: { device_class: 'timestamp' } },
   )
-  t.match(entities, [
-    { value_template: /value_json \/ 1000 .* \| timestamp_utc if value_json is number/ },
-  ])
+  t.match(
+    entities,
+    wholeList([
+      { value_template: /value_json \/ 1000 .* \| timestamp_utc if value_json is number/ },
+    ]),
+  )
 })

@@ -2,6 +2,7 @@
 
 import t from 'tap'
 import { endpointOf, helloOf, Machine, uuidOf } from '../../support/harmony.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 
 const PING_OK = { type: 'ping-ok' } as const
 const WHISPER = { type: 'whisper', content: [] } as const
@@ -138,7 +139,7 @@ t.test('resets end no contact while beacons go on (harmony.md 5.7)', async (t) =
 t.test('a crash after short resets is noticed soon (harmony.md 5.12)', async (t) => {
   const machine = met()
   refuse(machine, machine.lost(1), 1_900)
-  t.match(machine.continue(-2, 1), ['close -1', 'hold -2', 'resume -2'])
+  t.match(machine.continue(-2, 1), wholeList(['close -1', 'hold -2', 'resume -2']))
   t.match(machine.at(2_000).join(), 'share -2')
   t.same(refuse(machine, machine.lost(-2), 6_000), ['5000 exit p1 link'])
 })
@@ -221,7 +222,7 @@ t.test(
     t.same(machine.link(3, REFUSED), [])
     t.match(
       machine.at(11_000),
-      [`dial 4 ${endpointOf(9)} again`],
+      wholeList([`dial 4 ${endpointOf(9)} again`]),
       'it is dialled where it was last',
     )
   },
@@ -319,15 +320,18 @@ t.test('a firewall that refuses our dials ends no contact (harmony.md 5.12)', as
   machine.up(-1, uuidOf(1), { address: '10.0.0.1', contact })
   machine.say(-1, helloOf(1))
   const lines = [...machine.link(1, REFUSED), ...machine.at(900)]
-  t.match(lines, ['dial 2 tcp://10.0.0.1:49152'])
+  t.match(lines, wholeList(['dial 2 tcp://10.0.0.1:49152']))
   machine.link(2, REFUSED)
   t.same(exitsOf(machine.at(1_000)), ['enter p1'])
   machine.lost(-1)
   for (const connection of [3, 4, 5]) {
     t.same(exitsOf(machine.link(connection, REFUSED)), [])
-    t.match(machine.at(machine.now + 1_000), [`dial ${connection + 1} tcp://10.0.0.1:49152`])
+    t.match(
+      machine.at(machine.now + 1_000),
+      wholeList([`dial ${connection + 1} tcp://10.0.0.1:49152`]),
+    )
   }
-  t.match(machine.continue(-2, 1), ['hold -2', 'close 6', 'share -2', 'resume -2'])
+  t.match(machine.continue(-2, 1), wholeList(['hold -2', 'close 6', 'share -2', 'resume -2']))
 })
 
 t.test('a firewall may refuse dials at one address only (harmony.md 5.12)', async (t) => {
@@ -373,7 +377,7 @@ t.test('the next connection of that peer is used at once (harmony.md 5.11)', asy
   machine.say(-1, helloOf(1))
   machine.at(1_000)
   t.same(machine.lost(-1), ['dial 2 tcp://10.0.0.1:49152'])
-  t.match(machine.continue(-2, 1), ['hold -2', 'close 2', 'share -2', 'resume -2'])
+  t.match(machine.continue(-2, 1), wholeList(['hold -2', 'close 2', 'share -2', 'resume -2']))
 })
 
 t.test(
@@ -389,7 +393,7 @@ t.test(
 
 t.test('a delayed handshake replaces no newer connection (harmony.md 5.7)', async (t) => {
   const machine = met()
-  t.match(machine.continue(-3, 1), ['close -1', 'hold -3', 'resume -3'])
+  t.match(machine.continue(-3, 1), wholeList(['close -1', 'hold -3', 'resume -3']))
   t.same(machine.continue(-2, 1), ['close -2'])
   t.same(machine.say(-3, WHISPER, 2), ['whisper p1'])
 })
@@ -427,7 +431,7 @@ t.test('a contact continues after an unconfirmed second HELLO (harmony.md 5.7)',
   machine.tokens.set(4, 'new')
   t.same(machine.up(4, uuidOf(1), { contact }), ['send 4 hello 1'])
   machine.up(-2, uuidOf(1), { address: '10.0.0.1', contact })
-  t.match(machine.say(-2, helloOf(1)), ['enter p1'])
+  t.match(machine.say(-2, helloOf(1)), wholeList(['enter p1', 'resume -2']))
   machine.at(2_100)
   t.same(machine.lost(4), ['dial 5 tcp://10.0.0.1:49152 again'])
   t.same(machine.continue(5, 1, { read: 1 }), [])
@@ -742,7 +746,7 @@ t.test('a peer is not forgotten soon after our HELLO (harmony.md 6.3)', async (t
   }
   const { outbound } = machine.diagnostics().peers[0]?.connections ?? { outbound: 0 }
   const contact = { continues: false, told: 0, read: 0, token: 'token' }
-  t.match(machine.up(outbound, uuidOf(1), { contact }), [/hello/])
+  t.match(machine.up(outbound, uuidOf(1), { contact }), wholeList([/hello/]))
   t.notMatch(machine.at(31_000).join(), /close/, 'it may have entered')
 })
 

@@ -4,6 +4,7 @@
 import t from 'tap'
 import type { ZreCommand } from '../../../protocol/zre/zre.ts'
 import { content, helloOf, Machine, UP, uuidOf } from '../../support/harmony.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 
 const PING = { type: 'ping' } as const
 const PING_OK = { type: 'ping-ok' } as const
@@ -78,7 +79,7 @@ t.test('a HELLO replaces all that was known of a peer (harmony.md 4.2)', async (
   machine.say(-1, ELECT)
   machine.lost(-1)
   machine.greet(-2, 1)
-  t.match(machine.harmony.peers(), [{ groups: { length: 0 } }])
+  t.match(machine.harmony.peers(), wholeList([{ groups: { length: 0 } }]))
   t.same(machine.say(-2, { type: 'join', group: 'B', status: 1 }), ['join p1 B'])
   t.equal(machine.count('wrong-status'), 0)
   for (let sequence = 3; sequence <= 65_534; sequence++) machine.say(-2, PING_OK)
@@ -171,7 +172,10 @@ t.test(
     machine.at(15_000)
     machine.lost(1)
     machine.at(30_050)
-    t.match(machine.diagnostics(), { peers: [{ uuid: uuidOf(1), failureCount: 1 }], dials: 1 })
+    t.match(machine.diagnostics(), {
+      peers: wholeList([{ uuid: uuidOf(1), failureCount: 1 }]),
+      dials: 1,
+    })
     t.same(machine.lost(2), [])
     t.same(machine.diagnostics().peers, [])
     t.equal(machine.diagnostics().dials, 0)
@@ -188,9 +192,12 @@ t.test('a peer that never enters is unreachable, then forgotten (harmony.md 6.3)
   const unreachable = () => machine.diagnostics().peers.map(({ unreachable }) => unreachable)
   t.same(unreachable(), [null, null, 'connection refused'])
   machine.at(4_999)
-  t.match(unreachable(), [null, null])
+  t.match(unreachable(), wholeList([null, null, 'connection refused']))
   machine.at(5_000)
-  t.match(unreachable(), ['no answer from its inbox', /its HELLO never came/])
+  t.match(
+    unreachable(),
+    wholeList(['no answer from its inbox', /its HELLO never came/, 'connection refused']),
+  )
   t.equal(machine.traces.filter(({ type }) => type === 'unreachable').length, 3)
   machine.at(29_999)
   t.equal(machine.diagnostics().peers.length, 3)
@@ -283,9 +290,15 @@ t.test('a node that stops says GOODBYE and keeps its groups (harmony.md 6.4)', a
   machine.harmony.start('tcp://10.0.0.0:49999')
   t.same(machine.discover(1), ['dial 4 tcp://10.0.0.1:49152'])
   machine.harmony.handleLink(4, UP, 0)
-  t.match(machine.effects(), [
-    { command: { endpoint: 'tcp://10.0.0.0:49999', groups: ['CHAT'], status: 1 }, sequence: 1 },
-  ])
+  t.match(
+    machine.effects(),
+    wholeList([
+      {
+        command: { endpoint: 'tcp://10.0.0.0:49999', groups: wholeList(['CHAT']), status: 1 },
+        sequence: 1,
+      },
+    ]),
+  )
   t.same(machine.greet(-1, 1), ['enter p1', 'resume -1'])
 })
 

@@ -4,6 +4,7 @@ import t from 'tap'
 import type { Headers } from '../../../protocol/zre/zre.ts'
 import { ID_HEADER, INCARNATION_HEADER } from '../../../protocol/zre/zre.ts'
 import { endpointOf, Machine, uuidOf } from '../../support/harmony.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 
 const ID = 'c0ffee'.padEnd(32, '0')
 
@@ -37,7 +38,11 @@ t.test('an earlier start of a node exits if it does not answer (harmony.md 9.2)'
   t.equal(machine.count('superseded'), 1)
   const [exit, ...rest] = machine.at(machine.now + 1_500)
   t.same([exit, ...rest], ['exit p1 restart lost 2', 'close 1', 'close -1'])
-  t.match(machine.diagnostics().peers, [{ uuid: uuidOf(2) }], 'it is not dialled any more')
+  t.match(
+    machine.diagnostics().peers,
+    wholeList([{ uuid: uuidOf(2) }]),
+    'it is not dialled any more',
+  )
   t.same(machine.diagnostics().messages.waiting, 0, 'and nothing of it goes to the newcomer')
 })
 
@@ -69,7 +74,7 @@ t.test('a silent earlier start exits at once (harmony.md 9.2)', async (t) => {
   machine.enter(1, { headers: headersOf(3) })
   const lines = machine.at(9_500)
   t.ok(lines.includes('silent p1'))
-  t.match(greet(machine, headersOf(4)).slice(1, 2), ['exit p1 restart'])
+  t.match(greet(machine, headersOf(4)).slice(1, 2), wholeList(['exit p1 restart']))
 })
 
 t.test('a lost peer with the same incarnation gets time to answer (harmony.md 9.2)', async (t) => {
@@ -107,13 +112,13 @@ t.test('a uuid that starts again replaces its lost connection (harmony.md 9.3)',
     [3, false],
   ] as const) {
     const machine = met()
-    t.match(machine.lost(1), [/^dial/], 'it may come back')
+    t.match(machine.lost(1), wholeList([/^dial/]), 'it may come back')
     const hello = { endpoint: elsewhere, headers: headersOf(incarnation) }
     const lines = machine.greet(-2, 1, hello)
     t.equal(lines.includes('exit p1 restart'), isLater)
     if (!isLater) continue
-    t.match(machine.diagnostics().peers, [{ uuid: uuidOf(1), endpoint: elsewhere }])
-    t.match(machine.at(machine.now + 200), [/^dial . tcp:..10.0.9.1:1$/])
+    t.match(machine.diagnostics().peers, wholeList([{ uuid: uuidOf(1), endpoint: elsewhere }]))
+    t.match(machine.at(machine.now + 200), wholeList([/^dial . tcp:..10.0.9.1:1$/]))
   }
 })
 

@@ -12,6 +12,7 @@ import {
   UP,
   uuidOf,
 } from '../../support/harmony.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 import { findVector, fromHex, loadVectors } from '../../support/vectors.ts'
 
 const PING = { type: 'ping' } as const
@@ -38,7 +39,10 @@ t.test('a peer is discovered, dialling, greeted, entered, gone (harmony.md 3.1)'
     { uuid: uuidOf(1), endpoint: 'tcp://10.0.0.1:1', source: 'manual' },
     0,
   )
-  t.match(machine.diagnostics().peers, [{ state: 'discovered', source: 'manual', name: '' }])
+  t.match(
+    machine.diagnostics().peers,
+    wholeList([{ state: 'discovered', source: 'manual', name: '' }]),
+  )
   machine.settle()
   t.equal(state(machine), 'dialling')
   machine.up(1)
@@ -50,7 +54,7 @@ t.test('a peer is discovered, dialling, greeted, entered, gone (harmony.md 3.1)'
   t.match(machine.harmony.peer(uuidOf(1)), { name: 'p1', state: 'entered' })
   t.same([machine.harmony.peerCount(), machine.harmony.peerCount('CHAT')], [1, 0])
   machine.harmony.handleMessage(-1, { type: 'goodbye', sequence: 2 }, 0)
-  t.match(machine.effects().filter(isEvent), [{ type: 'exit', peer: { state: 'gone' } }])
+  t.match(machine.effects().filter(isEvent), wholeList([{ type: 'exit', peer: { state: 'gone' } }]))
   t.equal(state(machine), undefined)
 })
 
@@ -96,7 +100,11 @@ t.test('each group of the HELLO is reported as a join (harmony.md 3.3)', async (
   ])
   t.same(machine.harmony.peers('A').length, 1)
   t.equal(machine.harmony.peerCount('A'), 1)
-  t.match(machine.harmony.peer(uuidOf(1)), { groups: ['A', 'B'] }, 'a group listed twice is one')
+  t.match(
+    machine.harmony.peer(uuidOf(1)),
+    { groups: wholeList(['A', 'B']) },
+    'a group listed twice is one',
+  )
 })
 
 t.test('the description of a peer is frozen', async (t) => {
@@ -114,8 +122,8 @@ t.test('the description of a peer is frozen', async (t) => {
     state: 'entered',
   })
   t.ok(Object.isFrozen(before) && Object.isFrozen(before?.groups))
-  t.match(machine.harmony.peer(uuidOf(1)), { groups: ['A', 'B'] })
-  t.match(machine.harmony.peers('B'), [{ name: 'p1' }])
+  t.match(machine.harmony.peer(uuidOf(1)), { groups: wholeList(['A', 'B']) })
+  t.match(machine.harmony.peers('B'), wholeList([{ name: 'p1' }]))
   t.same(machine.harmony.peers('C'), [])
 })
 
@@ -148,7 +156,7 @@ t.test('messages from an inbox are ignored (harmony.md 3.6)', async (t) => {
   t.same(machine.say(1, GOODBYE), [])
   machine.harmony.handleActivity(1, 500)
   t.equal(machine.count('message-from-inbox'), 2)
-  t.match(machine.diagnostics().peers, [{ heardMsAgo: 500 }])
+  t.match(machine.diagnostics().peers, wholeList([{ heardMsAgo: 500 }]))
 })
 
 t.test('every message has the next sequence, 0 after 65535 (harmony.md 4.1)', async (t) => {
@@ -315,13 +323,13 @@ t.test('a quiet peer is pinged, evasive, silent, expired (harmony.md 4.5 and 4.6
     }).filter(([, lines]) => lines.length > 0),
   )
   t.match(told, {
-    3: ['send 1 ping 2'],
-    4: ['send 1 ping 3'],
-    5: ['send 1 ping 4', 'evasive p1'],
-    6: ['send 1 ping 5', 'silent p1'],
-    7: ['send 1 ping 6'],
-    29: ['send 1 ping 28'],
-    30: ['exit p1 expired', 'close 1', 'close -1'],
+    3: wholeList(['send 1 ping 2']),
+    4: wholeList(['send 1 ping 3']),
+    5: wholeList(['send 1 ping 4', 'evasive p1']),
+    6: wholeList(['send 1 ping 5', 'silent p1']),
+    7: wholeList(['send 1 ping 6']),
+    29: wholeList(['send 1 ping 28']),
+    30: wholeList(['exit p1 expired', 'close 1', 'close -1']),
   })
   t.same(quietCounts, [...Array(5).fill(0), ...Array(25).fill(1), 0])
   t.same(machine.diagnostics().peers, [])
@@ -495,7 +503,7 @@ t.test('a PING is answered, an unknown id is not (harmony.md 4.8)', async (t) =>
 t.test('a written message is followed by a PING within 100 ms (harmony.md 5.8)', async (t) => {
   const machine = new Machine()
   machine.enter(1)
-  t.match(machine.diagnostics().peers, [{ roundTripMs: null, unconfirmed: 0 }])
+  t.match(machine.diagnostics().peers, wholeList([{ roundTripMs: null, unconfirmed: 0 }]))
   const asked = () => machine.effects().filter(({ type }) => type === 'measure').length
   const wait = (ms: number) => {
     machine.now += ms
@@ -509,10 +517,13 @@ t.test('a written message is followed by a PING within 100 ms (harmony.md 5.8)',
   t.equal(asked(), 0)
   t.equal(wait(100), 0, 'one question at a time')
   machine.link(1, { type: 'measured', roundTripMs: 0.4 })
-  t.match(machine.diagnostics().peers, [{ roundTripMs: 0.4, unconfirmed: 2 }])
+  t.match(machine.diagnostics().peers, wholeList([{ roundTripMs: 0.4, unconfirmed: 2 }]))
   t.equal(wait(100), 1, 'the next one is about the rest')
   machine.pong(1)
-  t.match(machine.diagnostics(), { peers: [{ unconfirmed: 0 }], messages: { confirmed: 2 } })
+  t.match(machine.diagnostics(), {
+    peers: wholeList([{ unconfirmed: 0 }]),
+    messages: { confirmed: 2 },
+  })
   t.equal(wait(2_000), 0, 'and then there is nothing to ask')
 })
 

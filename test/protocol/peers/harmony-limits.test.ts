@@ -2,6 +2,7 @@
 
 import t from 'tap'
 import { deedsOf, endpointOf, harmonyOf, helloOf, Machine, uuidOf } from '../../support/harmony.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 
 t.test('what the node ignores outside of this machine is counted beside the rest', async (t) => {
   const machine = new Machine()
@@ -327,12 +328,20 @@ t.test('peers at an endpoint that failed are not dialled sooner (harmony.md 2.14
   t.ok(dials >= 15 && dials <= 25, `${dials} dials in 20 s`)
   const dialled = machine.traces.flatMap((trace) => (trace.type === 'dial' ? [trace.uuid] : []))
   t.equal(new Set(dialled).size, 10, 'each has its turn')
-  t.match(machine.discover(11, endpointOf(1)), [/^dial /], 'who has just told of itself is there')
+  t.match(
+    machine.discover(11, endpointOf(1)),
+    wholeList([/^dial /]),
+    'who has just told of itself is there',
+  )
   machine.lost(++dials)
-  t.match(machine.discover(3, endpointOf(1)), [/^dial /], 'who was known before is as well')
+  t.match(
+    machine.discover(3, endpointOf(1)),
+    wholeList([/^dial /]),
+    'who was known before is as well',
+  )
   machine.lost(++dials)
   const greeted = machine.greet(-12, 12, { endpoint: endpointOf(1) })
-  t.match(greeted, ['hold -12', /^dial /], 'and so is who says HELLO')
+  t.match(greeted, wholeList(['hold -12', /^dial /]), 'and so is who says HELLO')
 })
 
 t.test(

@@ -5,6 +5,7 @@ import t from 'tap'
 import { formatEndpoint, parseEndpoint } from '../../../protocol/base/endpoints.ts'
 import { decodeZre } from '../../../protocol/zre/zre.ts'
 import { content, endpointOf, helloOf, line, Machine, UP, uuidOf } from '../../support/harmony.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 import { findVector, framesOf, loadVectors } from '../../support/vectors.ts'
 
 const PING = { type: 'ping' } as const
@@ -151,7 +152,10 @@ t.test('after a failure the other endpoint is dialled (harmony.md 2.6)', async (
   machine.discover(1, 'tcp://10.0.9.1:1')
   machine.lost(1)
   t.same(machine.at(100), ['dial 2 tcp://10.0.9.1:1'])
-  t.match(machine.diagnostics().peers, [{ endpoint: 'tcp://10.0.9.1:1', failureCount: 1 }])
+  t.match(
+    machine.diagnostics().peers,
+    wholeList([{ endpoint: 'tcp://10.0.9.1:1', failureCount: 1 }]),
+  )
   machine.lost(2)
   t.same(machine.at(300), ['dial 3 tcp://10.0.0.1:49152'])
 })
@@ -214,7 +218,7 @@ t.test('a connection to another uuid is closed without a word (harmony.md 2.7)',
   t.match(machine.diagnostics(), {
     dials: 0,
     connections: 0,
-    peers: [{ state: 'discovered', unreachable: 'another node is at its endpoint' }],
+    peers: wholeList([{ state: 'discovered', unreachable: 'another node is at its endpoint' }]),
   })
 })
 
@@ -247,12 +251,12 @@ t.test('after 10 s of connection the next wait is the shortest (harmony.md 2.8)'
   machine.at(150)
   machine.up(3)
   machine.greet(-1, 1)
-  t.match(machine.diagnostics().peers, [{ failureCount: 2 }])
+  t.match(machine.diagnostics().peers, wholeList([{ failureCount: 2 }]))
   for (let now = 1_000; now <= 11_000; now += 1_000) {
     machine.at(now)
     machine.say(-1, PING)
   }
-  t.match(machine.diagnostics().peers, [{ failureCount: 0 }])
+  t.match(machine.diagnostics().peers, wholeList([{ failureCount: 0 }]))
 })
 
 t.test('a HELLO shortens the wait to 100 ms (harmony.md 2.8)', async (t) => {

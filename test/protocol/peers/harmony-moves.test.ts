@@ -5,6 +5,7 @@
 
 import t from 'tap'
 import { endpointOf, helloOf, line, Machine, uuidOf } from '../../support/harmony.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 
 const PING = { type: 'ping' } as const
 const PING_OK = { type: 'ping-ok' } as const
@@ -24,7 +25,7 @@ t.test('a greeted peer that enters has answered (harmony.md 5.5)', async (t) => 
   machine.discover(1, 'tcp://10.0.9.1:1')
   machine.greet(-1, 1)
   t.same(machine.at(2_000), [])
-  t.match(machine.diagnostics().peers, [{ state: 'entered' }])
+  t.match(machine.diagnostics().peers, wholeList([{ state: 'entered' }]))
 })
 
 t.test('an entered peer is asked if another endpoint is reported (harmony.md 5.5)', async (t) => {
@@ -33,7 +34,11 @@ t.test('an entered peer is asked if another endpoint is reported (harmony.md 5.5
   machine.at(900)
   t.same(machine.discover(1, 'tcp://10.0.9.1:1'), ['send 1 ping 2'])
   t.same(machine.discover(1, 'tcp://10.0.9.1:1'), [], 'once')
-  t.match(machine.diagnostics().peers, [{ beaconMsAgo: 900 }], 'and that is no sign of life')
+  t.match(
+    machine.diagnostics().peers,
+    wholeList([{ beaconMsAgo: 900 }]),
+    'and that is no sign of life',
+  )
   t.same(machine.at(2_399), [])
   t.same(machine.at(2_400), ['exit p1 link', 'close 1', 'close -1'])
   t.same(machine.at(2_500), ['dial 2 tcp://10.0.9.1:1'], 'and followed')
@@ -46,7 +51,7 @@ t.test('an endpoint that was reported before is not new (harmony.md 5.5)', async
   machine.greet(-1, 1)
   machine.at(900)
   t.same(machine.discover(1), [])
-  t.match(machine.diagnostics().peers, [{ beaconMsAgo: 0 }])
+  t.match(machine.diagnostics().peers, wholeList([{ beaconMsAgo: 0 }]))
 })
 
 t.test('a peer on two networks is asked when one becomes quiet (harmony.md 5.5)', async (t) => {
@@ -69,7 +74,7 @@ t.test('a peer on two networks is asked when one becomes quiet (harmony.md 5.5)'
   }
 
   machine.at(13_900)
-  t.match(machine.discover(1, other), [/^send 1 ping/])
+  t.match(machine.discover(1, other), wholeList([/^send 1 ping/]))
   machine.say(-1, PING_OK)
   for (const second of [16, 17, 18, 19]) {
     machine.at(900 + 1_000 * second)
@@ -103,12 +108,12 @@ t.test('a peer that is only on its other network is followed (harmony.md 5.5)', 
     t.same(machine.discover(1, other), [])
   }
   machine.at(3_900)
-  t.match(machine.discover(1, other), [/^send 1 ping/])
+  t.match(machine.discover(1, other), wholeList([/^send 1 ping/]))
   t.same(machine.at(5_400), ['exit p1 link', 'close 1', 'close -1'])
   t.same(machine.at(5_450), [`dial 2 ${other}`])
   machine.up(2)
   machine.up(-2, uuidOf(1), { address: '10.0.9.1' })
-  t.match(machine.say(-2, helloOf(1, { endpoint: other })), ['enter p1', 'resume -2'])
+  t.match(machine.say(-2, helloOf(1, { endpoint: other })), wholeList(['enter p1', 'resume -2']))
   machine.at(8_500)
   machine.discover(1)
   const back = machine.at(10_000).slice(1)
@@ -121,7 +126,7 @@ t.test('a peer is asked once about each of its addresses (harmony.md 5.5)', asyn
   const others = ['tcp://[fd00::1]:1', 'tcp://10.0.9.1:1', 'tcp://[fd00:9::1]:1']
   for (const other of others) {
     machine.at(machine.now + 1_000)
-    t.match(machine.discover(1, other), [/^send 1 ping/], 'it is new')
+    t.match(machine.discover(1, other), wholeList([/^send 1 ping/]), 'it is new')
     machine.say(-1, PING_OK)
   }
   for (let second = 5; second <= 10; second++) {
@@ -135,7 +140,11 @@ t.test('a peer is asked once about each of its addresses (harmony.md 5.5)', asyn
     for (const other of others) t.same(machine.discover(1, other), [], 'at the others alone')
   }
   machine.at(13_000)
-  t.match(machine.discover(1, 'tcp://10.0.9.1:1'), [/^send 1 ping/], 'and for long enough')
+  t.match(
+    machine.discover(1, 'tcp://10.0.9.1:1'),
+    wholeList([/^send 1 ping/]),
+    'and for long enough',
+  )
   t.same(machine.at(14_500), ['exit p1 link', 'close 1', 'close -1'])
   t.same(machine.at(14_600), ['dial 2 tcp://10.0.9.1:1'])
 })
@@ -191,7 +200,7 @@ t.test('each peer gets our address on its own network (harmony.md 2.11)', async 
 t.test('a peer that got an outdated address is greeted again (harmony.md 2.11)', async (t) => {
   const machine = new Machine()
   machine.discover(1)
-  t.match(machine.up(1), [/^send 1 hello/])
+  t.match(machine.up(1), wholeList([/^send 1 hello/]))
   machine.enter(2)
   machine.discover(3)
   machine.harmony.move('tcp://10.0.7.7:1', [], machine.now)
@@ -257,7 +266,7 @@ t.test('a node that slept asks its peers and dials again (harmony.md 4.10)', asy
   machine.lines()
   machine.harmony.handleWake(machine.now)
   const wanted = machine.effects().filter(({ type }) => type !== 'trace')
-  t.match(wanted.map(line), ['measure 1', 'close 3', 'send 4 ping 2'])
+  t.match(wanted.map(line), wholeList(['measure 1', 'close 3', 'send 4 ping 2']))
   t.match(machine.at(100), [`dial 6 ${endpointOf(3)}`])
 })
 
@@ -269,7 +278,7 @@ t.test('a peer in doubt gets its full time again after a sleep (harmony.md 4.7)'
   machine.at(2_300)
   machine.harmony.handleWake(machine.now)
   t.notMatch(machine.at(3_700).join(), 'exit', 'its clock stood still, and the network was away')
-  t.match(machine.at(3_800), ['exit p1 link', 'close 1', 'close -1'])
+  t.match(machine.at(3_800), wholeList(['exit p1 link', 'close 1', 'close -1']))
 })
 
 t.test('a peer known only by beacons is not silent after a sleep (harmony.md 4.7)', async (t) => {

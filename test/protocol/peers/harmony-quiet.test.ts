@@ -3,6 +3,7 @@
 
 import t from 'tap'
 import { endpointOf, harmonyOf, helloOf, line, uuidOf } from '../../support/harmony.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 import { NEW, Village } from '../../support/village.ts'
 
 t.test('idle peers are pinged in turn, one in each step (harmony.md 4.13)', async (t) => {
@@ -102,9 +103,9 @@ t.test('unconfirmed data outranks beacons, with growing patience (harmony.md 5.1
   village.until(1_000)
   village.dead.add(1).add(2)
   machine.whisper(1, 'lost on the way')
-  t.match(village.until(5_000).slice(2), ['5000 close 1', /^5000 dial 2 .* again/])
+  t.match(village.until(5_000).slice(2), wholeList(['5000 close 1', /^5000 dial 2 .* again/]))
   machine.continue(2, 1, NEW)
-  t.match(village.until(14_000), ['5100 measure 2', '14000 close 2', /^14000 dial 3/])
+  t.match(village.until(14_000), wholeList(['5100 measure 2', '14000 close 2', /^14000 dial 3/]))
 })
 
 t.test('a slow link that makes progress is not renewed (harmony.md 5.16)', async (t) => {
@@ -131,7 +132,7 @@ t.test('a peer that gives up its connection makes us test ours (harmony.md 5.16)
   village.until(1_400)
   village.dead.add(1)
   village.machine.continue(-2, 1)
-  t.match(village.until(4_000), ['4000 close 1', /^4000 dial 2/])
+  t.match(village.until(4_000), wholeList(['4000 close 1', /^4000 dial 2/]))
 })
 
 t.test(

@@ -4,6 +4,7 @@
 
 import t from 'tap'
 import { endpointOf, helloOf, Machine, uuidOf } from '../../support/harmony.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 
 /** Peer 1 has entered and was killed, and our dial for it is in flight. */
 function killed(): Machine {
@@ -27,14 +28,17 @@ t.test('a connection made for a dead peer passes to its successor (harmony.md 2.
   t.same(greet(machine), ['enter p2', 'resume -2'], 'without a second HELLO')
   machine.whisper(2, 'hi')
   t.same(machine.join('CHAT'), ['send 2 whisper 2', 'send 2 join CHAT 3'])
-  t.match(machine.diagnostics().peers, [
-    {
-      uuid: uuidOf(1),
-      state: 'discovered',
-      unreachable: 'another peer sent a HELLO from its endpoint',
-    },
-    { uuid: uuidOf(2), state: 'entered', epoch: 1 },
-  ])
+  t.match(
+    machine.diagnostics().peers,
+    wholeList([
+      {
+        uuid: uuidOf(1),
+        state: 'discovered',
+        unreachable: 'another peer sent a HELLO from its endpoint',
+      },
+      { uuid: uuidOf(2), state: 'entered', epoch: 1 },
+    ]),
+  )
 })
 
 t.test('a successor that sent a beacon gets the connection, too (harmony.md 2.15)', async (t) => {
@@ -60,12 +64,12 @@ t.test('a waiting successor takes the connection once it is up (harmony.md 2.15)
   machine.enter(1)
   machine.lost(-1)
   machine.lost(1)
-  t.match(machine.discover(2, endpointOf(1)), [/^dial 2/])
+  t.match(machine.discover(2, endpointOf(1)), wholeList([/^dial 2/]))
   machine.at(40)
   machine.lost(2)
   machine.discover(1)
   t.same(greet(machine), ['hold -2'], 'its own dial has just failed')
-  t.match(machine.at(80), [/^dial 3/], 'peer 1 is dialled first')
+  t.match(machine.at(80), wholeList([/^dial 3/]), 'peer 1 is dialled first')
   t.same(machine.up(3), ['send 3 hello 1'])
   t.same(machine.at(140), ['enter p2', 'resume -2'])
 })
@@ -81,5 +85,5 @@ t.test('messages for a dead peer are not sent to its successor (harmony.md 2.15)
   machine.up(2)
   t.same(greet(machine), ['hold -2', 'close 2', 'dial 3 tcp://10.0.0.1:49152'])
   t.same(machine.up(3), ['send 3 hello 1', 'enter p2', 'resume -2'])
-  t.match(machine.diagnostics().peers, [{ waiting: 1 }, { waiting: 0 }])
+  t.match(machine.diagnostics().peers, wholeList([{ waiting: 1 }, { waiting: 0 }]))
 })

@@ -4,6 +4,7 @@
 import t from 'tap'
 import type { Hello } from '../../../protocol/index.ts'
 import { endpointOf, Machine, uuidOf } from '../../support/harmony.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 
 const PING_OK = { type: 'ping-ok' } as const
 
@@ -150,14 +151,14 @@ t.test('a peer dialled in vain gives way to any other (harmony.md 7.1, W13)', as
   t.same(machine.greet(-5, 5).slice(0, 1), ['hold -5'])
   t.match(
     machine.diagnostics().peers.map(({ name }) => name),
-    ['p2', 'p5'],
+    wholeList(['p2', 'p5']),
     'who has entered once stays',
   )
 })
 
 t.test('a dial gives way after 5 s if another waits (harmony.md 7.3)', async (t) => {
   const machine = new Machine({ limits: { dialsMax: 2 } })
-  for (const peer of [1, 2]) t.match(machine.greet(-peer, peer), [/hold/, /dial/])
+  for (const peer of [1, 2]) t.match(machine.greet(-peer, peer), wholeList([/hold/, /dial/]))
   machine.at(4_000)
   t.same(machine.greet(-3, 3), ['hold -3'])
   t.same(machine.at(4_999), [])
@@ -283,5 +284,5 @@ t.test('a goodbye hint keeps the messages that wait for a peer (harmony.md 5.3)'
   machine.harmony.handleGoodbyeHint(uuidOf(1), machine.now)
   t.same(machine.settle(), [])
   machine.up(2, uuidOf(1))
-  t.match(machine.greet(-2, 1), ['enter p1', 'send 2 whisper 2', 'resume -2'])
+  t.match(machine.greet(-2, 1), wholeList(['enter p1', 'send 2 whisper 2', 'resume -2']))
 })

@@ -3,6 +3,7 @@
 import t from 'tap'
 import { idOf } from '../../../protocol/peers/liveness/indirect-heartbeat-lists.ts'
 import { uuidOf } from '../../support/harmony.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 import { NEW, Village } from '../../support/village.ts'
 
 const ALL = Array.from({ length: 20 }, (_, index) => index + 1)
@@ -99,7 +100,7 @@ t.test('a peer that is left off the rolls is asked itself (harmony.md 10.4)', as
   village.roll = () => rollOf(ALL.slice(0, 18))
   village.dead.add(20)
   const events = village.until(60_000).filter((line) => / p\d/.test(line))
-  t.match(events, [/evasive p20/, /silent p20/, /exit p20 expired/])
+  t.match(events, wholeList([/evasive p20/, /silent p20/, /exit p20 expired/]))
   t.equal(events.length, 3, 'the one that answers stays')
 })
 

@@ -2,6 +2,7 @@
 
 import t from 'tap'
 import { endpointOf, helloOf, Machine, uuidOf } from '../../support/harmony.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 
 const AT = endpointOf(1)
 const FOUND = `seed ${AT} 0001`
@@ -25,7 +26,10 @@ t.test(
     t.same(machine.diagnostics().peers, [])
     t.equal(machine.diagnostics().dials, 1)
     t.same(machine.up(1, uuidOf(1)), [FOUND, 'send 1 hello 1'])
-    t.match(machine.diagnostics().peers, [{ uuid: uuidOf(1), endpoint: AT, source: 'seed' }])
+    t.match(
+      machine.diagnostics().peers,
+      wholeList([{ uuid: uuidOf(1), endpoint: AT, source: 'seed' }]),
+    )
     t.same(machine.greet(-1, 1, { groups: ['A'] }), ['enter p1', 'join p1 A', 'resume -1'])
     t.equal(machine.whisper(1, 'hi'), 1)
     t.same(machine.lines(), ['send 1 whisper 2'])
@@ -45,11 +49,14 @@ t.test(
       ['hold -2'],
       'it says it is there, and comes from elsewhere',
     )
-    t.match(machine.greet(-1, 1), [FOUND, 'enter p1', 'resume -1'])
-    t.match(machine.diagnostics().peers, [
-      { uuid: uuidOf(2), state: 'discovered' },
-      { uuid: uuidOf(1), state: 'entered', connections: { inbound: -1, outbound: 1 } },
-    ])
+    t.match(machine.greet(-1, 1), wholeList([FOUND, 'enter p1', 'resume -1']))
+    t.match(
+      machine.diagnostics().peers,
+      wholeList([
+        { uuid: uuidOf(2), state: 'discovered' },
+        { uuid: uuidOf(1), state: 'entered', connections: { inbound: -1, outbound: 1 } },
+      ]),
+    )
     t.same(machine.say(-1, { type: 'whisper', content: [] }), ['whisper p1'])
   },
 )
@@ -63,7 +70,7 @@ t.test('the HELLO of a seed may come from another of its addresses (harmony.md 8
   machine.up(-1, uuidOf(7), { address: '10.0.0.7' })
   const { status, groups, name, headers } = { status: 0, groups: [], name: 'p7', headers: {} }
   const hello = { type: 'hello', endpoint: endpointOf(7), status, groups, name, headers } as const
-  t.match(machine.say(-1, hello), [`seed ${seed} 0007`, 'enter p7', 'resume -1'])
+  t.match(machine.say(-1, hello), wholeList([`seed ${seed} 0007`, 'enter p7', 'resume -1']))
 })
 
 t.test('a seed may have an IPv6 address (harmony.md 8.2)', async (t) => {
@@ -81,11 +88,15 @@ t.test('a seed may have an IPv6 address (harmony.md 8.2)', async (t) => {
     const endpoint = `tcp://${from.replace('%eth0', '')}:49152`
     machine.up(-1, uuidOf(7), { address: from })
     const lines = machine.say(-1, helloOf(7, { endpoint }))
-    t.match(lines, [`seed ${seed} 0007`, 'enter p7', 'resume -1'])
+    t.match(lines, wholeList([`seed ${seed} 0007`, 'enter p7', 'resume -1']))
   }
   const machine = new Machine()
   machine.harmony.move('tcp://[fd00:7::7]:1', [home], 0)
-  t.match(machine.seed(home.endpoint), [`seed ${home.endpoint} 0000`], 'it is we ourselves')
+  t.match(
+    machine.seed(home.endpoint),
+    wholeList([`seed ${home.endpoint} 0000`]),
+    'it is we ourselves',
+  )
 })
 
 t.test(
@@ -104,9 +115,9 @@ t.test('a second connection to a peer is closed without a word (harmony.md 8.3)'
   machine.enter(1)
   t.same(machine.seed(AT), [FOUND], 'it is there, and is not dialled')
   t.same(machine.seed(other), [`dial 2 ${other}`])
-  t.match(machine.up(2, uuidOf(1)), [`close 2`, `seed ${other} 0001`])
+  t.match(machine.up(2, uuidOf(1)), wholeList([`close 2`, `seed ${other} 0001`]))
   t.same(machine.say(-1, { type: 'ping-ok' }), [])
-  t.match(machine.diagnostics().peers, [{ endpoint: AT, state: 'entered' }])
+  t.match(machine.diagnostics().peers, wholeList([{ endpoint: AT, state: 'entered' }]))
   t.equal(machine.diagnostics().connections, 2)
 })
 
@@ -140,7 +151,7 @@ t.test('a peer reported at the endpoint of a seed gives way (harmony.md 8.3)', a
 
   const slow = greeted()
   slow.discover(1)
-  t.match(slow.greet(-1, 1), [FOUND, 'enter p1', 'resume -1'])
+  t.match(slow.greet(-1, 1), wholeList([FOUND, 'enter p1', 'resume -1']))
   t.equal(slow.diagnostics().peers.length, 1)
 })
 
@@ -152,13 +163,13 @@ t.test('a peer that has said HELLO is dialled where the seed is (harmony.md 8.3)
   t.same(machine.at(10), [`dial 2 ${AT}`])
   t.same(machine.up(2, uuidOf(1)), ['close 2', FOUND, 'close 1', `dial 3 ${AT}`])
   t.same(machine.up(3, uuidOf(1)), ['send 3 hello 1', 'enter p1', 'resume -1'])
-  t.match(machine.diagnostics().peers, [{ endpoint: AT, state: 'entered' }])
+  t.match(machine.diagnostics().peers, wholeList([{ endpoint: AT, state: 'entered' }]))
 })
 
 t.test('a seed without a HELLO is closed after 5 s (harmony.md 8.4)', async (t) => {
   const machine = greeted()
   t.same(machine.at(4_999), [])
-  t.match(machine.at(5_000), ['close 1', /^seed .* its HELLO never came/])
+  t.match(machine.at(5_000), wholeList(['close 1', /^seed .* its HELLO never came/]))
   t.equal(machine.diagnostics().connections, 0)
   t.equal(machine.harmony.pollTimeout() < 10_000, true)
   machine.at(100_000)
@@ -172,7 +183,7 @@ t.test('a seed that cannot be reached is no peer, and is forgotten (harmony.md 8
   t.equal(machine.diagnostics().dials, 0)
   machine.seed(AT)
   const silent = machine.at(60_000)
-  t.match(silent, ['close 2', `seed ${AT} no answer from its inbox`])
+  t.match(silent, wholeList(['close 2', `seed ${AT} no answer from its inbox`]))
 })
 
 t.test('a seed does not take the place of a peer (harmony.md 7.1)', async (t) => {
@@ -188,7 +199,7 @@ t.test('a peer at the endpoint of a failed seed is dialled (harmony.md 8.3)', as
   const machine = greeted()
   machine.discover(1)
   const lines = machine.at(8_000)
-  t.match(lines, ['close 1', /^seed .* never came/, `dial 2 ${AT}`])
+  t.match(lines, wholeList(['close 1', /^seed .* never came/, `dial 2 ${AT}`]))
 })
 
 t.test('a node that stops says GOODBYE to a greeted seed (harmony.md 6.4)', async (t) => {
@@ -211,11 +222,9 @@ t.test('a Zyre that restarts over the connection of a seed enters (harmony.md 8.
   machine.up(-2, uuidOf(1), { address: '10.0.9.1' })
   const { groups, name, headers } = { groups: [], name: 'p1', headers: {} }
   const hello = { type: 'hello', endpoint: AT, status: 0, groups, name, headers } as const
-  t.match(machine.say(-2, hello), [
-    'close 3',
-    'seed tcp://10.0.9.1:49152 0001',
-    'enter p1',
-    'resume -2',
-  ])
+  t.match(
+    machine.say(-2, hello),
+    wholeList(['close 3', 'seed tcp://10.0.9.1:49152 0001', 'enter p1', 'resume -2']),
+  )
   t.equal(machine.diagnostics().connections, 2)
 })

@@ -5,6 +5,7 @@ import { CurveRecords } from '../../../protocol/security/curve-batch-encryption.
 import { testCiphers } from '../../support/ciphers.ts'
 import { clientOf, connectionWith, joining, serverOf } from '../../support/curve.ts'
 import { holds } from '../../support/holds.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 import { concat, pattern, slice } from '../../support/octets.ts'
 import { findVector, fromHex, loadVectors, toHex } from '../../support/vectors.ts'
 import { exchange, plain } from '../../support/zmtp.ts'
@@ -96,7 +97,7 @@ t.test('a connection with records ends at the first failure (curve.md 6.4)', asy
   exchange([alice, bob])
   alice.send([pattern(3), pattern(200_000)])
   const [message] = exchange([alice, bob]).right
-  t.match(message, { frames: [pattern(3), pattern(200_000)] })
+  t.match(message, { frames: wholeList([pattern(3), pattern(200_000)]) })
   bob.handleBytes(concat(fromHex('0011'), pattern(17)), 0)
   alice.send([pattern(1)])
   t.same(exchange([alice, bob]).right.map(plain), ['closed curve.md 6.4'])

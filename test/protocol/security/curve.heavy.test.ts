@@ -23,6 +23,7 @@ import {
   shake,
 } from '../../support/curve.ts'
 import { holds } from '../../support/holds.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 import { concat, pattern } from '../../support/octets.ts'
 import { findVector, framesOf, fromHex, toHex } from '../../support/vectors.ts'
 import { connectionOf, exchange, plain } from '../../support/zmtp.ts'
@@ -354,7 +355,10 @@ t.test('two connections speak through CURVE, and a refused one learns why', asyn
   bob.send([pattern(1)])
   const { left, right } = exchange([alice, bob])
   t.same(left.map(plain), [`message 00`, 'pong 0001'])
-  t.match(right, [{ type: 'message', frames: [pattern(3), pattern(100_000)] }])
+  t.match(
+    right,
+    wholeList([{ type: 'message', frames: wholeList([pattern(3), pattern(100_000)]) }]),
+  )
 
   const eve = connectionWith(clientOf({ keyPair: EVE }))
   const [refused] = exchange([eve, connectionWith(serverOf())]).left

@@ -21,6 +21,7 @@ import {
 } from '../../../protocol/security/pairing-newcomer.ts'
 import { testCiphers } from '../../support/ciphers.ts'
 import { holds } from '../../support/holds.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 import { pattern } from '../../support/octets.ts'
 
 const MEMBER = { uuid: 'a'.repeat(32), name: 'wren-lute' }
@@ -147,7 +148,10 @@ t.test('a newcomer that has an old code is refused, too (pairing.md 4.2)', async
 t.test('ten wrong codes end the pairing (pairing.md 4.3)', async (t) => {
   const member = memberOf()
   for (let left = 9; left > 0; left--) {
-    t.match(pair(member, newcomerOf(wrongCode(member))), [{ type: 'code' }, { guessesLeft: left }])
+    t.match(
+      pair(member, newcomerOf(wrongCode(member))),
+      wholeList([{ type: 'code' }, { guessesLeft: left }]),
+    )
   }
   t.same(pair(member, newcomerOf(wrongCode(member))), [
     { type: 'guessed' },
@@ -246,14 +250,14 @@ t.test('a newcomer uses its code with one member (pairing.md 2.3)', async (t) =>
   t.same(effectsOf(lone), [], 'the only member has left')
   lone.handleWhisper(MEMBER, invite, 600)
   lone.handleTimeout(1_100)
-  t.match(effectsOf(lone), [{ type: 'whisper', to: MEMBER.uuid }])
+  t.match(effectsOf(lone), wholeList([{ type: 'whisper', to: MEMBER.uuid }]))
 
   const choosy = newcomerOf('123456')
   choosy.handleWhisper(other, invite, 0)
   t.same(effectsOf(choosy), [])
   choosy.handleWhisper(MEMBER, invite, 0)
   choosy.handleWhisper(other, invite, 0)
-  t.match(effectsOf(choosy), [{ type: 'whisper', to: MEMBER.uuid }])
+  t.match(effectsOf(choosy), wholeList([{ type: 'whisper', to: MEMBER.uuid }]))
   choosy.handleExit(other.uuid)
   choosy.handleExit(MEMBER.uuid)
   t.same(effectsOf(choosy), [{ type: 'left' }])

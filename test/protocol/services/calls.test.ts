@@ -12,6 +12,7 @@ import { RememberedCalls } from '../../../protocol/services/remembered-calls.ts'
 import { Servers } from '../../../protocol/services/servers.ts'
 import type { Frames } from '../../../protocol/zre/zre.ts'
 import { uuidOf } from '../../support/harmony.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 
 const ADA = uuidOf(1)
 const BOB = uuidOf(2)
@@ -198,7 +199,7 @@ t.test('a stream ends with its peer, and has no timeout after its beginning', as
   ada.caller.handleExit(at, 0)
   ada.caller.take(call, 32)
   t.same(ada.ended, ['stream 1', 'value 1', 'exit'])
-  t.match(ada.take(), [/^call/, /^more 1/])
+  t.match(ada.take(), wholeList([/^call/, /^more 1/]))
 })
 
 t.test('the least busy server gets the next call', async (t) => {
@@ -531,7 +532,7 @@ t.test('a cancelled call keeps its turn, and is reported (calls.md 3.8, 3.9)', a
   t.same(bob.start(), [])
   t.same(bob.pass(100_000, 101_000), ['blocked by 1', 'blocked by 1'])
   bob.end(first)
-  t.match(bob.start(), [{ id: 3 }])
+  t.match(bob.start(), wholeList([{ id: 3 }]))
   t.same([bob.pass(101_000, 200_000), bob.callee.pollTimeout()], [[], Number.POSITIVE_INFINITY])
 })
 
@@ -544,7 +545,7 @@ t.test('a turn outlasts its service (calls.md 3.8)', async (t) => {
   bob.hear(2, 'turn')
   t.same(bob.start(), [])
   bob.end(first)
-  t.match(bob.start(), [{ id: 2 }])
+  t.match(bob.start(), wholeList([{ id: 2 }]))
 })
 
 t.test('an idempotent call without a caller blocks for a minute (calls.md 3.10)', async (t) => {
@@ -578,7 +579,7 @@ t.test('an answer that waits holds up only the calls of its caller (calls.md 3.1
   const [second] = bob.start()
   bob.callee.holdAnswer(second, { type: 'end' })
   bob.end(second)
-  t.match([second, ...bob.start()], [{ id: 2 }, { id: 3 }])
+  t.match([second, ...bob.start()], wholeList([{ id: 2 }, { id: 3 }]))
 })
 
 t.test('a stream that is not read is reported, and goes on (calls.md 3.12)', async (t) => {
@@ -606,7 +607,7 @@ t.test('a callee that stops cancels idempotent calls too (calls.md 3.13)', async
   bob.hear(1, 'turn', true)
   t.same([bob.take(), bob.start()], [['abort 1'], []])
   bob.end(first)
-  t.match(bob.start(), [{ id: 1, isAborted: false }])
+  t.match(bob.start(), wholeList([{ id: 1, isAborted: false }]))
 })
 
 t.test('an exact stream waits until its bytes are taken (calls.md 4.2)', async (t) => {

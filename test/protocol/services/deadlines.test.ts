@@ -4,6 +4,7 @@ import t from 'tap'
 import { Callee } from '../../../protocol/services/callee.ts'
 import { Caller } from '../../../protocol/services/caller.ts'
 import { decodeCallMessage, encodeCallMessage } from '../../../protocol/services/calls.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 
 const ADA = 'A'.repeat(32)
 const BOB = 'B'.repeat(32)
@@ -43,7 +44,7 @@ t.test('prompt calls share a deadline, and start at once (calls.md 7.1)', async 
   const { up, call, deliver } = connect()
   call('lock', 0)
   call('lock', 15)
-  t.match(up, [{ type: 'deadline' }, { type: 'call' }, { type: 'call' }])
+  t.match(up, wholeList([{ type: 'deadline' }, { type: 'call' }, { type: 'call' }]))
   t.equal(deliver(910).length, 2)
   call('lock', 5_000)
   call('lock', 5_000, Number.POSITIVE_INFINITY)
@@ -91,11 +92,14 @@ t.test(
     t.same(deliver(1), callee.beginStop([ADA]))
     calls.push(call('lock', 1))
     t.same(deliver(2), [])
-    t.match(down, [
-      { type: 'stopping', value: [1] },
-      { type: 'refusal', id: 2 },
-      { type: 'refusal', id: 3 },
-    ])
+    t.match(
+      down,
+      wholeList([
+        { type: 'stopping', value: wholeList([1]) },
+        { type: 'refusal', id: 2 },
+        { type: 'refusal', id: 3 },
+      ]),
+    )
     answer(3)
     t.same(
       calls.map(({ places }) => places),
@@ -134,7 +138,7 @@ t.test('calls after an idle day start in order once confirmed (calls.md 7.3)', a
   call('open', day, day)
   t.same(deliver(day + 1), [])
   answer(day + 2)
-  t.match(deliver(day + 3), [{ method: 'lock' }, { method: 'open' }])
+  t.match(deliver(day + 3), wholeList([{ method: 'lock' }, { method: 'open' }]))
 })
 
 t.test('a late confirmation starts nothing, and an exit frees the call', async (t) => {
@@ -143,7 +147,7 @@ t.test('a late confirmation starts nothing, and an exit frees the call', async (
   deliver(1_999)
   answer(1_999)
   t.same(deliver(2_500), [])
-  t.match(down, [{ type: 'probe' }])
+  t.match(down, wholeList([{ type: 'probe' }]))
   callee.handleExit(ADA)
   t.same([deliver(2_500), callee.running], [[], 0])
 })
@@ -193,7 +197,7 @@ t.test('a limit on the start cuts off no call at an earlier Lyre (calls.md 7.5)'
 t.test('a caller announces receipts, and sends one for each echo (calls.md 9.1)', async (t) => {
   const { caller, call, up } = connect()
   call('move', 0)
-  t.match(up.splice(0), [{ type: 'deadline', sendsReceipts: true }])
+  t.match(up.splice(0), wholeList([{ type: 'deadline', sendsReceipts: true }, { type: 'call' }]))
   caller.handleMessage(BOB, { type: 'echo', id: 0 }, 1)
   t.same(up, [{ type: 'receipt', id: 0 }])
 })

@@ -10,6 +10,7 @@ import {
   taggedName,
   wholeTextOf,
 } from '../../../protocol/status/status.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 
 const PROBLEM = {
   code: 'feed-gap',
@@ -67,10 +68,10 @@ t.test('a strange problem is cut or counted (status.md 3.3)', async (t) => {
     { ...PROBLEM, severity: 'warning' },
   ]
   t.has(decode({ ...STATUS, problems }), {
-    problems: [
+    problems: wholeList([
       { text: 'x'.repeat(1_000), severity: 'problem', count: null },
       { severity: 'warning' },
-    ],
+    ]),
     omittedCount: 2,
   })
 })

@@ -17,6 +17,7 @@ import {
   withProofs,
 } from '../../../protocol/updates/update-state.ts'
 import { UpdateMachine } from '../../../protocol/updates/updater.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 
 const idOf = (number) => number.toString(16).padStart(2, '0').repeat(32)
 const offerOf = (number, earlier = [], more = {}) =>
@@ -164,7 +165,7 @@ t.test('only a version that has passed becomes the current one (updater.md 1.4)'
   const pending = { kind: 'trial', version, data: ['app/a'] }
   const trying = stateWith(ONE, { pending, previous: version, data: ['app/a', 'app/b'] })
   const passed = withProofs(afterTrial(trying, undefined))
-  t.match(passed, { current: version, previous: { id: ONE.id }, retired: ['app/b'] })
+  t.match(passed, { current: version, previous: { id: ONE.id }, retired: wholeList(['app/b']) })
   t.same([passed.proofs.length, carriesAll(trying), carriesAll(passed)], [1, true, false])
   const returning = withProofs(afterTrial({ ...trying, failed: [{ id: 'x' }] }, 'broken'))
   const sides = (state) => [visibleIn(state).id, outgoingIn(state).id]

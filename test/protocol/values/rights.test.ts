@@ -4,6 +4,7 @@ import t from 'tap'
 import { PeerValues } from '../../../protocol/values/peer-values.ts'
 import { encodeValue, encodeValues } from '../../../protocol/values/values.ts'
 import { uuidOf } from '../../support/harmony.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 import { household } from '../../support/rights.ts'
 
 const shown = (lyre) => lyre.values().map(({ peer, key }) => `${peer.name} ${key}`)
@@ -20,7 +21,10 @@ t.test('a value is shown only while a rule allows it (values.md 6.1)', async (t)
   reader.set('lock', 'closed')
   await simulation.run(500)
   t.same(shown(door), ['reader lyre/own'])
-  t.match(door.refusals, [/^forbidden: reader may not set lock.*lyre allow reader set lock$/])
+  t.match(
+    door.refusals,
+    wholeList([/^forbidden: reader may not set lock.*lyre allow reader set lock$/]),
+  )
   t.same(reader.refusals, door.refusals)
   await change('reader set lock')
   t.same(shown(door), ['reader lyre/own', 'reader lock'])

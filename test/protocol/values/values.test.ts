@@ -15,6 +15,7 @@ import {
 import { encodeValue, encodeValues } from '../../../protocol/values/values.ts'
 import { uuidOf } from '../../support/harmony.ts'
 import { holds } from '../../support/holds.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 
 const READER = uuidOf(2)
 
@@ -111,9 +112,10 @@ t.test(
     t.same(pair.own.pending, [READER])
     t.same(pair.deliver(), [['a undefined -> 1', 'b undefined -> 3']])
     t.same(pair.own.pending, [])
-    t.match(pair.known.list('a', 700), [
-      { peer: pair.peer, key: 'a', value: 1, ageMs: 700, isOld: false },
-    ])
+    t.match(
+      pair.known.list('a', 700),
+      wholeList([{ peer: pair.peer, key: 'a', value: 1, ageMs: 700, isOld: false }]),
+    )
     t.same(pair.known.list('c', 700), [])
   },
 )
@@ -194,7 +196,7 @@ t.test('a wrong value spoils its whole message (values.md 3.1)', async (t) => {
   t.throws(() => known.handleMessage(peer, [encodeValues({ isAll: false, entries })], 0), {
     rule: 'values.md 3.1',
   })
-  t.match(known.list(undefined, 0), [{ key: 'a', value: 1 }])
+  t.match(known.list(undefined, 0), wholeList([{ key: 'a', value: 1 }]))
 })
 
 t.test('the values of a gone owner stay for as long as it asked (values.md 3.4)', async (t) => {
@@ -208,10 +210,13 @@ t.test('the values of a gone owner stay for as long as it asked (values.md 3.4)'
   pair.deliver()
   t.equal(known.pollTimeout(), Number.POSITIVE_INFINITY)
   t.same(tell(known.handleExit(peer, 100)), ['a 1 -> undefined'])
-  t.match(known.list(undefined, 100), [
-    { key: 'b', isOld: true },
-    { key: 'c', isOld: true },
-  ])
+  t.match(
+    known.list(undefined, 100),
+    wholeList([
+      { key: 'b', isOld: true },
+      { key: 'c', isOld: true },
+    ]),
+  )
   t.equal(known.pollTimeout(), 1_100)
   t.same(known.handleTimeout(1_099), [])
   t.same(tell(known.handleTimeout(1_100)), ['b 2 -> undefined'])
@@ -232,7 +237,7 @@ t.test('old values end when their owner is back (values.md 3.2 and 3.5)', async 
     'b 2 -> undefined',
     'a 1 -> 3',
   ])
-  t.match(known.list(undefined, 0), [{ key: 'a', isOld: false }])
+  t.match(known.list(undefined, 0), wholeList([{ key: 'a', isOld: false }]))
   known.handleExit(before, 0)
   t.same(known.handleMessage(stranger, [all({})], 0), [])
   t.same(known.handleMessage(peerOf(4), [all({})], 0), [])

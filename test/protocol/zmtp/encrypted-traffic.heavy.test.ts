@@ -2,6 +2,7 @@ import t from 'tap'
 import { WireError } from '../../../protocol/base/errors.ts'
 import { type Mechanism, NullMechanism } from '../../../protocol/zmtp/mechanism.ts'
 import { ZMTP_LIMITS, ZmtpConnection } from '../../../protocol/zmtp/zmtp.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 import { concat, pattern } from '../../support/octets.ts'
 import { eventsOf } from '../../support/zmtp.ts'
 
@@ -83,7 +84,10 @@ for (const pieceBytes of [1, 7, 1_000_000]) {
       t.ok(bob.ready)
       t.notOk(Buffer.from(carried).includes(pattern(60)), 'nobody can read it on the way')
       t.same(events.at(-1), { type: 'message', frames: secret })
-      t.match(carry(bob, ada, pieceBytes).events, [{ type: 'pong', context: Uint8Array.of(7) }])
+      t.match(
+        carry(bob, ada, pieceBytes).events,
+        wholeList([{ type: 'pong', context: Uint8Array.of(7) }]),
+      )
     },
   )
 }
@@ -95,7 +99,10 @@ t.test('a changed record closes the connection (zmtp.md 4.10)', async (t) => {
   carry(bob, ada)
   carry(ada, bob)
   bob.handleBytes(Uint8Array.of(1, 2, 3), 0)
-  t.match(eventsOf(bob), [{ type: 'closed', error: { message: /a record was changed/ } }])
+  t.match(
+    eventsOf(bob),
+    wholeList([{ type: 'closed', error: { message: /a record was changed/ } }]),
+  )
 })
 
 t.test('a seal without memory closes the connection (zmtp.md 3.12)', async (t) => {
@@ -106,7 +113,7 @@ t.test('a seal without memory closes the connection (zmtp.md 3.12)', async (t) =
   carry(bob, ada)
   carry(ada, bob)
   mechanism.seal.open = () => new Uint8Array(Number.MAX_SAFE_INTEGER)
-  t.match(eventsOf(bob), [{ type: 'closed', error: { rule: 'zmtp.md 3.12' } }])
+  t.match(eventsOf(bob), wholeList([{ type: 'closed', error: { rule: 'zmtp.md 3.12' } }]))
 })
 
 t.test(

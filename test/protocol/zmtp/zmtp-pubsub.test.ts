@@ -3,6 +3,7 @@ import t from 'tap'
 import { TOPIC_BYTES_MAX, type ZmtpConnection } from '../../../protocol/zmtp/zmtp.ts'
 import { feedThree } from '../../support/feed.ts'
 import { holds } from '../../support/holds.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 import { concat, pattern } from '../../support/octets.ts'
 import { findVector, fromHex, toHex } from '../../support/vectors.ts'
 import {
@@ -157,7 +158,10 @@ t.test('our PUB and our SUB understand each other', async (t) => {
   sub.cancel(TOPIC)
   t.same(exchange([pub, sub]).left.map(plain), ['subscribe aaa20101', 'cancel aaa20101'])
   pub.send([pattern(300)])
-  t.match(exchange([pub, sub]).right, [{ type: 'message', frames: [pattern(300)] }])
+  t.match(
+    exchange([pub, sub]).right,
+    wholeList([{ type: 'message', frames: wholeList([pattern(300)]) }]),
+  )
 })
 
 const topic = fc.uint8Array({ maxLength: TOPIC_BYTES_MAX })

@@ -16,6 +16,7 @@ import {
 import { decodeIdentity, decodeZre, encodeIdentity, encodeZre } from '../../../protocol/zre/zre.ts'
 import { feedThree } from '../../support/feed.ts'
 import { holds } from '../../support/holds.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 import { memory } from '../../support/memory.ts'
 import { concat, digest, pattern, slice } from '../../support/octets.ts'
 import { findVector, fromHex, loadVectors, toHex } from '../../support/vectors.ts'
@@ -364,10 +365,19 @@ t.test('a handshake with another mechanism may take several turns', async (t) =>
 
 t.test('different mechanisms close the connection with a reason', async (t) => {
   const { left, right } = exchange([knocking('DEALER'), connectionOf()])
-  t.match(left, [
-    { type: 'closed', error: { message: /wants the security mechanism "NULL", and we use KNOCK/ } },
-  ])
-  t.match(right, [{ type: 'closed', error: { message: /mechanism "KNOCK", and we use NULL/ } }])
+  t.match(
+    left,
+    wholeList([
+      {
+        type: 'closed',
+        error: { message: /wants the security mechanism "NULL", and we use KNOCK/ },
+      },
+    ]),
+  )
+  t.match(
+    right,
+    wholeList([{ type: 'closed', error: { message: /mechanism "KNOCK", and we use NULL/ } }]),
+  )
 })
 
 t.test('a failed handshake sends its reason to the peer (zmtp.md 4.9)', async (t) => {

@@ -2,6 +2,7 @@ import t from 'tap'
 import { utf8 } from '../../../protocol/base/bytes.ts'
 import { type Command, type Metadata, Refusal } from '../../../protocol/zmtp/mechanism.ts'
 import { type AnySocketType, NullMechanism, PARTNERS } from '../../../protocol/zmtp/zmtp.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 import { connectionOf, exchange, plain } from '../../support/zmtp.ts'
 
 /** NULL, which answers only after its owner has decided. */
@@ -46,7 +47,7 @@ t.test('a late refusal reaches the peer with only its reason (zmtp.md 4.11)', as
     t.equal(pair[0].pollEvent(0)?.type, 'closed')
     const { right } = exchange(pair)
     if (reason === undefined) t.same(right, [])
-    else t.match(right, [{ type: 'closed', error: { reason } }])
+    else t.match(right, wholeList([{ type: 'closed', error: { reason } }]))
   }
 })
 

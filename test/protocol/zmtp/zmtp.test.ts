@@ -3,6 +3,7 @@ import t from 'tap'
 import { ROLL_IDS_MAX } from '../../../protocol/zmtp/indirect-heartbeat-commands.ts'
 import { NullMechanism, ZMTP_LIMITS, type ZmtpConnection } from '../../../protocol/zmtp/zmtp.ts'
 import { feedThree } from '../../support/feed.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 import { memory } from '../../support/memory.ts'
 import { concat, pattern } from '../../support/octets.ts'
 import { findVector, fromHex, toHex } from '../../support/vectors.ts'
@@ -276,7 +277,7 @@ t.test('an ERROR ends the connection with its reason (zmtp.md 4.6)', async (t) =
 t.test('a misspelt ERROR of libzmq is understood (zmtp.md 6.2)', async (t) => {
   const connection = connectionOf()
   connection.handleBytes(concat(GREETING, fromHex('0409 5e52524f52 03343030')), 0)
-  t.match(eventsOf(connection), [{ type: 'closed', error: { message: /"400"/ } }])
+  t.match(eventsOf(connection), wholeList([{ type: 'closed', error: { message: /"400"/ } }]))
 })
 
 t.test('neither an ERROR nor a timeout is answered with an ERROR (zmtp.md 6.1)', async (t) => {

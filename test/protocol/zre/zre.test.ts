@@ -26,6 +26,7 @@ import {
   type ZreMessage,
 } from '../../../protocol/zre/zre.ts'
 import { holds } from '../../support/holds.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 import { concat, digest } from '../../support/octets.ts'
 import {
   findVector,
@@ -130,7 +131,7 @@ t.test('our messages equal those of C Zyre, byte for byte', async (t) => {
 
 t.test('a name cut inside a character is read (zre.md 2.7)', async (t) => {
   const message = decodeZre(framesOf(findVector(VECTORS, PYRE).bytes))
-  t.match(message, { type: 'hello', name: 'pyr\uFFFD', groups: ['CHAT'] })
+  t.match(message, { type: 'hello', name: 'pyr\uFFFD', groups: wholeList(['CHAT']) })
   t.same(message.type === 'hello' && { ...message.headers }, { K: 'v' })
 })
 

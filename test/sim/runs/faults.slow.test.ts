@@ -2,6 +2,7 @@
 
 import t from 'tap'
 import { type Lyre, Simulation } from '../../../sim/index.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 import { FIDELITIES, Told } from '../../support/simulation.ts'
 
 type Options = Omit<ConstructorParameters<typeof Simulation>[0], 'seed' | 'fidelity'>
@@ -81,7 +82,7 @@ for (const fidelity of FIDELITIES) {
     await again.start()
     t.equal(again.endpoint, endpoint)
     await simulation.run(12_000)
-    t.match(told.take('ada', 'bob'), [/^exit (link|restart)$/, 'enter'])
+    t.match(told.take('ada', 'bob'), wholeList([/^exit (link|restart)$/, 'enter']))
     t.equal(told.take('ada', 'bob').length, 0)
     await simulation.stop()
   })
@@ -132,7 +133,7 @@ for (const fidelity of FIDELITIES) {
     simulation.resume(bob)
     await simulation.run(10_000)
     t.same(told.take('ada', 'bob'), ['enter'])
-    t.match(told.take('bob', 'ada'), [/^exit /, 'enter'])
+    t.match(told.take('bob', 'ada'), wholeList([/^exit /, 'enter']))
     await simulation.stop()
   })
 

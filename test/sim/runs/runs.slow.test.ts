@@ -12,6 +12,7 @@ import {
   reproOf,
   run,
 } from '../../../sim/index.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 import { SEEDS } from '../seeds.ts'
 
 for (const { found, ...options } of SEEDS) {
@@ -70,9 +71,9 @@ t.test('a list of faults is read, and errors name the wrong part', async (t) => 
     {
       loss: 0.3,
       burstMs: 3_000,
-      partitions: ['halves', 'oneway'],
+      partitions: wholeList(['halves', 'oneway']),
       pauseMs: 60_000,
-      crashes: ['kill'],
+      crashes: wholeList(['kill']),
       portReuse: true,
     },
   )
@@ -82,7 +83,7 @@ t.test('a list of faults is read, and errors name the wrong part', async (t) => 
     powerSaveMs: 3_000,
     stutterMs: 10_000,
     throws: 0.1,
-    readers: ['never'],
+    readers: wholeList(['never']),
   })
   t.equal(readFaults('loss,loss=0', random).loss, 0)
 

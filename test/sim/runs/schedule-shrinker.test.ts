@@ -2,6 +2,7 @@
 
 import t from 'tap'
 import { shrink } from '../../../sim/runs/schedule-shrinker.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 
 const FAILURE = { check: 'kept', at: 1e6 }
 
@@ -52,7 +53,7 @@ t.test(
       count: some.length,
     })
     const result = await shrink({ schedule: pauses(5), failure: { ...FAILURE, count: 5 } }, play)
-    t.match(result, { schedule: [{ at: 2 }], failure: { check: 'kept', count: 1 } })
+    t.match(result, { schedule: wholeList([{ at: 2 }]), failure: { check: 'kept', count: 1 } })
   },
 )
 

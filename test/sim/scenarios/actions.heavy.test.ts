@@ -3,6 +3,7 @@
 import t from 'tap'
 import { snapshotArguments, withoutSecrets } from '../../../sim/scenarios/actions/descriptions.ts'
 import { storyOf } from '../../../sim/sweeps/result-formatting.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 import { writeProject } from '../../support/program-files.ts'
 import { play } from '../../support/scenarios.ts'
 
@@ -165,7 +166,7 @@ t.test('one line that writes to two pins is two actions', async (t) => {
   }
   const { lines, moments } = await failFile(t, main, { modules: { board: { Gpio } } })
   t.same(lines.slice(2), ['2 Gpio(17).write(1)', '2 Gpio(18).write(1)'])
-  t.match(moments.slice(-2), [{ kind: 'change' }, { kind: 'change' }])
+  t.match(moments.slice(-2), wholeList([{ kind: 'change' }, { kind: 'change' }]))
 })
 
 t.test('the timeline shows a running program without a node as present', async (t) => {

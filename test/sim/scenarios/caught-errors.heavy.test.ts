@@ -4,6 +4,7 @@ import t from 'tap'
 import { planScenario, runScenario } from '../../../sim/scenarios/run.ts'
 import { scenario } from '../../../sim/scenarios/scenario.ts'
 import { storyOf } from '../../../sim/sweeps/result-formatting.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 import { play } from '../../support/scenarios.ts'
 import { playFile, writeProject } from './files/without-node.ts'
 
@@ -112,8 +113,8 @@ t.test('a handler of unhandledRejection is called, and the error is named', asyn
   const main = `process.on('unhandledRejection', () => console.log('seen')); setTimeout(async () => missing(), 5)`
   t.match(await playFile(writeProject(t, main)), {
     verdict: 'passed',
-    output: ['seen'],
-    warnings: [/missing/],
+    output: wholeList(['seen']),
+    warnings: wholeList([/missing/]),
   })
 })
 
@@ -161,7 +162,7 @@ t.test(
 t.test('an error without a line of the user is named by its catch(console.error)', async (t) => {
   const main = `setTimeout(() => Promise.resolve('{').then(JSON.parse)
     .catch(console.error), 2_000)`
-  t.match(await warningsOf(t, main), [/^2 SyntaxError/])
+  t.match(await warningsOf(t, main), wholeList([/^2 SyntaxError/]))
 })
 
 t.test('an error counts also if it goes to lyre.log(), a file or a listener', async (t) => {
@@ -170,12 +171,15 @@ t.test('an error counts also if it goes to lyre.log(), a file or a listener', as
     try { two() } catch (error) { lyre.log('error', 'no round', { error }) }
     try { three() } catch (error) { await fs.promises.appendFile('/tmp/errors', error.stack) }
     fs.createWriteStream('/tmp/none/errors').on('error', console.error)`
-  t.match(await warningsOf(t, main, { env: { LYRE_INTERFACE: 'eth0' } }), [
-    '2 ReferenceError: one',
-    '3 ReferenceError: two',
-    '4 ReferenceError: three',
-    /ENOENT.*none\/errors/,
-  ])
+  t.match(
+    await warningsOf(t, main, { env: { LYRE_INTERFACE: 'eth0' } }),
+    wholeList([
+      '2 ReferenceError: one',
+      '3 ReferenceError: two',
+      '4 ReferenceError: three',
+      /ENOENT.*none\/errors/,
+    ]),
+  )
 })
 
 t.test('a message counts inside a text of JSON, but not in a record below a warning', async (t) => {

@@ -4,6 +4,7 @@ import assert from 'node:assert/strict'
 import t from 'tap'
 import { planScenario } from '../../../sim/scenarios/run.ts'
 import { scenario } from '../../../sim/scenarios/scenario.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 import { fault, play } from '../../support/scenarios.ts'
 
 /** Runs checks of a counter that counts tenths of a second. */
@@ -78,7 +79,10 @@ t.test(
       program('ada', ({ lyre }) => setTimeout(() => lyre.report('dry', 'no water'), 500))
       always('all is well', () => problems().length === 0)
     })
-    t.match(failure, { at: 500, problems: [{ name: 'ada', code: 'dry', text: 'no water' }] })
+    t.match(failure, {
+      at: 500,
+      problems: wholeList([{ name: 'ada', code: 'dry', text: 'no water' }]),
+    })
   },
 )
 

@@ -5,6 +5,7 @@ import { storyOf } from '../../../sim/sweeps/result-formatting.ts'
 import { openFeed } from '../../../src/libraries/feeds/index.ts'
 import { openMap } from '../../../src/libraries/maps/index.ts'
 import { defineService, serve, use } from '../../../src/libraries/services/index.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 import { fault, play } from '../../support/scenarios.ts'
 
 const lock = defineService('lock')
@@ -36,7 +37,10 @@ t.test('a story says which file a power cut has harmed, and leaves out a synced 
   for (let seed = 1; seed < 20 && lines.length === 0; seed++) {
     lines = await storyAfter('power', main, seed)
   }
-  t.match(lines, [/^ {2}when ada lost power at 5\.0 s:$/, /^ {4}\/cards\.json .*was not synced$/])
+  t.match(
+    lines,
+    wholeList([/^ {2}when ada lost power at 5\.0 s:$/, /^ {4}\/cards\.json .*was not synced$/]),
+  )
   t.equal(lines.length, 2)
   t.same(await storyAfter('kill', main), [])
 })

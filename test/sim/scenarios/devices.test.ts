@@ -2,6 +2,7 @@
 
 import t from 'tap'
 import { devices } from '../../../src/libraries/devices/index.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 import { fault, play } from '../../support/scenarios.ts'
 import { startNodes } from '../../support/simulation.ts'
 
@@ -77,6 +78,9 @@ t.test('a Simulation admits machines as devices', async (t) => {
   )
   await Promise.all(nodes.map((node) => node.start()))
   await simulation.run(2_000)
-  t.has(nodes[0].peers(), [{ name: 'door/main', device: { id, roles: ['door'] } }])
+  t.has(
+    nodes[0].peers(),
+    wholeList([{ name: 'door/main', device: { id, roles: wholeList(['door']) } }]),
+  )
   await t.rejects(simulation.createDevices(), /is a device already/)
 })

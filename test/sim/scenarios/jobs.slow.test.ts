@@ -11,6 +11,7 @@ import { scenario } from '../../../sim/scenarios/scenario.ts'
 import { checkLines } from '../../../sim/sweeps/result-formatting.ts'
 import { Totals } from '../../../sim/sweeps/totals.ts'
 import { newFolder } from '../../support/folders.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 
 const HOUR_MS = 3_600_000
 const DAY_MS = 24 * HOUR_MS
@@ -193,7 +194,7 @@ t.test('a pass names each caller of a helper until a run has reached its job', a
 
 t.test('a poll whose time is unknown is named, and gets half and quarter hours', async (t) => {
   const played = scenarioOf(() => setInterval(() => new Date().getMinutes(), 1_000))
-  t.match((await totalsOf(played, 33)).unreached, [{ kind: 'polling', delayMs: 1_000 }])
+  t.match((await totalsOf(played, 33)).unreached, wholeList([{ kind: 'polling', delayMs: 1_000 }]))
   const probed = await probeScenario(played, { seed: 33 })
   const minuteOf = (seed) => planScenario(played, { seed }, probed).time.start.slice(14, 16)
   t.same([33, 56, 57, 81].map(minuteOf), ['29', '29', '14', '44'])
@@ -204,7 +205,7 @@ t.test('a poll that counts hours since its start is named', async (t) => {
     const dueAt = Date.now() + 6 * HOUR_MS
     setInterval(() => Date.now() >= dueAt && work(), 1_000)
   })
-  t.match((await totalsOf(played, 33)).unreached, [{ kind: 'polling' }])
+  t.match((await totalsOf(played, 33)).unreached, wholeList([{ kind: 'polling' }]))
 })
 
 t.test('a package that waits in capped steps is named by the line of the user', async (t) => {
@@ -219,9 +220,10 @@ t.test('a package that waits in capped steps is named by the line of the user', 
     (work) => wait(new Date(nextAt(4, 41, (date) => date.getDate() === 20)), work),
     { faults: 'none' },
   )
-  t.match((await totalsOf(played, 1)).unreached, [
-    { kind: 'polling', sites: [/jobs.slow.test.ts/] },
-  ])
+  t.match(
+    (await totalsOf(played, 1)).unreached,
+    wholeList([{ kind: 'polling', sites: wholeList([/jobs.slow.test.ts/]) }]),
+  )
   t.equal((await play(played, 33)).verdict, 'failed')
 })
 
@@ -234,7 +236,10 @@ t.test(
     }
     for (const main of [interval, loop]) {
       const { unreached } = await totalsOf(scenarioOf(main), 32, 33)
-      t.match(unreached, [{ kind: 'waiting', advice: /^Run with --minutes 8 --faults none$/ }])
+      t.match(
+        unreached,
+        wholeList([{ kind: 'waiting', advice: /^Run with --minutes 8 --faults none$/ }]),
+      )
       const longer = scenarioOf(main, { stormMs: 480_000, faults: 'none' })
       t.equal((await play(longer, 1)).verdict, 'failed')
     }
@@ -289,7 +294,10 @@ t.test('the probe limits the rounds of a poll, shows progress, and names the pol
   await probeScenario(played, { seed: 33 }, ({ isProbing }) => shown.add(isProbing))
   t.ok(count <= 24_001)
   t.same([...shown], [true])
-  t.match((await totalsOf(played, 32, 33)).unreached, [{ delayMs: 60_000, advice: /time.start/ }])
+  t.match(
+    (await totalsOf(played, 32, 33)).unreached,
+    wholeList([{ delayMs: 60_000, advice: /time.start/ }]),
+  )
 })
 
 t.test('a job that has run is not named because another caller schedules it again', async (t) => {
@@ -323,7 +331,7 @@ t.test('a single long timeout is named and does not fire early', async (t) => {
     scenarioOf((work) => setTimeout(work, HOUR_MS)),
     33,
   )
-  t.match(totals.unreached, [{ program: 'ada', kind: 'waiting', delayMs: HOUR_MS }])
+  t.match(totals.unreached, wholeList([{ program: 'ada', kind: 'waiting', delayMs: HOUR_MS }]))
 })
 
 t.test('cancelled timeouts, watchdogs and time limits are neither fired nor named', async (t) => {
@@ -353,7 +361,7 @@ t.test('a long timeout that a job has set is named, even if a crash has ended it
   const { timers } = await runScenario(played, { ...plan, schedule: [crash] }, {}, { probed })
   t.match(
     timers.filter(({ hasRun }) => !hasRun),
-    [{ kind: 'waiting', delayMs: HOUR_MS }],
+    wholeList([{ kind: 'waiting', delayMs: HOUR_MS }]),
   )
 })
 

@@ -8,6 +8,7 @@ import t from 'tap'
 import { planScenario, runScenario } from '../../../sim/scenarios/run.ts'
 import { scenario } from '../../../sim/scenarios/scenario.ts'
 import { defineService, serve, use } from '../../../src/libraries/services/index.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 import { fault, play, playProgram, seenBy } from '../../support/scenarios.ts'
 
 t.test('a program starts again after a crash, and its timers die with it', async (t) => {
@@ -176,7 +177,10 @@ t.test('a program that uses real I/O is told so', async (t) => {
   const file = `${t.testdir()}/note`
   for (const main of [() => writeFileSync(file, ''), () => void readFile('package.json')]) {
     const { warnings } = await playProgram(main)
-    t.match(warnings, [/^ada uses real files at .*programs\.test\.ts:\d+.*Use the `disk`/])
+    t.match(
+      warnings,
+      wholeList([/^ada uses real files at .*programs\.test\.ts:\d+.*Use the `disk`/]),
+    )
   }
 })
 
@@ -205,7 +209,10 @@ t.test('with strict, real I/O ends the run, also if the program catches errors',
 
 t.test('a program that compresses a stream is told that this takes real time', async (t) => {
   const streaming = await playProgram(() => void createGzip().end('log'))
-  t.match(streaming.warnings, [/^ada uses real zlib streams at .*programs\.test\.ts:\d+.*gzip\(\)/])
+  t.match(
+    streaming.warnings,
+    wholeList([/^ada uses real zlib streams at .*programs\.test\.ts:\d+.*gzip\(\)/]),
+  )
   const whole = await playProgram(() => gzip(gzipSync('log'), () => {}))
   t.same(whole.warnings, [])
 })

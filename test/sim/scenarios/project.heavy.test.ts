@@ -5,6 +5,7 @@ import t, { type Test } from 'tap'
 import type { ProjectOptions, SimulatedProject } from '../../../sim/index.ts'
 import { planScenario, runScenario } from '../../../sim/scenarios/run.ts'
 import { scenario } from '../../../sim/scenarios/scenario.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 import { writeProject } from '../../support/program-files.ts'
 
 const IDLE = 'setInterval(() => {}, 1_000);'
@@ -77,7 +78,10 @@ t.test('a missing right fails the run, even if the program catches the error', a
   const code = `${START} try { lyre.set('level', 1) } catch {}`
   const playWith = (may: object) =>
     play(write(t, code, { programs: { one: { ...ONE, may } }, roles: { everyone: {} } }))
-  t.match((await playWith({})).failure, { check: /rights/, problems: [{ code: 'forbidden' }] })
+  t.match((await playWith({})).failure, {
+    check: /rights/,
+    problems: wholeList([{ code: 'forbidden' }]),
+  })
   t.equal((await playWith({ set: ['level'] })).verdict, 'passed')
 })
 
@@ -99,9 +103,14 @@ t.test('a lasting problem fails the run, unless a left-out program explains it',
       },
       machines: { pi: { programs: ['one', 'camera'] } },
     })
-  t.match(await play(serving('photos')), { verdict: 'passed', warnings: [/camera is left out/] })
+  t.match(await play(serving('photos')), {
+    verdict: 'passed',
+    warnings: wholeList([/camera is left out/, /still had the problem round-failed/]),
+  })
   const other = serving('films')
-  t.match((await play(other)).failure, { problems: [{ code: 'round-failed' }] })
+  t.match((await play(other)).failure, {
+    problems: wholeList([{ code: 'round-failed' }, { code: 'nobody-heard' }]),
+  })
   t.equal((await play(other, [], { tolerate: ['round-failed'] })).verdict, 'passed')
 })
 
@@ -110,7 +119,7 @@ t.test('a secret is a placeholder, and fetch() succeeds with a warning', async (
   const settings = { programs: { one: { ...ONE, secrets: ['HOOK'] } } }
   const { lines, warnings } = await play(write(t, code, settings, { '.env': 'HOOK=real' }))
   t.same(lines, ['0 pi/one: https://placeholder.invalid/HOOK true'])
-  t.match(warnings, [/one uses fetch\(\)/])
+  t.match(warnings, wholeList([/one uses fetch\(\)/]))
 })
 
 t.test('the working folder has the files that travel, until they are deleted', async (t) => {
@@ -214,7 +223,7 @@ t.test('the timeline shows each program, on the side of its machine', async (t) 
   t.same(started.sort(), ['pi/one', 'pi/two'])
   t.match(moments.find(({ begins }) => begins).begins, {
     text: 'separates pi from',
-    sides: [['pi/one', 'pi/two']],
+    sides: wholeList([['pi/one', 'pi/two']]),
   })
 })
 

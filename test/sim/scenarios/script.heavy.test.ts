@@ -4,6 +4,7 @@ import t from 'tap'
 import { planScenario } from '../../../sim/scenarios/run.ts'
 import { scenario } from '../../../sim/scenarios/scenario.ts'
 import { defineService, serve, use } from '../../../src/libraries/services/index.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 import { fault, play } from '../../support/scenarios.ts'
 
 const pump = defineService('pump')
@@ -46,7 +47,7 @@ t.test('a condition that stays false fails with its line and the steps before it
   t.match(failure, {
     text: /still false after 5000 ms/,
     stack: /script.heavy.test.ts/,
-    actions: [{ text: /unplug\(.ada.\)/ }],
+    actions: wholeList([{ text: /unplug\(.ada.\)/ }]),
   })
 })
 

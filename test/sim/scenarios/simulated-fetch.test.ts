@@ -4,6 +4,7 @@ import t from 'tap'
 import { planScenario } from '../../../sim/scenarios/run.ts'
 import { scenario } from '../../../sim/scenarios/scenario.ts'
 import { storyOf } from '../../../sim/sweeps/result-formatting.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 import { fault, findFailure, play } from '../../support/scenarios.ts'
 
 const URL = 'https://cloud.example/readings'
@@ -108,7 +109,7 @@ t.test('the everyday faults find an upload that is repeated after a lost answer'
     })
     always('once', () => new Set(ids).size === ids.length)
   })
-  t.match(await findFailure(played, 50), { check: 'once', requests: [{ how: 'lost' }] })
+  t.match(await findFailure(played, 50), { check: 'once', requests: wholeList([{ how: 'lost' }]) })
 })
 
 t.test('a program without the option gets no such faults', async (t) => {

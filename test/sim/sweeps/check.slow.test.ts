@@ -4,6 +4,7 @@ import { pathToFileURL } from 'node:url'
 import t from 'tap'
 import { check, UsageError } from '../../../sim/index.ts'
 import { newFolder } from '../../support/folders.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 import { RESTARTS, scenarioFile } from '../../support/scenario-files.ts'
 
 const WHISPER = (what) => `lyre.on('enter', ({ peer }) => lyre.whisper(peer, 'id ' + ${what}))`
@@ -28,7 +29,10 @@ t.test('a timer that no run has reached is printed and returned', async (t) => {
   const written = t.capture(process.stderr, 'write', () => true).args
   const file = scenarioFile(t, { main: 'setInterval(() => {}, 3_600_000)' })
   const { unreached } = await check(file, { seeds: 1, jobs: 1 })
-  t.match(unreached, [{ program: 'node', sites: [/scenario.mjs:4:/], kind: 'waiting' }])
+  t.match(
+    unreached,
+    wholeList([{ program: 'node', sites: wholeList([/scenario.mjs:4:/]), kind: 'waiting' }]),
+  )
   t.match(written().join(''), /never ran: .*\n.*--minutes 61 --faults none/)
 })
 
@@ -37,7 +41,10 @@ t.test('a misspelt option at the top of a scenario is shown once for all threads
   const sim = new URL('../../../dist/sim/index.mjs', import.meta.url)
   const top = `import { Simulation } from '${sim}'; new Simulation({ seed: 1 }).observe({ evnt() {} })`
   await check(scenarioFile(t, { top }), { seeds: 2, jobs: 2 })
-  t.match(written(), { length: 1, 0: [/^lyre: observe\(\) ignores the unknown option evnt;/] })
+  t.match(written(), {
+    length: 1,
+    0: wholeList([/^lyre: observe\(\) ignores the unknown option evnt;/]),
+  })
 })
 
 t.test('a failure rejects with a few shrunk stories, however many seeds fail', async (t) => {

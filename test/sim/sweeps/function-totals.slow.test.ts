@@ -5,6 +5,7 @@ import { basename, dirname } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import t from 'tap'
 import ts from 'typescript'
+import { wholeList } from '../../support/list-patterns.ts'
 import { writeProject } from '../../support/program-files.ts'
 
 const SIM = new URL('../../../dist/sim/index.mjs', import.meta.url)
@@ -53,7 +54,7 @@ t.test('the report names the outermost functions, and check() gives all', async 
   const written = t.capture(process.stderr, 'write')
   const result = await check(file, { seeds: 1 })
   t.same(placesOf(result), ['main.mjs:2 unused', 'main.mjs:2'])
-  t.match(result.neverRan, [{ isOutermost: true }, { isOutermost: false }])
+  t.match(result.neverRan, wholeList([{ isOutermost: true }, { isOutermost: false }]))
   t.same(result.warnings, [])
   t.match(written.args().join(), /never called: .*main.mjs:2/)
 })

@@ -1,6 +1,7 @@
 import t from 'tap'
 import { checkLines, describeCounts } from '../../../sim/sweeps/result-formatting.ts'
 import { Totals } from '../../../sim/sweeps/totals.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 
 /** The totals of seeds 1 to `last`, of which these ran. */
 function totalsOf(last, seeds, verdictOf = (_seed) => ({})) {
@@ -74,7 +75,10 @@ t.test('a line has never worked if three seeds or all show it, and none refutes 
       }
     }).work.neverWorked
 
-  t.match(sweep('fault', 'failed', 'failed', 'failed'), [{ count: 8, seed: 2, isFailure: false }])
+  t.match(
+    sweep('fault', 'failed', 'failed', 'failed'),
+    wholeList([{ count: 8, seed: 2, isFailure: false }]),
+  )
   t.equal(sweep('failed', 'failed').length, 1)
   t.same(sweep('fault', 'failed', 'failed'), [])
   t.same(sweep('failed', 'failed', 'failed', 'worked'), [])

@@ -3,6 +3,7 @@
 import t from 'tap'
 import { type Lyre, Simulation } from '../../../sim/index.ts'
 import { MachineClock } from '../../../sim/world/machine-settings-and-clock.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 import { FIDELITIES, Told } from '../../support/simulation.ts'
 
 t.test('timers on a fast clock never fire early', async (t) => {
@@ -152,8 +153,8 @@ t.test('a node has the address of its machine, and continues after a move', asyn
   simulation.moveTo(ada, '10.0.200.1')
   await simulation.run(10_000)
   t.match(ada.endpoint, /^tcp:\/\/10\.0\.200\.1:/)
-  t.match(ada.diagnostics().interface?.chosen, [{ address: '10.0.200.1' }])
-  t.match(bob.peers(), [{ name: 'ada', endpoint: ada.endpoint, state: 'entered' }])
+  t.match(ada.diagnostics().interface?.chosen, wholeList([{ address: '10.0.200.1' }]))
+  t.match(bob.peers(), wholeList([{ name: 'ada', endpoint: ada.endpoint, state: 'entered' }]))
   const heard: string[] = []
   ada.on('whisper', ({ peer }) => heard.push(peer.name))
   t.equal(bob.whisper(ada.uuid, 'hello'), 1)

@@ -5,6 +5,7 @@
 
 import t from 'tap'
 import { Simulation } from '../../../sim/index.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 import { FIDELITIES } from '../../support/simulation.ts'
 
 const OPTIONS = { mdns: true, beaconIntervalMs: 60_000 } as const
@@ -17,7 +18,10 @@ for (const fidelity of FIDELITIES) {
     await Promise.all([ada.start(), bob.start()])
     await simulation.runUntil(Promise.all([ada, bob].map((lyre) => lyre.waitForPeers(1))))
     await simulation.run(5_000)
-    t.match(ada.diagnostics().mdns, [{ open: true, instances: [{ uuid: bob.uuid, ours: true }] }])
+    t.match(
+      ada.diagnostics().mdns,
+      wholeList([{ open: true, instances: wholeList([{ uuid: bob.uuid, ours: true }]) }]),
+    )
 
     simulation.partition([[ada], [bob]])
     await simulation.run(50_000)
@@ -55,6 +59,6 @@ t.test('a node that moves to another network is found there', async (t) => {
   await simulation.run(1_000)
   simulation.moveTo(ada, '10.0.200.1')
   await simulation.run(10_000)
-  t.match(ada.diagnostics().mdns, [{ open: true, address: '10.0.200.1' }])
+  t.match(ada.diagnostics().mdns, wholeList([{ open: true, address: '10.0.200.1' }]))
   await simulation.stop()
 })

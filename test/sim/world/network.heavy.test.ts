@@ -3,6 +3,7 @@
 import t from 'tap'
 import { type LinkSettings, Simulation } from '../../../sim/index.ts'
 import type { Host, Stream, StreamHandlers } from '../../../src/host/host.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 import { concat, digest, pattern } from '../../support/octets.ts'
 
 /** One side of a connection, and its callbacks with their times. */
@@ -79,7 +80,7 @@ t.test('bytes arrive complete and in order, however they are split', async (t) =
     t.equal(digest(accepted.bytes), digest(all))
     const { chunkBytes = 65_536 } = links
     t.ok(accepted.chunks.every(({ length }) => length <= chunkBytes))
-    t.match(accepted.told, [/^close closed by the peer/])
+    t.match(accepted.told, wholeList([/^close closed by the peer/]))
     t.match(dialled.told.at(-1), /^close closed by/)
   }
 })
@@ -128,8 +129,8 @@ t.test('a link that loses everything delivers nothing', async (t) => {
   one.streams.connect(SERVER, late)
   dialled.stream.write(pattern(100))
   await simulation.run(1_000_000)
-  t.match(late.told, [/^close ETIMEDOUT at 127/])
-  t.match(dialled.told, ['open', /^close ETIMEDOUT at 92/])
+  t.match(late.told, wholeList([/^close ETIMEDOUT at 127/]))
+  t.match(dialled.told, wholeList(['open', /^close ETIMEDOUT at 92/]))
   t.equal(accepted.bytes.length, 0)
 })
 
@@ -169,8 +170,8 @@ t.test('a reset after some bytes delivers these bytes, and both sides get an err
       await simulation.run(10)
     }
     t.equal(accepted.bytes.length, afterBytes)
-    t.match(accepted.told, [/^close reset on the way/])
-    t.match(dialled.told, ['open', /^close reset on the way/])
+    t.match(accepted.told, wholeList([/^close reset on the way/]))
+    t.match(dialled.told, wholeList(['open', /^close reset on the way/]))
   }
 })
 
@@ -182,7 +183,7 @@ t.test('a reset loses data on its way', async (t) => {
   simulation.reset('other', 'one')
   await simulation.run(1_000)
   t.equal(accepted.bytes.length, 0)
-  t.match(accepted.told, [/^close reset/])
+  t.match(accepted.told, wholeList([/^close reset/]))
 })
 
 t.test('a reset also loses the data that a side sent before it closed', async (t) => {
@@ -200,7 +201,7 @@ t.test('a reset also loses the data that a side sent before it closed', async (t
   accepted.stream?.resume()
   await simulation.run(1_000)
   t.equal(accepted.bytes.length, 0)
-  t.match(accepted.told, [/^close reset/])
+  t.match(accepted.told, wholeList([/^close reset/]))
 })
 
 t.test(
@@ -212,10 +213,10 @@ t.test(
     one.streams.connect({ ...SERVER, port: 81 }, refused)
     one.streams.connect({ address: '10.0.9.9', port: 80 }, lost)
     await simulation.run(100)
-    t.match(refused.told, [/^close ECONNREFUSED.* at 1$/])
+    t.match(refused.told, wholeList([/^close ECONNREFUSED.* at 1$/]))
     t.same(lost.told, [])
     await simulation.run(200_000)
-    t.match(lost.told, [/^close ETIMEDOUT at 127/])
+    t.match(lost.told, wholeList([/^close ETIMEDOUT at 127/]))
   },
 )
 
@@ -244,7 +245,7 @@ t.test('in an endless partition, the side that sends gives up', async (t) => {
   simulation.partition([['one']])
   dialled.stream.write(pattern(100))
   await simulation.run(1_000_000)
-  t.match(dialled.told, ['open', /^close ETIMEDOUT at 92/])
+  t.match(dialled.told, wholeList(['open', /^close ETIMEDOUT at 92/]))
   t.same(accepted.told, [], 'the other side is half open for ever')
 })
 
@@ -307,7 +308,7 @@ t.test('a machine answers data for a process that has ended', async (t) => {
   t.same(dialled.told, ['open'])
   simulation.createLyre({}, { machine: 'other' })
   await simulation.run(10_000)
-  t.match(dialled.told, ['open', /^close ECONNRESET/])
+  t.match(dialled.told, wholeList(['open', /^close ECONNRESET/]))
 })
 
 t.test('a node that stops resets the connections that it has not accepted', async (t) => {
@@ -323,7 +324,7 @@ t.test('a node that stops resets the connections that it has not accepted', asyn
 
   simulation.resume(lyre)
   await Promise.all([lyre.stop(), simulation.run(2_000)])
-  t.match(dialled.told, ['open', /^close ECONNRESET/])
+  t.match(dialled.told, wholeList(['open', /^close ECONNRESET/]))
 })
 
 /**

@@ -6,6 +6,7 @@ import t from 'tap'
 import { watchLogs } from '../../../src/index.ts'
 import { vote } from '../../../src/libraries/leaders/index.ts'
 import { openMap } from '../../../src/libraries/maps/index.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 import { startNodes } from '../../support/simulation.ts'
 
 const proxyOf = (lyre) =>
@@ -20,7 +21,7 @@ t.test('a library on a proxy of a node raises its problems, and shares its state
   ada.on('warning', () => {})
   void vote(proxyOf(ada), 'pump', { voters: ['ada', 'bob', 'carol'] })
   await simulation.run(20_000)
-  t.has(ada.problems(), [{ code: 'no-majority' }])
+  t.has(ada.problems(), wholeList([{ code: 'no-majority' }, { code: 'nobody-heard' }]))
   t.doesNotThrow(() => watchLogs(proxyOf(ada)).close())
   await simulation.runUntil(openMap(ada, 'settings'))
   await t.rejects(simulation.runUntil(openMap(proxyOf(ada), 'settings')), /is open on this node/)

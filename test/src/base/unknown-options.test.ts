@@ -1,6 +1,7 @@
 import t from 'tap'
 import { Simulation } from '../../../sim/index.ts'
 import { refuseUnknownOptions, warnOfUnknownOptions } from '../../../src/base/unknown-options.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 
 const NAMES = { exclude: true, signal: true }
 
@@ -40,12 +41,15 @@ t.test('each unknown option causes one warning, however often it is given', asyn
 })
 
 t.test('a value in place of the options causes a warning', async (t) => {
-  t.match(await warningsAfter(5_000, '.env', ['.env'], new AbortController().signal), [
-    /ignores a number, because it takes an object/,
-    /ignores a string,/,
-    /ignores an Array,/,
-    /ignores an AbortSignal,/,
-  ])
+  t.match(
+    await warningsAfter(5_000, '.env', ['.env'], new AbortController().signal),
+    wholeList([
+      /ignores a number, because it takes an object/,
+      /ignores a string,/,
+      /ignores an Array,/,
+      /ignores an AbortSignal,/,
+    ]),
+  )
 })
 
 t.test('correct options cause no warning, also as an instance of a class', async (t) => {
@@ -62,7 +66,10 @@ t.test('without a node or a handler, the warning is printed', async (t) => {
   warnOfUnknownOptions(undefined, 'first()', { a: 1 }, NAMES)
   warnOfUnknownOptions(simulation.createLyre(), 'second()', { b: 1 }, NAMES)
   await simulation.run(1)
-  t.match(printed(), [[/^lyre: first\(\) ignores the unknown option a;/], [/^lyre: second\(\)/]])
+  t.match(
+    printed(),
+    wholeList([[/^lyre: first\(\) ignores the unknown option a;/], [/^lyre: second\(\)/]]),
+  )
 })
 
 t.test('a misspelt getter of a class causes a warning', async (t) => {
@@ -72,8 +79,8 @@ t.test('a misspelt getter of a class causes a warning', async (t) => {
     }
   }
   class Options extends Base {}
-  t.match(await warningsAfter(new Options()), [/ignores the unknown option excludes;/])
+  t.match(await warningsAfter(new Options()), wholeList([/ignores the unknown option excludes;/]))
   const printed = t.capture(console, 'warn', () => {}).args
   refuseUnknownOptions('third()', new Options(), NAMES)
-  t.match(printed(), [[/^lyre: third\(\) ignores the unknown option excludes;/]])
+  t.match(printed(), wholeList([[/^lyre: third\(\) ignores the unknown option excludes;/]]))
 })

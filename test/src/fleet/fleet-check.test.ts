@@ -2,6 +2,7 @@ import t from 'tap'
 import { lookAtGroup } from '../../../src/fleet/laptop/network-look.ts'
 import { checkFleet } from '../../../src/fleet/plan/fleet-check.ts'
 import { createSite } from '../../support/deploy.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 
 async function check(site, changes) {
   const lyre = await site.laptop()
@@ -20,14 +21,17 @@ t.test('a machine joins a fleet with a deploy only if the user names its group',
   t.match(await check(site), {
     message: /nothing is installed.* G has a deploy of app \(on a, b\).*add --group G/s,
   })
-  t.match(await check(site, { isGroupNamed: true }), [/^the group G .* run lyre deploy/])
+  t.match(await check(site, { isGroupNamed: true }), wholeList([/^the group G .* run lyre deploy/]))
   t.same(await check(site, { group: 'H' }), [])
   t.same(await check(site, { app: 'door', isGroupNamed: true }), [])
 })
 
 t.test('machines of earlier runs in the default group cause a warning', async (t) => {
   const site = await createSite(['a', 'b'])
-  t.match(await check(site, { names: new Set(['a']) }), [/^it shares the group G with b,/])
+  t.match(
+    await check(site, { names: new Set(['a']) }),
+    wholeList([/^it shares the group G with b,/]),
+  )
   t.same(await check(site, { names: new Set(['a', 'b']) }), [])
 })
 
@@ -35,7 +39,8 @@ t.test('a machine that has not answered is named, because it may have a deploy',
   const site = await createSite(['a', 'b'])
   await site.simulation.run(5_000)
   site.off('b')
-  t.match(await check(site, { names: new Set(['a']) }), [
-    /^no deploy of app was found in the group G, but .* no answer from b$/,
-  ])
+  t.match(
+    await check(site, { names: new Set(['a']) }),
+    wholeList([/^no deploy of app was found in the group G, but .* no answer from b$/]),
+  )
 })

@@ -17,6 +17,7 @@ import {
 import { planSteps } from '../../../src/fleet/plan/steps.ts'
 import { readProject } from '../../../src/project/read.ts'
 import { newFolder } from '../../support/folders.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 import { IS_WINDOWS } from '../../support/platform.ts'
 
 const file = `${newFolder(t)}/lyre.jsonc`
@@ -108,15 +109,18 @@ t.test('a reserved name moves only if its old copy can stop, or is gone', async 
 
   const alone = new Map([['b', ['fan']]])
   t.same(findMoves(project, [server], alone), [])
-  t.match(unseenMoveWarnings(project, [server], alone), [/^pump is new on b. If it comes from a,/])
+  t.match(
+    unseenMoveWarnings(project, [server], alone),
+    wholeList([/^pump is new on b. If it comes from a,/]),
+  )
 })
 
 t.test('a machine keeps a program until its new machine can be installed', async (t) => {
   const waiting = (connected, installed: Record<string, string[]>): string[] => [
     ...findWaiting(project, connected, new Map(Object.entries(installed))).values(),
   ]
-  t.match(waiting([plain], { a: ['pump'] }), [/keeps pump until b .* install a b/])
-  t.match(waiting([plain], { a: ['pump'], b: [] }), [/keeps pump/])
+  t.match(waiting([plain], { a: ['pump'] }), wholeList([/keeps pump until b .* install a b/]))
+  t.match(waiting([plain], { a: ['pump'], b: [] }), wholeList([/keeps pump/]))
   t.same(waiting([plain], { a: ['pump'], b: ['pump'] }), [])
   t.same(waiting([plain, server], { a: ['pump'], b: [] }), [])
   t.same(waiting([plain], { a: ['deleted'] }), [])
@@ -204,10 +208,13 @@ t.test('prompts come in order, and a changed host key gets its remedy', NEEDS_SH
   await connections.close()
 
   t.equal(readFileSync(variables.PROMPTS, 'utf8'), 'ssh a\nsudo a\nssh b\nsudo b\n')
-  t.match(results, [
-    { reason: { kind: 'unreachable' } },
-    { status: 'fulfilled' },
-    { reason: { message: "ssh-keygen -f /known -R '[pi]:22'" } },
-    { status: 'fulfilled' },
-  ])
+  t.match(
+    results,
+    wholeList([
+      { reason: { kind: 'unreachable' } },
+      { status: 'fulfilled' },
+      { reason: { message: "ssh-keygen -f /known -R '[pi]:22'" } },
+      { status: 'fulfilled' },
+    ]),
+  )
 })

@@ -4,6 +4,7 @@ import t from 'tap'
 import { confirmGroupChanges } from '../../../src/fleet/laptop/group-changes.ts'
 import { wantedMachineOf } from '../../../src/fleet/plan/wanted.ts'
 import { createProject } from '../../cli/subcommands/dev/project-folder.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 
 const OTHER = {
   name: 'shed',
@@ -46,7 +47,7 @@ t.test('a script changes the group of a machine that no other file has there', a
 })
 
 t.test('a user at a terminal decides each change of a group', async (t) => {
-  t.match(await install(t, { answer: true }), [/move it to FLEET\?/])
+  t.match(await install(t, { answer: true }), wholeList([/move it to FLEET\?/]))
   await t.rejects(install(t, { present: 'OLD', answer: false }), /nothing is installed/)
 })
 

@@ -13,6 +13,7 @@ import { createLyre, createNetworkKey } from '../../../src/index.ts'
 import { type Changes, merge } from '../../../src/project/installed-settings.ts'
 import { ENABLED, UNITS } from '../../../src/project/machine-paths.ts'
 import { newFolder } from '../../support/folders.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 import { unpackSample } from '../../support/listed-files.ts'
 import { NEEDS_PROC } from '../../support/platform.ts'
 
@@ -269,9 +270,12 @@ t.test('a machine of 54404f15 keeps its settings, state and data', NEEDS_PROC, a
   await install({ main: ['main.js'] })
   t.has((await new Installer(machine, 'shop').look()).settings, {
     group: 'SHOPS',
-    programs: [{ name: 'door' }, { name: 'light', command: ['light.mjs'] }],
-    variables: [['TOKEN', 's3$cret']],
-    exclude: ['.env'],
+    programs: wholeList([{ name: 'door' }, { name: 'light', command: wholeList(['light.mjs']) }]),
+    variables: wholeList([
+      ['TOKEN', 's3$cret'],
+      ['LYRE_INTERFACE', '127.0.0.1'],
+    ]),
+    exclude: wholeList(['.env']),
   })
   t.same(starting(), units)
   t.equal(machine.read('/opt/lyre/shop/main.js'), 'new')

@@ -10,6 +10,7 @@ import { withMapsHeld } from '../../../src/fleet/laptop/moved-maps.ts'
 import { findStoredMaps } from '../../../src/fleet/plan/stored-maps.ts'
 import { openMap } from '../../../src/libraries/maps/index.ts'
 import { newFolder } from '../../support/folders.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 import { IS_WINDOWS } from '../../support/platform.ts'
 
 const POSIX = { skip: IS_WINDOWS && 'a simulated disk cannot have the paths of Windows' }
@@ -45,7 +46,7 @@ t.test('a map that no machine confirms stays on this computer', POSIX, async (t)
   const { old, move, errors, left } = await begin(t)
   t.equal(await move(() => old.stop()), 1)
   t.match(errors.read(), /map keep settings --state/)
-  t.match(left(), ['.gitignore', /^maps-/])
+  t.match(left(), wholeList(['.gitignore', /^maps-/]))
 })
 
 t.test('a map that no node has open is refused before any machine changes', POSIX, async (t) => {

@@ -3,6 +3,7 @@ import { nodesByAppOf } from '../../../src/fleet/installer/runtime-folder.ts'
 import { checkOtherApps } from '../../../src/fleet/plan/other-apps.ts'
 import { Machine } from '../../../src/fleet/systemd/machine.ts'
 import { currentOf } from '../../../src/project/machine-paths.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 
 function running(names, variables = []) {
   const programs = names.map((name) => ({
@@ -28,7 +29,10 @@ t.test('a project may not add a node whose name another application uses', async
 
 t.test('the first installation names the other application, and later ones do not', async (t) => {
   const found = await machineWith(t, { heat: running(['sensor']) })
-  t.match(checkOtherApps('cold', running(['fan']), found), [/also runs heat, .*heat --remove$/])
+  t.match(
+    checkOtherApps('cold', running(['fan']), found),
+    wholeList([/also runs heat, .*heat --remove$/]),
+  )
   t.same(checkOtherApps('cold', running(['sensor']), { ...found, cold: found.heat }), [])
 })
 

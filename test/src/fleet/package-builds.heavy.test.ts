@@ -12,6 +12,7 @@ import {
 import { Machine } from '../../../src/fleet/systemd/machine.ts'
 import { installVersion } from '../../../src/libraries/files/index.ts'
 import { newFolder } from '../../support/folders.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 import { NEEDS_PROC } from '../../support/platform.ts'
 
 function put(path: string, text: string): void {
@@ -86,7 +87,7 @@ t.test('a failure names the command that helps, and leaves nothing', NEEDS_PROC,
 
 t.test('an optional package that fails is a warning', NEEDS_PROC, async (t) => {
   const { build, builds } = begin(t)
-  t.match(await build(['bare', 'good'], '1.0.0', true), [/without the optional bare/])
+  t.match(await build(['bare', 'good'], '1.0.0', true), wholeList([/without the optional bare/]))
   t.same(builds(), ['good@1.0.0'])
 })
 

@@ -9,6 +9,7 @@ import { reviewPaths, reviewProjectPaths } from '../../../src/fleet/laptop/path-
 import { Machine } from '../../../src/fleet/systemd/machine.ts'
 import { installVersion } from '../../../src/libraries/files/index.ts'
 import { APPS } from '../../../src/project/machine-paths.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 import { NEEDS_LINKS, NEEDS_MODES } from '../../support/platform.ts'
 
 t.test('new patterns replace the saved ones, and only they have to match', async (t) => {
@@ -21,7 +22,10 @@ t.test('new patterns replace the saved ones, and only they have to match', async
     return { patterns, warnings }
   }
   t.same(await review(['app/.env', 'absent']), { patterns: ['/.env', 'absent'], warnings: [] })
-  t.match((await review([], ['.evn'])).warnings, [/".evn" matches nothing/, /ships app\/.env/])
+  t.match(
+    (await review([], ['.evn'])).warnings,
+    wholeList([/".evn" matches nothing/, /ships app\/.env/]),
+  )
   await t.rejects(
     review(['app/.env'], ['*.log']),
     /use: --exclude app\/.env --exclude '\*.log'\n.*use: --exclude= --exclude '\*.log'/,
@@ -30,7 +34,7 @@ t.test('new patterns replace the saved ones, and only they have to match', async
   t.same((await review(['.env', 'absent'], ['.env*'])).patterns, ['.env*'], 'this ships no more')
   const undone = await review(['.env'], [''])
   t.same(undone.patterns, [])
-  t.match(undone.warnings, [/no longer excludes .env/, /ships app\/.env/])
+  t.match(undone.warnings, wholeList([/no longer excludes .env/, /ships app\/.env/]))
 })
 
 t.test('a machine names each .env that is as its version brought it', NEEDS_LINKS, async (t) => {
@@ -64,5 +68,5 @@ t.test('the project file drops no pattern of --exclude in silence', async (t) =>
     reviewProjectPaths(context, { settings: { exclude }, keptFiles: [] }, ['.env*'])
   await t.rejects(review(['site.json']), /add site.json to "exclude"/)
   await review(['.env', 'absent'])
-  t.match(warnings, [/no longer excludes absent:/])
+  t.match(warnings, wholeList([/no longer excludes absent:/]))
 })

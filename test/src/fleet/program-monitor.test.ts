@@ -7,6 +7,7 @@ import { monitorPrograms } from '../../../src/fleet/updater/program-monitor.ts'
 import { ENABLED, unitOf } from '../../../src/project/machine-paths.ts'
 import { parseMemoryMax, parseRestartBlocked } from '../../../src/project/setting-parsers.ts'
 import { createPi } from '../../support/installed-programs.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 import { NEEDS_PROC } from '../../support/platform.ts'
 
 /** @returns a function that lets seconds pass, and returns the problems then. */
@@ -89,15 +90,18 @@ t.test(
     activate(pi, 'two')
     pi.start()
     await after(12)
-    t.match(pi.runs, [
-      {
-        state: 'restarted',
-        crashes: [
-          { version: 'one', count: 2 },
-          { version: 'two', count: 1 },
-        ],
-      },
-    ])
+    t.match(
+      pi.runs,
+      wholeList([
+        {
+          state: 'restarted',
+          crashes: wholeList([
+            { version: 'one', count: 2 },
+            { version: 'two', count: 1 },
+          ]),
+        },
+      ]),
+    )
     t.notMatch(pi.installed.machine.read('/opt/lyre/.install/app/crashes.json'), 'secret')
   },
 )
@@ -169,7 +173,7 @@ t.test('a slow crash loop is a lasting problem, unlike restarts', NEEDS_PROC, as
     pi.start()
     return [await after(40), await after(45)]
   }
-  t.match(await afterThreeRuns({ crashesAt: 30 }), [/^monitor-failed/, /^$/])
+  t.match(await afterThreeRuns({ crashesAt: 30 }), wholeList([/^monitor-failed/, /^$/]))
   t.same(await afterThreeRuns({}), ['', ''])
   t.same(await afterThreeRuns({ crashesAt: 30 }, true), ['', ''], 'or failed deploys')
 })

@@ -5,6 +5,7 @@ import { privilegeLines, unwritableWarnings } from '../../../src/fleet/systemd/p
 import { type Changes, merge } from '../../../src/project/installed-settings.ts'
 import { describeProgram } from '../../../src/project/program-description.ts'
 import { parseCapability } from '../../../src/project/setting-parsers.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 import { NEEDS_PROC } from '../../support/platform.ts'
 
 const linesOf = (...layers: Changes[]): string =>
@@ -37,7 +38,10 @@ t.test('the advice for a folder names what is in the way', NEEDS_PROC, async (t)
   }
 
   for (const folder of ['/home/ada/readings', '/srv/link'])
-    t.match(await warningsOf(folder, /home\/ada|link$/), [/sudo chmod o\+x \/home\/ada there/])
-  t.match(await warningsOf('/home/ada/readings', /^-w/), [/sudo chown lyre-app/])
-  t.match(await warningsOf('/home/ada/absent', /absent$/), [/is missing/])
+    t.match(
+      await warningsOf(folder, /home\/ada|link$/),
+      wholeList([/sudo chmod o\+x \/home\/ada there/]),
+    )
+  t.match(await warningsOf('/home/ada/readings', /^-w/), wholeList([/sudo chown lyre-app/]))
+  t.match(await warningsOf('/home/ada/absent', /absent$/), wholeList([/is missing/]))
 })

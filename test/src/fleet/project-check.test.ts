@@ -14,6 +14,7 @@ import { listVersion } from '../../../src/libraries/files/index.ts'
 import { findMain } from '../../../src/project/app-programs.ts'
 import { type Changes, merge, programFactsOf } from '../../../src/project/installed-settings.ts'
 import { currentOf } from '../../../src/project/machine-paths.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 
 for (const main of ['dist/server/index.js', './dist/server/index', 'dist/server']) {
   t.test(`the main file is the one that package.json calls ${main}`, async (t) => {
@@ -55,12 +56,15 @@ t.test('Lyre as a development dependency stops only a program that imports it', 
   })
   const importers = filesWithoutLyre(`${root}/dist`, await listVersion(`${root}/dist`))
   t.throws(() => checkLyreTravels(importers, ['door.js']), /only in devDependencies/)
-  t.match(checkLyreTravels(importers, ['bundle.js']), [/^door.js imports lyre/])
+  t.match(checkLyreTravels(importers, ['bundle.js']), wholeList([/^door.js imports lyre/]))
 })
 
 t.test('a .env of the project is named if the folder has none', async (t) => {
   const root = t.testdir({ 'package.json': '{ "name": "bell" }', '.env': '', dist: {} })
-  t.match(envFileWarnings({ app: 'dist', folder: `${root}/dist` }), [/\.env stays .* --env/])
+  t.match(
+    envFileWarnings({ app: 'dist', folder: `${root}/dist` }),
+    wholeList([/\.env stays .* --env/]),
+  )
   t.same(envFileWarnings({ app: 'bell', folder: root }), [])
 })
 
@@ -77,7 +81,7 @@ t.test('a new main file is named, unless the user has chosen another one over it
   const root = t.testdir({ 'package.json': '{ "main": "new.js" }', 'new.js': '' })
   const warningsFor = (saved: Changes) =>
     mainWarnings(root, findMain(root), programFactsOf(merge({ main: ['old.js'] }, saved)))
-  t.match(warningsFor({}), [/keeps running old.js: .* --main new.js/])
+  t.match(warningsFor({}), wholeList([/keeps running old.js: .* --main new.js/]))
   t.same(warningsFor({ main: ['new.js'] }), [])
   t.same(warningsFor({ defaultMain: 'new.js' }), [])
   t.same(warningsFor({ programs: [{ name: 'door', command: ['door.js'] }] }), [])
@@ -95,7 +99,10 @@ t.test('the first install of a package under a second name warns', async (t) => 
   }
   t.same(await warningsWith('damaged', '{'), [])
   t.same(await warningsWith('pump', '{"packageName":"pump"}'), [])
-  t.match(await warningsWith('door', '{"packageName":"bell"}'), [/the package bell as door/])
+  t.match(
+    await warningsWith('door', '{"packageName":"bell"}'),
+    wholeList([/the package bell as door/]),
+  )
   t.same(await warningsWith('clone', '{"packageName":"bell"}'), [])
 })
 

@@ -18,6 +18,7 @@ import { readProject } from '../../../src/project/read.ts'
 import { formatRule, rulesOf } from '../../../src/project/rights.ts'
 import { simulatedDevices } from '../../support/devices.ts'
 import { newFolder } from '../../support/folders.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 import { startNodes } from '../../support/simulation.ts'
 
 const programs = {
@@ -105,7 +106,7 @@ t.test('a dashboard and a bridge get the rights of those for whom they act', asy
 for (const command of ['install', 'deploy'] as const) {
   t.test(`${command} shows new rules, and adds them only with consent`, async (t) => {
     const site = await house(t, withTab)
-    t.match(site.status(), [/^Missing .*: tab may call door.open\./])
+    t.match(site.status(), wholeList([/^Missing .*: tab may call door.open\./]))
     await t.rejects(site[command](), /nothing has changed.* add --yes/)
     t.match(site.said(), '+ tab may call door.open')
     t.same(site.rules('tab'), [])
@@ -122,7 +123,7 @@ t.test('only --prune removes rules, after all machines, and none of another proj
   await site.install()
   await t.rejects(site.install({ prune: true }), /add --yes/)
   await site.install({ prune: true, yes: true }, 1)
-  t.match(site.status(), [/^Surplus .*: everyone may set \*, .* install --prune/])
+  t.match(site.status(), wholeList([/^Surplus .*: everyone may set \*, .* install --prune/]))
 
   await site.install({ prune: true, yes: true })
   t.same(site.rules('everyone'), [{ right: 'set', pattern: 'load' }])
@@ -141,7 +142,7 @@ t.test('--prune reviews the maps if a removed program could write', async (t) =>
 t.test('a moved program takes its name along, and its role unless entries need that', async (t) => {
   const site = await house(t, { machines: swapped })
   await site.install({}, 0)
-  t.match(site.list.device('a'), { roles: { length: 3 }, nodes: ['lock'] })
+  t.match(site.list.device('a'), { roles: { length: 3 }, nodes: wholeList(['lock']) })
 
   await site.install()
   t.same(site.list.device('a').nodes, [])

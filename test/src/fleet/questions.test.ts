@@ -7,6 +7,7 @@ import { confirmCheckout, projectFactsOf } from '../../../src/fleet/laptop/check
 import { askAboutRenames, askAboutSecrets } from '../../../src/fleet/laptop/questions.ts'
 import { applyRenames, withStateFolders } from '../../../src/fleet/plan/renames.ts'
 import { newFolder } from '../../support/folders.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 
 const B = { machine: 'b', name: 'PIN' }
 
@@ -39,7 +40,7 @@ t.test('a script has to decide on a rename only if the file is the same', async 
 
   const script = user()
   t.same((await askAboutRenames(script, [same, other], { newProgram: ['ledger'] })).renamed, [])
-  t.match(script.warnings, [/fan replaces books on a/])
+  t.match(script.warnings, wholeList([/fan replaces books on a/]))
   t.same(await askAboutRenames(user(true, true), [same, other], {}), {
     renamed: [{ from: 'books', to: 'ledger' }],
   })
@@ -73,7 +74,7 @@ t.test('only a full checkout that lacks the running commit gets a question', asy
 
   const script = user()
   await confirm(script, foreign)
-  t.match(script.warnings, [/pi runs the commit f{10}, sent by colleague/])
+  t.match(script.warnings, wholeList([/pi runs the commit f{10}, sent by colleague/]))
   await confirm(script, { ...origin, sender: 'colleague' })
   t.match(script.warnings[1], /with uncommitted changes, sent by colleague/)
   writeFileSync(`${root}/.git/shallow`, `${origin.commit}\n`)
@@ -91,5 +92,5 @@ t.test('a checkout that git refuses gets a warning with the reason', async (t) =
 
   writeFileSync(`${root}/.git/config`, '[broken')
   await confirm()
-  t.match(script.warnings, [/records no commit.* git says: .*config/])
+  t.match(script.warnings, wholeList([/records no commit.* git says: .*config/]))
 })

@@ -7,6 +7,7 @@ import { compareSecrets, lookAtSecrets } from '../../../src/fleet/laptop/secret-
 import { SecretRecord } from '../../../src/fleet/laptop/secret-record.ts'
 import { planSecrets } from '../../../src/fleet/plan/secrets.ts'
 import { newFolder } from '../../support/folders.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 
 const [A, B, C] = ['a', 'b', 'c'].map((machine) => ({ machine, name: 'PIN' }))
 const NONE = { changed: [], unconfirmed: [] }
@@ -158,7 +159,7 @@ t.test(
     t.same(await install('stale'), ['running', '1'])
     site.unreachable.push('a')
     await t.rejects(install('stale'), /may be stale.* --replace-secret PIN/)
-    t.match(await install('stale', ['PIN']), ['stale', /^[\da-f]{16}$/])
+    t.match(await install('stale', ['PIN']), wholeList(['stale', /^[\da-f]{16}$/]))
     site.recordWith('running').settle([{ ...A, id: '1' }])
     t.same(await install('running'), ['running', '1'], 'the id shows that it is not')
   },
@@ -192,7 +193,7 @@ t.test('a new SD card is warned if no other machine can confirm its secret', asy
       {},
       { local: recordWith('old').local, replaced, isReplaced: true },
     ).warnings
-  t.match(warningsWith([machine]), [/only the former SD card had the secret PIN/])
+  t.match(warningsWith([machine]), wholeList([/only the former SD card had the secret PIN/]))
   t.same(warningsWith([machine], ['PIN']), [])
   t.same(warningsWith(machines), [])
 })

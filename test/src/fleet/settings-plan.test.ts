@@ -15,6 +15,7 @@ import {
   type Settings,
 } from '../../../src/project/installed-settings.ts'
 import { stateNameOf } from '../../../src/project/machine-paths.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 
 const root = t.testdir({ '.env': 'TOKEN=from-the-file\nEMPTY=\n' })
 const program = (name: string, more = {}) => ({
@@ -55,7 +56,7 @@ t.test('a machine gets a secret once, and keeps it until a flag names it', async
   const pi = describe([pump, uploader])
   const { settings, steps } = plan(pi)
   t.same(tokensOf(settings), [undefined, 'from-the-file'])
-  t.match(steps, [/^send the secret TOKEN from .*\.env$/])
+  t.match(steps, wholeList([/^send the secret TOKEN from .*\.env$/]))
 
   const variables = { TOKEN: 'other' }
   t.same(plan(pi, settings, { variables }).settings, settings)
@@ -87,7 +88,7 @@ t.test('a secret leaves with its program, unless the machine has the only copy',
   const { settings, warnings } = plan(describe([pump]), { secrets: [['TOKEN', 'real']] })
   t.same(settings.secrets, [['TOKEN', 'real']])
   t.same(tokensOf(settings), [undefined])
-  t.match(warnings, [/stays there for root/])
+  t.match(warnings, wholeList([/stays there for root/]))
   t.same(plan(describe([pump], { env: new Map([['TOKEN', '']]) }), settings).settings.secrets, [])
 })
 
@@ -109,11 +110,14 @@ t.test('the unnamed program keeps its unit and its state under its new name', as
     ['app/uploader', 'app'],
   )
   t.ok(unitsFor(settings).has('app.service'))
-  t.match(plan(pi, merge({ main: ['main.js'], isRoot: true, memoryBytesMax: 1e8 })).warnings, [
-    /main.js, whose state stays in \/var\/lib\/app$/,
-    /lose privileges .* root/,
-    /"memoryMax"/,
-  ])
+  t.match(
+    plan(pi, merge({ main: ['main.js'], isRoot: true, memoryBytesMax: 1e8 })).warnings,
+    wholeList([
+      /main.js, whose state stays in \/var\/lib\/app$/,
+      /lose privileges .* root/,
+      /"memoryMax"/,
+    ]),
+  )
   t.equal(
     stateNameOf('app', plan(describe([pump])).settings.programs[0]),
     'app/pump',
@@ -171,7 +175,7 @@ t.test('only a missing program or secret stops a deploy', async (t) => {
       'has another value for "root"',
     ],
   )
-  t.match(compare(pi), [/^has unknown settings/])
+  t.match(compare(pi), wholeList([/^has unknown settings/]))
   const byFlags = merge({ main: ['uploader.js'], variables: [['TOKEN', 'real']] })
   t.same(compare(describe([uploader]), byFlags), ['was installed with flags'])
 })
@@ -181,5 +185,5 @@ t.test('a machine that does not announce a setting differs only if that is state
   delete earlier.settings.writable
   const compare = ({ project, machine }) => differencesOf(project, machine, earlier)
   t.same(compare(describe([pump])), [])
-  t.match(compare(describe([pump], { writable: ['/mnt'] })), [{ text: /"writable"/ }])
+  t.match(compare(describe([pump], { writable: ['/mnt'] })), wholeList([{ text: /"writable"/ }]))
 })

@@ -5,6 +5,7 @@ import { dirname, join } from 'node:path'
 import t from 'tap'
 import { checkPackages } from '../../../src/fleet/common/stale-packages.ts'
 import { newFolder } from '../../support/folders.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 import { NEEDS_LINKS } from '../../support/platform.ts'
 
 const ONE = { version: '1.0.0' }
@@ -83,8 +84,14 @@ t.test('another commit or packed file of the same version is refused', async (t)
 })
 
 t.test('an accepted package and a damaged lock file give warnings', async (t) => {
-  t.match(await check(t, STALE_ZONES, { isAccepted: true }), [/^this computer has zones/])
-  t.match(await check(t, { 'package-lock.json': '<<<<<<<' }), [/not compared .* is damaged/])
+  t.match(
+    await check(t, STALE_ZONES, { isAccepted: true }),
+    wholeList([/^this computer has zones/]),
+  )
+  t.match(
+    await check(t, { 'package-lock.json': '<<<<<<<' }),
+    wholeList([/not compared .* is damaged/]),
+  )
 })
 
 t.test('packages that stay behind do not count', async (t) => {

@@ -7,6 +7,7 @@ import { workbookOf } from '../../../src/formats/feed-workbook.ts'
 import { ROWS_MAX } from '../../../src/formats/xlsx.ts'
 import { createLyre } from '../../../src/index.ts'
 import { newFolder } from '../../support/folders.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 import { sheetsOf, unzip } from '../../support/workbooks.ts'
 
 const JUNE = { since: '2026-06-01', until: '2026-06-03', timeZone: 'Europe/Berlin' }
@@ -95,10 +96,10 @@ t.test('with more entries than a sheet has rows, it has hours and says so', asyn
   }
   const { Hours, Entries, Coverage, said } = await sheetsIn(folder)
   t.same([Entries, Hours.length, Hours[1][3]], [undefined, 49, ROWS_MAX + 1])
-  t.match(said, [/hours instead/])
+  t.match(said, wholeList([/hours instead/]))
   t.same(Coverage.at(-1), ['Note', said[0]])
 
   const longer = await sheetsIn(folder, { since: '1900-01-01', timeZone: 'UTC' })
   t.same(Object.keys(longer), ['Days', 'Coverage', 'said'], 'unless the hours are too many')
-  t.match(longer.said, [/only the days/])
+  t.match(longer.said, wholeList([/only the days/]))
 })

@@ -5,6 +5,7 @@ import { Simulation } from '../../../sim/index.ts'
 import { openFeed } from '../../../src/libraries/feeds/index.ts'
 import { publish, updates } from '../../../src/libraries/files/index.ts'
 import { openMap } from '../../../src/libraries/maps/index.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 
 const SLOW = { latencyMs: 400, jitterMs: 80 }
 
@@ -62,7 +63,7 @@ t.test('an idle reader names a writer that does not answer', async (t) => {
   const { ask, warnings, freeze } = await arrive(t, append)
   freeze()
   t.same(await ask(read), [])
-  t.match(warnings, [/^feed-waiting: .* because door has not answered/])
+  t.match(warnings, wholeList([/^feed-waiting: .* because door has not answered/]))
 })
 
 t.test('a reader that cannot find its first entry names who has not answered', async (t) => {
@@ -83,13 +84,13 @@ t.test('a map names a holder that does not answer (maps.md 5.4)', async (t) => {
   const { ask, warnings, freeze } = await arrive(t, write)
   freeze()
   t.equal(await ask(view), undefined)
-  t.match(warnings, [/^map-behind: .* because door has not answered/])
+  t.match(warnings, wholeList([/^map-behind: .* because door has not answered/]))
 })
 
 t.test('a map without a disk says that no node keeps it', async (t) => {
   const { ask, warnings } = await arrive(t, async () => {})
   await ask(view)
-  t.match(warnings, [/^map-behind: .* no present node keeps it/])
+  t.match(warnings, wholeList([/^map-behind: .* no present node keeps it/]))
 })
 
 t.test('a program that does not look for holders gets no warning about them', async (t) => {
@@ -108,5 +109,5 @@ t.test('settled() names a publisher that does not answer', async (t) => {
   const { ask, warnings, freeze } = await arrive(t, share)
   freeze()
   await ask(settle)
-  t.match(warnings, [/^list-incomplete: .* because door has not answered/])
+  t.match(warnings, wholeList([/^list-incomplete: .* because door has not answered/]))
 })

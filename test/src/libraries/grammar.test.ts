@@ -17,6 +17,7 @@ import * as leaders from '../../../src/libraries/leaders/index.ts'
 import * as maps from '../../../src/libraries/maps/index.ts'
 import * as mqtt from '../../../src/libraries/mqtt/index.ts'
 import * as services from '../../../src/libraries/services/index.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 import { reactive } from '../../support/reactive.ts'
 import { startNodes } from '../../support/simulation.ts'
 
@@ -161,7 +162,10 @@ t.test('a star stands for any text in each pattern, and those of MQTT get a warn
   reader.want('a/#')
   map.entries('+/b')
   await simulation.run(1)
-  t.match(warnings, [/pattern a\/#; did you mean a\/\*\?/, /pattern \+\/b; did you mean \*\/b\?/])
+  t.match(
+    warnings,
+    wholeList([/pattern a\/#; did you mean a\/\*\?/, /pattern \+\/b; did you mean \*\/b\?/]),
+  )
 })
 
 t.test('a name stands for its node, unless no node or several have it', async (t) => {
@@ -206,8 +210,11 @@ t.test('maps and feeds check their values with the option schema', async (t) => 
   const read = []
   await until(feed.read(({ value }) => read.push(value), { idleMs: 1_000 }))
   t.same([map.get('limit'), read], ['2 l', ['3 l']])
-  t.match(warnings, [/readings skips entries of bob.*: the value of the entry \S+ is invalid/])
-  t.has(ada.problems(), [{ code: 'feed-invalid', subject: 'readings', count: 1 }])
+  t.match(
+    warnings,
+    wholeList([/readings skips entries of bob.*: the value of the entry \S+ is invalid/]),
+  )
+  t.has(ada.problems(), wholeList([{ code: 'feed-invalid', subject: 'readings', count: 1 }]))
 })
 
 t.test('a validator that cannot answer ends the reading, and its entry comes again', async (t) => {

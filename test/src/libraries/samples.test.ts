@@ -7,6 +7,7 @@ import t from 'tap'
 import { Simulation } from '../../../sim/index.ts'
 import { saveFeed } from '../../../src/libraries/feeds/index.ts'
 import { offers, publish } from '../../../src/libraries/files/index.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 import { Farm } from './feeds/farm.ts'
 
 /** Copies a folder of samples to a simulated disk. */
@@ -35,7 +36,10 @@ t.test(
     const farm = new Farm()
     for (const name of ['door', 'logger']) copy(`feeds-managed/${name}`, farm.disk(name), '/state')
     const door = await farm.open('door')
-    t.has(door.feed.status(), { bytesMax: 65_536, readers: [{ name: 'renamed', backlog: 1 }] })
+    t.has(door.feed.status(), {
+      bytesMax: 65_536,
+      readers: wholeList([{ name: 'renamed', backlog: 1 }]),
+    })
     const logger = await farm.open('logger')
     await farm.until(saveFeed(logger.lyre, logger.feed, { to: '/state/saved', idleMs: 5_000 }))
     const linesOf = (name) =>
@@ -45,8 +49,11 @@ t.test(
         .trimEnd()
         .split('\n')
         .map((line) => JSON.parse(line))
-    t.has(linesOf('00000001'), [{ value: 'read' }, { value: 'unread' }])
-    t.has(linesOf('gaps-00000001'), [{ version: 1, writer: 'door', count: 1, cause: 'retention' }])
+    t.has(linesOf('00000001'), wholeList([{ value: 'read' }, { value: 'unread' }]))
+    t.has(
+      linesOf('gaps-00000001'),
+      wholeList([{ version: 1, writer: 'door', count: 1, cause: 'retention' }]),
+    )
     t.same([door.warnings, logger.warnings], [[], []])
   },
 )
@@ -81,7 +88,11 @@ t.test('a logger appends behind the saved entries of a revoked device', async (t
   const lines = farm.disk('logger').readFile('/saved/00000001.ndjson', 'utf8').trimEnd().split('\n')
   t.has(
     lines.map((line) => JSON.parse(line)),
-    [{ value: 'one', isRevoked: true }, { value: 'two', isRevoked: true }, { value: 'three' }],
+    wholeList([
+      { value: 'one', isRevoked: true },
+      { value: 'two', isRevoked: true },
+      { value: 'three' },
+    ]),
   )
   t.same(logger.warnings, [])
 })

@@ -44,6 +44,7 @@ t.test('a closed scope leaves no handler, timer, channel or metric in its node',
 })
 
 t.test('an undo that throws does not stop the others, and its error surfaces', async (t) => {
+  t.plan(2)
   const deferred = []
   const scope = Scope.overRestarts({ clock: { defer: (callback) => deferred.push(callback) } })
   scope.own(() => t.pass('the other one runs'))

@@ -20,6 +20,7 @@ import { appendAsWindows, failure, replaceFiles } from '../../support/files.ts'
 import { newFolder } from '../../support/folders.ts'
 import { eventually } from '../../support/heard.ts'
 import { holds } from '../../support/holds.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 import { recordLine } from '../../support/log-lines.ts'
 import { IS_WINDOWS, NEEDS_PROC, NEEDS_UNLINK } from '../../support/platform.ts'
 
@@ -171,7 +172,7 @@ t.test('a partly written record is removed when the disk is full', async (t) => 
     },
   } as Partial<typeof fs>)
   archive.add([recordLine(2)])
-  t.match(told, [/^ENOSPC/])
+  t.match(told, wholeList([/^ENOSPC/]))
   const [file = ''] = filesOf(folder)
   t.equal(readFileSync(file, 'utf8'), `${JSON.stringify(recordLine(1))}\n`)
 })
@@ -231,7 +232,7 @@ t.test('a failure to save is reported once, and so is its end', NEEDS_UNLINK, as
     return told.length > 0
   })
   archive.add([recordLine(3)])
-  t.match(told, [/EEXIST/])
+  t.match(told, wholeList([/EEXIST/]))
   const { lost } = archive.counts
   rmSync(folder)
   mkdirSync(folder)
@@ -239,7 +240,7 @@ t.test('a failure to save is reported once, and so is its end', NEEDS_UNLINK, as
     archive.addTexts([JSON.stringify(recordLine(4))])
     return told.length > 1
   })
-  t.match(told, [/EEXIST/, /^\d+ lost$/])
+  t.match(told, wholeList([/EEXIST/, /^\d+ lost$/]))
   t.ok(archive.counts.lost >= lost)
   t.same(new Set((await textsOf(folder)).texts), new Set(['4']))
 })

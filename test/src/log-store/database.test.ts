@@ -8,6 +8,7 @@ import t, { type Test } from 'tap'
 import { lineOf } from '../../../src/node/log/lines.ts'
 import { lyre, MAIN } from '../../support/command.ts'
 import { newFolder } from '../../support/folders.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 import { EPOCH } from '../../support/log.ts'
 import { gapLine, recordLine } from '../../support/log-lines.ts'
 import { NEEDS_MODES } from '../../support/platform.ts'
@@ -112,7 +113,10 @@ for (const node of commands) {
       log(node, 'import', folder, '--sqlite', file)
     }
     const { nodes } = JSON.parse(log(node, 'stats', file, '--json').text)
-    t.match(nodes, [{ records: 3, lost: 20, restarts: 1 }, { records: 9 }, { records: 8 }])
+    t.match(
+      nodes,
+      wholeList([{ records: 3, lost: 20, restarts: 1 }, { records: 9 }, { records: 8 }]),
+    )
     t.match(log(node, 'show', file, '--peer', 'pi').text, /text +20\n.*it restarted\n$/)
     const script = `console.log(new (require('node:sqlite').DatabaseSync)(${JSON.stringify(file)})
       .prepare('SELECT * FROM gaps').all().map((gap) => [gap.name, gap.sequence, gap.count]).join(' '))`

@@ -8,6 +8,7 @@ import { ProgressLine } from '../../../cli/terminal/progress-line.ts'
 import type { LogLine } from '../../../src/index.ts'
 import { readHistory } from '../../../src/log-store/history-reader.ts'
 import { newFolder } from '../../support/folders.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 import { EPOCH, PEER } from '../../support/log.ts'
 import { gapLine, recordLine } from '../../support/log-lines.ts'
 import { recalled } from '../../support/recall.ts'
@@ -163,7 +164,7 @@ t.test('records saved in any order are shown once and in order', async (t) => {
 t.test('unreadable lines are reported at the end', async (t) => {
   const complaints: string[] = []
   await recalled(t, [{ ...recordLine(1), time: 1.5 }, recordLine(2)], complaints)
-  t.match(complaints, [/has lines that are not log records: 1$/])
+  t.match(complaints, wholeList([/has lines that are not log records: 1$/]))
 })
 
 t.test('a line in another encoding is reported', async (t) => {
@@ -177,7 +178,7 @@ t.test('a line in another encoding is reported', async (t) => {
   const { signal } = new AbortController()
   const printError = (why: string) => complaints.push(why)
   for await (const _ of readHistory(file, { signal, bar, printError }));
-  t.match(complaints, [/not log records: 2, the first because this line is not UTF-8$/])
+  t.match(complaints, wholeList([/not log records: 2, the first because this line is not UTF-8$/]))
 })
 
 t.test('a file without a record causes an error with the reason', async (t) => {

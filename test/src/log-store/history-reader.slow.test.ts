@@ -8,6 +8,7 @@ import type { LogLine } from '../../../src/index.ts'
 import { readHistory } from '../../../src/log-store/history-reader.ts'
 import { ended, startCommand } from '../../support/command.ts'
 import { newFolder } from '../../support/folders.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 import { gapLine, recordLine } from '../../support/log-lines.ts'
 import { recalled } from '../../support/recall.ts'
 
@@ -43,10 +44,10 @@ t.test('records that were saved hours late are not lost, and are no restart', as
   const all = await recalled(t, [recordLine(1), recordLine(3), gapLine(4, 2), ...next, ...late])
   t.match(
     all.filter(({ event }) => event !== 'record'),
-    [
+    wholeList([
       { event: 'gap', sequence: 5, count: 1 },
       { event: 'restart', epoch: 9 },
-    ],
+    ]),
   )
   t.equal(all.length, next.length + 6)
 })
@@ -101,7 +102,7 @@ t.test('a notice counts the records that came too late to be sorted', async (t) 
   for await (const some of readHistory(file, { signal, bar, printError: warn, warn }))
     count += some.length
   t.equal(count, lines.length)
-  t.match(said, [/^\d+ records are not in the order of their time/])
+  t.match(said, wholeList([/^\d+ records are not in the order of their time/]))
 })
 
 t.test('stats joins 60,000 runs of a job with a state folder, in a small heap', async (t) => {

@@ -20,6 +20,7 @@ import { LogDatabase } from '../../../src/log-store/database.ts'
 import { type StoreSettings, Stores } from '../../../src/log-store/stores.ts'
 import { newFolder } from '../../support/folders.ts'
 import { eventually } from '../../support/heard.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 import { recordLine } from '../../support/log-lines.ts'
 import { NEEDS_UNLINK } from '../../support/platform.ts'
 
@@ -68,7 +69,7 @@ t.test(
     rmSync(save, { recursive: true })
     writeFileSync(save, 'no folder')
     stores.add([recordLine(1), recordLine(2)])
-    t.match(lyre.problems(), [{ code: 'log-unsaved', subject: save, text: /EEXIST/ }])
+    t.match(lyre.problems(), wholeList([{ code: 'log-unsaved', subject: save, text: /EEXIST/ }]))
     rmSync(save)
     let sequence = 3
     await eventually('it ends', () => {
@@ -133,7 +134,7 @@ t.test('lines wait while another program has locked the database', NEEDS_SQLITE,
   stores.keep()
   t.notOk(collector.keeps)
   await network.run(10_000)
-  t.match(said, [/another program has locked/])
+  t.match(said, wholeList([/another program has locked/]))
   other.close()
   await network.run(10_000)
   t.same([textsIn(sqlite), stores.isIncomplete, collector.keeps], ['1,2', false, true])

@@ -4,6 +4,7 @@ import t from 'tap'
 import { NetworkError, UsageError } from '../../../src/errors.ts'
 import type { Host, NetworkInterface } from '../../../src/host/host.ts'
 import { Lyre } from '../../../src/node/lyre.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 import { World } from '../../support/world.ts'
 
 /**
@@ -93,12 +94,12 @@ t.test('a node survives a system that refuses everything for a while', async (t)
   t.same(world.surfaced, [])
   const { interface: choice, beacon } = alice.diagnostics()
   t.match(choice?.unlisted, { error: /EMFILE/, code: 'files-exhausted' })
-  t.match(beacon?.failures, [{ error: 'ENOBUFS', code: 'queue-full' }])
+  t.match(beacon?.failures, wholeList([{ error: 'ENOBUFS', code: 'queue-full' }]))
 
   refuses = false
   await world.advance(60_000)
-  t.match(alice.peers(), [{ name: 'bob' }])
-  t.match(bob.peers(), [{ name: 'alice' }])
+  t.match(alice.peers(), wholeList([{ name: 'bob' }]))
+  t.match(bob.peers(), wholeList([{ name: 'alice' }]))
 
   refuses = true
   await Promise.all([alice.stop(), world.advance(2_000)])

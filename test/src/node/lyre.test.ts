@@ -6,6 +6,7 @@ import type { Host, Stream } from '../../../src/host/host.ts'
 import { Lyre } from '../../../src/node/lyre.ts'
 import type { LyreOptions } from '../../../src/node/options/options.ts'
 import { text } from '../../../src/node/reporting/events.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 import { World } from '../../support/world.ts'
 
 const NOBODY = '0'.repeat(32)
@@ -45,9 +46,10 @@ t.test('a node has its uuid, name and headers before start()', async (t) => {
 
 t.test('two nodes enter and describe each other', async (t) => {
   const { alice, bob } = await pair()
-  t.match(alice.peers(), [
-    { uuid: bob.uuid, name: 'bob', endpoint: bob.endpoint, state: 'entered' },
-  ])
+  t.match(
+    alice.peers(),
+    wholeList([{ uuid: bob.uuid, name: 'bob', endpoint: bob.endpoint, state: 'entered' }]),
+  )
   t.equal(alice.peer(bob.uuid)?.name, 'bob')
   t.equal(alice.peer(NOBODY), undefined)
   t.same(alice.peersByName('bob').length, 1)
@@ -271,7 +273,7 @@ for (const waitMs of [0, 250, 500, 750]) {
     await world.advance(0)
 
     t.same(exits, [])
-    t.match(alice.peers(), [{ name: 'bob' }])
+    t.match(alice.peers(), wholeList([{ name: 'bob' }]))
     await Promise.all([alice.stop(), bob.stop(), world.advance(2_000)])
   })
 }
@@ -302,10 +304,13 @@ t.test('messages to a node that stops are reported as lost', async (t) => {
   await world.advance(1_000)
   await stopping
   await world.advance(1_000)
-  t.match(exits, [
-    ['stop', 0],
-    [/./, 1],
-  ])
+  t.match(
+    exits,
+    wholeList([
+      ['stop', 0],
+      [/./, 1],
+    ]),
+  )
   t.match(bob.diagnostics().messages, { sent: 1, confirmed: 0, lost: 1 })
 })
 
@@ -437,7 +442,7 @@ t.test('a program may wait for peers before it starts its node', async (t) => {
   await world.advance(9_000)
   await Promise.all([alice.start(), bob.start()])
   await world.advance(20_999)
-  t.match(await waiting, [{ name: 'bob' }])
+  t.match(await waiting, wholeList([{ name: 'bob' }]))
   await world.advance(1)
   await ended
 })
@@ -470,7 +475,7 @@ t.test('waitForPeers() continues while a program repeats start()', async (t) => 
   const other = new Lyre({ name: 'bob' }, world.host())
   await Promise.all([lyre.start(), other.start()])
   await world.advance(1_000)
-  t.match(await waiting, [{ name: 'bob' }])
+  t.match(await waiting, wholeList([{ name: 'bob' }]))
 })
 
 t.test('a Uint8Array of a vm context is valid content', async (t) => {

@@ -5,6 +5,7 @@ import { defineService, use, watchDescriptions } from '../../../src/libraries/se
 import { keyValidatorsOf } from '../../../src/pipe/given-schemas.ts'
 import { PipeSession } from '../../../src/pipe/session.ts'
 import { lyre } from '../../support/command.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 import { startNodes } from '../../support/simulation.ts'
 
 const LEVEL = { type: 'integer', minimum: 0, maximum: 100, title: 'Level', unit: '%' }
@@ -31,17 +32,17 @@ t.test('the schemas of values and settings reach a peer that asks', async (t) =>
   const watch = watchDescriptions(peer)
   await simulation.run(500)
   t.has(watch.get(pipe.uuid), {
-    values: [{ key: 'level', schema: LEVEL }],
-    settings: [{ map: 'room', key: 'volume', schema: LEVEL }],
+    values: wholeList([{ key: 'level', schema: LEVEL }]),
+    settings: wholeList([{ map: 'room', key: 'volume', schema: LEVEL }]),
   })
-  t.match(lines, [{ error: undefined }, { error: { message: /send mapOpen first/ } }])
+  t.match(lines, wholeList([{ error: undefined }, { error: { message: /send mapOpen first/ } }]))
 })
 
 t.test('lyre services shows the arguments of a method, and wrong ones are refused', async (t) => {
   const speed = { $ref: '#/$defs/speed', $defs: { speed: { enum: ['slow', 1] } }, default: 1 }
   const serve = { serve: 'lamp', methods: ['dim', 'off'], arguments: { dim: [LEVEL, speed] } }
   const { simulation, peer, lines } = await start(t, { ...serve, methods: ['off'] }, serve)
-  t.match(lines, [{ message: '"arguments" has a name that is not in "methods"' }])
+  t.match(lines, wholeList([{ message: '"arguments" has a name that is not in "methods"' }]))
 
   const table = await lyre(['services'], { simulation })
   t.match(table.text, /dim\(Level: integer 0\.\.100 %, \["slow" \| 1\]\),\n +off/)
@@ -63,6 +64,6 @@ t.test('a schema refuses what its form would not offer', async (t) => {
   ]) {
     const { validate } = keyValidatorsOf({ key: schema }).key['~standard']
     t.strictSame(validate(valid), { value: valid })
-    t.match(validate(invalid).issues, [{ message }])
+    t.match(validate(invalid).issues, wholeList([{ message }]))
   }
 })

@@ -13,6 +13,7 @@ import {
 } from '../../../src/libraries/services/index.ts'
 import { PipeSession } from '../../../src/pipe/session.ts'
 import { skipDigest } from '../../support/digest.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 import { startNodes } from '../../support/simulation.ts'
 
 const LAMP = defineService('lamp')
@@ -75,13 +76,16 @@ t.test('a call ends with a result, an error, or the end of its stream', async (t
   t.strictSame(await send({ call: 'store.echo', args, peer: 'ada' }), [
     { reply: 'call', value: args, done: true },
   ])
-  t.match(await send({ call: 'store.fail', id: 'a' }), [
-    {
-      id: 'a',
-      error: { code: 'EIO', message: /store.fail failed at ada/, reason: 'broken' },
-      done: true,
-    },
-  ])
+  t.match(
+    await send({ call: 'store.fail', id: 'a' }),
+    wholeList([
+      {
+        id: 'a',
+        error: { code: 'EIO', message: /store.fail failed at ada/, reason: 'broken' },
+        done: true,
+      },
+    ]),
+  )
   t.strictSame(await send({ call: 'store.count', id: 7 }), [
     { reply: 'call', id: 7, value: 1, done: false },
     { reply: 'call', id: 7, value: 2, done: false },
@@ -92,14 +96,17 @@ t.test('a call ends with a result, an error, or the end of its stream', async (t
 t.test('an open call holds up no command, until it is cancelled or late', async (t) => {
   const { send, signals } = await start(t)
   const never = { call: 'store.never', id: 1 }
-  t.match(await send(never, { ...never, id: 2, timeoutMs: 750 }, never, { peers: true }), [
-    { event: 'error', message: /still open/ },
-    { reply: 'peers' },
-  ])
-  t.match(await send({ cancel: 1 }, { cancel: 9 }), [
-    { id: 1, error: { code: 'cancelled' }, done: true },
-    { id: 2, error: { code: 'timeout' }, done: true },
-  ])
+  t.match(
+    await send(never, { ...never, id: 2, timeoutMs: 750 }, never, { peers: true }),
+    wholeList([{ event: 'error', message: /still open/ }, { reply: 'peers' }]),
+  )
+  t.match(
+    await send({ cancel: 1 }, { cancel: 9 }),
+    wholeList([
+      { id: 1, error: { code: 'cancelled' }, done: true },
+      { id: 2, error: { code: 'timeout' }, done: true },
+    ]),
+  )
   t.same(
     signals.map(({ aborted }) => aborted),
     [true, true],
@@ -109,10 +116,13 @@ t.test('an open call holds up no command, until it is cancelled or late', async 
 t.test('a wrong command still ends its call', async (t) => {
   const { send } = await start(t)
   for (const args of ['7', '[9007199254740993]', `${'['.repeat(2_000)}${']'.repeat(2_000)}`]) {
-    t.match(await send(`{"call":"store.echo","args":${args},"id":1}`), [
-      { event: 'error' },
-      { reply: 'call', id: 1, error: { code: 'usage' }, done: true },
-    ])
+    t.match(
+      await send(`{"call":"store.echo","args":${args},"id":1}`),
+      wholeList([
+        { event: 'error' },
+        { reply: 'call', id: 1, error: { code: 'usage' }, done: true },
+      ]),
+    )
   }
 })
 
@@ -129,7 +139,10 @@ t.test('calls beyond the limit wait for room, and fail if none comes', async (t)
 t.test('a result is dropped with an error if too many are unread', async (t) => {
   const { send, replies } = await start(t)
   replies.take(3e8)
-  t.match(await send({ call: 'store.echo' }), [{ error: { code: 'overrun' }, done: true }])
+  t.match(
+    await send({ call: 'store.echo' }),
+    wholeList([{ error: { code: 'overrun' }, done: true }]),
+  )
 })
 
 t.test('the program answers with a result, an error or a stream', async (t) => {
@@ -140,17 +153,20 @@ t.test('the program answers with a result, an error or a stream', async (t) => {
 
   const answers = [lamp.set(true, Uint8Array.of(1)), lamp.set(), lamp.level(), lamp.level()]
   const collected = Promise.all(answers.map(collect))
-  t.match(await send(), [
-    {
-      event: 'call',
-      id: 1,
-      name: 'ada',
-      service: 'lamp',
-      method: 'set',
-      args: [true, { base64: 'AQ==' }],
-    },
-    ...[2, 3, 4].map((id) => ({ id })),
-  ])
+  t.match(
+    await send(),
+    wholeList([
+      {
+        event: 'call',
+        id: 1,
+        name: 'ada',
+        service: 'lamp',
+        method: 'set',
+        args: wholeList([true, { base64: 'AQ==' }]),
+      },
+      ...[2, 3, 4].map((id) => ({ id })),
+    ]),
+  )
 
   const lines = await send(
     { answer: 3, value: 1, done: false },
@@ -178,8 +194,8 @@ t.test('the program learns when its caller gives up, and a late answer does no h
   const { ada, send } = await start(t)
   await send({ serve: 'lamp', methods: ['set'] })
   void collect(use(ada, LAMP, { timeoutMs: 100 }).set())
-  t.match(await send(), [{ event: 'call' }, { event: 'cancel', id: 1 }])
-  t.match(await send({ answer: 1 }, { answer: 2 }), [{ message: /had the id 2/ }])
+  t.match(await send(), wholeList([{ event: 'call' }, { event: 'cancel', id: 1 }]))
+  t.match(await send({ answer: 1 }, { answer: 2 }), wholeList([{ message: /had the id 2/ }]))
 })
 
 t.test('a caller does not wait for an answer that is wrong or never comes', async (t) => {
@@ -218,7 +234,7 @@ t.test('a stream waits for a slow caller, and ends if that one stalls', async (t
   t.equal((await simulation.runUntil(read)).length, 200)
   t.match(
     lines.filter(({ event }) => event),
-    [{ event: 'cancel', id: 2 }],
+    wholeList([{ event: 'cancel', id: 2 }]),
   )
   t.equal((await simulation.runUntil(collect(stalled))).at(-1), 'busy')
 })
@@ -231,14 +247,23 @@ t.test('after the command services, an event reports each change', async (t) => 
     methods: { store: ['count', 'echo', 'fail', 'never'] },
   }
   const [reply, ...events] = await send({ services: true })
-  t.match([reply, events.at(-1)], [{ reply: 'services' }, { event: 'services', servers: [store] }])
+  t.match(
+    [reply, events.at(-1)],
+    [{ reply: 'services' }, { event: 'services', servers: wholeList([store]) }],
+  )
   serve(ada, LAMP, { set() {} })
-  t.match((await send()).at(-1), { event: 'services', servers: [{ methods: { lamp: ['set'] } }] })
+  t.match((await send()).at(-1), {
+    event: 'services',
+    servers: wholeList([{ methods: { lamp: wholeList(['set']) } }]),
+  })
 })
 
 t.test('a wrong call without an id gets a last reply too', async (t) => {
   const { send } = await start(t)
-  t.match(await send({ call: 'store' }), [{ event: 'error' }, { reply: 'call', done: true }])
+  t.match(
+    await send({ call: 'store' }),
+    wholeList([{ event: 'error' }, { reply: 'call', done: true }]),
+  )
 })
 
 t.test('the program learns of an answer that cannot be sent', async (t) => {
@@ -249,7 +274,7 @@ t.test('the program learns of an answer that cannot be sent', async (t) => {
     .catch(({ code }) => code)
   const [{ id }] = await send()
   const lines = await send({ answer: id, value: new Array(1_100).fill({ base64: 'AQID' }) })
-  t.match(lines, [{ event: 'error', message: /the result of lamp.set cannot be sent/ }])
+  t.match(lines, wholeList([{ event: 'error', message: /the result of lamp.set cannot be sent/ }]))
   t.equal(await answer, 'result')
 })
 
@@ -273,7 +298,7 @@ async function startCancelled(t, fields = {}) {
 t.test('the next call of oneAtATime waits for the answer to a cancelled one', async (t) => {
   const { next, lines, send } = await startCancelled(t)
   t.same(lines, [])
-  t.match(await send({ answer: 1 }), [{ event: 'call', id: 2 }])
+  t.match(await send({ answer: 1 }), wholeList([{ event: 'call', id: 2 }]))
   await send({ answer: 2, value: 'on' })
   t.same(await next, ['on'])
 })
@@ -281,7 +306,10 @@ t.test('the next call of oneAtATime waits for the answer to a cancelled one', as
 t.test('a program that never answers a cancelled call gets warnings, and goes on', async (t) => {
   const { pass, send } = await startCancelled(t)
   t.same(await pass(8_500), ['method-blocked'])
-  t.match(await send({ problems: true }), [{ problems: [{ code: 'method-blocked' }] }])
+  t.match(
+    await send({ problems: true }),
+    wholeList([{ problems: wholeList([{ code: 'method-blocked' }]) }]),
+  )
   t.same(await pass(1_000), ['method-blocked', 'call'])
   t.same(await send({ problems: true }), [{ reply: 'problems', problems: [] }])
 })
@@ -289,7 +317,10 @@ t.test('a program that never answers a cancelled call gets warnings, and goes on
 t.test('cancelTimeoutMs says how long a cancelled call can take', async (t) => {
   const patient = await startCancelled(t, { cancelTimeoutMs: 100_000 })
   t.same(await patient.pass(99_000), ['method-blocked'])
-  t.match((await startCancelled(t, { cancelTimeoutMs: 0 })).lines, [{ event: 'call', id: 2 }])
+  t.match(
+    (await startCancelled(t, { cancelTimeoutMs: 0 })).lines,
+    wholeList([{ event: 'call', id: 2 }]),
+  )
 })
 
 t.test('a cancelled stream keeps its method while its values come', async (t) => {
@@ -297,7 +328,7 @@ t.test('a cancelled stream keeps its method while its values come', async (t) =>
   await pass(8_000)
   await send({ answer: 1, value: 1, done: false })
   t.same(await pass(8_000), [])
-  t.match(await send({ answer: 1 }), [{ event: 'call', id: 2 }])
+  t.match(await send({ answer: 1 }), wholeList([{ event: 'call', id: 2 }]))
 })
 
 t.test('a call that gives up behind a cancelled one never reaches the program', async (t) => {
@@ -337,19 +368,26 @@ t.test('an answer with a misspelt key does not free the method', async (t) => {
 
 t.test('a warning names methods that no peer can call, and the others are served', async (t) => {
   const { ada, send } = await start(t)
-  t.match(await send({ serve: 'lamp', methods: ['set', 'toString', 'constructor'] }), [
-    { event: 'warning', text: /lamp ignores toString, constructor/ },
-  ])
+  t.match(
+    await send({ serve: 'lamp', methods: ['set', 'toString', 'constructor'] }),
+    wholeList([{ event: 'warning', text: /lamp ignores toString, constructor/ }]),
+  )
   t.ok(servers(ada).some(({ methods }) => methods.lamp?.includes('set')))
 })
 
 t.test('a program begins and ends a problem of its own', async (t) => {
   const { send } = await start(t)
   const probe = { report: 'unplugged', subject: 'probe' }
-  t.match(await send({ ...probe, text: 'check the cable', severity: null }, { problems: true }), [
-    { problems: [{ code: 'unplugged', subject: 'probe', text: 'check the cable' }] },
-  ])
-  t.match(await send({ ...probe, severity: 'fatal' }), [{ event: 'error', message: /severity/ }])
+  t.match(
+    await send({ ...probe, text: 'check the cable', severity: null }, { problems: true }),
+    wholeList([
+      { problems: wholeList([{ code: 'unplugged', subject: 'probe', text: 'check the cable' }]) },
+    ]),
+  )
+  t.match(
+    await send({ ...probe, severity: 'fatal' }),
+    wholeList([{ event: 'error', message: /severity/ }]),
+  )
   t.same(await send({ ...probe, text: null }, { problems: true }), [
     { reply: 'problems', problems: [] },
   ])
@@ -357,7 +395,13 @@ t.test('a program begins and ends a problem of its own', async (t) => {
 
 t.test('a program reads, watches and changes a map, and each command has a reply', async (t) => {
   const { simulation, send } = await start(t)
-  t.match(await send({ mapGet: 'doors' }), [{ reply: 'mapGet', error: { code: 'no-holder' } }])
+  t.match(
+    await send({ mapGet: 'doors' }),
+    wholeList([
+      { reply: 'mapGet', error: { code: 'no-holder' } },
+      { event: 'warning', code: 'map-behind' },
+    ]),
+  )
 
   const door = simulation.createLyre({ name: 'door', state: '/state' })
   const map = await simulation.runUntil(openMap(door, 'doors'))
@@ -373,25 +417,31 @@ t.test('a program reads, watches and changes a map, and each command has a reply
     { mapClose: 'doors' },
   )
 
-  t.match(lines, [
-    { reply: 'mapWatch', holders: ['door'] },
-    { event: 'map', map: 'doors', key: 'card/1', value: bytes, writer: 'pipe' },
-    { reply: 'mapSet', key: 'card/1', error: undefined },
-    { reply: 'mapSet', key: 'limit', error: undefined },
-    { event: 'map', key: 'card/1', value: undefined },
-    { reply: 'mapDelete', error: undefined },
-    { reply: 'mapGet', entries: [{ key: 'limit' }] },
-    { reply: 'mapSynced', error: { code: 'timeout', missing: ['hall'] } },
-    { reply: 'mapDelete', error: { code: 'usage' } },
-    { reply: 'mapClose' },
-  ])
+  t.match(
+    lines,
+    wholeList([
+      { reply: 'mapWatch', holders: wholeList(['door']) },
+      { event: 'map', map: 'doors', key: 'card/1', value: bytes, writer: 'pipe' },
+      { reply: 'mapSet', key: 'card/1', error: undefined },
+      { reply: 'mapSet', key: 'limit', error: undefined },
+      { event: 'map', key: 'card/1', value: undefined },
+      { reply: 'mapDelete', error: undefined },
+      { reply: 'mapGet', entries: wholeList([{ key: 'limit' }]) },
+      { reply: 'mapSynced', error: { code: 'timeout', missing: wholeList(['hall']) } },
+      { reply: 'mapDelete', error: { code: 'usage' } },
+      { reply: 'mapClose' },
+    ]),
+  )
   t.equal(map.get('limit'), null)
 
   await send({ mapGet: 'doors' })
   await simulation.runUntil(door.stop())
   await simulation.run(1_000)
-  t.match(await send({ mapGet: 'doors' }, { mapWatch: 'doors', key: 'none' }), [
-    { error: { code: 'no-holder' }, entries: undefined },
-    { reply: 'mapWatch', isCaughtUp: false },
-  ])
+  t.match(
+    await send({ mapGet: 'doors' }, { mapWatch: 'doors', key: 'none' }),
+    wholeList([
+      { error: { code: 'no-holder' }, entries: undefined },
+      { reply: 'mapWatch', isCaughtUp: false },
+    ]),
+  )
 })

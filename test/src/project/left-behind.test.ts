@@ -7,6 +7,7 @@ import {
   leftBehindWarnings,
 } from '../../../src/project/left-behind.ts'
 import { createProject } from '../../cli/subcommands/dev/project-folder.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 
 t.test('a command whose file stays behind is refused', async (t) => {
   const files = { '.venv/bin/python': '', 'a.py': '', 'own/b.py': '', 'own/b.ini': '' }
@@ -28,7 +29,7 @@ t.test('local data and unused variables are named, without values', async (t) =>
     { programs, data: ['db', 'seed', 'absent'], exclude: ['!seed/'] },
     { '.env': 'TOKEN=a\nBED=b\nRATE=c\nendOfKey==', 'db/a': '', 'seed/a': '' },
   )
-  t.match(leftBehindWarnings(project), [/^db stays/, /^no program gets RATE from .env/])
+  t.match(leftBehindWarnings(project), wholeList([/^db stays/, /^no program gets RATE from .env/]))
 })
 
 t.test('what tsc leaves behind is refused, and what it does not copy is named', async (t) => {
@@ -43,11 +44,11 @@ t.test('what tsc leaves behind is refused, and what it does not copy is named', 
       .project
   t.doesNotThrow(() => checkSourcesExist(running('new.js')))
   t.throws(() => checkSourcesExist(running('old/new.js')), /new.js is left from an earlier build/)
-  t.match(leftBehindWarnings(running('new.js')), [/^public\/ stays/])
+  t.match(leftBehindWarnings(running('new.js')), wholeList([/^public\/ stays/]))
 })
 
 t.test('a secret that cannot be decoded is named, even if no machine needs a value', async (t) => {
   const programs = { sensor: { run: 'a.js', secrets: ['TOKEN'] } }
   const { project } = createProject(t, { programs }, { '.env': Buffer.from('TOKEN=ü', 'latin1') })
-  t.match(leftBehindWarnings(project), [/the value of TOKEN cannot be decoded/])
+  t.match(leftBehindWarnings(project), wholeList([/the value of TOKEN cannot be decoded/]))
 })

@@ -7,6 +7,7 @@ import { spawnSync } from 'node:child_process'
 import t, { type Test } from 'tap'
 import { startChild } from '../../../support/child.ts'
 import { MAIN, startCommand, startOnTerminal } from '../../../support/command.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 import { createNode, freePort } from '../../../support/nodes.ts'
 import { Screen } from '../../../support/screen.ts'
 
@@ -66,12 +67,16 @@ t.test('arriving lines do not disturb the line being typed', { skip }, async (t)
   t.equal(screen.text.split('CHAT> a line').length, 2, 'it is there once')
 
   keys(' terminal\r')
-  t.match(await bob.next('shout'), { content: [`${typed} terminal`] })
+  t.match(await bob.next('shout'), { content: wholeList([`${typed} terminal`]) })
 
   keys('\x1b[200~one\r\ntwo\n\x1b[201~ bo\t')
   await ends('CHAT> one⏎two bob two')
   keys('\r')
-  t.match(await bob.next('shout'), { content: ['one\ntwo bob two '] }, 'a paste is one message')
+  t.match(
+    await bob.next('shout'),
+    { content: wholeList(['one\ntwo bob two ']) },
+    'a paste is one message',
+  )
   await shows('[CHAT] ada: a line of')
 
   keys('\x03')
@@ -103,7 +108,7 @@ t.test('the line being typed is redrawn after a resize', { skip }, async (t) => 
   t.equal(screen.text.split('CHAT> ').length, 2, 'it is there once')
   keys('\r')
   t.match(await bob.next('shout'), {
-    content: ['日本語 and some words that take a row and more of thirty columns'],
+    content: wholeList(['日本語 and some words that take a row and more of thirty columns']),
   })
 })
 

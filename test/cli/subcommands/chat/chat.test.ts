@@ -3,6 +3,7 @@
 import t, { type Test } from 'tap'
 import { startChild } from '../../../support/child.ts'
 import { MAIN, startCommand } from '../../../support/command.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 import { freePort } from '../../../support/nodes.ts'
 
 /** A chat without a terminal, and a pipe in the same group. */
@@ -18,15 +19,15 @@ async function startChat(t: Test) {
 t.test('without a terminal a chat reads and prints lines', async (t) => {
   const { chat, bob } = await startChat(t)
   chat.type('hello')
-  t.match(await bob.next('shout'), { name: 'ada', group: 'CHAT', content: ['hello'] })
+  t.match(await bob.next('shout'), { name: 'ada', group: 'CHAT', content: wholeList(['hello']) })
   bob.send({ shout: 'CHAT', content: 'hi' })
   t.equal(await chat.next('hi'), '[CHAT] bob: hi')
   bob.send({ whisper: 'ada', content: 'psst' })
   t.equal(await chat.next('psst'), '(whisper) bob: psst')
   chat.type('/whisper bob what is it?')
-  t.match(await bob.next('whisper'), { content: ['what is it?'] })
+  t.match(await bob.next('whisper'), { content: wholeList(['what is it?']) })
   chat.type('//slash')
-  t.match(await bob.next('shout'), { content: ['/slash'] })
+  t.match(await bob.next('shout'), { content: wholeList(['/slash']) })
   chat.type('')
   chat.end()
   t.match(await bob.next('exit'), { cause: 'goodbye' })

@@ -10,6 +10,7 @@ import { type ChatOptions, runChat } from '../../../../cli/subcommands/chat/chat
 import type { TerminalHandlers } from '../../../../cli/terminal/terminal.ts'
 import { createLyre, type LyreOptions, text } from '../../../../src/index.ts'
 import { Heard } from '../../../support/heard.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 import { createNode, freePort } from '../../../support/nodes.ts'
 import { assertPrivate, NEEDS_MODES } from '../../../support/platform.ts'
 
@@ -523,7 +524,7 @@ t.test('a program gets events as JSON, and answers as notices', async (t) => {
     JSON.parse(
       await lines.next(event, (line) => line.includes(`"event":"${event}"`) && line.includes(part)),
     )
-  t.match(await next('shout'), { name: 'bob', group: 'CHAT', content: ['hi'] })
+  t.match(await next('shout'), { name: 'bob', group: 'CHAT', content: wholeList(['hi']) })
   await type('/whisper carol hi')
   t.match(await next('notice', 'carol'), { text: 'carol is not here. Here: bob' })
   await type('/nick grace')

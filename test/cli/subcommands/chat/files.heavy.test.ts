@@ -11,6 +11,7 @@ import type { Lyre } from '../../../../src/index.ts'
 import { listOffers } from '../../../../src/libraries/files/index.ts'
 import { simulatedDevices } from '../../../support/devices.ts'
 import { Heard } from '../../../support/heard.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 import { createNodes } from '../../../support/nodes.ts'
 import { IS_WINDOWS } from '../../../support/platform.ts'
 
@@ -128,7 +129,7 @@ t.test('a new name offers no file that a wildcard has only matched since', async
   writeFileSync(join(folder, 'private.jpg'), 'y')
   chat.sent.enter(eva.lyre)
   await chat.shows('you offer')
-  t.match(listOffers(eva.lyre), [{ files: 1 }])
+  t.match(listOffers(eva.lyre), wholeList([{ files: 1 }]))
 })
 
 t.test('a new name ends the offer of a file that has changed since', async (t) => {

@@ -7,6 +7,7 @@ import { InputHistory } from '../../../../cli/subcommands/chat/input-history.ts'
 import { HISTORY_LINES_MAX } from '../../../../cli/terminal/line-editor.ts'
 import { appendAsWindows } from '../../../support/files.ts'
 import { limitFiles } from '../../../support/full-disk.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 import { assertPrivate } from '../../../support/platform.ts'
 
 const never = (message: string) => {
@@ -38,7 +39,7 @@ t.test('a damaged last line is left out, with a notice', async (t) => {
     const notices = []
     const history = new InputHistory(path, (notice) => notices.push(notice))
     t.same(history.lines, ['one'])
-    t.match(notices, [/damaged last line/])
+    t.match(notices, wholeList([/damaged last line/]))
     history.add('three')
     history.close()
     t.equal(readFileSync(path, 'utf8'), '"one"\n"three"\n')

@@ -1,6 +1,7 @@
 import t from 'tap'
 import { Supervisor } from '../../../../cli/subcommands/dev/supervisor.ts'
 import { executeLine } from '../../../../cli/subcommands/dev/typed-commands.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 
 const LAUNCHES = ['a/sensor', 'a/pump', 'b/sensor'].map((name) => ({
   name,
@@ -54,7 +55,7 @@ t.test('a machine that is off stays off through a restart', async (t) => {
 
 t.test('a program is switched on all machines, and a wrong name switches nothing', async (t) => {
   const { steps, type } = await supervise()
-  t.match(await type('off pump sensr'), [/no machine or program is called sensr/])
+  t.match(await type('off pump sensr'), wholeList([/no machine or program is called sensr/]))
   t.same(steps, [])
   t.same(await type('off sensor'), ['a/sensor is off', 'b/sensor is off'])
 })
@@ -63,7 +64,7 @@ t.test('a program that has ended starts again after a pause', async (t) => {
   const { steps, crash, timers } = await supervise()
   await crash('a/pump')
   for (const fire of timers) fire()
-  t.match(steps, [/a.pump has ended with exit code 1/, 'start a/pump'])
+  t.match(steps, wholeList([/a.pump has ended with exit code 1/, 'start a/pump']))
 })
 
 t.test(

@@ -14,6 +14,7 @@ import {
   portOwnerOf,
 } from '../../../../cli/subcommands/doctor/machine-facts.ts'
 import { Lyre } from '../../../../src/node/lyre.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 import { World } from '../../../support/world.ts'
 
 /** A machine that has only these files, folders and tools. */
@@ -84,9 +85,12 @@ t.test('firewalls are recognised, with commands to open our ports', async (t) =>
   const firewalld = machine({
     tools: { 'firewall-cmd --state': 'running\n', 'firewall-cmd --list-ports': '22/tcp\n' },
   })
-  t.match(await found(firewalld, 'firewall'), [
-    { seen: 'firewalld is active: open ports: 22/tcp', remedy: /--add-port=49152-49160\/tcp/ },
-  ])
+  t.match(
+    await found(firewalld, 'firewall'),
+    wholeList([
+      { seen: 'firewalld is active: open ports: 22/tcp', remedy: /--add-port=49152-49160\/tcp/ },
+    ]),
+  )
   const mac = machine({
     platform: 'darwin',
     tools: {
@@ -94,7 +98,10 @@ t.test('firewalls are recognised, with commands to open our ports', async (t) =>
         'Firewall is enabled. (State = 1)\n',
     },
   })
-  t.match(await found(mac, 'firewall'), [{ seen: 'macOS is active', remedy: /for node/ }])
+  t.match(
+    await found(mac, 'firewall'),
+    wholeList([{ seen: 'macOS is active', remedy: /for node/ }]),
+  )
   t.same(await found(machine({ platform: 'darwin' }), 'firewall'), [])
 })
 
@@ -129,9 +136,10 @@ t.test('only packet filter rules that drop traffic are shown', async (t) => {
       counter drop
     }
   }`
-  t.match(await found(machine({ tools: { 'nft list ruleset': ruleset } }), 'firewall'), [
-    { seen: 'nftables is active: input: policy drop; udp dport 5670 drop' },
-  ])
+  t.match(
+    await found(machine({ tools: { 'nft list ruleset': ruleset } }), 'firewall'),
+    wholeList([{ seen: 'nftables is active: input: policy drop; udp dport 5670 drop' }]),
+  )
   const many = Array.from({ length: 7 }, (_, port) => `-A INPUT -p tcp --dport ${port} -j DROP`)
   const [long] = await found(machine({ tools: { 'iptables -S': many.join('\n') } }), 'firewall')
   t.match(long?.seen, /--dport 3 -j DROP; and 3 more$/)
@@ -159,29 +167,41 @@ t.test('a firewall is a warning only if traffic is missing', async (t) => {
   const { beacon, ...rest } = await node()
   if (beacon === null) throw new Error('it beacons')
   const deaf = { ...beacon, networks: {}, last: {} }
-  t.match(await found(ufw, 'firewall', { node: { ...rest, beacon } }), [{ severity: 'note' }])
-  t.match(await found(ufw, 'firewall', { node: { ...rest, beacon: deaf } }), [
-    { severity: 'warning', why: /may block datagrams or connections/ },
-  ])
+  t.match(
+    await found(ufw, 'firewall', { node: { ...rest, beacon } }),
+    wholeList([{ severity: 'note' }]),
+  )
+  t.match(
+    await found(ufw, 'firewall', { node: { ...rest, beacon: deaf } }),
+    wholeList([{ severity: 'warning', why: /may block datagrams or connections/ }]),
+  )
 })
 
 t.test('WSL and containers are recognised, and blamed if no other machine answers', async (t) => {
   const wsl2 = machine({ release: '5.15.153.1-microsoft-standard-WSL2' })
   const wsl1 = machine({ files: { '/proc/version': 'Linux version 4.4.0-19041-Microsoft' } })
-  t.match(await found(wsl2, 'wsl', { node: await node() }), [
-    {
-      severity: 'warning',
-      seen: 'this is WSL 2',
-      remedy: /networkingMode=mirrored.*gossip-connect/,
-    },
-  ])
+  t.match(
+    await found(wsl2, 'wsl', { node: await node() }),
+    wholeList([
+      {
+        severity: 'warning',
+        seen: 'this is WSL 2',
+        remedy: /networkingMode=mirrored.*gossip-connect/,
+      },
+    ]),
+  )
 
   const beside = await node({ alone: false })
-  t.match(await found(wsl2, 'wsl', { node: beside }), [{ severity: 'warning' }], 'a local peer')
+  t.match(
+    await found(wsl2, 'wsl', { node: beside }),
+    wholeList([{ severity: 'warning' }]),
+    'a local peer',
+  )
   const peers = beside.peers.map((peer) => ({ ...peer, endpoint: 'tcp://10.1.0.9:49152' }))
-  t.match(await found(wsl1, 'wsl', { node: { ...beside, peers } }), [
-    { severity: 'note', seen: 'this is WSL 1', remedy: /firewall of Windows/ },
-  ])
+  t.match(
+    await found(wsl1, 'wsl', { node: { ...beside, peers } }),
+    wholeList([{ severity: 'note', seen: 'this is WSL 1', remedy: /firewall of Windows/ }]),
+  )
 
   for (const [kind, has] of [
     ['Docker', { files: { '/.dockerenv': '' } }],
@@ -191,11 +211,11 @@ t.test('WSL and containers are recognised, and blamed if no other machine answer
     ['lxc', { files: { '/proc/1/cgroup': '1:name=systemd:/lxc/web\n' } }],
   ] as const) {
     const all = await found(machine(has), 'container', { node: await node() })
-    t.match(all, [{ severity: 'warning', seen: `this is a container (${kind})` }])
+    t.match(all, wholeList([{ severity: 'warning', seen: `this is a container (${kind})` }]))
   }
 
   const local = { node: await node({ loopback: true }) }
-  t.match(await found(wsl2, 'wsl', local), [{ severity: 'note' }], 'not on loopback')
+  t.match(await found(wsl2, 'wsl', local), wholeList([{ severity: 'note' }]), 'not on loopback')
 })
 
 t.test('WiFi power saving is a finding if a node uses that interface', async (t) => {
@@ -204,26 +224,34 @@ t.test('WiFi power saving is a finding if a node uses that interface', async (t)
   const files = { '/proc/net/wireless': wireless }
   const tool = (state: string) => ({ 'iw dev wlan0 get power_save': `Power save: ${state}\n` })
   const used = { node: await node() }
-  t.match(await found(machine({ files, tools: tool('on') }), 'wifi', used), [
-    {
-      code: 'wifi-power-save',
-      severity: 'warning',
-      remedy:
-        /sudo iw dev wlan0 set power_save off; .*: sudo nmcli connection modify "\$\(.* wlan0\)"/,
-    },
-  ])
-  t.match(await found(machine({ files, tools: tool('off') }), 'wifi', used), [{ severity: 'ok' }])
-  t.match(await found(machine({ files }), 'wifi', used), [
-    { severity: 'note', remedy: /apt install iw, then run lyre doctor again/ },
-  ])
+  t.match(
+    await found(machine({ files, tools: tool('on') }), 'wifi', used),
+    wholeList([
+      {
+        code: 'wifi-power-save',
+        severity: 'warning',
+        remedy:
+          /sudo iw dev wlan0 set power_save off; .*: sudo nmcli connection modify "\$\(.* wlan0\)"/,
+      },
+    ]),
+  )
+  t.match(
+    await found(machine({ files, tools: tool('off') }), 'wifi', used),
+    wholeList([{ severity: 'ok' }]),
+  )
+  t.match(
+    await found(machine({ files }), 'wifi', used),
+    wholeList([{ severity: 'note', remedy: /apt install iw, then run lyre doctor again/ }]),
+  )
   const folders = {
     '/sys/class/net': ['lo', 'wlan0'],
     '/sys/class/net/wlan0/phy80211': ['name'],
     '/sys/class/net/wlan0/device': ['vendor'],
   }
-  t.match(await found(machine({ folders, tools: tool('on') }), 'wifi', used), [
-    { severity: 'warning' },
-  ])
+  t.match(
+    await found(machine({ folders, tools: tool('on') }), 'wifi', used),
+    wholeList([{ severity: 'warning' }]),
+  )
   t.same(await found(machine({ folders, tools: tool('on') }), 'wifi'), [], 'nobody uses it')
 })
 
@@ -234,13 +262,19 @@ t.test('hardware without an address is a finding', async (t) => {
     '/sys/class/net/eth1/device': ['vendor'],
   }
   const down = machine({ folders, files: { '/sys/class/net/eth1/operstate': 'down\n' } })
-  t.match(await found(down, 'interface-idle', { node: await node() }), [
-    { severity: 'note', seen: 'eth1 has no address, and its state is down', remedy: /cable/ },
-  ])
+  t.match(
+    await found(down, 'interface-idle', { node: await node() }),
+    wholeList([
+      { severity: 'note', seen: 'eth1 has no address, and its state is down', remedy: /cable/ },
+    ]),
+  )
   t.ok(hasInterface(down, 'eth1'), 'which has no address, but is no mistake')
   t.notOk(hasInterface(down, 'nix0'))
   const up = machine({ folders, files: { '/sys/class/net/eth1/operstate': 'up\n' } })
-  t.match(await found(up, 'interface-idle', { node: await node() }), [{ remedy: /DHCP/ }])
+  t.match(
+    await found(up, 'interface-idle', { node: await node() }),
+    wholeList([{ remedy: /DHCP/ }]),
+  )
 })
 
 t.test('the file limit and the clock are checked', async (t) => {
@@ -248,23 +282,32 @@ t.test('the file limit and the clock are checked', async (t) => {
     machine({
       files: { '/proc/self/limits': `Max open files            ${count}   4096   files\n` },
     })
-  t.match(await found(limits('1048576'), 'file-limit'), [{ severity: 'ok' }])
-  t.match(await found(limits('unlimited'), 'file-limit'), [{ severity: 'ok' }])
-  t.match(await found(limits('1024'), 'file-limit'), [
-    { severity: 'note', seen: /about 480 peers/ },
-  ])
-  t.match(await found(limits('128'), 'file-limit'), [
-    { severity: 'warning', seen: /about 32 peers/ },
-  ])
+  t.match(await found(limits('1048576'), 'file-limit'), wholeList([{ severity: 'ok' }]))
+  t.match(await found(limits('unlimited'), 'file-limit'), wholeList([{ severity: 'ok' }]))
+  t.match(
+    await found(limits('1024'), 'file-limit'),
+    wholeList([{ severity: 'note', seen: /about 480 peers/ }]),
+  )
+  t.match(
+    await found(limits('128'), 'file-limit'),
+    wholeList([{ severity: 'warning', seen: /about 32 peers/ }]),
+  )
   const crowd = { node: await node({ alone: false }) }
-  t.match(await found(limits('65'), 'file-limit', crowd), [
-    { severity: 'problem', remedy: /ulimit/ },
-  ])
-  t.match(await found(machine({ now: () => 0 }), 'clock-low'), [{ seen: /in the year 1970/ }])
-  t.match(await found(machine(), '', { lateMs: 2_000, jumpedMs: -90_000 }), [
-    { code: 'machine-busy', severity: 'warning', seen: /2000 ms/ },
-    { code: 'clock-jumped', severity: 'note', seen: /by -90000 ms/ },
-  ])
+  t.match(
+    await found(limits('65'), 'file-limit', crowd),
+    wholeList([{ severity: 'problem', remedy: /ulimit/ }]),
+  )
+  t.match(
+    await found(machine({ now: () => 0 }), 'clock-low'),
+    wholeList([{ seen: /in the year 1970/ }]),
+  )
+  t.match(
+    await found(machine(), '', { lateMs: 2_000, jumpedMs: -90_000 }),
+    wholeList([
+      { code: 'machine-busy', severity: 'warning', seen: /2000 ms/ },
+      { code: 'clock-jumped', severity: 'note', seen: /by -90000 ms/ },
+    ]),
+  )
 })
 
 t.test('each failure to start is a problem with a remedy', async (t) => {
@@ -313,12 +356,14 @@ t.test("the owner of a port comes from ss or from the kernel's table", async (t)
 
 t.test('a denied port is explained by its number and by the system', async (t) => {
   const failures = [{ what: 'beacon-port', message: 'no', code: 'EACCES' }]
-  t.match(await found(machine(), '', { failures, beaconPort: 80 }), [
-    { code: 'beacon-port-forbidden', why: /below 1024/ },
-  ])
-  t.match(await found(machine({ platform: 'win32' }), '', { failures }), [
-    { code: 'beacon-port-taken', remedy: /netstat -ano.*excludedportrange/ },
-  ])
+  t.match(
+    await found(machine(), '', { failures, beaconPort: 80 }),
+    wholeList([{ code: 'beacon-port-forbidden', why: /below 1024/ }]),
+  )
+  t.match(
+    await found(machine({ platform: 'win32' }), '', { failures }),
+    wholeList([{ code: 'beacon-port-taken', remedy: /netstat -ano.*excludedportrange/ }]),
+  )
 })
 
 t.test('Windows and macOS name the owner of a port', async (t) => {
@@ -336,12 +381,15 @@ t.test('Windows Firewall is recognised, with commands to open our ports', async 
   const profile = (name, value) =>
     `HKEY_LOCAL_MACHINE\\FirewallPolicy\\${name}Profile\r\n    EnableFirewall    REG_DWORD    0x${value}\r\n\r\n`
   const windows = (values) => ({ ...machine({ platform: 'win32' }), run: async () => values })
-  t.match(await found(windows(profile('Domain', 0) + profile('Standard', 1)), 'firewall'), [
-    {
-      seen: /^Windows Firewall is active: private networks$/,
-      remedy: /netsh advfirewall .*UDP localport=5670.*TCP localport=49152-49160/,
-    },
-  ])
+  t.match(
+    await found(windows(profile('Domain', 0) + profile('Standard', 1)), 'firewall'),
+    wholeList([
+      {
+        seen: /^Windows Firewall is active: private networks$/,
+        remedy: /netsh advfirewall .*UDP localport=5670.*TCP localport=49152-49160/,
+      },
+    ]),
+  )
   t.same(await found(windows(profile('Public', 0)), 'firewall'), [])
 })
 

@@ -10,6 +10,7 @@ import { REAL_NETWORK } from '../../../../cli/shared/subcommand-runner.ts'
 import type { Diagnosis } from '../../../../cli/subcommands/doctor/diagnosis.ts'
 import { Simulation } from '../../../../sim/index.ts'
 import { callCommand, ended, lyre, network, startPipe } from '../../../support/command.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 import { broadcast, freePort } from '../../../support/nodes.ts'
 import { PORT_NOT_SHARED } from '../../../support/platform.ts'
 
@@ -78,7 +79,7 @@ test('a node with peers has no problem, and --json has the details', async (t) =
   t.ok(codes.includes('ok peers-there') && codes.includes('ok beacons-heard'), codes.join())
   t.notMatch(codes.join(), /problem/)
   t.equal(facts.platform, process.platform)
-  t.match(diagnostics.peers, [{ name: 'ada\u001b[2J' }])
+  t.match(diagnostics.peers, wholeList([{ name: 'ada\u001b[2J' }]))
   t.match(findings.find(({ code }) => code === 'peers-there')?.seen, /^1 peer is here: ada/)
   const { text } = await lyre(['doctor', ...LONG_WAIT, ...node])
   t.match(text, '1 peer is here: ada[2J at', 'no name can move the cursor')
@@ -124,7 +125,10 @@ test('taken ports of an inbox or a hub are problems', async (t) => {
   const both = await examine(
     ...([t, ...node, '--mailbox-port', port, '--gossip-bind', `tcp://127.0.0.1:${port}`] as const),
   )
-  t.match(both.codes.slice(0, 2).sort(), [/problem \w+-port-taken/, /problem \w+-port-taken/])
+  t.match(
+    both.codes.slice(0, 2).sort(),
+    wholeList([/problem \w+-port-taken/, /problem \w+-port-taken/]),
+  )
   t.not(both.diagnostics, undefined, 'a node without either is looked at')
 })
 
@@ -138,8 +142,11 @@ test('the ports of a running service are no problem for itself', async (t) => {
   const { codes, findings, diagnostics } = await examine(t, ...service, ...LONG_WAIT)
   t.notMatch(codes.join(), /problem|taken/)
   const seen = findings.filter(({ code }) => code === 'port-in-use').map((each) => each.seen)
-  t.match(seen.sort(), [/^a gossip hub .*127\.0\.0\.1:/, /^a node on this machine already runs at/])
-  t.match(diagnostics.peers, [{ name: 'service', state: 'entered' }])
+  t.match(
+    seen.sort(),
+    wholeList([/^a gossip hub .*127\.0\.0\.1:/, /^a node on this machine already runs at/]),
+  )
+  t.match(diagnostics.peers, wholeList([{ name: 'service', state: 'entered' }]))
 })
 
 test('doctor exits with 1 for a missing hub, with 2 for wrong usage', async (t) => {

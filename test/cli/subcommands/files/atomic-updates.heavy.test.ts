@@ -4,6 +4,7 @@ import { existsSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSy
 import { join } from 'node:path'
 import t from 'tap'
 import { callCommand, lyre, network, startCommand } from '../../../support/command.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 import { NEEDS_SIGNALS } from '../../../support/platform.ts'
 
 /** An offer with a name that a shell would run. */
@@ -97,10 +98,13 @@ t.test(
     const { code, lines } = await fetch('--delete', '--json')
     const named = lines.map((line) => JSON.parse(line)).filter(({ entries }) => entries)
     t.equal(code, 1)
-    t.match(named, [
-      { event: 'left-out', entries: [{ name: 'app/outside' }] },
-      { event: 'unwritten', entries: [{ name: 'app/new' }] },
-    ])
+    t.match(
+      named,
+      wholeList([
+        { event: 'left-out', entries: wholeList([{ name: 'app/outside' }]) },
+        { event: 'unwritten', entries: wholeList([{ name: 'app/new' }]) },
+      ]),
+    )
     rmSync(at('to/app/new'))
     t.match(await fetch('--delete'), { code: 1, errors: /has left out app\/outside: / })
     t.same(readdirSync(at('to/app')), ['main', 'new'])

@@ -2,6 +2,7 @@
 
 import t from 'tap'
 import { errorWithOutput, lastLinesOf } from '../../../../src/fleet/common/output-tail.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 
 t.test('colours, empty lines and the frames of a stack take no room', async (t) => {
   const frames = '    at load (node:internal/modules/loader:1:2)\n'.repeat(20)
@@ -35,7 +36,7 @@ t.test('secrets stay on the machine', async (t) => {
 t.test('the error of a trial has its output in the message and as lines', async (t) => {
   t.has(errorWithOutput('it ended', ', and said: ', 'a | b\nc\n'), {
     message: 'it ended, and said: a | b | c',
-    reasonParts: { summary: 'it ended', outputs: [['a | b', 'c']] },
+    reasonParts: { summary: 'it ended', outputs: wholeList([['a | b', 'c']]) },
   })
   t.equal(errorWithOutput('it ended', ', and said: ', '\n').message, 'it ended')
 })

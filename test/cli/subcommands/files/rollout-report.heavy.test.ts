@@ -1,6 +1,7 @@
 import t from 'tap'
 import { RolloutReport } from '../../../../cli/subcommands/deploy/rollout-report.ts'
 import { createSite } from '../../../support/deploy.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 
 async function observe(site) {
   const { simulation } = site
@@ -66,6 +67,6 @@ t.test('a failed deploy says if a program was down before', async (t) => {
   }
   t.same(await warningsOf('dies'), [])
   site.nodes.a.report('monitor-failed', 'app.service does not keep running')
-  t.match(await warningsOf('dies too'), [/^a program on a was already down/])
+  t.match(await warningsOf('dies too'), wholeList([/^a program on a was already down/]))
   t.same(await warningsOf('mended'), [])
 })

@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import t from 'tap'
 import { goalStatusOf } from '../../../../cli/subcommands/files/share-exit-condition.ts'
 import { callCommand, lyre, network } from '../../../support/command.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 import { NEEDS_LINKS } from '../../../support/platform.ts'
 
 /**
@@ -60,10 +61,10 @@ t.test('--expect names the machine that failed and its file, also as JSON', asyn
   }
   t.match(JSON.parse(await share.next('"fleet"')), {
     ok: false,
-    members: [
+    members: wholeList([
       { name: 'ada', state: 'done', version: id },
       { name: 'bob', state: 'failed', version: null, failure: { reason: 'main' } },
-    ],
+    ]),
   })
   t.equal(await share.exited, 1)
   t.match(share.errors, 'lyre: 1 machine done; failed: bob')
@@ -74,7 +75,7 @@ t.test('the fleet is the last line of JSON, also after a warning', async (t) => 
   const node = ['--group', 'G', ...(await network())]
   callCommand(t, ['fetch', '--to', join(folder, 'bob'), '--name', 'bob', '--watch', ...node])
   const { lines } = await lyre(['share', join(folder, 'app'), '--expect', 'bob', '--json', ...node])
-  t.match(lines.slice(-3), ['bob has not got app', 'failed: bob', '"event":"fleet"'])
+  t.match(lines.slice(-3), wholeList(['bob has not got app', 'failed: bob', '"event":"fleet"']))
 })
 
 t.test('a person reads of a failed fetch once', async (t) => {
@@ -98,7 +99,7 @@ t.test('fetch takes the uuid of a publisher, and lists offers in order', async (
     lyre(['fetch', '--list', ...node]),
     lyre(['peers', '--peer', 'pi-10', '--count', '1', '--json', ...node]),
   ])
-  t.match(all.lines, ['from pi-2;', 'from pi-10;'])
+  t.match(all.lines, wholeList(['from pi-2;', 'from pi-10;']))
   const [{ uuid }] = JSON.parse(peers.text).peers
   const { text } = await lyre(['fetch', '--list', '--peer', uuid, ...node])
   t.same(text.match(/pi-\d+/g), ['pi-10'])
@@ -144,7 +145,10 @@ t.test(
     callCommand(t, ['fetch', '--to', join(folder, 'to'), '--name', 'ada', '--watch', ...node])
     const share = ['share', join(folder, 'app'), '--expect', 'ada', ...node]
     const { code, lines } = await lyre([...share, '--json'])
-    t.match([code, ...lines.slice(-2)], [1, /version lacks app\/outside.*--exclude/, '"ok":false'])
+    t.match(
+      [code, ...lines.slice(-2)],
+      wholeList([1, /version lacks app\/outside.*--exclude/, '"ok":false']),
+    )
     t.match(await lyre([...share, '--exclude', 'outside']), { code: 0 })
   },
 )

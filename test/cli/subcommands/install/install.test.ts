@@ -13,6 +13,7 @@ import { SecretIds } from '../../../../src/fleet/plan/secret-ids.ts'
 import { createNetworkKey, replaceNetworkKey } from '../../../../src/index.ts'
 import { lyre } from '../../../support/command.ts'
 import { newFolder } from '../../../support/folders.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 
 t.test('wrong flags are named', async (t) => {
   const app = `${t.testdir({ app: {} })}/app`
@@ -114,7 +115,11 @@ t.test('a machine is refused with the cause', async (t) => {
   await plan({ settings: { variables: [['LYRE_INTERFACE', 'wlan0']] } })
   t.same(warnings, [])
   await plan({})
-  t.match(warnings.splice(0), [/main.js has interface.*no other machine/], 'a guess only warns')
+  t.match(
+    warnings.splice(0),
+    wholeList([/main.js has interface.*no other machine/]),
+    'a guess only warns',
+  )
 
   writeFileSync(`${folder}/main.js`, "startLyre({\n  // interface: '127.0.0.1',\n})")
   await plan({})
@@ -126,7 +131,10 @@ t.test('a machine is refused with the cause', async (t) => {
 
   writeFileSync(`${folder}/main.js`, "createLyre({ name: 'door' })")
   await plan({})
-  t.match(warnings, [/main.js calls createLyre\(\) without a key, so it runs unencrypted/])
+  t.match(
+    warnings,
+    wholeList([/main.js calls createLyre\(\) without a key, so it runs unencrypted/]),
+  )
 })
 
 t.test('a program with a new name is told where its state is', async (t) => {
@@ -136,16 +144,19 @@ t.test('a program with a new name is told where its state is', async (t) => {
   await plan({ settings: { main: ['main.js'], programs: program.flat() } }, [], { program })
   t.same(warnings, [])
   await plan({ settings: { main: ['main.js'] } }, [], { program })
-  t.match(warnings, [
-    /^main.js gets the state folder \/var\/lib\/app\/till, .* stays in \/var\/lib\/app:/,
-  ])
+  t.match(
+    warnings,
+    wholeList([
+      /^main.js gets the state folder \/var\/lib\/app\/till, .* stays in \/var\/lib\/app:/,
+    ]),
+  )
 })
 
 t.test('a list of programs that leaves out a former one gets a warning', async (t) => {
   const { plan, warnings } = await createPlanner(t)
   const programs = [{ name: 'door', command: ['door.js'] }]
   await plan({ settings: { programs } }, [], { program: [[{ name: 'fan' }]] })
-  t.match(warnings, [/^this removes door, because --program/])
+  t.match(warnings, wholeList([/^this removes door, because --program/]))
 })
 
 t.test('an interrupted admission goes on, and another machine does not get its name', async (t) => {
@@ -174,5 +185,5 @@ t.test('--settings-only is refused if the machine needs code', async (t) => {
 t.test('a new SD card is told that it lacks the settings of the old one', async (t) => {
   const { plan, warnings } = await createPlanner(t)
   await plan({}, [], { replace: true })
-  t.match(warnings, [/none of the settings of the former pi.*--program, --env/])
+  t.match(warnings, wholeList([/none of the settings of the former pi.*--program, --env/]))
 })

@@ -17,6 +17,7 @@ import {
 } from '../../../support/command.ts'
 import { newFolder } from '../../../support/folders.ts'
 import { eventually } from '../../../support/heard.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 import { EPOCH, entryOf, PEER } from '../../../support/log.ts'
 import { gapLine, recordLine } from '../../../support/log-lines.ts'
 import { savedIn, village } from '../../../support/log-village.ts'
@@ -117,9 +118,12 @@ t.test('collected events of all nodes explain an exit', async (t) => {
   t.same(life, ['start', 'text', 'stop'])
 
   const { text } = await lyre(['log', 'stats', folder, '--json'])
-  t.match(JSON.parse(text).nodes, [
-    { name: 'kitchen', events: { enter: 2, join: 1, exit: 1 }, exits: { goodbye: 1 }, lost: 0 },
-  ])
+  t.match(
+    JSON.parse(text).nodes,
+    wholeList([
+      { name: 'kitchen', events: { enter: 2, join: 1, exit: 1 }, exits: { goodbye: 1 }, lost: 0 },
+    ]),
+  )
 })
 
 t.test('each subcommand logs to a collector if a flag or variable says so', async (t) => {
@@ -315,20 +319,23 @@ t.test('log stats sums up saved records', async (t) => {
   t.equal(code, 0)
   const { reply, nodes } = JSON.parse(text)
   t.equal(reply, 'stats')
-  t.match(nodes, [
-    {
-      name: 'kitchen',
-      records: 6,
-      levels: { info: 5, error: 1 },
-      events: { enter: 2, exit: 1, text: 3 },
-      lost: 2,
-      restarts: 1,
-      flaps: 1,
-      exits: { expired: 1 },
-      roundTrips: { count: 2, minMs: 2, meanMs: 3, maxMs: 4 },
-    },
-    { name: 'cellar', records: 1, lost: 0, restarts: 0, flaps: 0, roundTrips: null },
-  ])
+  t.match(
+    nodes,
+    wholeList([
+      {
+        name: 'kitchen',
+        records: 6,
+        levels: { info: 5, error: 1 },
+        events: { enter: 2, exit: 1, text: 3 },
+        lost: 2,
+        restarts: 1,
+        flaps: 1,
+        exits: { expired: 1 },
+        roundTrips: { count: 2, minMs: 2, meanMs: 3, maxMs: 4 },
+      },
+      { name: 'cellar', records: 1, lost: 0, restarts: 0, flaps: 0, roundTrips: null },
+    ]),
+  )
   t.strictSame(nodes[1].exits, {})
 
   t.match((await lyre(['log', 'stats', folder])).text, /^NAME.*\ncellar .*\nkitchen /)
@@ -365,14 +372,17 @@ t.test('a node with a new uuid and the same id counts as restarted', async (t) =
   writeFileSync(join(folder, '00000001-20231114T221320Z.ndjson'), text)
 
   const json = await lyre(['log', 'stats', folder, '--json'])
-  t.match(JSON.parse(json.text).nodes, [
-    { id: '1'.repeat(32), records: 7, restarts: 2, events: { start: 3, join: 1 } },
-    { id: '3'.repeat(32), records: 1, restarts: 0 },
-    { id: '5'.repeat(32), records: 1, restarts: 0 },
-  ])
+  t.match(
+    JSON.parse(json.text).nodes,
+    wholeList([
+      { id: '1'.repeat(32), records: 7, restarts: 2, events: { start: 3, join: 1 } },
+      { id: '3'.repeat(32), records: 1, restarts: 0 },
+      { id: '5'.repeat(32), records: 1, restarts: 0 },
+    ]),
+  )
 
   const few = await lyre(['log', 'stats', folder, '--json', '--level', 'warning'])
-  t.match(JSON.parse(few.text).nodes, [{ id: '2'.repeat(32), records: 2, restarts: 2 }])
+  t.match(JSON.parse(few.text).nodes, wholeList([{ id: '2'.repeat(32), records: 2, restarts: 2 }]))
 })
 
 /** A file with these lines. */
@@ -385,7 +395,7 @@ function fileOf(t: Test, lines: readonly LogLine[]): string {
 t.test('log stats counts saved gaps as lost, and each number once', async (t) => {
   const lines = [gapLine(1, 30), recordLine(31), recordLine(33), gapLine(34, 2)]
   const { text } = await lyre(['log', 'stats', fileOf(t, [...lines, ...lines]), '--json'])
-  t.match(JSON.parse(text).nodes, [{ records: 2, lost: 33 }])
+  t.match(JSON.parse(text).nodes, wholeList([{ records: 2, lost: 33 }]))
 })
 
 t.test('log stats neither takes the name of NAME/last-run nor counts its start', async (t) => {
@@ -440,12 +450,15 @@ t.test('stacks are shown whole, in lines below their record', async (t) => {
   ])
   const { lines } = await lyre(['log', 'show', file])
   const below = frames.map((frame) => `    ${frame}`)
-  t.match(lines, [
-    /its clock is 56\.0 years behind$/,
-    /it died {2}error=\{"code":"EIO","cause":\{\}\}$/,
-    ...['    error: Error: stuck', ...below, '    error.cause: Error: why', ...below],
-    ...[/its clock is right$/, /text {5}Error: stuck$/, ...below],
-  ])
+  t.match(
+    lines,
+    wholeList([
+      /its clock is 56\.0 years behind$/,
+      /it died {2}error=\{"code":"EIO","cause":\{\}\}$/,
+      ...['    error: Error: stuck', ...below, '    error.cause: Error: why', ...below],
+      ...[/its clock is right$/, /text {5}Error: stuck$/, ...below],
+    ]),
+  )
 })
 
 t.test('round trips are weighted by their number', async (t) => {

@@ -7,6 +7,7 @@ import { text } from '../../../../src/index.ts'
 import { defineService, serve, use } from '../../../../src/libraries/services/index.ts'
 import type { Child, Line } from '../../../support/child.ts'
 import { callChild, callCommand, lyre, startCommand } from '../../../support/command.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 import { createNodes, freePort } from '../../../support/nodes.ts'
 import { startNodes } from '../../../support/simulation.ts'
 
@@ -60,12 +61,12 @@ t.test('two programs find each other and talk', async (t) => {
 
   bob.send({ shout: 'CHAT', content: 'hello' })
   t.same(await reply(bob, 'shout'), { reply: 'shout', group: 'CHAT', count: 1 })
-  t.match(await ada.next('shout'), { name: 'bob', group: 'CHAT', content: ['hello'] })
+  t.match(await ada.next('shout'), { name: 'bob', group: 'CHAT', content: wholeList(['hello']) })
   ada.send({ whisper: 'bob', content: ['one', '', 'three'] })
   t.match(await reply(ada, 'whisper'), { to: 'bob', uuid: /^[0-9a-f]{32}$/, count: 1 })
-  t.match(await bob.next('whisper'), { name: 'ada', content: ['one', '', 'three'] })
+  t.match(await bob.next('whisper'), { name: 'ada', content: wholeList(['one', '', 'three']) })
   bob.send({ whisper: start.uuid, content: 'by uuid' })
-  t.match(await ada.next('whisper'), { content: ['by uuid'] })
+  t.match(await ada.next('whisper'), { content: wholeList(['by uuid']) })
 
   bob.send({ join: 'CHAT' })
   t.match(await ada.next('join'), { name: 'bob', group: 'CHAT' })
@@ -134,7 +135,10 @@ t.test('a bad line is answered by an error that quotes it', async (t) => {
   node.type('')
   node.type('{"join":"A"}\r')
   node.type('{"diagnostics":true}')
-  t.match(JSON.parse(await node.next('')), { reply: 'diagnostics', diagnostics: { groups: ['A'] } })
+  t.match(JSON.parse(await node.next('')), {
+    reply: 'diagnostics',
+    diagnostics: { groups: wholeList(['A']) },
+  })
 })
 
 t.test('bytes that are no text are sent and received as base64', async (t) => {
@@ -222,13 +226,16 @@ t.test('waitForPeers delays the next commands until the peers are there', async 
     .filter(({ reply, event }) => {
       return reply !== undefined || event === 'error'
     })
-  t.match(replies, [
-    { reply: 'waitForPeers', peers: [{ name: 'ada' }] },
-    { reply: 'shout', count: 1 },
-    { event: 'error', message: /1 of 2 peers were there after 1000 ms/, line: /waitForPeers/ },
-    { event: 'error', message: /count has to be an integer/ },
-    { reply: 'peers', peers: [{ name: 'ada' }] },
-  ])
+  t.match(
+    replies,
+    wholeList([
+      { reply: 'waitForPeers', peers: wholeList([{ name: 'ada' }]) },
+      { reply: 'shout', count: 1 },
+      { event: 'error', message: /1 of 2 peers were there after 1000 ms/, line: /waitForPeers/ },
+      { event: 'error', message: /count has to be an integer/ },
+      { reply: 'peers', peers: wholeList([{ name: 'ada' }]) },
+    ]),
+  )
   t.same(heard, ['hello'])
 })
 
@@ -254,7 +261,11 @@ t.test('a slow reader misses events and is told how many', async (t) => {
     bob.send({ diagnostics: true })
     diagnostics = (await reply(bob, 'diagnostics')).diagnostics
   }
-  t.match(diagnostics.peers, [{ state: 'entered' }], 'the peer of the slow reader is alive')
+  t.match(
+    diagnostics.peers,
+    wholeList([{ state: 'entered' }]),
+    'the peer of the slow reader is alive',
+  )
 
   bob.send({ stop: true })
   t.equal(await bob.exited, 0)

@@ -5,6 +5,7 @@ import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import t, { type Test } from 'tap'
 import { run } from '../../../support/command.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 import { writeProject } from '../../../support/program-files.ts'
 
 const ROOT = fileURLToPath(new URL('../../../../', import.meta.url))
@@ -71,8 +72,8 @@ t.test('the text, JSON and JUnit have the work, and what has never worked', asyn
   t.equal(code, 1)
   t.match(JSON.parse(lines.at(-1)), {
     verdict: 'failed',
-    programs: [{ program: 'one', starts: Number, values: 0 }],
-    neverWorked: [{ kind: 'exit', site: /one\.ts:2:/, isFailure: true }],
+    programs: wholeList([{ program: 'one', starts: Number, values: 0 }]),
+    neverWorked: wholeList([{ kind: 'exit', site: /one\.ts:2:/, isFailure: true }]),
   })
   t.match(
     readFileSync(at('report.xml'), 'utf8'),

@@ -7,6 +7,7 @@ import t from 'tap'
 import { ended, lyre, run, startCommand } from '../../../support/command.ts'
 import { copyExample } from '../../../support/example-projects.ts'
 import { newFolder } from '../../../support/folders.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 import { NEEDS_SIGNALS } from '../../../support/platform.ts'
 import { RESTARTS, scenarioFile } from '../../../support/scenario-files.ts'
 
@@ -84,7 +85,11 @@ t.test('a repro file repeats its digest, also after the project has moved', asyn
     check: 'one restart',
     shrunk: { isMinimal: true },
   })
-  t.match(totals, { verdict: 'failed', failed: [1], checks: { 'one restart': [1] } })
+  t.match(totals, {
+    verdict: 'failed',
+    failed: wholeList([1]),
+    checks: { 'one restart': wholeList([1]) },
+  })
 
   const moved = newFolder(t)
   cpSync(dirname(file), moved, { recursive: true })
@@ -173,7 +178,7 @@ t.test('real files are in the JUnit report and the JSON, and fail with --strict'
   const args = [file, '--seeds', '1', '--faults', 'none', '--junit', junit]
   const { code, lines } = await sim(...args, '--json')
   t.equal(code, 0)
-  t.match(JSON.parse(lines.at(-1)).warnings, [/^node uses real files/])
+  t.match(JSON.parse(lines.at(-1)).warnings, wholeList([/^node uses real files/]))
   t.match(readFileSync(junit, 'utf8'), /<skipped message="node uses real files/)
   t.match(await sim(...args, '--strict'), { code: 2 })
   t.match(readFileSync(junit, 'utf8'), /<error message="[^"]*node uses real files/)

@@ -15,6 +15,7 @@ import {
   startOnTerminal,
 } from '../../../support/command.ts'
 import { newFolder } from '../../../support/folders.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 import { NEEDS_SIGNALS } from '../../../support/platform.ts'
 import { Screen } from '../../../support/screen.ts'
 
@@ -319,7 +320,14 @@ t.test('the verdicts do not depend on --jobs', async (t) => {
   t.equal(verdicts(one).length, 4)
   t.same(verdicts(one), verdicts(two))
   t.equal(one.json.digest, two.json.digest)
-  t.match(one.json, { verdict: 'failed', seeds: [3, 6], nodes: 4, of: 4, ran: 4, twice: 1 })
+  t.match(one.json, {
+    verdict: 'failed',
+    seeds: wholeList([3, 6]),
+    nodes: 4,
+    of: 4,
+    ran: 4,
+    twice: 1,
+  })
   t.equal(one.json.passed + one.json.failed.length, 4)
   t.ok(one.json.passed > 0)
 

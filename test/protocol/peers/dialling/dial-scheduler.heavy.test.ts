@@ -3,6 +3,7 @@
 import t from 'tap'
 import type { Source } from '../../../../protocol/peers/peer/peer-record.ts'
 import { endpointOf, Machine, type MachineOptions, uuidOf } from '../../../support/harmony.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 
 /** A number that no invented node has. */
 const HONEST = 9_999
@@ -106,7 +107,11 @@ t.test('the address with fewer dials in flight goes first (harmony.md 7.3)', asy
   tell(3, 66)
   tell(21, 21)
   machine.at(3_000)
-  t.match(machine.lost(12), [/^dial 13 tcp:..10.0.0.21:21$/], 'though it was told of later')
+  t.match(
+    machine.lost(12),
+    wholeList([/^dial 13 tcp:..10.0.0.21:21$/]),
+    'though it was told of later',
+  )
 })
 
 t.test('a peer is not forgotten while slow answers hold it back (harmony.md 7.12)', async (t) => {

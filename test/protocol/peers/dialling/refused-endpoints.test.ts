@@ -3,6 +3,7 @@
 import t from 'tap'
 import { Refusals } from '../../../../protocol/peers/dialling/refused-endpoints.ts'
 import { endpointOf, helloOf, Machine, uuidOf } from '../../../support/harmony.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 
 /** The inbox at a connection answers with ERROR instead of READY. */
 function refuse(machine: Machine, connection: number): string[] {
@@ -39,10 +40,10 @@ t.test('the refusal is the reason why a peer is unreachable (harmony.md 2.16)', 
   machine.discover(1)
   refuse(machine, 1)
   machine.discover(2, endpointOf(1))
-  t.match(machine.diagnostics().peers, [
-    { unreachable: 'it says 400' },
-    { unreachable: 'it says 400' },
-  ])
+  t.match(
+    machine.diagnostics().peers,
+    wholeList([{ unreachable: 'it says 400' }, { unreachable: 'it says 400' }]),
+  )
 })
 
 t.test('a HELLO from a refusing endpoint allows one dial (harmony.md 2.16)', async (t) => {
@@ -55,7 +56,7 @@ t.test('a HELLO from a refusing endpoint allows one dial (harmony.md 2.16)', asy
   }
   machine.up(-2, uuidOf(2), { address: '10.0.0.1' })
   const lines = machine.say(-2, helloOf(2, { endpoint: endpointOf(1) }))
-  t.match([...lines, ...machine.at(machine.now + 100)], ['hold -2', /^dial 6/])
+  t.match([...lines, ...machine.at(machine.now + 100)], wholeList(['hold -2', /^dial 6/]))
   refuse(machine, 6)
   t.same(machine.at(machine.now + 9_000), [], 'and then not before a while')
 })
@@ -73,7 +74,7 @@ t.test('after a long connection the waits begin again (harmony.md 2.16)', async 
   }
   machine.lost(-1)
   machine.lost(2)
-  t.match(machine.at(12_100), [/^dial 3/])
+  t.match(machine.at(12_100), wholeList([/^dial 3/]))
   refuse(machine, 3)
   t.same([machine.at(13_099), machine.at(13_100)], [[], ['dial 4 tcp://10.0.0.1:49152']])
 })

@@ -4,6 +4,7 @@ import t from 'tap'
 import { isUuid } from '../../../../protocol/base/bytes.ts'
 import { candidateOf } from '../../../../protocol/peers/peer/elections.ts'
 import { Machine, uuidOf } from '../../../support/harmony.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 
 /** As C Zyre writes it. */
 function nameOf(peer: number): string {
@@ -110,5 +111,5 @@ t.test('we forget the leader of a group that we leave (elections.md 2.5)', async
   t.equal(machine.harmony.leader('CHAT'), undefined)
   machine.join('CHAT')
   t.equal(machine.harmony.leader('CHAT'), undefined)
-  t.match(machine.say(-1, won(1)), [/leader/, 'leader p1 CHAT'], 'and are told again')
+  t.match(machine.say(-1, won(1)), wholeList([/leader/, 'leader p1 CHAT']), 'and are told again')
 })

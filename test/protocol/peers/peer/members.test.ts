@@ -6,6 +6,7 @@ import { WireError } from '../../../../protocol/base/errors.ts'
 import { idleGroupOf, MEMBERS_GROUP } from '../../../../protocol/channels/channels.ts'
 import { decodeMembers, encodeMembers } from '../../../../protocol/peers/peer/members.ts'
 import { endpointOf, helloOf, Machine, uuidOf } from '../../../support/harmony.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 
 const BEACON = 'beacon:5670'
 
@@ -201,7 +202,7 @@ t.test('a list is left out if it has no room (members.md 1.3 and 1.4)', async (t
 
 t.test('a witness says whether it has searched (members.md 2.1)', async (t) => {
   const node = new Node(1)
-  t.has(node.ask(), { ways: [BEACON], hasSearched: true })
+  t.has(node.ask(), { ways: wholeList([BEACON]), hasSearched: true })
   node.harmony.handleSearch({ ways: [BEACON], ms: 2_000 }, node.now)
   t.same([node.ask().hasSearched, node.harmony.isSearching(node.now)], [false, true])
 })
@@ -213,7 +214,7 @@ t.test('a witness is none for a node on its own machine (members.md 2.1)', async
 
 t.test('a member that only asks counts as outside (members.md 2.6)', async (t) => {
   const node = new Node(2, { hello: { 2: { groups: ['G', idleGroupOf('G')] } } })
-  t.has(node.ask({ group: 'G' }).members, [{ standing: 'outside' }])
+  t.has(node.ask({ group: 'G' }).members, wholeList([{ standing: 'outside' }]))
   t.same(node.begin({ group: 'G' }).missing, [])
 })
 
@@ -363,7 +364,10 @@ t.test('only members of the group matter, and the witnesses (members.md 5.2)', a
   node.list(1, [member(5, 'outside')], { group: 'G' })
   t.has(node.answer(1, 3), { missing: { length: 0 }, isFinal: false })
   node.list(2, [member(6)], { group: 'G' })
-  t.match(node.sync.step('answered', node.now).missing, [{ name: 'p6', groups: ['G'] }])
+  t.match(
+    node.sync.step('answered', node.now).missing,
+    wholeList([{ name: 'p6', groups: wholeList(['G']) }]),
+  )
 })
 
 t.test('a list counts only if it was asked for and shares a way (members.md 3.2)', async (t) => {
@@ -400,7 +404,7 @@ t.test('with gossip, listed nodes are awaited but not dialled (members.md 3.5)',
     t.same(node.dials, [])
     return node.answer(1)
   }
-  t.has(stateAfter(['gossip']), { missing: ['p2'], isFinal: false })
+  t.has(stateAfter(['gossip']), { missing: wholeList(['p2']), isFinal: false })
   t.same(stateAfter(['gossip', BEACON]), { isComplete: false, missing: [], isFinal: false })
 })
 
@@ -454,7 +458,7 @@ t.test('a peer that enters again has to pass again (members.md 4.4)', async (t) 
     name: 'p1',
     headers: {},
   })
-  t.has(node.step(), { missing: ['p1'], isFinal: false })
+  t.has(node.step(), { missing: wholeList(['p1']), isFinal: false })
 })
 
 t.test('a node that was heard is missing while it can still enter (members.md 5.2)', async (t) => {
@@ -526,7 +530,11 @@ t.test('a wait ends without progress, and in any case (members.md 5.5)', async (
   stuck.pass(60_000)
   stuck.begin()
   stuck.list(1, [member(2)])
-  t.has(stuck.answer(1), { missing: ['p2'], isFinal: true }, 'a later wait only names it')
+  t.has(
+    stuck.answer(1),
+    { missing: wholeList(['p2']), isFinal: true },
+    'a later wait only names it',
+  )
 
   const sending = new Node(1, { ways: [] })
   sending.begin()
@@ -589,7 +597,7 @@ t.test('a guest is awaited briefly, and an onlooker is not named (members.md 5.8
     node.begin()
     node.list(1, [member(2), member(3)], { ways, guests })
     node.answer(1)
-    t.has(node.pass(1_900), { missing: ['p2', 'p3'], isFinal: false })
+    t.has(node.pass(1_900), { missing: wholeList(['p2', 'p3']), isFinal: false })
     t.same(node.pass(200), { isComplete: false, missing: ['p2'], isFinal: true })
   }
 })

@@ -5,6 +5,7 @@ import { dirname, join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import t from 'tap'
 import { newFolder } from '../../../support/folders.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 import { fault } from '../../../support/scenarios.ts'
 import { playFile, printedBy, writeProject } from './without-node.ts'
 
@@ -144,5 +145,5 @@ t.test('a failure names the changes that were under way', async (t) => {
     { text: 'write(log)', site: /main\.mjs:4:/, isAwaited: false },
     { text: 'appendFile(more)', site: /main\.mjs:4:/ },
   ]
-  t.match(failure.deaths, [{ unfinished }])
+  t.match(failure.deaths, wholeList([{ unfinished }]))
 })

@@ -2,6 +2,7 @@
 
 import dns from 'node:dns'
 import t from 'tap'
+import { wholeList } from '../../../support/list-patterns.ts'
 import { playFile, printedBy, writeProject } from './without-node.ts'
 
 const IDLE = 'setInterval(() => {}, 1_000)'
@@ -80,10 +81,13 @@ t.test('a server can look up localhost, and listen there', async (t) => {
 t.test('a port that is invalid or in use is a warning', async (t) => {
   const main = `import http from 'http'
     for (const port of [80, 80, NaN]) http.createServer().listen(port)`
-  t.match((await playFile(writeProject(t, main))).warnings, [
-    /^ada listens at port 80 \(.*main\.mjs:2:\d+\), which ada already uses/,
-    /^ada listens at port NaN .* which is invalid/,
-  ])
+  t.match(
+    (await playFile(writeProject(t, main))).warnings,
+    wholeList([
+      /^ada listens at port 80 \(.*main\.mjs:2:\d+\), which ada already uses/,
+      /^ada listens at port NaN .* which is invalid/,
+    ]),
+  )
 })
 
 t.test('a port is free after a close or an exit, and at another address', async (t) => {

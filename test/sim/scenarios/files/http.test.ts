@@ -1,6 +1,7 @@
 /** HTTP between simulated programs. */
 
 import t from 'tap'
+import { wholeList } from '../../../support/list-patterns.ts'
 import { playFile, printedBy, writeProject } from './without-node.ts'
 
 const SERVER = `import http from 'http'; import https from 'https'; import { text } from 'stream/consumers'
@@ -58,11 +59,17 @@ t.test("a scenario's requests meet the faults, and a route that throws is named"
     await get('/')
   })
   t.same(seen, [500, 'TimeoutError', 200])
-  t.match([warnings, timers], [[/main.mjs:4:.*missing/], [{ kind: 'listening', hasRun: true }]])
+  t.match(
+    [warnings, timers],
+    [wholeList([/main.mjs:4:.*missing/]), wholeList([{ kind: 'listening', hasRun: true }])],
+  )
 })
 
 t.test('a server without a request is named', async (t) => {
-  t.match((await playScript(t, () => {})).timers, [{ sites: ['port 8080'], hasRun: false }])
+  t.match(
+    (await playScript(t, () => {})).timers,
+    wholeList([{ sites: wholeList(['port 8080']), hasRun: false }]),
+  )
 })
 
 t.test('a machine whose cable is pulled reaches no cloud', async (t) => {

@@ -1,6 +1,7 @@
 /** The process of a program file: its surroundings, its nodes, and its end. */
 
 import t from 'tap'
+import { wholeList } from '../../../support/list-patterns.ts'
 import { fault, play } from '../../../support/scenarios.ts'
 import { playFile, printedBy, writeProject } from './without-node.ts'
 
@@ -104,13 +105,22 @@ t.test('Lyre says when it ends a process that has its own handler of the signal'
     )
     return lines
   }
-  t.match(await printedAfter('SIGTERM'), [/ends the process after SIGTERM.*handleSignals: false/])
+  t.match(
+    await printedAfter('SIGTERM'),
+    wholeList([/ends the process after SIGTERM.*handleSignals: false/]),
+  )
   t.same(await printedAfter('SIGINT'), [])
-  t.match(await printedAfter('SIGHUP', "process.on('SIGHUP', () => {})"), [/after SIGHUP/])
+  t.match(
+    await printedAfter('SIGHUP', "process.on('SIGHUP', () => {})"),
+    wholeList([/after SIGHUP/]),
+  )
 
   const handling = (work) =>
     `process.on('SIGTERM', () => setTimeout(() => { ${work}; process.exit() }, 1_500))`
-  t.match(await printedAfter('SIGTERM', handling("lyre.set('pump', 'off')")), [/after SIGTERM/])
+  t.match(
+    await printedAfter('SIGTERM', handling("lyre.set('pump', 'off')")),
+    wholeList([/after SIGTERM/]),
+  )
   t.same(await printedAfter('SIGTERM', handling('')), [], 'its handler has finished')
   t.same(await printedAfter('SIGTERM', 'await startLyre(); setInterval(() => {}, 500)'), [])
 })

@@ -2,6 +2,7 @@
 
 import t from 'tap'
 import { storyOf } from '../../../../sim/sweeps/result-formatting.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 import { playFile, writeProject } from './without-node.ts'
 
 t.test('a loop whose rounds still fail after the calm is a warning', async (t) => {
@@ -11,10 +12,13 @@ t.test('a loop whose rounds still fail after the calm is a warning', async (t) =
   const env = { LYRE_INTERFACE: 'eth0' }
   const { verdict, warnings } = await playFile(file, { env, args: ['Infinity'] })
   t.equal(verdict, 'passed')
-  t.match(warnings, [
-    /^ada went on after an error/,
-    /^ada still had the problem round-failed after the recovery period: .*no probe \(a round/,
-  ])
+  t.match(
+    warnings,
+    wholeList([
+      /^ada went on after an error/,
+      /^ada still had the problem round-failed after the recovery period: .*no probe \(a round/,
+    ]),
+  )
   t.same(
     (await playFile(file, { env, args: ['55'] })).warnings,
     warnings.slice(0, 1),
@@ -45,7 +49,10 @@ t.test('unfinished work of a package has the line of the program', async (t) => 
       module.exports = (path) => new Promise((resolve) => write(path, resolve))`,
   })
   const { failure } = await playFile(file, { args: ({ restarts }) => [`${restarts}`] })
-  t.match(failure.deaths, [{ unfinished: [{ text: 'writeFile(state)', site: /main\.mjs:3:/ }] }])
+  t.match(
+    failure.deaths,
+    wholeList([{ unfinished: wholeList([{ text: 'writeFile(state)', site: /main\.mjs:3:/ }]) }]),
+  )
 })
 
 t.test('if runs differ, the advice names built-in prototypes', async (t) => {

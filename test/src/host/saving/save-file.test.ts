@@ -4,6 +4,7 @@ import fs from 'node:fs'
 import t from 'tap'
 import { Simulation } from '../../../../sim/index.ts'
 import { loadFile, disk as realDisk, saveFile } from '../../../../src/index.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 import { NEEDS_ROOT } from '../../../support/platform.ts'
 
 function createMachine(seed = 1) {
@@ -129,7 +130,7 @@ t.test('a failure that the program does not ask for is printed', async (t) => {
   await t.rejects(save('/awaited', 'text'))
   void saveFile(disk, '/ignored', 'text')
   await simulation.run(1_000)
-  t.match(printed.args(), { length: 1, 0: [/cannot save \/ignored: .*ENOSPC/] })
+  t.match(printed.args(), { length: 1, 0: wholeList([/cannot save \/ignored: .*ENOSPC/]) })
 })
 
 t.test('a save succeeds although another writer has removed its draft', async (t) => {

@@ -8,6 +8,7 @@ import { fromUtf8 } from '../../../../protocol/base/bytes.ts'
 import type { MdnsPacket } from '../../../../protocol/discovery/mdns.ts'
 import { systemMulticastDns } from '../../../../src/host/system/mdns.ts'
 import { Heard } from '../../../support/heard.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 import { freePort } from '../../../support/nodes.ts'
 import { concat } from '../../../support/octets.ts'
 import { findVector, fromHex, loadVectors, toHex } from '../../../support/vectors.ts'
@@ -208,5 +209,5 @@ t.test('a failed send is reported and does not throw', async (t) => {
   socket.send(packet, { address: LOOPBACK, port: 0 })
   socket.send(packet)
   await heard.next('the next one')
-  t.match(failures, [{ code: 'ERR_SOCKET_BAD_PORT' }])
+  t.match(failures, wholeList([{ code: 'ERR_SOCKET_BAD_PORT' }]))
 })

@@ -14,6 +14,7 @@ import {
 } from '../../../../src/node/additions/pairing/pairing.ts'
 import { findKey } from '../../../../src/node/security/key-file.ts'
 import { simulatedDevices } from '../../../support/devices.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 
 const KEY = '/etc/lyre/network.key'
 const FILE = '/boot/cards.invite'
@@ -58,13 +59,13 @@ async function begin(t: Test, fidelity: 'wire' | 'message' = 'wire') {
 
 t.test('a pairing admits a device, and the same one when it is repeated', async (t) => {
   const { simulation, network, pair, listed } = await begin(t)
-  t.match(await pair('pi', { as: 'pi-1', roles: ['pump'] }), [
-    { value: { device: { name: 'pi-1' } } },
-    { status: 'fulfilled' },
-  ])
+  t.match(
+    await pair('pi', { as: 'pi-1', roles: ['pump'] }),
+    wholeList([{ value: { device: { name: 'pi-1' } } }, { status: 'fulfilled' }]),
+  )
   simulation.cutPower('pi')
   const { device } = network.node('pi')
-  t.match(device, { name: 'pi-1', roles: ['pump'] })
+  t.match(device, { name: 'pi-1', roles: wholeList(['pump']) })
   await pair('pi', { as: 'pi-1' })
   t.same([network.node('pi').device, listed()], [device, ['laptop', 'pi-1']])
 })
@@ -87,7 +88,10 @@ t.test('a device that is refused under another name keeps its key', async (t) =>
   const { network, pair } = await begin(t)
   const id = network.admit('pi')
   network.admit('door')
-  t.match(await pair('pi', { as: 'door' }), [{ status: 'rejected' }, { status: 'rejected' }])
+  t.match(
+    await pair('pi', { as: 'door' }),
+    wholeList([{ status: 'rejected' }, { status: 'rejected' }]),
+  )
   t.equal(network.node('pi').device?.id, id)
 })
 
@@ -128,13 +132,13 @@ t.test('cards wait until the invitation is opened, and take only its places', as
   t.same(listed(), ['laptop', 'raspberrypi', 'raspberrypi-2'])
   t.match(
     results.filter(({ status }) => status === 'rejected'),
-    [{ reason: { name: 'TimeoutError' } }],
+    wholeList([{ reason: { name: 'TimeoutError' } }]),
   )
   const admitted = cards.filter((card) => simulation.disk(card).readFile(FILE) === undefined)
   t.equal(admitted.length, 2, 'the admitted ones have deleted the file')
   t.match(
     await accept(admitted[0] as string),
-    { roles: ['sensor'] },
+    { roles: wholeList(['sensor']) },
     'and need none at their next boot',
   )
   await t.rejects(accept('laptop'), /leave out --join/)
@@ -148,7 +152,10 @@ t.test('a card with another code gets nothing', async (t) => {
   const results = await simulation.runUntil(
     Promise.allSettled([admit(5_000), accept('a', { timeoutMs: 4_000 })]),
   )
-  t.match(results, [{ value: { takenCount: 0 } }, { reason: { message: /another invitation/ } }])
+  t.match(
+    results,
+    wholeList([{ value: { takenCount: 0 } }, { reason: { message: /another invitation/ } }]),
+  )
   t.same(simulation.disk('a').readFile(KEY), undefined)
 })
 
@@ -174,13 +181,13 @@ t.test('a card that loses power at any moment of its admission takes one place',
 t.test('a new card takes the name and the roles of a broken one, also twice', async (t) => {
   const { network, pair } = await begin(t)
   const former = network.admit('door', { roles: ['guard'], nodes: ['lock'] })
-  t.match(await pair('card', { as: 'door' }), [
-    { reason: { message: /add --replace/ } },
-    { status: 'rejected' },
-  ])
+  t.match(
+    await pair('card', { as: 'door' }),
+    wholeList([{ reason: { message: /add --replace/ } }, { status: 'rejected' }]),
+  )
   for (const _ of [1, 2]) await pair('card', { as: 'door', replace: true })
   const list = devices(network.node('laptop'))
-  t.match(list.device('door'), { roles: ['guard'], nodes: ['lock'] })
+  t.match(list.device('door'), { roles: wholeList(['guard']), nodes: wholeList(['lock']) })
   t.same(list.list().revoked, [{ id: former, name: 'door', isReplaced: true }])
   await t.rejects(pair('card', { as: 'dor', replace: true }), /no device is called dor/)
   await t.rejects(pair('card', { as: 'laptop', replace: true }), /is an owner/)

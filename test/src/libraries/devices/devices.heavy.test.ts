@@ -7,6 +7,7 @@ import { devices } from '../../../../src/libraries/devices/index.ts'
 import { openRecoveryAt } from '../../../../src/libraries/devices/recovery.ts'
 import { Rights } from '../../../../src/node/devices/rights.ts'
 import { simulatedDevices } from '../../../support/devices.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 import { FIDELITIES } from '../../../support/simulation.ts'
 
 const DEVICE_KEY = '/etc/lyre/network.key.device'
@@ -99,7 +100,9 @@ t.test('a change that no other device has saved is no success, and spreads later
   simulation.disk('door').isReadOnly = false
   await simulation.run(31_000)
   t.equal(problemOf(door, 'devices-unsaved'), undefined)
-  t.match(await simulation.runUntil(devices(laptop).revoke('reader')), { saved: ['door'] })
+  t.match(await simulation.runUntil(devices(laptop).revoke('reader')), {
+    saved: wholeList(['door']),
+  })
 })
 
 t.test('the state folder keeps the list, and then needs the device key', async (t) => {
@@ -269,7 +272,9 @@ t.test('after a stolen laptop has revoked everybody, the recovery key restores t
   )
 
   const drop = recovery.changes.filter(({ kind }) => kind === 'revocation').map(({ id }) => id)
-  t.match(await simulation.runUntil(recovery.commit({ drop })), { saved: ['door', 'reader'] })
+  t.match(await simulation.runUntil(recovery.commit({ drop })), {
+    saved: wholeList(['door', 'reader']),
+  })
   await simulation.runUntil(recovery.close())
   await simulation.run(70_000)
   t.same([namesOf(door), namesOf(reader), namesOf(thief)], [['reader'], ['door'], []])
@@ -379,7 +384,7 @@ t.test('a recovery on a revoked machine does not make its key an owner', async (
       .revoked.map(({ id }) => id),
     [world.id],
   )
-  t.match(world.node('reader').device, { name: 'reader', roles: ['owner'] })
+  t.match(world.node('reader').device, { name: 'reader', roles: wholeList(['owner']) })
 })
 
 t.test('a renamed device counts as present while it enters again', async (t) => {

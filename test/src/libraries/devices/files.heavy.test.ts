@@ -8,6 +8,7 @@ import { ListEditor } from '../../../../src/node/devices/list-editor.ts'
 import { OwnDevice } from '../../../../src/node/devices/own-device.ts'
 import { findKey } from '../../../../src/node/security/key-file.ts'
 import { simulatedDevices } from '../../../support/devices.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 
 const KEY = '/etc/lyre/network.key'
 
@@ -123,7 +124,13 @@ for (const [loss, lose] of Object.entries(LOSSES)) {
     await simulation.runUntil(first.stop())
     const second = await boot('door')
     t.same([second.peers(), thief.peers()], [[], []], 'also after a restart')
-    t.match(second.problems(), [{ code: 'device-refused', text: /an owner or with most devices/ }])
+    t.match(
+      second.problems(),
+      wholeList([
+        { code: 'device-refused', text: /an owner or with most devices/ },
+        { code: 'device-refused', subject: 'reader' },
+      ]),
+    )
     await boot('horn')
     t.notSame(second.peers(), [])
     await simulation.runUntil(second.stop())

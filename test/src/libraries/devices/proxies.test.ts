@@ -8,6 +8,7 @@ import { PeerBook } from '../../../../web/client/peer-table.ts'
 import { OwnCaller, PageCalls } from '../../../../web/server/operations/page-calls.ts'
 import { TabNode } from '../../../../web/server/tabs/tab-node.ts'
 import { Broker } from '../../../support/broker.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 import { household } from '../../../support/rights.ts'
 
 const lock = defineService('lock')
@@ -42,7 +43,7 @@ t.test('a tab cannot take a listed name, and knows the devices', async (t) => {
   const guest = new TabNode(laptop, { name: 'laptop', isReadOnly: false }, lines)
   const self = await until(guest.start())
   await simulation.run(1_500)
-  t.match(self, { name: 'laptop/tab/laptop', device: { roles: ['tab'], via: 'tab' } })
+  t.match(self, { name: 'laptop/tab/laptop', device: { roles: wholeList(['tab']), via: 'tab' } })
   t.same(door.peer(self.uuid).device, self.device)
   t.same(book.peers.get(door.uuid).device, door.device)
 })
@@ -73,7 +74,10 @@ t.test('calls, shouts and values from the broker need rules of the role bridge',
     return [callers.length, heard, door.values('Power').map(({ peer }) => peer.name)]
   }
   t.same(await tryAll(), [0, [], []])
-  t.match(laptop.refusals, ['lyre allow bridge shout CHAT', 'lyre allow bridge set Power'])
+  t.match(
+    laptop.refusals,
+    wholeList(['lyre allow bridge shout CHAT', 'lyre allow bridge set Power', /may not set Power/]),
+  )
   for (const rule of ['call lock.*', 'shout CHAT', 'set Power']) await change(`bridge ${rule}`)
   t.same(await tryAll(), [1, ['laptop/bridge/mqtt'], ['laptop/bridge/mqtt/plug']])
 })
@@ -126,7 +130,10 @@ t.test('in a project, a refusal names the place in its file', async (t) => {
   serve(door, lock, { open: () => {} })
   door.set('state', 1)
   await simulation.run(500)
-  t.match(door.refusals, [`Add "set": ["state"] to the program's "may" in the project file`])
+  t.match(
+    door.refusals,
+    wholeList([`Add "set": ["state"] to the program's "may" in the project file`]),
+  )
 
   const calls = new PageCalls(laptop, new OwnCaller(laptop))
   const call = calls.invoke({ id: 1, service: 'lock', method: 'open', args: [] })

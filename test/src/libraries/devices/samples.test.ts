@@ -14,6 +14,7 @@ import { signingPairOf } from '../../../../src/node/devices/device-key.ts'
 import { OwnDevice } from '../../../../src/node/devices/own-device.ts'
 import { findKey } from '../../../../src/node/security/key-file.ts'
 import { newFolder } from '../../../support/folders.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 
 t.test('a device key, its list, an invitation and a recovery key of version 1 open', async (t) => {
   const folder = newFolder(t)
@@ -21,12 +22,15 @@ t.test('a device key, its list, an invitation and a recovery key of version 1 op
   const networkKey = join(folder, 'network')
   t.match(devices(createLyre({ networkKey, interface: '127.0.0.1' })).list(), {
     isEnforced: true,
-    devices: [
-      { name: 'door', roles: ['door'], nodes: ['front'] },
-      { name: 'laptop', roles: ['owner'] },
-    ],
-    roles: [{ name: 'door', rules: [{ right: 'serve', pattern: 'door' }] }, { name: 'everyone' }],
-    revoked: [{ name: 'lost' }],
+    devices: wholeList([
+      { name: 'door', roles: wholeList(['door']), nodes: wholeList(['front']) },
+      { name: 'laptop', roles: wholeList(['owner']) },
+    ]),
+    roles: wholeList([
+      { name: 'door', rules: wholeList([{ right: 'serve', pattern: 'door' }]) },
+      { name: 'everyone' },
+    ]),
+    revoked: wholeList([{ name: 'lost' }]),
   })
 
   const ciphers = await systemHost.ciphers()
@@ -38,7 +42,7 @@ t.test('a device key, its list, an invitation and a recovery key of version 1 op
   t.match(readInvitation(systemHost, join(folder, 'invitation')), {
     network,
     count: 50,
-    roles: ['sensor'],
+    roles: wholeList(['sensor']),
   })
   const secretKey = parseRecoveryKey(ciphers, readFileSync(join(folder, 'paper'), 'utf8'))
   t.equal(toHex(signingPairOf(ciphers, secretKey).publicKey), network)
@@ -50,7 +54,7 @@ t.test('a list with a replaced device opens', async (t) => {
   cpSync(sample, folder, { recursive: true })
   const lyre = createLyre({ networkKey: join(folder, 'network'), interface: '127.0.0.1' })
   t.match(devices(lyre).list(), {
-    devices: [{ name: 'door', roles: ['door'] }, { name: 'laptop' }],
-    revoked: [{ name: 'door', isReplaced: true }],
+    devices: wholeList([{ name: 'door', roles: wholeList(['door']) }, { name: 'laptop' }]),
+    revoked: wholeList([{ name: 'door', isReplaced: true }]),
   })
 })

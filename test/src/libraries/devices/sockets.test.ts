@@ -2,6 +2,7 @@
 
 import t from 'tap'
 import { Context, Pull, Push } from '../../../../src/libraries/zeromq/index.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 import { household } from '../../../support/rights.ts'
 
 async function workshop(t, rules) {
@@ -25,7 +26,7 @@ for (const [role, right, other] of [
     const rule = `${role} ${right} jobs`
     await simulation.run(10_000)
     t.equal(push.writable, false)
-    for (const { refusals } of [worker, boss]) t.match(refusals, [`lyre allow ${rule}`])
+    for (const { refusals } of [worker, boss]) t.match(refusals, wholeList([`lyre allow ${rule}`]))
     t.match(boss.problems().find(({ code }) => code.startsWith('socket-')).text, rule)
     await change(rule)
     await until(push.send('dig'))

@@ -9,6 +9,7 @@ import t, { type Test } from 'tap'
 import { type Lyre, Simulation } from '../../../../sim/index.ts'
 import { LyreNetworkAdapter } from '../../../../src/libraries/documents/automerge.ts'
 import { eventually } from '../../../support/heard.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 import { catchWarnings } from '../../../support/warnings.ts'
 
 interface Notes {
@@ -200,7 +201,7 @@ t.test('wrong messages are ignored', async (t) => {
 
   says({ ...sync, type: 'remote-subscription-change', add: ['a'] })
   await simulation.run(100)
-  t.match(messages, [{ type: 'remote-subscription-change', add: ['a'] }])
+  t.match(messages, wholeList([{ type: 'remote-subscription-change', add: wholeList(['a']) }]))
 })
 
 t.test('find() waits for the repo with the document, although empty ones are here', async (t) => {

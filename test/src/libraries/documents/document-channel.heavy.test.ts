@@ -4,6 +4,7 @@ import t from 'tap'
 import type { Lyre } from '../../../../sim/index.ts'
 import { Simulation } from '../../../../sim/index.ts'
 import { DocumentChannel } from '../../../../src/libraries/documents/document-channel.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 
 /** Two nodes in a channel, and the messages that the second one got: their heads and sizes. */
 async function connect(t: { teardown(act: () => void): void }) {
@@ -81,5 +82,5 @@ t.test('a peer for which more than 256 MiB wait is given up, with a warning', as
   t.same(warnings, [])
   for (let count = 0; count < 16; count++) channel.send(bob.uuid, 'head', body)
   await simulation.run(0)
-  t.match(warnings, [/reads too slowly/])
+  t.match(warnings, wholeList([/reads too slowly/]))
 })

@@ -12,6 +12,7 @@ import { type Lyre, Simulation } from '../../../../sim/index.ts'
 import { shareYjs, type YjsProvider } from '../../../../src/libraries/documents/yjs.ts'
 import { summarize } from '../../../../src/libraries/documents/yjs-summary.ts'
 import { skipDigest } from '../../../support/digest.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 import { FIDELITIES } from '../../../support/simulation.ts'
 
 interface Author {
@@ -411,7 +412,7 @@ t.test('an update that would take too much memory is refused with one warning', 
   for (const kind of [CHANGE, DOCUMENT]) say(kind, encodeStateAsUpdate(doc))
   await simulation.run(100)
   t.same([ada.doc.getArray('list').length, ada.provider.synced], [0, false])
-  t.match(warnings, [/^document-refused: yjs\/notes: .* raise limits.jsonBytesMax/])
+  t.match(warnings, wholeList([/^document-refused: yjs\/notes: .* raise limits.jsonBytesMax/]))
   t.equal(warnings.length, 1)
 })
 

@@ -6,6 +6,7 @@ import { fileURLToPath } from 'node:url'
 import { gunzipSync } from 'node:zlib'
 import t from 'tap'
 import { exportFeed, saveFeed } from '../../../../src/libraries/feeds/index.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 import { Farm, numbers } from './farm.ts'
 
 const SAMPLES = fileURLToPath(new URL('../../../fixtures/samples', import.meta.url))
@@ -116,6 +117,9 @@ t.test(
     const text = Buffer.from(disk.readFile('/saved/00000002.ndjson')).toString()
     disk.writeFile('/saved/00000002.ndjson', text.replace('"frame":30', '"frame":99'))
 
-    t.has(await exportOf(t, farm, { every: 'day' }), [{ fields: { frame: { max: 99 } } }])
+    t.has(
+      await exportOf(t, farm, { every: 'day' }),
+      wholeList([{ fields: { frame: { max: 99 } } }]),
+    )
   },
 )

@@ -3,6 +3,7 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import t from 'tap'
 import { saveFeed } from '../../../../src/libraries/feeds/index.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 import { Farm, numbers } from './farm.ts'
 
 const FIRST = '/log/00000001.ndjson'
@@ -42,10 +43,10 @@ t.test('entries of a feed become lines of JSON, until the signal ends the call',
   const lines = farm.disk('logger').readFile(FIRST, 'utf8').trimEnd().split('\n')
   t.match(
     lines.map((line) => JSON.parse(line)),
-    [
+    wholeList([
       { id: ids[0], writer: 'bed', writtenAt: Number, value: { a: 1 } },
       { id: ids[1], value: { base64: 'AP8=' } },
-    ],
+    ]),
   )
 })
 

@@ -4,6 +4,7 @@ import t from 'tap'
 import * as z from 'zod'
 import { labelsOf } from '../../../../src/libraries/feeds/archive/column-labels.ts'
 import { jsonSchemaOf } from '../../../../src/libraries/kit.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 
 const WARMTH = { title: 'Warmth', unit: '°C' }
 const warmth = z.number().meta(WARMTH)
@@ -27,5 +28,8 @@ for (const [kind, validator, path] of [
 
 t.test('fields with one validator can be told apart', async (t) => {
   const schema = jsonSchemaOf(z.object({ in: warmth, out: warmth }))
-  t.has(labelsOf([['in'], ['out']], schema), [{ title: 'Warmth: in' }, { title: 'Warmth: out' }])
+  t.has(
+    labelsOf([['in'], ['out']], schema),
+    wholeList([{ title: 'Warmth: in' }, { title: 'Warmth: out' }]),
+  )
 })

@@ -7,6 +7,7 @@ import { readerKeyOf } from '../../../../protocol/feeds/reader-ids.ts'
 import { devices } from '../../../../src/libraries/devices/index.ts'
 import { listFeeds, saveFeed } from '../../../../src/libraries/feeds/index.ts'
 import { simulatedDevices } from '../../../support/devices.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 import { Farm, numbers } from './farm.ts'
 
 /** Each device has a role with its name. */
@@ -116,7 +117,7 @@ t.test('feeds.md 9.2, 9.3: no member writes as another, or hides its entries', a
     saved.map(({ writer, value }) => `${writer} ${value}`),
     ['door 1', ...Array(2).fill('faulty/door 0'), 'door 2', 'door 3'],
   )
-  t.match(textsOf(logger, 'forbidden'), [/faulty may not keep farm/])
+  t.match(textsOf(logger, 'forbidden'), wholeList([/faulty may not keep farm/]))
 })
 
 t.test('feeds.md 9.4: no member confirms or forgets for another reader', async (t) => {
@@ -163,7 +164,8 @@ t.test('feeds.md 9.7: entries wait while their writer lacks the right', async (t
   await bed.append(2)
   await farm.run(2_000)
   t.same(logger.values, [1])
-  for (const node of [bed, logger]) t.match(textsOf(node, 'forbidden'), [/allow bed append farm/])
+  for (const node of [bed, logger])
+    t.match(textsOf(node, 'forbidden'), wholeList([/allow bed append farm/]))
   t.same(logger.feed.refusedWriters, ['bed'], 'an export names it')
   t.same(
     listFeeds(laptop).flatMap(({ roles }) => roles),
@@ -199,7 +201,8 @@ t.test('a keeper counts once it has the right, and its copies outlive a replacem
   const nas = await open('nas', { keeper: true })
   await bed.append(1)
   await t.rejects(farm.until(bed.feed.fetched({ timeoutMs: 2_000 })), { name: 'TimeoutError' })
-  for (const node of [bed, nas]) t.match(textsOf(node, 'forbidden'), [/allow nas keep farm/])
+  for (const node of [bed, nas])
+    t.match(textsOf(node, 'forbidden'), wholeList([/allow nas keep farm/]))
   await farm.until(owner.allow('nas', 'keep', 'farm'))
   await bed.fetched()
   await farm.until(owner.disallow('nas', 'keep', 'farm'))
@@ -209,7 +212,7 @@ t.test('a keeper counts once it has the right, and its copies outlive a replacem
   t.same(logger.values, [])
   await farm.until(owner.allow('nas', 'keep', 'farm'))
   await logger.has(1)
-  t.match(logger.entries, [{ writer: 'bed', value: 1 }])
+  t.match(logger.entries, wholeList([{ writer: 'bed', value: 1 }]))
 })
 
 t.test('feeds.md 9.1, 9.5: the way to an enforced list loses and doubles nothing', async (t) => {
@@ -236,8 +239,8 @@ t.test('feeds.md 9.1, 9.5: the way to an enforced list loses and doubles nothing
 
   const order = await writer.append(6, { to: 'logger' })
   await farm.run(500)
-  t.match(textsOf(writer, 'feed-waiting'), [/--node logger$/])
-  t.match(textsOf(reader, 'feed-waiting'), [/lyre devices set nas --node logger$/])
+  t.match(textsOf(writer, 'feed-waiting'), wholeList([/--node logger$/]))
+  t.match(textsOf(reader, 'feed-waiting'), wholeList([/lyre devices set nas --node logger$/]))
   await farm.until(owner.set('nas', { nodes: ['logger'] }))
   await farm.until(writer.feed.delivered(order))
   t.same(reader.values.toSorted(), [2, 3, 4, 5, 6])
@@ -256,7 +259,10 @@ t.test('a reader skips and reports what a keeper has of a revoked writer', async
   const logger = await read('logger')
   await farm.run(10_000)
   t.same(logger.values, ['pump'])
-  t.match(textsOf(logger, 'feed-withheld'), [/entries of bed, because that device is revoked: 1/])
+  t.match(
+    textsOf(logger, 'feed-withheld'),
+    wholeList([/entries of bed, because that device is revoked: 1/]),
+  )
 })
 
 t.test('the history of a revoked writer is counted, and shown on request', async (t) => {
@@ -346,11 +352,11 @@ for (const history of ['was upgraded late', 'was rolled back meanwhile']) {
     if (history !== 'was upgraded late') for (const file of before) disk.writeFile(...file)
     bed = await open('bed')
     t.match(bed.feed.status().readers, { length: 1, 0: { id, backlog: 1 } })
-    t.match(textsOf(bed, 'feed-waiting'), [`logger (${id})`])
+    t.match(textsOf(bed, 'feed-waiting'), wholeList([`logger (${id})`]))
 
     await bed.stop()
     bed = await open('bed')
-    t.match(bed.feed.status().readers, [{ id }])
+    t.match(bed.feed.status().readers, wholeList([{ id }]))
     t.same(textsOf(bed, 'feed-waiting'), [])
   })
 }

@@ -4,6 +4,7 @@ import { text as textOf } from 'node:stream/consumers'
 import t from 'tap'
 import { loadServices } from '../../../../src/libraries/feeds/archive/archive-service.ts'
 import { exportFeed, saveFeed } from '../../../../src/libraries/feeds/index.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 import { Farm } from './farm.ts'
 
 const FIRST = '/log/00000001.ndjson'
@@ -76,7 +77,7 @@ t.test('a wrong clock is named, on both days that an entry may belong to', async
   const onWarning = (text) => said.push(text)
   const [{ time }] = await get({ onWarning })
   t.same(await get({ until: time, onWarning }), [])
-  t.match(said, [/bed was up to 3 days behind.*1 entry of this export/, /1 entry more/])
+  t.match(said, wholeList([/bed was up to 3 days behind.*1 entry of this export/, /1 entry more/]))
 })
 
 t.test('a repeated line comes once, and a gap fails only the ranges that it touches', async (t) => {
@@ -118,7 +119,7 @@ t.test('entries of unknown age and a late beginning are named', async (t) => {
   const said = []
   for (const since of [0, 8e11])
     await csv({ folder: '/copy', since, onWarning: (text) => said.push(text) })
-  t.match(said, [/archive begins at/, /hidden the age of 1 entry of bed/])
+  t.match(said, wholeList([/archive begins at/, /hidden the age of 1 entry of bed/]))
 })
 
 t.test('a writer that is offline is named, until it counts as retired', async (t) => {
@@ -168,7 +169,7 @@ t.test('a logger sums up each local day, also for a writer that was silent', asy
 
   const said = []
   await get({ since: first.until, onCoverage: ({ text }) => said.push(text) })
-  t.match(said, [/^bed: no entry from /])
+  t.match(said, wholeList([/^bed: no entry from /]))
   t.throws(() => get({ every: 'week' }), /hour, day or month/)
 })
 
@@ -178,7 +179,7 @@ t.test('a summary names the fields that it has only in part', async (t) => {
   const said = []
   const say = (it) => said.push(it.text ?? it)
   await get({ every: 'day', onCoverage: say, onWarning: say })
-  t.match(said, [/3 entries .*; only 1 with a number in warmth$/, /over 256 fields/])
+  t.match(said, wholeList([/3 entries .*; only 1 with a number in warmth$/, /over 256 fields/]))
 })
 
 t.test('a renamed writer is not offline, and its rows go on under the new name', async (t) => {
@@ -227,7 +228,7 @@ t.test('entries are named if the clocks of writer and logger were both set later
   await farm.run(11_000)
   const said = []
   await get({ since: bed.lyre.clock.wall() - 60_000, onWarning: (text) => said.push(text) })
-  t.match(said, [/has probably dated 2 entries before that 24 hours too early/])
+  t.match(said, wholeList([/has probably dated 2 entries before that 24 hours too early/]))
 })
 
 t.test('a logger fills in missing totals, and a summary then needs no line', async (t) => {

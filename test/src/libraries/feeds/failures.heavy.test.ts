@@ -3,6 +3,7 @@
 import t from 'tap'
 import { encodeFeedMessage } from '../../../../protocol/feeds/feeds.ts'
 import { splitMessage } from '../../../../protocol/feeds/message-fragments.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 import { Farm, metric, numbers } from './farm.ts'
 
 const large = (count) => numbers(1, count).map((number) => `${number}`.padEnd(4_000))
@@ -31,10 +32,17 @@ t.test('a keeper carries entries, gaps and receipts between nodes that never mee
   await sensor.stop()
   const logger = await farm.reader()
   await logger.has(41)
-  t.has(logger.gaps, [{ writer: 'sensor', count: 41 - logger.values.length, cause: 'retention' }])
-  t.has(logger.lyre.problems(), [
-    { code: 'feed-gap', subject: 'farm', count: logger.gaps[0].count },
-  ])
+  t.has(
+    logger.gaps,
+    wholeList([{ writer: 'sensor', count: 41 - logger.values.length, cause: 'retention' }]),
+  )
+  t.has(
+    logger.lyre.problems(),
+    wholeList([
+      { code: 'feed-gap', subject: 'farm', count: logger.gaps[0].count },
+      { code: 'feed-may-repeat' },
+    ]),
+  )
   await logger.stop()
   await farm.until((await farm.open('sensor')).feed.delivered(id))
 })
@@ -53,7 +61,7 @@ t.test('a damaged batch comes from a keeper, or is a gap', async (t) => {
   const logger = await farm.reader()
   await farm.run(20_000)
   t.same([logger.values, logger.codes()], [['first'], ['feed-waiting']])
-  t.has(logger.lyre.problems(), [{ code: 'feed-waiting', subject: 'farm' }])
+  t.has(logger.lyre.problems(), wholeList([{ code: 'feed-waiting', subject: 'farm' }]))
   await farm.open('barn', { keeper: true })
   await logger.has(5)
   t.same(logger.values, ['first', 'second', 'third', 'fifth'])

@@ -7,6 +7,7 @@ import {
   listFeeds,
   openFeed,
 } from '../../../../src/libraries/feeds/index.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 import { Farm, metric, numbers } from './farm.ts'
 
 t.test('a reader gets earlier and live entries once, also over its restarts', async (t) => {
@@ -16,7 +17,10 @@ t.test('a reader gets earlier and live entries once, also over its restarts', as
   await farm.run(60_000)
   const logger = await farm.reader()
   await logger.has(1)
-  t.has(logger.entries, [{ id, writer: 'sensor', value: { celsius: 21.5 }, to: undefined }])
+  t.has(
+    logger.entries,
+    wholeList([{ id, writer: 'sensor', value: { celsius: 21.5 }, to: undefined }]),
+  )
   t.ok(logger.entries[0].ageMs >= 60_000 && logger.entries[0].ageMs < 62_000)
   await sensor.appendEach([Uint8Array.of(1, 2), null])
   await farm.run(50)
@@ -89,7 +93,7 @@ t.test('after a reboot of the holder, ages are unknown and commands expire', asy
   await farm.open('control')
   const valve = await farm.reader('valve')
   await valve.has(1)
-  t.has(valve.entries, [{ value: 'note', ageMs: undefined }])
+  t.has(valve.entries, wholeList([{ value: 'note', ageMs: undefined }]))
 })
 
 t.test('the status has the backlog of each reader, and peers can list it', async (t) => {
@@ -105,8 +109,8 @@ t.test('the status has the backlog of each reader, and peers can list it', async
   await visitor.start()
   await farm.run(3_000)
   const readers = [{ name: 'logger', backlog: 2, isPresent: false }]
-  t.has(sensor.feed.status(), { name: 'farm', roles: ['writer'], entries: 5, readers })
-  t.has(listFeeds(visitor), [{ ...sensor.feed.status(), peer: { name: 'sensor' } }])
+  t.has(sensor.feed.status(), { name: 'farm', roles: wholeList(['writer']), entries: 5, readers })
+  t.has(listFeeds(visitor), wholeList([{ ...sensor.feed.status(), peer: { name: 'sensor' } }]))
   t.equal(metric(sensor.lyre, 'lyre_feed_backlog_entries', { reader: 'logger' }), 2)
   sensor.lyre.set('lyre/feeds/odd', { roles: 7 })
   await farm.until(sensor.feed.close())
@@ -121,7 +125,10 @@ t.test('a node that asks once gets the entries of a moment ago', async (t) => {
   await sensor.append(1)
   const visitor = farm.simulation.createLyre()
   await visitor.start()
-  t.has(await farm.until(findFeeds(visitor)), { items: [{ entries: 1 }], isComplete: true })
+  t.has(await farm.until(findFeeds(visitor)), {
+    items: wholeList([{ entries: 1 }]),
+    isComplete: true,
+  })
 })
 
 t.test('a reader without a disk has a backlog only while it is present', async (t) => {

@@ -1,6 +1,7 @@
 /** What fetched() counts. */
 
 import t from 'tap'
+import { wholeList } from '../../../support/list-patterns.ts'
 import { Farm, numbers } from './farm.ts'
 
 const large = (count) => numbers(1, count).map((number) => `${number}`.padEnd(4_000))
@@ -30,7 +31,7 @@ t.test('the writer warns of a keeper that has room for only a part', async (t) =
   const sensor = await farm.open('sensor')
   await sensor.appendEach(large(40))
   await t.rejects(fetchedSoon(farm, sensor), { name: 'TimeoutError' })
-  t.match(sensor.warnings, [{ code: 'feed-waiting', text: /barn has deleted/ }])
+  t.match(sensor.warnings, wholeList([{ code: 'feed-waiting', text: /barn has deleted/ }]))
   await farm.reader()
   await t.resolves(fetchedSoon(farm, sensor))
 })

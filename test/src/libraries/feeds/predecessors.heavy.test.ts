@@ -4,6 +4,7 @@ import t from 'tap'
 import { handledIn, upTo } from '../../../../protocol/feeds/history-comparison.ts'
 import { answerQuery } from '../../../../src/libraries/feeds/handled-entries.ts'
 import { saveFeed } from '../../../../src/libraries/feeds/index.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 import { Farm } from './farm.ts'
 
 type Node = Awaited<ReturnType<Farm['open']>>
@@ -49,7 +50,7 @@ t.test('each new card skips delivered commands, and counts them', async (t) => {
   await panel.append(5, TO_VALVE)
   const third = await valve(farm, 'card-3')
   t.same(third.values, ['for all', 5])
-  t.match(third.warnings, [{ text: /skipped 4 entries/ }])
+  t.match(third.warnings, wholeList([{ text: /skipped 4 entries/ }]))
 })
 
 t.test('a command that never reached the handler of the old card is not skipped', async (t) => {
@@ -62,7 +63,7 @@ t.test('a command that never reached the handler of the old card is not skipped'
   await old.stop()
   const next = await valve(farm, 'card-2')
   t.same(next.values, [1])
-  t.match(next.warnings, [{ text: /skipped 1 entry/ }])
+  t.match(next.warnings, wholeList([{ text: /skipped 1 entry/ }]))
 })
 
 t.test('a command that a reader with memory has looked at is not skipped', async (t) => {

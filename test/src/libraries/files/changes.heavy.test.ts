@@ -7,6 +7,7 @@ import type { FetchProgress } from '../../../../src/libraries/files/fetch.ts'
 import type { Offer } from '../../../../src/libraries/files/offer.ts'
 import { watchOffers } from '../../../../src/libraries/files/offer-watcher.ts'
 import { Share } from '../../../../src/libraries/files/share.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 import { startNodes } from '../../../support/simulation.ts'
 import { MemoryDisk } from './memory-disk.ts'
 
@@ -169,7 +170,7 @@ t.test('a file that appears during the fetch is not replaced, unless it is the s
   await simulation.run(10_000)
   await refused
   t.same(mine.files.get('/in/b')?.content, Uint8Array.of(1))
-  t.match(mine.paths, [/pieces$/, '/in/a', '/in/b', /part$/])
+  t.match(mine.paths, wholeList([/pieces$/, '/in/a', '/in/b', /part$/]))
 })
 
 t.test('a version replaces the files of an earlier one if the one between failed', async (t) => {

@@ -2,6 +2,7 @@
 
 import t from 'tap'
 import { listOffers, offers, publish } from '../../../../src/libraries/files/index.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 import { startNodes } from '../../../support/simulation.ts'
 
 const MIB = 1_048_576
@@ -82,10 +83,13 @@ t.test('an offer knows which peers have it, and which have failed', async (t) =>
   offers(nodes[2], 'G', (found) => found.fetch({ to: '/in' }))
   offers(nodes[3], 'G', (found) => found.fetch({ to: '/in', bytesMax: 1 }).catch(() => {}))
   await simulation.runUntil(() => offer.fleet[0]?.state === 'done' && offer.fleet[1]?.failure)
-  t.match(offer.fleet, [
-    { peer: { name: 'carol' }, progress: 1 },
-    { peer: { name: 'dan' }, state: 'failed', failure: { reason: /limit/ } },
-  ])
+  t.match(
+    offer.fleet,
+    wholeList([
+      { peer: { name: 'carol' }, progress: 1 },
+      { peer: { name: 'dan' }, state: 'failed', failure: { reason: /limit/ } },
+    ]),
+  )
 })
 
 t.test('a reading goes on while its offer changes, also if its file grows', async (t) => {

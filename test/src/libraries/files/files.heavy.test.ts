@@ -12,6 +12,7 @@ import {
   offers,
   publish,
 } from '../../../../src/libraries/files/index.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 import { createNodes } from '../../../support/nodes.ts'
 import { NEEDS_LINKS } from '../../../support/platform.ts'
 
@@ -62,7 +63,7 @@ t.test('a group gets files and folders as they are', async (t) => {
   t.same(namesIn(to), ['large.bin', 'photos'])
   t.same(readdirSync(join(to, 'photos')).sort(), ['empty', 'in', 'ä.txt'])
   t.equal(steps.at(-1), 5_000_009)
-  t.match(share.holders, [{ peer: { name: 'bob' } }])
+  t.match(share.holders, wholeList([{ peer: { name: 'bob' } }]))
   t.same(await offer.fetch({ to }), fetched, 'a second fetch finds everything')
 })
 
@@ -89,11 +90,14 @@ t.test('nothing is written if a file is in the way or the offer is too large', a
   const [{ lyre: ada }, { lyre: bob }] = await createNodes(t, ['ada', 'bob'])
   await publish(ada, 'G', [join(folder, 'photos'), join(folder, 'same')])
   const offer = await nextOffer(bob, 'G')
-  t.has(await offer.list(), [
-    { name: 'photos/a', bytes: 5 },
-    { name: 'photos/b', bytes: 3 },
-    { name: 'same', bytes: 4 },
-  ])
+  t.has(
+    await offer.list(),
+    wholeList([
+      { name: 'photos/a', bytes: 5 },
+      { name: 'photos/b', bytes: 3 },
+      { name: 'same', bytes: 4 },
+    ]),
+  )
 
   await t.rejects(offer.fetch({ to: join(folder, 'to') }), /other files .*: photos\/a\. /)
   await t.rejects(

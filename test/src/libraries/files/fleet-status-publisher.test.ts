@@ -8,6 +8,7 @@ import { Simulation } from '../../../../sim/index.ts'
 import { findingsOf } from '../../../../src/index.ts'
 import { fleetOf } from '../../../../src/libraries/files/fleet-status-publisher.ts'
 import { offers, publish } from '../../../../src/libraries/files/index.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 
 const OTHER = 'b'.repeat(64)
 
@@ -53,11 +54,14 @@ t.test('a machine that has left is remembered with its version', async (t) => {
   await fetch(simulation, bob)
   await simulation.runUntil(bob.stop())
   await simulation.runUntil(() => ada.peers().length === 0)
-  t.has(shared.fleet, [{ peer: { name: 'bob' }, isHere: false, state: 'done', progress: 1 }])
+  t.has(
+    shared.fleet,
+    wholeList([{ peer: { name: 'bob' }, isHere: false, state: 'done', progress: 1 }]),
+  )
   await start(simulation, 'carol')
   simulation.disk(ada).writeFile('/app/main.js', 'second')
   await reach('behind')
-  t.has(shared.fleet, [{ version: id, progress: 0 }])
+  t.has(shared.fleet, wholeList([{ version: id, progress: 0 }]))
 })
 
 t.test('a publisher that starts later learns who failed, and at which file', async (t) => {
@@ -70,7 +74,10 @@ t.test('a publisher that starts later learns who failed, and at which file', asy
   await again.start()
   const later = await simulation.runUntil(publish(again, 'G', ['/app']))
   await simulation.runUntil(() => later.fleet.length > 0)
-  t.match(later.fleet, [{ state: 'failed', failure: { reason: 'main.js', isFinal: false } }])
+  t.match(
+    later.fleet,
+    wholeList([{ state: 'failed', failure: { reason: 'main.js', isFinal: false } }]),
+  )
 })
 
 t.test('a machine loses its version when it writes a part of the next one', async (t) => {
@@ -101,7 +108,10 @@ t.test('a machine on trial is not done, although it has all pieces', async (t) =
   await reach('trying')
   fleetOf(bob).announce(key, { state: 'failed', id, reason: 'exit code 3', isFinal: true })
   await reach('failed')
-  t.has(shared.fleet, [{ version: OTHER, failure: { reason: 'exit code 3', isFinal: true } }])
+  t.has(
+    shared.fleet,
+    wholeList([{ version: OTHER, failure: { reason: 'exit code 3', isFinal: true } }]),
+  )
   fleetOf(bob).announce(key, { state: 'failed', id: OTHER, has: id })
   await reach('done')
 })
@@ -172,13 +182,16 @@ t.test('clones warn of their state folder, and their peers find them', async (t)
   t.match(await simulation.runUntil(warned), {
     code: 'state-copied',
     text: /state folder \/state is also that of camera at tcp:/,
-    causes: [{ remedy: 'delete lyre-identity.json in /state' }],
+    causes: wholeList([{ remedy: 'delete lyre-identity.json in /state' }]),
   })
   const copiesAt = (lyre) =>
     findingsOf(lyre.diagnostics()).filter(({ code }) => code === 'state-copied')
   await simulation.runUntil(() => copiesAt(laptop).length > 0)
-  t.match(copiesAt(laptop), [{ seen: /^camera at .*, camera at .* have the same identity/ }])
-  t.match(copiesAt(south), [{ seen: 'state folder /state' }])
+  t.match(
+    copiesAt(laptop),
+    wholeList([{ seen: /^camera at .*, camera at .* have the same identity/ }]),
+  )
+  t.match(copiesAt(south), wholeList([{ seen: 'state folder /state' }]))
 })
 
 t.test('the later clone moves to another series, for good', async (t) => {

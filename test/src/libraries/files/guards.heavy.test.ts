@@ -9,6 +9,7 @@ import { Share } from '../../../../src/libraries/files/share.ts'
 import { Lyre } from '../../../../src/node/lyre.ts'
 import { LibraryListeners } from '../../../../src/node/reporting/library-listeners.ts'
 import { failure } from '../../../support/files.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 import { startNodes } from '../../../support/simulation.ts'
 import { World } from '../../../support/world.ts'
 import { MemoryDisk } from './memory-disk.ts'
@@ -65,7 +66,7 @@ t.test('files can be listed while they are fetched', async (t) => {
   const { simulation, offer } = await start(t, { '/a': new Uint8Array(3 * MIB) })
   const both = Promise.all([offer.list(), offer.fetch({ to: '/in' }), offer.list()])
   const [listed] = await simulation.runUntil(both, { timeoutMs: 5_000 })
-  t.has(listed, [{ name: 'a', bytes: 3 * MIB }])
+  t.has(listed, wholeList([{ name: 'a', bytes: 3 * MIB }]))
 })
 
 t.test('a fetch or list with a signal leaves nothing in the signal or the node', async (t) => {
@@ -162,7 +163,7 @@ t.test('both sides learn why a fetch failed, the publisher once', async (t) => {
   mine.calls.mkdir('/root', 0o555)
   await fail({ to: '/root' }, /may not write into .root: change its permissions/)
   await simulation.run(1_000)
-  t.match(warnings, [/^bob has not got a: it is larger/, /in the way/, /may not write/])
+  t.match(warnings, wholeList([/^bob has not got a: it is larger/, /in the way/, /may not write/]))
 })
 
 t.test('both sides learn of a piece that arrived damaged, and it is sent again', async (t) => {
@@ -176,7 +177,7 @@ t.test('both sides learn of a piece that arrived damaged, and it is sent again',
     return checked
   }
   await simulation.runUntil(offer.fetch({ to: '/in' }))
-  t.match(warnings, [[/^bob .* damaged/], [/^a piece of a from ada arrived damaged/]])
+  t.match(warnings, wholeList([[/^bob .* damaged/], [/^a piece of a from ada arrived damaged/]]))
   t.same(mine.files.get('/in/a')?.content, Uint8Array.of(1))
 })
 

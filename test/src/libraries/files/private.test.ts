@@ -4,6 +4,7 @@ import t from 'tap'
 import { encodeFilesMessage, FILES_CHANNEL } from '../../../../protocol/files/files.ts'
 import { Simulation } from '../../../../sim/index.ts'
 import { listOffers, privateOffers, publish } from '../../../../src/libraries/files/index.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 
 async function createNodes(t) {
   const simulation = new Simulation({ seed: 1, links: { bandwidthBytes: 2_000_000 } })
@@ -40,7 +41,7 @@ t.test('a third node neither sees nor gets the files for a peer', async (t) => {
   await simulation.run(1_000)
   const refusal = encodeFilesMessage({ type: 'refusal', ...piece }).map(String)
   t.same([heard, answers], [[], [refusal, refusal]])
-  t.match(share.fleet, [{ peer: { name: 'bob' }, state: 'done' }])
+  t.match(share.fleet, wholeList([{ peer: { name: 'bob' }, state: 'done' }]))
 })
 
 t.test('a third node cannot make an offer in the place of a peer', async (t) => {

@@ -7,6 +7,7 @@ import { offers, updates } from '../../../../src/libraries/files/index.ts'
 import { internalsOfOffer } from '../../../../src/libraries/files/offer.ts'
 import { Share } from '../../../../src/libraries/files/share.ts'
 import { failure } from '../../../support/files.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 import { startNodes } from '../../../support/simulation.ts'
 
 const sha256 = (bytes) => createHash('sha256').update(bytes).digest()
@@ -77,8 +78,8 @@ t.test('a manifest has modes, dates, empty folders, links and odd names', async 
   const manifest = await next()
   t.same(namesOf(manifest.files), ['app/RUN', 'app/07:15', 'app/run'], 'plain files come first')
   t.has(manifest.files[2], { mode: 0o755, modifiedAt: 1_500 })
-  t.has(manifest.folders, [{ name: 'app' }, { name: 'app/empty', mode: 0o700 }])
-  t.has(manifest.links, [{ name: 'app/empty/link', target: '../run' }])
+  t.has(manifest.folders, wholeList([{ name: 'app' }, { name: 'app/empty', mode: 0o700 }]))
+  t.has(manifest.links, wholeList([{ name: 'app/empty/link', target: '../run' }]))
 })
 
 t.test('both sides learn what cannot be offered, and why', async (t) => {
@@ -190,7 +191,7 @@ t.test('the former version stays on offer while the folder is gone or empty', as
   await run(disk.mkdir('/app'))
   await simulation.run(70_000)
   t.same([seen.length, warnings.length], [1, 2])
-  t.match(warnings, [/^app: cannot share .app/, /^app: there are no files/])
+  t.match(warnings, wholeList([/^app: cannot share .app/, /^app: there are no files/]))
   await run(disk.writeFile('/app/b', ''))
   t.same(namesOf((await next()).files), ['app/b'])
 })
@@ -244,7 +245,7 @@ for (const [how, write] of Object.entries({
 
     await writeFor(70_000)
     t.equal(seen.length, 3)
-    t.match(ada.problems(), [{ code: 'offer-outdated', subject: 'app/log' }])
+    t.match(ada.problems(), wholeList([{ code: 'offer-outdated', subject: 'app/log' }]))
     t.same([(await next()).leftOut, ada.problems()], [[], []])
   })
 }
@@ -332,7 +333,7 @@ t.test('a folder that may be empty is offered from its first file on', async (t)
   t.same([waiting.id, seen, warnings], [undefined, [], []])
   await run(disk.writeFile('/app/log', 'first'))
   await run(() => seen.length > 0)
-  t.match(seen, [{ id: waiting.id, name: 'app', files: 1 }])
+  t.match(seen, wholeList([{ id: waiting.id, name: 'app', files: 1 }]))
 })
 
 t.test('one empty folder of several deletes no copies', async (t) => {
@@ -350,7 +351,7 @@ t.test('one empty folder of several deletes no copies', async (t) => {
   await copies(1)
   await run(disk.rm('/photos/b'))
   t.same(await copies(2), ['/photos/b', '/photos/b'])
-  t.match(warnings, [/photos is empty/])
+  t.match(warnings, wholeList([/photos is empty/]))
   first.close()
   await run(disk.writeFile('/docs/a', 'new'))
   await share({ paths, name: 'both' })

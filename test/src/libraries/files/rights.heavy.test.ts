@@ -7,6 +7,7 @@ import { sha256 } from '../../../../src/host/system/hash.ts'
 import { createStore } from '../../../../src/libraries/files/file-store.ts'
 import { listOffers, offers, publish, signVersion } from '../../../../src/libraries/files/index.ts'
 import { installFolder } from '../../../../src/libraries/updates/machine/local-version.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 import { APP, createSignedFleet } from '../../../support/signed-updates.ts'
 
 async function setUp(t, options = {}) {
@@ -259,7 +260,10 @@ t.test('after enforce, a new laptop continues what unsigned offers have begun', 
   share.close()
   const refused = await fleet.share(old, 'two')
   await simulation.run(3_000)
-  t.match(refused.fleet, [{ state: 'failed', failure: { reason: /no device has signed/ } }])
+  t.match(
+    refused.fleet,
+    wholeList([{ state: 'failed', failure: { reason: /no device has signed/ } }]),
+  )
   await fleet.share(await fleet.start('builder'), 'three')
   await fleet.until('pi1', 'three')
   await simulation.run(1_000)
@@ -334,7 +338,10 @@ t.test('a rollback returns to an installed version that a device has signed', as
 t.test('a rollback does not spread other files than those that were signed', async (t) => {
   const fleet = await setUp(t)
   const builder = await fleet.start('builder')
-  t.match((await installSigned(fleet, builder, 'changed', 'signed')).warnings, [/for other files/])
+  t.match(
+    (await installSigned(fleet, builder, 'changed', 'signed')).warnings,
+    wholeList([/for other files/]),
+  )
   await fleet.follow('pi1')
   await fleet.wait(fleet.deploy(builder, 'one'))
   await t.rejects(fleet.wait(fleet.back(builder)), /no machine .* with the signature/)

@@ -3,6 +3,7 @@
 import t from 'tap'
 import { Simulation } from '../../../../sim/index.ts'
 import { offers, publish } from '../../../../src/libraries/files/index.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 
 /** Sends a folder to a machine that loses power on the way. */
 async function send(seed) {
@@ -92,6 +93,6 @@ t.test('a wrapper of a node that has no disk offers the files of this machine', 
     get: (_, key) => (key === 'disk' ? undefined : (lyre[key]?.bind?.(lyre) ?? lyre[key])),
   })
   const share = await publish(wrapper, 'G', [t.testdir({ a: 'text' })])
-  t.match(lyre.ownGroups(), ['G'])
+  t.match(lyre.ownGroups(), wholeList(['G']))
   share.close()
 })

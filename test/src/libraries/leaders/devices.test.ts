@@ -5,6 +5,7 @@ import { Simulation } from '../../../../sim/index.ts'
 import { devices } from '../../../../src/libraries/devices/index.ts'
 import { fence, listRoles, vote, whileLeader } from '../../../../src/libraries/leaders/index.ts'
 import { simulatedDevices } from '../../../support/devices.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 
 const leaseMs = 1_000
 
@@ -49,8 +50,9 @@ t.test('a device without the right moves no election and no fence', async (t) =>
   await until(fence(door.lyre, 'pump', 1))
   await run(3_000)
   t.same([a.term, a.termCount, twin.termCount], [1, 1, 0])
-  t.match(listRoles(door.lyre), [{ leader: { name: 'a' }, contenders: { length: 1 } }])
-  for (const node of [a, twin]) t.match(node.texts('forbidden'), [/lyre allow reader lead pump/])
+  t.match(listRoles(door.lyre), wholeList([{ leader: { name: 'a' }, contenders: { length: 1 } }]))
+  for (const node of [a, twin])
+    t.match(node.texts('forbidden'), wholeList([/lyre allow reader lead pump/]))
 })
 
 for (const voters of [['a'], 'none']) {
@@ -94,7 +96,7 @@ t.test('a voter waits until its machine may use its name', async (t) => {
   a.contend(['nas'])
   await run(4_000)
   t.equal(a.termCount, 0)
-  t.match(pi.texts('forbidden'), [/lyre devices set pi --node nas$/])
+  t.match(pi.texts('forbidden'), wholeList([/lyre devices set pi --node nas$/]))
   await until(owner.set('pi', { nodes: ['nas'] }))
   await until(() => a.term)
   t.same(pi.texts('forbidden'), [])
@@ -106,7 +108,7 @@ t.test('a node without the right leads with a warning, until the list is enforce
   const a = await start('a')
   a.contend('none')
   await until(() => a.term)
-  t.match(a.texts('would-refuse'), [/may not lead pump/])
+  t.match(a.texts('would-refuse'), wholeList([/may not lead pump/]))
   await until(owner.enforce())
   await until(() => a.term === undefined)
 })

@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs'
 import t from 'tap'
 import { Simulation } from '../../../../sim/index.ts'
 import { fence, openFence, whileLeader } from '../../../../src/libraries/leaders/index.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 
 /** A receiver, and a single voter that wins a new term with each call of `elect`. */
 async function createPlant() {
@@ -75,7 +76,10 @@ t.test('if it may warn, a fence on a read-only card goes on refusing former term
   await pass(second, pump, options)
   await t.rejects(pass(first, pump, options), /is over/)
   await t.rejects(pass(second), { code: 'EROFS' }, 'other calls still need the disk')
-  t.match(warnings, [{ code: 'vote-unsaved', text: /cannot save term 2 of role.*EROFS/ }])
+  t.match(
+    warnings,
+    wholeList([{ code: 'vote-unsaved', text: /cannot save term 2 of role.*EROFS/ }]),
+  )
   t.equal(warnings.length, 1)
 
   simulation.crash(pump)
@@ -142,7 +146,7 @@ t.test('a fence whose files are both damaged reports the loss', async (t) => {
   const again = simulation.restart(pump)
   await again.start()
   await pass(term, again)
-  t.match(again.problems(), [{ code: 'votes-damaged', count: 1, text: /former leader/ }])
+  t.match(again.problems(), wholeList([{ code: 'votes-damaged', count: 1, text: /former leader/ }]))
 })
 
 t.test('a fence on a read-only card refuses the terms before the one that it reads', async (t) => {
@@ -163,7 +167,7 @@ t.test('a fence does not wait without end for a disk that hangs', async (t) => {
   let answer = (_folder) => undefined
   pump.stateFolder = () => new Promise((resolve) => (answer = resolve))
   await t.rejects(pass(term), { name: 'TimeoutError', message: /check the disk/ })
-  t.match(pump.problems(), [{ code: 'vote-stuck', subject: 'role' }])
+  t.match(pump.problems(), wholeList([{ code: 'vote-stuck', subject: 'role' }]))
   await t.resolves(pass(term, pump, { ifUnsaved: 'warn' }))
   answer(folder)
   await simulation.run(1_000)
@@ -266,7 +270,7 @@ t.test('a fence with one empty file and no other reports the loss', async (t) =>
     await simulation.runUntil(pump.disk.truncate(`state/fences/role-role.${empty}.vote`, 0))
     await simulation.runUntil(pump.stop().then(() => pump.start()))
     await pass(term)
-    t.match(pump.problems(), [{ code: 'votes-damaged' }])
+    t.match(pump.problems(), wholeList([{ code: 'votes-damaged' }]))
   }
 })
 

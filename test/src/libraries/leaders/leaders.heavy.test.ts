@@ -9,6 +9,7 @@ import {
   watchLeader,
   whileLeader,
 } from '../../../../src/libraries/leaders/index.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 
 const VOTERS = ['a', 'b', 'c']
 const FILES = [1, 2].map((copy) => `state/leaders/role-pump.${copy}.vote`)
@@ -256,7 +257,7 @@ t.test('a voter whose files are both damaged warns, and begins again', async (t)
   for (const path of FILES) disk.damage(path)
   await restart(lyre)
   t.ok((await nextTerm()) >= 5_000, 'it waits for the promises that it has forgotten')
-  t.match(textsOf('vote-unsaved'), [/damaged, so a term may repeat/])
+  t.match(textsOf('vote-unsaved'), wholeList([/damaged, so a term may repeat/]))
 })
 
 t.test('the file of a later version stays as it is, and its voter does not vote', async (t) => {
@@ -267,7 +268,7 @@ t.test('the file of a later version stays as it is, and its voter does not vote'
   await restart(lyre)
   await simulation.run(12_000)
   t.same([terms.length, disk.readFile(FILES[0], 'utf8')], [1, later])
-  t.match(textsOf('vote-unsaved'), [/later version/])
+  t.match(textsOf('vote-unsaved'), wholeList([/later version/]))
 })
 
 t.test('a voter that waits for its disk says so, and does not miss itself', async (t) => {
@@ -276,7 +277,7 @@ t.test('a voter that waits for its disk says so, and does not miss itself', asyn
   lyre.stateFolder = () => new Promise(() => {})
   await contend(lyre)
   await simulation.run(7_000)
-  t.match(textsOf('no-majority'), [/Missing: b, c$/])
+  t.match(textsOf('no-majority'), wholeList([/Missing: b, c$/]))
   t.same(textsOf('vote-unsaved'), ['a does not vote for pump until its disk answers'])
 })
 
@@ -290,7 +291,7 @@ for (const fault of ['isFull', 'isReadOnly', 'isBroken']) {
     disk[fault] = true
     await simulation.run(15_000)
     t.equal(terms.length, 0)
-    t.match(listRoles(lyre), [{ missing: ['b', 'c'] }])
+    t.match(listRoles(lyre), wholeList([{ missing: wholeList(['b', 'c']) }]))
     t.equal(textsOf('vote-unsaved').length, 1)
     disk[fault] = false
     await nextTerm()
@@ -305,7 +306,7 @@ t.test('nodes with different lists give no votes, and warn', async (t) => {
   await simulation.run(10_000)
   t.equal(terms.length, 0)
   t.match(textsOf('voters-differ').sort()[1], /^b has the voters a, b, d and a lease of 5000 ms/)
-  t.match(listRoles(lyre), [{ voters: VOTERS, disagreeing: ['b'] }])
+  t.match(listRoles(lyre), wholeList([{ voters: VOTERS, disagreeing: wholeList(['b']) }]))
 })
 
 t.test('a newcomer with a list of its own does not lead beside the leader', async (t) => {
@@ -435,7 +436,10 @@ t.test('a latecomer learns of the leader, its successor, and the end of both', a
   await watcher.start()
   await simulation.runUntil(() => seen.length === 1)
   t.same(seen, [{ name: leader.name, uuid: leader.uuid, term: 1 }])
-  t.match(listRoles(watcher), [{ role: 'pump', leader: seen[0], voters: VOTERS, leaseMs: 5_000 }])
+  t.match(
+    listRoles(watcher),
+    wholeList([{ role: 'pump', leader: seen[0], voters: VOTERS, leaseMs: 5_000 }]),
+  )
   simulation.crash(leader)
   await nextTerm()
   await simulation.run(100)
@@ -529,7 +533,7 @@ t.test('a lease that is lost because the process stood still has a warning', asy
   await simulation.run(4_500)
   simulation.resume(lyre)
   await nextTerm()
-  t.match(textsOf('work-failed'), [/lost the lease of pump.*stood still.*raise leaseMs/])
+  t.match(textsOf('work-failed'), wholeList([/lost the lease of pump.*stood still.*raise leaseMs/]))
 })
 
 t.test('a listener of onRenew() that fails has a warning, and the others go on', async (t) => {
@@ -542,7 +546,7 @@ t.test('a listener of onRenew() that fails has a warning, and the others go on',
   })
   await simulation.run(6_000)
   t.same([terms[0].isLeader(), count > 4], [true, true])
-  t.match(textsOf('handler-failed'), [/a listener of onRenew\(\) for pump has failed/])
+  t.match(textsOf('handler-failed'), wholeList([/a listener of onRenew\(\) for pump has failed/]))
 })
 
 t.test('a huge term in the value of a neighbour is ignored and reported', async (t) => {

@@ -3,6 +3,7 @@
 import t from 'tap'
 import { devices } from '../../../../src/libraries/devices/index.ts'
 import { openMap } from '../../../../src/libraries/maps/index.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 import { Building } from './building.ts'
 
 async function office(t, options) {
@@ -28,7 +29,7 @@ t.test('only a device with the right writes, and one without it carries', async 
   await desk.synced()
   await desk.stop()
   const late = await building.open('door-2')
-  t.match(late.map.entries(), [{ key: 'card/1', writer: 'desk/laptop' }])
+  t.match(late.map.entries(), wholeList([{ key: 'card/1', writer: 'desk/laptop' }]))
   t.match(late.map.status(), { keys: 1, tombstones: 1 })
 })
 
@@ -40,7 +41,10 @@ t.test('a tab has only the rights of its role', async (t) => {
   const map = await building.until(openMap(tab, 'doors', { memory: true }))
   await t.rejects(map.set('card/1', 'Eve'), { reason: 'forbidden' })
   await building.until(map.set('limit', 20))
-  t.match(await laptop.map.review(), [{ writer: 'laptop/tab/page', signer: { via: 'tab' } }])
+  t.match(
+    await laptop.map.review(),
+    wholeList([{ writer: 'laptop/tab/page', signer: { via: 'tab' } }]),
+  )
 })
 
 t.test(
@@ -60,10 +64,13 @@ t.test(
     t.same([door.map.status().stranded, door.problems()], [2, ['map-invalid']])
 
     const map = await building.until(openMap(owner, 'doors', { memory: true }))
-    t.match(await building.until(map.review()), [
-      { key: 'card/1', value: 'Ada', signer: { id: deskId }, isAllowed: false },
-      { key: 'card/2', value: 'Eve', signer: { id: deskId }, isAllowed: false },
-    ])
+    t.match(
+      await building.until(map.review()),
+      wholeList([
+        { key: 'card/1', value: 'Ada', signer: { id: deskId }, isAllowed: false },
+        { key: 'card/2', value: 'Eve', signer: { id: deskId }, isAllowed: false },
+      ]),
+    )
 
     await building.until(
       Promise.all([map.set('card/1', 'Ada'), map.delete('card/2'), map.synced()]),
@@ -106,10 +113,10 @@ t.test(
     await laptop.set('card/1', 'Ada')
     await old.synced()
     t.same([laptop.all(), old.all()], Array(2).fill({ 'card/1': 'Ada', limit: 20 }))
-    t.match(await laptop.map.review(), [
-      { isAllowed: true },
-      { signer: undefined, isAllowed: false },
-    ])
+    t.match(
+      await laptop.map.review(),
+      wholeList([{ isAllowed: true }, { signer: undefined, isAllowed: false }]),
+    )
     await old.stop()
     const owner = devices(laptop.lyre)
     const keeper = building.node('desk')

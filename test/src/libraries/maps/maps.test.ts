@@ -3,6 +3,7 @@
 import t from 'tap'
 import { TimeoutError } from '../../../../src/index.ts'
 import { listMaps, openMap } from '../../../../src/libraries/maps/index.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 import { Building } from './building.ts'
 
 for (const isSealed of [false, true]) {
@@ -29,7 +30,7 @@ for (const isSealed of [false, true]) {
         keys: 3,
         tombstones: 1,
         bytes: 20,
-        holders: ['hall'],
+        holders: wholeList(['hall']),
         isCaughtUp: true,
       })
       t.match(await building.until(door.map.review()), {

@@ -6,6 +6,7 @@ import t from 'tap'
 import { createLyre } from '../../../../src/index.ts'
 import { openMap } from '../../../../src/libraries/maps/index.ts'
 import { newFolder } from '../../../support/folders.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 import { freePort } from '../../../support/nodes.ts'
 
 t.test('a file of version 1 opens, and another node accepts its signatures', async (t) => {
@@ -22,11 +23,14 @@ t.test('a file of version 1 opens, and another node accepts its signatures', asy
   const kept = await openMap(holder, 'doors', { findMs: 0 })
   const fetched = await openMap(viewer, 'doors', { memory: true, findMs: 60_000 })
   for (const map of [kept, fetched]) {
-    t.has(map.entries(), [
-      { key: 'card/17', value: 'Ada', writer: 'laptop' },
-      { key: 'limit', value: 21 },
-      { key: 'picture', value: Uint8Array.of(0, 255) },
-    ])
+    t.has(
+      map.entries(),
+      wholeList([
+        { key: 'card/17', value: 'Ada', writer: 'laptop' },
+        { key: 'limit', value: 21 },
+        { key: 'picture', value: Uint8Array.of(0, 255) },
+      ]),
+    )
     t.has(map.status(), { keys: 3, tombstones: 2, stranded: 0 })
   }
   t.ok(kept.entries('card/17')[0].expiresInMs > 0)

@@ -2,6 +2,7 @@
 
 import t from 'tap'
 import { openMap } from '../../../../src/libraries/maps/index.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 import { Building } from './building.ts'
 
 const DAY_MS = 86_400_000
@@ -14,7 +15,7 @@ t.test('doors keep their cards through a power cut while the laptop is away', as
   await laptop.synced({ nodes: ['door-1', 'door-2'] })
   for (const node of [laptop, ...doors]) node.cut()
   const door = await building.open('door-2')
-  t.match(door.map.entries(), [{ key: 'card/17', value: 'Ada', writer: 'laptop' }])
+  t.match(door.map.entries(), wholeList([{ key: 'card/17', value: 'Ada', writer: 'laptop' }]))
   t.match(door.map.status(), { keys: 1, holders: { length: 0 }, isCaughtUp: false, isSaved: true })
   t.same(door.warnings, [])
 })
@@ -69,9 +70,10 @@ t.test('a blank card that writes while alone loses with a conflict', async (t) =
   await building.open('hall')
   await t.rejects(blank.synced(), { name: 'MapError', reason: 'conflict', keys: ['limit'] })
   await building.run(0)
-  t.match(blank.conflicts, [
-    { key: 'limit', kept: { value: 10, writer: 'hall' }, lost: { value: 'default' } },
-  ])
+  t.match(
+    blank.conflicts,
+    wholeList([{ key: 'limit', kept: { value: 10, writer: 'hall' }, lost: { value: 'default' } }]),
+  )
   t.same(
     [blank.all(), blank.warnings, blank.problems()],
     [{ limit: 10 }, ['map-conflict'], ['map-conflict']],
@@ -89,7 +91,10 @@ t.test('a conflict that the opening finds reaches the handler of the program', a
   await building.open('a')
   const b = await building.open('b')
   await building.run(0)
-  t.match(b.conflicts, [{ key: 'card/1', kept: { value: undefined }, lost: { value: 'Eve' } }])
+  t.match(
+    b.conflicts,
+    wholeList([{ key: 'card/1', kept: { value: undefined }, lost: { value: 'Eve' } }]),
+  )
 })
 
 t.test('nodes that got a change spread it when its writer dies', async (t) => {
@@ -408,7 +413,10 @@ t.test('a wait without a limit is a problem that names the missing node', async 
   const door = await building.open('door-1')
   const waiting = door.map.synced({ nodes: ['door-2'], timeoutMs: Number.POSITIVE_INFINITY })
   await building.run(65_000)
-  t.match(door.lyre.problems(), [{ code: 'map-waiting', text: /for door-2 to confirm/ }])
+  t.match(
+    door.lyre.problems(),
+    wholeList([{ code: 'map-waiting', text: /for door-2 to confirm/ }, { code: 'nobody-heard' }]),
+  )
   await building.open('door-2')
   await building.until(waiting)
   t.same(door.problems(), [])

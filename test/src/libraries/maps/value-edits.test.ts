@@ -2,6 +2,7 @@
 
 import t from 'tap'
 import { z } from 'zod'
+import { wholeList } from '../../../support/list-patterns.ts'
 import { Building } from './building.ts'
 
 const OLDER = { keys: { 'card/*': z.object({ name: z.string(), at: z.object({}).optional() }) } }
@@ -99,7 +100,7 @@ t.test(
     const entries = [...large, { key: 'card/1', value: { name: 1 } }]
     t.match(await building.until(laptop.map.check(entries, { timeoutMs: 1_000 })), {
       refusals: { length: 1, 0: { node: 'door-1', key: 'card/1', reason: /value.name/ } },
-      unknown: ['door-2'],
+      unknown: wholeList(['door-2']),
     })
     t.same(laptop.all(), {})
     building.simulation.resume(silent.lyre)

@@ -4,6 +4,7 @@ import { Simulation } from '../../../../sim/index.ts'
 import { bridgeMqtt, forgetMqttNode } from '../../../../src/libraries/mqtt/index.ts'
 import { callContext, defineService, serve } from '../../../../src/libraries/services/index.ts'
 import { Broker } from '../../../support/broker.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 
 const URL = 'mqtt://broker'
 const STATUS = 'lyre/house/status'
@@ -174,10 +175,13 @@ t.test(
       [broker.texts('lyre/house/node/+/value/t'), broker.texts('lyre/house/node/+/shout/+').sort()],
       [['1'], ['0', '1']],
     )
-    t.match(warnings, [
-      /mqtt-skipped: the node \w{6} has no name/,
-      /mqtt-skipped: 2 nodes have the name kitchen/,
-    ])
+    t.match(
+      warnings,
+      wholeList([
+        /mqtt-skipped: the node \w{6} has no name/,
+        /mqtt-skipped: 2 nodes have the name kitchen/,
+      ]),
+    )
     t.equal(warnings.length, 2)
   },
 )
@@ -250,7 +254,7 @@ t.test(
 
     broker.publish(SET, '[tru')
     await run()
-    t.match(warnings, [/mqtt-dropped: .*lamp\/set.*no JSON/])
+    t.match(warnings, wholeList([/mqtt-dropped: .*lamp\/set.*no JSON/]))
   },
 )
 
@@ -283,7 +287,7 @@ t.test(
     const { broker, run, warnings, running } = await startLamp(t, { set: () => t.fail('switched') })
     broker.publish(SET, '[true]', { retain: true })
     await run()
-    t.match(warnings, [/mqtt-dropped: .*it is retained/])
+    t.match(warnings, wholeList([/mqtt-dropped: .*it is retained/]))
     broker.cut('lyre-house')
     await run(2_000)
     t.equal(running.state, 'connected')
@@ -294,7 +298,7 @@ t.test('a call with a forbidden response topic is not made (mqtt.md 5.4)', async
   const { broker, ask, warnings } = await startLamp(t, { set: () => t.fail('switched') })
   await ask(SET, '[]', { responseTopic: STATUS })
   t.same(broker.texts(STATUS), ['online'])
-  t.match(warnings, [/response topic is not allowed/])
+  t.match(warnings, wholeList([/response topic is not allowed/]))
 })
 
 t.test(
@@ -314,7 +318,7 @@ t.test(
     kitchen.shout('CHAT', 'lost')
     await simulation.runUntil(cellar.stop())
     await run(20_000)
-    t.has(pi.problems(), [{ code: 'mqtt-disconnected', subject: 'house' }])
+    t.has(pi.problems(), wholeList([{ code: 'mqtt-disconnected', subject: 'house' }]))
 
     broker.log.length = 0
     broker.start()
@@ -325,7 +329,10 @@ t.test(
     t.match(broker.log.at(-1), { topic: STATUS, text: 'online' })
     t.same(broker.texts('lyre/+/node/+/shout/+'), [])
     t.equal(countOf(pi, 'out', 'dropped'), 1)
-    t.match(warnings, [/mqtt-disconnected: .* is lost/, /mqtt-disconnected: .* is unreachable/])
+    t.match(
+      warnings,
+      wholeList([/mqtt-disconnected: .* is lost/, /mqtt-disconnected: .* is unreachable/]),
+    )
     t.equal(warnings.length, 2)
   },
 )
@@ -347,7 +354,7 @@ t.test('a frozen broker gets only the latest state, and shouts are dropped', asy
   t.ok(counts.length <= 21)
   t.equal(broker.unconfirmedMax, 20)
   t.equal(countOf(pi, 'out', 'dropped'), 3)
-  t.match(warnings, [/mqtt-dropped: the broker reads too slowly/])
+  t.match(warnings, wholeList([/mqtt-dropped: the broker reads too slowly/]))
 })
 
 t.test('refused topics and oversized messages get a warning, and the rest goes on', async (t) => {
@@ -453,10 +460,10 @@ t.test(
     await run(50_000)
     const speakers = broker.texts(STATUS).filter((text) => text === 'offline')
     t.equal(speakers.length, 2)
-    t.match(warnings, [
-      /mqtt-evicted: another bridge has taken over the site house/,
-      /mqtt-evicted/,
-    ])
+    t.match(
+      warnings,
+      wholeList([/mqtt-evicted: another bridge has taken over the site house/, /mqtt-evicted/]),
+    )
     heal()
     await run(30_000)
     t.same([running.state, standby.state].sort(), ['connected', 'standby'])
@@ -553,10 +560,13 @@ t.test(
     broker.password = 'a/b'
     await run(5_000)
     t.equal(running.state, 'connected')
-    t.match(warnings, [
-      /check the clock/,
-      /mqtt-disconnected: the broker at mqtt:\/\/broker refuses the user name or the password/,
-    ])
+    t.match(
+      warnings,
+      wholeList([
+        /check the clock/,
+        /mqtt-disconnected: the broker at mqtt:\/\/broker refuses the user name or the password/,
+      ]),
+    )
   },
 )
 
@@ -630,10 +640,13 @@ t.test('an unknown option gets a warning without its value, and the call goes on
   }
   t.equal((await bridge(pi, { ...options, values: ['*'] })).state, 'connected')
   t.equal(await simulation.runUntil(forgetMqttNode(pi, 'kitchen', options)), 0)
-  t.match(warnings, [
-    /^option-unknown: bridgeMqtt\(\) ignores the unknown option pass; .*password/,
-    /^option-unknown: forgetMqttNode\(\) ignores the unknown option pass; .*password/,
-  ])
+  t.match(
+    warnings,
+    wholeList([
+      /^option-unknown: bridgeMqtt\(\) ignores the unknown option pass; .*password/,
+      /^option-unknown: forgetMqttNode\(\) ignores the unknown option pass; .*password/,
+    ]),
+  )
   t.equal(warnings.length, 2)
   t.notMatch(warnings.join(), /hunter2/)
 })

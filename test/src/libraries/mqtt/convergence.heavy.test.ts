@@ -1,5 +1,6 @@
 import t from 'tap'
 import { defineService, serve, use } from '../../../../src/libraries/services/index.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 import { linked, proxiesAt, Region, valuesOf } from './inbound/region.ts'
 
 const STABLE = 'lyre/barn/node/stable'
@@ -86,7 +87,10 @@ t.test(
     })
     await region.run(5_000)
     t.same(valuesOf(ada, 'barn/stable'), { door: 'closed', hay: 3 })
-    t.match(region.warnings, [/^mqtt-broker: .*no retained messages for wildcards/])
+    t.match(
+      region.warnings,
+      wholeList([/^mqtt-broker: .*no retained messages for wildcards/, /^mqtt-broker: /]),
+    )
     t.same(codesOf(house), ['mqtt-broker'])
   },
 )
@@ -115,14 +119,17 @@ t.test('a link that loses properties is a problem, and its calls do not run', as
   await region.run(500)
   const call = use(ada, defineService('barn/lamp')).set(true)
   await t.rejects(region.until(call), /has not run, because the way to barn loses the properties/)
-  t.match(region.warnings, [/^mqtt-broker: .*bridge_protocol_version mqttv50/])
+  t.match(region.warnings, wholeList([/^mqtt-broker: .*bridge_protocol_version mqttv50/]))
 })
 
 t.test('a linked site that is never seen, or stays offline, is a problem', async (t) => {
   const region = new Region(t)
   const house = await region.bridge('house', { sites: ['barn'] })
   await region.run(11_000)
-  t.match(region.warnings, [/^mqtt-unlinked: the broker has nothing of the linked site barn/])
+  t.match(
+    region.warnings,
+    wholeList([/^mqtt-unlinked: the broker has nothing of the linked site barn/]),
+  )
   const barn = await region.bridge('barn')
   await region.run(100)
   t.same(codesOf(house), [])
@@ -232,10 +239,13 @@ t.test('a message above a limit that the broker does not announce harms only its
     [ada.heard, ada.seen],
     [['barn/stable before', 'barn/stable after'], ['enter barn/stable']],
   )
-  t.match(region.warnings.toSorted(), [
-    /shout\/CHAT is too large: it has 2049 bytes, and the broker takes 2048/,
-    /value\/door is too large: it has 3002 bytes, and the broker takes 2048/,
-  ])
+  t.match(
+    region.warnings.toSorted(),
+    wholeList([
+      /shout\/CHAT is too large: it has 2049 bytes, and the broker takes 2048/,
+      /value\/door is too large: it has 3002 bytes, and the broker takes 2048/,
+    ]),
+  )
   t.same(broker.clientIds, ['lyre-barn', 'lyre-house'])
 })
 
@@ -295,7 +305,7 @@ t.test(
       [bridge.state, Object.keys(broker.retained(`${STABLE}/value/+`)).length],
       ['connected', 2],
     )
-    t.match(region.warnings, [/use_username_as_clientid/])
+    t.match(region.warnings, wholeList([/use_username_as_clientid/]))
     t.equal(region.warnings.length, 1)
   },
 )
@@ -418,9 +428,10 @@ t.test('two bridges of a site with different flags say so, until one goes', asyn
   const first = await region.bridge('barn', { values: ['a', 'b'] })
   await region.bridge('barn', { values: ['b', 'a'] })
   const odd = await region.bridge('barn', { values: [] })
-  t.match(first.lyre.problems(), [
-    { code: 'mqtt-differs', text: /differs from this one in --value,/ },
-  ])
+  t.match(
+    first.lyre.problems(),
+    wholeList([{ code: 'mqtt-differs', text: /differs from this one in --value,/ }]),
+  )
   await region.until(odd.stop())
   await region.run(100)
   t.same(codesOf(first), [])
@@ -478,7 +489,7 @@ t.test('a small limit for packets leaves room for small values', async (t) => {
   t.same(region.warnings, [])
   stable.set('ü'.repeat(30), 1)
   await region.run(100)
-  t.match(region.warnings, [/ü is too large/], 'the bytes of a topic count')
+  t.match(region.warnings, wholeList([/ü is too large/]), 'the bytes of a topic count')
 })
 
 t.test('a first read that is made again repairs a retained reading that was dropped', async (t) => {

@@ -9,6 +9,7 @@ import { typedValues } from '../../../../src/index.ts'
 import { bridgeMqtt, forgetMqttNode } from '../../../../src/libraries/mqtt/index.ts'
 import { defineService, serve } from '../../../../src/libraries/services/index.ts'
 import { Broker } from '../../../support/broker.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 
 const CONFIG = configTopic('house', 'lamp')
 const MODE = 'lyre/house/node/lamp/value/mode'
@@ -75,7 +76,7 @@ t.test('a validator makes an entity, which outlasts its bridge and its node', as
   typedValues(lamp, { mode }).set('mode', 'warm', { keepMs: 60_000 })
   await lamp.start()
   await run()
-  t.has(take(), [[{ platform: 'select', name: 'Mode', options: ['warm', 'cold'] }]])
+  t.has(take(), wholeList([[{ platform: 'select', name: 'Mode', options: ['warm', 'cold'] }]]))
 
   await simulation.runUntil(first.close())
   await bridge()
@@ -95,7 +96,11 @@ t.test('a device shows the problems of its node, if they are listed', async (t) 
   const state = () => JSON.parse(broker.retained()[flag.state_topic])
   const end = lamp.report('bulb', 'the bulb is broken')
   await run()
-  t.has(state(), { isFailing: true, text: 'the bulb is broken', list: [{ code: 'bulb' }] })
+  t.has(state(), {
+    isFailing: true,
+    text: 'the bulb is broken',
+    list: wholeList([{ code: 'bulb' }]),
+  })
   end()
   await run()
   t.same(state(), { isFailing: false, text: 'ok', list: [] })
@@ -116,7 +121,10 @@ t.test('a bridge repeats itself when Home Assistant starts', async (t) => {
   await lamp.start()
   await run()
   const before = take()
-  t.match(warnings, [/homeassistant\/watts of lamp is ignored: a sensor has no field unit, only/])
+  t.match(
+    warnings,
+    wholeList([/homeassistant\/watts of lamp is ignored: a sensor has no field unit, only/]),
+  )
   broker.publish('homeassistant/status', 'offline')
   await run()
   t.same(take(), [])
@@ -181,7 +189,7 @@ t.test('a sensor that wakes only for a moment keeps its unit while it sleeps', a
     await run()
   }
   await wake()
-  t.match(take(), [[WATTS]])
+  t.match(take(), wholeList([[WATTS]]))
   broker.cut(broker.clientIds[0])
   await run()
   await wake()

@@ -2,6 +2,7 @@ import t from 'tap'
 import { Scope } from '../../../../src/libraries/kit.ts'
 import { forgetMqttNode } from '../../../../src/libraries/mqtt/index.ts'
 import { KeptValues } from '../../../../src/libraries/mqtt/kept-values.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 import { linked, Region, valuesOf } from './inbound/region.ts'
 
 const STABLE = 'lyre/barn/node/stable'
@@ -225,7 +226,7 @@ t.test('the oldest sleepers make room, with a warning, when kept values fill 16 
   for (const name of ['old', 'new'])
     kept.set({ uuid: name, name }, 'picture', value, lyre.clock.now())
   t.same([...kept.names()], ['awake', 'new'])
-  t.match(warnings, [/the values of old are deleted/])
+  t.match(warnings, wholeList([/the values of old are deleted/]))
 })
 
 t.test(

@@ -13,6 +13,7 @@ import {
   use,
 } from '../../../../src/libraries/services/index.ts'
 import { skipDigest } from '../../../support/digest.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 import { FIDELITIES } from '../../../support/simulation.ts'
 
 interface Lamp {
@@ -89,7 +90,7 @@ for (const fidelity of FIDELITIES) {
       await simulation.runUntil(read()),
       Array.from({ length: 200 }, (_, index) => index + 3),
     )
-    t.match(servers(ada), [{ peer: { name: 'bob' }, services: ['lamp'] }])
+    t.match(servers(ada), wholeList([{ peer: { name: 'bob' }, services: wholeList(['lamp']) }]))
   })
 
   t.test(`a call that was given up never starts (${fidelity})`, async (t) => {
@@ -428,7 +429,7 @@ t.test(
     const [first, ...others] = await simulation.runUntil(results)
     const message = /^the result of printer\.work cannot be sent: .* too large/
     t.match(first, { reason: { code: 'result', message } })
-    t.match(others, [{ value: 1 }, { value: 2 }, { value: 3 }])
+    t.match(others, wholeList([{ value: 1 }, { value: 2 }, { value: 3 }]))
   },
 )
 

@@ -9,6 +9,7 @@ import {
   servers,
   use,
 } from '../../../../src/libraries/services/index.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 import { household } from '../../../support/rights.ts'
 
 const lock = defineService('lock', { hold: { idempotent: true }, turn: { oneAtATime: true } })
@@ -67,7 +68,7 @@ t.test('a caller leaves out a server without the right', async (t) => {
   t.match(await outcome(use(panel, lock).open()), missing)
   t.match(await outcome(use(panel, lock, { peer: 'reader' }).open()), missing)
   t.match(await outcome(first(all(panel, lock).open())), missing)
-  t.match(reader.refusals, [/reader may not serve lock/])
+  t.match(reader.refusals, wholeList([/reader may not serve lock/]))
   serveLock(await node('door'))
   const replies = await until(Promise.all([use(panel, lock).open(), use(panel, lock).open()]))
   t.same([replies, stolen, servers(panel).length], [['door for panel', 'door for panel'], [], 1])
@@ -152,6 +153,9 @@ t.test('until the list is enforced, both sides only warn of calls', async (t) =>
   serveLock(door)
   t.equal(await outcome(use(panel, lock).open()), 'door for panel')
   for (const { refusals } of [door, panel]) {
-    t.match(refusals, [/^would-refuse: .*may not serve/, /^would-refuse: .*may not call/])
+    t.match(
+      refusals,
+      wholeList([/^would-refuse: .*may not serve/, /^would-refuse: .*may not call/]),
+    )
   }
 })

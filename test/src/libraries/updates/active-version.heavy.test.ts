@@ -4,6 +4,7 @@ import t from 'tap'
 import { createSite } from '../../../support/deploy.ts'
 import { failure } from '../../../support/files.ts'
 import { createMachine } from '../../../support/installer.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 
 /** The first bytes of an addon, from hexadecimal digits by their offset. */
 function headOf(parts) {
@@ -114,14 +115,14 @@ t.test('a version that was replaced by hand is a problem until a deploy mends it
     }
 
     t.same(await problemsAfter(disk.writeFile('/opt/app/settings', 'mine')), [])
-    t.match(await problemsAfter(change(disk, home)), [{ code: 'update-replaced', text }])
+    t.match(await problemsAfter(change(disk, home)), wholeList([{ code: 'update-replaced', text }]))
 
     // A power cut could undo the change, which nobody has synced.
     simulation.crash(site.nodes.a, { by: 'kill' })
     await site.on('a', { overwrite: true })
     t.match(
       await problemsAfter(Promise.resolve()),
-      [{ code: 'update-replaced' }],
+      wholeList([{ code: 'update-replaced' }]),
       'after a restart',
     )
 

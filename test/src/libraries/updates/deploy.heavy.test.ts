@@ -3,6 +3,7 @@
 import t from 'tap'
 import { deploy, offers, RolloutError, updates } from '../../../../src/libraries/files/index.ts'
 import { createSite } from '../../../support/deploy.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 
 const statesOf = ({ machines }) => machines.map(({ state }) => state)
 
@@ -64,7 +65,7 @@ t.test('machines serve a release after a power cut, and a latecomer takes it', a
   await site.deploy('one')
   site.off('b')
   const error = await site.deploy('two', { expect: ['a', 'b'], waitMs: 20_000 })
-  t.match(error.rollout, { stage: 'open', missing: ['b'] })
+  t.match(error.rollout, { stage: 'open', missing: wholeList(['b']) })
   site.off('a')
   await Promise.all([site.on('a'), site.on('b')])
   await site.simulation.run(30_000)
@@ -198,7 +199,7 @@ t.test('a node that fetches without turns gets a release only in the last stage'
   await site.deploy('broken')
   const { machines } = await site.deploy('one', { probationMs: 5_000 })
   t.same(before, ['one'])
-  t.match(machines, [{ isStaged: true }, { isStaged: false, state: 'done' }])
+  t.match(machines, wholeList([{ isStaged: true }, { isStaged: false, state: 'done' }]))
 })
 
 t.test('a release stays staged until a machine has passed, however late they come', async (t) => {
@@ -217,7 +218,7 @@ t.test('a fleet in which no machine takes turns gets a release at once', async (
   const plain = await site.node('plain')
   offers(plain, 'G', (offer) => offer.fetch({ to: '/in' }))
   await site.simulation.runUntil((await site.share('one')).stop())
-  t.match(await site.deploy('two'), { stage: 'open', machines: [{ state: 'done' }] })
+  t.match(await site.deploy('two'), { stage: 'open', machines: wholeList([{ state: 'done' }]) })
 })
 
 t.test('a deploy fails if a member of the group does not answer, and names it', async (t) => {
@@ -225,7 +226,7 @@ t.test('a deploy fails if a member of the group does not answer, and names it', 
   await site.simulation.run(5_000)
   site.off('b')
   const error = await site.deploy('one')
-  t.match(error, { message: /missing: b/, rollout: { stage: 'open', missing: ['b'] } })
+  t.match(error, { message: /missing: b/, rollout: { stage: 'open', missing: wholeList(['b']) } })
 })
 
 t.test('a deploy does not miss a member that has nothing to do with files', async (t) => {
@@ -388,7 +389,7 @@ t.test('a machine that accepts another publisher only is named, and stops nothin
   await site.deploy('one')
   t.match((await site.deploy('two')).rollout, {
     stage: 'open',
-    machines: [{ state: 'refused' }, { state: 'done' }],
+    machines: wholeList([{ state: 'refused' }, { state: 'done' }]),
   })
 })
 
@@ -418,7 +419,7 @@ t.test('a pattern of exclude that matches nothing is reported', async (t) => {
   await site.simulation.runUntil(
     deploy(laptop, 'G', '/app', { exclude: ['app/.env', '.evn'], probationMs: 0 }),
   )
-  t.match(texts, [/".evn" matches nothing/])
+  t.match(texts, wholeList([/".evn" matches nothing/]))
   t.same([texts.length, site.read('a', '.env')], [1, undefined])
 })
 

@@ -5,6 +5,7 @@ import type { Lyre } from '../../../../src/index.ts'
 import { installationsOf } from '../../../../src/libraries/updates/deploy/installations.ts'
 import { oldUpdaterWarnings } from '../../../../src/libraries/updates/deploy/version-facts.ts'
 import { createSite } from '../../../support/deploy.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 
 t.test('a version has the facts of its deploy, and never those of its folder', async (t) => {
   const site = await createSite(['a'])
@@ -20,7 +21,10 @@ t.test('a machine announces its installation before it has a version', async (t)
   await site.on('b', { installation: { name: 'app', exclude: ['.env'] } })
   await site.simulation.run(5_000)
   const [watcher] = Object.values<Lyre>(site.nodes)
-  t.match(installationsOf(watcher, 'G', 'app'), [{ peer: { name: 'b' }, exclude: ['.env'] }])
+  t.match(
+    installationsOf(watcher, 'G', 'app'),
+    wholeList([{ peer: { name: 'b' }, exclude: wholeList(['.env']) }]),
+  )
   t.same(installationsOf(watcher, 'G', 'other'), [])
 })
 
@@ -29,7 +33,10 @@ t.test('a deploy names the updaters that would ignore a fact', async (t) => {
     { peer: { name: 'old' }, value: {} },
     { peer: { name: 'new' }, value: { obeys: ['exclude'] } },
   ] as never
-  t.match(oldUpdaterWarnings(machines, { exclude: ['.env'] }), [/updater of old is too old/])
+  t.match(
+    oldUpdaterWarnings(machines, { exclude: ['.env'] }),
+    wholeList([/updater of old is too old/]),
+  )
   t.same(oldUpdaterWarnings(machines, {}), [])
 })
 

@@ -5,6 +5,7 @@ import t from 'tap'
 import { bytesToId } from '../../../../protocol/files/files.ts'
 import { failure } from '../../../support/files.ts'
 import { createMachine, hash } from '../../../support/installer.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 
 /** A machine that has the version `one`. */
 async function withFirst(files = {}, data = undefined, options = {}) {
@@ -218,7 +219,7 @@ t.test('local files from before the first release stay, and later ones do not', 
   machine.write('app/other', 'app/other-wal')
   const { putAside } = await machine.update({ main: 'three' }, [])
   t.same(await machine.list('app'), ['db', 'db-wal', 'main'])
-  t.match(putAside, [{ name: 'app/other' }])
+  t.match(putAside, wholeList([{ name: 'app/other' }]))
   t.equal(machine.read(`${putAside[0].path}-wal`), 'app/other-wal')
 })
 
@@ -262,7 +263,7 @@ t.test('a cache does not keep the folder of a removed package', async (t) => {
   machine.write('app/camera/__pycache__/code')
   const { putAside } = await machine.update({ main: 'two' })
   t.same(await machine.list('app'), ['main'])
-  t.match(putAside, [{ name: 'app/camera/__pycache__' }])
+  t.match(putAside, wholeList([{ name: 'app/camera/__pycache__' }]))
 })
 
 t.test('a folder that cannot move stays in reach, and blocks nothing', async (t) => {
@@ -453,7 +454,7 @@ t.test('a data file that was deleted does not come back', async (t) => {
   await machine.run(machine.calls.unlink('/opt/app/outbox'))
   const step = await machine.update({ main: 'two' }, [])
   t.same([machine.read('app/outbox'), machine.asideOf(step)], [undefined, { 'app/outbox': 'sent' }])
-  t.match(step.putAside, [{ reason: /deleted/ }])
+  t.match(step.putAside, wholeList([{ reason: /deleted/ }]))
 })
 
 t.test('the wait for room for seeds ends when the version is no longer wanted', async (t) => {
@@ -523,7 +524,7 @@ t.test('a leftover that cannot move is reported', async (t) => {
   const path = await machine.resolve('app/cache')
   refuseRenames(machine, /cache$/, 'EACCES')
   const { putAside } = await machine.update({ main: 'two' }, [])
-  t.match(putAside, [{ name: 'app/cache', path, reason: /cannot move/ }])
+  t.match(putAside, wholeList([{ name: 'app/cache', path, reason: /cannot move/ }]))
 })
 
 t.test('a folder of 689a6d5 serves its versions, and keeps its data', async (t) => {
@@ -631,6 +632,9 @@ t.test(
     const { putAside } = await machine.update({ main: 'two' }, [])
     t.same([putAside, machine.read('app/db')], [[], 'app/db'])
     machine.write('app/later')
-    t.match((await machine.update({ main: 'three' }, [])).putAside, [{ name: 'app/later' }])
+    t.match(
+      (await machine.update({ main: 'three' }, [])).putAside,
+      wholeList([{ name: 'app/later' }]),
+    )
   },
 )

@@ -5,6 +5,7 @@ import { deploy } from '../../../../src/libraries/files/index.ts'
 import { unknownExclusionWarnings } from '../../../../src/libraries/updates/deploy/machine-paths.ts'
 import { createSite } from '../../../support/deploy.ts'
 import { createMachine } from '../../../support/installer.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 
 const excluding = (...exclude: string[]) => ({ installation: { name: 'app', exclude } })
 
@@ -55,14 +56,14 @@ t.test('a deploy warns of .git, and of a .env that it ships or lacks', async (t)
   const [env, git, ...others] = await warningsOf(site, files)
   t.match([env, git], [/ships app\/.env,/, /ships app\/.git,/])
   t.same(others, [])
-  t.match(await warningsOf(site, 'two'), [/app\/.env stays on a,/])
+  t.match(await warningsOf(site, 'two'), wholeList([/app\/.env stays on a,/]))
 })
 
 t.test('a deploy names an installed updater that cannot announce its patterns', async (t) => {
   const peers = ['old', 'new', 'by-hand'].map((name) => ({ name, uuid: name }))
   const machines = peers.map((peer) => ({ peer, value: peer.name === 'new' ? { obeys: [] } : {} }))
   const warnings = unknownExclusionWarnings(machines as never, peers.slice(0, 2) as never)
-  t.match(warnings, [/updater of old is too old/])
+  t.match(warnings, wholeList([/updater of old is too old/]))
 })
 
 t.test('excluded files survive a publisher that ships them', async (t) => {
@@ -180,7 +181,7 @@ t.test('a git-ignored file stays through deploys from a clone', async (t) => {
   const gitignore = { '.gitignore': 'config.json' }
   await site.deploy({ main: 'one', ...gitignore, 'config.json': 'first', 'old.json': '' })
   await site.deploy('broken')
-  t.match(await warningsOf(site, 'two'), [/app\/config.json stays on a,/])
+  t.match(await warningsOf(site, 'two'), wholeList([/app\/config.json stays on a,/]))
   await site.deploy('three')
   t.same(read(), ['three', 'first', undefined])
   await site.deploy({ main: 'four', ...gitignore, 'config.json': 'second' })

@@ -4,6 +4,7 @@ import t from 'tap'
 import { deploy } from '../../../../src/libraries/files/index.ts'
 import { createSite } from '../../../support/deploy.ts'
 import { createMachine } from '../../../support/installer.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 
 const MAC = Buffer.from('cffaedfe0c000001', 'hex')
 const X64 = Buffer.from(`${'7f454c460201'.padEnd(36, '0')}3e00`, 'hex')
@@ -120,7 +121,7 @@ t.test('packages for a platform are needed unless their user is optional', async
   await send(files, { exclude: ['node_modules/image'] })
   t.notOk(has('image-darwin-arm64'), 'an excluded package takes its own along')
   t.has(JSON.parse(site.read('pi', '.lyre-facts.json')), {
-    optionalAddons: ['node_modules/fast-darwin-arm64'],
+    optionalAddons: wholeList(['node_modules/fast-darwin-arm64']),
   })
 })
 
@@ -128,7 +129,7 @@ t.test('an optional package of the project only warns, and uses a build if it ca
   const { send, codeOf, warnings } = await createFleet({ a: ['arm', 'gpio@1.0.0'], b: ['arm'] })
   await send({ ...gpio(), 'package.json': JSON.stringify({ optionalDependencies: any('gpio') }) })
   t.equal(codeOf('a'), 'gpio@1.0.0')
-  t.match(warnings, [/optional gpio@1.0.0 must be built on b/])
+  t.match(warnings, wholeList([/optional gpio@1.0.0 must be built on b/]))
 })
 
 t.test('a machine keeps its build if the package is excluded for others', async (t) => {
@@ -142,7 +143,7 @@ t.test('a package without an addon is named if no machine builds it', async (t) 
   const { site, send, warnings } = await createFleet({})
   await site.on('pi', { packages: true })
   await send(gpio())
-  t.match(warnings, [/gpio@1.0.0 has no native addon/])
+  t.match(warnings, wholeList([/gpio@1.0.0 has no native addon/]))
 })
 
 t.test('a package from git is not looked up in the registry', async (t) => {

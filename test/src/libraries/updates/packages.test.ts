@@ -6,6 +6,7 @@ import { dirname, join } from 'node:path'
 import t from 'tap'
 import { deploy, listVersion } from '../../../../src/libraries/files/index.ts'
 import { createSite } from '../../../support/deploy.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 import { NEEDS_LINKS } from '../../../support/platform.ts'
 
 /**
@@ -158,10 +159,13 @@ t.test('a service can read all files, whatever modes they have here', NEEDS_LINK
 t.test('a package.json without dependencies stays, and does not hide the project', async (t) => {
   const root = write(t, { '.': uses('a'), 'node_modules/a': {}, app: { type: 'module' } })
   const listed = await listVersion(join(root, 'app'))
-  t.match(listed.slice(-2), [
-    { name: 'node_modules/a/package.json' },
-    { name: 'package.json', path: join(root, 'app/package.json') },
-  ])
+  t.match(
+    listed.slice(-2),
+    wholeList([
+      { name: 'node_modules/a/package.json' },
+      { name: 'package.json', path: join(root, 'app/package.json') },
+    ]),
+  )
 })
 
 t.test('a package that is not installed is named', async (t) => {

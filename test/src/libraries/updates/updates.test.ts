@@ -6,6 +6,7 @@ import { Simulation } from '../../../../sim/index.ts'
 import { offers, updates } from '../../../../src/libraries/files/index.ts'
 import { decodeState, encodeState } from '../../../../src/libraries/updates/machine/state-file.ts'
 import { failure } from '../../../support/files.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 import { createFleet } from '../../../support/updates.ts'
 
 const never = () => new Promise(() => {})
@@ -57,9 +58,10 @@ t.test('the status has the version, and a failed update until the next one passe
     t.equal(version, has.slice(0, 8))
     return problems
   }
-  t.match(await statusAfter('broken'), [
-    { code: 'update-failed', subject: 'app', text: /does not start/ },
-  ])
+  t.match(
+    await statusAfter('broken'),
+    wholeList([{ code: 'update-failed', subject: 'app', text: /does not start/ }]),
+  )
   t.same(await statusAfter('two'), [])
 })
 
@@ -86,7 +88,7 @@ t.test('a failed move or clean-up is a problem until an update has repeated it',
     const working = fleet.bob.disk[call]
     fleet.bob.disk[call] = (path, ...more) =>
       pattern.test(path) ? Promise.reject(failure('EIO')) : working(path, ...more)
-    t.match(await problemsAfter('broken'), [{ subject: 'app', text }])
+    t.match(await problemsAfter('broken'), wholeList([{ subject: 'app', text }]))
 
     fleet.bob.disk[call] = working
     t.same(await problemsAfter('two'), [])
@@ -106,7 +108,10 @@ t.test('a restart does not hide a failed update, and brings back no mended one',
     await fleet.simulation.run(5_000)
     return problems
   }
-  t.match(await problemsAfter('broken'), [{ code: 'update-failed', text: /does not start/ }])
+  t.match(
+    await problemsAfter('broken'),
+    wholeList([{ code: 'update-failed', text: /does not start/ }]),
+  )
   t.same(await problemsAfter('two'), [])
 })
 
@@ -241,7 +246,7 @@ t.test('a file that the user has changed holds an update up until it is removed'
   const fleet = await withFirst()
   fleet.disk.writeFile('/opt/app/main', 'mine')
   const { error } = await fleet.update({ 'app/main': 'two' })
-  t.match(error, { entries: [{ name: 'app/main' }] })
+  t.match(error, { entries: wholeList([{ name: 'app/main' }]) })
   t.same([fleet.read('app/main'), fleet.tried], ['mine', ['one']])
   await fleet.simulation.runUntil(fleet.bob.disk.rm('/opt/app/main'))
   await fleet.next('done')
@@ -333,7 +338,10 @@ t.test('a state of format version 1 is read whole, and a later one is refused', 
   const sample = new URL('../../../fixtures/samples/updates/state', import.meta.url)
   const text = readFileSync(sample, 'utf8')
   const state = decodeState(text, 'file')
-  t.match(state, { pending: { kind: 'trial' }, failed: [{ reason: 'it does not start' }] })
+  t.match(state, {
+    pending: { kind: 'trial' },
+    failed: wholeList([{ reason: 'it does not start' }]),
+  })
   t.same(JSON.parse(encodeState(state)), JSON.parse(text))
   t.throws(() => decodeState('{"version":2}', 'file'), /later version of Lyre has written file/)
   t.equal(decodeState(text.replace(/"id": "\w+"/, '"id": "../.."'), 'file'), undefined)

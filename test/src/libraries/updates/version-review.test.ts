@@ -10,6 +10,7 @@ import {
   reviewVersion,
 } from '../../../../src/libraries/files/index.ts'
 import { createSite } from '../../../support/deploy.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 import { NEEDS_MODES } from '../../../support/platform.ts'
 
 t.test('a review makes patterns portable, and names those that leave out nothing', async (t) => {
@@ -30,7 +31,7 @@ t.test('a review makes patterns portable, and names those that leave out nothing
 t.test('a review warns of a .env that is neither shipped again nor excluded', async (t) => {
   const folder = join(t.testdir({ app: { main: '' } }), 'app')
   const keptFiles = ['.env.example', '.env']
-  t.match((await reviewVersion(folder, { keptFiles })).warnings, [/app\/.env stays/])
+  t.match((await reviewVersion(folder, { keptFiles })).warnings, wholeList([/app\/.env stays/]))
   t.same((await reviewVersion(folder, { keptFiles, exclude: keptFiles })).warnings, [])
 })
 

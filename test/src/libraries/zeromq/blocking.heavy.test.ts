@@ -12,6 +12,7 @@ import * as zmq from '../../../../src/libraries/zeromq/index.ts'
 import { createContextState } from '../../../../src/libraries/zeromq/sockets/context.ts'
 import { CoreSocket } from '../../../../src/libraries/zeromq/sockets/core-socket.ts'
 import { Heard } from '../../../support/heard.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 import { framesOf } from '../../../support/patterns.ts'
 import { ANY_PORT, eventOf, mutePeer, read, socketsOf } from '../../../support/sockets.ts'
 
@@ -214,7 +215,7 @@ t.test('a peer with ZMTP 2.0 is named as the cause', async (t) => {
   const tcp = connect(Number(socket.lastEndpoint?.split(':')[2]), '127.0.0.1').resume()
   tcp.write(Buffer.from('ff00000000000000017f0101', 'hex'))
   await once(tcp, 'close')
-  t.match(warnings.items, [/ZMTP before 3.0/])
+  t.match(warnings.items, wholeList([/ZMTP before 3.0/]))
 })
 
 t.test('a subscriber warns if its block has kept it from a publisher', async (t) => {

@@ -2,6 +2,7 @@ import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { setImmediate } from 'node:timers/promises'
 import t from 'tap'
 import * as zmq from '../../../../src/libraries/zeromq/index.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 import { NEEDS_PROC } from '../../../support/platform.ts'
 import { ANY_PORT, compute, join, read, socketsOf } from '../../../support/sockets.ts'
 import { catchWarnings } from '../../../support/warnings.ts'
@@ -170,7 +171,7 @@ t.test('options are honoured, ignored or refused, and never misspelt', async (t)
   t.same([dealer.rate, dealer.routingId, dealer.linger, dealer.type], [5, 'ä', -1, 5])
   const warnings = catchWarnings(t)
   t.throws(() => open(zmq.Dealer), { code: 'EMFILE' })
-  t.match(warnings, [/reached its maxSockets/])
+  t.match(warnings, wholeList([/reached its maxSockets/]))
 })
 
 t.test('events tell the life of a connection, and end with the socket', async (t) => {

@@ -11,6 +11,7 @@ import {
   Subscriber,
 } from '../../../../src/libraries/zeromq/index.ts'
 import { pirate } from '../../../fixtures/scenarios/pirate.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 import { fault, play } from '../../../support/scenarios.ts'
 
 function network(t) {
@@ -205,7 +206,10 @@ t.test('a sealed socket refuses a name that it has not bound (names.md 3.1, 3.2)
   void boss(ada, 'lyre://lamp').send('toggle')
   await simulation.run(11_000)
   t.same(got, [])
-  t.match(problemsOf(ada), [/lyre:\/\/lamp of bob .*:6002: a socket with another name answers/])
+  t.match(
+    problemsOf(ada),
+    wholeList([/lyre:\/\/lamp of bob .*:6002: a socket with another name answers/]),
+  )
 
   await until(door.bind('lyre://lamp'))
   bob.set('lyre/zeromq/lamp', undefined)
@@ -220,11 +224,14 @@ t.test('a wait for a name is reported with its cause, until that is gone', async
   const bob = await node('bob')
   const push = boss(ada)
   await simulation.run(11_000)
-  t.match(problemsOf(ada), [/^socket-unbound: .*lyre:\/\/jobs, but no socket/])
+  t.match(problemsOf(ada), wholeList([/^socket-unbound: .*lyre:\/\/jobs, but no socket/]))
   bob.set('lyre/zeromq/jobs', { port: 9 })
   await until(new Publisher({ context: bob.context }).bind('lyre://jobs'))
   await simulation.run(11_000)
-  t.match(problemsOf(ada).sort(), [/^socket-unreachable: .* of bob/, /^socket-unreachable/])
+  t.match(
+    problemsOf(ada).sort(),
+    wholeList([/^socket-unreachable: .* of bob/, /^socket-unreachable/]),
+  )
   t.match(problemsOf(ada).join(), /a PUB, which does not fit a PUSH/)
   t.match(problemsOf(ada).join(), /:9: its port does not answer/)
   await worker(bob)
@@ -241,7 +248,7 @@ t.test('a taken port fails bind(), or is a problem if the node starts later', as
   await worker({ context: new Context({ lyre: twin }) }, 'lyre://jobs:5556')
   await until(twin.start())
   await simulation.run(100)
-  t.match(problemsOf(twin), [/cannot listen for lyre:\/\/jobs.*already in use/])
+  t.match(problemsOf(twin), wholeList([/cannot listen for lyre:\/\/jobs.*already in use/]))
   first.close()
   await simulation.run(3_000)
   t.same([problemsOf(twin), twin.ownValues()[0].value], [[], { port: 5556, type: 'PULL' }])

@@ -2,6 +2,7 @@ import { once } from 'node:events'
 import { connect } from 'node:net'
 import t from 'tap'
 import * as zmq from '../../../../src/libraries/zeromq/index.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 import { ANY_PORT, eventOf, join, read, socketsOf } from '../../../support/sockets.ts'
 import { catchWarnings } from '../../../support/warnings.ts'
 
@@ -157,7 +158,7 @@ t.test('the second peer of a PAIR keeps its messages until the first has gone', 
   await refused
   first.close()
   t.equal(await next, 'b')
-  t.match(warnings, [/refused a further peer/])
+  t.match(warnings, wholeList([/refused a further peer/]))
 })
 
 t.test('subscribers over inproc share no large frame', async (t) => {

@@ -6,6 +6,7 @@ import { fileURLToPath } from 'node:url'
 import { inherits, promisify } from 'node:util'
 import t, { type Test } from 'tap'
 import * as zmq from '../../../../src/libraries/zeromq/v5-compat/index.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 
 const ROOT = fileURLToPath(new URL('../../../..', import.meta.url))
 const ANY_PORT = 'tcp://127.0.0.1:*'
@@ -104,9 +105,9 @@ t.test('a failure goes to the callback, or else to the error event', async (t) =
   t.match(await send(router, ['nobody', 'a']), { code: 'EHOSTUNREACH' })
   const failed = once(router, 'error')
   router.send(['nobody', 'a'])
-  t.match(await failed, [{ code: 'EHOSTUNREACH' }])
+  t.match(await failed, wholeList([{ code: 'EHOSTUNREACH' }]))
   t.match(await new Promise((done) => router.bind('nowhere', done)), { code: 'EINVAL' })
-  t.match(await once(router.bind('nowhere'), 'error'), [{ code: 'EINVAL' }])
+  t.match(await once(router.bind('nowhere'), 'error'), wholeList([{ code: 'EINVAL' }]))
 })
 
 t.test('send() throws a failure that has neither a callback nor a listener', async (t) => {

@@ -6,6 +6,7 @@ import { readArguments, readField } from '../../../../protocol/descriptions/fiel
 import { typedValues } from '../../../../src/index.ts'
 import { openMap } from '../../../../src/libraries/maps/index.ts'
 import { inferService, serve, watchDescriptions } from '../../../../src/libraries/services/index.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 import { startNodes } from '../../../support/simulation.ts'
 
 const convertedBy = (input) => ({
@@ -50,8 +51,8 @@ t.test('a description follows what its node has open', async (t) => {
   const keys = { 'minutes/*': z.number() }
   const opening = openMap(lamp, 'room', { keys, memory: true, findMs: 0 })
   const { methods, settings } = await described()
-  t.match(readArguments(methods[0].schema), [{ kind: 'other' }, { kind: 'boolean' }])
-  t.match(settings, [{ map: 'room', key: 'minutes/*', schema: { type: 'number' } }])
+  t.match(readArguments(methods[0].schema), wholeList([{ kind: 'other' }, { kind: 'boolean' }]))
+  t.match(settings, wholeList([{ map: 'room', key: 'minutes/*', schema: { type: 'number' } }]))
 
   serving.close()
   void (await opening).close()
@@ -82,5 +83,5 @@ t.test('the validator that writes a key wins over those that read it', async (t)
   typedValues(nodes[0], { on: z.boolean() })
   const watch = watchDescriptions(nodes[1])
   await simulation.run(1_000)
-  t.match(watch.get(nodes[0].uuid).values, [{ schema: { call: 'lamp.set' } }])
+  t.match(watch.get(nodes[0].uuid).values, wholeList([{ schema: { call: 'lamp.set' } }]))
 })

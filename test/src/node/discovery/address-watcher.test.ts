@@ -6,6 +6,7 @@ import { NetworkError } from '../../../../src/errors.ts'
 import type { NetworkInterface } from '../../../../src/host/host.ts'
 import { AddressWatcher } from '../../../../src/node/discovery/address-watcher.ts'
 import { Lyre } from '../../../../src/node/lyre.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 import { World } from '../../../support/world.ts'
 
 function interfaceOf(name: string, address: string): NetworkInterface {
@@ -113,7 +114,10 @@ t.test('changes of unused interfaces have no effect', async (t) => {
     isElsewhere: false,
     told: { length: 0 },
   })
-  t.match(tested.watcher.addressState.choice.skipped, [{ name: 'docker0' }, { name: 'lo' }])
+  t.match(
+    tested.watcher.addressState.choice.skipped,
+    wholeList([{ name: 'docker0' }, { name: 'lo' }]),
+  )
   t.match(await tested.after(2_000, LO, ETH), {
     isElsewhere: false,
     isBack: false,
@@ -128,10 +132,10 @@ t.test('an IPv6 interface has a global and a link-local address', async (t) => {
   const link = { ...interfaceOf('eth0', 'fe80::1%eth0'), ...V6 }
   const tested = await opened(LO, link)
   t.equal(tested.watcher.addressState.endpoint, 'tcp://[fe80::1]:7000', 'others are told no zone')
-  t.match(tested.watcher.addressState.homes, [{ endpoint: 'tcp://[fe80::1%eth0]:7000' }])
+  t.match(tested.watcher.addressState.homes, wholeList([{ endpoint: 'tcp://[fe80::1%eth0]:7000' }]))
 
   t.match(await tested.after(2_000, LO, link, global), {
-    told: ['listen fd00:7::1'],
+    told: wholeList(['listen fd00:7::1']),
     endpoint: 'tcp://[fd00:7::1]:7000',
   })
 
@@ -152,7 +156,7 @@ t.test('an IPv6 interface has a global and a link-local address', async (t) => {
   const newer = { ...global, address: 'fd00:7::2' }
   t.match(await tested.after(2_000, LO, link, newer, global), { isElsewhere: false }, 'it stays')
   t.match(await tested.after(2_000, LO, link, newer), {
-    told: ['listen fd00:7::2', 'leave fd00:7::1'],
+    told: wholeList(['listen fd00:7::2', 'leave fd00:7::1']),
     endpoint: 'tcp://[fd00:7::2]:7000',
   })
 })
@@ -163,7 +167,7 @@ t.test('an address that replaces another ends its connections at once', async (t
     isElsewhere: true,
     isBack: false,
     failure: '',
-    told: ['listen 10.0.0.9', 'leave 10.0.0.1'],
+    told: wholeList(['listen 10.0.0.9', 'leave 10.0.0.1']),
     endpoint: 'tcp://10.0.0.9:7000',
   })
 })
@@ -180,8 +184,15 @@ t.test('a lost address is kept for a moment in case it returns', async (t) => {
   await tested.after(2_000, LO, ETH)
   t.match(await tested.after(9_999, LO, ETH), { told: { length: 0 } })
   const left = await tested.after(2_000, LO, ETH)
-  t.match(left, { mustFollow: true, isElsewhere: false, told: ['leave 10.0.1.1'] }, 'not for ever')
-  t.match(await tested.after(2_000, LO, ETH, WLAN), { isBack: false, told: ['listen 10.0.1.1'] })
+  t.match(
+    left,
+    { mustFollow: true, isElsewhere: false, told: wholeList(['leave 10.0.1.1']) },
+    'not for ever',
+  )
+  t.match(await tested.after(2_000, LO, ETH, WLAN), {
+    isBack: false,
+    told: wholeList(['listen 10.0.1.1']),
+  })
 })
 
 t.test('a node without any address keeps its last one', async (t) => {
@@ -193,15 +204,20 @@ t.test('a node without any address keeps its last one', async (t) => {
   await tested.after(2_000)
   t.match(await tested.after(2_000, interfaceOf('eth0', '10.0.5.5')), {
     isElsewhere: true,
-    told: ['listen 10.0.5.5', 'leave 10.0.0.1'],
+    told: wholeList(['listen 10.0.5.5', 'leave 10.0.0.1']),
   })
 })
 
 t.test('connections on loopback continue when a network appears', async (t) => {
   const tested = await opened(LO)
-  t.match(await tested.after(2_000, LO, ETH), { told: ['listen 10.0.0.1', 'unlisten 127.0.0.1'] })
-  t.match(await tested.after(2_000, LO), { told: ['listen 127.0.0.1'], isBack: false })
-  t.match(await tested.after(2_000, LO, ETH), { told: ['unlisten 127.0.0.1'], isBack: true })
+  t.match(await tested.after(2_000, LO, ETH), {
+    told: wholeList(['listen 10.0.0.1', 'unlisten 127.0.0.1']),
+  })
+  t.match(await tested.after(2_000, LO), { told: wholeList(['listen 127.0.0.1']), isBack: false })
+  t.match(await tested.after(2_000, LO, ETH), {
+    told: wholeList(['unlisten 127.0.0.1']),
+    isBack: true,
+  })
 })
 
 t.test('an address that cannot be opened is tried again', async (t) => {
@@ -214,7 +230,7 @@ t.test('an address that cannot be opened is tried again', async (t) => {
   tested.unusable.clear()
   t.match(await tested.after(2_000, LO, ETH, WLAN), {
     isElsewhere: true,
-    told: ['listen 10.0.1.1'],
+    told: wholeList(['listen 10.0.1.1']),
   })
   t.match(await tested.after(2_000, LO, ETH, WLAN), { mustFollow: false })
 })
@@ -239,7 +255,10 @@ t.test('an unreadable list of interfaces is counted, without effect', async (t) 
   t.same(tested.watcher.diagnostics().unlisted, unlisted)
   t.match(await tested.watcher.follow(), { isElsewhere: false, failure: '' })
   tested.world.interfacesError = undefined
-  t.match(await tested.after(2_000, LO, ETH, WLAN), { mustFollow: true, told: ['listen 10.0.1.1'] })
+  t.match(await tested.after(2_000, LO, ETH, WLAN), {
+    mustFollow: true,
+    told: wholeList(['listen 10.0.1.1']),
+  })
 })
 
 t.test('a node with an address starts even if interfaces cannot be listed', async (t) => {
@@ -263,8 +282,8 @@ t.test('a node uses loopback only while a program is there', async (t) => {
   const bob = new Lyre({ name: 'bob', interface: '127.0.0.1' }, world.host())
   await bob.start()
   await world.advance(1_500)
-  t.match(alice.peers(), [{ name: 'bob' }])
-  t.match(bob.peers(), [{ name: 'alice' }])
+  t.match(alice.peers(), wholeList([{ name: 'bob' }]))
+  t.match(bob.peers(), wholeList([{ name: 'alice' }]))
   t.same(used(), ['eth0', 'lo'])
   t.equal(alice.endpoint?.startsWith('tcp://10.0.0.1:'), true, 'others are told the same')
   await Promise.all([bob.stop(), world.advance(2_000)])
@@ -283,7 +302,7 @@ t.test('a node finds a container on a network created later', async (t) => {
   const bob = new Lyre({ name: 'bob', interface: '172.18.0.1' }, world.host())
   await bob.start()
   await world.advance(1_500)
-  t.match(alice.peers(), [{ name: 'bob' }])
+  t.match(alice.peers(), wholeList([{ name: 'bob' }]))
   await Promise.all([alice.stop(), bob.stop(), world.advance(2_000)])
 })
 
@@ -310,9 +329,12 @@ t.test('a node can wait for its interface', async (t) => {
   const started = lyre.start()
   await world.advance(60_000)
   t.equal(lyre.diagnostics().state, 'starting')
-  t.match(warnings, [
-    /^interface-awaited: .*address wlan0; this machine has lo .*; the node waits for it$/,
-  ])
+  t.match(
+    warnings,
+    wholeList([
+      /^interface-awaited: .*address wlan0; this machine has lo .*; the node waits for it$/,
+    ]),
+  )
   t.equal(warnings.length, 1)
   world.interfaces = [LO, WLAN]
   await world.advance(2_000)
@@ -390,7 +412,7 @@ t.test('a process that was suspended does not drop its peers', async (t) => {
   await world.advance(1_000)
   t.match(woke()[0], /^slept 359\d{4} ms$/)
   t.same(told, [])
-  t.match(alice.peers(), [{ name: 'bob', state: 'entered' }])
+  t.match(alice.peers(), wholeList([{ name: 'bob', state: 'entered' }]))
 })
 
 for (const [way, ours, theirs] of [
@@ -422,7 +444,10 @@ for (const [way, ours, theirs] of [
     await bob.start()
     await world.advance(4_000)
     t.match(alice.endpoint, 'tcp://10.0.0.1:')
-    t.match(bob.peers(), [{ name: 'alice', endpoint: alice.endpoint, groups: ['CHAT'] }])
+    t.match(
+      bob.peers(),
+      wholeList([{ name: 'alice', endpoint: alice.endpoint, groups: wholeList(['CHAT']) }]),
+    )
     await Promise.all([alice.stop(), bob.stop(), world.advance(2_000)])
   })
 }

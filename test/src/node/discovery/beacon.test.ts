@@ -4,6 +4,7 @@ import { NetworkError } from '../../../../src/errors.ts'
 import type { Datagrams, NetworkInterface } from '../../../../src/host/host.ts'
 import { BeaconDiscovery } from '../../../../src/node/discovery/beacon.ts'
 import type { Place } from '../../../../src/node/lifecycle/node-addresses.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 import { OPEN } from '../../../support/open.ts'
 import { fromHex, loadVectors } from '../../../support/vectors.ts'
 import { World, whereabouts } from '../../../support/world.ts'
@@ -31,7 +32,7 @@ t.test('the first beacon is sent at once, others after an interval or less', asy
   const { beacon } = tested(world)
   t.equal(beacon.pollTimeout(), Number.POSITIVE_INFINITY)
   await beacon.start(whereabouts(world, 49_152))
-  t.match(world.datagrams, [{ to: { address: '127.255.255.255', port: PORT } }])
+  t.match(world.datagrams, wholeList([{ to: { address: '127.255.255.255', port: PORT } }]))
   t.match(decodeBeacon(world.datagrams[0]?.bytes as Uint8Array), { uuid: ALICE, port: 49_152 })
   for (let count = 1; count < 50; count++) {
     const at = beacon.pollTimeout()
@@ -68,8 +69,8 @@ t.test('on a loopback without broadcast, beacons use multicast', async (t) => {
   const { beacon } = tested(world)
   await beacon.start(whereabouts(world, 49_152))
   await world.settle()
-  t.match(world.datagrams, [{ to: { address: '239.255.22.38', port: PORT } }])
-  t.match(beacon.diagnostics(), { to: ['239.255.22.38'], heard: { own: 1 } })
+  t.match(world.datagrams, wholeList([{ to: { address: '239.255.22.38', port: PORT } }]))
+  t.match(beacon.diagnostics(), { to: wholeList(['239.255.22.38']), heard: { own: 1 } })
 })
 
 t.test('a failed beacon is counted with its reason, and the next is sent', async (t) => {
@@ -117,7 +118,7 @@ t.test('beacons leave by all interfaces, and follow their changes', async (t) =>
   hear('10.2.0.9')
   t.same(told, ['b at 10.1.0.9:7', 'b at 10.2.0.9:7'])
   t.match(beacon.diagnostics(), {
-    to: ['10.1.255.255', '10.2.255.255'],
+    to: wholeList(['10.1.255.255', '10.2.255.255']),
     networks: { '10.1.0.0/16': { alive: 1 }, '10.2.0.0/16': { alive: 1 } },
   })
 
@@ -160,7 +161,7 @@ t.test(
     t.same(sent(), ['10.1.255.255', 'ff02::1%eth0', 'ff02::1%wlan0'])
     await world.settle()
     t.match(beacon.diagnostics(), {
-      to: ['10.1.255.255', 'ff02::1%eth0', 'ff02::1%wlan0'],
+      to: wholeList(['10.1.255.255', 'ff02::1%eth0', 'ff02::1%wlan0']),
       heard: { own: 3, impostor: 0, foreign: 0 },
       networks: {
         '10.1.0.0/16': { own: 1 },

@@ -5,6 +5,7 @@ import type { Host } from '../../../../src/host/host.ts'
 import { GossipDiscovery, type GossipOptions } from '../../../../src/node/discovery/gossip.ts'
 import { connectInproc } from '../../../../src/node/discovery/inproc.ts'
 import { endpointOf, uuidOf } from '../../../support/gossip.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 import { OPEN } from '../../../support/open.ts'
 import { checkWaits, Raw, watchedHost } from '../../../support/raw.ts'
 import { World } from '../../../support/world.ts'
@@ -115,13 +116,13 @@ t.test('a missing hub is dialled less and less often', async (t) => {
   await client.gossip.start({ endpoint: endpointOf(2), places: [] })
   await world.advance(60_000)
   checkWaits(t, dials)
-  t.match(client.gossip.diagnostics().hubs, [{ lastError: /nobody listens/ }])
+  t.match(client.gossip.diagnostics().hubs, wholeList([{ lastError: /nobody listens/ }]))
   const hub = await hubOf(world)
   await world.advance(5_000)
   t.equal(hub.told[0], `2 ${endpointOf(2)}`, 'and it is found within five seconds')
   await Promise.all([world.settle(), hub.gossip.stop()])
   await world.advance(30_000)
-  t.match(client.tuples, ['1 gone'])
+  t.match(client.tuples, wholeList(['1 gone']))
 })
 
 t.test('a hub that was connected for long is dialled again at once', async (t) => {
@@ -299,10 +300,13 @@ t.test('a hub in the same process is found by its name', async (t) => {
 
   await client.gossip.start({ endpoint: endpointOf(2), places: [] })
   await world.advance(100)
-  t.match(client.gossip.diagnostics().hubs, [
-    { lastError: /nobody listens at inproc:..a-hub/ },
-    { lastError: /inproc:..another/ },
-  ])
+  t.match(
+    client.gossip.diagnostics().hubs,
+    wholeList([
+      { lastError: /nobody listens at inproc:..a-hub/ },
+      { lastError: /inproc:..another/ },
+    ]),
+  )
 
   await hub.gossip.start({ endpoint: endpointOf(1), places: [] })
   await world.advance(5_000)
@@ -312,10 +316,13 @@ t.test('a hub in the same process is found by its name', async (t) => {
   const other = new Gossiper(world, 3, { bind: { name } }, host)
   await t.rejects(other.gossip.start({ endpoint: endpointOf(3), places: [] }), NetworkError)
   await Promise.all([hub.gossip.stop(), world.settle()])
-  t.match(client.gossip.diagnostics().hubs, [
-    { state: 'waiting', lastError: 'closed by the peer' },
-    { lastError: /inproc:..another/ },
-  ])
+  t.match(
+    client.gossip.diagnostics().hubs,
+    wholeList([
+      { state: 'waiting', lastError: 'closed by the peer' },
+      { lastError: /inproc:..another/ },
+    ]),
+  )
 
   await other.gossip.start({ endpoint: endpointOf(3), places: [] })
   await world.advance(5_000)
@@ -383,7 +390,7 @@ t.test('a dial to a hub does not time out because of a sleep', async (t) => {
   client.gossip.handleTimeout(world.now)
   await world.settle()
   for (const { gossip } of [hub, client]) t.same(gossip.diagnostics().counters, {})
-  t.match(client.gossip.diagnostics().hubs, [{ state: 'connected', lastError: null }])
+  t.match(client.gossip.diagnostics().hubs, wholeList([{ state: 'connected', lastError: null }]))
 })
 
 t.test('several hubs under one name find each other (harmony.md 8.6)', async (t) => {
@@ -411,17 +418,20 @@ t.test('several hubs under one name find each other (harmony.md 8.6)', async (t)
     ],
   )
   const [first] = hubs.map(({ gossip }) => gossip.diagnostics())
-  t.match(first?.hubs, [
-    {
-      endpoint: 'tcp://mesh:5671',
-      state: 'connected',
-      addresses: [
-        { endpoint: 'tcp://10.0.0.1:5671', state: 'self' },
-        { endpoint: 'tcp://10.0.0.2:5671', state: 'connected' },
-        { endpoint: 'tcp://10.0.0.3:5671', state: 'connected' },
-      ],
-    },
-  ])
+  t.match(
+    first?.hubs,
+    wholeList([
+      {
+        endpoint: 'tcp://mesh:5671',
+        state: 'connected',
+        addresses: wholeList([
+          { endpoint: 'tcp://10.0.0.1:5671', state: 'self' },
+          { endpoint: 'tcp://10.0.0.2:5671', state: 'connected' },
+          { endpoint: 'tcp://10.0.0.3:5671', state: 'connected' },
+        ]),
+      },
+    ]),
+  )
 
   await Promise.all([...hubs.map(({ gossip }) => gossip.stop()), world.settle()])
 })
@@ -432,22 +442,22 @@ t.test('a hub whose address left the name is not dialled any more', async (t) =>
   const hubs = () => client.gossip.diagnostics().hubs
   await client.gossip.start({ endpoint: endpointOf(2), places: [] })
   await world.settle()
-  t.match(hubs(), [{ state: 'waiting', lastError: /^cannot look up hub/ }])
+  t.match(hubs(), wholeList([{ state: 'waiting', lastError: /^cannot look up hub/ }]))
   world.names.set('hub', ['10.0.0.8'])
   await world.advance(1_000)
-  t.match(hubs(), [{ addresses: [{ endpoint: 'tcp://10.0.0.8:5671' }] }])
+  t.match(hubs(), wholeList([{ addresses: wholeList([{ endpoint: 'tcp://10.0.0.8:5671' }]) }]))
   const hub = new Gossiper(world, 9, { bind: HUB }, machineOf(world, 9))
   await hub.gossip.start({ endpoint: endpointOf(9), places: [] })
   world.names.set('hub', ['10.0.0.9'])
   await world.advance(30_000)
-  t.match(hubs(), [{ state: 'connected', lastError: null }])
+  t.match(hubs(), wholeList([{ state: 'connected', lastError: null }]))
   t.same(
     hubs()[0]?.addresses?.map(({ endpoint }) => endpoint),
     ['tcp://10.0.0.9:5671'],
   )
   world.names.delete('hub')
   await world.advance(60_000)
-  t.match(hubs(), [{ state: 'connected' }], 'a name server that is down ends nothing')
+  t.match(hubs(), wholeList([{ state: 'connected' }]), 'a name server that is down ends nothing')
   await Promise.all([client.gossip.stop(), hub.gossip.stop(), world.settle()])
 })
 
@@ -457,7 +467,10 @@ t.test('a node does not use itself as a hub (gossip.md 3.10)', async (t) => {
   const alone = new Gossiper(world, 1, { bind: HUB, connect: [AT_HUB] }, host)
   await alone.gossip.start({ endpoint: endpointOf(1), places: [] })
   await world.advance(20_000)
-  t.match(alone.gossip.diagnostics(), { clients: 0, hubs: [{ endpoint: AT_HUB, state: 'self' }] })
+  t.match(alone.gossip.diagnostics(), {
+    clients: 0,
+    hubs: wholeList([{ endpoint: AT_HUB, state: 'self' }]),
+  })
   t.equal(dials.length, 1)
   await Promise.all([alone.gossip.stop(), world.settle()])
 })

@@ -7,6 +7,7 @@ import {
   hasAddress,
   listInterfaces,
 } from '../../../../src/node/discovery/interfaces.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 
 function ipv4(name: string, address: string, netmask = '255.255.255.0'): NetworkInterface {
   return { name, family: 'IPv4', address, netmask, loopback: name === 'lo', broadcasts: true }
@@ -37,10 +38,13 @@ const ALL = [LO, DOCKER0, LINK_LOCAL, IPV6, ETH0, WLAN0]
 
 t.test('interfaces that reach a network are chosen, others have a reason', async (t) => {
   const { chosen, skipped } = chooseInterfaces(ALL, [])
-  t.match(chosen, [
-    { ...ETH0, reason: 'it reaches a network' },
-    { ...WLAN0, reason: 'it reaches a network' },
-  ])
+  t.match(
+    chosen,
+    wholeList([
+      { ...ETH0, reason: 'it reaches a network' },
+      { ...WLAN0, reason: 'it reaches a network' },
+    ]),
+  )
   t.same(skipped, [
     {
       name: 'eth0',
@@ -157,10 +161,13 @@ t.test('one IPv6 address of each interface sends beacons', async (t) => {
   const other = ipv6('eth0', 'fd00:8::1')
 
   const { chosen, skipped } = chooseInterfaces([IPV6, global, local, other], [])
-  t.match(chosen, [
-    { address: 'fd00:7::1', beaconsTo: 'ff02::1%eth0', reason: 'it reaches a network' },
-    { address: 'fe80::1%eth0', quiet: true, reason: 'beacons come from fd00:7::1' },
-  ])
+  t.match(
+    chosen,
+    wholeList([
+      { address: 'fd00:7::1', beaconsTo: 'ff02::1%eth0', reason: 'it reaches a network' },
+      { address: 'fe80::1%eth0', quiet: true, reason: 'beacons come from fd00:7::1' },
+    ]),
+  )
   t.same(skipped, [
     {
       name: 'eth0',
@@ -191,11 +198,15 @@ t.test('a loopback without multicast is used only by its address', async (t) => 
   const why = 'loopback has no multicast of IPv6 on this system, so no beacon is heard there'
   const { skipped } = chooseInterfaces([LO, LO6], ['lo'], { ipv6: true })
   t.same(skipped, [{ name: 'lo', address: '::1', code: 'no-multicast', reason: why }])
-  t.match(chooseInterfaces([LO, LO6], ['::1']).chosen, [
-    { address: '::1', beaconsTo: 'ff02::1%lo', reason: `asked for as ::1; ${why}` },
-  ])
+  t.match(
+    chooseInterfaces([LO, LO6], ['::1']).chosen,
+    wholeList([{ address: '::1', beaconsTo: 'ff02::1%lo', reason: `asked for as ::1; ${why}` }]),
+  )
   const lo0 = { ...LO6, name: 'lo0', zone: 'lo0', broadcasts: true }
-  t.match(chooseInterfaces([lo0], [], { ipv6: true }).chosen, [{ beaconsTo: 'ff02::1%lo0' }])
+  t.match(
+    chooseInterfaces([lo0], [], { ipv6: true }).chosen,
+    wholeList([{ beaconsTo: 'ff02::1%lo0' }]),
+  )
 })
 
 t.test('beacons go to the broadcast address of the network', async (t) => {

@@ -3,6 +3,7 @@
 import t from 'tap'
 import { NetworkError } from '../../../../src/errors.ts'
 import { Lyre } from '../../../../src/node/lyre.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 import { World } from '../../../support/world.ts'
 
 /** A machine that has a link-local address until lease() is called. */
@@ -51,5 +52,5 @@ t.test('a scan begins when the lease comes', async (t) => {
   await lyre.start()
   lease()
   await world.advance(3_000)
-  t.match(lyre.diagnostics().scan, [{ network: '10.9.0.0/24', refusal: null }])
+  t.match(lyre.diagnostics().scan, wholeList([{ network: '10.9.0.0/24', refusal: null }]))
 })

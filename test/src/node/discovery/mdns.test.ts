@@ -2,6 +2,7 @@ import t from 'tap'
 import type { MdnsPacket } from '../../../../protocol/index.ts'
 import type { MulticastDns } from '../../../../src/host/host.ts'
 import { MdnsDiscovery } from '../../../../src/node/discovery/mdns.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 import { OPEN } from '../../../support/open.ts'
 import { World, whereabouts } from '../../../support/world.ts'
 
@@ -59,7 +60,7 @@ t.test('two nodes find each other, and the goodbye is reported', async (t) => {
     open: true,
     opened: 1,
     errors: 0,
-    instances: [{ uuid: BOB, port: 1_002 }],
+    instances: wholeList([{ uuid: BOB, port: 1_002 }]),
   })
 
   await bob.discovery.stop()
@@ -292,7 +293,7 @@ t.test('IPv6 interfaces are not used', async (t) => {
   const ipv4 = { ...eth0, address: '10.0.0.1', netmask: '255.255.255.0' }
   world.interfaces = [ipv6, ipv4]
   await alice.discovery.start(whereabouts(world, 1_001))
-  t.match(alice.discovery.diagnostics(), [{ address: '10.0.0.1' }])
+  t.match(alice.discovery.diagnostics(), wholeList([{ address: '10.0.0.1' }]))
   t.equal(alice.discovery.diagnostics().length, 1)
   await alice.discovery.stop()
 })

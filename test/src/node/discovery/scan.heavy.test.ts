@@ -3,6 +3,7 @@
 import t from 'tap'
 import { Simulation } from '../../../../sim/index.ts'
 import { findingsOf } from '../../../../src/index.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 
 function createNetwork(t, bits = 24) {
   const simulation = new Simulation({ seed: 1, links: { broadcast: false } })
@@ -51,7 +52,10 @@ t.test('a scan finds a node that does not scan, and they stay peers', async (t) 
   t.match(findingOf(ada, 'scan-unfinished').seen, /has reached 2\d of 253 addresses of 10.0.0.0.24/)
   await simulation.run(12_000)
   t.same([namesOf(ada), namesOf(bob)], [['bob'], ['ada']])
-  t.match(ada.diagnostics().scan, [{ name: 'eth0', refusal: null, rounds: 1, sent: 261 }])
+  t.match(
+    ada.diagnostics().scan,
+    wholeList([{ name: 'eth0', refusal: null, rounds: 1, sent: 261 }]),
+  )
   t.ok(findingOf(ada, 'scan-done'))
   await simulation.run(120_000)
   t.same([troubles, namesOf(ada)], [[], ['bob']])
@@ -130,13 +134,13 @@ t.test('a start fails only if the node is on a network and can scan nowhere', as
     })
   }
   const both = await start({ scan: true }, { subnet: ['lan', 'wide'] })
-  t.match(both.diagnostics().scan, [{ addresses: 1_021 }, { refusal: /larger than/ }])
+  t.match(both.diagnostics().scan, wholeList([{ addresses: 1_021 }, { refusal: /larger than/ }]))
   const early = simulation.createLyre({ scan: true })
   simulation.unplug(early)
   await early.start()
   simulation.plug(early)
   await simulation.run(3_000)
-  t.match(early.diagnostics().scan, [{ network: '10.0.0.0/22', refusal: null }])
+  t.match(early.diagnostics().scan, wholeList([{ network: '10.0.0.0/22', refusal: null }]))
 })
 
 t.test('nodes that start together share the pace, and all meet', async (t) => {

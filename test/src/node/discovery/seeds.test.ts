@@ -2,6 +2,7 @@ import t from 'tap'
 import type { SeedDiagnostics } from '../../../../protocol/index.ts'
 import { Lyre } from '../../../../src/node/lyre.ts'
 import type { LyreOptions } from '../../../../src/node/options/options.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 import { World } from '../../../support/world.ts'
 
 function node(world: World, options: LyreOptions): Lyre {
@@ -27,9 +28,12 @@ t.test('a node finds a seed by its endpoint alone', async (t) => {
   await alice.start()
   await world.advance(1_000)
   t.same([alice.peers().length, bob.peers().length], [1, 1])
-  t.match(alice.diagnostics().seeds, [
-    { endpoint: 'tcp://127.0.0.1:4000', state: 'entered', uuid: bob.uuid, attemptCount: 1 },
-  ])
+  t.match(
+    alice.diagnostics().seeds,
+    wholeList([
+      { endpoint: 'tcp://127.0.0.1:4000', state: 'entered', uuid: bob.uuid, attemptCount: 1 },
+    ]),
+  )
   await Promise.all([alice.stop(), bob.stop(), world.advance(10)])
   t.same(alice.diagnostics().seeds, [])
 })
@@ -94,7 +98,7 @@ t.test('a seed that is this node is not dialled', async (t) => {
   const world = new World()
   const alice = await target(world, { seeds: 'tcp://127.0.0.1:4000' })
   await world.advance(1_000)
-  t.match(alice.diagnostics().seeds, [{ state: 'self' }])
+  t.match(alice.diagnostics().seeds, wholeList([{ state: 'self' }]))
   t.equal(alice.diagnostics().connections, 0)
   t.same(alice.diagnostics().peers, [])
 })
@@ -105,14 +109,17 @@ t.test('a seed is dialled again only after its peer left (harmony.md 8.5)', asyn
   const alice = node(world, { seeds: 'tcp://127.0.0.1:4000' })
   await alice.start()
   await world.advance(100_000)
-  t.match(alice.diagnostics().seeds, [{ state: 'entered', attemptCount: 1 }])
+  t.match(alice.diagnostics().seeds, wholeList([{ state: 'entered', attemptCount: 1 }]))
   await Promise.all([bob.stop(), world.advance(10)])
-  t.match(alice.diagnostics().seeds, [{ lastReason: 'its peer left: goodbye' }])
+  t.match(alice.diagnostics().seeds, wholeList([{ lastReason: 'its peer left: goodbye' }]))
   await world.advance(90_000)
-  t.match(alice.diagnostics().seeds, [{ state: 'waiting', lastReason: /nobody listens/ }])
+  t.match(
+    alice.diagnostics().seeds,
+    wholeList([{ state: 'waiting', lastReason: /nobody listens/ }]),
+  )
   const late = await target(world)
   await world.advance(31_000)
-  t.match(alice.diagnostics().seeds, [{ state: 'entered', uuid: late.uuid }])
+  t.match(alice.diagnostics().seeds, wholeList([{ state: 'entered', uuid: late.uuid }]))
 })
 
 t.test('beacons work together with seeds', async (t) => {
@@ -123,7 +130,7 @@ t.test('beacons work together with seeds', async (t) => {
   await Promise.all([carol.start(), alice.start()])
   await world.advance(3_000)
   t.equal(alice.peers().length, 2)
-  t.match(alice.diagnostics().seeds, [{ state: 'entered', uuid: bob.uuid }])
+  t.match(alice.diagnostics().seeds, wholeList([{ state: 'entered', uuid: bob.uuid }]))
   t.equal(alice.diagnostics().connections, 4)
 })
 

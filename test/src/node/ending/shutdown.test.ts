@@ -3,6 +3,7 @@
 import t from 'tap'
 import { Simulation } from '../../../../sim/index.ts'
 import { text } from '../../../../src/node/reporting/events.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 
 async function meet(t) {
   const simulation = new Simulation({ seed: 1 })
@@ -58,7 +59,7 @@ t.test('hooks that throw or hang cause warnings, and hold up no other hook', asy
   ada.beforeStop(() => ada.whisper(bob.uuid, 'last words'))
   t.ok((await stop({ lingerMs: 500 })) <= 500)
   t.same(heard, ['last words', 'goodbye'])
-  t.match(warnings, [/^stop-hook-failed: .*at once$/, /later$/, /longer lingerMs$/])
+  t.match(warnings, wholeList([/^stop-hook-failed: .*at once$/, /later$/, /longer lingerMs$/]))
 })
 
 t.test('the signal of stop() ends the wait, and hooks learn that', async (t) => {

@@ -4,6 +4,7 @@ import t from 'tap'
 import { Simulation } from '../../../../sim/index.ts'
 import { openFeed } from '../../../../src/libraries/feeds/index.ts'
 import { LibraryListeners } from '../../../../src/node/reporting/library-listeners.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 
 async function startNode() {
   const simulation = new Simulation({ seed: 1 })
@@ -74,7 +75,10 @@ t.test('a round that hangs is named, and leaves libraries time to stop', async (
   lyre.on('stop', () => story.push('stop'))
   await simulation.runUntil(lyre.stop())
   t.same(story, ['hook', 'stop'])
-  t.match(warnings, [{ code: 'stop-hook-failed', text: /before a round of every\(\) has ended/ }])
+  t.match(
+    warnings,
+    wholeList([{ code: 'stop-hook-failed', text: /before a round of every\(\) has ended/ }]),
+  )
 })
 
 t.test('a signal ends a loop, also before it begins, and leaves nothing', async (t) => {

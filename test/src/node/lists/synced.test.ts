@@ -11,6 +11,7 @@ import {
   watchServers,
 } from '../../../../src/libraries/services/index.ts'
 import { DOOR, equip, QUESTIONS, startDoors } from '../../../support/fleet.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 
 const namesOf = (peers) => peers.map(({ name }) => name).sort()
 
@@ -82,7 +83,10 @@ t.test('a node that only the asker cannot reach is named', async (t) => {
     'door-3 locked',
   ])
   const begunAt = simulation.now
-  t.has(await simulation.runUntil(synced(lyre)), { isComplete: false, missing: ['door-1'] })
+  t.has(await simulation.runUntil(synced(lyre)), {
+    isComplete: false,
+    missing: wholeList(['door-1']),
+  })
   t.ok(simulation.now - begunAt < 2_200, 'the next question does not wait for it again')
   t.has(await simulation.runUntil(synced(lyre, { group: 'LAMPS' })), { isComplete: true })
 })
@@ -92,7 +96,7 @@ t.test('a node without power is named until it expires, and a killed one is not'
   simulation.crash(doors[0], { by: 'kill' })
   t.has(await ask(synced), { isComplete: true, count: 3 })
   simulation.crash(doors[1], { by: 'power' })
-  t.has(await ask(synced), { isComplete: false, missing: ['door-2'] })
+  t.has(await ask(synced), { isComplete: false, missing: wholeList(['door-2']) })
   await simulation.run(40_000)
   t.has(await ask(synced), { isComplete: true, count: 2 })
 })
@@ -194,7 +198,7 @@ t.test('all() warns if its time ends before the search', async (t) => {
   await simulation.run(40_000)
   const { lyre, warnings } = await startLaptop(simulation)
   t.same(await simulation.runUntil(repliesOf(lyre, { timeoutMs: 500 })), ['door-2 locked'])
-  t.match(warnings, [/^all\(\) may have missed servers of door/])
+  t.match(warnings, wholeList([/^all\(\) may have missed servers of door/]))
   await simulation.runUntil(repliesOf(lyre))
   await simulation.run(10_000)
   const begunAt = simulation.now
@@ -233,7 +237,9 @@ t.test('programs on the machine of the asker do not hide a node', async (t) => {
   await simulation.runUntil(Promise.all([ada.start(), bob.start()]))
   await simulation.run(10_000)
   await simulation.runUntil(lyre.start())
-  t.has(await simulation.runUntil(synced(lyre, { group: 'DOORS' })), { missing: ['door-1'] })
+  t.has(await simulation.runUntil(synced(lyre, { group: 'DOORS' })), {
+    missing: wholeList(['door-1']),
+  })
 })
 
 t.test('all() does not miss a node that only calls, until that serves', async (t) => {
@@ -256,7 +262,7 @@ t.test('all() waits for a slow first server, and names one that it cannot reach'
   const { simulation, doors, ask } = await startDoors(t, 2)
   simulation.setLinks({ latencyMs: 750 })
   t.has(await ask(async (lyre) => ({ replies: await repliesOf(lyre) })), {
-    replies: ['door-1 locked', 'door-2 locked'],
+    replies: wholeList(['door-1 locked', 'door-2 locked']),
   })
   simulation.setLinks({})
   await simulation.runUntil(doors[1].stop())
@@ -303,10 +309,18 @@ t.test(
 
     const once = async (lyre) => lyre.values('door')
     const warning = /^values\(\) returned 0 items .* await findValues\(\)/
-    t.match(await warningsOf(once), [warning], 'after a few seconds')
-    t.match(await warningsOf(once, { thenMs: 0 }), [warning], 'at the stop')
-    t.match(await warningsOf(once, { ageMs: 0, thenMs: 0 }), [warning], 'right after the start')
-    t.match(await warningsOf(async (lyre) => [servers(lyre), servers(lyre)]), [/^servers/], 'twice')
+    t.match(await warningsOf(once), wholeList([warning]), 'after a few seconds')
+    t.match(await warningsOf(once, { thenMs: 0 }), wholeList([warning]), 'at the stop')
+    t.match(
+      await warningsOf(once, { ageMs: 0, thenMs: 0 }),
+      wholeList([warning]),
+      'right after the start',
+    )
+    t.match(
+      await warningsOf(async (lyre) => [servers(lyre), servers(lyre)]),
+      wholeList([/^servers/]),
+      'twice',
+    )
 
     const silent = {
       polls: async (lyre) => void lyre.every(1_000, () => lyre.values('door')),
@@ -356,6 +370,6 @@ t.test('two nodes that no peer can dial name each other without a long wait', as
     lyre.requirePeer({ uuid: other.uuid, endpoint: other.endpoint })
     return synced(lyre)
   }, behindNat(2))
-  t.has(answer, { isComplete: false, missing: ['other'] })
+  t.has(answer, { isComplete: false, missing: wholeList(['other']) })
   t.ok(answer.tookMs < 3_000, `it took ${answer.tookMs} ms`)
 })

@@ -11,6 +11,7 @@ import { Lyre } from '../../../../src/node/lyre.ts'
 import type { LyreOptions } from '../../../../src/node/options/options.ts'
 import { Problems } from '../../../../src/node/reporting/problems.ts'
 import { Meter } from '../../../../src/node/status/metrics.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 import { linesOf, recordsOf } from '../../../support/log-records.ts'
 import { AT, collectorAt, PORT, receiverOf } from '../../../support/log-world.ts'
 import { OPEN } from '../../../support/open.ts'
@@ -51,7 +52,7 @@ t.test('a collector gets the events of a node from start to stop', async (t) => 
     publish: true,
     records: 8,
     kept: 8,
-    collectors: [{ endpoint: AT, state: 'connected', sent: 8, dropped: 0 }],
+    collectors: wholeList([{ endpoint: AT, state: 'connected', sent: 8, dropped: 0 }]),
   })
   t.match(alice.diagnostics().log, { level: 'off', records: 0, kept: 0, collectors: { length: 0 } })
 
@@ -192,7 +193,7 @@ t.test('a diagnostics channel gets all events at any level', async (t) => {
   const ours = said.filter(({ node }) => node === bob.uuid)
   t.match(
     ours.filter(({ event }) => event !== 'trace'),
-    [
+    wholeList([
       { level: 'info', event: 'enter', name: 'bob', peer: { uuid: alice.uuid }, group: '' },
       {
         level: 'debug',
@@ -201,7 +202,7 @@ t.test('a diagnostics channel gets all events at any level', async (t) => {
         text: 'a detail',
         fields: { of: /some/ },
       },
-    ],
+    ]),
   )
 
   const traces = ours.filter(({ event }) => event === 'trace')
@@ -281,13 +282,16 @@ for (const fidelity of FIDELITIES) {
     for (let count = 0; count < 5; count++) ada.whisper(ben.uuid, 'are you there?')
     await simulation.run(40_000)
     const lines = linesOf(events, ada.uuid).filter((line) => !/ (start|enter|status) /.test(line))
-    t.match(lines, [
-      'info evasive ben',
-      'warning silent ben',
-      'info epoch link-lost: it does not answer',
-      /^info exit expired: nothing came for \d+ ms$/,
-      'warning dropped 5 messages to it may not have been read',
-    ])
+    t.match(
+      lines,
+      wholeList([
+        'info evasive ben',
+        'warning silent ben',
+        'info epoch link-lost: it does not answer',
+        /^info exit expired: nothing came for \d+ ms$/,
+        'warning dropped 5 messages to it may not have been read',
+      ]),
+    )
     const [exit] = recordsOf(events).filter(({ event }) => nameOfEvent(event) === 'exit')
     t.match(exit, { peer: ben.uuid, fields: { name: 'ben', cause: 'expired', lost: 5 } })
     t.ok(linesOf(events, ben.uuid).includes('debug trace discovered: beacon'))
@@ -357,10 +361,13 @@ for (const fidelity of FIDELITIES) {
       simulation.resume(ada)
       await simulation.run(20_000)
     }
-    t.match(about(), [
-      /^warning late stood still for (1[5-9]|2[0-5])\d\d ms$/,
-      /^warning late slept for (19|20)\d\d\d ms$/,
-    ])
+    t.match(
+      about(),
+      wholeList([
+        /^warning late stood still for (1[5-9]|2[0-5])\d\d ms$/,
+        /^warning late slept for (19|20)\d\d\d ms$/,
+      ]),
+    )
     t.equal(about().length, 2)
     simulation.pause(ada, { by: 'suspend' })
     await simulation.run(10_000)
@@ -416,7 +423,10 @@ t.test('the status has no timer if the level excludes it', async (t) => {
     handleTimeout(30_999)
     t.same(said, [])
     handleTimeout(31_000)
-    t.match(said, [{ level: 'info', event: 'status', text: 'peers: 0', fields: { peers: 0 } }])
+    t.match(
+      said,
+      wholeList([{ level: 'info', event: 'status', text: 'peers: 0', fields: { peers: 0 } }]),
+    )
 
     world.channels.delete('lyre:status')
     handleTimeout(61_000)
@@ -463,7 +473,7 @@ t.test('a collector that enters during start() is dialled at once', async (t) =>
   logger.start({ endpoint: 'tcp://127.0.0.1:1', places: [] })
   await world.settle()
   t.equal(receiver.diagnostics().connections, 1)
-  t.match(logger.diagnostics().log.collectors, [{ endpoint: AT, state: 'connected' }])
+  t.match(logger.diagnostics().log.collectors, wholeList([{ endpoint: AT, state: 'connected' }]))
   await Promise.all([logger.stop(0), world.settle()])
 })
 
@@ -474,7 +484,7 @@ t.test('after a sleep a missing collector is dialled at once (log.md 5.6)', asyn
   logger.start({ endpoint: 'tcp://127.0.0.1:1', places: [] })
   await world.advance(60_000)
   logger.handleWake(world.now)
-  t.match(logger.diagnostics().log.collectors, [{ state: 'dialling' }])
+  t.match(logger.diagnostics().log.collectors, wholeList([{ state: 'dialling' }]))
   await Promise.all([logger.stop(0), world.settle()])
 })
 
@@ -492,7 +502,7 @@ t.test('a collector of a start that failed is forgotten', async (t) => {
   t.same(world.streams, [])
   enter()
   await world.settle()
-  t.match(logger.diagnostics().log.collectors, [{ endpoint: AT, state: 'connected' }])
+  t.match(logger.diagnostics().log.collectors, wholeList([{ endpoint: AT, state: 'connected' }]))
   await Promise.all([logger.stop(0), world.settle()])
 })
 
@@ -524,7 +534,10 @@ t.test('a warning has its own event', async (t) => {
   const bob = new Lyre({ name: 'bob', lonelyAfterMs: 2_000 }, world.host())
   await bob.start()
   await world.advance(3_000)
-  t.match(said, [{ level: 'warning', event: 'warning', fields: { code: 'nobody-heard' } }])
+  t.match(
+    said,
+    wholeList([{ level: 'warning', event: 'warning', fields: { code: 'nobody-heard' } }]),
+  )
   t.match(said[0]?.text, /^no peers for 2 s/)
   await stopped(world, bob)
 })
@@ -539,7 +552,7 @@ t.test('a collector gets its own records, to the last (log.md 5.9)', async (t) =
     await alice.start()
     await world.advance(1_000)
     const { endpoint, uuid } = alice
-    t.match(alice.diagnostics().log.collectors, [{ endpoint: AT, state: 'connected' }])
+    t.match(alice.diagnostics().log.collectors, wholeList([{ endpoint: AT, state: 'connected' }]))
     await stopped(world, alice)
     await world.advance(1_000)
     t.same(linesOf(events, uuid), ['info text before', `info start ${endpoint}`, 'info stop'])
@@ -561,7 +574,7 @@ t.test('a collector finds its own node after its address changed', async (t) => 
   simulation.moveTo(hub)
   await simulation.run(30_000)
   const after = hub.diagnostics().log.collectors
-  t.match(after, [{ state: 'connected' }])
+  t.match(after, wholeList([{ state: 'connected' }]))
   t.not(after[0]?.endpoint, before[0])
   hub.log('info', 'here I am')
   await simulation.run(1_000)

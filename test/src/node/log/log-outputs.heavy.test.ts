@@ -3,6 +3,7 @@
 import t from 'tap'
 import { Simulation } from '../../../../sim/index.ts'
 import { watchLogs } from '../../../../src/index.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 
 const LOGGING = { name: 'pi', log: { level: 'info' }, lonelyAfterMs: 86_400_000 }
 const FILE = 'state/lyre-log.json'
@@ -50,7 +51,10 @@ t.test('logs follow a collector that gets a new address (log.md 7.2)', async (t)
   pi.log('info', 'after the move')
   await simulation.run(8_000)
   t.same(texts(), ['after the move'])
-  t.match(pi.diagnostics().log.collectors, [{ endpoint: '10.0.0.99', state: 'connected' }])
+  t.match(
+    pi.diagnostics().log.collectors,
+    wholeList([{ endpoint: '10.0.0.99', state: 'connected' }]),
+  )
 })
 
 t.test('any number of collectors get the log, also of a node that begins later', async (t) => {
@@ -406,9 +410,10 @@ t.test(
     await simulation.run(3_000)
     simulation.moveTo(foreign, '10.0.0.99')
     await simulation.run(30_000)
-    t.match(pi.problems(), [
-      { code: 'log-unsent', subject: 'tcp://10.0.0.99:5680', text: /firewall/ },
-    ])
+    t.match(
+      pi.problems(),
+      wholeList([{ code: 'log-unsent', subject: 'tcp://10.0.0.99:5680', text: /firewall/ }]),
+    )
   },
 )
 

@@ -1,6 +1,7 @@
 import t from 'tap'
 import { decodeLog, type LogRecord, topicOf } from '../../../../protocol/index.ts'
 import type { LogSender } from '../../../../src/node/log/pub-socket-sender.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 import { entryOf, NODE } from '../../../support/log.ts'
 import { AT, announce, collectorAt, receiverOf, senderOf } from '../../../support/log-world.ts'
 import { checkWaits, type Raw, watchedHost } from '../../../support/raw.ts'
@@ -54,14 +55,19 @@ t.test('a collector gets kept records first, then new ones', async (t) => {
   sender.log(entryOf('debug', { level: 4 }))
   await world.settle()
 
-  t.match(recordsOf(raw), [
-    { node: NODE, epoch: EPOCH, timeMs: EPOCH, sequence: 1, text: 'before' },
-    { sequence: 2, text: 'after' },
-  ])
+  t.match(
+    recordsOf(raw),
+    wholeList([
+      { node: NODE, epoch: EPOCH, timeMs: EPOCH, sequence: 1, text: 'before' },
+      { sequence: 2, text: 'after' },
+    ]),
+  )
   t.match(sender.diagnostics(), {
     records: 3,
     kept: 3,
-    collectors: [{ endpoint: AT, state: 'connected', lastError: null, sent: 2, dropped: 0 }],
+    collectors: wholeList([
+      { endpoint: AT, state: 'connected', lastError: null, sent: 2, dropped: 0 },
+    ]),
   })
 
   await stopped(world, sender)
@@ -162,7 +168,10 @@ t.test('a missing collector is dialled less and less often', async (t) => {
   announce(sender)
   await world.advance(60_000)
   checkWaits(t, dials)
-  t.match(sender.diagnostics().collectors, [{ state: 'waiting', lastError: /nobody listens/ }])
+  t.match(
+    sender.diagnostics().collectors,
+    wholeList([{ state: 'waiting', lastError: /nobody listens/ }]),
+  )
   const { lines } = await receiverOf(world)
   await world.advance(5_100)
   t.same(lines(), ['before'])
@@ -230,7 +239,10 @@ t.test('a collector with too many topics is closed and dialled again', async (t)
   t.equal(raws[0]?.over, 'closed by the peer')
   const { counters, collectors } = sender.diagnostics()
   t.same(counters, { 'refused: zmtp.md 7.6': 1 })
-  t.match(collectors, [{ state: 'waiting', lastError: 'more than 64 topics (zmtp.md 7.6)' }])
+  t.match(
+    collectors,
+    wholeList([{ state: 'waiting', lastError: 'more than 64 topics (zmtp.md 7.6)' }]),
+  )
   await world.advance(1_000)
   t.equal(raws.length, 2)
   raws[1]?.stream.write(Uint8Array.of(2, 0, 0, 0, 0, 0, 0, 1, 1))

@@ -2,6 +2,7 @@ import t from 'tap'
 import { encodeLog } from '../../../../protocol/index.ts'
 import { NetworkError } from '../../../../src/errors.ts'
 import { LogReceiver } from '../../../../src/node/log/receiver.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 import { entryOf, NODE, PEER } from '../../../support/log.ts'
 import { AT, announce, nodeAt, PORT, receiverOf, senderOf } from '../../../support/log-world.ts'
 import { OPEN } from '../../../support/open.ts'
@@ -97,7 +98,7 @@ t.test('a node with version 1 is read, and asked for both versions', async (t) =
   )
   raw.send(ENTER, Uint8Array.of(1, 2, 3), ENTER)
   await world.advance(60)
-  t.match(events, [{ node: { hash: 42_535, uuid: undefined } }, { type: 'record' }])
+  t.match(events, wholeList([{ node: { hash: 42_535, uuid: undefined } }, { type: 'record' }]))
   t.same(lines(), ['', ''])
   t.match(receiver.diagnostics().refused, { malformed: 1 })
   t.equal(raw.over, '')
@@ -121,7 +122,7 @@ t.test('a restarted collector reports the records that it missed', async (t) => 
   await world.advance(60)
   t.equal(second.lines()[0], String(5_000 - 4_096 + 1), 'the ring has the latest')
   t.equal(second.lines().length, 4_097)
-  t.match(second.receiver.diagnostics().nodes, [{ lost: 0 }])
+  t.match(second.receiver.diagnostics().nodes, wholeList([{ lost: 0 }]))
   await Promise.all([world.settle(), second.receiver.stop(), sender.stop()])
 })
 
@@ -204,7 +205,7 @@ t.test('a busy node lets others go first, and is read to the end', async (t) => 
   t.ok(count > 0 && count < 1_000, `${count} at first`)
 
   await world.settle()
-  t.match(receiver.diagnostics().nodes, [{ records: 1_000 }])
+  t.match(receiver.diagnostics().nodes, wholeList([{ records: 1_000 }]))
   await Promise.all([world.settle(), receiver.stop()])
 })
 

@@ -6,6 +6,7 @@ import pino from 'pino'
 import t, { type Test } from 'tap'
 import { Simulation } from '../../../../sim/index.ts'
 import { logStream } from '../../../../src/index.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 
 type Said = readonly [level: string, text: string, fields?: object]
 
@@ -27,14 +28,17 @@ t.test('records of pino keep their levels, bindings and errors', (t) => {
   logger.info('four')
   logger.child({ module: 'door' }).debug({ open: true })
   logger.trace('six')
-  t.match(log.said, [
-    ['error', 'one', { pid: 7 }],
-    ['error', 'two', { err: { type: 'Error', message: 'two', stack: /^Error: two/ } }],
-    ['warning', 'it is hot', { pid: 7, celsius: 31, rooms: ['hall'] }],
-    ['info', 'four', { pid: 7 }],
-    ['debug', '', { pid: 7, module: 'door', open: true }],
-    ['debug', 'six', { pid: 7 }],
-  ])
+  t.match(
+    log.said,
+    wholeList([
+      ['error', 'one', { pid: 7 }],
+      ['error', 'two', { err: { type: 'Error', message: 'two', stack: /^Error: two/ } }],
+      ['warning', 'it is hot', { pid: 7, celsius: 31, rooms: ['hall'] }],
+      ['info', 'four', { pid: 7 }],
+      ['debug', '', { pid: 7, module: 'door', open: true }],
+      ['debug', 'six', { pid: 7 }],
+    ]),
+  )
   t.notOk(log.said.some(([, , fields]) => Object.hasOwn(fields ?? {}, 'time')))
   t.end()
 })
@@ -42,7 +46,7 @@ t.test('records of pino keep their levels, bindings and errors', (t) => {
 t.test('pino accepts the stream as its only destination', async (t) => {
   const log = new Log()
   pino(logStream(log)).info({ celsius: 180 }, 'the oven is on')
-  t.match(log.said, [['info', 'the oven is on', { celsius: 180 }]])
+  t.match(log.said, wholeList([['info', 'the oven is on', { celsius: 180 }]]))
 })
 
 t.test('the stream works with pino.multistream, text levels and other keys', (t) => {
@@ -57,10 +61,13 @@ t.test('the stream works with pino.multistream, text levels and other keys', (t)
   logger.warn('one')
   logger.fatal('two')
   logger.debug('unheard')
-  t.match(log.said, [
-    ['warning', 'one', { hostname: hostname() }],
-    ['error', 'two'],
-  ])
+  t.match(
+    log.said,
+    wholeList([
+      ['warning', 'one', { hostname: hostname() }],
+      ['error', 'two'],
+    ]),
+  )
   t.equal(lines.length, 2)
   t.end()
 })
@@ -127,7 +134,11 @@ t.test('the levels of syslog, Python, Java and Go keep their severity', async (t
       )
     }
   }
-  t.match(saidOf([{ level: 20, levelname: 'INFO' }]), [['info']], 'the name wins over the number')
+  t.match(
+    saidOf([{ level: 20, levelname: 'INFO' }]),
+    wholeList([['info']]),
+    'the name wins over the number',
+  )
 })
 
 t.test('a field called level does not replace the level of pino', async (t) => {
@@ -151,7 +162,7 @@ t.test('an unknown level stays a field, and the node records the line', async (t
 t.test('a line that is cut off keeps its level', async (t) => {
   const log = new Log()
   logStream(log).write('{"level":50,"msg":"the pu\n')
-  t.match(log.said, [['error', /the pu$/]])
+  t.match(log.said, wholeList([['error', /the pu$/]]))
 })
 
 t.test('the nested level of ECS counts, and its neighbours stay fields', async (t) => {
@@ -220,7 +231,7 @@ t.test('a logger may write after the stream has finished', async (t) => {
   const stream = logStream(log)
   await once(stream.end(), 'close')
   t.ok(stream.write('late\n'))
-  t.match(log.said, [['info', 'late']])
+  t.match(log.said, wholeList([['info', 'late']]))
 })
 
 /** What a node with this level is told for a text that arrives in pieces, as from a pipe. */
@@ -240,10 +251,13 @@ t.test('NaN and Infinity, as Python writes them, become texts', async (t) => {
 t.test('a very long line keeps its level, its text and its small fields', async (t) => {
   const rows = Array.from({ length: 30_000 }, (_, id) => ({ id, v: 'a"},\\' }))
   const line = JSON.stringify({ body: 'ü"'.repeat(200_000), rows, level: 'error', msg: 'no', n: 1 })
-  t.match(saidOfText(`${line}\n{"level":40}`), [
-    ['error', /^no$/, { body: /^(ü")+ü?…$/, rows: /^\[\{"id":0,.*…$/, n: 1 }],
-    ['warning'],
-  ])
+  t.match(
+    saidOfText(`${line}\n{"level":40}`),
+    wholeList([
+      ['error', /^no$/, { body: /^(ü")+ü?…$/, rows: /^\[\{"id":0,.*…$/, n: 1 }],
+      ['warning'],
+    ]),
+  )
 })
 
 t.test('the fields of a very long line that find no room are counted', async (t) => {
@@ -256,10 +270,13 @@ t.test('the fields of a very long line that find no room are counted', async (t)
 })
 
 t.test('a very long plain line is cut at one place, and marked', async (t) => {
-  t.match(saidOfText(`${'a'.repeat(400_000)}b\nc`), [
-    ['info', /^a+…$/],
-    ['info', /^c$/],
-  ])
+  t.match(
+    saidOfText(`${'a'.repeat(400_000)}b\nc`),
+    wholeList([
+      ['info', /^a+…$/],
+      ['info', /^c$/],
+    ]),
+  )
 })
 
 t.test('a line that is broken JSON stays whole, at the level that it names', async (t) => {

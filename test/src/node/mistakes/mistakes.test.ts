@@ -6,6 +6,7 @@ import { captureSite } from '../../../../src/base/call-site.ts'
 import { openFeed } from '../../../../src/libraries/feeds/index.ts'
 import { defineService, serve, use } from '../../../../src/libraries/services/index.ts'
 import { hasKey, warnOfIgnoredKey } from '../../../../src/node/additions/ignored-key.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 import { startNodes } from '../../../support/simulation.ts'
 
 /** Starts a node beside a member of DOOR, and collects its warnings. */
@@ -133,7 +134,10 @@ t.test('missed events are printed without a handler, and their count stays true'
   const events = lyre.events()
   await whisperBursts(simulation, bell, lyre)
 
-  t.match(printed(), { length: 1, 0: [/^lyre: a loop over events\(\).*eventsMax.*feed/] })
+  t.match(printed(), {
+    length: 1,
+    0: wholeList([/^lyre: a loop over events\(\).*eventsMax.*feed/]),
+  })
   await events.next()
   t.same((await events.next()).value, { type: 'overrun', count: 9 })
 })
@@ -188,7 +192,7 @@ t.test('only a program itself is warned that a node emits no error', async (t) =
   t.same(codes, [])
   lyre.on('error', () => {})
   await simulation.run(1)
-  t.match(codes, [/never emits the event error/])
+  t.match(codes, wholeList([/never emits the event error/]))
 })
 
 for (const [code, wrong, right] of [

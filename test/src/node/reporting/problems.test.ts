@@ -2,6 +2,7 @@
 
 import t from 'tap'
 import { LOSS_MS, Problems } from '../../../../src/node/reporting/problems.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 
 function create() {
   const time = { now: 0 }
@@ -74,7 +75,7 @@ t.test('a loss adds up, and lasts for a day after the last one', async (t) => {
   time.now = 5_000
   lose(47)
   time.now = LOSS_MS
-  t.has(problems.list(), [{ text: '147 lost', count: 147, ageMs: LOSS_MS - 5_000 }])
+  t.has(problems.list(), wholeList([{ text: '147 lost', count: 147, ageMs: LOSS_MS - 5_000 }]))
   time.now = LOSS_MS + 5_000
   t.same(texts(), [])
   lose(1)
@@ -101,10 +102,13 @@ t.test('problems that find no room are a problem for a day, as bad as the worst'
     problems.raise(t, 'a', 'low', { subject: `${n}`, severity: 'warning' })
   problems.raise(t, 'a', 'empty')
   problems.clear(t)
-  t.has(problems.list(), [
-    { code: 'problems-omitted', severity: 'problem' },
-    { code: 'problems-omitted', severity: 'warning' },
-  ])
+  t.has(
+    problems.list(),
+    wholeList([
+      { code: 'problems-omitted', severity: 'problem' },
+      { code: 'problems-omitted', severity: 'warning' },
+    ]),
+  )
   time.now = LOSS_MS
   t.same(problems.list(), [])
 })

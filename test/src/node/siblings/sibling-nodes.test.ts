@@ -3,6 +3,7 @@
 import t from 'tap'
 import { Simulation } from '../../../../sim/index.ts'
 import { type Lyre, UsageError } from '../../../../src/index.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 import { FIDELITIES, startNodes } from '../../../support/simulation.ts'
 
 function namesAt(lyre: Lyre): string[] {
@@ -54,7 +55,7 @@ t.test('lightweight siblings send no beacons and do not meet each other', async 
   await simulation.run(40_000)
   t.same(namesAt(one), ['ada', 'bob', 'tab'])
   t.same(namesAt(bob), ['ada', 'one', 'tab', 'two'])
-  t.match(bob.values(), [{ peer: { name: 'one' }, value: 'open' }])
+  t.match(bob.values(), wholeList([{ peer: { name: 'one' }, value: 'open' }]))
   t.equal(one.diagnostics().beacon, null)
   t.not(tab.diagnostics().beacon, null)
 })

@@ -5,6 +5,7 @@ import { LOCK } from '../../../../src/host/disk/folder-lock.ts'
 import type { Observation } from '../../../../src/node/log/recorder.ts'
 import { Lyre } from '../../../../src/node/lyre.ts'
 import type { LyreOptions } from '../../../../src/node/options/options.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 import { World } from '../../../support/world.ts'
 
 const PATH = '/var/lib/robot'
@@ -129,7 +130,7 @@ t.test('a node whose folder cannot be written keeps its identity, and warns once
   t.match(warnings[0], {
     code: 'state-unwritten',
     text: /EROFS/,
-    causes: [{ remedy: /read-only/ }],
+    causes: wholeList([{ remedy: /read-only/ }]),
   })
 })
 
@@ -201,22 +202,23 @@ t.test('known peers are dialled at the next start, and then seldom (harmony.md 8
   t.equal(world.disk.paths().includes(`${PATH}/lyre-peers.json`), false, 'peers come in crowds')
   await world.advance(5_000)
   t.equal(world.disk.paths().includes(`${PATH}/lyre-peers.json`), true)
-  t.match(alice.diagnostics().identity?.remembered, [
-    { endpoint: 'tcp://127.0.0.1:4000', name: 'bob', id: '', seenAt: Number },
-  ])
+  t.match(
+    alice.diagnostics().identity?.remembered,
+    wholeList([{ endpoint: 'tcp://127.0.0.1:4000', name: 'bob', id: '', seenAt: Number }]),
+  )
   t.equal(alice.diagnostics().seeds.length, 1)
   await stopped(world, alice)
 
   const again = node(world, options)
   await again.start()
   await world.advance(1_000)
-  t.match(again.diagnostics().seeds, [{ remembered: true, state: 'entered' }])
+  t.match(again.diagnostics().seeds, wholeList([{ remembered: true, state: 'entered' }]))
   await stopped(world, again, bob)
 
   const last = node(world, options)
   await last.start()
   await world.advance(60_000)
-  t.match(last.diagnostics().seeds, [{ state: 'given-up', nextInMs: Number }])
+  t.match(last.diagnostics().seeds, wholeList([{ state: 'given-up', nextInMs: Number }]))
   await stopped(world, last)
   t.equal(node(world, { seeds: [] }).diagnostics().identity?.remembered, null)
 })
@@ -232,7 +234,7 @@ t.test('a peer with an id is remembered once, at its last endpoint', async (t) =
     t.match(alice.peerByStableId(bob.stableId ?? ''), { uuid: bob.uuid })
     await stopped(world, bob)
     const endpoint = `tcp://127.0.0.1:${port}`
-    t.match(alice.diagnostics().identity?.remembered, [{ endpoint, id: bob.stableId }])
+    t.match(alice.diagnostics().identity?.remembered, wholeList([{ endpoint, id: bob.stableId }]))
     t.equal(alice.diagnostics().identity?.remembered?.length, 1)
   }
 })
@@ -310,7 +312,7 @@ t.test(
     await lyre.start()
     await simulation.runUntil(lyre.disk.rename('/state', '/old'))
     await simulation.run(35_000)
-    t.match(lyre.problems(), [{ code: 'state-unwritten', text: /moved or emptied/ }])
+    t.match(lyre.problems(), wholeList([{ code: 'state-unwritten', text: /moved or emptied/ }]))
     await simulation.runUntil(lyre.disk.rename('/old', '/state'))
     await simulation.run(35_000)
     t.same(lyre.problems(), [])
@@ -327,7 +329,10 @@ t.test('a node that could not lock its folder leaves it to the one that has', as
   await second.start()
   await t.rejects(first.stateFolder('mine'), /in use by process/)
   await simulation.run(35_000)
-  t.match(first.problems(), [{ code: 'state-unwritten', text: /in use by process/ }])
+  t.match(
+    first.problems(),
+    wholeList([{ code: 'state-unwritten', text: /in use by process/ }, { code: 'state-copied' }]),
+  )
 })
 
 t.test('a running node does not stand still while it saves its peers', async (t) => {

@@ -14,6 +14,7 @@ import { chooseInterfaces } from '../../../../src/node/discovery/interfaces.ts'
 import { Lyre } from '../../../../src/node/lyre.ts'
 import type { WarningEvent } from '../../../../src/node/reporting/warning-event.ts'
 import { causesOf, type Evidence, findingsOf } from '../../../../src/node/status/findings.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 import { World } from '../../../support/world.ts'
 
 const LO = at('lo', '127.0.0.1', '255.0.0.0')
@@ -355,14 +356,14 @@ t.test('problems of seeds and of the state folder are found', async (t) => {
   })
   const refused = { ...dialling, remembered: true, lastReason: 'refused' }
   const seeds = findingsOf(of(refused)).filter(({ code }) => code === 'seed-unreachable')
-  t.match(seeds, [{ severity: 'note', seen: /: refused$/ }])
+  t.match(seeds, wholeList([{ severity: 'note', seen: /: refused$/ }]))
   for (const state of ['entered', 'found', 'self', 'given-up']) {
     t.notMatch(summary(of({ ...seed, state })).join(), 'seed-unreachable', state)
   }
   t.ok(summary(of(dialling)).includes('note beacons-off'), 'seeds find others without beacons')
   const identity = { folder: '/var/lib/x', problems: ['no space left'] }
   const kept = findingsOf(node({ identity })).filter(({ code }) => code === 'state-unwritten')
-  t.match(kept, [{ severity: 'warning', seen: 'in /var/lib/x: no space left' }])
+  t.match(kept, wholeList([{ severity: 'warning', seen: 'in /var/lib/x: no space left' }]))
 })
 
 /** The finding about multicast DNS of a node in this world. */
@@ -409,13 +410,16 @@ t.test('a lonely node warns once, and again after it had a peer', async (t) => {
   await world.advance(5_999)
   t.equal(warnings.length, 0)
   await world.advance(60_000)
-  t.match(warnings, [
-    {
-      code: 'nobody-heard',
-      text: /^no peers for 6 s: beacons leave by lo/,
-      causes: [{ code: 'only-loopback' }, { code: 'only-own-beacons' }],
-    },
-  ])
+  t.match(
+    warnings,
+    wholeList([
+      {
+        code: 'nobody-heard',
+        text: /^no peers for 6 s: beacons leave by lo/,
+        causes: wholeList([{ code: 'only-loopback' }, { code: 'only-own-beacons' }]),
+      },
+    ]),
+  )
   t.match(await stream.next(), { value: { type: 'warning' } })
 
   const bob = new Lyre({}, world.host())
@@ -452,7 +456,7 @@ t.test('a warning after the last peer vanished names that as a cause', async (t)
   await simulation.run(120_000)
   t.match(
     warnings.map(({ code, causes }) => [code, ...causes.map((cause) => cause.code)]),
-    [['nobody-heard', 'fell-silent']],
+    wholeList([['nobody-heard', 'fell-silent']]),
   )
 })
 
@@ -479,10 +483,10 @@ t.test('a link-local address beside a global one sends no beacons', async (t) =>
   const used = found.filter(({ code }) => code === 'interface-used')
   t.match(
     used.map(({ severity, seen }) => [severity, seen]),
-    [
+    wholeList([
       ['ok', /^beacons leave by eth0 \(fd00:7::7\) to ff02::1%eth0/],
       ['ok', /^eth0 \(fe80::7%eth0\) can be dialled: beacons come from fd00:7::7/],
-    ],
+    ]),
   )
   t.notOk(
     found.some(({ code }) => code === 'own-beacons-missing'),
@@ -545,7 +549,10 @@ t.test('a lack of file descriptors is not blamed on a firewall', async (t) => {
   const dave = peer({ state: 'greeted', unreachable: 'no HELLO came back' })
   const found = findingsOf(node({ beacon: beacons({ alive: 20 }), peers: [bob, carol, dave] }))
   const problems = found.filter(({ severity }) => severity === 'problem')
-  t.match(problems, [{ code: 'files-exhausted', seen: /^1 node cannot/, remedy: /ulimit -n/ }])
+  t.match(
+    problems,
+    wholeList([{ code: 'files-exhausted', seen: /^1 node cannot/, remedy: /ulimit -n/ }]),
+  )
   t.equal(problems.length, 1)
 })
 
@@ -558,20 +565,27 @@ t.test('neighbours on an unused interface are named, with the flag', async (t) =
     findingsOf(of).filter(({ code }) => /elsewhere|only-own|foreign/.test(code))
 
   const tun0 = at('tun0', '10.8.0.1')
-  t.match(elsewhere(node({ beacon: by('tun0') }, [LO, ETH0, tun0])), [
-    {
-      code: 'neighbours-elsewhere',
-      severity: 'warning',
-      seen: /^3 beacons .* on tun0, .* from 10\.8\.0\.9, 0\.2 s ago; tun0 is not used: it looks like/,
-      remedy: "use tun0 too: --interface eth0 --interface tun0, or interface: ['eth0', 'tun0']",
-    },
-  ])
+  t.match(
+    elsewhere(node({ beacon: by('tun0') }, [LO, ETH0, tun0])),
+    wholeList([
+      {
+        code: 'neighbours-elsewhere',
+        severity: 'warning',
+        seen: /^3 beacons .* on tun0, .* from 10\.8\.0\.9, 0\.2 s ago; tun0 is not used: it looks like/,
+        remedy: "use tun0 too: --interface eth0 --interface tun0, or interface: ['eth0', 'tun0']",
+      },
+    ]),
+  )
 
   const windows = at('vEthernet (WSL)', '172.20.0.1')
   const [quoted] = elsewhere(node({ beacon: by(windows.name) }, [ETH0, windows], ['eth0']))
   t.match(quoted, { seen: /eth0 was asked for$/, remedy: /--interface 'vEthernet \(WSL\)',/ })
 
-  t.match(elsewhere(node({ beacon: by('eth0') })), [{ code: 'only-own-beacons' }], 'it is used now')
+  t.match(
+    elsewhere(node({ beacon: by('eth0') })),
+    wholeList([{ code: 'only-own-beacons' }]),
+    'it is used now',
+  )
   const known = node({ beacon: by('tun0'), peers: [peer({ state: 'entered' })] })
   t.notMatch(elsewhere(known), [{ code: 'neighbours-elsewhere' }])
 
@@ -585,7 +599,10 @@ t.test('on a network of one address, seeds are recommended', async (t) => {
   const own = { own: heard('10.128.0.2') }
   const beacon = beacons({}, { last: own, networks: { '10.128.0.2/32': { own: 10 } } })
   const alone = node({ beacon }, [LO, cloud])
-  t.match(causesOf(alone), [{ code: 'no-neighbours', seen: /^the network of ens4 .*\/32/ }])
+  t.match(
+    causesOf(alone),
+    wholeList([{ code: 'no-neighbours', seen: /^the network of ens4 .*\/32/ }]),
+  )
   t.equal(causesOf(alone).length, 1)
   t.match(causesOf(alone)[0]?.remedy, '--connect tcp://')
   t.same(causesOf(node({ beacon, peers: [peer({ state: 'entered' })] }, [cloud])), [])
@@ -600,11 +617,20 @@ t.test('a peer with a malformed HELLO is not blamed on a firewall', async (t) =>
     findingsOf(node({ beacon: beacons({ alive: 20 }), ...more }))
       .filter(({ severity }) => severity !== 'ok')
       .map(({ severity, code, seen }) => `${severity} ${code} ${seen}`)
-  t.match(codes({ peers: [dave], counters }), [
-    /^problem malformed-messages .*refused: zre\.md 2\.3, 4 times\); bob at tcp:.* did not enter$/,
-  ])
-  t.match(codes({ peers: [peer({ state: 'entered' })], counters }), [/^note malformed-messages/])
-  t.match(codes({ peers: [dave], counters: { 'refused: zmtp.md 1.1': 1 } }), [/inbound-blocked/])
+  t.match(
+    codes({ peers: [dave], counters }),
+    wholeList([
+      /^problem malformed-messages .*refused: zre\.md 2\.3, 4 times\); bob at tcp:.* did not enter$/,
+    ]),
+  )
+  t.match(
+    codes({ peers: [peer({ state: 'entered' })], counters }),
+    wholeList([/^note malformed-messages/]),
+  )
+  t.match(
+    codes({ peers: [dave], counters: { 'refused: zmtp.md 1.1': 1 } }),
+    wholeList([/inbound-blocked/]),
+  )
 })
 
 t.test('a node that has crashed is not taken for one behind a firewall', async (t) => {

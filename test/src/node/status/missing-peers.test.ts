@@ -1,6 +1,7 @@
 /** What nodes say about peers that have gone without a goodbye. */
 
 import t from 'tap'
+import { wholeList } from '../../../support/list-patterns.ts'
 import { startNodes } from '../../../support/simulation.ts'
 
 const codesOf = (lyre) => lyre.problems().map(({ code, subject }) => `${code} ${subject}`.trim())
@@ -28,7 +29,7 @@ t.test('peers report a node that has crashed, until it is back', async (t) => {
   await simulation.run(15_000)
   t.has(
     ada.problems().filter(({ code }) => code === 'peer-missing'),
-    [{ subject: 'bob', severity: 'problem' }],
+    wholeList([{ subject: 'bob', severity: 'problem' }]),
   )
   await simulation.run(30_000)
   const again = simulation.restart(bob)
@@ -148,7 +149,7 @@ t.test('a node is known by its state folder, whatever its name is', async (t) =>
   const create = (name) => simulation.createLyre({ name, ...INSTALLED }, { machine: 'pi' })
   simulation.crash(await start(create(undefined)), { by: 'kill' })
   await simulation.run(20_000)
-  t.match(ada.problems(), [{ code: 'peer-missing', severity: 'problem' }])
+  t.match(ada.problems(), wholeList([{ code: 'peer-missing', severity: 'problem' }]))
   await start(create('new-name'))
   t.same(codesOf(ada), [])
 })

@@ -3,6 +3,7 @@
 import t from 'tap'
 import { Simulation } from '../../../../sim/index.ts'
 import { Problems } from '../../../../src/node/reporting/problems.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 import { FIDELITIES, startNodes } from '../../../support/simulation.ts'
 
 const codesOf = (lyre) => lyre.problems().map(({ code, subject }) => `${code} ${subject}`.trim())
@@ -48,9 +49,12 @@ t.test('a peer tells its status and each change, but only while it is asked', as
   t.equal(whispers(), 0)
 
   const watch = ada.watchStatus()
-  t.has(watch.list(), [{ peer: { name: 'bob' }, state: 'pending' }])
+  t.has(watch.list(), wholeList([{ peer: { name: 'bob' }, state: 'pending' }]))
   await simulation.run(1_000)
-  t.has(watch.list(), [{ state: 'known', version: null, problems: [{ code: 'first' }] }])
+  t.has(
+    watch.list(),
+    wholeList([{ state: 'known', version: null, problems: wholeList([{ code: 'first' }]) }]),
+  )
   t.ok(watch.list()[0].problems[0].ageMs >= 5_990, 'ages go on')
 
   const before = whispers()
@@ -77,7 +81,7 @@ t.test('two nodes can ask each other, and end that apart', async (t) => {
   for (const one of [second, back]) one.close()
   bob.report('late', 'still told')
   await simulation.run(2_000)
-  t.has(watch.list(), [{ problems: [{ code: 'late' }] }])
+  t.has(watch.list(), wholeList([{ problems: wholeList([{ code: 'late' }]) }]))
 })
 
 t.test('a node that has started on a full disk saves its state when there is room', async (t) => {
@@ -87,7 +91,7 @@ t.test('a node that has started on a full disk saves its state when there is roo
   const ada = simulation.createLyre({ state: 'state', lonelyAfterMs: 600_000 }, { machine: 'pi' })
   await ada.start()
   await simulation.run(40_000)
-  t.match(ada.problems(), [{ code: 'state-unwritten' }])
+  t.match(ada.problems(), wholeList([{ code: 'state-unwritten' }]))
   simulation.disk('pi').isFull = false
   await simulation.run(30_000)
   t.same(ada.problems(), [])
@@ -138,8 +142,8 @@ for (const fidelity of FIDELITIES) {
       await simulation.run(2_000)
       ada.whisper(bob.uuid, new Uint8Array(35_000))
       await simulation.run(30_000)
-      t.match(ada.problems(), [{ code: 'contact-stuck', subject: 'bob', text: cause }])
-      t.match(bob.problems(), [{ code: 'contact-stuck', subject: 'ada', text: cause }])
+      t.match(ada.problems(), wholeList([{ code: 'contact-stuck', subject: 'bob', text: cause }]))
+      t.match(bob.problems(), wholeList([{ code: 'contact-stuck', subject: 'ada', text: cause }]))
       simulation.setLinks({ packetBytesMax: Infinity, connectionBytesMax: Infinity })
       await simulation.run(40_000)
       t.same(
@@ -174,7 +178,10 @@ t.test('a peer that is dropped for reading too slowly is a loss', async (t) => {
     nodes[0].whisper(nodes[1].uuid, new Uint8Array(10_000))
   simulation.resume(nodes[1])
   await simulation.run(60_000)
-  t.match(nodes[0].problems(), [{ code: 'peer-too-slow', subject: 'bob', count: Number }])
+  t.match(
+    nodes[0].problems(),
+    wholeList([{ code: 'peer-too-slow', subject: 'bob', count: Number }]),
+  )
 })
 
 t.test('a finding of the doctor is a problem once it has lasted', async (t) => {
@@ -185,7 +192,10 @@ t.test('a finding of the doctor is a problem once it has lasted', async (t) => {
   await simulation.run(20_000)
   t.same(codesOf(client), [])
   await simulation.run(10_000)
-  t.match(client.problems(), [{ code: 'hub-unreachable', text: /check that the hub runs/ }])
+  t.match(
+    client.problems(),
+    wholeList([{ code: 'hub-unreachable', text: /check that the hub runs/ }]),
+  )
   await hub.start()
   await simulation.run(20_000)
   t.same(codesOf(client), [])
@@ -199,9 +209,10 @@ t.test('a loss outlasts a power cut, and no clock ends it early', async (t) => {
   const again = simulation.restart(bob)
   simulation.setWallClock(again, Date.UTC(2040, 0))
   await again.start()
-  t.has(again.problems(), [
-    { code: 'feed-gap', subject: 'readings', text: '147 entries', count: 147 },
-  ])
+  t.has(
+    again.problems(),
+    wholeList([{ code: 'feed-gap', subject: 'readings', text: '147 entries', count: 147 }]),
+  )
   await simulation.runUntil(again.stop())
   await simulation.run(86_400_000)
   const last = simulation.restart(again)

@@ -5,6 +5,7 @@ import type { Disk } from '../../../../src/host/host.ts'
 import { updates } from '../../../../src/libraries/files/index.ts'
 import { Lyre } from '../../../../src/node/lyre.ts'
 import type { LyreOptions } from '../../../../src/node/options/options.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 import { World } from '../../../support/world.ts'
 
 /** Paths that contain `ram` are in memory, unless `whyVolatile` is replaced. */
@@ -33,7 +34,10 @@ t.test('a state folder in memory is one problem and one warning for each start',
   const { lyre, warnings, settle } = setUp({ state: '/ram' })
   await settle(lyre.start())
   t.same(await settle(lyre.stateFolder('feeds')), ['disk-volatile /ram'])
-  t.match(lyre.problems(), [{ severity: 'problem', text: /^\/ram is in memory: .*allowVolatile/ }])
+  t.match(
+    lyre.problems(),
+    wholeList([{ severity: 'problem', text: /^\/ram is in memory: .*allowVolatile/ }]),
+  )
   t.same(await settle(lyre.stop()), [])
   t.same(await settle(lyre.start()), ['disk-volatile /ram'])
   t.equal(warnings.length, 2)

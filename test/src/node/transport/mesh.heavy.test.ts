@@ -24,6 +24,7 @@ import type { Host, Stream } from '../../../../src/host/host.ts'
 import type { MeshOptions } from '../../../../src/node/transport/mesh.ts'
 import { Mesh } from '../../../../src/node/transport/mesh.ts'
 import { createTraffic } from '../../../../src/node/transport/traffic-counters.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 import { digest, pattern } from '../../../support/octets.ts'
 import { OPEN } from '../../../support/open.ts'
 import { toHex } from '../../../support/vectors.ts'
@@ -180,7 +181,7 @@ inAllWays('both sides learn the uuid of the other', async (t, world) => {
 
 t.test('a connection knows its local address (harmony.md 2.11)', async (t) => {
   const { bob } = await pair()
-  t.match(bob.changes, [{ type: 'up', localAddress: '127.0.0.1' }])
+  t.match(bob.changes, wholeList([{ type: 'up', localAddress: '127.0.0.1' }]))
 })
 
 t.test('an inbox names itself by byte 1 and its uuid', async (t) => {
@@ -331,7 +332,10 @@ inAllWays('unfinished messages are limited, and the largest loses', async (t, wo
   t.notMatch(alice.told.at(-1), /refused/)
   mailbox.write(pattern(200_000))
   await world.settle()
-  t.match(alice.told, [/up/, /hello/, /up/, /^-1 refused: 1\d{6} bytes of unfinished messages/])
+  t.match(
+    alice.told,
+    wholeList([/up/, /hello/, /up/, /^-1 refused: 1\d{6} bytes of unfinished messages/]),
+  )
   t.match(alice.mesh.diagnostics().counters, { 'refused: harmony.md 7.9': 1 })
 })
 
@@ -582,7 +586,7 @@ inAllWays('before HELLO a stranger gets only the memory of a HELLO', async (t, w
   const { alice, bob } = await pair({}, world)
   bob.send(1, [pattern(2 ** 17)])
   await world.settle()
-  t.match(alice.told.slice(1), [/^-1 refused: a frame of 131072 bytes, limit 6\d{4}/])
+  t.match(alice.told.slice(1), wholeList([/^-1 refused: a frame of 131072 bytes, limit 6\d{4}/]))
 })
 
 t.test('the end of a held connection is reported', async (t) => {
@@ -592,7 +596,7 @@ t.test('the end of a held connection is reported', async (t) => {
   await world.settle()
   bob.mesh.close(1)
   await world.settle()
-  t.match(alice.told.slice(1), [/^-1 lost/])
+  t.match(alice.told.slice(1), wholeList([/^-1 lost/]))
 })
 
 /**
@@ -757,7 +761,7 @@ t.test('malformed data closes the connection and names the rule', async (t) => {
   const { world, alice, mailbox } = await pair()
   mailbox.write(Uint8Array.of(0, 3, 1, 2, 3))
   await world.settle()
-  t.match(alice.told.slice(1), [/^-1 refused: .*zre\.md 2\.2/])
+  t.match(alice.told.slice(1), wholeList([/^-1 refused: .*zre\.md 2\.2/]))
   t.same(alice.mesh.diagnostics(), {
     connections: 0,
     keyMismatchCount: 0,
@@ -770,7 +774,7 @@ t.test('a closed connection reports nothing more', async (t) => {
   alice.mesh.close(-1)
   await world.settle()
   t.same(alice.told, ['-1 up b'])
-  t.match(bob.told, ['1 up a', '1 lost: closed by the peer'])
+  t.match(bob.told, wholeList(['1 up a', '1 lost: closed by the peer']))
   bob.send(1)
   bob.mesh.hold(1)
   bob.mesh.resume(1)
@@ -814,7 +818,7 @@ t.test('a handshake must end within 5 s', async (t) => {
   mesh.handleTimeout(4_999)
   t.same(told, [])
   mesh.handleTimeout(5_000)
-  t.match(told, [/^-1 refused: no handshake within 5000 ms/])
+  t.match(told, wholeList([/^-1 refused: no handshake within 5000 ms/]))
   t.equal(mesh.pollTimeout(), Number.POSITIVE_INFINITY)
 })
 
@@ -830,7 +834,7 @@ t.test('a dial ends after 5 s if the machine does not answer', async (t) => {
   mesh.handleTimeout(4_999)
   t.same(told, [])
   mesh.handleTimeout(5_000)
-  t.match(told, [/^1 lost: its machine does not answer/])
+  t.match(told, wholeList([/^1 lost: its machine does not answer/]))
   t.equal(mesh.pollTimeout(), Number.POSITIVE_INFINITY)
 })
 
@@ -844,7 +848,7 @@ t.test('a dial must succeed within 15 s', async (t) => {
   mesh.handleTimeout(5_000)
   t.equal(mesh.pollTimeout(), 15_000)
   mesh.handleTimeout(15_000)
-  t.match(told, [/^1 refused: no handshake within 15000 ms/])
+  t.match(told, wholeList([/^1 refused: no handshake within 15000 ms/]))
 })
 
 t.test('at most handshakesMax handshakes run at a time', async (t) => {
@@ -892,7 +896,7 @@ t.test('a mesh that slept extends the deadlines of handshakes', async (t) => {
   t.equal(mesh.pollTimeout(), world.now + 5_000)
   world.now += 5_000
   mesh.handleTimeout(world.now)
-  t.match(told, [/^-1 refused/])
+  t.match(told, wholeList([/^-1 refused/]))
 })
 
 inAllWays('stop() sends what is queued, and ends when it has left', async (t, world) => {
@@ -903,7 +907,7 @@ inAllWays('stop() sends what is queued, and ends when it has left', async (t, wo
   await world.settle()
   await stopping
   t.equal(world.now, 0)
-  t.match(alice.told, ['-1 up b', '-1 hello 1', '-1 whisper 2', /^-1 lost/])
+  t.match(alice.told, wholeList(['-1 up b', '-1 hello 1', '-1 whisper 2', /^-1 lost/]))
   t.equal(bob.mesh.diagnostics().connections, 0)
   const ending = alice.mesh.stop(1_000)
   await world.settle()

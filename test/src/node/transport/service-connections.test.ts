@@ -7,6 +7,7 @@ import {
   ServiceConnections,
 } from '../../../../src/node/transport/service-connections.ts'
 import { testCiphers } from '../../../support/ciphers.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 import { OPEN } from '../../../support/open.ts'
 import { Raw } from '../../../support/raw.ts'
 import { fromHex } from '../../../support/vectors.ts'
@@ -169,10 +170,10 @@ t.test('connections can be kept again after a drop or a stop', async (t) => {
   lines.drop(AT, 1_000)
   lines.keep(AT)
   await world.settle()
-  t.match(lines.targets, [{ endpoint: AT, state: 'connected' }])
+  t.match(lines.targets, wholeList([{ endpoint: AT, state: 'connected' }]))
   await world.advance(1_000)
   t.same(owner.told, ['1 closed'])
-  t.match(lines.targets, [{ endpoint: AT, state: 'connected' }], 'that of the new line')
+  t.match(lines.targets, wholeList([{ endpoint: AT, state: 'connected' }]), 'that of the new line')
   await Promise.all([lines.stop(), world.settle()])
   t.equal(raws.length, 2)
   lines.keep(AT)
@@ -302,6 +303,6 @@ t.test('an endpoint is dialled again on time', async (t) => {
   const at = lines.pollTimeout()
   t.ok(at >= 50 && at <= 100, `${at} ms`)
   lines.handleTimeout(at, at)
-  t.match(lines.targets, [{ state: 'dialling' }])
+  t.match(lines.targets, wholeList([{ state: 'dialling' }]))
   await Promise.all([lines.stop(), world.settle()])
 })

@@ -4,6 +4,7 @@ import t from 'tap'
 import { encodeValue, encodeValues } from '../../../../protocol/index.ts'
 import { Simulation } from '../../../../sim/index.ts'
 import type { Lyre, ValueEvent } from '../../../../src/index.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 import { FIDELITIES, startNodes } from '../../../support/simulation.ts'
 
 /** Records the values that a node is told. */
@@ -42,9 +43,10 @@ t.test(
       'ada temperature 21.5 -> 22',
       'ada door {"open":true} -> undefined',
     ])
-    t.match(bob.values('temperature'), [
-      { peer: { name: 'ada' }, key: 'temperature', value: 22, isOld: false },
-    ])
+    t.match(
+      bob.values('temperature'),
+      wholeList([{ peer: { name: 'ada' }, key: 'temperature', value: 22, isOld: false }]),
+    )
     t.ok((bob.values()[0]?.ageMs ?? 0) >= 900)
 
     await Promise.all([ada.stop(), simulation.run(2_000)])
@@ -90,7 +92,7 @@ t.test(
     eve.join('HOUSE')
     await simulation.run(1_000)
     t.same([known(bob), known(eve)], [[], [['ada', 'door', 'open']]])
-    t.match(ada.ownValues(), [{ key: 'door', value: 'open', group: 'HOUSE', keepMs: 0 }])
+    t.match(ada.ownValues(), wholeList([{ key: 'door', value: 'open', group: 'HOUSE', keepMs: 0 }]))
   },
 )
 
@@ -268,7 +270,7 @@ t.test('a value arrives with its group, its keepMs and the age that its owner ga
   await simulation.run(2_000)
   ada.set('a', 1, { group: 'X', keepMs: 5, ageMs: 60_000 })
   await simulation.run(1_000)
-  t.match(bob.values(), [{ key: 'a', group: 'X', keepMs: 5 }])
+  t.match(bob.values(), wholeList([{ key: 'a', group: 'X', keepMs: 5 }]))
   t.equal(Math.round((bob.values()[0]?.ageMs ?? 0) / 1_000), 61)
   ada.set('a', undefined)
   ada.set('b', 2)

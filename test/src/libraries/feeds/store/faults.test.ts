@@ -5,6 +5,7 @@
 import t from 'tap'
 import { utf8 } from '../../../../../protocol/base/bytes.ts'
 import { recordsIn } from '../../../../../protocol/base/checksummed-records.ts'
+import { wholeList } from '../../../../support/list-patterns.ts'
 import { batchOf, entryOf, Machine, nameOf } from './machine.ts'
 
 const failure = () => Object.assign(new Error('EIO: i/o error'), { code: 'EIO' })
@@ -88,7 +89,7 @@ t.test('a writer that has lost the epoch of its tip begins a new origin', async 
     if (path === last || path.includes('/tips-')) pi.disk.writeFile(path, '')
   pi.flip(middle, offsetsIn(pi, middle)[2])
   await pi.reopen()
-  t.match(await pi.append('g'), [{ number: 1 }])
+  t.match(await pi.append('g'), wholeList([{ number: 1 }]))
   t.not(pi.store.logs()[1].origin, origin)
   t.equal(await initials(id), 'abc')
 })
@@ -174,7 +175,7 @@ t.test(
     pi.flip(pi.files()[0], 15)
     await pi.reopen()
     t.same(await pi.wait(journal().load()), utf8('two'))
-    t.match(pi.problems, [{ kind: 'damage', text: /positions-0.v1 is torn or damaged/ }])
+    t.match(pi.problems, wholeList([{ kind: 'damage', text: /positions-0.v1 is torn or damaged/ }]))
   },
 )
 
@@ -202,7 +203,10 @@ t.test('a block that cannot be read is damage, and its return hides no later ent
   }
   await pi.reopen()
   await pi.append('c')
-  t.match(pi.problems, [{ kind: 'damage' }])
+  t.match(
+    pi.problems,
+    wholeList([{ kind: 'damage' }, { kind: 'damage', text: /lacks entry 2 of pi/ }]),
+  )
   pi.intercept = () => {}
   await pi.reopen()
   t.same(await pi.texts(), ['a', 'b'.repeat(5_000), 'c'])
@@ -227,7 +231,7 @@ t.test('keepMs on a read-only disk warns once, and the numbers go on afterwards'
   await pi.simulation.run(5_000)
   t.match(pi.problems, { length: 1, 0: { kind: 'disk', text: /cannot delete old entries.*EROFS/ } })
   pi.disk.isReadOnly = false
-  t.match(await pi.append('b'), [{ number: 2 }])
+  t.match(await pi.append('b'), wholeList([{ number: 2 }]))
   await pi.simulation.run(500)
   t.same(await pi.texts(), ['b'])
 })
@@ -249,5 +253,5 @@ t.test('entries do not go into a segment that was deleted while it was open', as
   await pi.append('b', 'c')
   await pi.reopen()
   t.same(await pi.texts(), ['b', 'c'])
-  t.match(pi.problems, [{ kind: 'damage', text: /lacks entries 1 to 2 of pi/ }])
+  t.match(pi.problems, wholeList([{ kind: 'damage', text: /lacks entries 1 to 2 of pi/ }]))
 })

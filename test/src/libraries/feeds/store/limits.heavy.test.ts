@@ -2,6 +2,7 @@
 
 import t from 'tap'
 import { countOf } from '../../../../../protocol/feeds/ranges.ts'
+import { wholeList } from '../../../../support/list-patterns.ts'
 import { batchOf, entryOf, Machine, nameOf } from './machine.ts'
 
 const texts = (count, bytes) => Array.from({ length: count }, (_, at) => `${at + 1}`.padEnd(bytes))
@@ -83,7 +84,7 @@ t.test('a copy that ends with unread entries is reported (storage.md 7.2)', asyn
   const store = await pi.open({ bytesMax: 65_536 })
   for (let at = 1; at <= 17; at++)
     await pi.wait(store.keep(nameOf(at), `w${at}`, batchOf(1, ['a'])))
-  t.has(pi.problems, [{ kind: 'dropped', writer: 'w1', count: 1 }])
+  t.has(pi.problems, wholeList([{ kind: 'dropped', writer: 'w1', count: 1 }]))
 })
 
 for (const [what, lost, end] of [

@@ -1,6 +1,7 @@
 /** The padding at the end of a segment: storage.md, section 11. */
 
 import t from 'tap'
+import { wholeList } from '../../../../support/list-patterns.ts'
 import { batchOf, Machine, nameOf } from './machine.ts'
 
 const SECTOR_BYTES = 512
@@ -57,7 +58,7 @@ t.test('padding does not hide damage to the last entry (storage.md 11.3)', async
   pi.flip(path, end - 1)
   await pi.open()
   t.same([await pi.texts(), pi.bytes()], [['a'], 4_096])
-  t.match(pi.problems, [{ kind: 'damage' }])
+  t.match(pi.problems, wholeList([{ kind: 'damage' }]))
 })
 
 t.test('after a power cut, no segment counts its padding', async (t) => {

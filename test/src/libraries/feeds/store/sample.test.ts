@@ -4,6 +4,7 @@ import { readdirSync, readFileSync } from 'node:fs'
 import t from 'tap'
 import { utf8 } from '../../../../../protocol/base/bytes.ts'
 import { decodeReplaced } from '../../../../../protocol/feeds/saved-state.ts'
+import { wholeList } from '../../../../support/list-patterns.ts'
 import { Machine } from './machine.ts'
 
 const FOLDER = 'farm-ef56457916c20119'
@@ -23,10 +24,13 @@ t.test('a feed of version 1 opens whole, and goes on', async (t) => {
   const [copy, own] = store.logs()
   t.match(copy, { writer: 'barn', isOwn: false, since: 7 })
   t.same(await pi.texts(copy.id), ['seven', 'eight'])
-  t.match(own.epochRanges, [
-    { first: 1, last: 1 },
-    { first: 2, last: 3 },
-  ])
+  t.match(
+    own.epochRanges,
+    wholeList([
+      { first: 1, last: 1 },
+      { first: 2, last: 3 },
+    ]),
+  )
   const [{ entries, age }] = (await pi.wait(store.read(own.id, 2, 0))).batches
   t.same(entries, [{ value: utf8('"open"'), isJson: true, to: 'valve', expiresMs: 600_000 }])
   t.same([Math.floor(age.ms / 1_000), age.isExact], [3, false])

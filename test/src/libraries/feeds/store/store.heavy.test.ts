@@ -4,6 +4,7 @@ import t from 'tap'
 import { utf8 } from '../../../../../protocol/base/bytes.ts'
 import { EPOCH_RANGES_MAX } from '../../../../../protocol/feeds/epoch-ranges.ts'
 import { countOf } from '../../../../../protocol/feeds/ranges.ts'
+import { wholeList } from '../../../../support/list-patterns.ts'
 import { batchOf, entryOf, Machine, nameOf } from './machine.ts'
 
 const ORIGIN = nameOf(0xa)
@@ -20,7 +21,12 @@ for (const options of [{}, { syncMs: 30_000 }, { memory: true }]) {
     const { epoch, number } = await pi.wait(store.append(entry))
     await pi.append('', 'x'.repeat(2 ** 18), 'last')
     const [log] = store.logs()
-    t.match(log, { writer: 'pi', isOwn: true, since: 1, ranges: [{ first: 1, last: 5 }] })
+    t.match(log, {
+      writer: 'pi',
+      isOwn: true,
+      since: 1,
+      ranges: wholeList([{ first: 1, last: 5 }]),
+    })
     const { epochRange, batches } = await pi.wait(store.read(log.id, number, 0))
     t.same(epochRange, { epoch, first: 1, last: 5 })
     t.same(
@@ -102,9 +108,12 @@ t.test(
       epochRanges,
     )
     const { batches } = await pi.wait(pi.store.read(id, 4, 0))
-    t.match(batches, [
-      { epoch: epochRanges[1].epoch, epochFirst: 3, parent: epochRanges[0].epoch, first: 4 },
-    ])
+    t.match(
+      batches,
+      wholeList([
+        { epoch: epochRanges[1].epoch, epochFirst: 3, parent: epochRanges[0].epoch, first: 4 },
+      ]),
+    )
   },
 )
 
@@ -220,7 +229,7 @@ t.test('floods take neither own entries nor more than the limit (storage.md 7.2)
   await keep(2, batchOf(1, numbered(200, 1_000)))
   await keep(3, batchOf(1, ['x'.repeat(2 ** 18)]))
   t.same(await pi.texts(logOf(1).id), ['quiet'])
-  t.match(logOf(3), { since: 1, epochRanges: [{ last: 1 }], ranges: { length: 0 } })
+  t.match(logOf(3), { since: 1, epochRanges: wholeList([{ last: 1 }]), ranges: { length: 0 } })
   t.ok(pi.bytes() <= SMALL.bytesMax)
   for (let origin = 4; origin < 50; origin++) await keep(origin, batchOf(1, ['new']))
   t.ok(pi.files().length <= SMALL.bytesMax / 4_096)
@@ -253,10 +262,10 @@ t.test('keepMs deletes old entries, and the chain outlives them', async (t) => {
   await pi.simulation.run(6_000)
   pi.crash()
   await pi.open({ keepMs: 8_000 })
-  t.match(pi.store.logs(), [{ since: 1, ranges: { length: 0 } }])
+  t.match(pi.store.logs(), wholeList([{ since: 1, ranges: { length: 0 } }]))
   await pi.append('next')
   const { batches } = await pi.wait(pi.store.read(pi.store.logs()[0].id, 3, 0))
-  t.match(batches, [{ first: 3, epochFirst: 3, parent: epoch }])
+  t.match(batches, wholeList([{ first: 3, epochFirst: 3, parent: epoch }]))
 })
 
 t.test('keepMs is reached on a machine that never runs that long', async (t) => {

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs'
 import t from 'tap'
 import { defineService, use } from '../../../../../src/libraries/services/index.ts'
+import { wholeList } from '../../../../support/list-patterns.ts'
 import { proxiesAt, Region, valuesOf } from './region.ts'
 
 const TASMOTA = ['tele/+/SENSOR', 'tele/+/LWT']
@@ -108,7 +109,10 @@ t.test('topics with one key do not overwrite each other (devices.md 1.6, 1.7)', 
   await publish('b/humidity/state', '40')
   t.same(valuesOf(ada, 'mqtt/b'), { 'heat/state': 2, 'humidity/state': 40 })
   t.equal(ada.values('heat/state')[0].ageMs > ada.values('humidity/state')[0].ageMs, true)
-  t.match(region.warnings, [/heat\/state and b\/humidity\/state both set the value state/])
+  t.match(
+    region.warnings,
+    wholeList([/heat\/state and b\/humidity\/state both set the value state/]),
+  )
   await publish('b/heat/state', '')
   t.same(valuesOf(ada, 'mqtt/b'), { 'humidity/state': 40 })
   for (const index of '01') await publish(`c/switch:${index}`, `{"on":${index}}`)
@@ -259,12 +263,15 @@ t.test('what exceeds a limit gets a warning, and the rest arrives', async (t) =>
   await publish(`tele/${'n'.repeat(300)}/SENSOR`, '1')
   t.same(Object.values(valuesOf(ada, 'mqtt/wide')), Array(256).fill('new'))
   t.has(valuesOf(ada, 'mqtt/plug'), { Power: 2, image: undefined })
-  t.match(region.warnings, [
-    /^mqtt-limit: mqtt\/wide lacks the value f256: a node can have 256 values$/,
-    /^mqtt-limit: mqtt\/plug lacks the value image: .* too large/,
-    /^mqtt-dropped: .*tele\/plug\/SENSOR .* no JSON/,
-    /^mqtt-skipped: mqtt\/n+ does not appear, because its name has more than 255 bytes/,
-  ])
+  t.match(
+    region.warnings,
+    wholeList([
+      /^mqtt-limit: mqtt\/wide lacks the value f256: a node can have 256 values$/,
+      /^mqtt-limit: mqtt\/plug lacks the value image: .* too large/,
+      /^mqtt-dropped: .*tele\/plug\/SENSOR .* no JSON/,
+      /^mqtt-skipped: mqtt\/n+ does not appear, because its name has more than 255 bytes/,
+    ]),
+  )
 })
 
 t.test('devices beyond proxiesMax enter when there is room', async (t) => {
@@ -272,8 +279,11 @@ t.test('devices beyond proxiesMax enter when there is room', async (t) => {
   for (const name of 'abcd') await publish(`tele/${name}/LWT`, 'Online')
   await publish('lyre/house/shout/CHAT', 'hello')
   t.same(proxiesAt(ada), ['mqtt', 'mqtt/a', 'mqtt/b'], 'shouts need no room')
-  t.match(region.warnings, [/^mqtt-limit: mqtt\/c does not appear, because 2 .* raise proxiesMax/])
-  t.match(bridge.lyre.metrics().lyre_mqtt_proxies.samples, [{ value: 2 }])
+  t.match(
+    region.warnings,
+    wholeList([/^mqtt-limit: mqtt\/c does not appear, because 2 .* raise proxiesMax/]),
+  )
+  t.match(bridge.lyre.metrics().lyre_mqtt_proxies.samples, wholeList([{ value: 2 }]))
   await publish('tele/a/LWT', 'Offline')
   await publish('tele/d/LWT', 'Online')
   t.same(proxiesAt(ada), ['mqtt', 'mqtt/b', 'mqtt/d'])
@@ -305,14 +315,17 @@ t.test('a shout waits at most 2 s for a node that does not answer', async (t) =>
   t.equal(ada.heard.length, 0)
   await region.run(600)
   t.equal(ada.heard.length, 35)
-  t.match(region.warnings, [/^mqtt-dropped: shouts of mqtt were dropped: more than 8 MiB/])
+  t.match(
+    region.warnings,
+    wholeList([/^mqtt-dropped: shouts of mqtt were dropped: more than 8 MiB/]),
+  )
 })
 
 t.test('a proxy that finds no port gets a warning, and a later try', async (t) => {
   const node = { mailboxPort: { from: 6000, to: 6002 } }
   const { region, ada, publish } = await house(t, { devices: TASMOTA, node })
   for (const name of 'ab') await publish(`tele/${name}/LWT`, 'Online')
-  t.match(region.warnings, [/^mqtt-skipped: mqtt\/b cannot appear: .*port/])
+  t.match(region.warnings, wholeList([/^mqtt-skipped: mqtt\/b cannot appear: .*port/]))
   await publish('tele/a/LWT', 'Offline')
   await publish('tele/b/SENSOR', '{"Power":1}')
   await region.run(10_000)

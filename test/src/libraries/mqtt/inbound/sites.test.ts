@@ -5,6 +5,7 @@ import {
   serve,
   use,
 } from '../../../../../src/libraries/services/index.ts'
+import { wholeList } from '../../../../support/list-patterns.ts'
 import { proxiesAt, Region, valuesOf } from './region.ts'
 
 const lamp = defineService('lamp')
@@ -78,7 +79,7 @@ t.test('values keep their group and age, whatever the clocks say', async (t) => 
 
   await region.until(house.stop())
   await region.run(100)
-  t.match(ada.values('door'), [{ isOld: true }])
+  t.match(ada.values('door'), wholeList([{ isOld: true }]))
 
   await region.bridge('house', { sites: ['barn'] })
   await region.run(500)
@@ -110,7 +111,10 @@ t.test("a proxy does not take Lyre's own values, such as the roles of its node",
   await region.bridge('house', { sites: ['barn'] })
   await region.run(500)
   t.same(valuesOf(ada, 'barn/stable'), { lyre: 2 })
-  t.match(region.warnings, [/^mqtt-skipped: barn\/stable lacks the value lyre\/leaders\/pump/])
+  t.match(
+    region.warnings,
+    wholeList([/^mqtt-skipped: barn\/stable lacks the value lyre\/leaders\/pump/]),
+  )
 })
 
 t.test('each shout crosses once in a ring of three sites', async (t) => {
@@ -143,7 +147,7 @@ t.test('a node that shouts and stops at once is heard', async (t) => {
   await region.run(2_500)
   t.same(ada.heard, ['barn/bell before its status', 'barn/bell ring'])
   t.same(ada.seen.slice(1), ['enter barn/bell', 'exit barn/bell'])
-  t.match(region.warnings, [/^mqtt-dropped: shouts of barn\/ghost were dropped \(1\)/])
+  t.match(region.warnings, wholeList([/^mqtt-dropped: shouts of barn\/ghost were dropped \(1\)/]))
 })
 
 t.test("a call of lamp never switches another site's lamp", async (t) => {
@@ -268,7 +272,7 @@ t.test('sites on one network double nothing', async (t) => {
   far.shout('CHAT', 'far')
   await region.run(100)
   t.same(ada.heard, ['bob near', 'far/far far'])
-  t.match(far.heard, [/^[ab]\/bob near$/])
+  t.match(far.heard, wholeList([/^[ab]\/bob near$/]))
   t.equal(far.heard.length, 1)
   region.broker.freeze()
   await region.until(bob.stop())
@@ -334,7 +338,7 @@ t.test('a value that does not fit gets a warning, and arrives when there is room
   }
   announce(region.broker, 'bell')
   for (const key of 'abc') await say(key, 40_000)
-  t.match(region.warnings, [/^mqtt-limit: barn\/bell lacks the value b/])
+  t.match(region.warnings, wholeList([/^mqtt-limit: barn\/bell lacks the value b/]))
   for (const key of 'ba') await say(key, 0)
   t.same(Object.keys(valuesOf(ada, 'barn/bell')), ['c'])
   t.ok(ada.values('c')[0].ageMs >= 4_400)
@@ -367,6 +371,6 @@ t.test('the shouts of a node that may be local wait, and none is lost in silence
   }
   await region.run(5_500)
   t.same(ada.heard, ['barn/door one', 'barn/door two'])
-  t.match(region.warnings, [/^mqtt-dropped: shouts of barn\/bell were dropped \(2\)/])
+  t.match(region.warnings, wholeList([/^mqtt-dropped: shouts of barn\/bell were dropped \(2\)/]))
   t.equal(region.warnings.length, 1, 'bob was here, so his shouts came directly')
 })

@@ -12,6 +12,7 @@ import { UsageError } from '../../../../../src/errors.ts'
 import { registerMetrics } from '../../../../../src/node/additions/prometheus/prometheus.ts'
 import type { Lyre } from '../../../../../src/node/lyre.ts'
 import { METRICS, type MetricLabels } from '../../../../../src/node/status/metrics.ts'
+import { wholeList } from '../../../../support/list-patterns.ts'
 
 /** A metric as the parser returns it; types are missing in the package. */
 interface Family {
@@ -73,7 +74,7 @@ t.test('a parser reads the same values from a registry as metrics() has', async 
   }
 
   const peers = families.find(({ name }) => name === 'lyre_peer_quiet_seconds')
-  t.match(peers?.metrics, [{ labels: { peer: bob.uuid, name: bob.name } }])
+  t.match(peers?.metrics, wholeList([{ labels: { peer: bob.uuid, name: bob.name } }]))
 })
 
 const hasPromtool = spawnSync('promtool', ['--version']).status === 0

@@ -3,6 +3,7 @@
 import t from 'tap'
 import { Lyre } from '../../../../../src/node/lyre.ts'
 import { causesOf } from '../../../../../src/node/status/findings.ts'
+import { wholeList } from '../../../../support/list-patterns.ts'
 import { World } from '../../../../support/world.ts'
 
 t.test('a machine without any interface is a problem', async (t) => {
@@ -10,5 +11,5 @@ t.test('a machine without any interface is a problem', async (t) => {
   world.interfaces = []
   const lyre = new Lyre({}, world.host())
   await lyre.start()
-  t.match(causesOf(lyre.diagnostics()), [{ code: 'no-interface', severity: 'problem' }])
+  t.match(causesOf(lyre.diagnostics()), wholeList([{ code: 'no-interface', severity: 'problem' }]))
 })
