@@ -38,8 +38,9 @@ export function createCopy(request: CopyRequest, shared: SharedByCopies): AnyCop
   if (typeof node !== 'object' || node === null) {
     throw new UsageError(`node has to be the options of createLyre(), not ${String(node)}`)
   }
-  // A program without a node needs no key.
-  shared.deviceList.addCopy(machine, node, options, options.node !== false)
+  // A program without a node needs no key, and a machine of the project has its own.
+  if (options.machine === undefined)
+    shared.deviceList.addCopy(machine, node, options, options.node !== false)
 
   const settings = { program, name, machine, index, node, spared, servers }
   return isFile

@@ -99,6 +99,8 @@ export interface WorkObserver {
     url: string,
     signal?: AbortSignal,
   ): RequestAttempt
+  /** @param target the host and the port of a connection of node:net. */
+  beginConnection(context: ExecutionContext, target: string): RequestAttempt
 }
 
 /** The callbacks from contexts to their run. */
@@ -127,7 +129,7 @@ export interface ExecutionHandlers {
    * @param canStop whether the handler may throw to prevent it.
    */
   beginRealIo(executionContext: ExecutionContext, what: string, canStop?: boolean): void
-  /** The context uses a socket of `lyre/zeromq`. */
+  /** The context uses a socket of `lyre/zeromq`, or listens with node:net. */
   useSockets?(): void
   /**
    * The context used random numbers that the seed does not decide.

@@ -15,6 +15,7 @@ import type { CaughtErrors } from './errors/caught-errors.ts'
 import { ExecutionContext, type ExecutionHandlers, outside } from './execution-context.ts'
 import type { Servers } from './http/simulated-fetch.ts'
 import type { SimulatedHttp } from './http/simulated-http.ts'
+import type { Addresses } from './net/addresses.ts'
 import type { Outages } from './outages.ts'
 import type { ProgramContext, ProgramCopy } from './program-types.ts'
 import { describeError } from './stack-traces.ts'
@@ -26,7 +27,7 @@ import type { WorkRecord } from './work/work-record.ts'
 export interface CopySettings {
   readonly program: string
   readonly name: string
-  /** The same as `name`, except for the programs of a project. */
+  /** The same as `name`, except on the machines of a project. */
   readonly machine: string
   readonly index: number
   readonly main: (context: ProgramContext) => unknown
@@ -45,6 +46,7 @@ export interface SharedByCopies {
   readonly faults: FaultActivity
   readonly hasWifi: boolean
   readonly outages: Outages
+  readonly addresses: Addresses
   readonly http: SimulatedHttp
   /** Adds a warning to the result of the run, once. */
   warn(text: string): void

@@ -61,6 +61,16 @@ export interface ProgramOptions {
    */
   readonly count?: number | undefined
   /**
+   * Puts it on this machine of the project, whose programs then reach it at `localhost`. It shares
+   * the power, the disk and the rights of that machine.
+   */
+  readonly machine?: string | undefined
+  /**
+   * Further host names or IPv4 addresses at which programs reach its machine, such as `broker.lan`
+   * or `192.168.1.50`. The name of the machine always works.
+   */
+  readonly address?: string | readonly string[] | undefined
+  /**
    * The options of its node, as for createLyre(), or a function that returns them for each copy.
    */
   readonly node?:

@@ -203,6 +203,8 @@ export class ScenarioDefinition {
     }
     refuseUnknownOptions<Pick<ProgramFileOptions, keyof ProgramOptions>>('a program', options, {
       count: true,
+      machine: true,
+      address: true,
       node: true,
       roles: true,
       nodes: true,
@@ -211,11 +213,34 @@ export class ScenarioDefinition {
       ...(file !== undefined && FILE_OPTIONS),
     })
     const names = namesOf(program, program === this.#trial?.program ? this.#trial : options)
+    this.#checkPlace(options, names.length)
+
     const code = file ?? (main as CopySettings['main'])
     for (const [index, name] of names.entries()) {
-      this.#addCopy({ program, name, machine: name, index, main: code, options })
+      const { machine = name, address = [] } = options
+      this.#addCopy({ program, name, machine, index, main: code, options })
+      this.#shared.addresses.add(machine, address)
     }
     return this.#handleOf(program)
+  }
+
+  #checkPlace({ machine, address, roles, nodes }: ProgramFileOptions, count: number): void {
+    if (count > 1 && address !== undefined)
+      throw new UsageError('an address belongs to one copy: call program() once for each address')
+    if (machine === undefined) return
+
+    const machines = [...this.copies.values()]
+      .filter(({ settings }) => settings.machine !== settings.name)
+      .map(({ settings }) => settings.machine)
+    if (!machines.includes(machine)) {
+      const known = [...new Set(machines)].join(', ')
+      const advice = known === '' ? 'call project() before this program()' : `it has ${known}`
+      throw new UsageError(`the project has no machine ${String(machine)}: ${advice}`)
+    }
+    if (roles !== undefined || nodes !== undefined)
+      throw new UsageError(
+        `a program on ${machine} has the rights of that machine: remove roles and nodes`,
+      )
   }
 
   #addScript(play: (tools: ScriptTools) => unknown): void {

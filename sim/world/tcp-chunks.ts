@@ -13,6 +13,8 @@ export interface EndHandlers {
   open(): void
   receive(load: Payload, bytes: number): void
   drain(): void
+  /** The other side sends no more. With this handler, our side stays open until its own end(). */
+  end?(): void
   close(reason: string, nobodyListens?: boolean): void
 }
 

@@ -52,6 +52,8 @@ export class TcpSocket implements ClockEntry, Stream {
   #other: TcpSocket | undefined
   /** `ending`: this side sends no more data. `over`: it is closed. */
   #state: 'opening' | 'open' | 'ending' | 'over' = 'opening'
+  /** Whether the other side sends no more data, although this side may. */
+  #isHalfClosed = false
   #isPaused = false
   /** A linked list of data that was not sent yet. */
   #backlog: Chunk | undefined
@@ -194,7 +196,22 @@ export class TcpSocket implements ClockEntry, Stream {
       return
     }
     this.#state = 'ending'
-    if (this.#backlog === undefined) this.#launch('end', undefined, 0)
+    if (this.#backlog === undefined) this.#sendEnd()
+  }
+
+  /** Whether data has arrived that the owner has not read. */
+  get hasUnread(): boolean {
+    return this.#unread?.type === 'load'
+  }
+
+  /** What a probe of keep-alive gets now. TCP sends none while data is on its way. */
+  probe(): 'alive' | 'reset' | 'lost' {
+    if (this.#inFlight !== undefined || this.#state === 'over') return 'alive'
+    const { network } = this.process
+    const isStalled = network.clock.nowUs < this.#path.stalledUntilUs
+    if (isStalled || this.#isBlocked() || network.isBlocked(this.#path.to, this.#path.from))
+      return 'lost'
+    return this.incoming.#state === 'over' ? 'reset' : 'alive'
   }
 
   /** Closes at once, and drops unsent data. */
@@ -421,10 +438,15 @@ export class TcpSocket implements ClockEntry, Stream {
       this.#launch('load', load, bytes)
     }
 
-    if (this.#state === 'ending') this.#launch('end', undefined, 0)
+    if (this.#state === 'ending') this.#sendEnd()
     if (!this.#hasGrown) return
     this.#hasGrown = false
     this.#soon(() => this.#handlers?.drain())
+  }
+
+  #sendEnd(): void {
+    this.#launch('end', undefined, 0)
+    if (this.#isHalfClosed) this.#close('closed by the peer')
   }
 
   /** Handles the SYN of this connection at the target machine. */
@@ -573,8 +595,16 @@ export class TcpSocket implements ClockEntry, Stream {
     if (other.#backlog !== undefined) other.#send()
   }
 
-  /** Handles the other side's FIN. This side closes once its backlog has been sent. */
+  /**
+   * Handles the other side's FIN. This side closes once its backlog has been sent, unless its owner
+   * can use a half-closed connection.
+   */
   #finish(): void {
+    if (this.#handlers?.end !== undefined && (this.#state === 'open' || this.#backlog)) {
+      this.#isHalfClosed = true
+      this.#handlers.end()
+      return
+    }
     if (this.#state === 'open') {
       this.#state = 'ending'
       if (this.#backlog !== undefined) return

@@ -11,6 +11,7 @@ import { outside } from '../execution-context.ts'
 import { dnsSettingsOf, lookupOf, promisedLookupOf } from './dns.ts'
 import { clientOf } from './http-client.ts'
 import { serversOf } from './http-server.ts'
+import { netOf } from './node-net.ts'
 import { type Machine, refusing, refusingMembers, withMembers } from './process-interface.ts'
 import { USER } from './process-object.ts'
 import { urlOf } from './project-paths.ts'
@@ -32,7 +33,7 @@ const HARMLESS: ReadonlySet<string> = new Set([
 
 /** The modules that are harmless except for these functions. */
 const REFUSED: ReadonlyMap<string, RegExp> = new Map([
-  ['node:net', RegExp(`^(${SERVERS}|connect|createConnection|Socket|Stream)$`)],
+  ['node:net', /^_createServerHandle$/],
   ['node:tls', RegExp(`^(${SERVERS}|connect|TLSSocket)$`)],
   ['node:http', /^ClientRequest$/],
   ['node:https', RegExp(`^(${SERVERS})$`)],
@@ -114,6 +115,8 @@ function membersOf(name: string, machine: Machine, parts: BuiltinParts): object 
       }
     case 'node:dns/promises':
       return { ...dnsSettingsOf(machine), lookup: promisedLookupOf(machine) }
+    case 'node:net':
+      return netOf(machine)
     case 'node:http':
       return { ...serversOf(machine), WebSocket: refusing(machine, 'WebSocket') }
 

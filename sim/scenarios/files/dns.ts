@@ -1,5 +1,5 @@
-// node:dns in a program file, which knows only `localhost`. The real settings would show the host,
-// and a change would outlive the process.
+// node:dns in a program file, which knows only the machines of the run. The real settings would
+// show the host, and a change would outlive the process.
 
 import type { LookupAddress, LookupOptions } from 'node:dns'
 import { promisify } from 'node:util'
@@ -38,12 +38,13 @@ export function promisedLookupOf(
   module: string = 'node:dns/promises',
 ): (name: unknown, options?: unknown) => Promise<LookupAddress | LookupAddress[]> {
   return (name, options) => {
-    if (!isLocalhost(name)) refusing(machine, `lookup() of ${module}`)()
+    const address = machine.findHost(String(name))?.shownAddress
+    if (address === undefined) return refusing(machine, `lookup() of ${module}`)()
 
     const { family, all }: LookupOptions =
       typeof options === 'number' ? { family: options } : Object(options)
-    const isV6 = family === 6 || family === 'IPv6'
-    const found = isV6 ? { address: '::1', family: 6 } : { address: '127.0.0.1', family: 4 }
+    const isV6 = isLocalhost(name) && (family === 6 || family === 'IPv6')
+    const found = isV6 ? { address: '::1', family: 6 } : { address, family: 4 }
     return new Promise((resolve) => setImmediate(resolve, all ? [found] : found))
   }
 }

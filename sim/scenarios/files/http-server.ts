@@ -10,18 +10,12 @@ import type { AddressInfo } from 'node:net'
 import type { Stream, StreamHandlers, StreamServer } from '../../../src/host/host.ts'
 import { LOOPBACK } from '../http/program-servers.ts'
 import { SimulatedSocket } from '../http/socket.ts'
+import { type PlaceOptions, placeOf } from '../net/net-process.ts'
 import { isLocalhost } from './dns.ts'
 import type { Machine } from './process-interface.ts'
 
 /** A listener, with or without options before it. */
 type ServerArguments = [listener?: RequestListener]
-
-/** The unchecked options of listen(). */
-interface ListenOptions {
-  readonly path?: string
-  readonly port?: unknown
-  readonly host?: unknown
-}
 
 /** The port of a server that asks for an ephemeral one. */
 const ANY_PORT = 49_152
@@ -57,7 +51,7 @@ class SimulatedServer extends RealServer {
 
   override listen(...args: unknown[]): this {
     const { executionContext: owner, http, host } = this.#machine
-    const options = optionsOf(args)
+    const options = placeOf(args)
     this.#address = options.path ?? addressOf(options)
     if (typeof this.#address !== 'string') {
       http.servers.noteListen(this, { ...this.#address, owner, givenPort: options.port })
@@ -138,14 +132,7 @@ class SimulatedServer extends RealServer {
   }
 }
 
-/** @param args those of listen(). */
-function optionsOf([first, second]: readonly unknown[]): ListenOptions {
-  if (typeof first === 'string' && Number.isNaN(Number(first))) return { path: first }
-  if (typeof first === 'function') return {}
-  return typeof first === 'object' ? Object(first) : { port: first, host: second }
-}
-
-function addressOf(given: ListenOptions): AddressInfo {
+function addressOf(given: PlaceOptions): AddressInfo {
   const host: string = typeof given.host === 'string' ? given.host : '::'
   const address = isLocalhost(host) ? '127.0.0.1' : host
   const family = address.includes(':') ? 'IPv6' : 'IPv4'

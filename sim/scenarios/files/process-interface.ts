@@ -5,13 +5,12 @@ import type { Lyre } from '../../../src/node/lyre.ts'
 import type { LyreOptions } from '../../../src/node/options/options.ts'
 import type { NetworkKey } from '../../../src/node/security/network-key.ts'
 import type { Sandbox } from '../../world/disk/sandbox.ts'
-import type { ExecutionContext } from '../execution-context.ts'
 import type { SimulatedHttp } from '../http/simulated-http.ts'
+import type { NetProcess } from '../net/net-process.ts'
 import { calledPackage } from '../stack-traces.ts'
 
 /** One process of a program file, as its modules see it. */
-export interface Machine {
-  readonly executionContext: ExecutionContext
+export interface Machine extends NetProcess {
   readonly host: Host
   readonly workingFolder: string
   readonly sandbox: Sandbox | undefined

@@ -11,6 +11,7 @@ import { NodeCreator } from '../../node-creator.ts'
 import type { KeptIdentity } from '../../runs/fault-target.ts'
 import { volumeOf } from '../../world/disk/file-system.ts'
 import type { Sandbox } from '../../world/disk/sandbox.ts'
+import type { Process } from '../../world/network.ts'
 import type { SimulatedNodeRecord } from '../../world/simulated-node.ts'
 import {
   ExecutionContext,
@@ -19,6 +20,7 @@ import {
   TOP_LEVEL,
 } from '../execution-context.ts'
 import type { SimulatedHttp } from '../http/simulated-http.ts'
+import type { Destination } from '../net/addresses.ts'
 import type { SharedByCopies } from '../program-instance.ts'
 import { userSite } from '../stack-traces.ts'
 import { viewOf } from '../state-proxy.ts'
@@ -132,7 +134,9 @@ export class ProgramProcess implements Machine {
     this.workingFolder = settings.bundle.project.root
     this.sandbox = settings.sandbox
     process.sandbox = settings.sandbox
-    volumeOf(process.machine, process.network).workingFolder = this.workingFolder
+    // A stand-in on the machine of a project leaves it the project's folder.
+    if (settings.options.machine === undefined)
+      volumeOf(process.machine, process.network).workingFolder = this.workingFolder
     this.files = new ProcessFiles(this, process, settings.projectFiles, shared.blocked)
   }
 
@@ -143,6 +147,14 @@ export class ProgramProcess implements Machine {
 
   get mayCompress(): boolean {
     return this.#settings.bundle.mayCompress
+  }
+
+  get systemProcess(): Process {
+    return this.#record.process
+  }
+
+  findHost(host: string): Destination | undefined {
+    return this.#shared.addresses.find(this.systemProcess.network, this.#settings.machine, host)
   }
 
   get isPaused(): boolean {

@@ -1,4 +1,4 @@
-// Knows the HTTP servers of programs: where they listen, and whether they have had a request.
+// Knows the servers of programs: where they listen, and whether they have had a request.
 
 import type { AddressInfo } from 'node:net'
 import { inspect } from 'node:util'
@@ -15,6 +15,8 @@ interface Listener extends AddressInfo {
   readonly owner: ExecutionContext
   /** The port as the program gave it to listen(). */
   readonly givenPort: unknown
+  /** Whether it is a server of node:net, which a scenario itself cannot reach. */
+  readonly isPlainTcp?: boolean
 }
 
 /** The parts of a run that the warnings need. */
@@ -56,7 +58,9 @@ export class ProgramServers {
     this.#ports.set(`${owner.hostname}:${port}`, listener)
     this.#expected.delete(owner.name)
     if (!this.#results.has(key)) {
-      const advice = `Send requests in the script() of a scenario: await fetch('http://${owner.hostname}:${port}/')`
+      const advice = listener.isPlainTcp
+        ? `Add a program that connects to ${owner.hostname}:${port}`
+        : `Send requests in the script() of a scenario: await fetch('http://${owner.hostname}:${port}/')`
       this.#results.set(key, {
         program,
         sites: [`port ${port}`],

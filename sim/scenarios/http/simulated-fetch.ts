@@ -9,6 +9,7 @@ import type { Repair } from '../../runs/fault-target.ts'
 import type { FaultOf } from '../../runs/faults/scheduled-fault.ts'
 import { withoutSecrets } from '../actions/descriptions.ts'
 import { type ExecutionContext, outside, type RequestAttempt } from '../execution-context.ts'
+import { OWN_MACHINE } from '../net/addresses.ts'
 import type { PendingCalls, TrackedCall } from '../pending-calls.ts'
 import type { HitRequest } from '../plan-and-result-types.ts'
 import type { FetchHandler, ProgramOptions } from '../program-types.ts'
@@ -42,7 +43,6 @@ interface Call {
   readonly fault: FaultOf<'fetch'> | undefined
 }
 
-export const OWN_MACHINE = /^(localhost|127\.[\d.]+|0\.0\.0\.0|\[::1?\])$/
 /** The one-way latency without a fault. */
 const LATENCY_MS = 50
 /**

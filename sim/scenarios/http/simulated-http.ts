@@ -7,6 +7,7 @@ import type { Lyre } from '../../../src/node/lyre.ts'
 import type { Simulation } from '../../simulation.ts'
 import type { SimulatedNodeRecord } from '../../world/simulated-node.ts'
 import { type ExecutionContext, outside, type RequestAttempt } from '../execution-context.ts'
+import type { Addresses } from '../net/addresses.ts'
 import type { FetchHandler } from '../program-types.ts'
 import { type Dial, fetchOverSocket } from './fetch-over-socket.ts'
 import type { ProgramServers } from './program-servers.ts'
@@ -16,7 +17,6 @@ import {
   type FetchArguments,
   type FetchCall,
   handlerFor,
-  OWN_MACHINE,
   type Servers,
   type SimulatedFetch,
 } from './simulated-fetch.ts'
@@ -35,6 +35,7 @@ export function asFallback(handler: FetchHandler): FetchHandler {
 /** The parts of a run that its requests use. */
 interface RunContext {
   readonly simulation: Simulation
+  readonly addresses: Addresses
   readonly simulatedFetch: SimulatedFetch
   readonly servers: ProgramServers
   /** The option `fetch` of a copy. */
@@ -140,28 +141,23 @@ export class SimulatedHttp {
     if (this.#hasOwnMock(context, href)) return undefined
 
     const port = Number(digits || HTTP_PORT)
-    const isOwn = OWN_MACHINE.test(hostname)
-    const wanted = isOwn ? context.hostname.toLowerCase() : hostname.replace(/\.local$/, '')
     // This comes first, because the operator's may be the only node that runs.
     const host = (context.lyre as Lyre | undefined)?.host ?? outside(() => this.#run.operatorHost())
     const [any] = this.#run.simulation.nodes as SimulatedNodeRecord[]
-    const machine = any?.process.network.machines.find(
-      (one) => one.name.toLowerCase() === wanted || one.has(wanted),
-    )
+    const found = any && this.#run.addresses.find(any.process.network, context.hostname, hostname)
     // A scenario has no other servers, so a wrong port is refused as on a real machine.
-    if (machine === undefined || (context.lyre && !this.servers.has(machine.name, port))) {
+    if (found === undefined || (context.lyre && !this.servers.has(found.machine.name, port))) {
       const hasFallback = handlerFor(this.#run.handlersOf(context.name), href) !== undefined
-      if (hasFallback && (machine || !wanted.includes('.')))
+      if (hasFallback && (found || !hostname.replace(/\.local$/, '').includes('.')))
         this.servers.noteStray(context, `${hostname}:${port}`)
       return undefined
     }
 
-    const address = isOwn ? '127.0.0.1' : machine.address
+    const { machine, address, isLocal } = found
     return (socket) => {
-      attempt?.goTo(this.servers.describeTarget(machine.name, port, isOwn))
+      attempt?.goTo(this.servers.describeTarget(machine.name, port, isLocal))
       socket.remotePort = port
-      if (address === undefined) socket.handlers.close('the machine has no address')
-      else socket.attach(host.streams.connect({ address, port }, socket.handlers))
+      socket.attach(host.streams.connect({ address, port }, socket.handlers))
     }
   }
 }

@@ -6,7 +6,10 @@ import type { ProgramFileOptions, ProgramFiles } from '../files/types.ts'
  * The options that a scenario adds to a program of the project. `env` adds to the variables of
  * the project file, `args` replaces its arguments, and `modules` overrides its mocks.
  */
-export type ProjectProgramOptions = Omit<ProgramFileOptions, 'count' | 'roles' | 'nodes'>
+export type ProjectProgramOptions = Omit<
+  ProgramFileOptions,
+  'count' | 'machine' | 'address' | 'roles' | 'nodes'
+>
 
 /** The options of project(). */
 export interface ProjectOptions {

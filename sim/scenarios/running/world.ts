@@ -24,6 +24,7 @@ import { SimulatedFetch } from '../http/simulated-fetch.ts'
 import { SimulatedHttp } from '../http/simulated-http.ts'
 import { JobTracker } from '../jobs/job-tracker.ts'
 import { Machines } from '../machines.ts'
+import { Addresses } from '../net/addresses.ts'
 import { Outages } from '../outages.ts'
 import type {
   CaughtError,
@@ -274,8 +275,10 @@ export class ScenarioWorld {
       if (text !== undefined) warn(text)
     })
 
+    const addresses = new Addresses()
     const http = new SimulatedHttp({
       simulation,
+      addresses,
       simulatedFetch: this.#simulatedFetch,
       servers: new ProgramServers({ warn, programOf: (name) => this.#programOf(name) }),
       handlersOf: (name) => this.settingsOf(name)?.servers,
@@ -287,6 +290,7 @@ export class ScenarioWorld {
       deviceList: new ScenarioDeviceList(simulation),
       handlers,
       outages: new Outages(),
+      addresses,
       http,
       caughtErrors: this.#caughtErrors,
       work: this.#work,

@@ -173,6 +173,15 @@ export class Attempts {
     return this.#begin(attempt)
   }
 
+  beginConnection(context: ExecutionContext, target: string): RequestAttempt {
+    const subject: Subject = {
+      kind: 'request',
+      target,
+      describe: () => `a connection to ${target}`,
+    }
+    return this.#begin(createTry(context, subject, deepTrace(), { machine: '' }))
+  }
+
   /** A try block has ended, or a watched promise is fulfilled, without an error. */
   noteUncaught({ name }: ExecutionContext, catcher: Catcher): void {
     const program = this.#run.copyOf(name)?.settings.program

@@ -16,7 +16,7 @@ export interface WorkCounts {
   readonly messages: number
   /** The calls of services that have succeeded. */
   readonly calls: number
-  /** The HTTP requests with a status below 400. */
+  /** The HTTP requests with a status below 400, and the connections of node:net that it opens. */
   readonly requests: number
   /** The writes to its own files. */
   readonly writes: number

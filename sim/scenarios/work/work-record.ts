@@ -118,6 +118,10 @@ export class WorkRecord implements WorkObserver {
     return this.attempts.beginRequest(...request)
   }
 
+  beginConnection(context: ExecutionContext, target: string): RequestAttempt {
+    return this.attempts.beginConnection(context, target)
+  }
+
   /** saveFile() writes a draft of Lyre's, so only its rename shows whose file it is. */
   #countWrite({ machine, call, paths, file, written }: DiskRecord): void {
     const path = call === 'rename' ? paths.split(' ').at(-1) : call === 'write' && file

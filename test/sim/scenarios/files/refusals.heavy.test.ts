@@ -6,9 +6,12 @@ import t from 'tap'
 import { playFile, writeProject } from './without-node.ts'
 
 const CASES = [
-  ["net.connect(1, '127.0.0.1')", 'uses connect() of node:net'],
+  ["net.connect(1, 'cloud.example')", 'connects to the outside host cloud.example:1', 'address:'],
+  ["net.connect('/run/bus')", 'connects to the Unix socket /run/bus'],
+  ["net.createServer().listen('/run/bus')", 'listens at the Unix socket /run/bus'],
+  ["process.getBuiltinModule('tls').connect(1)", 'uses connect() of node:tls'],
   ["new (process.getBuiltinModule('http').WebSocket)('ws://127.0.0.1:1')", 'uses WebSocket'],
-  ['new (class extends net.Socket {})()', 'uses Socket() of node:net'],
+  ['net.Socket.call(new net.Socket())', 'extends Socket of node:net without the keyword class'],
   ["await fetch('http://127.0.0.1:1')", 'uses fetch()', 'option fetch:'],
   ["await globalThis.fetch('http://127.0.0.1:1')", 'uses fetch()', 'option fetch:'],
   [

@@ -1,0 +1,394 @@
+// The class `Socket` of node:net, on a simulated connection. It has the states and the order of
+// events of the real class, and test/sim/scenarios/net/ compares the two.
+
+import type { AddressInfo } from 'node:net'
+import { isIP } from 'node:net'
+import { Duplex, type DuplexOptions } from 'node:stream'
+import type { EndHandlers } from '../../world/tcp-chunks.ts'
+import { TcpSocket } from '../../world/tcp-connections.ts'
+import type { RequestAttempt } from '../execution-context.ts'
+import { REPLACE } from '../files/process-interface.ts'
+import type { Destination } from './addresses.ts'
+import { Connection } from './connection.ts'
+import { checkPort, nodeError, type SystemCode, systemError } from './errors.ts'
+import { type NetProcess, type PlaceOptions, placeOf } from './net-process.ts'
+
+type Done = (error?: Error | null) => void
+
+export interface SocketOptions extends DuplexOptions, PlaceOptions {
+  readonly keepAlive?: boolean
+  readonly keepAliveInitialDelay?: number
+  readonly timeout?: number
+  readonly fd?: unknown
+  readonly onread?: unknown
+}
+
+/** Both ends of a connection. */
+export interface Ends {
+  readonly local: AddressInfo
+  readonly remote: AddressInfo
+}
+
+export class NetSocket extends Duplex {
+  /** Resets the state of the stream. Streams have it for the real class. */
+  declare _undestroy: () => void
+  connecting = false
+  bytesRead = 0
+  timeout: number | undefined
+  readonly #process: NetProcess
+  /** Undefined before connect() and after the close. A socket may connect again then. */
+  #connection: Connection | undefined
+  /** Undefined until it is connected. */
+  #ends: Ends | undefined
+  /** The running connect(), which a sweep counts like a request. */
+  #dial: { readonly to: AddressInfo; readonly attempt: RequestAttempt } | undefined
+  /** The callback of the write that waits for room in the send buffer. */
+  #blockedWrite: Done | undefined
+  #hasPeerEnded = false
+  /** An error after the end of the peer's data. No read is left, so the next write reports it. */
+  #isBroken = false
+  #mustReset = false
+  #sentBytes = 0
+  #keepAliveMs: number | undefined
+  #cancelTimeout = (): void => {}
+
+  constructor(process: NetProcess, options: SocketOptions = {}) {
+    const allowHalfOpen = Boolean(options.allowHalfOpen)
+    super({ ...options, allowHalfOpen, emitClose: false, autoDestroy: true })
+    this.#process = process
+    for (const name of ['fd', 'onread'] as const) {
+      if (options[name] !== undefined)
+        process.refuse(`uses the option ${name} of node:net`, REPLACE)
+    }
+    this.setKeepAlive(options.keepAlive, options.keepAliveInitialDelay)
+  }
+
+  get pending(): boolean {
+    return this.#connection === undefined || this.connecting
+  }
+
+  get readyState(): 'opening' | 'open' | 'readOnly' | 'writeOnly' | 'closed' {
+    if (this.connecting) return 'opening'
+    if (this.readable) return this.writable ? 'open' : 'readOnly'
+    return this.writable ? 'writeOnly' : 'closed'
+  }
+
+  get bytesWritten(): number {
+    return this.#sentBytes + this.writableLength
+  }
+
+  get bufferSize(): number {
+    return this.writableLength
+  }
+
+  get remoteAddress(): string | undefined {
+    return this.#ends?.remote.address
+  }
+
+  get remotePort(): number | undefined {
+    return this.#ends?.remote.port
+  }
+
+  get remoteFamily(): string | undefined {
+    return this.#ends?.remote.family
+  }
+
+  get localAddress(): string | undefined {
+    return this.#ends?.local.address
+  }
+
+  get localPort(): number | undefined {
+    return this.#ends?.local.port
+  }
+
+  get localFamily(): string | undefined {
+    return this.#ends?.local.family
+  }
+
+  address(): Partial<AddressInfo> {
+    return { ...this.#ends?.local }
+  }
+
+  // Connecting.
+
+  connect(...args: unknown[]): this {
+    const { to, host, destination } = this.#findTarget(placeOf(args))
+    const listener = args.at(-1)
+    if (typeof listener === 'function') this.once('connect', listener as () => void)
+    if (this.#connection !== undefined) {
+      const code = this.connecting ? 'EALREADY' : 'EISCONN'
+      this.#soon(() => this.destroy(systemError('connect', code, to)))
+      return this
+    }
+
+    const { executionContext: context, systemProcess, http } = this.#process
+    const target = `${host}:${to.port}`
+    const attempt = context.handlers.work.beginConnection(context, target)
+    attempt.goTo(
+      http.servers.describeTarget(destination.machine.name, to.port, destination.isLocal),
+    )
+    context.handlers.note(context, () => `connects to ${target}`)
+
+    // The socket may have been connected before.
+    this._undestroy()
+    this.connecting = true
+    this.#ends = undefined
+    this.#dial = { to, attempt }
+    const transport = TcpSocket.dial(systemProcess, { address: destination.address, port: to.port })
+    const connection = this.#attach(transport, () => {
+      const port = connection.ephemeralPort
+      this.#open({ local: { ...to, address: transport.localAddress, port }, remote: to })
+    })
+    transport.setHandlers(connection.transportHandlers)
+    connection.watchTarget(destination.machine)
+
+    if (!isIP(host)) this.#soon(() => this.emit('lookup', null, to.address, 4, host))
+    this.#restartTimeout()
+    return this
+  }
+
+  /**
+   * Makes it the server's side of a connection.
+   * @param endsOf gets the port of the client.
+   */
+  accept(transport: TcpSocket, endsOf: (port: number) => Ends, isPaused: boolean): EndHandlers {
+    const connection = this.#attach(transport, () => {})
+    connection.accept()
+    connection.setKeepAlive(this.#keepAliveMs)
+    this.#ends = endsOf(connection.ephemeralPort)
+    if (isPaused) {
+      connection.pause()
+      this.pause()
+    }
+    return connection.transportHandlers
+  }
+
+  #findTarget({ path, port: digits, host: given }: PlaceOptions): {
+    readonly to: AddressInfo
+    readonly host: string
+    readonly destination: Destination
+  } {
+    const process: NetProcess = this.#process
+    process.checkAlive()
+    if (path) process.refuse(`connects to the Unix socket ${path}`, REPLACE)
+    if (digits === undefined) {
+      const message = 'The "options" or "port" or "path" argument must be specified'
+      throw nodeError('ERR_MISSING_ARGS', message, TypeError)
+    }
+
+    const port = checkPort(digits)
+    const host = typeof given === 'string' && given !== '' ? given : 'localhost'
+    const destination = process.findHost(host)
+    if (destination === undefined) {
+      const advice = `Add a stand-in to a scenario: program('NAME', FILE, { address: '${host}' })`
+      process.refuse(`connects to the outside host ${host}:${port}`, `${advice}. Or: ${REPLACE}`)
+    }
+    return { to: { address: destination.shownAddress, family: 'IPv4', port }, host, destination }
+  }
+
+  #attach(transport: TcpSocket, open: () => void): Connection {
+    const { executionContext: context } = this.#process
+    this.bytesRead = 0
+    this.#sentBytes = 0
+    this.#hasPeerEnded = false
+    this.#isBroken = false
+    this.#mustReset = false
+
+    this.#connection = new Connection(context, transport, {
+      open,
+      data: (chunk) => {
+        this.bytesRead += chunk.length
+        this.#restartTimeout()
+        context.handlers.work.noteDone(context, 'messages')
+        return this.push(chunk)
+      },
+      end: () => this.#handleEnd(),
+      drain: () => this.#unblock(),
+      fail: (code) => this.#handleFailure(code),
+    })
+    this.#connection.setKeepAlive(this.#keepAliveMs)
+    return this.#connection
+  }
+
+  #open(ends: Ends): void {
+    this.connecting = false
+    this.#ends = ends
+    this.#dial?.attempt.succeed()
+    this.#dial = undefined
+    this.#restartTimeout()
+    this.emit('connect')
+    this.emit('ready')
+  }
+
+  // Reading and writing.
+
+  override _read(): void {
+    this.#connection?.resume()
+  }
+
+  /**
+   * Node.js has its own error for a write after the peer has ended a socket that is not half-open.
+   */
+  override write(chunk: unknown, ...rest: unknown[]): boolean {
+    if (this.allowHalfOpen || !this.readableEnded || !this.writableEnded)
+      return Reflect.apply(Duplex.prototype.write, this, [chunk, ...rest])
+
+    const error = nodeError('EPIPE', 'This socket has been ended by the other party')
+    const callback = rest.at(-1)
+    if (typeof callback === 'function') process.nextTick(callback, error)
+    this.destroy(error)
+    return false
+  }
+
+  override _write(chunk: Buffer, _: string, done: Done): void {
+    this.#whenOpen(done, () => this.#send(chunk, done))
+  }
+
+  override _writev(writes: readonly { readonly chunk: Buffer }[], done: Done): void {
+    this._write(Buffer.concat(writes.map(({ chunk }) => chunk)), 'buffer', done)
+  }
+
+  override _final(done: Done): void {
+    this.#whenOpen(
+      () => {},
+      () => {
+        this.#connection?.end()
+        done()
+      },
+    )
+  }
+
+  #send(chunk: Buffer, done: Done): void {
+    const connection = this.#connection
+    if (connection === undefined || this.#isBroken) {
+      done(connection === undefined ? closedError() : systemError('write', 'EPIPE'))
+      return
+    }
+
+    this.#restartTimeout()
+    this.#blockedWrite = (error) => {
+      this.#sentBytes += chunk.length
+      done(error)
+    }
+    if (connection.write(chunk)) this.#unblock()
+  }
+
+  #unblock(error?: Error): void {
+    const done = this.#blockedWrite
+    this.#blockedWrite = undefined
+    this.#restartTimeout()
+    done?.(error)
+  }
+
+  #whenOpen(fail: Done, act: () => void): void {
+    if (!this.connecting) {
+      act()
+      return
+    }
+
+    const message = 'Socket closed before the connection was established'
+    const open = (): void => {
+      this.off('close', cancel)
+      act()
+    }
+    const cancel = (): void => {
+      this.off('connect', open)
+      fail(nodeError('ERR_SOCKET_CLOSED_BEFORE_CONNECTION', message))
+    }
+    this.once('connect', open).prependOnceListener('close', cancel)
+  }
+
+  // Closing.
+
+  destroySoon(): void {
+    if (this.writable) this.end()
+    if (this.writableFinished) this.destroy()
+    else this.once('finish', () => this.destroy())
+  }
+
+  resetAndDestroy(): this {
+    if (this.#connection === undefined) return this.destroy(closedError())
+    this.#mustReset = true
+    return this.connecting ? this.once('connect', () => this.destroy()) : this.destroy()
+  }
+
+  override _destroy(error: Error | null, done: Done): void {
+    const { executionContext: context } = this.#process
+    if (error && 'syscall' in error) context.handlers.errors.handleRefusal(context)
+    this.#dial?.attempt.fail(error ?? new Error('it was closed before it had connected'))
+    this.#dial = undefined
+
+    this.connecting = false
+    this.#connection?.close(this.#mustReset)
+    this.#connection = undefined
+    this.#unblock(error ?? systemError('write', 'ECANCELED'))
+    this.#cancelTimeout()
+
+    done(error)
+    this.#soon(() => this.emit('close', Boolean(error)))
+  }
+
+  #handleEnd(): void {
+    if (this.#hasPeerEnded) return
+    this.#hasPeerEnded = true
+    this.push(null)
+    this.read(0)
+  }
+
+  #handleFailure(code: SystemCode): void {
+    if (this.#dial !== undefined) {
+      const { address, port } = this.#dial.to
+      this.destroy(systemError('connect', code, { address, port }))
+    } else if (this.#blockedWrite !== undefined) {
+      this.destroy(systemError('write', this.#hasPeerEnded ? 'EPIPE' : code))
+    } else if (this.#hasPeerEnded) this.#isBroken = true
+    else this.destroy(systemError('read', code))
+  }
+
+  // Timers and options.
+
+  setTimeout(ms: number, listener?: () => void): this {
+    if (this.destroyed) return this
+    if (listener) this[ms > 0 ? 'once' : 'off']('timeout', listener)
+    this.timeout = ms
+    this.#restartTimeout()
+    return this
+  }
+
+  /** Node.js gives the system whole seconds. */
+  setKeepAlive(isOn = false, idleMs = 0): this {
+    this.#keepAliveMs = isOn ? Math.trunc(idleMs / 1_000) * 1_000 : undefined
+    this.#connection?.setKeepAlive(this.#keepAliveMs)
+    return this
+  }
+
+  setNoDelay(): this {
+    return this
+  }
+
+  ref(): this {
+    return this
+  }
+
+  unref(): this {
+    return this
+  }
+
+  #restartTimeout(): void {
+    const { executionContext: context } = this.#process
+    this.#cancelTimeout()
+    if (!this.timeout || this.destroyed) return
+    this.#cancelTimeout = context.clock.schedule(this.timeout, () =>
+      context.enter(() => this.emit('timeout')),
+    )
+  }
+
+  #soon(act: () => void): void {
+    const { executionContext: context } = this.#process
+    context.clock.defer(() => context.enter(act))
+  }
+}
+
+function closedError(): Error {
+  return nodeError('ERR_SOCKET_CLOSED', 'Socket is closed')
+}

@@ -1,0 +1,171 @@
+/** node:net in program files: as on real Node.js, and under faults as on Linux. */
+
+import { execFileSync } from 'node:child_process'
+import { fileURLToPath } from 'node:url'
+import t from 'tap'
+import { playFile, writeProject } from '../../../support/program-files.ts'
+import { fault, play } from '../../../support/scenarios.ts'
+
+const CASES = fileURLToPath(new URL('socket-cases.mjs', import.meta.url))
+const NEEDS_LINUX = { skip: process.platform !== 'linux' && 'the simulator follows Linux' }
+
+t.test('one program of socket tests prints the same as on real Node.js', NEEDS_LINUX, async (t) => {
+  const real = execFileSync(process.execPath, [CASES], { encoding: 'utf8' }).trim().split('\n')
+  const { failure, output } = await playFile(CASES)
+  t.equal(failure, undefined)
+  t.equal(real.at(-1), 'done')
+  for (const [index, line] of real.entries()) t.equal(output[index], line, line.split(':')[0])
+})
+
+const ECHO = `import { createServer } from 'node:net'
+  createServer((socket) => socket.on('error', () => {}).pipe(socket)).listen(502)`
+
+/**
+ * Runs `ada`, which connects after a second, beside the server `bob`.
+ * @returns the events of her socket, each with its second.
+ */
+async function eventsUnder(
+  t,
+  schedule,
+  { use = '', host = 'bob', calmMs = 20_000, ...server } = {},
+) {
+  const file = writeProject(t, {
+    'ada.mjs': `import { connect } from 'node:net'
+      const beganAt = performance.now()
+      const note = (text) => console.log(Math.round((performance.now() - beganAt) / 1_000), text)
+      setTimeout(() => {
+        const socket = connect(502, '${host}', () => note('connect ' + socket.remoteAddress))
+        socket.on('error', ({ syscall, code }) => note(syscall + ' ' + code))
+        for (const name of ['data', 'end', 'timeout']) socket.on(name, () => note(name))
+        const writeAt = (second) => setTimeout(() => socket.write('?'), (second - 1) * 1_000)
+        ${use}
+      }, 1_000)`,
+    'bob.mjs': ECHO,
+  })
+  let ada: { copies: { output: string[] }[] }
+  const define = ({ program, always }) => {
+    ada = program('ada', file, { node: false })
+    program('bob', file.replace('ada.mjs', 'bob.mjs'), server)
+    always('nothing', () => true)
+  }
+  const verdict = await play(define, schedule, { calmMs })
+  t.equal(verdict.failure, undefined)
+  return { events: ada.copies[0].output, digest: verdict.digest }
+}
+
+const OPEN = '1 connect 10.0.0.2'
+const ofBob = (kind, at, ms) => fault(kind, at, ms, { machines: ['bob'] })
+const between = (kind, at, ms) => fault(kind, at, ms, { machines: ['ada', 'bob'] })
+const KEEP_ALIVE = 'socket.setKeepAlive(true, 5_000)'
+
+for (const [name, schedule, use, expected] of [
+  ['a killed server ends its connections', [ofBob('kill', 2_000, 9_000)], '', [OPEN, '2 end']],
+  [
+    'a machine without its server refuses',
+    [ofBob('kill', 500, 9_000)],
+    '',
+    ['1 connect ECONNREFUSED'],
+  ],
+  [
+    'a machine without power is unreachable',
+    [ofBob('power', 500, 9_000)],
+    '',
+    ['4 connect EHOSTUNREACH'],
+  ],
+  [
+    'a dial into a partition times out',
+    [ofBob('partition', 500, 200_000)],
+    '',
+    ['128 connect ETIMEDOUT'],
+  ],
+  ['an idle socket notices no power cut', [ofBob('power', 2_000, 3_000)], '', [OPEN]],
+  [
+    'a write after a power cut gets a reset',
+    [ofBob('power', 2_000, 3_000)],
+    'writeAt(8)',
+    [OPEN, '8 read ECONNRESET'],
+  ],
+  [
+    'keep-alive gets a reset after a power cut',
+    [ofBob('power', 2_000, 3_000)],
+    KEEP_ALIVE,
+    [OPEN, '6 read ECONNRESET'],
+  ],
+  [
+    'keep-alive times out in a partition',
+    [ofBob('partition', 2_000, 30_000)],
+    KEEP_ALIVE,
+    [OPEN, '16 read ETIMEDOUT'],
+  ],
+  ['keep-alive leaves a healthy connection alone', [], KEEP_ALIVE, [OPEN]],
+  [
+    'a short partition only delays data',
+    [ofBob('partition', 2_000, 4_000)],
+    'writeAt(3)',
+    [OPEN, '6 data'],
+  ],
+  [
+    'a long partition ends a write',
+    [ofBob('partition', 2_000, 1_000_000)],
+    'writeAt(3)',
+    [OPEN, '928 read ETIMEDOUT'],
+  ],
+  [
+    'a stall lets a timeout fire',
+    [between('stall', 2_000, 8_000)],
+    'writeAt(3); socket.setTimeout(4_000)',
+    [OPEN, '7 timeout', '10 data', '14 timeout'],
+  ],
+  ['a reset reaches a reader', [between('reset', 3_000, 0)], '', [OPEN, '3 read ECONNRESET']],
+]) {
+  t.test(name, async (t) => {
+    const calmMs = 20_000 + (schedule[0]?.ms ?? 0)
+    t.same((await eventsUnder(t, schedule, { use, calmMs })).events, expected)
+  })
+}
+
+t.test('a run with sockets repeats exactly', async (t) => {
+  const schedule = [ofBob('partition', 2_000, 4_000), ofBob('kill', 9_000, 1_000)]
+  const use = "setInterval(() => socket.writable && socket.write('?'), 100)"
+  const first = await eventsUnder(t, schedule, { use })
+  t.match([first.digest, first.events.at(-1)], [/^[\da-f]{64}$/, /^9 /])
+  t.same(await eventsUnder(t, schedule, { use }), first)
+})
+
+for (const [host, address, shown] of [
+  ['bob.local', undefined, '10.0.0.2'],
+  ['10.0.0.2', undefined, '10.0.0.2'],
+  ['Meter.lan', 'meter.lan', '10.0.0.2'],
+  ['192.168.1.50', ['meter.lan', '192.168.1.50'], '192.168.1.50'],
+]) {
+  t.test(`a program with the address ${address} answers at ${host}`, async (t) => {
+    const { events } = await eventsUnder(t, [], { host, address, use: 'writeAt(2)' })
+    t.same(events, [`1 connect ${shown}`, '2 data'])
+  })
+}
+
+t.test('fetch() and lookup() find an address too', async (t) => {
+  const file = writeProject(t, {
+    'ada.mjs': `import { lookup } from 'node:dns/promises'
+      await new Promise((resolve) => setTimeout(resolve, 100))
+      console.log((await lookup('plug.lan')).address, await (await fetch('http://192.168.1.7/')).text())`,
+    'plug.mjs': `import { createServer } from 'node:http'
+      createServer((_, response) => response.end('on')).listen(80)`,
+  })
+  const options = { address: ['plug.lan', '192.168.1.7'], node: false }
+  const more = ({ program }) => program('plug', file.replace('ada.mjs', 'plug.mjs'), options)
+  t.same((await playFile(file, { node: false, more })).output, ['10.0.0.2 on'])
+})
+
+for (const [options, message] of [
+  [{ address: 'broker.lan:1883' }, /address has to be .* without a port/],
+  [{ address: 'localhost' }, /give program\(\) the option machine/],
+  [{ address: 'broker.lan', count: 2 }, /an address belongs to one copy/],
+  [{ address: 'TAKEN.lan' }, /two machines have the address TAKEN\.lan/],
+  [{ machine: 'pi' }, /has no machine pi: call project\(\) before this program\(\)/],
+]) {
+  t.test(`${JSON.stringify(options)} is a mistake in the scenario`, async (t) => {
+    const more = ({ program }) => program('bob', () => {}, options)
+    await t.rejects(playFile(writeProject(t, ECHO), { address: 'taken.lan', more }), message)
+  })
+}
