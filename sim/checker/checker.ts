@@ -28,7 +28,7 @@ type CheckedFault =
 
 /** The properties of a run that the checker needs in advance. */
 export interface CheckerOptions {
-  readonly faults: Readonly<Record<CheckedFault, number>>
+  readonly faults: Readonly<Record<CheckedFault, number>> & { readonly slowMs?: number }
   readonly nodeCount: number
   /** Whether queues are so short that peers may exceed them. */
   readonly hasShortQueues: boolean
@@ -207,9 +207,10 @@ function conditionsOf({
   hasShortQueues,
   hasWifi = false,
 }: CheckerOptions): Conditions {
-  const { latencyMs, jitterMs, windowBytes, bandwidthBytes, chunkBytes } = faults
+  const { latencyMs, jitterMs, windowBytes, bandwidthBytes, chunkBytes, slowMs = 0 } = faults
   const { loss, burstMs, reorder, damage, deaf, powerSaveMs } = faults
-  const isSlow = hasWifi || windowBytes < WINDOW_BYTES_MIN || bandwidthBytes > 0 || chunkBytes < 16
+  const isNarrow = bandwidthBytes > 0 || slowMs > 0
+  const isSlow = hasWifi || windowBytes < WINDOW_BYTES_MIN || isNarrow || chunkBytes < 16
   return {
     // An exponential distribution exceeds 16 times its mean once in ten million times.
     travelMs: latencyMs + 16 * jitterMs,

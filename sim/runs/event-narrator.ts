@@ -21,6 +21,7 @@ import type { LinkSettings } from '../world/links.ts'
 import { describeStep } from './faults/descriptions.ts'
 import { kindOf } from './faults/kind-registry.ts'
 import type { ScheduledFault } from './faults/scheduled-fault.ts'
+import { MBPS_BYTES } from './overlapping-fault-settings.ts'
 
 type MomentFields = Omit<Moment, 'at'>
 
@@ -48,6 +49,8 @@ export class Narrator implements HistoryObserver {
    * have equal sides.
    */
   readonly #partitions = new WeakMap<object, string>()
+  /** The shared bandwidth of each narrow link, by the key of its fault. */
+  readonly #narrowLinks = new Map<string, number>()
   readonly #unstarted: NodeCondition
   #partitionCount = 0
   #isLossy = false
@@ -272,9 +275,24 @@ export class Narrator implements HistoryObserver {
     }
   }
 
-  #ofLink({ from: node, to: peer, settings }: Extract<Fault, { type: 'links' }>): MomentFields {
+  #ofLink(fault: Extract<Fault, { type: 'links' }>): MomentFields | undefined {
+    const { from: node, to: peer, settings } = fault
+    const { sharedBandwidthBytes: bytes } = settings as Partial<LinkSettings>
     const areBeaconsLost = 'broadcast' in settings
-    const text = `Beacons from ${this.#list([node])} to ${this.#list([peer])} ${areBeaconsLost ? 'are lost' : 'arrive again'}`
+    const way = `from ${this.#list([node])} to ${this.#list([peer])}`
+
+    const key = `slow ${node} ${peer};`
+    if (bytes !== undefined && bytes !== this.#narrowLinks.get(key)) {
+      this.#narrowLinks.set(key, bytes)
+      const text = `The link ${way} carries only ${bytes / MBPS_BYTES} Mbit/s`
+      return { ...begin({ key, text }), node, peer }
+    }
+    if (!areBeaconsLost && bytes !== undefined) return undefined
+    if (!areBeaconsLost && this.#narrowLinks.delete(key)) {
+      return { kind: 'change', text: `The link ${way} is fast again`, ends: key, node, peer }
+    }
+
+    const text = `Beacons ${way} ${areBeaconsLost ? 'are lost' : 'arrive again'}`
     return { kind: areBeaconsLost ? 'fault' : 'change', text, node, peer }
   }
 

@@ -32,7 +32,7 @@ export class FaultPlayer {
 
   constructor(target: FaultTarget, options: PlayerOptions = {}) {
     const { simulation } = target
-    const layers = new SettingsLayers(simulation)
+    const layers = new SettingsLayers(simulation, target.usualSettings)
     this.#context = { target, simulation, layers, backups: new WeakMap(), at: this.at.bind(this) }
     this.#options = options
   }

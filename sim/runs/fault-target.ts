@@ -3,6 +3,7 @@
 import type { Lyre } from '../../src/node/lyre.ts'
 import type { Simulation } from '../simulation.ts'
 import type { DiskSnapshot } from '../world/disk/simulated-disk.ts'
+import type { MachineSettings } from '../world/machine-settings-and-clock.ts'
 import type { CrashKind } from './faults/fault-options.ts'
 import type { FaultOf, ScheduledFault } from './faults/scheduled-fault.ts'
 import type { SettingsLayers } from './overlapping-fault-settings.ts'
@@ -22,6 +23,8 @@ export interface KeptIdentity {
  */
 export interface FaultTarget {
   readonly simulation: Simulation
+  /** The settings that machines keep during faults and after them. Default: none. */
+  readonly usualSettings?: ReadonlyMap<string, Partial<MachineSettings>>
   /** The node of a machine, also if it is paused. Undefined if none runs. */
   nodeOf(machine: string): Lyre | undefined
   /**

@@ -2,21 +2,32 @@
 // each can end without the others.
 
 import type { Simulation } from '../simulation.ts'
+import type { LinkSettings } from '../world/links.ts'
+import type { MachineSettings } from '../world/machine-settings-and-clock.ts'
 import type { FaultOf } from './faults/scheduled-fault.ts'
 
 /** A fault that consists of settings. */
-export type Layer = FaultOf<'links' | 'deaf' | 'machine' | 'full' | 'readonly'>
+export type Layer = FaultOf<'links' | 'deaf' | 'slow' | 'machine' | 'full' | 'readonly'>
+
+/** A fault of the link between two machines. */
+type PairLayer = FaultOf<'deaf' | 'slow'>
+
+/** The bytes a second of 1 Mbit/s. */
+export const MBPS_BYTES = 125_000
 
 /** Merges the settings of all active faults. Later ones win. */
 export class SettingsLayers {
   readonly #simulation: Simulation
+  readonly #usual: ReadonlyMap<string, Partial<MachineSettings>> | undefined
   readonly #links = new Set<FaultOf<'links'>>()
-  readonly #deaf = new Set<FaultOf<'deaf'>>()
+  readonly #pairs = new Set<PairLayer>()
   readonly #byMachine = new Map<string, Set<Layer>>()
   /** Faults that began or ended since apply(). */
   #changed: Layer[] = []
 
-  constructor(simulation: Simulation) {
+  /** @param usual the settings that machines have without faults. */
+  constructor(simulation: Simulation, usual?: ReadonlyMap<string, Partial<MachineSettings>>) {
+    this.#usual = usual
     this.#simulation = simulation
   }
 
@@ -45,11 +56,11 @@ export class SettingsLayers {
     const simulation = this.#simulation
     const isNewLink = changed.some(({ kind }) => kind === 'links')
     if (isNewLink) simulation.setLinks(combine(this.#links))
-    const deaf = changed.filter((fault) => fault.kind === 'deaf')
-    for (const fault of deaf) if (!this.#deaf.has(fault)) this.#deafen(fault, false)
-    // Reapply the `deaf` faults, because their per-link settings are copies of the common settings,
-    // which may have changed.
-    if (isNewLink || deaf.length > 0) for (const fault of this.#deaf) this.#deafen(fault, true)
+    const pairs = changed.filter((fault) => fault.kind === 'deaf' || fault.kind === 'slow')
+    for (const fault of pairs) if (!this.#pairs.has(fault)) this.#clearPair(fault)
+    // Reapply the faults of pairs, because their per-link settings are copies of the common
+    // settings, which may have changed.
+    if (isNewLink || pairs.length > 0) this.#setPairs()
     for (const kind of ['machine', 'full', 'readonly'] as const) {
       const machines = changed.flatMap((fault) => (fault.kind === kind ? fault.machines : []))
       for (const name of new Set(machines)) this.#set(name, kind)
@@ -60,18 +71,38 @@ export class SettingsLayers {
     const faults = [...this.#of(machine)].filter((fault) => fault.kind === kind)
     if (kind === 'full') this.#simulation.disk(machine).isFull = faults.length > 0
     else if (kind === 'readonly') this.#simulation.disk(machine).isReadOnly = faults.length > 0
-    else this.#simulation.setMachine(machine, combine(faults as FaultOf<'machine'>[]))
+    else {
+      const settings = combine(faults as FaultOf<'machine'>[])
+      this.#simulation.setMachine(machine, { ...this.#usual?.get(machine), ...settings })
+    }
   }
 
-  #deafen({ machines: [from = '', to = ''] }: FaultOf<'deaf'>, areBeaconsLost: boolean): void {
-    this.#simulation.setLink(from, to, areBeaconsLost ? { broadcast: false } : undefined, {
-      oneWay: true,
-    })
+  #clearPair(fault: PairLayer): void {
+    for (const [from, to] of directionsOf(fault)) {
+      this.#simulation.setLink(from, to, undefined, { oneWay: true })
+    }
+  }
+
+  #setPairs(): void {
+    const merged = new Map<string, Partial<LinkSettings>>()
+    for (const fault of this.#pairs) {
+      const own =
+        fault.kind === 'slow'
+          ? { sharedBandwidthBytes: fault.rateMbps * MBPS_BYTES }
+          : { broadcast: false }
+      for (const [from, to] of directionsOf(fault)) {
+        const key = JSON.stringify([from, to])
+        const settings = { ...merged.get(key), ...own }
+        merged.set(key, settings)
+        this.#simulation.setLink(from, to, settings, { oneWay: true })
+      }
+    }
   }
 
   #setsOf({ kind, machines }: Layer): Set<Layer>[] {
     if (kind === 'links') return [this.#links]
-    return kind === 'deaf' ? [this.#deaf] : machines.map((name) => this.#of(name))
+    if (kind === 'deaf' || kind === 'slow') return [this.#pairs]
+    return machines.map((name) => this.#of(name))
   }
 
   #of(machine: string): Set<Layer> {
@@ -79,6 +110,11 @@ export class SettingsLayers {
     this.#byMachine.set(machine, faults)
     return faults
   }
+}
+
+function directionsOf({ kind, machines: [one = '', other = ''] }: PairLayer): [string, string][] {
+  const forth: [string, string] = [one, other]
+  return kind === 'deaf' ? [forth] : [forth, [other, one]]
 }
 
 function combine<Settings extends object>(

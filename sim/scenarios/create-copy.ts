@@ -1,5 +1,6 @@
 // Checks the options of a program, and creates one of its copies.
 
+import { checkType } from '../../src/base/argument-checks.ts'
 import { UsageError } from '../../src/errors.ts'
 import type { SparedFault } from '../runs/faults/scheduled-fault.ts'
 import type { Sandbox } from '../world/disk/sandbox.ts'
@@ -30,6 +31,7 @@ export function createCopy(request: CopyRequest, shared: SharedByCopies): AnyCop
   const isFile = typeof main === 'string'
   const replaced = replacedOf(options)
   checkRestartOn(options)
+  const hasFirewall = checkType('firewall', options.firewall, 'boolean') === true
   const servers = serversOf(options)
   const spared = [...sparedOf(options), ...(servers === undefined ? (['fetch'] as const) : [])]
 
@@ -42,7 +44,7 @@ export function createCopy(request: CopyRequest, shared: SharedByCopies): AnyCop
   if (options.machine === undefined)
     shared.deviceList.addCopy(machine, node, options, options.node !== false)
 
-  const settings = { program, name, machine, index, node, spared, servers }
+  const settings = { program, name, machine, index, node, spared, servers, hasFirewall }
   return isFile
     ? new FileCopy({ ...settings, file: main, replaced, options, app, sandbox }, shared)
     : new ProgramInstance({ ...settings, main }, shared)

@@ -3,6 +3,8 @@
 import type { Lyre } from '../../src/node/lyre.ts'
 import type { FaultTarget } from '../runs/fault-target.ts'
 import type { Schedule, ScheduledFault, SparedFault } from '../runs/faults/scheduled-fault.ts'
+import type { Simulation } from '../simulation.ts'
+import type { MachineSettings } from '../world/machine-settings-and-clock.ts'
 import type { Random } from '../world/random.ts'
 import type { AnyCopy } from './create-copy.ts'
 import { isDiskTriggered } from './disk-triggered-crashes.ts'
@@ -14,11 +16,14 @@ export class Machines {
   readonly names: readonly string[]
   /** The copies that each name in a fault stands for. */
   readonly #copies = new Map<string, readonly AnyCopy[]>()
+  /** The settings that the options of programs give to their machines. */
+  readonly #usualSettings = new Map<string, Partial<MachineSettings>>()
 
   constructor(copies: readonly AnyCopy[]) {
     this.names = [...new Set(copies.map(({ settings }) => settings.machine))]
     for (const copy of copies) {
-      const { machine } = copy.settings
+      const { machine, hasFirewall } = copy.settings
+      if (hasFirewall) this.#usualSettings.set(machine, { firewall: true })
       this.#copies.set(machine, [...this.#copiesOf(machine), copy])
       this.#copies.set(copy.name, [copy])
     }
@@ -44,6 +49,14 @@ export class Machines {
     )
   }
 
+  /** Gives the machines their settings. Call it before their programs start. */
+  setUp(simulation: Simulation): void {
+    if (this.#usualSettings.size === 0) return
+    // disk() creates a machine. Create all in order, so that a setting changes no address.
+    for (const name of this.names) simulation.disk(name)
+    for (const [name, settings] of this.#usualSettings) simulation.setMachine(name, settings)
+  }
+
   /** Lets the faults of processes name copies in place of their machines. */
   aim(schedule: Schedule, random: Random): Schedule {
     return schedule.map((fault) => {
@@ -67,6 +80,7 @@ export class Machines {
 
     return {
       simulation,
+      usualSettings: this.#usualSettings,
       nodeOf: (name) => aliveOf(name)[0]?.lyre,
 
       crash(name, by, kept) {

@@ -33,6 +33,7 @@ export interface CopySettings {
   readonly main: (context: ProgramContext) => unknown
   readonly node: LyreOptions
   readonly spared: readonly SparedFault[]
+  readonly hasFirewall: boolean
   readonly servers: Servers | undefined
 }
 

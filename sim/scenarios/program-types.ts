@@ -90,6 +90,11 @@ export interface ProgramOptions {
    * or one for all addresses. Random faults hit these requests.
    */
   readonly fetch?: FetchHandler | Readonly<Record<string, FetchHandler>> | undefined
+  /**
+   * Whether its machine ignores dials from other machines for the whole run, as a laptop behind its
+   * firewall does. Default: false.
+   */
+  readonly firewall?: boolean | undefined
   /** The faults that never hit it, or true for all. Default: none. */
   readonly spare?: boolean | readonly SparedFault[] | undefined
 }

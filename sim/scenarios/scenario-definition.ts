@@ -208,6 +208,7 @@ export class ScenarioDefinition {
       node: true,
       roles: true,
       nodes: true,
+      firewall: true,
       spare: true,
       fetch: true,
       ...(file !== undefined && FILE_OPTIONS),

@@ -6,6 +6,7 @@ import { checkInteger, checkNumber } from '../../src/base/argument-checks.ts'
 import { copyOptions } from '../../src/base/copy-options.ts'
 import { refuseUnknownOptions } from '../../src/base/unknown-options.ts'
 import { UsageError } from '../../src/errors.ts'
+import type { Bottleneck } from './bottleneck.ts'
 import type { Random } from './random.ts'
 
 /** The settings of a path from one machine to another. All have defaults. */
@@ -19,6 +20,11 @@ export interface LinkSettings {
   readonly jitterMs: number
   /** Bytes a second of each connection, from 1. Default: Infinity. */
   readonly bandwidthBytes: number
+  /**
+   * Bytes a second that all connections from one machine to the other share, from 1. Datagrams do
+   * not count. Default: Infinity.
+   */
+  readonly sharedBandwidthBytes?: number
   /** Maximum bytes of a connection in flight or unread, 1 to 2^30. Default: 262,144. */
   readonly windowBytes: number
   /**
@@ -57,7 +63,7 @@ export interface LinkSettings {
 }
 
 /** Checked settings, with values that the network computes from them. */
-export interface PathSettings extends LinkSettings {
+export interface PathSettings extends Required<LinkSettings> {
   readonly latencyUs: number
   readonly jitterUs: number
   /** Whether every datagram arrives intact, once and in order. */
@@ -71,10 +77,11 @@ export interface PathSettings extends LinkSettings {
   readonly lossy: boolean
 }
 
-const DEFAULTS: LinkSettings = {
+const DEFAULTS: Required<LinkSettings> = {
   latencyMs: 0.5,
   jitterMs: 0.2,
   bandwidthBytes: Number.POSITIVE_INFINITY,
+  sharedBandwidthBytes: Number.POSITIVE_INFINITY,
   windowBytes: 262_144,
   chunkBytes: 65_536,
   packetBytesMax: Number.POSITIVE_INFINITY,
@@ -95,6 +102,7 @@ const RANGES: ReadonlyMap<string, { min: number; max: number; whole?: boolean }>
   ['latencyMs', { min: 0, max: 60_000 }],
   ['jitterMs', { min: 0, max: 60_000 }],
   ['bandwidthBytes', { min: 1, max: INFINITY }],
+  ['sharedBandwidthBytes', { min: 1, max: INFINITY }],
   ['windowBytes', { min: 1, max: 2 ** 30, whole: true }],
   ['chunkBytes', { min: 1, max: 2 ** 30, whole: true }],
   ['packetBytesMax', { min: 256, max: INFINITY }],
@@ -119,7 +127,11 @@ export function resolveLink(
   given: Partial<LinkSettings>,
   base: LinkSettings = DEFAULTS,
 ): PathSettings {
-  const settings: LinkSettings = { ...DEFAULTS, ...pick(base), ...copyOptions(given, DEFAULTS) }
+  const settings: Required<LinkSettings> = {
+    ...DEFAULTS,
+    ...pick(base),
+    ...copyOptions(given, DEFAULTS),
+  }
   refuseUnknownOptions('links', settings, DEFAULTS)
   for (const [key, value] of Object.entries(settings)) check(key, value)
   const { latencyMs, jitterMs, loss, burstGapMs, duplicate, reorder, damage, broadcast } = settings
@@ -159,6 +171,8 @@ export class Path {
   link: PathSettings
   /** Data of connections waits until this time in microseconds, and then arrives in order. */
   stalledUntilUs = 0
+  /** Undefined until a connection sends under `sharedBandwidthBytes`. */
+  bottleneck: Bottleneck | undefined
   readonly #fork: (path: Path, concern: string) => Random
   #delays: Random | undefined
   #faults: PathFaults | undefined

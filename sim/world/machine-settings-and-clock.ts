@@ -1,6 +1,6 @@
 // The settings of a simulated machine, and its clocks.
 
-import { checkNumber } from '../../src/base/argument-checks.ts'
+import { checkNumber, checkType } from '../../src/base/argument-checks.ts'
 import { copyOptions } from '../../src/base/copy-options.ts'
 import { refuseUnknownOptions } from '../../src/base/unknown-options.ts'
 
@@ -32,6 +32,11 @@ export interface MachineSettings {
    * Extra time for each fsync, as on a worn SD card, in milliseconds, 0 to 3,600,000. Default: 0.
    */
   readonly syncMs: number
+  /**
+   * Whether dials from other machines get no answer, as on a laptop behind its firewall. Its own
+   * dials, open connections and datagrams pass. Default: false.
+   */
+  readonly firewall?: boolean
 }
 
 /** The default settings. */
@@ -41,9 +46,12 @@ export const MACHINE_DEFAULTS: MachineSettings = {
   wifiRateMbps: 0,
   descriptorsMax: Number.POSITIVE_INFINITY,
   syncMs: 0,
+  firewall: false,
 }
 
-const RANGES: Readonly<Record<keyof MachineSettings, { min: number; max: number }>> = {
+type NumericSetting = Exclude<keyof MachineSettings, 'firewall'>
+
+const RANGES: Readonly<Record<NumericSetting, { min: number; max: number }>> = {
   driftPpm: { min: -100_000, max: 100_000 },
   powerSaveMs: { min: 0, max: 60_000 },
   wifiRateMbps: { min: 1, max: 600 },
@@ -53,12 +61,13 @@ const RANGES: Readonly<Record<keyof MachineSettings, { min: number; max: number 
 
 /** @throws UsageError if a setting is wrong. */
 export function resolveMachine(settings: Partial<MachineSettings>): MachineSettings {
-  refuseUnknownOptions('a machine', settings, RANGES)
-  const given = copyOptions(settings, RANGES)
-  for (const [key, value] of Object.entries(given) as [keyof MachineSettings, number][]) {
+  refuseUnknownOptions('a machine', settings, MACHINE_DEFAULTS)
+  const { firewall = false, ...given } = copyOptions(settings, MACHINE_DEFAULTS)
+  checkType('firewall', firewall, 'boolean')
+  for (const [key, value] of Object.entries(given) as [NumericSetting, number][]) {
     if (value !== MACHINE_DEFAULTS[key]) checkNumber(key, value, RANGES[key])
   }
-  return { ...MACHINE_DEFAULTS, ...given }
+  return { ...MACHINE_DEFAULTS, ...given, firewall }
 }
 
 /** The wall-clock time at which a simulation begins by default: 1 January 2026. */

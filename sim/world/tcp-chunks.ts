@@ -23,7 +23,7 @@ export interface Chunk extends DataInFlight {
   readonly type: 'dial' | 'accept' | 'load' | 'end' | 'reset'
   readonly load: Payload | undefined
   readonly bytes: number
-  /** When it arrives without loss. Infinity until it has been transmitted over WiFi. */
+  /** When it arrives without loss. Infinity while it waits for the WiFi or a bottleneck. */
   arrivesUs: number
   next: Chunk | undefined
 }

@@ -3,6 +3,7 @@
 // is gone. Connections carry bytes or, for message-link.ts, whole messages.
 
 import type { Address, Stream } from '../../src/host/host.ts'
+import { Bottleneck } from './bottleneck.ts'
 import type { ClockEntry } from './clock.ts'
 import type { SimulatedNode } from './history.ts'
 import type { Path } from './links.ts'
@@ -307,7 +308,7 @@ export class TcpSocket implements ClockEntry, Stream {
     const { type } = chunk
     const { lossy, packetBytesMax } = this.#path.link
     if (chunk.bytes > packetBytesMax) return this.#lose(type)
-    if (this.#isBlocked() || (type === 'dial' && this.#isBacklogFull())) return this.#fail(type)
+    if (this.#isBlocked() || (type === 'dial' && this.#isDialIgnored())) return this.#fail(type)
     if (type === 'dial' && this.#isAnswerLost()) return this.#lose(type)
     if (!lossy) this.#failedUs = NONE
     while (lossy && chunk.missingBytes > 0) {
@@ -366,13 +367,31 @@ export class TcpSocket implements ClockEntry, Stream {
     const from = stationAt(near, machine)
     if (from === undefined) return undefined
     const { clock, machines } = network
-    const land = (chunk: Chunk) => {
-      chunk.arrivesUs = this.#travel(chunk.bytes)
-      const isNext = chunk === this.#inFlight && this.at === Number.POSITIVE_INFINITY
-      if (isNext) clock.set(this, chunk.arrivesUs)
-    }
+    const land = (chunk: Chunk) => (this.#isNarrow() ? this.#squeeze(chunk) : this.#land(chunk))
     const to = isDead ? undefined : stationAt(far, machines[path.to] as SimulatedMachine)
     return new TcpFlow({ clock, node, land, isBlocked: () => this.#isBlocked() }, from, to)
+  }
+
+  /** Whether new data has to pass the bottleneck of the path. */
+  #isNarrow(): boolean {
+    const { link, bottleneck } = this.#path
+    return (
+      link.sharedBandwidthBytes !== Number.POSITIVE_INFINITY || bottleneck?.holds(this) === true
+    )
+  }
+
+  /** Lets a chunk wait for its share of the bandwidth. */
+  #squeeze(chunk: Chunk): void {
+    const path = this.#path
+    path.bottleneck ??= new Bottleneck(this.process.network.clock, path)
+    path.bottleneck.send(this, chunk.bytes, () => this.#land(chunk))
+  }
+
+  /** Sets the arrival of a chunk that has waited for the WiFi or the bottleneck. */
+  #land(chunk: Chunk): void {
+    chunk.arrivesUs = this.#travel(chunk.bytes)
+    const isNext = chunk === this.#inFlight && this.at === Number.POSITIVE_INFINITY
+    if (isNext) this.process.network.clock.set(this, chunk.arrivesUs)
   }
 
   /**
@@ -394,7 +413,7 @@ export class TcpSocket implements ClockEntry, Stream {
     const { clock } = this.process.network
     const last = this.#inFlightLast
     const arrivesUs =
-      this.#flow === undefined
+      this.#flow === undefined && !this.#isNarrow()
         ? Math.max(last?.arrivesUs ?? 0, this.#travel(bytes))
         : Number.POSITIVE_INFINITY
     const sentUs = this.#path.link.lossy ? clock.nowUs : 0
@@ -402,7 +421,8 @@ export class TcpSocket implements ClockEntry, Stream {
     const missingBytes = type === 'accept' ? 0 : Math.max(1, bytes)
     const chunk: Chunk = { type, load, bytes, arrivesUs, sentUs, missingBytes, next: undefined }
     this.#inFlightLast = chunk
-    this.#flow?.send(chunk)
+    if (this.#flow !== undefined) this.#flow.send(chunk)
+    else if (this.#isNarrow()) this.#squeeze(chunk)
     if (last !== undefined) {
       last.next = chunk
       return
@@ -424,7 +444,7 @@ export class TcpSocket implements ClockEntry, Stream {
       if (load instanceof Uint8Array) {
         const start = this.#sentBytes
         bytes = Math.min(load.length - start, freeBytes, chunkBytes)
-        if (this.#flow !== undefined) bytes = Math.min(bytes, SEGMENT_BYTES)
+        if (this.#flow !== undefined || this.#isNarrow()) bytes = Math.min(bytes, SEGMENT_BYTES)
         isWhole = start + bytes === load.length
         this.#sentBytes = isWhole ? 0 : start + bytes
         load = this.process.network.slab.copy(load, start, start + bytes)
@@ -492,8 +512,10 @@ export class TcpSocket implements ClockEntry, Stream {
     this.#close('accept EMFILE')
   }
 
-  #isBacklogFull(): boolean {
+  /** Whether the target drops a SYN without an answer. */
+  #isDialIgnored(): boolean {
     const target = this.process.network.machines[this.#path.to] as SimulatedMachine
+    if (target.settings.firewall && target !== this.process.machine) return true
     return isBacklogFull(target, this.#to.port)
   }
 
@@ -640,6 +662,7 @@ export class TcpSocket implements ClockEntry, Stream {
     this.#inFlight = undefined
     this.#inFlightLast = undefined
     this.#flow?.clear()
+    this.#path.bottleneck?.drop(this)
     this.#failedUs = NONE
     this.process.network.unblock(this)
   }

@@ -8,6 +8,7 @@ export const FAULT_NAMES = [
   'loss', 'burst', 'duplicate', 'reorder', 'damage', 'deaf', 'latency', 'bandwidth', 'window', 'split', 'stall', 'reset', 'partition',
   'swizzle', 'pause', 'crash', 'portreuse', 'sameuuid', 'move', 'drift', 'descriptors', 'powersave', 'stutter', 'throws', 'reader',
   'brownout', 'blackout', 'sleep', 'clock', 'full', 'readonly', 'restore', 'clone', 'corrupt', 'mtu', 'breaks', 'slowsync', 'fetch',
+  'slow', 'firewall',
 ] as const
 
 /**

@@ -128,4 +128,9 @@ export interface Faults {
   /** What happens to the requests of programs that have the option `fetch`. */
   readonly fetches?: readonly FetchFault[]
   readonly fetchGapMs?: number
+  /** Longest time for which the link between two machines carries only 0.5 to 10 Mbit/s. */
+  readonly slowMs?: number
+  readonly slowGapMs?: number
+  /** Whether one machine answers no dials while the faults last. */
+  readonly firewall?: boolean
 }

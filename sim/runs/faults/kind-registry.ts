@@ -15,7 +15,7 @@ const ALL = { ...network, ...processes, ...clocks, ...disks, fetch }
 // biome-ignore format: one line for each name would hide the order.
 const SCHEDULED = [
   'crash', 'pause', 'stutter', 'sleep', 'partition', 'stall', 'reset', 'deaf', 'move', 'links', 'machine', 'clock', 'full', 'readonly',
-  'restore', 'clone', 'corrupt', 'fetch',
+  'restore', 'clone', 'corrupt', 'fetch', 'slow',
 ] as const
 
 /** The kinds that a list of faults can name. */

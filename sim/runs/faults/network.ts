@@ -3,13 +3,23 @@
 import { resolveLink } from '../../world/links.ts'
 import { describeSettings, list } from './descriptions.ts'
 import type { Kind, KindSpan, NamedKind, ScheduledKind } from './fault-kind.ts'
-import { addLayer, checkSettings, drawPair, NO_REPAIR, PAIR, recurring } from './fault-kind.ts'
+import {
+  addLayer,
+  checkSettings,
+  drawOne,
+  drawPair,
+  lasting,
+  NO_REPAIR,
+  PAIR,
+  recurring,
+} from './fault-kind.ts'
 import type { PartitionShape } from './fault-options.ts'
 import { onMachines } from './processes.ts'
 import type { Schedule } from './scheduled-fault.ts'
 import {
   CHECKS,
   DAY_MS,
+  expectedOf,
   GAP,
   HOUR_MS,
   MINUTE_MS,
@@ -21,6 +31,7 @@ import {
 const SHAPES: readonly PartitionShape[] = ['halves', 'coin', 'isolate', 'bridge', 'oneway']
 const SHORT_GAP = { min: 100, max: DAY_MS }
 const BYTES = { min: 1, max: 2 ** 30, isWhole: true }
+const SLOW_RATES_MBPS = [0.5, 1, 2, 5, 10]
 
 export const links: ScheduledKind<'links'> = {
   machinesMin: 0,
@@ -30,6 +41,7 @@ export const links: ScheduledKind<'links'> = {
   describe({ settings }, { lasts }) {
     const { loss, burstGapMs, duplicate, reorder, damage, latencyMs } = settings
     const { bandwidthBytes, windowBytes, chunkBytes, packetBytesMax, connectionBytesMax } = settings
+    const { sharedBandwidthBytes: sharedBytes } = settings
     const packets = (verb: string, part = 0): string | false =>
       part > 0 && `${verb} ${Number((100 * part).toPrecision(2))} % of packets`
     const what = describeSettings(settings, [
@@ -40,6 +52,7 @@ export const links: ScheduledKind<'links'> = {
       packets('damaged', damage),
       latencyMs !== undefined && `had a latency of ${latencyMs} ms`,
       bandwidthBytes !== undefined && `carried ${bandwidthBytes} bytes a second`,
+      sharedBytes !== undefined && `carried ${sharedBytes} bytes a second between two machines`,
       windowBytes !== undefined && `had a window of ${windowBytes} bytes`,
       chunkBytes !== undefined && `split data into pieces of size ${chunkBytes}`,
       packetBytesMax !== undefined && `lost packets above ${packetBytesMax} bytes`,
@@ -293,4 +306,30 @@ export const move: Kind<'move'> = {
     }),
   describe: (_, { who }) => `the address of ${who} changed`,
   sparedBy: () => ['network'],
+}
+
+export const slow: Kind<'slow'> = {
+  ...lasting('slow', 'slowMs', 'slowGapMs', 30 * SECOND_MS),
+  needsPeers: true,
+  storm: recurring('slowGapMs', (span) => {
+    const { at, ms } = drawOne(span, span.faults.slowMs)
+    const rateMbps = span.random.pick(SLOW_RATES_MBPS)
+    return [{ kind: 'slow', at, ms, machines: drawPair(span), rateMbps }]
+  }),
+  ...PAIR,
+  fields: { rateMbps: (value) => expectedOf({ min: 0.5, max: 10, off: 10 }, value) },
+  cause: addLayer,
+  describe: ({ rateMbps }, { who, lasts }) =>
+    `the link between ${who} carried only ${rateMbps} Mbit/s ${lasts}`,
+  sparedBy: () => ['network'],
+}
+
+/** Only one machine gets a firewall, because two such machines could not connect at all. */
+export const firewall: NamedKind = {
+  limits: { firewall: 'boolean' },
+  needsPeers: true,
+  storm(span) {
+    const random = span.random.fork(`firewall from ${span.at}`)
+    return onMachines(span, [random.pick(span.machines)], span.own)
+  },
 }

@@ -157,12 +157,13 @@ export const machine: ScheduledKind<'machine'> = {
   fields: { settings: checkSettings(resolveMachine) },
   cause: addLayer,
   describe({ settings }, { who, lasts }) {
-    const { driftPpm: ppm, powerSaveMs: ms, descriptorsMax, syncMs } = settings
+    const { driftPpm: ppm, powerSaveMs: ms, descriptorsMax, syncMs, firewall } = settings
     const what = describeSettings(settings, [
       ppm !== undefined && `had a clock that ran ${Math.abs(ppm)} ppm ${ppm < 0 ? 'slow' : 'fast'}`,
       ms !== undefined && `got datagrams only every ${describeLength(ms)} to save power`,
       descriptorsMax !== undefined && `could open only ${descriptorsMax} sockets`,
       syncMs !== undefined && `needed ${describeLength(syncMs)} for each sync of the disk`,
+      firewall === true && 'could not be dialled through a firewall',
     ])
     return `${who} ${what} ${lasts}`
   },

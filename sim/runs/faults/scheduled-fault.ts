@@ -112,6 +112,12 @@ export type ScheduledFault = {
       readonly kind: 'fetch'
       readonly how: FetchFault
     }
+  | {
+      /** All connections between two machines share a narrow link. */
+      readonly kind: 'slow'
+      /** The rate of each direction, 0.5 to 10 Mbit/s. */
+      readonly rateMbps: number
+    }
 )
 
 /** The faults of a run, in the order in which they begin. */

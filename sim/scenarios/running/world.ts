@@ -181,6 +181,7 @@ export class ScenarioWorld {
       await this.definition.load(this.#isCounted)
       const { deviceList } = this.shared
       if (deviceList.isWanted) await deviceList.install(this.machines.names)
+      this.machines.setUp(this.simulation)
 
       if (start !== undefined) await start()
       else for (const copy of this.copies) copy.start()
