@@ -40,7 +40,7 @@ export interface MachineSettings {
 }
 
 /** The default settings. */
-export const MACHINE_DEFAULTS: MachineSettings = {
+export const MACHINE_DEFAULTS: Required<MachineSettings> = {
   driftPpm: 0,
   powerSaveMs: 0,
   wifiRateMbps: 0,
