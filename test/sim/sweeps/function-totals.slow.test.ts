@@ -162,3 +162,9 @@ t.test('without an inspector, the report says that the list is left out', async 
   t.match(sweep(file), /^PASSED.*not listed, because node:inspector is not available/ms)
   t.equal(summaryOf(file).neverRan, undefined)
 })
+
+t.test('a function that has run is not listed after its memory is freed', async (t) => {
+  const main = `function once() {}\nfunction unused() {}\nonce(); Object(unused)
+    setInterval(() => new Array(500_000).fill(0), 1_000)`
+  t.same(placesOf(summaryOf(writeScenario(t, { 'main.mjs': main }))), ['main.mjs:2 unused'])
+})

@@ -36,13 +36,15 @@ export function openCounters(): ReadCounters | undefined {
 
 /**
  * The inspector does not say whether coverage is on, and only some tools set NODE_V8_COVERAGE. But
- * without it, V8 keeps no record of a script that throws at once.
+ * only with it does V8 know that a script which throws at once has run, and its function has not.
+ * Otherwise Node.js 20 counts both, and later versions neither.
  */
 function isCounting(peek: ReadCounters): boolean {
   try {
-    runInThisContext('throw 0', TEST_SCRIPT)
+    runInThisContext('throw (function idle() {})', TEST_SCRIPT)
   } catch {}
-  return peek().some(({ url }) => url === TEST_SCRIPT)
+  const functions = peek().findLast(({ url }) => url === TEST_SCRIPT)?.functions ?? []
+  return functions.some(({ functionName, ranges }) => functionName === 'idle' && !ranges[0]?.count)
 }
 
 /** A session with its own thread answers before post() returns. */
