@@ -10,6 +10,7 @@ import { Lyre } from '../src/node/lyre.ts'
 import type { LyreOptions } from '../src/node/options/options.ts'
 import type { LyreEvent } from '../src/node/reporting/events.ts'
 import { Mesh } from '../src/node/transport/mesh.ts'
+import { isAssertion } from './assertions.ts'
 import type { SimulationLoop } from './simulation-loop.ts'
 import { withApplication } from './world/application-callbacks.ts'
 import type { SimulatedNode } from './world/history.ts'
@@ -158,6 +159,10 @@ export class NodeCreator {
       handleEmitted: (event) => {
         if (process.state === 'crashed') return
         for (const program of this.programs) program(record, event)
+      },
+      handleFailedRound: (error) => {
+        // A scenario judges the errors of its programs itself.
+        if (process.application === undefined && isAssertion(error)) this.#loop.fail(error)
       },
       handleWake: this.#loop.wake,
     })

@@ -253,7 +253,7 @@ export class NodeAssembly
   }
 
   everyTick(ms: number, round: () => unknown, name: string): Promise<void> {
-    return repeat(this.#lyre, ms, round, { name }, this.#tick)
+    return repeat(this.#lyre, ms, round, { name }, { timers: this.#tick })
   }
 
   sendQueuesOf(sender: string): SendQueues {

@@ -356,7 +356,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
     options: { readonly signal?: AbortSignal | undefined; readonly name?: string | undefined } = {},
   ): Promise<void> {
     warnOfUnknownOptions(this, 'every()', options, { signal: true, name: true })
-    return repeat(this, ms, round, options)
+    return repeat(this, ms, round, options, { onError: this.#node.hooks?.handleFailedRound })
   }
 
   /** Calls stop() at the end of the block: `await using lyre = createLyre()`. */

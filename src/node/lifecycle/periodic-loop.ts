@@ -23,7 +23,10 @@ type Timers = Pick<NodeClock, 'schedule'>
 interface Loop {
   readonly ms: number
   readonly subject: string
+  /** They end the pauses between rounds. */
   readonly timers: Timers
+  /** Gets the error of each round, also of one that ends after the loop. */
+  readonly onError: ((error: unknown) => void) | undefined
 }
 
 /**
@@ -38,16 +41,13 @@ const FAILING_MS = 5_000
 /** The running loops of each node, in the order of their starts. */
 const loopsOfNodes = new WeakMap<LoopNode, Set<Loop>>()
 
-/**
- * See `Lyre.every()`.
- * @param timers end the pauses between rounds.
- */
+/** See `Lyre.every()`. */
 export function repeat(
   node: LoopNode,
   ms: number,
   round: Round,
   options: { readonly signal?: AbortSignal | undefined; readonly name?: string | undefined },
-  timers: Timers = node.clock,
+  { timers = node.clock, onError }: Partial<Pick<Loop, 'timers' | 'onError'>> = {},
 ): Promise<void> {
   const { signal, name = `every(${ms})` } = options ?? {}
   checkType('name', name, 'string')
@@ -80,7 +80,7 @@ export function repeat(
     end,
   })
 
-  const loop = { ms, subject: name, timers }
+  const loop = { ms, subject: name, timers, onError }
   const loops = loopsOfNodes.get(node) ?? new Set()
   loopsOfNodes.set(node, loops.add(loop))
   const running: Promise<void> = run(node, loop, watched, ending.signal).finally(() => {
@@ -134,6 +134,7 @@ async function run(node: LoopNode, loop: Loop, round: Round, signal: AbortSignal
       warnings.clear('round-stuck')
       warnings.end('round-failed')
     } catch (error) {
+      loop.onError?.(error)
       warnings.clear('round-stuck')
       const cause = causeOf(error, rankOf(node, loop))
       const options = { subject, topic: '', cause, error, afterMs: FAILING_MS }

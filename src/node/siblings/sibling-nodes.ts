@@ -221,6 +221,7 @@ export function stableIdOf({ identity }: SiblingOptions): string | undefined {
 export function hooksOfSibling(parent: SimulationHooks): SimulationHooks {
   return {
     createMesh: (options, handlers) => parent.createMesh(options, handlers),
+    handleFailedRound: (error) => parent.handleFailedRound?.(error),
     handleWake: () => parent.handleWake(),
     handleAction() {},
     handleEvent() {},

@@ -43,6 +43,8 @@ export interface SimulationHooks {
   handleEvent(event: LyreEvent): void
   /** Called after the application got the event. */
   handleEmitted(event: LyreEvent): void
+  /** A round of every() has thrown. */
+  handleFailedRound?(error: unknown): void
   /**
    * The application has something to do: it handles an event, or a promise for which it waits is
    * settled.
