@@ -22,12 +22,12 @@ export class HandlerFailures {
   }
 
   report(error: unknown, { service, onError }: ServedService, method: string, peer: Peer): void {
-    noteHandlerFailure({ error, handler: method })
+    const topic = `${service.name}.${method}`
+    noteHandlerFailure({ error, handler: `${topic}()` })
     if (onError !== undefined) {
       this.#scope.defer(() => onError(error, { service: service.name, method, peer }))
       return
     }
-    const topic = `${service.name}.${method}`
     const reason = describeError(error).text.slice(0, TEXT_LENGTH_MAX)
     this.#scope.warn(
       'handler-failed',

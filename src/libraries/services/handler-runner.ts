@@ -327,7 +327,7 @@ export class Runner {
     if (!call.isAborted) {
       const isFailed = (failure ?? outcome).type === 'error'
       this.#meter.count('in', call, isFailed ? 'failed' : 'ok')
-      if (!isFailed) noteDone('calls', call.method)
+      if (!isFailed) noteDone('calls', `${call.service}.${call.method}()`)
     }
     if (!call.isStream) this.#meter.time('in', now - beganAt)
     this.#changed()

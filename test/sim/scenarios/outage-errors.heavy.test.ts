@@ -207,3 +207,37 @@ t.test('a sweep shows the warning of a misspelt event once under startLyre()', a
   const text = await sweep(t, "lyre.on('shouts', log)")
   t.equal(text.match(/did you mean shout/g).length, 1)
 })
+
+t.test('a method of another service with the same name excuses nothing', async (t) => {
+  const panel = `serve(lyre, defineService('door'), { open() { throw new Error('no key') } })
+    serve(lyre, defineService('gate'), { open() {} })`
+  const other = `await sleep(9_000); await use(lyre, defineService('door')).open().catch(() => {})
+    ${trying("await use(lyre, defineService('gate')).open()")}`
+  t.match(await sweep(t, panel, { other }), /^failed.*no key/s)
+})
+
+const FOLDERS = { files: { 'old/b': '', 'my data/': '' } }
+const missingThenSaved = (missing: string, saved: string): string =>
+  `try { fs.readFileSync('${missing}') } catch (error) { log(error) }
+  await saveFile(lyre.disk, '${saved}', '1')`
+
+for (const [name, panel] of Object.entries({
+  'in another folder': missingThenSaved('a', 'old/a'),
+  'whose name ends like it': missingThenSaved('a', 'old a'),
+})) {
+  t.test(`a file ${name} does not excuse a missing one`, async (t) => {
+    t.match(await sweep(t, panel, FOLDERS), /^failed.*no run has recovered/s)
+  })
+}
+
+for (const [name, panel] of Object.entries({
+  'with spaces': missingThenSaved('my data/a b', 'my data/a b'),
+  'behind a link': `if (!fs.existsSync('link')) fs.symlinkSync('old', 'link')
+    ${missingThenSaved('link/a', 'link/a')}`,
+  'with a namesake in another folder': `await saveFile(lyre.disk, 'old/a', '1')
+    ${missingThenSaved('./a', '/a')}`,
+})) {
+  t.test(`a missing file ${name} is handled when the program writes it`, async (t) => {
+    t.match(await sweep(t, panel, FOLDERS), /^passed.*handled: /s)
+  })
+}
