@@ -37,8 +37,19 @@ export interface ErrorObserver {
     site: CallSite,
     isPrinting: boolean,
   ): (error: unknown) => void
-  /** @param isAroundLoop whether the error has left an endless loop to get to this catch block. */
-  handleCaught(context: ExecutionContext, error: unknown, isAroundLoop: boolean): void
+  /**
+   * @param isAroundLoop whether the error has left an endless loop to get to this catch block.
+   * @param site where a promise has got the handler. Default: the current stack.
+   */
+  handleCaught(
+    context: ExecutionContext,
+    error: unknown,
+    isAroundLoop: boolean,
+    site?: CallSite,
+  ): void
+  /** A mock hands a value to the program, which may be a failed assertion. */
+  handleLeftMock(context: ExecutionContext, error: unknown): void
+  hasMocks(context: ExecutionContext): boolean
   /**
    * The console gets an argument.
    * @param isHandler whether its method was passed as a callback, so that no line of the user runs.

@@ -4,6 +4,7 @@
 import type { Simulation } from '../simulation.ts'
 import type { Broken } from './checks.ts'
 import { outside } from './execution-context.ts'
+import { type MockSearch, withMissingMocks } from './files/missing-mocks.ts'
 import { drawAim } from './jobs/aim.ts'
 import type { JobTimes } from './jobs/job-times.ts'
 import { timerResults } from './jobs/reached.ts'
@@ -30,6 +31,8 @@ export { planScenario } from './plan.ts'
 const GRACE_MS = 5_000
 /** A run that fails before this time shows too little of what never works. */
 const TELLING_MS = 30_000
+/** A script may wait for ever for a program that lacks a mock. */
+const SEARCHED_SCRIPT_MS = 600_000
 
 interface RunOptions {
   /** The result of probeScenario(). */
@@ -71,7 +74,27 @@ export function runScenario(
       if (world.refusal !== undefined) throw world.refusal
       return verdictOf(world, untilMs < endAt, () => timersOf(world, scenario, probed))
     }
-    return world.withPrograms(play, trial && (() => trial.play()))
+    try {
+      return await world.withPrograms(play, trial && (() => trial.play()))
+    } catch (error) {
+      throw await withMissingMocks(error, (search) => playSearch(scenario, plan, watch, search))
+    }
+  })
+}
+
+/** Repeats a run without judging or showing it. */
+async function playSearch(
+  scenario: Scenario,
+  plan: ScenarioPlan,
+  { progress }: ScenarioWatch,
+  search: MockSearch,
+): Promise<void> {
+  const world = new ScenarioWorld(scenario, plan, { ...(progress && { progress }) })
+  world.probe = { ...search, noteEffect() {}, noteFailure() {} }
+  await world.withPrograms(async () => {
+    if (!world.isOver) world.beginFaults()
+    await playScript(world, SEARCHED_SCRIPT_MS)
+    await world.time.pass(world.storm.calmAt + plan.calmMs)
   })
 }
 

@@ -93,11 +93,11 @@ export class ScenarioDefinition {
    * Loads the programs that are files.
    * @throws UsageError if one cannot be loaded.
    */
-  async load(isCounted: boolean): Promise<void> {
+  async load(isCounted: boolean, inert: readonly string[]): Promise<void> {
     // The updaters of a project need it.
     if (this.#shared.hasWifi) await loadEntries(['lyre/files'])
     const files = [...this.copies.values()].filter((copy) => copy instanceof FileCopy)
-    await FileCopy.load(files, isCounted)
+    await FileCopy.load(files, isCounted, inert)
   }
 
   /**

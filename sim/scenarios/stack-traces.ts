@@ -43,16 +43,24 @@ export function ownSites({ stack }: { readonly stack?: unknown }): string[] {
 
 /** The package that the user's own code has called: the outermost one on the current stack. */
 export function calledPackage(): string | undefined {
+  return calledPackages().at(-1)
+}
+
+/** The packages on the current stack, from the innermost to the one that the user has called. */
+export function calledPackages(): string[] {
   const limit = Error.stackTraceLimit
   // No limit, because each level of nested imports adds two frames.
   Error.stackTraceLimit = Number.POSITIVE_INFINITY
   const places = framesOf(new Error().stack).filter(isOfUser).map(placeOf)
   Error.stackTraceLimit = limit
   const own = places.findIndex((place) => !place.includes('node_modules') && isAbsolute(place))
-  const outermost = places
-    .slice(0, own < 0 ? undefined : own)
-    .findLast((place) => isAbsolute(place))
-  return /.*node_modules\/((@[^/]+\/)?[^/]+)/.exec(outermost?.replaceAll('\\', '/') ?? '')?.[1]
+  const inner = places.slice(0, own < 0 ? undefined : own).filter((place) => isAbsolute(place))
+  return inner.flatMap((place) => packageOf(place) ?? [])
+}
+
+/** The name of the package that has a file. */
+export function packageOf(path: string): string | undefined {
+  return /.*node_modules\/((@[^/]+\/)?[^/]+)/.exec(path.replaceAll('\\', '/'))?.[1]
 }
 
 /** Whether the innermost frame is code of the user or of a package. */

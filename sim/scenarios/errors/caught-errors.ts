@@ -15,13 +15,16 @@ import { beginsAtUser, describeError, ownSites } from '../stack-traces.ts'
 import { deepTrace, type Showing } from '../work/attempts.ts'
 import { type CatchPlace, hasEndedWork } from './ended-work.ts'
 import {
+  assertionsIn,
   isAssertedByMock,
   isBug,
   isCausedByMock,
   mayComeFromFault,
   missingPathOf,
+  noteMockError,
 } from './expected-errors.ts'
 import { MissingFiles } from './missing-files.ts'
+import { type MockedCopy, ownerOf } from './mock-frames.ts'
 import { errorIn } from './printed-errors.ts'
 import { Recoveries } from './recoveries.ts'
 
@@ -39,12 +42,10 @@ const BAD_REQUEST = 400
 const SERVER_ERROR = 500
 
 /** A copy of a program. */
-interface Copy {
+interface Copy extends MockedCopy {
   readonly nodes: readonly Lyre[]
   readonly restarts: number
   readonly settings: { readonly machine: string }
-  /** Only files have it. */
-  readonly mockFiles?: readonly string[]
 }
 
 /** What the errors need of their run. */
@@ -117,6 +118,8 @@ export class CaughtErrors implements ErrorObserver {
   readonly #accepted = new Set<string | undefined>()
   /** The user's error behind the last answer with each status from 400 to 499, by machine. */
   readonly #rejections = new Map<string, string | undefined>()
+  /** The failed assertions that programs have got from their mocks. */
+  readonly #leftMocks = new WeakSet<Error>()
   /** The message of the error behind the last answer with 5xx. */
   #lastServerError: string | undefined
 
@@ -193,11 +196,38 @@ export class CaughtErrors implements ErrorObserver {
     }
   }
 
-  handleCaught(context: ExecutionContext, error: unknown, isAroundLoop: boolean): void {
+  handleCaught(
+    context: ExecutionContext,
+    error: unknown,
+    isAroundLoop: boolean,
+    site?: CallSite,
+  ): void {
     const seen = this.#see(context, error)
-    if (seen === undefined || !isAroundLoop) return
-    seen.place ??= 'start'
-    seen.loopLeftAt = this.#run.resultCountOf(context.name)
+    if (seen === undefined) return
+    if (isAroundLoop) {
+      seen.place ??= 'start'
+      seen.loopLeftAt = this.#run.resultCountOf(context.name)
+    }
+
+    // A mock may catch its own assertion.
+    const copy = this.#run.copyOf(context.name)
+    if (!copy?.hasMocks || assertionsIn(seen.error).length === 0) return
+    if (ownerOf(site ?? deepTrace(), copy) === 'program') this.handleLeftMock(context, error)
+  }
+
+  handleLeftMock(context: ExecutionContext, error: unknown): void {
+    const copy = this.#run.copyOf(context.name)
+    if (copy === undefined || !(error instanceof Error)) return
+    const failed = assertionsIn(error).find((one) => ownerOf(one, copy) === 'mock')
+    const seen = failed && this.#see(context, failed)
+    if (seen === undefined || this.#leftMocks.has(seen.error)) return
+    this.#leftMocks.add(seen.error)
+    noteMockError(failed)
+    this.#judge(context, seen)
+  }
+
+  hasMocks({ name }: ExecutionContext): boolean {
+    return this.#run.copyOf(name)?.hasMocks === true
   }
 
   handlePassed(context: ExecutionContext, place: unknown): void {

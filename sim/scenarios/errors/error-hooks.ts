@@ -3,6 +3,7 @@
 import { inspect } from 'node:util'
 import { type CallSite, captureSite } from '../../../src/base/call-site.ts'
 import { type HandlerFailure, watchFailuresWith } from '../../../src/base/failure-observer.ts'
+import { isAssertion } from '../../assertions.ts'
 import { currentExecutionContext } from '../execution-context.ts'
 
 type Handler = (error: unknown) => unknown
@@ -45,10 +46,12 @@ function watchThen(): void {
     const context = typeof onError === 'function' ? currentExecutionContext() : undefined
     if (context === undefined || !onError) return Reflect.apply(real, this, [onValue, onError])
 
-    const { work } = context.handlers
+    const { work, errors } = context.handlers
     const { handler, site }: Original = Reflect.get(onError, ORIGINAL) ?? { handler: onError }
+    // A stack is costly, and here it only tells the handlers of mocks from those of the program.
+    const addedAt = site ?? (errors.hasMocks(context) ? captureSite(Promise.prototype.then) : {})
     const noting = (error: unknown): unknown => {
-      noteCaught(error)
+      noteCaught(error, false, addedAt)
       work.catchers.noteCaught(handler, error, site)
       return onError(error)
     }
@@ -63,9 +66,14 @@ function watchThen(): void {
 }
 
 /** An error that was caught counts only if it is then printed, or fails a request. */
-export function noteCaught(error: unknown, isAroundLoop = false): void {
+export function noteCaught(error: unknown, isAroundLoop = false, site?: CallSite): void {
   const context = currentExecutionContext()
-  context?.handlers.errors.handleCaught(context, error, isAroundLoop)
+  context?.handlers.errors.handleCaught(context, error, isAroundLoop, site)
+}
+
+/** A package drops an error unread. That matters only for the failed assertion of a mock. */
+export function noteIgnored(error: unknown): void {
+  if (error instanceof Error && isAssertion(error)) noteCaught(error)
 }
 
 export function noteFailure(failure: HandlerFailure): void {

@@ -2,6 +2,7 @@
 
 import { isAbsence } from '../../../src/base/peer-names.ts'
 import { LyreError, UsageError } from '../../../src/errors.ts'
+import { isAssertion } from '../../assertions.ts'
 import { causesOf, ownSites } from '../stack-traces.ts'
 
 /** What the simulated disk, the network and HTTP clients raise under faults. */
@@ -49,6 +50,11 @@ export function isAssertedByMock(error: Error, mockFiles: readonly string[]): bo
   return withCauses(error).some((one) => isAssertion(one) && isOfMock(one, mockFiles))
 }
 
+/** The failed assertions among an error and its causes. */
+export function assertionsIn(error: Error): Error[] {
+  return withCauses(error).filter(isAssertion)
+}
+
 /** The path of an `ENOENT` among an error and its causes. */
 export function missingPathOf(error: Error): string | undefined {
   const { path } = Object(withCauses(error).find((one) => Object(one).code === 'ENOENT'))
@@ -57,10 +63,6 @@ export function missingPathOf(error: Error): string | undefined {
 
 function withCauses(error: Error): Error[] {
   return [error, ...causesOf(error)].filter((one) => one instanceof Error)
-}
-
-function isAssertion({ name }: Error): boolean {
-  return name === 'AssertionError'
 }
 
 function isOfFault(error: Error & { readonly code?: unknown }): boolean {

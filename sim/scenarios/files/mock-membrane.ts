@@ -54,7 +54,14 @@ export class Membrane {
     return proxy
   }
 
+  #noteHanded(value: unknown): void {
+    const { executionContext } = this.#machine
+    if (value instanceof Error)
+      executionContext.handlers.errors.handleLeftMock(executionContext, value)
+  }
+
   #inward(value: unknown): unknown {
+    this.#noteHanded(value)
     noteMockError(value)
     if (types.isPromise(value)) return value.then((result) => this.#inward(result), throwOfMock)
     return this.#inner.get(value as object) ?? (hasBehaviour(value) ? this.#wrap(value) : value)
@@ -77,6 +84,9 @@ export class Membrane {
       let result: unknown
       const call = () => {
         const own = this.#inner.get(self as object) ?? self
+        // An EventEmitter calls its listeners with apply(), so their arguments come in an array.
+        for (const arg of callback === Function.prototype.apply ? args.flat() : [])
+          this.#noteHanded(arg)
         const given = args.map((arg) => this.#inward(arg))
         result = this.#outward(Reflect.apply(callback as AnyFunction, own, given))
       }

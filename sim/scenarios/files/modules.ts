@@ -2,12 +2,13 @@
 
 import { Console } from 'node:console'
 import { isBuiltin } from 'node:module'
-import { posix } from 'node:path'
+import { basename, posix } from 'node:path'
 import util from 'node:util'
 import { createDisk } from '../../../src/host/disk/disk.ts'
 import type { FileSystem } from '../../../src/host/disk/file-system.ts'
 import { watchConsole } from '../errors/error-hooks.ts'
 import { type FetchArguments, lacksServer } from '../http/simulated-fetch.ts'
+import { calledPackages, packageOf } from '../stack-traces.ts'
 import { createBuiltin } from './builtins.ts'
 import type { Loader, OwnGlobals } from './bundle/bundle.ts'
 import { IMPORT_JSON, isPath, META_RESOLVE, nameOf } from './bundle/module-names.ts'
@@ -122,7 +123,16 @@ export class Modules implements Omit<Loader, 'expose' | 'checkAlive' | 'refuseIm
   }
 
   addon(path: string): never {
-    return this.#machine.refuse(`loads the native addon ${path}`, REPLACE)
+    const packages = calledPackages()
+    // The package `bindings` only looks for the addon of its caller.
+    const owner = packageOf(path) ?? packages.find((name) => name !== 'bindings')
+    const called = packages.at(-1) ?? owner
+    const origin = owner === undefined || owner === called ? '' : ` of the package ${owner}`
+    return this.#machine.refuse(
+      `loads the native addon ${basename(path)}${origin}`,
+      REPLACE,
+      called,
+    )
   }
 
   get #fs(): NodeFs {
@@ -187,7 +197,7 @@ export class Modules implements Omit<Loader, 'expose' | 'checkAlive' | 'refuseIm
     const key = this.#keyOf(name)
     if (key !== undefined) return this.replacement(key)
     if (isBuiltin(name)) return this.module(nameOf(name))
-    if (name.endsWith('.node')) return this.addon(posix.basename(name))
+    if (name.endsWith('.node')) return this.addon(isPath(name) ? name : `node_modules/${name}`)
     if (/^[./].*\.json$/.test(name)) {
       return this.#json(posix.resolve(folder, name), 'MODULE_NOT_FOUND')
     }

@@ -7,7 +7,6 @@ import type { NetworkKey } from '../../../src/node/security/network-key.ts'
 import type { Sandbox } from '../../world/disk/sandbox.ts'
 import type { SimulatedHttp } from '../http/simulated-http.ts'
 import type { NetProcess } from '../net/net-process.ts'
-import { calledPackage } from '../stack-traces.ts'
 
 /** One process of a program file, as its modules see it. */
 export interface Machine extends NetProcess {
@@ -20,8 +19,9 @@ export interface Machine extends NetProcess {
   /**
    * Fails the run because the process does something that cannot be simulated.
    * @param what such as `uses fetch()`.
+   * @param packageName the one to replace. Default: the one that the program has called.
    */
-  refuse(what: string, advice: string): never
+  refuse(what: string, advice: string, packageName?: string): never
   /**
    * Unwinds the stack of a process that has ended.
    * @throws Error if it has ended.
@@ -53,12 +53,8 @@ export interface Machine extends NetProcess {
 /** The advice in most errors about things that cannot be simulated. */
 export const REPLACE = 'Replace the module that does this with the option `modules` of program()'
 
-/**
- * Rewrites the advice of an error to name the package that the program has imported or called, if
- * one is on the stack.
- */
-export function namingPackage(advice: string): string {
-  const name = calledPackage()
+/** Rewrites the advice of an error to name the package to replace, if there is one. */
+export function namingPackage(advice: string, name: string | undefined): string {
   return name === undefined
     ? advice
     : advice.replace('the module that does this', `the package ${name}`)

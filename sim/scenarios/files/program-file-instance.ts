@@ -44,11 +44,16 @@ export class FileCopy implements ProgramFileCopy<unknown> {
   /**
    * Loads the code of these copies. Call it before they start.
    * @param isCounted whether the run counts as coverage.
+   * @param inert see `BundleRequest.inert`.
    * @throws UsageError if a file cannot be loaded.
    */
-  static async load(copies: readonly FileCopy[], isCounted: boolean): Promise<void> {
+  static async load(
+    copies: readonly FileCopy[],
+    isCounted: boolean,
+    inert: readonly string[],
+  ): Promise<void> {
     const bundles = await bundleAll(
-      copies.map(({ settings }) => settings),
+      copies.map(({ settings }) => ({ ...settings, inert })),
       isCounted,
     )
     await loadEntries(bundles.flatMap(({ modules }) => modules))
@@ -81,6 +86,10 @@ export class FileCopy implements ProgramFileCopy<unknown> {
 
   get mockFiles(): readonly string[] {
     return this.#code?.bundle.mockFiles ?? []
+  }
+
+  get hasMocks(): boolean {
+    return this.mockFiles.length + this.settings.replaced.length > 0
   }
 
   get disk(): SimulatedDisk {

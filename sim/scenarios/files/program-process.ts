@@ -22,7 +22,7 @@ import {
 import type { SimulatedHttp } from '../http/simulated-http.ts'
 import type { Destination } from '../net/addresses.ts'
 import type { SharedByCopies } from '../program-instance.ts'
-import { userSite } from '../stack-traces.ts'
+import { calledPackage, userSite } from '../stack-traces.ts'
 import { viewOf } from '../state-proxy.ts'
 import type { Bundle } from './bundle/bundle.ts'
 import { unwindingError } from './dead-process-unwinding.ts'
@@ -30,6 +30,7 @@ import { ProcessFiles } from './fs/process-files.ts'
 import type { ProjectFiles } from './fs/project-files.ts'
 import { adviceForProject } from './installed-app.ts'
 import { isCausedBySignal } from './lyre-entry-points.ts'
+import { noteRefusal } from './missing-mocks.ts'
 import { Modules } from './modules.ts'
 import { simulateNavigator } from './navigator.ts'
 import { argsOf, envOf } from './options.ts'
@@ -221,9 +222,9 @@ export class ProgramProcess implements Machine {
     return { uuid: keepUuid ? uuid : undefined, port: keepPort ? port : undefined }
   }
 
-  refuse(what: string, advice: string): never {
+  refuse(what: string, advice: string, packageName?: string): never {
     this.checkAlive()
-    throw this.#refusal(what, advice, userSite())
+    throw this.#refusal(what, advice, userSite(), packageName)
   }
 
   checkAlive(): void {
@@ -444,10 +445,13 @@ export class ProgramProcess implements Machine {
     this.#refusal('starts no node and no timer within a second', advice)
   }
 
-  #refusal(what: string, advice: string, site?: string): UsageError {
+  #refusal(what: string, advice: string, site?: string, called = calledPackage()): UsageError {
+    const deed = site === undefined ? what : `${what} at ${site}`
     const error = new UsageError(
-      `${this.executionContext.name} cannot be simulated: it ${what}${site === undefined ? '' : ` at ${site}`}. ${this.#advise(namingPackage(advice))}`,
+      `${this.executionContext.name} cannot be simulated: it ${deed}. ${this.#advise(namingPackage(advice, called))}`,
     )
+    const packageName = advice.includes(REPLACE) ? called : undefined
+    noteRefusal(error, { context: this.executionContext, deed, packageName })
     this.executionContext.handlers.refuse(error)
     return error
   }

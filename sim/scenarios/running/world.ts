@@ -59,6 +59,10 @@ interface Probe {
   noteEffect(stack?: string): void
   /** Takes each failure, which then goes unreported and does not end the run. */
   noteFailure(broken: Broken): void
+  /** @returns whether the run goes on after this refusal. */
+  takeRefusal?(error: UsageError): boolean
+  /** See `BundleRequest.inert`. */
+  readonly inertPackages?: readonly string[]
 }
 
 export class ScenarioWorld {
@@ -178,7 +182,7 @@ export class ScenarioWorld {
     const unwatch = watchRealIo()
     try {
       checkSchedule(this.plan.schedule, this.machines.targets)
-      await this.definition.load(this.#isCounted)
+      await this.definition.load(this.#isCounted, this.probe?.inertPackages ?? [])
       const { deviceList } = this.shared
       if (deviceList.isWanted) await deviceList.install(this.machines.names)
       this.machines.setUp(this.simulation)
@@ -308,7 +312,7 @@ export class ScenarioWorld {
   #handlers(zone: TimeZone | undefined, hasTime: boolean): ExecutionHandlers {
     const { notes } = this
     const refuse = (error: UsageError): void => {
-      if (!this.isOver) this.#refusal = error
+      if (!this.isOver && !this.probe?.takeRefusal?.(error)) this.#refusal = error
     }
     return {
       zone,

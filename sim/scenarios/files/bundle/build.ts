@@ -60,7 +60,7 @@ export async function build(
   }
 
   const unused = request.replaced.find((key) => !imported.replacements.has(key))
-  if (unused !== undefined && !LOADS_LATE.test(text)) {
+  if (unused !== undefined && !request.inert?.length && !LOADS_LATE.test(text)) {
     throw new UsageError(`\`modules\` replaces ${unused}, but the program does not import it`)
   }
 

@@ -7,15 +7,18 @@ import { Script } from 'node:vm'
 import type * as Esbuild from 'esbuild'
 import { UsageError } from '../../../../src/errors.ts'
 import { isDebugged } from '../../debugger.ts'
-import { noteCaught } from '../../errors/error-hooks.ts'
+import { noteCaught, noteIgnored } from '../../errors/error-hooks.ts'
 import { noteAwait, noteThrower, noteTry } from '../../work/work-hooks.ts'
 import { builtInGlobalsIn, linkGlobals, share } from '../global-object.ts'
+import { createInertModule } from '../inert-module.ts'
 import { Project } from '../project-paths.ts'
 import { prepareModuleObjects } from './common-js.ts'
 import type { CoveredScript } from './coverage.ts'
 import { sourceMapComment } from './debug-source-map.ts'
+import { supportDetachedFunctions } from './detached-functions.ts'
 import { functionRecord, locateFunctions } from './function-coverage.ts'
 import { findUndeclared } from './implicit-globals.ts'
+import { noteHanded } from './mock-callbacks.ts'
 import { createNoteCall, findMockLines, type NoteCall, sourcesOf } from './mock-calls.ts'
 import { LOADER, quote } from './module-names.ts'
 import { ParsedBundle } from './parsed-bundle.ts'
@@ -87,9 +90,12 @@ export interface Bundle extends Pick<BundleRequest, 'app'> {
  */
 type Compiled = (lateScope: object) => (
   loader: Loader & {
+    readonly inert: typeof createInertModule
     readonly noteCall: NoteCall
+    readonly noteHanded: typeof noteHanded
     readonly noteCatch: typeof noteCatch
     readonly noteCaught: typeof noteCaught
+    readonly noteIgnored: typeof noteIgnored
     readonly noteAwait: typeof noteAwait
     readonly noteThrower: typeof noteThrower
     readonly noteTry: typeof noteTry
@@ -201,6 +207,7 @@ async function bundle(esbuild: typeof Esbuild, request: BundleRequest): Promise<
   const bundleOf = (compiled: Compiled): Bundle => ({
     ...facts,
     start(loader, { require, global }) {
+      supportDetachedFunctions()
       resolveIn(project)
       const { main, create } = createModuleObjects((file) =>
         (loader.module('node:module') as typeof import('node:module')).createRequire(file),
@@ -212,9 +219,12 @@ async function bundle(esbuild: typeof Esbuild, request: BundleRequest): Promise<
         {
           ...loader,
           expose,
+          inert: createInertModule,
           noteCall: createNoteCall(mockLines),
+          noteHanded,
           noteCatch,
           noteCaught,
+          noteIgnored,
           noteAwait,
           noteThrower,
           noteTry,

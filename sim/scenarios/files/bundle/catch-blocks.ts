@@ -27,6 +27,9 @@ export function guardCatchBlocksOfPackages(bundle: ParsedBundle, edits: Edits): 
     const end = index + head.length
     if (bundle.isParsed(index) || !bundle.isToken(end - 1)) continue
     edits.insert(end, guardOf(error, linesAbove(bundle, index, `${indent}  `)))
+    if (!head.endsWith('catch {')) continue
+    edits.insert(end - 1, '(__lyreError) ')
+    edits.insert(end, `${LOADER}.noteIgnored(__lyreError);`)
   }
 }
 

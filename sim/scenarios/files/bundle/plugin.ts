@@ -2,7 +2,7 @@
 
 import { realpathSync, statSync } from 'node:fs'
 import { isBuiltin } from 'node:module'
-import { basename, dirname, join, sep } from 'node:path'
+import { dirname, join, sep } from 'node:path'
 import type { OnResolveArgs, OnResolveResult, Plugin, PluginBuild } from 'esbuild'
 import { type InstalledApp, OUTSIDE_ADVICE } from '../installed-app.ts'
 import type { Project } from '../project-paths.ts'
@@ -32,6 +32,8 @@ export const ORIGINAL = '?original'
 export interface BundleRequest {
   readonly file: string
   readonly replaced: readonly string[]
+  /** The packages that get a module which does nothing. */
+  readonly inert?: readonly string[]
   /** Only the programs of a project file have it. */
   readonly app?: InstalledApp | undefined
 }
@@ -63,12 +65,13 @@ interface Context {
   readonly keys: ReadonlyMap<string, string>
   /** Like `keys`, but maps to the files that the project file names as mocks. */
   readonly mocks: ReadonlyMap<string, string>
+  readonly inert: readonly string[]
   readonly app: InstalledApp | undefined
 }
 
 /** @param imported is filled with what the program imports. */
 export function programPlugin(
-  { file, replaced, app }: BundleRequest,
+  { file, replaced, inert = [], app }: BundleRequest,
   project: Project,
   imported: Imported,
   special: SpecialFiles,
@@ -76,7 +79,7 @@ export function programPlugin(
   const keys = new Map<string, string>()
   const virtual = new VirtualModules(file, special, imported.replacements)
   const mocks = new Map(app?.mocks.map(([original, mock]) => [nameOf(original), mock]))
-  const context = { file, project, imported, virtual, keys, mocks, app }
+  const context = { file, project, imported, virtual, keys, mocks, inert, app }
 
   return {
     name: 'lyre',
@@ -121,7 +124,7 @@ async function resolve(
   context: Context,
 ): Promise<OnResolveResult | undefined> {
   const { path, kind, importer } = args
-  const { project, imported, virtual, keys, mocks } = context
+  const { project, imported, virtual, keys, mocks, inert } = context
   if (args.pluginData === ASKED) return undefined
   if (virtual.texts.has(path)) return { path, namespace: VIRTUAL }
 
@@ -141,6 +144,8 @@ async function resolve(
     return virtual.fromLoader('module', name)
   }
 
+  if (inert.some((one) => `${name}/`.startsWith(`${one}/`)))
+    return virtual.fromLoader('inert', name)
   if (leavesApp(args, context)) return virtual.failing(path, notFound(args, `. ${OUTSIDE_ADVICE}`))
   const found = await findFile(build, args)
   if (found === undefined) return resolveAbsent(args, context)
@@ -165,7 +170,7 @@ async function resolve(
     return { path: json, external: true }
   }
 
-  return found.endsWith('.node') ? virtual.fromLoader('addon', basename(found)) : undefined
+  return found.endsWith('.node') ? virtual.fromLoader('addon', found) : undefined
 }
 
 /** Whether code that travels to the machines imports a relative path that they do not have. */

@@ -6,6 +6,7 @@ import { guardCatchBlocks, guardCatchBlocksOfPackages } from './catch-blocks.ts'
 import { askForModuleObjects } from './common-js.ts'
 import { type Edited, Edits } from './edits.ts'
 import { replaceGlobalIdioms } from './global-idioms.ts'
+import { watchHandedErrors } from './mock-callbacks.ts'
 import { instrumentMocks } from './mock-calls.ts'
 import type { ParsedBundle } from './parsed-bundle.ts'
 import { instrumentSchedulers } from './scheduler-catches.ts'
@@ -26,6 +27,7 @@ export function rewrite(bundle: ParsedBundle, { files, main, mocks }: Built): Re
   restoreDeclarations(bundle, edits)
   const late = removeLateDeclarations(bundle, edits)
   instrumentMocks(bundle, edits, mocks)
+  watchHandedErrors(bundle, edits, mocks)
   instrumentSchedulers(bundle, edits)
   awaitImportsTogether(bundle, edits, files, main)
   watchTryBlocks(bundle, edits)

@@ -34,8 +34,8 @@ export function shareBuilds(
 }
 
 /** Requests with the same key give the same bundle. */
-export function keyOf({ file, replaced, app }: BundleRequest): string {
-  return JSON.stringify([file, replaced, app])
+export function keyOf({ file, replaced, inert, app }: BundleRequest): string {
+  return JSON.stringify([file, replaced, inert, app])
 }
 
 /** Builds a program and lists its functions, unless an earlier thread has done the work. */
