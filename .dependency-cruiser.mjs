@@ -17,7 +17,7 @@ const ORDER = {
   'src/node/':
     'reporting < lifecycle < mistakes, security < transport < discovery < channels < descriptions, lists, log, values < status < options, public-node.ts, state < devices, ending < parts, siblings < driver.ts < commands.ts, dispatcher.ts < assembly.ts < lyre.ts < additions',
   'sim/':
-    'world < devices.ts + simulation-loop.ts + node-creator.ts + options.ts + simulation.ts < checker < runs < scenarios < sweeps < former-names.ts < index.ts',
+    'world < assertions.ts + devices.ts + simulation-loop.ts + node-creator.ts + options.ts + simulation.ts < checker < runs < scenarios < sweeps < former-names.ts < index.ts',
   'web/': 'shared < client, server < page',
   'cli/': 'terminal < shared < subcommands < program.ts < main.ts',
   'cli/subcommands/':
