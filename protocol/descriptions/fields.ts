@@ -15,6 +15,17 @@ export interface FieldNotes {
   readonly isNullable?: boolean | undefined
 }
 
+/** What a summary has of a numeric field, in the order of its columns. */
+export const FIGURES = ['min', 'mean', 'max', 'sum'] as const
+
+export type Figure = (typeof FIGURES)[number]
+
+/** What a field says about its column in an export. */
+export interface ColumnNotes extends Pick<FieldNotes, 'title' | 'unit'> {
+  /** The figures that make sense for it. Default: all. */
+  readonly figures?: readonly Figure[] | undefined
+}
+
 export type Scalar = string | number | boolean | null
 
 export interface BooleanField extends FieldNotes {
@@ -83,6 +94,8 @@ const KEYWORDS = [
   'description',
   'unit',
   'call',
+  'figures',
+  'x-figures',
   'x-unit',
   'x-call',
   'default',
@@ -112,9 +125,26 @@ export function readField(schema: unknown): Field {
   return new FieldReader(schema).field(schema)
 }
 
-/** The notes of the property to which these keys lead, whatever its type. */
-export function readNotesAt(schema: unknown, path: readonly string[]): FieldNotes {
-  return new FieldReader(schema).notesAt(schema, path)
+/**
+ * The notes of the property to which these keys lead, whatever its type. It has none if two
+ * alternatives of a union state different titles or units, because they then mean different things.
+ */
+export function readNotesAt(schema: unknown, path: readonly string[]): ColumnNotes {
+  const all = new FieldReader(schema).schemasAt(schema, path)
+  const stated = (name: 'title' | 'unit'): string[] => [
+    ...new Set(all.flatMap((one) => notesOf(one)[name] ?? [])),
+  ]
+  const [titles, units] = [stated('title'), stated('unit')]
+  if (titles.length > 1 || units.length > 1) return {}
+
+  const lists = all.map((one) => one.figures ?? one['x-figures']).filter(isListOfFigures)
+  const figures = FIGURES.filter((figure) => lists.some((list) => list.includes(figure)))
+  return { title: titles[0], unit: units[0], ...(lists.length > 0 && { figures }) }
+}
+
+/** Whether any alternative names the property to which these keys lead, also inside lists. */
+export function namesPropertyAt(schema: unknown, path: readonly string[]): boolean {
+  return new FieldReader(schema).schemasAt(schema, path, true).length > 0
 }
 
 /** A field for each argument of a method. Undefined unless the schema lists all of them. */
@@ -158,17 +188,22 @@ class FieldReader {
     return properties ? { ...notes, kind: 'object', properties } : { ...notes, kind: 'other' }
   }
 
-  /** Of several alternatives, the first one with a note gives it. */
-  notesAt(given: unknown, path: readonly string[]): FieldNotes {
+  /**
+   * The schemas of the property to which these keys lead, from all alternatives that name it.
+   * @param entersLists whether a key also names a property of the items of a list.
+   */
+  schemasAt(given: unknown, path: readonly string[], entersLists = false): Schema[] {
     const schema = this.#withoutNull(this.resolve(given))
     const [key, ...rest] = path
-    if (key === undefined) return notesOf(schema)
+    if (key === undefined) return [schema]
 
-    const alternatives = alternativesOf(schema)
-    let notes = this.notesAt(schemaOf(schema.properties)[key], rest)
-    for (const option of Array.isArray(alternatives) ? alternatives : [])
-      notes = { ...this.notesAt(option, path), ...notes }
-    return notes
+    const properties = schemaOf(schema.properties)
+    const items = entersLists && schema.items !== undefined ? [schema.items] : []
+    const others = [alternativesOf(schema) ?? [], items].flat()
+    return [
+      ...(Object.hasOwn(properties, key) ? this.schemasAt(properties[key], rest, entersLists) : []),
+      ...others.flatMap((other) => this.schemasAt(other, path, entersLists)),
+    ]
   }
 
   /** Merges a schema with those that it refers to. Its own keywords win. */
@@ -314,6 +349,10 @@ function numberOf(given: unknown): number | undefined {
 
 function textOf(given: unknown): string | undefined {
   return (typeof given === 'string' && given.slice(0, TEXT_LENGTH_MAX).trim()) || undefined
+}
+
+function isListOfFigures(given: unknown): given is Figure[] {
+  return Array.isArray(given) && given.every((one) => FIGURES.includes(one))
 }
 
 function isScalar(given: unknown): given is Scalar {

@@ -15,8 +15,8 @@ const LENIENT = new Map<unknown, object>([
   ['arktype', { fallback: ({ base }: { base: unknown }): unknown => base }],
 ])
 
-/** The metadata that gives a field its title, its unit and its control. */
-const NOTES = ['title', 'description', 'unit', 'call', 'x-unit', 'x-call']
+/** The metadata that gives a field its title, its unit, its control and its figures. */
+const NOTES = ['title', 'description', 'unit', 'call', 'figures', 'x-unit', 'x-call', 'x-figures']
 /** The keywords whose content is a list or an object of further schemas. */
 const NESTING = ['properties', 'anyOf', 'oneOf', 'prefixItems']
 

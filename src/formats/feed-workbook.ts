@@ -131,7 +131,7 @@ class FeedWorkbook {
       for (const [since, until] of rows) this.#hourCount += Math.ceil((until - since) / HOUR_MS)
 
       const headers = columns?.flatMap((column) =>
-        keysOf(column).map((key) => headerOf(this.#labels, column.name, key)),
+        keysOf(column, this.#labels).map((key) => headerOf(this.#labels, column.name, key)),
       )
       yield {
         ...(headers && { head: [unit, 'offset', 'writer', 'count', ...headers] }),
@@ -139,7 +139,7 @@ class FeedWorkbook {
           ...this.#dated(time, format),
           writer,
           count,
-          ...fields.flatMap((field, index) => figureCellsOf(field, figures[index])),
+          ...fields.flatMap((field, index) => figureCellsOf(this.#labels, field, figures[index])),
         ]),
       }
     }

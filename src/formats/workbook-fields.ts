@@ -11,6 +11,10 @@ import type { FieldSummary } from '../libraries/feeds/types.ts'
 import { type Cell, DIGITS_MAX } from './xlsx-cells.ts'
 
 const MEAN_DECIMALS = 2
+/** A figure with more decimals was computed, and is rounded for the eye as a mean is. */
+const DECIMALS_MAX = 6
+/** A spreadsheet shows a number without a format with an exponent from here on. */
+const EXPONENT_MIN = 1e11
 
 /** Such as `Water temperature, mean (°C)`, or `waterTemp.mean` without a label. */
 export function headerOf(
@@ -26,12 +30,19 @@ export function headerOf(
 }
 
 /** The cells of one field in a row of a summary. */
-export function figureCellsOf(column: SummaryColumn, figures: Figures | null = null): Cell[] {
+export function figureCellsOf(
+  labels: readonly ColumnLabel[],
+  column: SummaryColumn,
+  figures: Figures | null = null,
+): Cell[] {
   const summary = figures && summaryOf(figures, column)
-  return keysOf(column).map((key) => {
+  return keysOf(column, labels).map((key) => {
     if (summary === null) return undefined
     if (key === 'share') return { number: summary.mean, format: 'share' }
-    return key === 'mean' ? { number: summary.mean, format: decimalsFor(summary) } : summary[key]
+
+    const number = summary[key]
+    const isShort = key !== 'mean' && Number(number.toFixed(DECIMALS_MAX)) === number
+    return isShort ? number : { number, format: decimalsFor(summary) }
   })
 }
 
@@ -41,11 +52,15 @@ function decimalsFor({ min, max }: FieldSummary): number {
   return Math.min(DIGITS_MAX, MEAN_DECIMALS - Math.floor(Math.log10(size)))
 }
 
-/** A reading from toFixed() becomes a number. A text without a point may be an id, so it stays. */
+/**
+ * Each text that a summary counts as a number becomes one, or a sum of the column would silently
+ * lack some. The format shows all its digits.
+ */
 export function readingCellOf(cell: Cell): Cell {
-  if (typeof cell !== 'string') return cell
-  const [, whole = '', fraction = ''] = DECIMAL.exec(cell) ?? []
-  const decimals = fraction.length - 1
-  const isReading = decimals > 0 && whole.length + decimals <= DIGITS_MAX
-  return isReading ? { number: Number(cell), format: decimals } : cell
+  const isLarge = typeof cell === 'number' && Math.abs(cell) >= EXPONENT_MIN
+  const match = typeof cell === 'string' || isLarge ? DECIMAL.exec(String(cell)) : null
+  if (match === null) return cell
+
+  const [, , fraction = '.'] = match
+  return { number: Number(cell), format: Math.min(DIGITS_MAX, fraction.length - 1) }
 }

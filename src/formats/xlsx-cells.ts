@@ -12,13 +12,14 @@ const DATE_WIDTHS = { day: 10, month: 7, time: 18 } as const
 /** These take the room of two digits. */
 const WIDE = /[\u2e80-\ud7a3\uff00-\uff60]/g
 
-/** The indexes of the styles. That of a number with N decimals is N after `share`. */
-const STYLE = { head: 1, paragraph: 2, day: 3, month: 4, time: 5, share: 6 } as const
+/** The indexes of the styles. That of a number with N decimals is N after `whole`. */
+const STYLE = { head: 1, paragraph: 2, day: 3, month: 4, time: 5, share: 6, whole: 7 } as const
 /** The formats of the styles from `month` on. */
 const FORMAT_CODES = [
   'yyyy\\-mm',
   'yyyy\\-mm\\-dd\\ hh:mm:ss',
   '0.0%',
+  '0',
   ...Array.from({ length: DIGITS_MAX }, (_, index) => `0.${'0'.repeat(index + 1)}`),
 ]
 /** Lower ids are those of built-in formats. */
@@ -61,7 +62,7 @@ export interface DateCell {
 /** An exact number that is rounded only for the eye. */
 interface NumberCell {
   readonly number: number
-  /** A percentage, or from 1 to DIGITS_MAX decimals. */
+  /** A percentage, or from 0 to DIGITS_MAX decimals. */
   readonly format: 'share' | number
 }
 
@@ -81,7 +82,7 @@ export function xmlOfCell(cell: NonNullable<Cell>): string {
     return ` t="inlineStr"><is><t xml:space="preserve">${escaped(String(cell))}</t></is>`
 
   const { format } = cell
-  const style = typeof format === 'number' ? STYLE.share + format : STYLE[format]
+  const style = typeof format === 'number' ? STYLE.whole + format : STYLE[format]
   return ` s="${style}"${xmlOfCell(contentOf(cell))}`
 }
 

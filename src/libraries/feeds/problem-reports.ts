@@ -2,21 +2,26 @@
 
 import { isObject } from '../../../protocol/base/plain-data.ts'
 import {
+  jsonSchemaOf,
+  type KeyValidators,
   type MetricSource,
   mistakesOf,
   quoted,
   type ResettableTimer,
   type Scope,
   type StallDetector,
+  sanitize,
   UsageError,
 } from '../kit.ts'
 import { FeedFullError } from './errors.ts'
+import { RemovedFields } from './removed-fields.ts'
 import type { StoreProblem } from './store/types.ts'
 import type { FeedEntry, FeedGap, FeedStatus } from './types.ts'
 
 /** How often a full feed checks whether its readers have caught up enough to free space. */
 const FULL_CHECK_MS = 5_000
 const DAY_MS = 86_400_000
+const NAME_LENGTH_MAX = 100
 
 /** Reports the problems and metrics of a feed to its node. */
 export class FeedReports {
@@ -31,6 +36,7 @@ export class FeedReports {
   readonly #appends: StallDetector
   readonly #scope: Scope
   #refusedCount = 0
+  #removedFields: RemovedFields | undefined
 
   constructor(scope: Scope, feed: string) {
     this.#scope = scope
@@ -149,7 +155,16 @@ export class FeedReports {
     this.#scope.emitWarning('stop-hook-failed', text)
   }
 
-  /** @param site that of the first append(). */
+  /** Warns of the fields that a logger's schema removes, once over all its rounds of reading. */
+  watchFields(validators: KeyValidators | undefined): RemovedFields | undefined {
+    if (validators === undefined) return undefined
+    this.#removedFields ??= new RemovedFields(jsonSchemaOf(validators.declaredFor('*')), (name) => {
+      const text = `the logger of the feed ${this.feed} does not save the field ${sanitize(name, NAME_LENGTH_MAX)}, because its schema does not name it: add the field, or keep all fields with z.looseObject()`
+      this.#scope.emitWarning('feed-field-removed', text)
+    })
+    return this.#removedFields
+  }
+
   handleFailedEntry({ id, writer }: FeedEntry, error: unknown): void {
     // `lyre feed read` ends its reading with a symbol.
     if (typeof error === 'symbol') return

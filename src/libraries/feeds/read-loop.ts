@@ -31,6 +31,7 @@ import { FetchDriver } from './fetch-driver.ts'
 import { formatId, type ReadSettings, valueOfEntry } from './options.ts'
 import type { PositionFile } from './position-file.ts'
 import { type EarlierProgress, Predecessors } from './predecessors.ts'
+import type { RemovedFields } from './removed-fields.ts'
 import { StartPosition, skipToTail } from './start-position.ts'
 import type { FeedEntry, FeedGap, FeedWithheld } from './types.ts'
 import { WithheldEntries } from './withheld-entries.ts'
@@ -74,6 +75,8 @@ export class ReadLoop {
   readonly #showsRevoked: boolean
   readonly #isTail: boolean
   readonly #withheld: WithheldEntries
+  /** Only a logger with a schema has it. Other readers get what their schema asks for. */
+  readonly #removedFields: RemovedFields | undefined
   /**
    * Entries for this reader that were skipped as expired or unreadable. They are still reported as
    * fetched.
@@ -108,6 +111,9 @@ export class ReadLoop {
     this.#context = context
     this.#file = peek ? undefined : file
     this.#file?.use()
+    this.#removedFields = isArchive
+      ? context.reports.watchFields(context.settings.validators)
+      : undefined
     if (!peek && (isArchive || from === 'start')) file.age = undefined
     const bookmark = peek ? new Bookmark(file.bookmark.saved) : file.bookmark
     const position = bookmark.use(links.self.key)
@@ -483,6 +489,7 @@ export class ReadLoop {
     const id = formatId({ epoch, number, to })
     const valid = this.#context.settings.validators?.validate(`the entry ${id}`, value) ?? { value }
     if ('value' in valid) {
+      this.#removedFields?.compare(value, valid.value)
       const given = { id, writer, value: valid.value, to, writtenAt, ageMs }
       return revoked === undefined ? given : { ...given, isRevoked: true }
     }

@@ -6,13 +6,16 @@ import { columnNamesOf } from './entry-table.ts'
 import type { ColumnLabel } from './export-parts.ts'
 
 /**
- * A label for each field with a title or a unit. Fields with equal labels also get their names.
+ * A label for each field with a title, a unit or figures. Fields with equal labels also get their
+ * names.
  * @param schema as JSON Schema.
  */
 export function labelsOf(fields: readonly FieldPath[], schema: unknown): ColumnLabel[] {
   const labels = columnNamesOf(fields).flatMap((name, index) => {
-    const { title, unit } = readNotesAt(schema, fields[index] as FieldPath)
-    return title || unit ? { name, title: title ?? name, unit } : []
+    const { title, unit, figures } = readNotesAt(schema, fields[index] as FieldPath)
+    return title || unit || figures
+      ? { name, title: title ?? name, unit, ...(figures && { figures }) }
+      : []
   })
 
   return labels.map((label) => {

@@ -1,5 +1,6 @@
 // What an export asks of a folder or a logger, and the parts of the answer. Spec: storage.md.
 
+import type { Figure } from '../../../../protocol/descriptions/fields.ts'
 import type { ClockJump } from '../../../../protocol/feeds/archive-clock.ts'
 import type { TimeRange } from '../../../../protocol/feeds/archive-coverage.ts'
 import type { ArchiveGap } from '../../../../protocol/feeds/archive-gaps.ts'
@@ -37,6 +38,8 @@ export interface ColumnLabel {
   readonly name: string
   readonly title: string
   readonly unit?: string | undefined
+  /** The only figures that people should see. */
+  readonly figures?: readonly Figure[]
 }
 
 export type Figures = readonly [count: number, min: number, max: number, sum: number]

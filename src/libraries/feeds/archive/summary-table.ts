@@ -1,7 +1,8 @@
 // Turns the rows of a summary into objects, and into the cells of a table.
 
+import { FIGURES } from '../../../../protocol/descriptions/fields.ts'
 import type { FieldSummary, SummaryRow } from '../types.ts'
-import type { Figures, PackedRow, SummaryColumn } from './export-parts.ts'
+import type { ColumnLabel, Figures, PackedRow, SummaryColumn } from './export-parts.ts'
 
 /** Further digits of a sum are the noise of floating point. */
 const DIGITS = 12
@@ -36,9 +37,14 @@ export class SummaryTable {
   }
 }
 
-/** The figures that a table has of a field. */
-export function keysOf({ isBoolean }: SummaryColumn): (keyof FieldSummary)[] {
-  return isBoolean ? ['share'] : ['min', 'mean', 'max', 'sum']
+/** The figures that a table has of a field. Its label may name fewer. */
+export function keysOf(
+  { name, isBoolean }: SummaryColumn,
+  labels: readonly ColumnLabel[] = [],
+): (keyof FieldSummary)[] {
+  const { figures = FIGURES } = labels.find((label) => label.name === name) ?? {}
+  if (isBoolean && figures.length > 0) return ['share']
+  return FIGURES.filter((figure) => figures.includes(figure))
 }
 
 export function summaryOf(

@@ -33,3 +33,30 @@ t.test('fields with one validator can be told apart', async (t) => {
     wholeList([{ title: 'Warmth: in' }, { title: 'Warmth: out' }]),
   )
 })
+
+for (const [name, other, labels] of [
+  ['another title', { title: 'Humidity', unit: '°C' }, []],
+  ['another unit', { unit: '%' }, []],
+  ['the same title', { title: 'Warmth' }, [{ name: 'a', ...WARMTH }]],
+  ['no notes', {}, [{ name: 'a', ...WARMTH }]],
+]) {
+  t.test(`an alternative with ${name} leaves a field ${labels.length} labels`, async (t) => {
+    const kinds = [z.object({ a: warmth }), z.object({ a: z.number().meta(other) })]
+    for (const union of [z.union(kinds), z.union([z.union(kinds), kinds[0]])])
+      t.same(labelsOf([['a']], jsonSchemaOf(union)), labels)
+  })
+}
+
+for (const [figures, expected] of [
+  [
+    ['max', 'min'],
+    ['min', 'max'],
+  ],
+  [[], []],
+  [['min', 'average'], undefined],
+]) {
+  t.test(`a field with the figures [${figures}] has [${expected ?? 'all'}]`, async (t) => {
+    const [label] = labelsOf([[]], jsonSchemaOf(z.number().meta({ figures })))
+    t.strictSame(label?.figures, expected)
+  })
+}
