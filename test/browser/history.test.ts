@@ -69,11 +69,18 @@ t.test('staff see a month of an archive, and download it', async (t) => {
     t.match(String(await save('Download CSV')), /writer,humidity,isOpen\n.*"hall",41/)
   })
 
-  await t.test('a year is drawn by days, also after a reload', async () => {
+  await t.test('a year is drawn by days, also from a URL that names no logger', async () => {
     await button('Year').click()
-    await page.waitForURL(/archive=rooms&logger=logger&days=2026-01-01\.\.2026-12-31/)
+    await page.waitForURL(/view=history&days=2026-01-01\.\.2026-12-31$/)
     await page.reload()
     await shows(page, 'Plot of humidity', 'by days')
+  })
+
+  await t.test('the URL names a logger that the user has chosen', async () => {
+    const other = await openFeed(lyre, 'tanks')
+    void saveFeed(lyre, other, { to: newFolder(t), serve: true })
+    await page.getByLabel('Archive', { exact: true }).selectOption('rooms on logger')
+    await page.waitForURL(/archive=rooms&logger=logger/)
   })
 
   await t.test('without a connection, a download fails at once', async () => {

@@ -111,3 +111,26 @@ t.test('an alarm leads the line at the top, and a tap there goes to its card', a
   t.equal(await depthOfReading(), depth, 'nothing moves under a finger')
   t.same(await barriersOf(page), [])
 })
+
+t.test('a card keeps each number on one line with its unit, beside other readings', async (t) => {
+  const { ada, server, open } = await openSite(t)
+  const readings = { flow: [61.3, '°C'], gas: [48_211.375, 'm³'], heat: [126_360_812.5, 'kWh'] }
+  for (const [key, [number, unit]] of Object.entries(readings)) {
+    ada.lyre.set(key, number)
+    ada.lyre.set(`homeassistant/${key}`, { unit_of_measurement: unit })
+  }
+  const page = await open(server.url)
+  await shows(page, 'Overview', /°C.*m³.*kWh/s)
+
+  for (const width of [390, 1_280]) {
+    await page.setViewportSize({ width, height: 800 })
+    const fits = await page.locator('.reading bdi:has(.unit)').evaluateAll((all) =>
+      all.map((value) => {
+        const { right, height } = value.getBoundingClientRect()
+        const isOneLine = height < 2 * Number.parseFloat(getComputedStyle(value).fontSize)
+        return isOneLine && right <= value.closest('.card').getBoundingClientRect().right
+      }),
+    )
+    t.same(fits, [true, true, true], `at ${width} pixels`)
+  }
+})

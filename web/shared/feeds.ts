@@ -1,5 +1,6 @@
 // What the page and its server exchange about the entries of feeds.
 
+import type { Figure } from '../../protocol/descriptions/fields.ts'
 import type { FeedEntry } from '../../src/libraries/feeds/types.ts'
 import type { ShownValue } from './operations.ts'
 
@@ -76,6 +77,8 @@ export interface HistoryField {
   readonly name: string
   readonly title?: string
   readonly unit?: string | undefined
+  /** The only figures to show. Default: all. */
+  readonly figures?: readonly Figure[]
   /** Its means are then the percentage of entries that were true. */
   readonly isBoolean: boolean
   readonly lines: readonly HistoryLine[]

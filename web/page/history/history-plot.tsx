@@ -7,13 +7,7 @@ import { Clipped } from '../shared-components.tsx'
 import { label } from '../text-formatting.ts'
 import type { ChartData } from '../values/chart.ts'
 import { AllLines, ChartBox, colourOf, Legend, SHORT_LEGEND } from '../values/plot-parts.tsx'
-
-const NUMBERS = new Intl.NumberFormat(undefined, {
-  maximumSignificantDigits: 4,
-  maximumFractionDigits: 3,
-  useGrouping: false,
-  roundingPriority: 'morePrecision',
-})
+import { extremesOf, figuresAt, NUMBERS, seriesOf } from './history-figures.ts'
 
 interface HistoryPlotProps {
   readonly history: History
@@ -95,38 +89,16 @@ function dataOf(
     times: times.slice(1).flatMap((until, index) => [times[index]!, until - 1]),
     lines: field.lines
       .filter(({ writer }) => !hidden.has(writer))
-      .map(({ writer, mins, means, maxes }) => ({
-        colour: colourOf(writers.indexOf(writer)),
-        numbers: twice(means),
-        ...(!field.isBoolean && { band: { lows: twice(mins), highs: twice(maxes) } }),
-      })),
+      .map((line) => {
+        const { numbers, band } = seriesOf(line, field)
+        return {
+          colour: colourOf(writers.indexOf(line.writer)),
+          numbers: twice(numbers),
+          ...(band && { band: { lows: twice(band.lows), highs: twice(band.highs) } }),
+        }
+      }),
     states: undefined,
     hasIntervals: true,
     decimalSign: NUMBERS.formatToParts(0.5).find(({ type }) => type === 'decimal')?.value,
   }
-}
-
-/** The extremes of the whole time. */
-function extremesOf({ mins, means, maxes }: HistoryLine, { isBoolean }: HistoryField): string {
-  const known = (numbers: HistoryLine['means']): number[] =>
-    (isBoolean ? means : numbers).filter((number) => number !== null)
-  const least = known(mins).reduce((one, other) => Math.min(one, other), Number.POSITIVE_INFINITY)
-  const most = known(maxes).reduce((one, other) => Math.max(one, other), least)
-  return least === most
-    ? NUMBERS.format(least)
-    : `${NUMBERS.format(least)} to ${NUMBERS.format(most)}`
-}
-
-/** The figures of one interval. */
-function figuresAt(index: number, line: HistoryLine, { isBoolean }: HistoryField): string {
-  const count = line.counts[index]
-  if (!count) return '–'
-  const shown = (numbers: HistoryLine['means']): string =>
-    NUMBERS.format(numbers[index] ?? Number.NaN)
-
-  const { mins, means, maxes, sums, counts } = line
-  if (isBoolean) return `${shown(sums)} of ${shown(counts)} ${count === 1 ? 'entry' : 'entries'}`
-  if (count === 1) return shown(means)
-  const extremes = mins[index] === maxes[index] ? '' : ` (${shown(mins)} to ${shown(maxes)})`
-  return `${shown(means)}${extremes}, sum\u00a0${shown(sums)}`
 }

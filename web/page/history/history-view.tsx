@@ -16,6 +16,11 @@ const REFRESH_MS = 300_000
 
 /** The writers without a line. The choice outlives the view. */
 let hidden: ReadonlySet<string> = new Set()
+/**
+ * Without a choice, the first archive stays, also while its logger restarts. The URL does not get
+ * it, so that a bookmark survives a move of that logger.
+ */
+let firstArchive: PageState['archive']
 
 /** Draws the view into an element, or removes it if there is no page state. */
 export function draw(element: Element, pageState: PageState | undefined): void {
@@ -24,18 +29,18 @@ export function draw(element: Element, pageState: PageState | undefined): void {
 
 function HistoryView({ pageState }: { readonly pageState: PageState }): VNode {
   const archives = pageState.viewModel?.archives ?? []
-  // Without a choice, the first one stays, also while its logger restarts.
-  pageState.archive ??= archives[0]
-  const archive = archives.find((one) => nameOf(one) === nameOf(pageState.archive))
+  firstArchive ??= archives[0]
+  const wanted = pageState.archive ?? firstArchive
+  const archive = archives.find((one) => nameOf(one) === nameOf(wanted))
 
   const choose = (name: string): void =>
     pageState.change({ archive: archives.find((one) => nameOf(one) === name) })
-  const options = archive || !pageState.archive ? archives : [pageState.archive, ...archives]
+  const options = archive || !wanted ? archives : [wanted, ...archives]
   const picker =
     options.length > 1 ? (
       <select
         aria-label="Archive"
-        value={nameOf(pageState.archive)}
+        value={nameOf(wanted)}
         onChange={({ currentTarget }) => choose(currentTarget.value)}
       >
         {options.map((one) => (
@@ -55,8 +60,8 @@ function HistoryView({ pageState }: { readonly pageState: PageState }): VNode {
         <>
           {picker && <div class="choices">{picker}</div>}
           <p class="empty">
-            {pageState.archive
-              ? `The logger ${label(pageState.archive.node)} is not here.`
+            {wanted
+              ? `The logger ${label(wanted.node)} is not here.`
               : 'No logger serves an archive that this page may read.'}
           </p>
         </>

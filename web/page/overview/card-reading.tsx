@@ -9,7 +9,7 @@ import { forPeople } from './rounding.ts'
 
 /** An older reading shows its age. */
 const FRESH_MS = 60_000
-/** A value with more characters gets a whole line, and a smaller font. */
+/** A value with more characters gets a smaller font. */
 const SHORT_VALUE = 9
 
 export function CardReading(props: PaneProps & Reading): VNode {

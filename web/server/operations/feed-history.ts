@@ -10,6 +10,7 @@ import type {
   PackedRow,
   SummaryColumn,
 } from '../../../src/libraries/feeds/archive/export-parts.ts'
+import { keysOf } from '../../../src/libraries/feeds/archive/summary-table.ts'
 import type { ExportCoverage } from '../../../src/libraries/feeds/types.ts'
 import { type History, type HistoryLine, type HistoryQuery, MONTH_MS } from '../../shared/feeds.ts'
 import { ExportFindings } from './export-findings.ts'
@@ -65,11 +66,11 @@ export async function readHistory(
     isLimited,
     times,
     writers: [...new Set(rows.map(([, , writer]) => writer))],
-    fields: columns.map((column, index) => ({
-      ...labels.find(({ name }) => name === column.name),
-      ...column,
-      lines: linesOf(rows, places, index, column.isBoolean ? 100 : 1),
-    })),
+    fields: columns.flatMap((column, index) => {
+      if (keysOf(column, labels).length === 0) return []
+      const lines = linesOf(rows, places, index, column.isBoolean ? 100 : 1)
+      return { ...labels.find(({ name }) => name === column.name), ...column, lines }
+    }),
     ...findings.get(),
   }
 }
