@@ -36,7 +36,8 @@ jobs:
     name: ${{ matrix.stage }}
     needs: list
     runs-on: ubuntu-latest
-    timeout-minutes: 30
+    # Each step of a stage has a limit of its own, and this is above their largest sum.
+    timeout-minutes: 200
     strategy:
       fail-fast: false
       matrix:

@@ -163,3 +163,23 @@ t.test(
     t.same(chosen, ['docs@20', 'docs@26', 'check', 'slow@22'])
   },
 )
+
+t.test('the workflow gives each stage the time that its steps may take', async (t) => {
+  const read = (path) => readFileSync(`${ROOT}/${path}`, 'utf8')
+  const [, minutes] = /^ {2}stage:$.*?timeout-minutes: (\d+)/ms.exec(
+    read('.github/workflows/ci.yml'),
+  )
+  const secondsOf = (path) => {
+    const script = read(path)
+    const limits = script.matchAll(/\b(?:plain|step|no-skips|may-skip) (\d+) /g)
+    const sourced = [...script.matchAll(/^source (\S+)/gm)].map(([, file]) => secondsOf(file))
+    return [...limits]
+      .map(([, seconds]) => Number(seconds))
+      .concat(sourced)
+      .reduce((a, b) => a + b, 0)
+  }
+
+  const sums = readdirSync(`${ROOT}/.ci/stages`).map((name) => secondsOf(`.ci/stages/${name}`))
+  t.ok(Math.max(...sums) > 34 * 60, 'the steps of systemd are counted')
+  t.ok(Math.max(...sums) < minutes * 60, `${Math.max(...sums)} s`)
+})
