@@ -33,7 +33,11 @@ export function createCopy(request: CopyRequest, shared: SharedByCopies): AnyCop
   checkRestartOn(options)
   const hasFirewall = checkType('firewall', options.firewall, 'boolean') === true
   const servers = serversOf(options)
-  const spared = [...sparedOf(options), ...(servers === undefined ? (['fetch'] as const) : [])]
+  shared.addresses.add(machine, options.address ?? [])
+
+  const spared = [...sparedOf(options)]
+  if (servers === undefined) spared.push('fetch')
+  if (shared.addresses.fixedAddressOf(machine) !== undefined) spared.push('move')
 
   const { node: given = {} } = isFile && options.node === false ? {} : options
   const node = typeof given === 'function' ? given({ name, index }) : given

@@ -140,7 +140,7 @@ export interface ExecutionHandlers {
    * @param canStop whether the handler may throw to prevent it.
    */
   beginRealIo(executionContext: ExecutionContext, what: string, canStop?: boolean): void
-  /** The context uses a socket of `lyre/zeromq`, or listens with node:net. */
+  /** The context uses a socket of `lyre/zeromq` or of node:net. */
   useSockets?(): void
   /**
    * The context used random numbers that the seed does not decide.

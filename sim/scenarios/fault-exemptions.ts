@@ -14,6 +14,7 @@ export const SPARED_FAULTS: readonly SparedFault[] = [
   'clock',
   'disk',
   'network',
+  'move',
   'fetch',
 ]
 

@@ -144,7 +144,7 @@ export interface UnreachedTimer {
    * `waiting`: it was due after the end of each run. `polling`: it fires and looks at the clock,
    * but no run is known to have crossed the time that it waits for. `counting`: it reaches the
    * first of `sites` only after more rounds than a run has, about `delayMs` after the start.
-   * `listening`: it is an HTTP server without a request, and `sites` has its port.
+   * `listening`: it is a server without a request, and `sites` has its port.
    */
   readonly kind: 'waiting' | 'polling' | 'counting' | 'listening'
   readonly delayMs: number

@@ -214,20 +214,17 @@ export class ScenarioDefinition {
       ...(file !== undefined && FILE_OPTIONS),
     })
     const names = namesOf(program, program === this.#trial?.program ? this.#trial : options)
-    this.#checkPlace(options, names.length)
+    this.#checkMachine(options)
 
     const code = file ?? (main as CopySettings['main'])
     for (const [index, name] of names.entries()) {
-      const { machine = name, address = [] } = options
+      const { machine = name } = options
       this.#addCopy({ program, name, machine, index, main: code, options })
-      this.#shared.addresses.add(machine, address)
     }
     return this.#handleOf(program)
   }
 
-  #checkPlace({ machine, address, roles, nodes }: ProgramFileOptions, count: number): void {
-    if (count > 1 && address !== undefined)
-      throw new UsageError('an address belongs to one copy: call program() once for each address')
+  #checkMachine({ machine, roles, nodes }: ProgramFileOptions): void {
     if (machine === undefined) return
 
     const machines = [...this.copies.values()]

@@ -58,7 +58,7 @@ function describeTimer({ program, sites, kind, delayMs }: UnreachedTimer): strin
   const length = describeLength(delayMs)
   switch (kind) {
     case 'listening':
-      return `never ran: the HTTP server of ${program} at ${place} got no request`
+      return `never ran: the server of ${program} at ${place} got no request`
     case 'waiting':
       return `never ran: a timer of ${length} that ${program} sets at ${place}`
     case 'counting':

@@ -305,7 +305,7 @@ export const move: Kind<'move'> = {
       return target.moved?.(machine) ?? NO_REPAIR
     }),
   describe: (_, { who }) => `the address of ${who} changed`,
-  sparedBy: () => ['network'],
+  sparedBy: () => ['network', 'move'],
 }
 
 export const slow: Kind<'slow'> = {

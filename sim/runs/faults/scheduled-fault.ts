@@ -129,7 +129,8 @@ export type FaultOf<Kind extends ScheduledFault['kind']> = ScheduledFault & { re
 /**
  * Faults from which a program can be spared. `crash` covers `power` and `kill`. `pause` includes
  * sleep. `disk` covers a full, read-only, restored, cloned or damaged disk. `network` covers link
- * faults specific to the program's machine. `fetch` covers all faults of its fetch() requests.
+ * faults specific to the program's machine, and includes `move`, a change of its address. `fetch`
+ * covers all faults of its fetch() requests.
  */
 export type SparedFault =
   | 'crash'
@@ -139,4 +140,5 @@ export type SparedFault =
   | 'clock'
   | 'disk'
   | 'network'
+  | 'move'
   | 'fetch'

@@ -155,6 +155,8 @@ export class CaughtErrors implements ErrorObserver {
       .filter(([{ name }]) => names.includes(name))
       .flatMap(([context, { recent }]) => recent.map((seen) => ({ context, ...seen })))
       .filter(({ error, isJudged }) => isJudged || ownSites(error).length > 0)
+      // Packages look for their optional dependencies while the user's import runs.
+      .filter(({ error, isJudged }) => isJudged || Object(error).code !== 'MODULE_NOT_FOUND')
       .reverse()
       .sort((one, other) => other.at - one.at)
     if (last === undefined) return undefined

@@ -50,7 +50,11 @@ export async function withMissingMocks(
     .slice(1)
     .map(({ context, deed, packageName }) => `  ${packageName}: ${context.name} ${deed}`)
   const { message } = error as UsageError
-  return new UsageError([`${message}. These packages need a mock too:`, ...lines].join('\n'))
+  return new UsageError(
+    [`${message}. These packages need a mock too, or a stand-in for their server:`, ...lines].join(
+      '\n',
+    ),
+  )
 }
 
 async function findNext(

@@ -128,9 +128,10 @@ export class Modules implements Omit<Loader, 'expose' | 'checkAlive' | 'refuseIm
     const owner = packageOf(path) ?? packages.find((name) => name !== 'bindings')
     const called = packages.at(-1) ?? owner
     const origin = owner === undefined || owner === called ? '' : ` of the package ${owner}`
+    const inner = origin && packages.findLast((name) => name !== called && name !== 'bindings')
     return this.#machine.refuse(
       `loads the native addon ${basename(path)}${origin}`,
-      REPLACE,
+      inner ? `${REPLACE}, or only ${inner} if you need the rest of ${called}` : REPLACE,
       called,
     )
   }

@@ -45,6 +45,11 @@ export class Addresses {
     }
   }
 
+  /** The IPv4 address that the scenario has given to a machine. It never changes. */
+  fixedAddressOf(machine: string): string | undefined {
+    return [...this.#given].find(([address, owner]) => owner === machine && isIPv4(address))?.[0]
+  }
+
   /**
    * @param from the name of the machine that asks.
    * @returns undefined if the host is outside the run.
@@ -60,6 +65,9 @@ export class Addresses {
     if (machine === undefined) return undefined
 
     const address = isLocal ? '127.0.0.1' : machine.address
-    return { machine, isLocal, address, shownAddress: isIPv4(host) && !isLocal ? host : address }
+    if (isLocal) return { machine, isLocal, address, shownAddress: address }
+    const isGiven = given !== undefined && isIPv4(host)
+    const shownAddress = isGiven ? host : (this.fixedAddressOf(machine.name) ?? address)
+    return { machine, isLocal, address, shownAddress }
   }
 }

@@ -62,10 +62,10 @@ export class Connection {
     return EPHEMERAL_PORT_MIN + (this.#transport.connection % EPHEMERAL_PORT_COUNT)
   }
 
-  /** A dial to a machine without power fails long before TCP would give up. */
+  /** A dial to a machine without power or cable fails long before TCP would give up. */
   watchTarget(machine: SimulatedMachine): void {
     this.#after(ARP_MS, () => {
-      if (machine.up) this.watchTarget(machine)
+      if (machine.up && machine.cards[0].connected) this.watchTarget(machine)
       else this.#handlers.fail('EHOSTUNREACH')
     })
   }

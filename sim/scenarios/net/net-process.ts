@@ -26,6 +26,11 @@ export interface PlaceOptions {
   readonly host?: unknown
 }
 
+/** An address of the simulated network, as a program sees it. */
+export function shownAddressOf(process: NetProcess, address: string): string {
+  return process.findHost(address)?.shownAddress ?? address
+}
+
 /** @param args those of listen() or connect(). */
 export function placeOf([first, second]: readonly unknown[]): PlaceOptions {
   if (typeof first === 'string' && Number.isNaN(Number(first))) return { path: first }

@@ -8,7 +8,7 @@ import type { TcpSocket } from '../../world/tcp-connections.ts'
 import { Server } from '../../world/tcp-servers.ts'
 import { REPLACE } from '../files/process-interface.ts'
 import { checkPort, nodeError, type SystemCode, systemError } from './errors.ts'
-import { type NetProcess, placeOf } from './net-process.ts'
+import { type NetProcess, placeOf, shownAddressOf } from './net-process.ts'
 import type { NetSocket, SocketOptions } from './socket.ts'
 
 const ANY_ADDRESS = /^(::|0\.0\.0\.0)$/
@@ -137,9 +137,10 @@ export class NetServer extends EventEmitter {
 
     // A server that listens on `::` sees the addresses of IPv4 in the form of IPv6.
     const prefix = family === 'IPv6' ? '::ffff:' : ''
+    const shown = (address: string): string => prefix + shownAddressOf(this.#process, address)
     const endsOf = (remotePort: number) => ({
-      local: { address: prefix + transport.localAddress, family, port },
-      remote: { address: prefix + transport.remoteAddress, family, port: remotePort },
+      local: { address: shown(transport.localAddress), family, port },
+      remote: { address: shown(transport.remoteAddress), family, port: remotePort },
     })
 
     const socket = Object.assign(this.#createSocket(this.#options), { server: this })

@@ -11,7 +11,7 @@ import { REPLACE } from '../files/process-interface.ts'
 import type { Destination } from './addresses.ts'
 import { Connection } from './connection.ts'
 import { checkPort, nodeError, type SystemCode, systemError } from './errors.ts'
-import { type NetProcess, type PlaceOptions, placeOf } from './net-process.ts'
+import { type NetProcess, type PlaceOptions, placeOf, shownAddressOf } from './net-process.ts'
 
 type Done = (error?: Error | null) => void
 
@@ -127,6 +127,7 @@ export class NetSocket extends Duplex {
     attempt.goTo(
       http.servers.describeTarget(destination.machine.name, to.port, destination.isLocal),
     )
+    context.handlers.useSockets?.()
     context.handlers.note(context, () => `connects to ${target}`)
 
     // The socket may have been connected before.
@@ -137,10 +138,11 @@ export class NetSocket extends Duplex {
     const transport = TcpSocket.dial(systemProcess, { address: destination.address, port: to.port })
     const connection = this.#attach(transport, () => {
       const port = connection.ephemeralPort
-      this.#open({ local: { ...to, address: transport.localAddress, port }, remote: to })
+      const address = shownAddressOf(this.#process, transport.localAddress)
+      this.#open({ local: { ...to, address, port }, remote: to })
     })
     transport.setHandlers(connection.transportHandlers)
-    connection.watchTarget(destination.machine)
+    if (!destination.isLocal) connection.watchTarget(destination.machine)
 
     if (!isIP(host)) this.#soon(() => this.emit('lookup', null, to.address, 4, host))
     this.#restartTimeout()

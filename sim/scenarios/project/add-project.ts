@@ -22,7 +22,14 @@ import { installedAppOf, mainFileOf, optionsOf } from './programs.ts'
 import type { ProjectOptions, ProjectProgramOptions, SimulatedProject } from './types.ts'
 import { sandboxOf } from './unit-sandbox.ts'
 
-const PROGRAM_OPTIONS = { ...FILE_OPTIONS, node: true, firewall: true, spare: true, fetch: true }
+const PROGRAM_OPTIONS = {
+  ...FILE_OPTIONS,
+  address: true,
+  node: true,
+  firewall: true,
+  spare: true,
+  fetch: true,
+}
 
 /** The parts of a scenario's definition that project() uses. */
 export interface ProjectTarget {

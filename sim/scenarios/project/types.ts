@@ -8,7 +8,7 @@ import type { ProgramFileOptions, ProgramFiles } from '../files/types.ts'
  */
 export type ProjectProgramOptions = Omit<
   ProgramFileOptions,
-  'count' | 'machine' | 'address' | 'roles' | 'nodes'
+  'count' | 'machine' | 'roles' | 'nodes'
 >
 
 /** The options of project(). */

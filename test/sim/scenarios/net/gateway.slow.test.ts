@@ -40,7 +40,7 @@ t.test('the gateway recovers from all faults', async (t) => {
 })
 
 for (const [bug, edit] of [
-  ['keeps a connection to the meter that no longer answers', [/meter\.destroy.*/, '']],
+  ['connects to the meter only once', ['!meter.isOpen', '!meter.tried && (meter.tried = true)']],
   ['does not connect to the broker again', ['keepalive: 10', 'reconnectPeriod: 0']],
 ]) {
   t.test(`a gateway that ${bug} is found`, async (t) => {

@@ -3,6 +3,8 @@
 import { execFileSync } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import t from 'tap'
+import { planScenario } from '../../../../sim/scenarios/run.ts'
+import { scenario } from '../../../../sim/scenarios/scenario.ts'
 import { playFile, writeProject } from '../../../support/program-files.ts'
 import { fault, play } from '../../../support/scenarios.ts'
 
@@ -154,13 +156,13 @@ t.test('fetch() and lookup() find an address too', async (t) => {
   })
   const options = { address: ['plug.lan', '192.168.1.7'], node: false }
   const more = ({ program }) => program('plug', file.replace('ada.mjs', 'plug.mjs'), options)
-  t.same((await playFile(file, { node: false, more })).output, ['10.0.0.2 on'])
+  t.same((await playFile(file, { node: false, more })).output, ['192.168.1.7 on'])
 })
 
 for (const [options, message] of [
   [{ address: 'broker.lan:1883' }, /address has to be .* without a port/],
   [{ address: 'localhost' }, /give program\(\) the option machine/],
-  [{ address: 'broker.lan', count: 2 }, /an address belongs to one copy/],
+  [{ address: 'broker.lan', count: 2 }, /two machines have the address broker\.lan/],
   [{ address: 'TAKEN.lan' }, /two machines have the address TAKEN\.lan/],
   [{ machine: 'pi' }, /has no machine pi: call project\(\) before this program\(\)/],
 ]) {
@@ -169,3 +171,28 @@ for (const [options, message] of [
     await t.rejects(playFile(writeProject(t, ECHO), { address: 'taken.lan', more }), message)
   })
 }
+
+t.test('a stand-in that only dials needs no node, and is seen at its address', async (t) => {
+  const file = writeProject(t, {
+    'ada.mjs': `import { createServer } from 'node:net'
+      createServer((socket) => console.log(socket.localAddress, socket.remoteAddress)).listen(502, '0.0.0.0')`,
+    'bob.mjs': `import { connect } from 'node:net'
+      setTimeout(() => connect(502, 'ada'), 100)`,
+  })
+  const more = ({ program }) =>
+    program('bob', file.replace('ada.mjs', 'bob.mjs'), { address: '192.168.1.60' })
+  const { failure, output } = await playFile(file, { address: '192.168.1.2', more })
+  t.same([failure, output], [undefined, ['192.168.1.2 192.168.1.60']])
+})
+
+t.test('no fault changes an IPv4 address that the scenario has given', async (t) => {
+  const played = scenario(({ program, always }) => {
+    program('ada', () => {}, { address: 'ada.lan' })
+    program('bob', () => {}, { address: '192.168.1.60' })
+    always('nothing', () => true)
+  })
+  const moved = [1, 2, 3, 4, 5, 6].flatMap((seed) =>
+    planScenario(played, { seed, faults: 'move=5s' }).schedule.flatMap(({ machines }) => machines),
+  )
+  t.same([...new Set(moved)], ['ada'])
+})
