@@ -1,6 +1,6 @@
 // Finds what works on this computer, but will be missing on the machines.
 
-import { existsSync } from 'node:fs'
+import { existsSync, readdirSync } from 'node:fs'
 import { join, posix, resolve, sep } from 'node:path'
 import ignore from 'ignore'
 import { isFolder, refuse, SCRIPT } from './app-folder.ts'
@@ -70,6 +70,8 @@ export function checkCommandsTravel(project: Project): void {
 export function leftBehindWarnings(project: Project): string[] {
   const warnings = project.data
     .filter((path) => existsSync(join(project.app, path)) && !travels(project, path))
+    // `lyre dev` creates these folders, and so does each machine.
+    .filter((path) => !isDataFolder(path) || !hasOnlyFolders(join(project.app, path)))
     .map((path) => describeLocalData(project, path))
 
   for (const name of ASSET_FOLDERS) {
@@ -94,6 +96,17 @@ export function leftBehindWarnings(project: Project): string[] {
     )
   }
   return [...warnings, ...unreadValueWarnings(project, '.env')]
+}
+
+function hasOnlyFolders(path: string): boolean {
+  try {
+    return readdirSync(path, { withFileTypes: true }).every(
+      (entry) => entry.isDirectory() && hasOnlyFolders(join(path, entry.name)),
+    )
+  } catch {
+    // It is a file, or an unreadable folder that may have files.
+    return false
+  }
 }
 
 function describeLocalData({ app }: Project, path: string): string {

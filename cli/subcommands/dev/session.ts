@@ -13,6 +13,7 @@ import type { VisitHooks } from '../../shared/subcommand-runner.ts'
 import { Colours } from '../../terminal/colours.ts'
 import { colourDepth } from '../../terminal/terminal.ts'
 import { Dashboard } from './dashboard.ts'
+import { createDataFolders } from './data-folders.ts'
 import { forgetExpectedPeers, updateDeviceList } from './device-list.ts'
 import { startProcess } from './guarded-process.ts'
 import { prepareLaunches } from './launches.ts'
@@ -101,6 +102,8 @@ export class DevSession {
       this.#project = readProject(this.#project.file)
       this.#supervisor.hold()
       await buildProject(this.#project, this.#io)
+      // A build may delete them, also one that restarts no program.
+      createDataFolders(this.#project)
       return true
     } catch (error) {
       this.#report(error)

@@ -11,6 +11,7 @@ const SETTINGS = {
   build: 'node build.js',
   app: 'dist',
   include: ['page.html'],
+  data: ['uploads'],
   programs: {
     sensor: { run: 'sensor.js', may: { set: ['moisture'] } },
     wall: { lyre: 'web --app page.html' },
@@ -22,6 +23,7 @@ const FILES = {
   'page.html': 'my page',
   'build.js': "require('fs').cpSync('src', 'dist', { recursive: true })",
   'src/sensor.js': `require(${JSON.stringify(join(MAIN, '../../index.js'))}).startLyre().then((lyre) => {
+    require('fs').writeFileSync('uploads/picture', '')
     console.log('runs as', process.pid)
     lyre.set('moisture', 41)
   })`,
