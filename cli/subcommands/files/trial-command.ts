@@ -5,6 +5,7 @@ import { once } from 'node:events'
 import type { Readable, Writable } from 'node:stream'
 import { finished } from 'node:stream/promises'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { shortenOutput } from '../../../src/fleet/common/crash-message.ts'
 import { errorWithOutput } from '../../../src/fleet/common/output-tail.ts'
 import type { Trial } from '../../../src/libraries/files/index.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
@@ -21,7 +22,6 @@ const SHUTDOWN_MS = 1_000
  * running.
  */
 const OUTPUT_MS = 1_000
-const OUTPUT_LENGTH_MAX = 16_384
 const STDERR = 2
 /**
  * Shell code that sends the shell's output to standard error, and through tee a copy to
@@ -84,7 +84,7 @@ export async function runTrial(
   const copy = (child.stdio[4] as Readable | undefined)?.on('error', () => {})
   let output = ''
   copy?.setEncoding('utf8').on('data', (text: string) => {
-    output = (output + text).slice(-OUTPUT_LENGTH_MAX)
+    output = shortenOutput(output + text)
   })
 
   const end = () => endGroup(child)

@@ -4,6 +4,7 @@ import { stripVTControlCharacters } from 'node:util'
 import { OutputError } from '../../../protocol/base/trial-failure.ts'
 import { sanitize } from '../../base/wording.ts'
 import { hideSecrets } from '../../index.ts'
+import { crashMessageIn } from './crash-message.ts'
 
 const LINES_MAX = 8
 const LINE_LENGTH_MAX = 240
@@ -33,20 +34,32 @@ export function lastLinesOf(output: string): string {
   return tailOf(output).join(SEPARATOR)
 }
 
-/** Secrets are masked, because peers receive these lines. */
+/**
+ * The last lines, or the message of a crash if they lack it. Secrets are masked, because peers
+ * receive these lines.
+ */
 function tailOf(output: string): string[] {
-  const lines = hideSecrets(stripVTControlCharacters(output))
-    .split(/[\r\n]/)
-    .filter((line) => !NOISE.test(line))
-    .slice(-LINES_MAX)
-    .map((line) => sanitize(line.trim(), LINE_LENGTH_MAX))
+  const text = hideSecrets(stripVTControlCharacters(output))
+  const isMeaningful = (line: string): boolean => !NOISE.test(line)
+  const shorten = (line: string): string => sanitize(line.trim(), LINE_LENGTH_MAX)
 
   // Node.js begins with the line that threw, which may be in a package or a built-in function.
   const location = ownLocationIn(output)
-  if (location !== undefined) lines.push(sanitize(`at ${hideSecrets(location)}`, LINE_LENGTH_MAX))
+  const ending = location === undefined ? [] : [shorten(`at ${hideSecrets(location)}`)]
+  const fits = (lines: readonly string[]): boolean =>
+    [...lines, ...ending].join(SEPARATOR).length <= LENGTH_MAX
 
-  while (lines.join(SEPARATOR).length > LENGTH_MAX) lines.shift()
-  return lines
+  const last = text
+    .split(/[\r\n]/)
+    .filter(isMeaningful)
+    .slice(-LINES_MAX)
+    .map(shorten)
+  while (!fits(last)) last.shift()
+  const message = crashMessageIn(text).filter(isMeaningful).map(shorten)
+  while (!fits(message)) message.pop()
+
+  const hasMessage = message[0] === undefined || last.includes(message[0])
+  return [...(hasMessage ? last : message), ...ending]
 }
 
 /**

@@ -30,11 +30,18 @@ export interface MachineOptions {
   readonly run: (command: string, args: readonly string[]) => Promise<Outcome>
 }
 
+/** The output of a crash can exceed the default of 1 MiB. */
+const OUTPUT_BYTES_MAX = 2 ** 24
+
 /** Runs a command without a shell. */
 export function runCommand(command: string, args: readonly string[]): Promise<Outcome> {
   return new Promise((resolve) => {
-    const child = execFile(command, args, (error, output, errors) =>
-      resolve({ isOk: error === null, output, errors: errors.trim() || (error?.message ?? '') }),
+    const child = execFile(
+      command,
+      args,
+      { maxBuffer: OUTPUT_BYTES_MAX },
+      (error, output, errors) =>
+        resolve({ isOk: error === null, output, errors: errors.trim() || (error?.message ?? '') }),
     )
     child.stdin?.end()
   })

@@ -1,5 +1,6 @@
 // One run of a systemd unit, from its start to the end of its main process.
 
+import { lacksCrashMessage } from '../common/crash-message.ts'
 import { readHeartbeats } from './heartbeats.ts'
 import type { Machine } from './machine.ts'
 import { memoryBytesOf, processesOf, startOf, uptimeMsOf } from './processes.ts'
@@ -15,6 +16,8 @@ const EXITED = '1'
  */
 const STOPPED: readonly string[] = ['dead', 'failed']
 const OUTPUT_LINES = 100
+/** By default, the journal drops the lines of a burst long before this count. */
+const OUTPUT_LINES_MAX = 100_000
 
 /** Only find() asks systemd. Later observations read files in memory, so they can be frequent. */
 export class ProgramRun {
@@ -84,10 +87,13 @@ export class ProgramRun {
     await this.#machine.attempt('systemctl', 'kill', '--signal=SIGKILL', this.unit)
   }
 
-  /** The last lines that this run has printed. */
-  async output(): Promise<string> {
-    const flags = ['--quiet', '--no-pager', '--output=cat', `--lines=${OUTPUT_LINES}`]
+  /** The last lines that this run has printed, back to the message of its crash. */
+  async output(lineCount = OUTPUT_LINES): Promise<string> {
+    const flags = ['--quiet', '--no-pager', '--output=cat', `--lines=${lineCount}`]
     const match = `_SYSTEMD_INVOCATION_ID=${this.id}`
-    return (await this.#machine.attempt('journalctl', ...flags, match)).output
+    const { output } = await this.#machine.attempt('journalctl', ...flags, match)
+
+    const hasMore = output.split('\n').length > lineCount && lineCount < OUTPUT_LINES_MAX
+    return hasMore && lacksCrashMessage(output) ? await this.output(10 * lineCount) : output
   }
 }

@@ -1,5 +1,6 @@
 // Restarts the services for `lyre install` and `lyre restart`, and shows the journal if one fails.
 
+import { crashMessageIn } from '../common/crash-message.ts'
 import { withCrashAdvice } from './crash-advice.ts'
 import type { KeptNodes } from './kept-nodes.ts'
 import type { Machine } from './machine.ts'
@@ -64,7 +65,10 @@ export class Services {
     } catch (error) {
       if (!(error instanceof ProgramError)) throw error
       const journal = await this.journal([error.run.unit])
-      throw new Error(`${withCrashAdvice(error.message, journal)}\n${journal}`)
+      const message = crashMessageIn(await error.run.output())
+      const hasMessage = journal.includes(message[0] ?? '')
+      const details = [...(hasMessage ? [] : ['Its error:', ...message]), journal].join('\n')
+      throw new Error(`${withCrashAdvice(error.message, details)}\n${details}`)
     }
   }
 }

@@ -1,6 +1,8 @@
 /** What a failure repeats of the output of its command. */
 
+import { spawnSync } from 'node:child_process'
 import t from 'tap'
+import { shortenOutput } from '../../../../src/fleet/common/crash-message.ts'
 import { errorWithOutput, lastLinesOf } from '../../../../src/fleet/common/output-tail.ts'
 import { wholeList } from '../../../support/list-patterns.ts'
 
@@ -39,4 +41,44 @@ t.test('the error of a trial has its output in the message and as lines', async 
     reasonParts: { summary: 'it ended', outputs: wholeList([['a | b', 'c']]) },
   })
   t.equal(errorWithOutput('it ended', ', and said: ', '\n').message, 'it ended')
+})
+
+const FIELDS = 'Object.fromEntries(Array.from({ length: 3000 }, (_, key) => ["field" + key, key]))'
+
+/** What Node.js prints for a script in which `dump` has many fields. */
+function outputOf(script: string): string {
+  const code = `const dump = ${FIELDS}; console.error('started')\n${script}`
+  return spawnSync(process.execPath, ['-e', code], { encoding: 'utf8' }).stderr
+}
+
+t.test('the message of a crash stays, however long the dump after it is', async (t) => {
+  const error = (text: string) => `Object.assign(${text}, { peer: dump })`
+  const cases = {
+    [`throw ${error("new Error('no fan')")}`]: 'Error: no fan',
+    [`Promise.reject(${error("new TypeError('no\\nfan')")})`]: 'TypeError: no | fan',
+    [`throw new Error('no fan', { cause: ${error("new Error('no wire')")} })`]:
+      'Error: no fan | [cause]: Error: no wire',
+    [`throw new AggregateError([${error("new Error('no wire')")}], 'no fan')`]:
+      'AggregateError: no fan | Error: no wire',
+    [`const one = ${error("new Error('no fan')")}; one.stack = 'Jam: no fan'; throw one`]:
+      /^.?Jam: no fan/,
+    [`console.error(${error("new Error('no\\nfan')")}); process.exitCode = 1`]: 'Error: no | fan',
+    "console.error(new Error('no fan')); console.error(dump)": 'Error: no fan',
+    "throw new Error('no fan' + '\\nmore'.repeat(50))": 'Error: no fan | more | more | more',
+  }
+  for (const [script, expected] of Object.entries(cases)) {
+    const output = outputOf(script)
+    const shortened = output.match(/.{1,999}/gs).reduce((all, one) => shortenOutput(all + one), '')
+    for (const text of [output, shortened].map(lastLinesOf)) {
+      if (typeof expected === 'string') t.equal(text, expected, script)
+      else t.match(text, expected, script)
+    }
+  }
+})
+
+t.test('the last lines stay if no crash has ended the output', async (t) => {
+  const lines = Array.from({ length: 20 }, (_, index) => `step ${index}`)
+  const last = lines.slice(-8).join(' | ')
+  t.equal(lastLinesOf(['Error: handled', '    at a (node:fs:1:2)', ...lines].join('\n')), last)
+  t.equal(lastLinesOf(['Results', ...lines].join('\n  ')), last)
 })

@@ -164,3 +164,18 @@ t.test(
     t.equal(fs.statSync(`${root}/closed`).uid, 0)
   },
 )
+
+t.test('a failure shows the message of a crash above a long dump', NEEDS_MOUNTS, async (t) => {
+  const { project, addMachine, lyre } = await begin(t)
+  addMachine('pi', 'pi')
+  await lyre('secure')
+  t.has(await lyre('install pi --app app'), { code: 0 })
+
+  write(
+    `${project}/app/main.mjs`,
+    `const peer = Object.fromEntries(Array.from({ length: 500 }, (_, key) => ['field' + key, key]))
+throw Object.assign(new Error(['no', 'fan'].join(' ')), { peer })`,
+  )
+  for (const line of ['deploy app --group FLEET --probation 1s', 'install pi --app app'])
+    t.match(await lyre(line), { code: 1, errors: /Error: no fan/ })
+})
