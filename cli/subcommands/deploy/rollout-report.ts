@@ -61,8 +61,10 @@ export class RolloutReport {
     const { id, name, files, bytes, data, stage, machines } = rollout
     this.#progress.clear()
 
-    if (this.#last === undefined) {
-      this.#peersBefore = this.#visit.lyre.peers()
+    if (this.#last === undefined) this.#peersBefore = this.#visit.lyre.peers()
+    // A failed rollback goes on with the version to which it returns its machines.
+    if (id !== this.#last?.id) {
+      this.#reported.clear()
       print(
         `version ${shortOf(id)} of ${sanitize(name)}: ${pluralize(files, 'file')}, ${formatSize(bytes)}`,
       )

@@ -35,6 +35,7 @@ import { type DeployOrder, type DeployPlan, planDeploy } from './deploy-plan.ts'
 import { addRules, refuseWithoutRules } from './deploy-rules.ts'
 import { decideSecrets } from './deploy-secrets.ts'
 import { describeFailures, errorOf, showWarnings } from './deploy-verdict.ts'
+import { ProjectRollback } from './project-rollback.ts'
 
 /** How long a machine may take to appear before the deploy goes on without it. */
 const SEARCH_MS = 4_000
@@ -111,7 +112,19 @@ export class ProjectDeploy {
         isTold = true
         stages.onRollout?.(rollout)
       }
-      return await runDeploy(store, lyre, { ...shared, name, folder: undefined, onRollout })
+      return await new ProjectRollback({
+        rollOut: (step) =>
+          runDeploy(store, lyre, {
+            ...shared,
+            ...step,
+            name,
+            folder: undefined,
+            expect: step.only ?? expect,
+          }),
+        isServer: (peer) => isServerIn(project, peer),
+        onRollout,
+        print: mesh.print,
+      }).run()
     }
 
     await this.#checkCode()
@@ -319,8 +332,12 @@ export class ProjectDeploy {
   }
 }
 
-function rankIn({ machines }: Project, updater: Peer): number {
-  return rankOf({ isServer: mayServe(machines.find(({ name }) => name === updater.name)) })
+function rankIn(project: Project, updater: Peer): number {
+  return rankOf({ isServer: isServerIn(project, updater) })
+}
+
+function isServerIn({ machines }: Project, updater: Peer): boolean {
+  return mayServe(machines.find(({ name }) => name === updater.name))
 }
 
 function stoppedOn({ runs = [] }: Installation): string[] {

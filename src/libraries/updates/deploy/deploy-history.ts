@@ -170,17 +170,28 @@ export class DeployHistory {
    */
   previous(known: readonly KeptVersionFacts[]): KeptVersion {
     const { isEnforced } = this.#hub.signatures
-    const values = this.machines.map(({ value }) => (isEnforced ? this.#provenOf(value) : value))
+    const values = this.#machineVersions
     const contents = new Map(known.map(({ id, content }) => [id, content]))
     const chosen = rollbackOf(values, this.#offered, contents) ?? rollbackOf(values, this.#offered)
-    if (chosen !== undefined) {
-      const { proof: _, stage: __, ...version } = chosen
-      return version
-    }
+    if (chosen !== undefined) return withoutRelease(chosen)
     const signed = isEnforced ? ' with the signature of a device that may update' : ''
     throw new UsageError(
       `no machine that is here has the previous version of ${this.name}${signed}, and failed rollouts do not count: deploy its folder`,
     )
+  }
+
+  /** @throws UsageError if no machine can serve the version. */
+  kept(id: string): KeptVersion {
+    const version = this.#machineVersions
+      .flatMap(({ current, previous }) => [current ?? [], previous ?? []].flat())
+      .find((one) => one.id === id && one.files > 0)
+    if (version !== undefined) return withoutRelease(version)
+    throw new UsageError(`no machine that is here can offer version ${shortId(id)} of ${this.name}`)
+  }
+
+  get #machineVersions(): MachineVersions[] {
+    const { isEnforced } = this.#hub.signatures
+    return this.machines.map(({ value }) => (isEnforced ? this.#provenOf(value) : value))
   }
 
   /** The versions of a machine that an authorized device has signed. */
@@ -197,4 +208,8 @@ export class DeployHistory {
     }
     return { current: prove(current), previous: prove(previous), offered: prove(offered) }
   }
+}
+
+function withoutRelease({ proof: _, stage: __, ...version }: KeptVersion): KeptVersion {
+  return version
 }

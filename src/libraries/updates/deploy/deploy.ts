@@ -26,10 +26,12 @@ import { isUpToDate, rolloutWithoutOffer } from './unchanged-code.ts'
 const POLL_MS = 100
 
 /** What to deploy. */
-export interface DeployOrder extends DeployOptions, Pick<DeploymentOptions, 'rankOf'> {
+export interface DeployOrder extends DeployOptions, DeploymentOptions {
   readonly group: string
   /** The folder to deploy. Undefined for a rollback to the previous version. */
   readonly folder: string | undefined
+  /** The id of the version that a rollback restores in place of the previous one. */
+  readonly backTo?: string | undefined
   /** Whether a machine of the project is off, and should get the version from the others later. */
   readonly hasAbsent?: boolean | undefined
   /** Called with the machines that will restart their programs. It rejects to prevent that. */
@@ -159,8 +161,9 @@ function chooseName(
 function chooseRollback(
   lyre: Lyre,
   history: DeployHistory,
-  { group, expect }: DeployOrder,
+  { group, expect, backTo }: DeployOrder,
 ): KeptVersion {
+  if (backTo !== undefined) return history.kept(backTo)
   const installations = trustedAmong(lyre, installationsOf(lyre, group, history.name), expect)
   const version = history.previous(installations.flatMap(({ versions = [] }) => versions))
   checkRollback(installations, version.id)

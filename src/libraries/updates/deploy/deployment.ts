@@ -52,6 +52,10 @@ export interface Content extends Pick<Holding, 'key' | 'manifest' | 'release'> {
 export interface DeploymentOptions extends RolloutOptions {
   /** Lower ranks get a version first, and give it up last in a rollback. */
   readonly rankOf?: ((peer: Peer) => number) | undefined
+  /** Lower ranks go first also in a rollback, and have to pass before higher ones begin. */
+  readonly waitsForRanks?: boolean | undefined
+  /** The names of the only machines that may take the version. The rollout stops after them. */
+  readonly only?: readonly string[] | undefined
 }
 
 interface Search {
@@ -64,7 +68,7 @@ interface Search {
 export class Deployment {
   readonly #scope: Scope
   readonly #hub: FilesHub
-  readonly #options: RolloutOptions
+  readonly #options: DeploymentOptions
   readonly #group: string
   readonly #rolloutTable: RolloutTable
   /** Undefined in a rollback, which nothing may hold up. */
@@ -102,7 +106,7 @@ export class Deployment {
     this.#group = group
 
     const { isEnforced } = hub.signatures
-    const { expect = [], batch = BATCH, rankOf = () => 0 } = options
+    const { expect = [], batch = BATCH, rankOf = () => 0, waitsForRanks } = options
     const isExpected = (peer: Peer): boolean => expect.some((one) => this.#isCalled(peer, one))
     const isTrusted = isEnforced && expect.length > 0 ? isExpected : undefined
     const isBack = value.release.mark.startsWith(ROLLBACK_PREFIX)
@@ -120,7 +124,8 @@ export class Deployment {
       isEnforced,
       isTrusted,
       programsOf: isBack ? undefined : programsOf,
-      rankOf: isBack ? (peer) => -rankOf(peer) : rankOf,
+      rankOf: isBack && !waitsForRanks ? (peer) => -rankOf(peer) : rankOf,
+      waitsForRanks,
     })
 
     this.#versionOrder = new VersionOrder(hub)
@@ -211,7 +216,9 @@ export class Deployment {
   #step(): void {
     const now = this.#scope.lyre.clock.now()
     const records = this.#hub.machines.list().filter(({ group }) => group === this.#group)
-    this.#rolloutTable.update(records, this.#fleet.list())
+    const isMeant = ({ peer }: { readonly peer: Peer }): boolean =>
+      this.#options.only?.includes(peer.name) ?? true
+    this.#rolloutTable.update(records.filter(isMeant), this.#fleet.list().filter(isMeant))
     this.#advance(now)
     if (this.#search?.stage !== this.#release.stage) {
       this.#searchedAt = Number.POSITIVE_INFINITY
@@ -327,7 +334,10 @@ export class Deployment {
     if (goesOn && (hasAnswers || (rolloutTable.hasPassed && !rolloutTable.awaitsAnswers)))
       rolloutTable.advance(this.#broken)
     const isDue = goesOn && release.stage === 'staged' && rolloutTable.isFinished
-    if (isDue && (rolloutTable.hasPassed || this.#isUnstaged(now))) enter('open')
+    if (isDue && (rolloutTable.hasPassed || this.#isUnstaged(now))) {
+      if (this.#options.only === undefined) enter('open')
+      else enter('stopped', 'it has only undone a failed rollback')
+    }
 
     const value = { ...named, release, turn: goesOn ? rolloutTable.turn : [] }
     if (JSON.stringify(value) === JSON.stringify(former.value)) return

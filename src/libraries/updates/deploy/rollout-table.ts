@@ -33,6 +33,8 @@ export interface RolloutTableSubject {
   readonly programsOf?: ((peer: Peer) => readonly string[]) | undefined
   /** Among machines that are otherwise equal, lower ranks go first. */
   readonly rankOf?: ((peer: Peer) => number) | undefined
+  /** Whether all machines of a lower rank have to pass before one of a higher rank begins. */
+  readonly waitsForRanks?: boolean | undefined
 }
 
 interface Row extends RolloutMachine {
@@ -184,7 +186,7 @@ export class RolloutTable {
     const candidates = this.#eligible.filter(
       (row) => row.isHere && row.hasAnswered && row.state === 'waiting' && !row.turn,
     )
-    const waiting = this.#postponeBroken(candidates, broken)
+    const waiting = this.#postponeBroken(this.#postponeHigherRanks(candidates), broken)
 
     // Success on a machine with weaker tests (no trial or check) proves nothing for machines with
     // stronger ones.
@@ -195,10 +197,11 @@ export class RolloutTable {
     // Prefer a machine that has the files, because it can serve the others, and then one with
     // stronger tests, which find more faults.
     const meritOf = (row: Row): number => 4 * Number(row.hasFiles) + row.testStrength
-    const rankOf = ({ peer }: Row): number => this.#subject.rankOf?.(peer) ?? 0
     waiting.sort(
       (one, other) =>
-        meritOf(other) - meritOf(one) || rankOf(one) - rankOf(other) || byName(one, other),
+        meritOf(other) - meritOf(one) ||
+        this.#rankOf(one) - this.#rankOf(other) ||
+        byName(one, other),
     )
     for (const row of this.#chooseBatch(waiting, isProven ? this.#subject.batch : 1)) {
       row.turn = 'given'
@@ -219,6 +222,18 @@ export class RolloutTable {
       if (!awaitsCanary(programsOf(row), passed, batch.flatMap(programsOf))) batch.push(row)
     }
     return batch
+  }
+
+  #rankOf({ peer }: Row): number {
+    return this.#subject.rankOf?.(peer) ?? 0
+  }
+
+  #postponeHigherRanks(waiting: Row[]): Row[] {
+    if (!this.#subject.waitsForRanks) return waiting
+    const lowest = Math.min(...waiting.map((row) => this.#rankOf(row)))
+    const first = waiting.filter((row) => this.#rankOf(row) === lowest)
+    // In a rollback, only a machine of a higher rank may have the files for the others.
+    return this.hasPassed || first.some(({ hasFiles }) => hasFiles) ? first : waiting
   }
 
   /** A broken machine may fail with any version, which would stop the rollout for all others. */
