@@ -31,6 +31,10 @@ export function asideFolderOf(app: string): string {
   return `${INSTALLATIONS}/${app}/aside`
 }
 
+export function crashLogOf(app: string): string {
+  return `${INSTALLATIONS}/${app}/crashes.json`
+}
+
 export function unitOf(app: string, { name, wasUnnamed }: Program): string {
   return name === '' || wasUnnamed ? `${app}.service` : `${app}@${name}.service`
 }

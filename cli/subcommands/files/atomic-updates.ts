@@ -87,7 +87,8 @@ export class AtomicUpdates implements WatchedUpdates {
           this.#onTrial.add(update.id)
           trials?.begin()
         } else this.#onTrial.delete(update.id)
-        if (update.state === 'done' || update.state === 'failed') trials?.end()
+        if (update.state === 'done' || update.state === 'failed')
+          trials?.end(update.state === 'done')
         this.#show(update)
       },
       onProgress: (progress, offer) => fetches.advance(offer, progress),

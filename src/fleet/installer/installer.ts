@@ -52,6 +52,13 @@ import { packageOf } from './lyre-package-files.ts'
 import { buildPackages, nativeTargetOf } from './package-builds.ts'
 import { clearDates, type Piece, writePieces } from './received-files.ts'
 import {
+  hasReplacementMark,
+  markReplacement,
+  type ProgramCrashes,
+  readCrashCounts,
+  removeReplacementMark,
+} from './replacement-mark.ts'
+import {
   needsCopyOfNode,
   nodesByAppOf,
   packageNamesOf,
@@ -70,6 +77,8 @@ export interface RunOptions {
   readonly version?: Pick<InstallVersionOptions, 'signature' | 'data' | 'replaces'>
   readonly isWithoutNode?: boolean | undefined
   readonly probationMs?: number
+  /** Marks the machine as a new SD card, until confirmReplacement() or a deploy. */
+  readonly isReplacement?: boolean
 }
 
 /**
@@ -144,6 +153,7 @@ export class Installer {
         .filter((one) => machine.list(stateFolderOf(app, one)).length > 0)
         .map(({ name }) => name),
       isRunning: (await findPrograms(site)).running.length > 0,
+      hasReplacementMark: hasReplacementMark(site),
       packageNames: packageNamesOf(machine, app, settings.packageName),
       packagesByApp: packagesByAppOf(machine),
       nodesByApp: nodesByAppOf(machine),
@@ -231,6 +241,8 @@ export class Installer {
       const units = unitsOf(installation)
       await writeGeneration(machine, `${this.#installFolder}/${this.#id}`, installation)
 
+      if (options.isReplacement) await markReplacement({ machine, app })
+
       const warnings: string[] = []
       const switchCode = async (trial?: () => Promise<void>): Promise<void> => {
         if (isSettingsOnly) return await trial?.()
@@ -285,6 +297,16 @@ export class Installer {
     return (await this.#services[0]?.journal(units)) ?? ''
   }
 
+  /** The crashes that the updater has saved so far. */
+  async crashes(): Promise<ProgramCrashes[]> {
+    return readCrashCounts({ machine: this.#machine, app: this.#app })
+  }
+
+  /** An install has passed, so the machine is no new SD card any more. */
+  confirmReplacement(): Promise<void> {
+    return removeReplacementMark({ machine: this.#machine, app: this.#app })
+  }
+
   /** Those of the units in which no node runs now. */
   async withoutNode(units: readonly string[]): Promise<string[]> {
     return units.filter((unit) => readHeartbeats(this.#machine, unit).nodes.length === 0)
@@ -308,6 +330,7 @@ export class Installer {
     return this.#locked(async () => {
       await machine.remove(currentOf(app))
       await saveKeptNodes(machine, app, new Map())
+      await removeReplacementMark({ machine, app })
       await removeUnits(await this.#site(), findUnits(machine, app))
       const apps = machine.list(INSTALLATIONS)
       await this.#linkCommand(apps.find((other) => machine.list(currentOf(other)).length > 0))

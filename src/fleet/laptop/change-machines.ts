@@ -32,7 +32,9 @@ export async function changeMachines(given: Run): Promise<Outcome> {
   await showPlan(run, look, plan)
   const health = new HealthCheck(run, look)
   const outcome = await applyPlan(run, look, plan, health)
-  return { ...(await verify(run, outcome, health)), installed: health.installed }
+  const verified = await verify(run, outcome, health)
+  await confirmReplacements(run, look, verified, health)
+  return { ...verified, installed: health.installed }
 }
 
 /** Asks the questions that a first plan raises. */
@@ -122,4 +124,24 @@ async function verify(
   }
   progress.end()
   return { results, exitCode: haveAllPassed && faults.size === 0 ? outcome.exitCode : 1 }
+}
+
+/** Removes the mark of each new SD card that has passed. */
+async function confirmReplacements(
+  { operator }: Run,
+  { machines, targets }: Look,
+  { results, exitCode }: Results,
+  health: HealthCheck,
+): Promise<void> {
+  for (const { machine, findings } of machines) {
+    // After the failure of another machine, the last check has not watched a replacement.
+    const isDue = health.isReplacement(machine) ? exitCode === 0 : findings.hasReplacementMark
+    if (!isDue || results.get(machine)?.state !== 'ok') continue
+    try {
+      await targets.get(machine)?.confirmReplacement()
+    } catch (error) {
+      const text = `${machine.name} has passed, but the next --replace still judges it as new`
+      operator.warn(sanitize(`${text}: ${(error as Error).message}`))
+    }
+  }
 }

@@ -3,6 +3,7 @@
 import { sanitize } from '../../base/wording.ts'
 import type { Settings } from '../../project/installed-settings.ts'
 import { NETWORK_KEY } from '../../project/machine-paths.ts'
+import type { ProgramCrashes } from '../installer/replacement-mark.ts'
 import { isReplacement } from '../plan/replacements.ts'
 import type { SeenMachine } from '../plan/seen.ts'
 import type { Wanted, WantedMachine } from '../plan/wanted.ts'
@@ -23,7 +24,10 @@ export interface Health {
   readonly warnings: readonly string[]
 }
 
-export type Arrival = Omit<Installed, 'isFirst' | 'isReplacement'>
+export interface Arrival extends Omit<Installed, 'isFirst' | 'isReplacement'> {
+  /** Set if this run repeats a failed replacement: the crashes of the earlier attempts. */
+  readonly earlierCrashes: readonly ProgramCrashes[] | undefined
+}
 
 export class HealthCheck {
   readonly #wanted: Wanted
@@ -31,16 +35,23 @@ export class HealthCheck {
   readonly #look: Look
   readonly #installed = new Map<WantedMachine, Installed>()
   #group = ''
+  /** The findings that this run is not to blame for. */
+  #before: readonly Finding[]
 
   constructor({ wanted, operator }: Pick<Run, 'wanted' | 'operator'>, look: Look) {
     this.#wanted = wanted
     this.#operator = operator
     this.#look = look
+    this.#before = look.before
   }
 
   /** The machines that this run has switched. */
   get installed(): Installed[] {
     return [...this.#installed.values()]
+  }
+
+  isReplacement(machine: WantedMachine): boolean {
+    return isReplacement(this.#wanted.order, this.#look.membership, this.#seen(machine))
   }
 
   /**
@@ -50,13 +61,13 @@ export class HealthCheck {
   async checkTurn(machine: WantedMachine, arrival: Arrival, settings: Settings): Promise<Health> {
     const { app, project, order, waitMs } = this.#wanted
     const { group } = settings
-    // A second attempt finds the programs of the first one, which are no proven version.
-    const seen = this.#look.machines.find((one) => one.machine === machine) as SeenMachine
+    const { earlierCrashes, ...arrived } = arrival
     const installed = {
-      ...arrival,
-      isFirst: !seen.findings.isRunning,
-      isReplacement: isReplacement(order, this.#look.membership, seen),
+      ...arrived,
+      isFirst: !this.#seen(machine).findings.isRunning || this.isReplacement(machine),
+      isReplacement: this.isReplacement(machine),
     }
+    if (earlierCrashes) this.#before = asForNewCard(this.#before, installed.name, earlierCrashes)
     this.#installed.set(machine, installed)
     this.#group = group
 
@@ -69,7 +80,7 @@ export class HealthCheck {
 
     return await this.#visit(order.local ? localOptionsOf(settings) : {}, async (mesh) => {
       const command = isAlone ? 'install' : 'turn'
-      const wait = { command, before: this.#look.before, longMs: waitMs } as const
+      const wait = { command, before: this.#before, longMs: waitMs } as const
       return this.#describe(await awaitVerdict(mesh, subject, wait), mesh)
     })
   }
@@ -106,9 +117,8 @@ export class HealthCheck {
       if (failed.length === 0) await this.#watchReplacements(mesh)
 
       const onWait = (): void => mesh.print('something is wrong: waiting for it to clear')
-      const { before } = this.#look
       const longMs = failed.length > 0 ? 0 : waitMs
-      const wait = { command: 'install', before, longMs, onWait } as const
+      const wait = { command: 'install', before: this.#before, longMs, onWait } as const
       const verdict = await awaitVerdict(mesh, subject, wait)
 
       for (const warning of this.#describe(verdict, mesh).warnings) mesh.warn(sanitize(warning))
@@ -140,6 +150,11 @@ export class HealthCheck {
     await mesh.pause(ms)
   }
 
+  /** A second turn finds the programs of the first one, which are no proven version. */
+  #seen(machine: WantedMachine): SeenMachine {
+    return this.#look.machines.find((one) => one.machine === machine) as SeenMachine
+  }
+
   #visit<Result>(
     options: MeshOptions,
     act: (mesh: OperatorMesh) => Promise<Result>,
@@ -166,6 +181,23 @@ export class HealthCheck {
 /** The turn has waited for the nodes, so only those that the code may hide are still expected. */
 function afterTurn(installed: Installed): Installed {
   return installed.causes.length > 0 ? installed : { ...installed, programCount: 0 }
+}
+
+/**
+ * The faults of a failed replacement excuse none of the next one. Only its crashes do not count,
+ * and neither does what peers still report about the nodes of the card.
+ */
+function asForNewCard(
+  before: readonly Finding[],
+  machine: string,
+  crashes: readonly ProgramCrashes[],
+): Finding[] {
+  const isFromPeers = (one: Finding): boolean =>
+    one.kind === 'aftermath' && one.problem.subject === one.node
+  return [
+    ...before.filter((one) => machineOf(one) !== machine || isFromPeers(one)),
+    ...crashes.map((crash): Finding => ({ ...crash, kind: 'crashed-earlier', machine })),
+  ]
 }
 
 function machineOf(finding: Finding): string | undefined {

@@ -24,6 +24,7 @@ export interface Setup {
   readonly operator: Operator
   readonly target: Target
   readonly admissions: Admissions
+  readonly isReplacement: boolean
   checkHealth(arrival: Arrival, settings: Settings): Promise<Health>
   /** Runs when all is prepared, right before the programs start. */
   beforeSwitch(): Promise<void>
@@ -118,6 +119,7 @@ async function switchOver(setup: Setup, plan: MachinePlan): Promise<void> {
       version: { signature, data, replaces },
       isWithoutNode: order.withoutNode,
       probationMs,
+      isReplacement: setup.isReplacement,
     })
     for (const warning of warnings) warn(warning)
     if (!isBooted) return
@@ -158,14 +160,20 @@ function sign(
   })
 }
 
-async function checkHealth(setup: Setup, { name, settings, code }: MachinePlan): Promise<void> {
+async function checkHealth(setup: Setup, plan: MachinePlan): Promise<void> {
   const { target, warn } = setup
+  const { name, settings, code, findings } = plan
+  // The programs of an earlier attempt may have crashed until the switch, long after the first
+  // look.
+  const isRepeated = setup.isReplacement && findings.hasReplacementMark
+  const earlierCrashes = isRepeated ? await target.crashes() : undefined
   const addresses = await target.settle()
   const arrival = {
     name,
     addresses,
     programCount: code?.nodeCount ?? 0,
     causes: code?.doubts ?? [],
+    earlierCrashes,
   }
   const { faults, warnings } = await setup.checkHealth(arrival, settings)
 

@@ -125,6 +125,8 @@ function targetOf(exchange: (line: string) => Promise<unknown>, close: Target['c
     settle: remote('settle'),
     withoutNode: remote('withoutNode'),
     check: remote('check'),
+    crashes: remote('crashes'),
+    confirmReplacement: remote('confirmReplacement'),
     control: remote('control'),
     mapFiles: remote('mapFiles'),
     remove: remote('remove'),

@@ -95,6 +95,7 @@ export class Turns {
       operator,
       target,
       admissions: this.#admissions,
+      isReplacement: this.#health.isReplacement(machine),
       checkHealth: (installed, settings) => this.#health.checkTurn(machine, installed, settings),
       beforeSwitch: () => handover.stopOldCopies().then(onSwitch),
       print: (line) => progress.print(machine, line),

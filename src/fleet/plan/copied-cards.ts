@@ -38,6 +38,7 @@ function asBlank(machine: WantedMachine, findings: Findings): Findings {
     links: {},
     withState: [],
     isRunning: false,
+    hasReplacementMark: false,
     packageNames: [],
   }
 }

@@ -28,6 +28,8 @@ export interface Findings {
   readonly withState: readonly string[]
   /** Whether one of its programs runs. */
   readonly isRunning: boolean
+  /** Whether it has replaced another SD card, and no install or deploy has passed there since. */
+  readonly hasReplacementMark: boolean
   /** The name of its package in the active version and at the last installation, if known. */
   readonly packageNames: readonly string[]
   /** The package names of all installed applications, by application. */

@@ -3,7 +3,7 @@
 
 import { type CrashFacts, isCrash } from '../../../protocol/updates/facts.ts'
 import type { NodeClock } from '../../index.ts'
-import { INSTALLATIONS } from '../../project/machine-paths.ts'
+import { crashLogOf } from '../../project/machine-paths.ts'
 import type { InstalledApp } from './installed-app.ts'
 
 const VERSIONS_MAX = 3
@@ -82,6 +82,6 @@ export class CrashLog {
   }
 
   get #path(): string {
-    return `${INSTALLATIONS}/${this.#installed.app}/crashes.json`
+    return crashLogOf(this.#installed.app)
   }
 }

@@ -8,6 +8,7 @@ import { readEnvValues } from '../../project/env-file.ts'
 import type { Variable } from '../../project/installed-settings.ts'
 import { APPS, unitOf } from '../../project/machine-paths.ts'
 import { errorWithOutput, lastLinesOf } from '../common/output-tail.ts'
+import { removeReplacementMark } from '../installer/replacement-mark.ts'
 import { variablesOf } from '../installer/runtime-folder.ts'
 import { withCrashAdvice } from '../systemd/crash-advice.ts'
 import { secretsOf } from '../systemd/hidden-values.ts'
@@ -30,6 +31,8 @@ export class DeployTrials {
   /** The nodes of the version that a rollback would restore. */
   #formerNodes: KeptNodes = new Map()
   #isSwitching = false
+  /** Whether the update is a deploy. A version that peers merely offer again gets no check. */
+  #isChecked = false
 
   constructor(installed: InstalledApp, pause: Pause = (ms, signal) => sleep(ms, 0, { signal })) {
     this.#installed = installed
@@ -68,6 +71,7 @@ export class DeployTrials {
 
   /** @throws Error if a program has failed. */
   async check({ isBack, signal }: Trial): Promise<void> {
+    this.#isChecked = true
     let trial = this.#current
     // A deploy of the same files checks without a trial.
     if (trial === undefined) {
@@ -80,7 +84,10 @@ export class DeployTrials {
   }
 
   /** The update has passed or failed. */
-  end(): void {
+  end(hasPassed: boolean): void {
+    // If the mark stays, the next `lyre install --replace` is only stricter than it has to be.
+    if (hasPassed && this.#isChecked) removeReplacementMark(this.#installed).catch(() => {})
+    this.#isChecked = false
     this.#current = undefined
     this.#isSwitching = false
   }

@@ -88,7 +88,7 @@ t.test('a restart fails a check, unless it came before the deploy', NEEDS_PROC, 
   await trials.trial(TRIAL as never)
   pi.start()
   await t.rejects(trials.check(TRIAL as never), /does not keep running/)
-  trials.end()
+  trials.end(true)
   await t.resolves(trials.check(TRIAL as never))
 })
 

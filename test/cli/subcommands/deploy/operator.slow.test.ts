@@ -216,18 +216,44 @@ t.test('a copied card starts blank, and a restored card keeps its state', LONG, 
 t.test('a blank card fails with a stale secret, or with unfinished code', LONG, async (t) => {
   const site = await installSite(t, { on: ['b'], harm: 'login' })
   const { wanted } = site
-  const replace = async () => {
+  const repeat = () => {
     site.save()
-    await site.swapCard()
-    return await site.lyre('install b --replace --replace-secret PIN --wait 10s')
+    return site.lyre('install b --replace --replace-secret PIN --wait 10s')
   }
+  const replace = () => site.swapCard().then(repeat)
 
   wanted.PIN = 'stale'
   t.match(await replace(), { code: 1, errors: /the PIN is refused/ })
+  t.match(await repeat(), { code: 1, errors: /the PIN is refused/ })
   wanted.PIN = 'right'
   EDITS.code(wanted, 1)
   t.match(await replace(), { code: 1, errors: /about to get other code.*b runs other code/s })
+  t.match(await repeat(), { code: 1, errors: /b runs other code/ })
   EDITS.code(wanted, 0)
-  t.has(await replace(), { code: 0 })
+  t.match(await repeat(), { code: 0, text: /watching the programs of b/ })
   await site.check(t)
+  t.notMatch((await repeat()).text, /watching/, 'a card that has passed is no longer new')
+})
+
+t.test('a card is new until a deploy passes, and its old crashes do not count', LONG, async (t) => {
+  const site = await installSite(t, { on: ['b'], harm: 'crash' })
+  const replace = () => site.lyre('install b --replace --replace-secret PIN --wait 10s')
+  const crashes = `${site.top}/b/opt/lyre/.install/app/crashes.json`
+  await site.swapCard()
+  EDITS.code(site.wanted, 1)
+  site.save()
+  t.has(await replace(), { code: 1 })
+
+  await site.on('b', 'touch /run/late')
+  await eventually('the crash is counted', () => fs.existsSync(crashes), 60_000)
+  await site.on('b', 'rm /run/late')
+  const { code, errors } = await replace()
+  t.equal(code, 1)
+  t.match(errors, /not ok\n.*b runs other code/)
+  t.notMatch(errors.split('not ok')[1], /crashed/)
+
+  t.has(await site.deploy(), { code: 0 })
+  const last = await replace()
+  t.equal(last.code, 0)
+  t.notMatch(last.text, /watching/)
 })
