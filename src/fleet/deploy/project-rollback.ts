@@ -3,7 +3,6 @@
 
 import { listNames, sanitize } from '../../base/wording.ts'
 import { type Peer, UsageError } from '../../index.ts'
-import { shortId } from '../../libraries/files/display-names.ts'
 import { type Rollout, RolloutError, type RolloutMachine } from '../../libraries/files/index.ts'
 import type { DeployOrder } from '../../libraries/updates/deploy/deploy.ts'
 
@@ -84,7 +83,7 @@ export class ProjectRollback {
     // The machines have had different versions if a deploy has failed halfway.
     for (const origin of new Set(moved.flatMap((one) => originOf(one) ?? []))) {
       const names = moved.filter((one) => originOf(one) === origin).map(({ peer }) => peer.name)
-      const version = `version ${shortId(origin)}`
+      const version = `version ${origin.slice(0, 8)}`
       this.#context.print(sanitize(`returning ${listNames(names)} to ${version}`))
       const end = await this.#attempt({ backTo: origin, waitsForRanks: true, only: names })
 
