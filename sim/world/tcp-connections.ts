@@ -26,6 +26,9 @@ import { SEGMENT_BYTES, TcpFlow } from './wifi/tcp.ts'
  */
 const NONE = -1
 
+/** The reason of an orderly end. */
+export const CLOSED_BY_PEER = 'closed by the peer'
+
 /**
  * One side of a TCP connection. It holds its sent data until delivery, and is the clock entry for
  * the next arrival.
@@ -466,7 +469,7 @@ export class TcpSocket implements ClockEntry, Stream {
 
   #sendEnd(): void {
     this.#launch('end', undefined, 0)
-    if (this.#isHalfClosed) this.#close('closed by the peer')
+    if (this.#isHalfClosed) this.#close(CLOSED_BY_PEER)
   }
 
   /** Handles the SYN of this connection at the target machine. */
@@ -634,7 +637,7 @@ export class TcpSocket implements ClockEntry, Stream {
     } else if (this.#backlog !== undefined) {
       return
     }
-    this.#close('closed by the peer')
+    this.#close(CLOSED_BY_PEER)
   }
 
   /** Ends the connection with an error. The owner gets it when its process runs. */

@@ -3,7 +3,7 @@
 
 import type { SimulatedMachine } from '../../world/network.ts'
 import type { EndHandlers } from '../../world/tcp-chunks.ts'
-import type { TcpSocket } from '../../world/tcp-connections.ts'
+import { CLOSED_BY_PEER, type TcpSocket } from '../../world/tcp-connections.ts'
 import type { ExecutionContext } from '../execution-context.ts'
 import type { SystemCode } from './errors.ts'
 
@@ -136,7 +136,7 @@ export class Connection {
   #handleClose(reason: string): void {
     this.#cancelTimer()
     const code = /ECONNREFUSED|ETIMEDOUT|EMFILE/.exec(reason)?.[0] as SystemCode | undefined
-    if (reason === 'closed by the peer') this.#handlers.end()
+    if (reason === CLOSED_BY_PEER) this.#handlers.end()
     else this.#handlers.fail(code ?? 'ECONNRESET')
   }
 
