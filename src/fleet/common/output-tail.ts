@@ -14,6 +14,7 @@ const LINE_LENGTH_MAX = 240
  */
 const LENGTH_MAX = 700
 const SEPARATOR = ' | '
+const GAP = '...'
 /** Matches blank lines and Node.js stack frames, which would crowd out the error message. */
 const NOISE = /^[\s^{}]*$|^\s+at |^Node\.js v\d/
 /** Matches the frames of one stack. */
@@ -35,7 +36,7 @@ export function lastLinesOf(output: string): string {
 }
 
 /**
- * The last lines, or the message of a crash if they lack it. Secrets are masked, because peers
+ * The last lines, after the message of a crash if they lack it. Secrets are masked, because peers
  * receive these lines.
  */
 function tailOf(output: string): string[] {
@@ -49,17 +50,21 @@ function tailOf(output: string): string[] {
   const fits = (lines: readonly string[]): boolean =>
     [...lines, ...ending].join(SEPARATOR).length <= LENGTH_MAX
 
-  const last = text
-    .split(/[\r\n]/)
-    .filter(isMeaningful)
-    .slice(-LINES_MAX)
-    .map(shorten)
+  const lines = text.split(/[\r\n]/).filter(isMeaningful)
+  const last = lines.slice(-LINES_MAX).map(shorten)
   while (!fits(last)) last.shift()
-  const message = crashMessageIn(text).filter(isMeaningful).map(shorten)
-  while (!fits(message)) message.pop()
 
-  const hasMessage = message[0] === undefined || last.includes(message[0])
-  return [...(hasMessage ? last : message), ...ending]
+  const message = crashMessageIn(text).filter(isMeaningful).map(shorten)
+  const head = message.filter((line) => !last.includes(line))
+  if (head.length === 0) return [...last, ...ending]
+
+  // The details of an error are often in its last lines, so they yield only to its first one.
+  while (!fits([...head, GAP, ...last])) {
+    if (head.length > 1) head.pop()
+    else last.shift()
+  }
+  const hasGap = shorten(lines.at(-last.length - 1) ?? '') !== head.at(-1)
+  return [...head, ...(hasGap ? [GAP] : []), ...last, ...ending]
 }
 
 /**

@@ -64,16 +64,30 @@ t.test('the message of a crash stays, however long the dump after it is', async 
       /^.?Jam: no fan/,
     [`console.error(${error("new Error('no\\nfan')")}); process.exitCode = 1`]: 'Error: no | fan',
     "console.error(new Error('no fan')); console.error(dump)": 'Error: no fan',
-    "throw new Error('no fan' + '\\nmore'.repeat(50))": 'Error: no fan | more | more | more',
+    "throw new Error('no fan' + '\\nmore'.repeat(50))": 'Error: no fan',
   }
   for (const [script, expected] of Object.entries(cases)) {
     const output = outputOf(script)
     const shortened = output.match(/.{1,999}/gs).reduce((all, one) => shortenOutput(all + one), '')
     for (const text of [output, shortened].map(lastLinesOf)) {
-      if (typeof expected === 'string') t.equal(text, expected, script)
+      if (typeof expected === 'string') t.equal(text.split(' | ... | ')[0], expected, script)
       else t.match(text, expected, script)
     }
   }
+})
+
+t.test('the last lines stay beside the message of a crash', async (t) => {
+  const names = Array.from({ length: 8 }, (_, index) => `SETTING_${index}`)
+  const listing = outputOf(`throw new Error(${JSON.stringify(['missing:', ...names].join('\n'))})`)
+  t.equal(lastLinesOf(listing), ['Error: missing:', ...names].join(' | '))
+
+  const dump = outputOf("throw Object.assign(new Error('no row'), dump, { code: 'NO_TABLE' })")
+  t.match(lastLinesOf(dump), /^Error: no row \| \.\.\. \| field.* \| code: 'NO_TABLE'$/)
+})
+
+t.test('long last lines yield to the first line of the message', async (t) => {
+  const output = outputOf("throw new Error('no fan' + ('\\n' + 'x '.repeat(100)).repeat(20))")
+  t.match(lastLinesOf(output), /^Error: no fan \| .{400,684}$/)
 })
 
 t.test('the last lines stay if no crash has ended the output', async (t) => {
