@@ -1,6 +1,6 @@
 // Creates the folders of `data` under `lyre dev`, as a machine does before its programs start.
 
-import { existsSync, mkdirSync } from 'node:fs'
+import { mkdirSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import { isDataFolder, type Project } from '../../../src/project/model.ts'
 
@@ -8,6 +8,10 @@ import { isDataFolder, type Project } from '../../../src/project/model.ts'
 export function createDataFolders({ app, data }: Project): void {
   for (const path of data) {
     const own = resolve(app, path)
-    if (!existsSync(own)) mkdirSync(isDataFolder(path) ? own : dirname(own), { recursive: true })
+    try {
+      mkdirSync(isDataFolder(path) ? own : dirname(own), { recursive: true })
+    } catch {
+      // A file may be there, or a link to an absent disk. The program may well cope with that.
+    }
   }
 }

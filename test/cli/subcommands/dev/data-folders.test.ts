@@ -1,5 +1,5 @@
-import { readdirSync } from 'node:fs'
-import { sep } from 'node:path'
+import { readdirSync, symlinkSync } from 'node:fs'
+import { join, sep } from 'node:path'
 import t from 'tap'
 import { createDataFolders } from '../../../../cli/subcommands/dev/data-folders.ts'
 import { leftBehindWarnings } from '../../../../src/project/left-behind.ts'
@@ -13,6 +13,13 @@ t.test('the folders of data and those above its files are created', async (t) =>
   const paths = readdirSync(project.app, { recursive: true, encoding: 'utf8' })
   const expected = ['count', 'db', 'lyre.jsonc', 'uploads', 'var', `var${sep}v1.0`]
   t.same(paths.sort(), expected)
+})
+
+t.test('a link to an absent disk stays, and the other folders are created', async (t) => {
+  const { project } = createProject(t, { data: ['photos/', 'uploads/'] })
+  symlinkSync(join(project.app, 'usb/photos'), join(project.app, 'photos'), 'junction')
+  createDataFolders(project)
+  t.same(readdirSync(project.app).sort(), ['lyre.jsonc', 'photos', 'uploads'])
 })
 
 t.test('a deploy warns of such a folder only if it has files', async (t) => {
