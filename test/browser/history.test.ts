@@ -71,14 +71,18 @@ t.test('staff see a month of an archive, and download it', async (t) => {
 
   await t.test('a year is drawn by days, also from a URL that names no logger', async () => {
     await button('Year').click()
-    await page.waitForURL(/view=history&days=2026-01-01\.\.2026-12-31$/)
+    await page.waitForURL(/view=history&archive=rooms&days=2026-01-01\.\.2026-12-31$/)
     await page.reload()
     await shows(page, 'Plot of humidity', 'by days')
   })
 
-  await t.test('the URL names a logger that the user has chosen', async () => {
-    const other = await openFeed(lyre, 'tanks')
+  await t.test('the URL keeps its feed beside a new one, and names a chosen logger', async () => {
+    const other = await openFeed(lyre, 'alarms')
     void saveFeed(lyre, other, { to: newFolder(t), serve: true })
+    await page.getByLabel('Archive', { exact: true }).waitFor()
+    await page.reload()
+    await shows(page, 'Plot of humidity', 'by days')
+
     await page.getByLabel('Archive', { exact: true }).selectOption('rooms on logger')
     await page.waitForURL(/archive=rooms&logger=logger/)
   })

@@ -1,7 +1,6 @@
 // The UI state of the page, and the latest view model from the server.
 
 import { Connection } from '../client/connection.ts'
-import type { ArchiveRow } from '../shared/feeds.ts'
 import type { LogFilter } from '../shared/log.ts'
 import type { TabLine } from '../shared/tab-protocol.ts'
 import type { PageFacts, ViewModel, ViewQuery } from '../shared/view-model.ts'
@@ -45,8 +44,8 @@ export class PageState {
   group: string | undefined
   withMessages = true
   log: LogFilter = { level: 'info', search: '' }
-  /** The archive that the History view shows. */
-  archive: Pick<ArchiveRow, 'feed' | 'node'> | undefined
+  /** The archive that the History view shows. It has a logger only if the user has chosen one. */
+  archive: { readonly feed: string; readonly node?: string | undefined } | undefined
   /** Its days, as in `2026-06-01..2026-06-30`. Undefined stands for this month. */
   days: string | undefined
   readonly table: SortedTable = new SortedTable()

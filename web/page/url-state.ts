@@ -102,8 +102,8 @@ export class UrlState {
 
   #readHistory(fields: URLSearchParams): void {
     const feed = fields.get('archive')
-    const node = fields.get('logger')
-    this.#pageState.archive = feed && node ? { feed, node } : undefined
+    const node = fields.get('logger') || undefined
+    this.#pageState.archive = feed ? { feed, node } : undefined
     this.#pageState.days = fields.get('days') ?? undefined
   }
 

@@ -17,8 +17,8 @@ const REFRESH_MS = 300_000
 /** The writers without a line. The choice outlives the view. */
 let hidden: ReadonlySet<string> = new Set()
 /**
- * Without a choice, the first archive stays, also while its logger restarts. The URL does not get
- * it, so that a bookmark survives a move of that logger.
+ * Without a choice, the first logger of the feed stays, also while it restarts. The URL does not
+ * get it, so that a bookmark survives a move of that logger.
  */
 let firstArchive: PageState['archive']
 
@@ -29,8 +29,7 @@ export function draw(element: Element, pageState: PageState | undefined): void {
 
 function HistoryView({ pageState }: { readonly pageState: PageState }): VNode {
   const archives = pageState.viewModel?.archives ?? []
-  firstArchive ??= archives[0]
-  const wanted = pageState.archive ?? firstArchive
+  const wanted = wantedOf(pageState, archives)
   const archive = archives.find((one) => nameOf(one) === nameOf(wanted))
 
   const choose = (name: string): void =>
@@ -59,19 +58,34 @@ function HistoryView({ pageState }: { readonly pageState: PageState }): VNode {
       ) : (
         <>
           {picker && <div class="choices">{picker}</div>}
-          <p class="empty">
-            {wanted
-              ? `The logger ${label(wanted.node)} is not here.`
-              : 'No logger serves an archive that this page may read.'}
-          </p>
+          <p class="empty">{absenceOf(wanted)}</p>
         </>
       )}
     </>
   )
 }
 
+function wantedOf(pageState: PageState, archives: readonly ArchiveRow[]): PageState['archive'] {
+  pageState.archive ??= archives[0] && { feed: archives[0].feed }
+  const { archive } = pageState
+  if (archive === undefined || archive.node !== undefined) return archive
+
+  if (firstArchive?.feed !== archive.feed)
+    firstArchive = archives.find(({ feed }) => feed === archive.feed)
+  return firstArchive ?? archive
+}
+
+function absenceOf(archive: PageState['archive']): string {
+  if (archive === undefined) return 'No logger serves an archive that this page may read.'
+  if (archive.node === undefined) return `No logger serves the archive ${label(archive.feed)}.`
+  return `The logger ${label(archive.node)} is not here.`
+}
+
 function nameOf(archive: PageState['archive']): string {
-  return archive ? `${label(archive.feed)} on ${label(archive.node)}` : ''
+  return [archive?.feed ?? [], archive?.node ?? []]
+    .flat()
+    .map((name) => label(name))
+    .join(' on ')
 }
 
 function Archive(props: {
