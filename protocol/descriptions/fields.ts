@@ -113,6 +113,7 @@ const KEYWORDS = [
   'maxLength',
   'format',
   'properties',
+  'additionalProperties',
   'required',
   'prefixItems',
   'items',
@@ -142,9 +143,16 @@ export function readNotesAt(schema: unknown, path: readonly string[]): ColumnNot
   return { title: titles[0], unit: units[0], ...(lists.length > 0 && { figures }) }
 }
 
-/** Whether any alternative names the property to which these keys lead, also inside lists. */
-export function namesPropertyAt(schema: unknown, path: readonly string[]): boolean {
-  return new FieldReader(schema).schemasAt(schema, path, true).length > 0
+/**
+ * The property to which these keys lead, also inside lists and records.
+ * @returns undefined if no alternative has a place for it.
+ */
+export function readPropertyAt(
+  schema: unknown,
+  path: readonly string[],
+): { readonly hasDefault: boolean } | undefined {
+  const all = new FieldReader(schema).schemasAt(schema, path, true)
+  return all.length === 0 ? undefined : { hasDefault: all.some((one) => 'default' in one) }
 }
 
 /** A field for each argument of a method. Undefined unless the schema lists all of them. */
@@ -190,19 +198,22 @@ class FieldReader {
 
   /**
    * The schemas of the property to which these keys lead, from all alternatives that name it.
-   * @param entersLists whether a key also names a property of the items of a list.
+   * @param entersAll whether the keys also lead into the items of a list and the values of a
+   *   record.
    */
-  schemasAt(given: unknown, path: readonly string[], entersLists = false): Schema[] {
+  schemasAt(given: unknown, path: readonly string[], entersAll = false): Schema[] {
     const schema = this.#withoutNull(this.resolve(given))
     const [key, ...rest] = path
     if (key === undefined) return [schema]
 
     const properties = schemaOf(schema.properties)
-    const items = entersLists && schema.items !== undefined ? [schema.items] : []
+    const anyKey = entersAll && schema.additionalProperties
+    const own = Object.hasOwn(properties, key) ? properties[key] : anyKey
+    const items = entersAll && schema.items !== undefined ? [schema.items] : []
     const others = [alternativesOf(schema) ?? [], items].flat()
     return [
-      ...(Object.hasOwn(properties, key) ? this.schemasAt(properties[key], rest, entersLists) : []),
-      ...others.flatMap((other) => this.schemasAt(other, path, entersLists)),
+      ...(own ? this.schemasAt(own, rest, entersAll) : []),
+      ...others.flatMap((other) => this.schemasAt(other, path, entersAll)),
     ]
   }
 

@@ -2,7 +2,7 @@
 // z.object() does. An archive would lack them without a word.
 
 import { isNonArrayObject } from '../../../protocol/base/plain-data.ts'
-import { namesPropertyAt } from '../../../protocol/descriptions/fields.ts'
+import { readPropertyAt } from '../../../protocol/descriptions/fields.ts'
 
 /** A writer can make up any number of fields. */
 const FIELDS_MAX = 20
@@ -10,9 +10,7 @@ const FIELDS_MAX = 20
 export class RemovedFields {
   readonly #schema: unknown
   readonly #report: (name: string) => void
-  /** The fields that were missing in a result, also those that the schema changes on purpose. */
-  readonly #seen = new Set<string>()
-  #reportedCount = 0
+  readonly #reported = new Set<string>()
 
   /**
    * @param schema as JSON Schema. Undefined if the validator has none.
@@ -25,7 +23,7 @@ export class RemovedFields {
 
   /** @param valid what the validator has made of `given`. */
   compare(given: unknown, valid: unknown, path: readonly string[] = []): void {
-    if (given === valid || this.#reportedCount >= FIELDS_MAX) return
+    if (given === valid || this.#reported.size >= FIELDS_MAX) return
     if (Array.isArray(given) && Array.isArray(valid) && given.length === valid.length) {
       for (const [index, item] of given.entries()) this.compare(item, valid[index], path)
     }
@@ -33,23 +31,26 @@ export class RemovedFields {
 
     for (const [key, value] of Object.entries(given)) {
       if (Object.hasOwn(valid, key)) this.compare(value, Reflect.get(valid, key), [...path, key])
-      else if (!this.#mayRename(given, valid)) this.#note([...path, key])
+      else if (!this.#mayRename(given, valid, path)) this.#note([...path, key])
     }
   }
 
-  /** Without a JSON Schema, only a new key shows that the validator transforms an object. */
-  #mayRename(given: object, valid: object): boolean {
-    return (
-      this.#schema === undefined && Object.keys(valid).some((key) => !Object.hasOwn(given, key))
-    )
+  /**
+   * Whether a new key may come from a step before the schema, which sees all fields. A default
+   * does not, and a later transform makes keys that the schema does not name.
+   */
+  #mayRename(given: object, valid: object, path: readonly string[]): boolean {
+    const isMadeEarly = (key: string): boolean =>
+      this.#schema === undefined ||
+      readPropertyAt(this.#schema, [...path, key])?.hasDefault === false
+    return Object.keys(valid).some((key) => !Object.hasOwn(given, key) && isMadeEarly(key))
   }
 
   #note(path: readonly string[]): void {
     const name = path.join('.')
-    if (this.#seen.has(name) || this.#reportedCount >= FIELDS_MAX) return
-    this.#seen.add(name)
-    if (namesPropertyAt(this.#schema, path)) return
-    this.#reportedCount++
+    if (this.#reported.has(name) || this.#reported.size >= FIELDS_MAX) return
+    if (readPropertyAt(this.#schema, path)) return
+    this.#reported.add(name)
     this.#report(name)
   }
 }

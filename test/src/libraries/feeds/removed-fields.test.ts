@@ -29,6 +29,9 @@ for (const [name, validator, value, names] of [
   ['z.looseObject()', z.looseObject({ a: z.number() }), GROWN, []],
   ['a transform that renames', renaming, { a: 1 }, []],
   ['such a transform in a list', renaming.array(), [GROWN], ['co2']],
+  ['such a transform in a record', z.record(z.string(), renaming), { x: GROWN }, ['x.co2']],
+  ['a record that changes keys', z.record(z.string().toLowerCase(), z.number()), { A: 1 }, []],
+  ['a rename before the schema', z.preprocess(({ A }) => ({ a: A }), plain), { A: 1 }, []],
   ['a transform that picks', plain.transform(({ a }) => a), { a: 1 }, []],
   ['a date', z.object({ a: z.coerce.date() }), { a: '2027-01-01' }, []],
 ]) {
