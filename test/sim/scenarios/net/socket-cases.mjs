@@ -102,9 +102,10 @@ const CASES = {
   async 'one socket that connects again after a refusal and after a close'() {
     const [server, port] = await listen({}, (socket) => socket.end('hello'))
     const client = new net.Socket().on('error', () => {})
-    await event(client.connect(await closedPort(), HOST), 'close')
     const seen = []
+    // Node.js 26 does not begin to read for a listener that is added while the socket is closed.
     client.on('data', (chunk) => seen.push(String(chunk)))
+    await event(client.connect(await closedPort(), HOST), 'close')
     for (const _ of [1, 2]) await event(client.connect(port, HOST), 'close')
     server.close()
     return seen
