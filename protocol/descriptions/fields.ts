@@ -135,7 +135,8 @@ export function readNotesAt(schema: unknown, path: readonly string[]): ColumnNot
   const stated = (name: 'title' | 'unit'): string[] => [
     ...new Set(all.flatMap((one) => notesOf(one)[name] ?? [])),
   ]
-  const [titles, units] = [stated('title'), stated('unit')]
+  const titles = stated('title')
+  const units = stated('unit')
   if (titles.length > 1 || units.length > 1) return {}
 
   const lists = all.map((one) => one.figures ?? one['x-figures']).filter(isListOfFigures)

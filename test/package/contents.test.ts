@@ -13,7 +13,7 @@ const PROMISE = /seven\spackages/
 const ALLOWED = [
   /^(package\.json|lyre\.schema\.json|README\.md|CHANGELOG\.md|SECURITY\.md|LICENSE)$/,
   /^docs\/(recording\.svg|page\.png)$/,
-  /^(docs\/(guide|reference)|protocol\/[a-z]+)\/[a-z0-9-]+\.md$/,
+  /^(docs\/(guide|reference)|protocol\/([a-z]+|peers\/peer))\/[a-z0-9-]+\.md$/,
   /^(docs\/(guide|reference)|examples\/greenhouse)\/README\.md$/,
   /^docs\/monitoring\/[a-z]+\.(json|yml)$/,
   /^examples\/[a-z-]+\.(ts|html)$/,

@@ -144,7 +144,8 @@ t.test('growing memory, and a run without all kinds of events, are found', async
   t.same(checkPhases(flat), [])
   const growing = [50, 60, 90, 110].map((mib) => phase(mib * 2 ** 20, all))
   t.match(checkPhases([...growing, phase(2 ** 27, all)]), wholeList([/heapUsed grows/]))
-  t.match(checkPhases([phase(0, {}), phase(0, {})]), wholeList([/no enter was seen/]))
+  const unseen = types.map((type) => RegExp(`no ${type} was seen`))
+  t.match(checkPhases([phase(0, {}), phase(0, {})]), wholeList(unseen))
 })
 
 t.test('a node that keeps data of past peers is found', async (t) => {
@@ -158,5 +159,6 @@ t.test('a node that keeps data of past peers is found', async (t) => {
     grown(leaky, 10),
     wholeList([/heapUsed grew/, /descriptors/, /peers are left/, /connections/]),
   )
-  t.match(grown(outcome, 11), wholeList([/10 times enter, not 11/]))
+  const missed = Object.keys(counts).map((type) => RegExp(`10 times ${type}, not 11`))
+  t.match(grown(outcome, 11), wholeList(missed))
 })
