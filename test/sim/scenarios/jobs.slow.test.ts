@@ -220,10 +220,9 @@ t.test('a package that waits in capped steps is named by the line of the user', 
     (work) => wait(new Date(nextAt(4, 41, (date) => date.getDate() === 20)), work),
     { faults: 'none' },
   )
-  t.match(
-    (await totalsOf(played, 1)).unreached,
-    wholeList([{ kind: 'polling', sites: wholeList([/jobs.slow.test.ts/]) }]),
-  )
+  // The call of the package, and its caller.
+  const sites = wholeList([/jobs.slow.test.ts/, /jobs.slow.test.ts/])
+  t.match((await totalsOf(played, 1)).unreached, wholeList([{ kind: 'polling', sites }]))
   t.equal((await play(played, 33)).verdict, 'failed')
 })
 
