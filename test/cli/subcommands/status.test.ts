@@ -27,7 +27,7 @@ t.test('a healthy installation is a table of ok, and exit code 0', async (t) => 
   const { code, errors, lines } = await status()
   t.same([code, errors], [0, ''])
   t.same(lines, [
-    'NODE   LYRE   UP     VERSION  STATE',
+    `NODE   ${'LYRE'.padEnd(manifest.version.length)}  UP     VERSION  STATE`,
     ...['bed-1', 'bed-2', 'pump '].map(
       (name) => `${name}  ${manifest.version}  3 min  -        ok`,
     ),
