@@ -163,16 +163,20 @@ const CODES = {
 } as const satisfies Readonly<Record<CallMessage['type'], number>>
 /** A call that may be sent again. */
 const IDEMPOTENT_CALL = 11
-const TYPES: ReadonlyMap<number, CallMessage['type']> = new Map([
-  ...Object.entries(CODES).map(([type, code]) => [code, type as CallMessage['type']] as const),
-  [IDEMPOTENT_CALL, 'call'],
-])
 /** The first byte of an exact value. JSON never begins with it. */
 const EXACT = 1
 const NO_JSON: JsonSize = { bytes: 0, values: 0, depth: 0 }
 
-// The annotation keeps it out of the bundles of pages.
+// The annotations keep these out of the bundles of pages.
+const TYPES = /* @__PURE__ */ typesByCode()
 const writer = /* @__PURE__ */ new Writer()
+
+function typesByCode(): ReadonlyMap<number, CallMessage['type']> {
+  return new Map([
+    ...Object.entries(CODES).map(([type, code]) => [code, type as CallMessage['type']] as const),
+    [IDEMPOTENT_CALL, 'call'],
+  ])
+}
 
 /** The error answer that ends a call because a right is missing (calls.md 6). */
 export function forbiddenOf(

@@ -92,15 +92,17 @@ export type EventOf<Type, Event = LyreEvent | HandlerEvent> = Event extends {
     : never
   : never
 
-/** The types of all events of `lyre.on()`. */
-export const EVENT_NAMES: Readonly<Record<keyof LyreEvents, unknown>> = {
-  ...(Object.fromEntries(EVENT_TYPES.map((type) => [type, true])) as Record<
-    LyreEvent['type'],
-    true
-  >),
-  start: true,
-  heard: true,
-  problem: true,
+/** The types of all events of `lyre.on()`. The annotation keeps them out of a page's bundle. */
+export const EVENT_NAMES: Readonly<Record<keyof LyreEvents, unknown>> = /* @__PURE__ */ eventNames()
+
+function eventNames(): Readonly<Record<keyof LyreEvents, unknown>> {
+  const ofLoops = Object.fromEntries(EVENT_TYPES.map((type) => [type, true]))
+  return {
+    ...(ofLoops as Record<LyreEvent['type'], true>),
+    start: true,
+    heard: true,
+    problem: true,
+  }
 }
 
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true })
