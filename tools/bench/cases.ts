@@ -338,7 +338,7 @@ export const USUAL: readonly string[] = Object.keys(CASES).filter((name) => !(na
  * does not make them fail. All margins are here.
  *
  * Rounds can differ by a factor of two, so a case that has a ratio in docs/reference/benchmarks.md
- * needs at most half of it. The budgets of instructions guard against smaller losses.
+ * needs only about half of it. The budgets of instructions guard against smaller losses.
  */
 const GATE: readonly {
   readonly name: string

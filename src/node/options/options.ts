@@ -209,7 +209,7 @@ export interface LogOptions {
 /** The limits of a node: integers from 1. */
 export interface LyreLimits {
   /**
-   * Known peers, entered or not. Default: 1,024. Each costs about 6.5 KiB of heap, two TCP
+   * Known peers, entered or not. Default: 1,024. Each costs about 7 KiB of heap, two TCP
    * connections, and up to 64 KiB for its HELLO.
    */
   readonly peersMax: number
