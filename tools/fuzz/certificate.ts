@@ -79,5 +79,6 @@ function checkKey(text: string): void {
   }
   const written = key.format()
   expect(NetworkKey.parse(written).format() === written, 'a key that was written is read again')
-  expect(!JSON.stringify(key).includes('secret'), 'a key does not show its secret')
+  const publicHalf = JSON.stringify({ publicKey: key.publicKey })
+  expect(JSON.stringify(key) === publicHalf, 'a key shows only its public half')
 }
