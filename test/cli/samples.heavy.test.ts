@@ -123,6 +123,18 @@ t.test('a repro file keeps the choice to fail on caught errors', async (t) => {
   t.hasStrict(saved?.plan, { seed: 1, failOnErrors: true })
 })
 
+t.test('a repro file with a slow link and a firewall is played', async (t) => {
+  // It names ../fixtures/scenarios/restarts.mjs.
+  const file = join(SAMPLES, 'repro-slow')
+  const { schedule } = readRun(file, JSON.parse(readFileSync(file, 'utf8')), undefined).plan
+  t.same(schedule[0].settings, { firewall: true })
+  t.equal(schedule.find(({ kind }) => kind === 'slow').rateMbps, 10)
+
+  const { code, text } = await run(t, 'sim', 'replay', file)
+  t.equal(code, 1)
+  t.match(text, 'the link between node-1 and node-2 carried only 10 Mbit/s')
+})
+
 t.test('the backup of a map is imported', async (t) => {
   const beaconPort = await freePort()
   const holder = createLyre({ interface: '127.0.0.1', beaconPort, state: t.testdir({}) })
