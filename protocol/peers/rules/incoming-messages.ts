@@ -70,15 +70,15 @@ export function handleCommand(
 
 /**
  * Whether our connection to a peer that has just pinged us is dead. A resumable peer sends a ZRE
- * PING only after hearing nothing from us for seconds. If its confirmation is overdue too, our data
- * does not reach it (harmony.md 5.7).
+ * PING only after hearing nothing from us for seconds, or for synced(). If it has reported no
+ * progress either, our data does not reach it (harmony.md 5.7).
  */
 function isUnheard({ confirmations, now }: PeerMachineState, peer: PeerRecord): boolean {
   const request = confirmations.requestTo(peer)
   return (
     peer.resumable &&
     request !== undefined &&
-    now - request.at >= UNHEARD_MS + 2 * peer.liveness.travelMs
+    now - request.progressAt >= UNHEARD_MS + 2 * peer.liveness.travelMs
   )
 }
 
