@@ -4,7 +4,7 @@
 
 # The published figures come from this version.
 if [[ $stage != *@* ]]; then PATH=$(path_with_node "${node_of[24]}"); fi
-debian gcc libzmq3-dev nats-server mosquitto python3-zmq iproute2 iptables
+debian gcc libzmq3-dev nats-server mosquitto python3-zmq iproute2 iptables nftables
 npm_packages tools/bench/rivals
 rivals=net,zeromq,libzmq,zyre,mqtt
 link_rows=(keep-latest loop skip drop-oldest libzmq libzmq-sndbuf)
@@ -29,6 +29,7 @@ plain 200 "${bench[@]}" mqtt --case shouts --rounds 1 --shouts 1
 plain 200 "${bench[@]}" sockets --rounds 1 --percent 1 --case request curve-100 import --rival zeromq pyzmq libzmq
 if succeeds test/network/run true; then
   plain 300 "${bench[@]}" link --rounds 1 --seconds 2 --mbit 10 --row "${link_rows[@]}"
+  plain 300 "${bench[@]}" link --rounds 1 --seconds 2 --mbit 10 --row loop --members 2 --loss 2 --bbr
 else
   skipped "the narrow link, because network namespaces are not available"
 fi

@@ -49,8 +49,9 @@ async function runScreen(): Promise<void> {
 }
 
 async function sendInLoop(lyre: Lyre): Promise<void> {
+  const receivers = { group, everyMember: true }
   while (lyre.shout(group, stamped(PICTURE_BYTES)) > 0) {
-    if (lyre.congested({ group })) await lyre.drained({ group })
+    if (lyre.congested(receivers)) await lyre.drained(receivers)
   }
 }
 
@@ -63,15 +64,14 @@ function sendByTimer(lyre: Lyre): void {
 
 async function runRobot(): Promise<void> {
   const lyre = await startLyre({ name: 'robot', interface: INTERFACE, ...optionsFor(task.style) })
-  await lyre.waitForPeers(1, { group })
-  const screen = lyre.peers()[0]?.uuid ?? ''
+  const screens = await lyre.waitForPeers(task.memberCount, { group })
   const client = use(lyre, motor)
   await client.stop()
 
   const calls: Promise<void>[] = []
   const command = (): void => {
     const sentAt = now()
-    lyre.whisper(screen, stamped(COMMAND_BYTES))
+    for (const screen of screens) lyre.whisper(screen, stamped(COMMAND_BYTES))
     lyre.set('tick', sentAt)
     const call = client.stop().then(
       () => tell('call', { values: [sentAt, now()] }),

@@ -8,8 +8,10 @@ import type { LyreOptions } from 'lyre'
 
 export interface LinkTask {
   readonly role: 'robot' | 'screen'
-  /** The IP address of the screen. */
+  /** The IP address of the first screen. */
   readonly address: string
+  /** How many screens there are. Only a robot of Lyre serves several. */
+  readonly memberCount: number
 }
 
 /** A robot of Lyre also sets a value and makes a call with each command. */

@@ -1,16 +1,16 @@
-/** One measurement of the benchmark `link`: a new link, two new processes, and their figures. */
+/** One measurement of the benchmark `link`: a new link, new processes, and their figures. */
 
 import { sleep } from './contender.ts'
 import type { Figures } from './figures.ts'
-import { ADDRESSES, NarrowLink } from './link-network.ts'
+import { addressOf, type LinkConditions, NarrowLink, ROBOT } from './link-network.ts'
 import type { LinkRow } from './link-rows.ts'
 import { type LinkTask, now, PICTURE_BYTES } from './link-task.ts'
 import { type Line, type Program, withPrograms } from './program.ts'
 import { spread } from './report.ts'
 
-interface Pair {
+interface Programs {
   readonly robot: Program
-  readonly screen: Program
+  readonly screens: readonly Program[]
 }
 
 /** The part of a trial that counts. */
@@ -24,6 +24,8 @@ interface Arrival {
   readonly arrivedAt: number
 }
 
+const WHOLE_TRIAL: Period = { fromAt: 0, untilAt: Number.POSITIVE_INFINITY }
+
 /** Trials start one after the other, because a start is the only part that needs a processor. */
 let lastStart: Promise<unknown> = Promise.resolve()
 
@@ -32,20 +34,25 @@ export function msOnLink(bytes: number, mbit: number): number {
   return (bytes * 8) / (mbit * 1_000)
 }
 
-export async function measureLink(row: LinkRow, mbit: number, seconds: number): Promise<Figures> {
-  const link = new NarrowLink(mbit)
+export async function measureLink(
+  row: LinkRow,
+  conditions: LinkConditions,
+  seconds: number,
+): Promise<Figures> {
+  const link = new NarrowLink(conditions)
+  const { memberCount } = conditions
   try {
     await link.untilUp()
     return await withPrograms(async (start) => {
-      const open = async (role: LinkTask['role']): Promise<Program> => {
-        const command = row.command({ role, address: ADDRESSES.screen })
-        const program = start(`${role} of ${row.name}`, link.on(role, command))
+      const open = async (role: LinkTask['role'], machine: number): Promise<Program> => {
+        const command = row.command({ role, address: addressOf(ROBOT + 1), memberCount })
+        const program = start(`${role} of ${row.name}`, link.on(machine, command))
         await program.told('ready')
         return program
       }
       const started = lastStart.then(async () => ({
-        screen: await open('screen'),
-        robot: await open('robot'),
+        screens: await Promise.all(link.screens.map((screen) => open('screen', screen))),
+        robot: await open('robot', ROBOT),
       }))
       lastStart = started.catch(() => {})
       return observe(row, await started, link, seconds)
@@ -57,12 +64,12 @@ export async function measureLink(row: LinkRow, mbit: number, seconds: number): 
 
 async function observe(
   { isLyre }: LinkRow,
-  { robot, screen }: Pair,
+  { robot, screens }: Programs,
   link: NarrowLink,
   seconds: number,
 ): Promise<Figures> {
   robot.tell('go')
-  await screen.told('picture')
+  await Promise.all(screens.map((screen) => screen.told('picture')))
 
   // The queues fill in the first half.
   const halfMs = seconds * 500
@@ -78,15 +85,18 @@ async function observe(
     await robot.told('settled')
   }
 
-  const pictures = arrivalsIn(period, screen.linesOf('picture'))
+  const linesOf = (event: string): Line[] => screens.flatMap((screen) => screen.linesOf(event))
+  const pictures = arrivalsIn(period, linesOf('picture'))
+  const allCommands = arrivalsIn(WHOLE_TRIAL, linesOf('command'))
   const calls = arrivalsIn(period, robot.linesOf('call'))
   return {
     'picture, ms': medianAgeOf(pictures),
-    'command, ms': medianAgeOf(arrivalsIn(period, screen.linesOf('command'))),
+    'command, ms': medianAgeOf(arrivalsIn(period, linesOf('command'))),
+    'worst command': Math.max(...allCommands.map(ageOf)),
     'full, %': (100 * msOnLink(carriedBytes, link.mbit)) / (period.untilAt - fromAt),
     'pictures, %': 100 * shareOfLink(pictures, link.mbit),
     ...(isLyre && {
-      'value, ms': medianAgeOf(arrivalsIn(period, screen.linesOf('value'))),
+      'value, ms': medianAgeOf(arrivalsIn(period, linesOf('value'))),
       'call, ms': medianAgeOf(calls),
       'failed calls': robot.linesOf('call-failed').length,
     }),
@@ -99,9 +109,13 @@ function arrivalsIn({ fromAt, untilAt }: Period, lines: readonly Line[]): Arriva
     .filter(({ arrivedAt }) => arrivedAt >= fromAt && arrivedAt <= untilAt)
 }
 
+function ageOf({ sentAt, arrivedAt }: Arrival): number {
+  return arrivedAt - sentAt
+}
+
 /** @returns Infinity if nothing has arrived, so that such a round counts as the worst. */
 function medianAgeOf(arrivals: readonly Arrival[]): number {
-  const ages = arrivals.map(({ sentAt, arrivedAt }) => arrivedAt - sentAt)
+  const ages = arrivals.map(ageOf)
   return ages.length === 0 ? Number.POSITIVE_INFINITY : spread(ages).median
 }
 

@@ -6,9 +6,9 @@
 
 import { Command, Option } from 'commander'
 import { type Figures, mediansOf, parseCount, rounded } from './figures.ts'
-import { QUEUE_MS } from './link-network.ts'
+import { type LinkConditions, QUEUE_MS } from './link-network.ts'
 import { findRows, type LinkRow, ROW_NAMES } from './link-rows.ts'
-import { PICTURE_BYTES } from './link-task.ts'
+import { PICTURE_BYTES, STYLES } from './link-task.ts'
 import { measureLink, msOnLink } from './link-trial.ts'
 import { count, type Spread, spread } from './report.ts'
 
@@ -16,6 +16,9 @@ interface Options {
   readonly row?: string[]
   readonly mbit?: number[]
   readonly lyre?: string[]
+  readonly bbr?: boolean
+  readonly loss?: number
+  readonly members: number
   readonly rounds: number
   readonly seconds: number
   readonly parallel: number
@@ -32,7 +35,8 @@ const SPEEDS_MBIT = [2, 10]
 const LEGEND = `Times are median ages at arrival, or round trips of calls, in the second half of a trial.
 Infinity means that nothing has arrived. "rounds" has the best and the worst time of pictures.
 "full" is the share of the link that all packets take. "pictures" counts only whole pictures,
-for which the headers of TCP leave about 96 %. Failed calls are those of the worst round.`
+for which the headers of TCP leave about 96 %. The worst command and the failed calls are those
+of the worst round, from its first second on.`
 
 const options = new Command('npm run bench -- link')
   .description(
@@ -42,6 +46,14 @@ const options = new Command('npm run bench -- link')
   .addOption(new Option('--row <names...>', 'what is measured').choices(ROW_NAMES))
   .option('--mbit <n...>', `the speeds of the link (default: ${SPEEDS_MBIT.join(' ')})`, addCount)
   .option('--lyre <folders...>', 'other builds that are measured, too: packages, or their dist/')
+  .option('--bbr', 'use the congestion control BBR in place of CUBIC, the default of Linux')
+  .option('--loss <percent>', 'lose this share of all packets; needs nftables', parseCount)
+  .option(
+    '--members <n>',
+    'how many screens share the link; more than 1 only for Lyre',
+    parseCount,
+    1,
+  )
   .option('--rounds <n>', 'how often each row is measured', parseCount, 5)
   .option('--seconds <n>', 'how long a trial sends', parseCount, 30)
   .option('--parallel <n>', 'how many trials run side by side', parseCount, 7)
@@ -50,6 +62,11 @@ const options = new Command('npm run bench -- link')
 
 function addCount(text: string, earlier: readonly number[] = []): number[] {
   return [...earlier, parseCount(text)]
+}
+
+function conditionsAt(mbit: number): LinkConditions {
+  const { bbr, loss = 0, members } = options
+  return { mbit, control: bbr ? 'bbr' : 'cubic', lossPercent: loss, memberCount: members }
 }
 
 /** A series ends at its first failure, and the others go on. */
@@ -64,7 +81,9 @@ async function measureAll(all: readonly Series[]): Promise<void> {
     for (const series of turns) {
       if (failed.has(series)) continue
       try {
-        series.rounds.push(await measureLink(series.row, series.mbit, options.seconds))
+        series.rounds.push(
+          await measureLink(series.row, conditionsAt(series.mbit), options.seconds),
+        )
       } catch (error) {
         failed.add(series)
         console.error(`at ${series.mbit} Mbit/s: ${(error as Error).message}`)
@@ -80,7 +99,8 @@ function cellsOf({ row, rounds }: Series): object {
   const { min, max } = spreadOf('picture, ms')
   return {
     ...rounded(mediansOf(rounds)),
-    // A median would hide a round in which calls have failed.
+    // A median would hide a bad round.
+    ...rounded({ 'worst command': spreadOf('worst command').max }),
     ...(row.isLyre && { 'failed calls': spreadOf('failed calls').max }),
     rounds: `${count(min)}..${count(max)}`,
   }
@@ -88,7 +108,9 @@ function cellsOf({ row, rounds }: Series): object {
 
 function printTable(mbit: number, all: readonly Series[]): void {
   const measured = all.filter((series) => series.mbit === mbit && series.rounds.length > 0)
-  console.log(`\n${mbit} Mbit/s, with a queue of ${QUEUE_MS} ms`)
+  const { control, lossPercent, memberCount } = conditionsAt(mbit)
+  const link = `${mbit} Mbit/s, with a queue of ${QUEUE_MS} ms and ${lossPercent} % loss`
+  console.log(`\n${link}; ${control.toUpperCase()}; screens: ${memberCount}`)
   console.table({
     'a picture on the link': rounded({ 'picture, ms': msOnLink(PICTURE_BYTES, mbit) }),
     ...Object.fromEntries(measured.map((series) => [series.row.name, cellsOf(series)])),
@@ -100,7 +122,13 @@ async function main(): Promise<void> {
   if (LYRE_NETWORK_IS_PRIVATE !== 'yes') throw new Error('run this by npm run bench -- link')
 
   const speeds = [...new Set(options.mbit ?? SPEEDS_MBIT)]
-  const rows = findRows(options.row, options.lyre ?? [])
+  const rows = findRows(
+    options.row ?? (options.members > 1 ? STYLES : undefined),
+    options.lyre ?? [],
+  )
+  const rival = rows.find(({ isLyre }) => !isLyre)
+  if (options.members > 1 && rival !== undefined)
+    throw new Error(`${rival.name} has only one screen here: leave out its row, or --members`)
   const all = speeds.flatMap((mbit) => rows.map((row): Series => ({ row, mbit, rounds: [] })))
   await measureAll(all)
 
