@@ -2,7 +2,7 @@
 // Spec: links.md 2.
 
 import { NEVER } from '../base/time.ts'
-import { FRESH_MS } from './links.ts'
+import { FRESH_MS, QUEUE_MS, SHARED_WINDOW_BYTES_MIN } from './links.ts'
 
 /** An unknown link is taken to deliver 128 KiB in 100 ms, which is about 10 Mbit/s. */
 export const ASSUMED_RATE = 131_072 / FRESH_MS
@@ -13,6 +13,11 @@ export const ASSUMED_RATE = 131_072 / FRESH_MS
 const SAMPLE_MS_MIN = 100
 /** A sample ends with the first answer after this time. */
 const SAMPLE_MS = 250
+
+/** The assumed rate of each of several links that are used together, and may share one radio. */
+export function assumedRateOf(linkCount: number): number {
+  return Math.max(ASSUMED_RATE / linkCount, SHARED_WINDOW_BYTES_MIN / QUEUE_MS)
+}
 
 /** What an answer has confirmed. */
 export interface Delivery {
@@ -28,20 +33,35 @@ export interface Delivery {
  * in a row to change the rate, because a pause makes one sample too low and the next one too high.
  */
 export class DeliveryRate {
-  #bytesPerMs = ASSUMED_RATE
-  /** The result of the former sample, or the rate if the link was not full during that sample. */
-  #formerRate = ASSUMED_RATE
+  /** The rate that the samples have shown. */
+  #sampledRate = 0
+  /** Whether the link may be as fast as assumed, because no samples of a full link deny it. */
+  #isAssumed = true
+  /** The result of the former sample, if the link was full during that sample. */
+  #formerRate: number | undefined = undefined
+  /** The result of the last sample of a full link, however long ago. */
+  #lastFullRate = NEVER
   #beganAt = -NEVER
   #bytes = 0
   #isFull = false
 
   get bytesPerMs(): number {
-    return this.#bytesPerMs
+    return this.#isAssumed ? Math.max(this.#sampledRate, ASSUMED_RATE) : this.#sampledRate
+  }
+
+  /**
+   * The rate for senders that fill the link. One sample of a full link already replaces the
+   * assumption here, because a second window of the assumed size could take many seconds.
+   * @param linkCount how many links share the assumed rate.
+   */
+  cautiousBytesPerMs(linkCount: number): number {
+    if (!this.#isAssumed) return this.#sampledRate
+    return Math.max(this.#sampledRate, Math.min(assumedRateOf(linkCount), this.#lastFullRate))
   }
 
   handleDelivery({ bytes, idleUntil, wasQueued }: Delivery, now: number): void {
     if (idleUntil !== undefined && idleUntil - this.#beganAt >= SAMPLE_MS_MIN) {
-      if (!this.#isFull) this.#formerRate = this.#bytesPerMs
+      if (!this.#isFull) this.#formerRate = undefined
       this.#begin(idleUntil)
     }
 
@@ -53,19 +73,30 @@ export class DeliveryRate {
     const ms = now - this.#beganAt
     const rate = this.#bytes / Math.max(ms, SAMPLE_MS_MIN)
     if (wasQueued && ms < SAMPLE_MS) return
-    this.#bytesPerMs = this.#isFull
-      ? median(this.#bytesPerMs, this.#formerRate, rate)
-      : Math.max(this.#bytesPerMs, rate)
+    if (!this.#isFull) {
+      this.#sampledRate = Math.max(this.#sampledRate, rate)
+    } else if (this.#formerRate !== undefined) {
+      this.#sampledRate = median(this.bytesPerMs, this.#formerRate, rate)
+      this.#isAssumed = false
+    }
     if (ms < SAMPLE_MS) return
 
-    this.#formerRate = this.#isFull ? rate : this.#bytesPerMs
+    this.#formerRate = this.#isFull ? rate : undefined
+    if (this.#isFull) this.#lastFullRate = rate
+    this.#begin(now)
+  }
+
+  /** Drops the present sample, because the time in which its bytes were delivered is unknown. */
+  restartSample(now: number): void {
+    this.#formerRate = undefined
     this.#begin(now)
   }
 
   /** Forgets that the link was slow. */
   recover(): void {
-    this.#bytesPerMs = Math.max(this.#bytesPerMs, ASSUMED_RATE)
-    this.#formerRate = this.#bytesPerMs
+    this.#isAssumed = true
+    this.#formerRate = undefined
+    this.#lastFullRate = NEVER
   }
 
   #begin(at: number): void {

@@ -1,12 +1,12 @@
 // What a link can carry, as the answers to its PINGs show it. The estimate is advice to senders: it
-// holds no message back. Start here to read this folder.
+// holds no message back. As in TCP BBR, it consists of a delivery rate and a minimum round trip,
+// and their product is the data that fills the link. Start here to read this folder.
 // Spec: links.md.
 
-import { ASSUMED_RATE, DeliveryRate } from './delivery-rate.ts'
-import { FRESH_MS, LITTLE_BYTES, type PingRound, STANDING_MS } from './links.ts'
+import { ASSUMED_RATE, assumedRateOf, DeliveryRate } from './delivery-rate.ts'
+import { FRESH_MS, LITTLE_BYTES, type PingRound, QUEUE_MS } from './links.ts'
 import { OwnRoundTrip } from './own-round-trip.ts'
 import { Pauses } from './pauses.ts'
-import { StandingQueue } from './standing-queue.ts'
 
 /** A link that has had no queue for this long may be a faster one by now. */
 const MEMORY_MS = 10_000
@@ -20,15 +20,20 @@ export const PINGS_PER_WINDOW = 4
 /** The `pingBytes` of a link without an estimate. */
 export const PING_BYTES_ASSUMED = ASSUMED_RATE * FRESH_MS
 
+/** The `boundBytes()` of a link without an estimate. */
+export function assumedBoundBytes(linkCount: number): number {
+  return assumedRateOf(linkCount) * QUEUE_MS
+}
+
 /** The estimate for the link to one peer. It needs no timer, because only answers change it. */
 export class LinkEstimate {
   readonly #rate = new DeliveryRate()
   readonly #ownRoundTrip: OwnRoundTrip
-  readonly #standingQueue = new StandingQueue()
   readonly #pauses = new Pauses()
   #last: PingRound | undefined = undefined
   #lastAt = 0
   #isQueued = false
+  #hasBeenQueued = false
   /** When a PING last waited in a queue. */
   #queuedAt: number
 
@@ -48,33 +53,44 @@ export class LinkEstimate {
     return this.#isQueued
   }
 
+  /** Whether any PING has waited in a queue. */
+  get hasBeenQueued(): boolean {
+    return this.#hasBeenQueued
+  }
+
+  /** How many bytes the link delivers in a millisecond. */
+  get bytesPerMs(): number {
+    return this.#rate.bytesPerMs
+  }
+
   /** After this many bytes, a PING should follow. */
   get pingBytes(): number {
     return this.windowBytes(FRESH_MS) / (this.#isQueued ? PINGS_PER_WINDOW : 1)
   }
 
   /**
-   * The most bytes that should be on their way. Undefined unless the link has shown a standing
-   * queue. A library only sends later for it, so one long round is enough there.
-   * @param bytes all that are on their way now.
+   * The most bytes that should be on their way.
+   * @param linkCount how many links share the assumed rate.
    */
-  boundBytes(bytes: number, isLibrary = false): number | undefined {
-    const queue = this.#standingQueue
-    if (!queue.isStanding(bytes) && !(isLibrary && queue.hasBeenLong)) return undefined
-
-    const incomingBytes = this.#last?.incomingBytes ?? 0
-    return Math.max(this.windowBytes(STANDING_MS + this.#pauses.ms), INCOMING_SHARE * incomingBytes)
+  boundBytes(linkCount = 1): number {
+    const rate = this.#rate.cautiousBytesPerMs(linkCount)
+    const windowBytes = this.#windowBytesAt(rate, QUEUE_MS + this.#pauses.ms)
+    return Math.max(windowBytes, INCOMING_SHARE * (this.#last?.incomingBytes ?? 0))
   }
 
   /** How many bytes on their way fill the link, and a queue of this length in front of it. */
   windowBytes(queueMs: number): number {
+    return this.#windowBytesAt(this.bytesPerMs, queueMs)
+  }
+
+  #windowBytesAt(bytesPerMs: number, queueMs: number): number {
     if (this.#ownRoundTrip.isDraining) return LITTLE_BYTES
-    return Math.max(LITTLE_BYTES, this.#rate.bytesPerMs * (this.roundTripMs + queueMs))
+    return Math.max(LITTLE_BYTES, bytesPerMs * (this.roundTripMs + queueMs))
   }
 
   /** How long a message waits behind this many bytes, beyond the link's own round trip. */
   queueMs(bytes: number): number {
-    return bytes / this.#rate.bytesPerMs - this.roundTripMs
+    return bytes / this.bytesPerMs - this.roundTripMs
   }
 
   /** @returns whether a PING has to leave now, in front of all further messages. */
@@ -87,15 +103,16 @@ export class LinkEstimate {
 
     if (now - this.#queuedAt > MEMORY_MS && !this.#isQueued) this.#rate.recover()
     if (this.#isQueued) this.#queuedAt = now
+    this.#hasBeenQueued ||= this.#isQueued
 
     const bytes = last === undefined ? aheadBytes : position - last.position
     const wasIdle = last === undefined || last.behindBytes <= LITTLE_BYTES
     const idleUntil = wasIdle ? now - roundTripMs : undefined
     const waitedMs = Math.min(now - this.#lastAt, queueMs)
     this.#lastAt = now
-    this.#pauses.handleAnswer(waitedMs - bytes / this.#rate.bytesPerMs, now)
-    this.#rate.handleDelivery({ bytes, idleUntil, wasQueued: this.#isQueued }, now)
-    this.#standingQueue.handleRound(round, queueMs, now)
+    this.#pauses.handleAnswer(waitedMs - bytes / this.bytesPerMs, now)
+    if (round.isResumed) this.#rate.restartSample(now)
+    else this.#rate.handleDelivery({ bytes, idleUntil, wasQueued: this.#isQueued }, now)
     return this.#ownRoundTrip.handleRound(round, now)
   }
 }

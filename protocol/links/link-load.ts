@@ -22,12 +22,12 @@ interface Stretch {
 }
 
 /** Added to each message, because empty ones also take the time of the link and of the peer. */
-const OVERHEAD_BYTES = 64
+export const OVERHEAD_BYTES = 64
 
 /** A position is the number of bytes that were written before it. */
 export class LinkLoad {
-  /** Counts the messages of the program, also those that were left out. */
-  programCount = 0
+  /** All bytes that the program has sent. A message that was left out counts as an empty one. */
+  programBytes = 0
   #waitingBytes = 0
   #position = 0
   #confirmedPosition = 0
@@ -51,7 +51,7 @@ export class LinkLoad {
 
   /** All bytes that are on their way. */
   get bytes(): number {
-    return this.#waitingBytes + this.unconfirmedBytes
+    return this.#waitingBytes + this.#position - this.#confirmedPosition
   }
 
   /** The bytes of one sender that are on their way. */
@@ -63,7 +63,7 @@ export class LinkLoad {
   /** A message begins to wait. */
   add({ bytes, sender }: CountedMessage): void {
     this.#waitingBytes += bytes + OVERHEAD_BYTES
-    if (sender === undefined) this.programCount++
+    if (sender === undefined) this.programBytes += bytes + OVERHEAD_BYTES
     else this.#namedSenders().add(sender, bytes + OVERHEAD_BYTES)
   }
 

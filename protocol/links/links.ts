@@ -12,6 +12,8 @@ export interface PingRound {
   readonly behindBytes: number
   /** The bytes that the peer has sent over the same connection during the round. */
   readonly incomingBytes: number
+  /** Whether it confirms bytes that an earlier connection may have delivered long before. */
+  readonly isResumed?: boolean
 }
 
 /** So few bytes say nothing about a link, and hardly delay other messages. */
@@ -20,5 +22,8 @@ export const LITTLE_BYTES = 4_096
 /** The queue in which pictures and positions are still fresh. */
 export const FRESH_MS = 100
 
-/** The longest queue that senders keep on a link that has shown a standing one. */
-export const STANDING_MS = 500
+/** The longest queue that a sender keeps if it follows congested(). */
+export const QUEUE_MS = 500
+
+/** Links that share the assumed rate each keep a window of at least this size. */
+export const SHARED_WINDOW_BYTES_MIN = 32_768

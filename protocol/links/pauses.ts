@@ -1,9 +1,9 @@
 // Notices a peer that pauses again and again, as for a sync of its SD card. The link keeps working
 // through such a pause only if the queue lasts that long.
-// Spec: links.md 4.4.
+// Spec: links.md 4.3.
 
 import { NEVER } from '../base/time.ts'
-import { STANDING_MS } from './links.ts'
+import { QUEUE_MS } from './links.ts'
 
 /** Pauses that are further apart cost a sender little. */
 const APART_MS_MAX = 10_000
@@ -24,7 +24,7 @@ export class Pauses {
       this.#repeatedMs = 0
       this.#lastMs = 0
     }
-    if (lateMs <= STANDING_MS) return
+    if (lateMs <= QUEUE_MS) return
 
     this.#repeatedMs = Math.min(this.#lastMs, lateMs)
     this.#lastMs = lateMs

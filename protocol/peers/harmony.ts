@@ -8,10 +8,11 @@ import { isAddress } from '../base/addresses.ts'
 import { NO_BYTES, type Uuid } from '../base/bytes.ts'
 import { type OwnEndpoint, parseEndpoint } from '../base/endpoints.ts'
 import type { QueuePosition } from '../base/queue-position.ts'
-import { isAlmostDue } from '../base/time.ts'
+import { isAlmostDue, NEVER } from '../base/time.ts'
 import { EXIT_GROUP } from '../channels/channels.ts'
 import type { Claim } from '../devices/device.ts'
 import type { Sender } from '../links/link-load.ts'
+import { LITTLE_BYTES } from '../links/links.ts'
 import type { Roll, RollCall } from '../zmtp/indirect-heartbeat-commands.ts'
 import type { KnownContact } from '../zmtp/session-mechanism.ts'
 import type { Frames, ZreMessage } from '../zre/zre.ts'
@@ -33,7 +34,13 @@ import {
 } from './peer/peer-record.ts'
 import type { MessageCounts, Withdrawal } from './peer/queued-message.ts'
 import { PeerMachineState } from './peer-machine-state.ts'
-import { mustWait } from './rules/backpressure.ts'
+import {
+  mustWait,
+  mustWaitForAnyMember,
+  mustWaitForAnyPeer,
+  mustWaitForGroup,
+  noteLoad,
+} from './rules/backpressure.ts'
 import {
   accept,
   enter,
@@ -46,7 +53,12 @@ import { receiveOverOutbound } from './rules/connection-sharing.ts'
 import { reconsider } from './rules/device-identity.ts'
 import { abortOutbound, dial } from './rules/dial-rules.ts'
 import { end, handleLoss, leave } from './rules/exit-rules.ts'
-import { handleNoAnswer, handleReport, sweep } from './rules/failure-detection.ts'
+import {
+  handleForeignConfirmation,
+  handleNoAnswer,
+  handleReport,
+  sweep,
+} from './rules/failure-detection.ts'
 import { advertisedEndpoint } from './rules/hello-exchange.ts'
 import { handleCommand } from './rules/incoming-messages.ts'
 import { handleRollCommand } from './rules/indirect-heartbeats.ts'
@@ -304,8 +316,15 @@ export class Harmony {
     const state = this.#state
     const roundTripMs = Math.min(measuredMs, state.clock.awakeMs)
     const asked = mark ?? state.confirmations.requestTo(peer)
+    const isLoaded = peer.mailbox.load.bytes > LITTLE_BYTES
+    if (isLoaded) noteLoad(state, peer)
     state.confirmations.handleAnswer(peer, asked)
-    if (asked !== undefined) estimateLink(state, peer, { mark: asked, roundTripMs, incomingBytes })
+    if (asked !== undefined) {
+      estimateLink(state, peer, { mark: asked, roundTripMs, incomingBytes })
+      if (!peer.resumable) handleForeignConfirmation(state, peer, asked)
+    }
+    if (isLoaded) noteLoad(state, peer)
+
     peer.liveness.handleAnswer(roundTripMs, state.now)
     state.roundTrips.add(roundTripMs, state.now)
     state.quietPeers.handleAnswer(peer, roundTripMs >= sweepIntervalMs(state.options), state.now)
@@ -643,18 +662,43 @@ export class Harmony {
 
   /**
    * Whether the program should wait because a queue is too long. Checks the peer `uuid`, or else
-   * the members of `group`, or else all peers. The last two checks skip evasive and silent peers,
-   * because one such peer would block sending to all others.
+   * the members of `group`, or else all peers. The last two checks skip peers that do not answer,
+   * because one such peer would block sending to all others (links.md 5.5).
+   * @param everyMember skips no peer.
+   * @param now the default is the time of the last input.
    */
-  congested(uuid: Uuid | undefined, group: string | undefined): boolean {
+  congested(
+    uuid: Uuid | undefined,
+    group: string | undefined,
+    everyMember = false,
+    now?: number,
+  ): boolean {
     if (uuid !== undefined) return this.mustWait(uuid, undefined)
-    if (group !== undefined && this.#state.mailboxLimiter.policyOf(group) === 'keep-latest')
+    const state = this.#state
+    if (group === undefined) return mustWaitForAnyPeer(state, everyMember)
+    if (state.mailboxLimiter.policyOf(group) === 'keep-latest')
       return this.#waitsForAllMembers(group)
+
+    const members = state.groups.members(group)
+    if (members === undefined) return false
+    if (everyMember) return mustWaitForAnyMember(members)
+    const at = now === undefined ? state.now : state.clock.peek(now, state.sweepAt)
+    return mustWaitForGroup(state, members, at)
+  }
+
+  /**
+   * When the next member of a group counts as paused, which changes congested() without any input.
+   * @internal
+   */
+  nextPauseAt(group: string, now: number): number {
+    const { clock, confirmations, sweepAt } = this.#state
+    const at = clock.peek(now, sweepAt)
+    let nextAt = NEVER
     for (const peer of this.#members(group)) {
-      if (peer.liveness.state === 'entered' && peer.present && mustWait(peer, undefined))
-        return true
+      const pauseAt = confirmations.pauseAt(peer)
+      if (pauseAt > at) nextAt = Math.min(nextAt, pauseAt)
     }
-    return false
+    return clock.toCaller(nextAt)
   }
 
   /** A loop then follows the fastest member of a group with `keep-latest` (links.md 6.5). */

@@ -66,7 +66,7 @@ export class PeerMachineState {
   readonly greeted = new Greeted()
   readonly groups: Groups
   readonly stalledSessions = new StalledSessions()
-  readonly longQueues = new LongQueues()
+  readonly longQueues = new LongQueues(this.confirmations)
   readonly mailboxLimiter: MailboxLimiter
   readonly probes = new Probes()
   readonly refusals: Refusals

@@ -150,6 +150,11 @@ export class TcpSocket implements ClockEntry, Stream {
     return this.#path
   }
 
+  get isUnlimited(): boolean {
+    const hasBandwidth = this.#path.link.bandwidthBytes !== Number.POSITIVE_INFINITY
+    return !hasBandwidth && !this.#isNarrow() && this.#flow === undefined
+  }
+
   /** The opposite side, whose data arrives here. Falls back to this side if there is none. */
   get incoming(): TcpSocket {
     return this.#other ?? this

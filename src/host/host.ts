@@ -385,6 +385,8 @@ export interface Stream {
   readonly remoteAddress: string
   /** Bytes that were written and have not left this machine. */
   readonly backlogBytes: number
+  /** True in a simulation, while no bandwidth or WiFi limits the connection. */
+  readonly isUnlimited?: boolean
   /**
    * Writes one or several parts. They must not change until they have left.
    * @returns whether all of them have left already, so that their memory can be used again.

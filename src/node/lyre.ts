@@ -36,6 +36,7 @@ import type { Disk, Host } from '../host/host.ts'
 import { NodeAssembly } from './assembly.ts'
 import type { Channel } from './channels/channel.ts'
 import { type Commands, checkGroup } from './commands.ts'
+import { awaitDrained, isCongested } from './congestion.ts'
 import type { Dispatcher } from './dispatcher.ts'
 import type { Driver } from './driver.ts'
 import { LINGER_MS } from './ending/shutdown.ts'
@@ -750,55 +751,54 @@ export class Lyre extends EventEmitter<LyreEvents> {
 
   /**
    * Whether a long queue waits for `peer`, for a peer in `group`, or for any peer. If so, await
-   * drained() before you send more. A queue is long from a quarter of `limits.queueBytesMax` (at
-   * most 1 MiB) or of `limits.queueMessagesMax` (at most 4,096 messages). Once a link has shown a
-   * standing queue, about 500 ms of queue is long too. The messages of libraries do not make this
-   * true for a program that has little of its own on the way. Evasive and silent peers
-   * only count if you name them as `peer`, because in a group they would hold up all others. The
-   * call is cheap enough to make after each message.
+   * drained() before you send more. The queue to a Lyre peer is long from about 500 ms. Any queue
+   * is long from a quarter of `limits.queueBytesMax` (at most 1 MiB) or of
+   * `limits.queueMessagesMax` (at most 4,096 messages). The messages of libraries do not make this
+   * true for a program that has little of its own on the way. The call is cheap enough to make
+   * after each message.
+   * @param options `everyMember`: also count the peers that do not answer. By default, one dead
+   *   machine does not hold up the others, so its queue can overflow.
    * @throws UsageError if `peer` is a name that no peer or several have.
    */
   congested(
-    options: { readonly peer?: Uuid | Peer | undefined; readonly group?: string | undefined } = {},
+    options: {
+      readonly peer?: Uuid | Peer | undefined
+      readonly group?: string | undefined
+      readonly everyMember?: boolean | undefined
+    } = {},
   ): boolean {
-    const { peer, group } = options ?? {}
+    const { peer, group, everyMember } = options ?? {}
+    if (peer !== undefined) return this.#harmony.congested(this.#uuidOf(peer), group)
+
     // Loops call this for each message, so check for misspelt options only if neither `peer` nor
     // `group` is set.
-    if (peer === undefined && group === undefined)
-      warnOfUnknownOptions(this, 'congested()', options, QUEUE_OPTIONS)
-    return this.#isCongested(peer, group)
-  }
-
-  #isCongested(peer: Uuid | Peer | undefined, group: string | undefined): boolean {
-    return this.#harmony.congested(peer === undefined ? undefined : this.#uuidOf(peer), group)
+    if (group === undefined) warnOfUnknownOptions(this, 'congested()', options, QUEUE_OPTIONS)
+    return isCongested(this.#node, undefined, group, everyMember)
   }
 
   /**
-   * Waits until congested() is false for the same `peer` or `group`. Await this after every few
-   * messages of a loop, so that no peer exceeds `limits.queueBytesMax` and is dropped. Also
-   * resolves if the peer exits or the node stops.
-   * @param options `timeoutMs`: how long to wait, in milliseconds. Default: forever.
+   * Waits until congested() is false for the same options. Await this after every few messages of a
+   * loop, so that no peer exceeds `limits.queueBytesMax` and is dropped. Also resolves if the peer
+   * exits or the node stops.
+   * @param options `everyMember`: also wait for the peers that do not answer, until they return or
+   *   exit. Use it for data that must all arrive. `timeoutMs`: how long to wait, in milliseconds.
+   *   Default: forever.
    * @throws TimeoutError after `timeoutMs`; the signal's reason if it is aborted.
    */
   async drained(
     options: {
       readonly peer?: Uuid | Peer | undefined
       readonly group?: string | undefined
+      readonly everyMember?: boolean | undefined
       readonly signal?: AbortSignal | undefined
       readonly timeoutMs?: number | undefined
     } = {},
   ): Promise<void> {
     checkObject('options', options)
     warnOfUnknownOptions(this, 'drained()', options, QUEUE_OPTIONS)
-    const { group, signal, timeoutMs = Number.POSITIVE_INFINITY } = options
-    const peer = options.peer === undefined ? undefined : this.#uuidOf(options.peer)
-    await this.#node.waiters.wait(
-      { signal, timeoutMs },
-      {
-        poll: () => (this.#isCongested(peer, group) ? undefined : true),
-        late: () => `messages still wait to be sent after ${timeoutMs} ms`,
-      },
-    )
+    const { group, everyMember, signal, timeoutMs = Number.POSITIVE_INFINITY } = options
+    const uuid = options.peer === undefined ? undefined : this.#uuidOf(options.peer)
+    await awaitDrained(this.#node, { uuid, group, everyMember }, { signal, timeoutMs })
   }
 
   /**
@@ -920,6 +920,6 @@ export class Lyre extends EventEmitter<LyreEvents> {
 /**
  * The options that both congested() and drained() accept, because loops pass one object to both.
  */
-const QUEUE_OPTIONS = { peer: true, group: true, signal: true, timeoutMs: true }
+const QUEUE_OPTIONS = { peer: true, group: true, everyMember: true, signal: true, timeoutMs: true }
 
 const UUID_DIGITS = 32

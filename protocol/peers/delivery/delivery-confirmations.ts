@@ -9,6 +9,8 @@ import type { Mark } from '../peer/written-messages.ts'
 
 /** The delay between writing a message and sending the PING that asks the peer to confirm it. */
 const INTERVAL_MS = 100
+/** A Lyre peer reports its progress each second, so one that is quiet for this long has paused. */
+const PAUSE_MS = 1_500
 
 /** An unanswered ZMTP PING, and the mailbox position at which it was sent. */
 export interface Request extends Mark {
@@ -33,6 +35,16 @@ export class Confirmations {
   /** The request that a peer has not answered. */
   requestTo(peer: PeerRecord): Readonly<Request> | undefined {
     return this.#requests.get(peer)
+  }
+
+  /**
+   * From when a peer counts as paused, unless it answers first. A foreign peer never does, because
+   * it reports no progress, and its answer can wait behind our own messages for a long time.
+   */
+  pauseAt(peer: PeerRecord): number {
+    if (!peer.resumable) return NEVER
+    if (!peer.isUp) return peer.liveness.answeredAt + PAUSE_MS
+    return (this.#requests.get(peer)?.progressAt ?? NEVER) + PAUSE_MS
   }
 
   /**

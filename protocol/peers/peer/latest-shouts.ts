@@ -18,9 +18,16 @@ interface Counts {
   dropped: number
 }
 
+/** A group overloads its link if more than this share of its recent shouts was replaced. */
+const OVERLOAD_SHARE = 1 / 3
+/** The weight of the newest shout in the moving average of that share. */
+const NEWEST_WEIGHT = 1 / 16
+
 export class LatestShouts<Message extends HeldMessage> {
   readonly #counts: Counts
   readonly #byGroup = new Map<string, Message>()
+  /** By group, the share of recent shouts that have replaced a waiting one. */
+  readonly #replacedShares = new Map<string, number>()
   #bytes = 0
 
   constructor(counts: Counts) {
@@ -44,6 +51,23 @@ export class LatestShouts<Message extends HeldMessage> {
 
   has(group: string): boolean {
     return this.#byGroup.has(group)
+  }
+
+  /** The size of the waiting shout of a group. */
+  bytesOf(group: string): number {
+    return this.#byGroup.get(group)?.bytes ?? 0
+  }
+
+  /** Whether the program offers a group clearly more shouts than the link carries. */
+  isOverloaded(group: string): boolean {
+    return (this.#replacedShares.get(group) ?? 0) > OVERLOAD_SHARE
+  }
+
+  /** Call it for each new shout, before that replaces the waiting one. */
+  handleOffer(group: string): void {
+    const share = this.#replacedShares.get(group) ?? 0
+    const newest = this.has(group) ? 1 : 0
+    this.#replacedShares.set(group, share + NEWEST_WEIGHT * (newest - share))
   }
 
   /** The groups, the smallest shout first, so that a position does not wait behind a picture. */

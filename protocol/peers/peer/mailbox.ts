@@ -6,7 +6,7 @@
 
 import type { QueuePosition } from '../../base/queue-position.ts'
 import { LinkEstimate, PING_BYTES_ASSUMED, PINGS_PER_WINDOW } from '../../links/link-estimate.ts'
-import { LinkLoad } from '../../links/link-load.ts'
+import { LinkLoad, OVERHEAD_BYTES } from '../../links/link-load.ts'
 import { COPY_BYTES_MAX } from '../../zmtp/frame-writer.ts'
 import type { ContactToken } from '../../zmtp/session-mechanism.ts'
 import type { ZreCommand } from '../../zre/zre.ts'
@@ -36,6 +36,12 @@ export interface KeptMessages {
   readonly token: ContactToken
   /** How many messages of this session the peer is known to have. */
   readonly confirmed: number
+}
+
+/** What the transport knows about the network between two nodes. */
+export interface NetworkPath {
+  /** Whether it is known to be fast: within one machine, or simulated without a bandwidth. */
+  readonly isUnlimited: boolean
 }
 
 /**
@@ -70,6 +76,11 @@ export class Mailbox {
    */
   kept: KeptMessages | undefined = undefined
   /**
+   * The path of the last connection over which the mailbox was written in this epoch.
+   * @internal
+   */
+  path: NetworkPath | undefined = undefined
+  /**
    * The bytes that are on their way.
    * @internal
    */
@@ -79,6 +90,11 @@ export class Mailbox {
    * @internal
    */
   estimate: LinkEstimate | undefined = undefined
+  /**
+   * The position in `load` at which a new connection has last resumed the session.
+   * @internal
+   */
+  resumedPosition = 0
   /**
    * Undefined until a shout with the policy `keep-latest` has had to wait.
    * @internal
@@ -135,6 +151,7 @@ export class Mailbox {
   endSession(): number {
     this.estimate = undefined
     this.kept = undefined
+    this.path = undefined
     this.#isOpen = false
     this.#wire = undefined
     this.#newBytes = NEW_BYTES_MAX
@@ -171,7 +188,7 @@ export class Mailbox {
     if (isNext && wire !== undefined && wire.outputBytes < this.#wireBytesMax) {
       if (isCounted) {
         this.#counts.sent++
-        if (message.sender === undefined) this.load.programCount++
+        if (message.sender === undefined) this.load.programBytes += message.bytes + OVERHEAD_BYTES
       }
       written.add(message, isCounted)
       wire.send(message, written.sequence)
@@ -316,7 +333,7 @@ export class Mailbox {
   refuse(): void {
     this.#counts.sent++
     this.#counts.dropped++
-    this.load.programCount++
+    this.load.programBytes += OVERHEAD_BYTES
   }
 
   /**
@@ -346,6 +363,7 @@ export class Mailbox {
   confirmCount(count: number, contents: number): void {
     const written = this.#written
     const messages = written.epochStart + count
+    this.resumedPosition = this.load.position
     written.confirm({ messages, contents: written.contentCount - contents })
   }
 
@@ -399,6 +417,15 @@ export class Mailbox {
     this.#written.confirmPing()
   }
 
+  /**
+   * Whether the oldest unanswered ZRE PING is still behind a position.
+   * @internal
+   */
+  isPingBehind(mark: Mark): boolean {
+    const ping = this.#written.oldestPingMark
+    return ping === undefined ? this.#queue.pingCount > 0 : ping.messages > mark.messages
+  }
+
   /** How many ZRE PINGs were queued in this epoch. */
   get pingCount(): number {
     return this.#written.pingCount + this.#queue.pingCount
@@ -416,10 +443,10 @@ export class Mailbox {
    */
   get isPingDue(): boolean {
     const { position, unconfirmedBytes } = this.load
+    const unaskedBytes = position - this.#written.markedBytes
+    if (unaskedBytes < unconfirmedBytes / PINGS_PER_WINDOW) return false
     if (unconfirmedBytes <= CONGESTED_BYTES_MAX && !this.estimate?.isQueued) return false
-    const pingBytes = this.estimate?.pingBytes ?? PING_BYTES_ASSUMED
-    const bytesMax = Math.max(pingBytes, unconfirmedBytes / PINGS_PER_WINDOW)
-    return position - this.#written.markedBytes >= bytesMax
+    return unaskedBytes >= (this.estimate?.pingBytes ?? PING_BYTES_ASSUMED)
   }
 
   /**

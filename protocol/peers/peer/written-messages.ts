@@ -99,6 +99,11 @@ export class WrittenMessages {
     this.#load.confirm(isAll ? this.#load.position : (mark.bytes ?? 0))
   }
 
+  /** The position of the oldest ZRE PING that is known to be unanswered. */
+  get oldestPingMark(): Mark | undefined {
+    return this.#oldestPing?.mark
+  }
+
   /** The peer has answered the oldest open ZRE PING. */
   confirmPing(): void {
     this.answerCount++

@@ -1,10 +1,11 @@
 // Decides who has to wait for a busy link. There is one rule for the program, for each library and
 // for the policy `keep-latest`: a sender waits only if the queue is too long, and if it has had its
 // share of that queue. So its turn comes when the peer has confirmed its earlier messages.
-// Spec: links.md 5 and 6.
+// Spec: links.md 4 to 6.
 
+import { assumedBoundBytes } from '../../links/link-estimate.ts'
 import type { Sender } from '../../links/link-load.ts'
-import { FRESH_MS, LITTLE_BYTES } from '../../links/links.ts'
+import { FRESH_MS, LITTLE_BYTES, SHARED_WINDOW_BYTES_MIN } from '../../links/links.ts'
 import { isNearLimit } from '../delivery/mailbox-limits.ts'
 import { CONGESTED_BYTES_MAX } from '../peer/message-queue.ts'
 import type { PeerRecord } from '../peer/peer-record.ts'
@@ -13,39 +14,143 @@ import type { PeerMachineState } from '../peer-machine-state.ts'
 /** A sender may fill this part of the bound, whatever the others do. */
 const SENDER_SHARE = 1 / 4
 
-/** Whether a sender should wait before it sends more to a peer. */
-export function mustWait(peer: PeerRecord, sender: Sender): boolean {
+/** A shout that needs longer than this on the link is large. */
+const LARGE_MS = 50
+/** The queue in front of a large shout that leaves just in time. */
+const JUST_IN_TIME_MS = 20
+/**
+ * A shout that leaves just in time waits for an answer, so the link is idle for a round trip. It
+ * has to take this many round trips longer than LARGE_MS to be worth that.
+ */
+const LARGE_ROUND_TRIPS = 4
+
+/**
+ * Whether a sender should wait before it sends more to a peer.
+ * @param linkCount how many links share the assumed rate.
+ */
+export function mustWait(peer: PeerRecord, sender: Sender, linkCount = 1): boolean {
   const { mailbox } = peer
-  const boundBytes = standingBoundOf(peer, sender)
-  if (!mailbox.congested && (boundBytes === undefined || mailbox.load.bytes <= boundBytes))
-    return false
+  const { bytes } = mailbox.load
+  // No bound is below LITTLE_BYTES, so an idle link needs no calculation.
+  const boundBytes = bytes > LITTLE_BYTES ? boundOf(peer, linkCount) : undefined
+  if (!mailbox.congested && (boundBytes === undefined || bytes <= boundBytes)) return false
   if (isNearLimit(peer)) return true
 
   // Half of the queue is a share too, because small limits are reached with few bytes.
   const shareBytes = Math.max(LITTLE_BYTES, SENDER_SHARE * (boundBytes ?? CONGESTED_BYTES_MAX))
-  return mailbox.load.bytesOf(sender) > Math.min(shareBytes, mailbox.load.bytes / 2)
+  return mailbox.load.bytesOf(sender) > Math.min(shareBytes, bytes / 2)
+}
+
+/**
+ * Whether the program should wait for any peer. The links that it is filling share the assumed
+ * rate.
+ * @param everyMember whether evasive and silent peers count.
+ */
+export function mustWaitForAnyPeer({ peers }: PeerMachineState, everyMember: boolean): boolean {
+  let linkCount = 0
+  for (const peer of peers.values()) {
+    if (peer.mailbox.load.bytes > SHARED_WINDOW_BYTES_MIN && hasBound(peer)) linkCount++
+  }
+
+  for (const peer of peers.values()) {
+    const isCounted = peer.present && (everyMember || isResponsive(peer))
+    if (isCounted && mustWait(peer, undefined, Math.max(1, linkCount))) return true
+  }
+  return false
+}
+
+/**
+ * Whether the program should wait for any member of a group. The members share the assumed rate.
+ * @param isSkipped chooses the members that do not count.
+ */
+export function mustWaitForAnyMember(
+  members: ReadonlySet<PeerRecord>,
+  isSkipped?: (peer: PeerRecord) => boolean,
+): boolean {
+  let linkCount = 0
+  for (const peer of members) if (hasBound(peer)) linkCount++
+  for (const peer of members) {
+    if (mustWait(peer, undefined, linkCount) && !isSkipped?.(peer)) return true
+  }
+  return false
+}
+
+/**
+ * Like mustWaitForAnyMember(), but a member that has stopped answering does not hold up the others.
+ * If no member answers, all count, because more messages would only overflow their queues
+ * (links.md 5.5).
+ */
+export function mustWaitForGroup(
+  { confirmations }: PeerMachineState,
+  members: ReadonlySet<PeerRecord>,
+  now: number,
+): boolean {
+  const isPaused = (peer: PeerRecord): boolean => now >= confirmations.pauseAt(peer)
+  const isAnswering = (peer: PeerRecord): boolean => isResponsive(peer) && !isPaused(peer)
+  if (![...members].some(isAnswering)) return mustWaitForAnyMember(members)
+
+  // The fixed limits keep a short pause from overflowing a queue on a fast link.
+  const isSkipped = (peer: PeerRecord): boolean =>
+    !isResponsive(peer) || (isPaused(peer) && !peer.mailbox.congested)
+  return mustWaitForAnyMember(members, isSkipped)
+}
+
+/** Whether a peer is neither evasive nor silent. */
+function isResponsive({ liveness }: PeerRecord): boolean {
+  return liveness.state === 'entered'
 }
 
 /**
  * Whether a shout with the policy `keep-latest` has to wait. The share of its group is one shout.
  */
-export function mustKeep(state: PeerMachineState, peer: PeerRecord, sender: string): boolean {
+export function mustKeep(
+  state: PeerMachineState,
+  peer: PeerRecord,
+  group: string,
+  bytes: number,
+): boolean {
   const { mailbox } = peer
   if (!peer.isUp) return true
-  if (mailbox.load.bytesOf(sender) === 0) return false
+  if (mailbox.load.bytesOf(senderOf(group)) === 0) return false
 
   // A peer that pauses has a queue too, however few bytes are in it.
   const estimate = mailbox.estimateLink(peer.liveness.roundTripMs, state.now)
   const askedAt = state.confirmations.requestTo(peer)?.at ?? state.now
   const isOverdue = state.now - askedAt > estimate.roundTripMs + FRESH_MS
-  return isOverdue || mailbox.congested || mailbox.load.bytes > estimate.windowBytes(FRESH_MS)
+  if (isOverdue || mailbox.congested) return true
+
+  // If many shouts are dropped anyway, a queue in front of a large one only makes it older.
+  const largeMs = LARGE_MS + LARGE_ROUND_TRIPS * estimate.roundTripMs
+  const isLarge = bytes > estimate.bytesPerMs * largeMs
+  const isJustInTime = isLarge && mailbox.latest?.isOverloaded(group) === true
+  return mailbox.load.bytes > estimate.windowBytes(isJustInTime ? JUST_IN_TIME_MS : FRESH_MS)
+}
+
+/** The name of a library begins with that of its channel, which has no line feed. */
+export function senderOf(group: string): string {
+  return `\n${group}`
+}
+
+/** Call it before and after each answer of a peer (links.md 7). */
+export function noteLoad(state: PeerMachineState, peer: PeerRecord): void {
+  state.longQueues.handleLoad(peer, boundOf(peer) ?? CONGESTED_BYTES_MAX, state.now)
+}
+
+/** Call it in each check of a peer that has messages on their way (links.md 7). */
+export function checkQueue(state: PeerMachineState, peer: PeerRecord): void {
+  state.longQueues.check(peer, boundOf(peer) ?? CONGESTED_BYTES_MAX, state.now)
+}
+
+/** The most bytes that should be on their way. Undefined if only the fixed limits apply. */
+function boundOf(peer: PeerRecord, linkCount = 1): number | undefined {
+  if (!hasBound(peer)) return undefined
+  return peer.mailbox.estimate?.boundBytes(linkCount) ?? assumedBoundBytes(linkCount)
 }
 
 /**
- * The most bytes that should be on their way, if the link has shown a standing queue. The library
- * of a foreign peer answers PINGs before its program has read, so its link has no such bound.
+ * The library of a foreign peer answers PINGs before its program has read, so its link has no
+ * bound. A link that is known to be fast gets one only when it has shown a queue (links.md 4.1).
  */
-function standingBoundOf(peer: PeerRecord, sender: Sender): number | undefined {
-  const { estimate, load } = peer.mailbox
-  return peer.resumable ? estimate?.boundBytes(load.bytes, sender !== undefined) : undefined
+function hasBound({ resumable, mailbox }: PeerRecord): boolean {
+  return resumable && (!mailbox.path?.isUnlimited || mailbox.estimate?.hasBeenQueued === true)
 }

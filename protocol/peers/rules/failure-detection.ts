@@ -5,7 +5,9 @@ import type { Uuid } from '../../base/bytes.ts'
 import { NEVER } from '../../base/time.ts'
 import { classifySilence, graceMs, handshakeMs, sweepIntervalMs } from '../peer/liveness.ts'
 import type { PeerRecord, Source } from '../peer/peer-record.ts'
+import type { Mark } from '../peer/written-messages.ts'
 import type { PeerMachineState } from '../peer-machine-state.ts'
+import { checkQueue } from './backpressure.ts'
 import { checkGreeted, shareIfOneWay } from './connection-sharing.ts'
 import {
   abortOutbound,
@@ -18,7 +20,7 @@ import {
 } from './dial-rules.ts'
 import { pingIdlePeers } from './idle-pings.ts'
 import { callRolls } from './indirect-heartbeats.ts'
-import { ping } from './outgoing-messages.ts'
+import { askRead, ping } from './outgoing-messages.ts'
 import { closePending, forget } from './peer-cleanup.ts'
 import { handleAnswer, startProbe } from './probe-rules.ts'
 import { isLate, planPings, reconnectSilent, renew, renewStalled } from './quiet-peer-pings.ts'
@@ -128,6 +130,22 @@ function followMoveAfterHello(state: PeerMachineState, peer: PeerRecord, endpoin
   redialElsewhere(state, peer)
 }
 
+/**
+ * The library of a foreign peer has confirmed our messages up to `mark`. That says nothing about
+ * its program, which only a ZRE PING reaches. But while that PING waits in our own queue, the
+ * program has had no chance to answer (harmony.md 4.17).
+ */
+export function handleForeignConfirmation(
+  state: PeerMachineState,
+  peer: PeerRecord,
+  mark: Mark,
+): void {
+  const { mailbox, liveness } = peer
+  // A PING that was only sent after seconds of silence would be too late on such a link.
+  if (mailbox.estimate?.isQueued) askRead(state, peer)
+  if (mark.aheadBytes && mailbox.isPingBehind(mark)) liveness.handleData(state.now)
+}
+
 /** Checks all peers. Called at regular intervals. */
 export function sweep(state: PeerMachineState): void {
   const { now, options, pendingConnections, dials, peers } = state
@@ -143,7 +161,7 @@ export function sweep(state: PeerMachineState): void {
   const quiet: PeerRecord[] = []
   const stalled: PeerRecord[] = []
   for (const peer of peers.values()) {
-    state.longQueues.check(peer, now)
+    if (peer.mailbox.load.bytes > 0) checkQueue(state, peer)
     if (peer.present && peer.isUp && watchLink(state, peer) === 'stalled') stalled.push(peer)
     if (!peer.present) watchAbsent(state, peer)
     else if (watch(state, peer) === 'quiet') quiet.push(peer)

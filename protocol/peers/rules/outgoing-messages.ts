@@ -4,12 +4,13 @@
 import { isOfLog } from '../../channels/channels.ts'
 import { LITTLE_BYTES } from '../../links/links.ts'
 import type { Frames } from '../../zre/zre.ts'
+import { LARGE_BYTES } from '../delivery/long-queues.ts'
 import { CROWDED_SHARE, type OverflowPolicy, sizeOf } from '../delivery/mailbox-limits.ts'
 import type { PeerRecord } from '../peer/peer-record.ts'
 import type { QueuedMessage, Withdrawal } from '../peer/queued-message.ts'
 import type { Mark } from '../peer/written-messages.ts'
 import type { PeerMachineState } from '../peer-machine-state.ts'
-import { mustKeep } from './backpressure.ts'
+import { mustKeep, senderOf } from './backpressure.ts'
 
 /**
  * @returns how many peers get the message: 1, or 0 if there is no such peer or its queue is full.
@@ -27,6 +28,7 @@ export function whisper(
   const message: QueuedMessage = { type: 'whisper', content, bytes, holders: 0 }
   if (signal !== undefined) message.signal = signal
   if (sender !== undefined) message.sender = sender
+  if (bytes > LARGE_BYTES) state.longQueues.handleLarge(peer, bytes)
   return post(state, peer, message, work)
 }
 
@@ -53,6 +55,7 @@ export function shout(
 
   let count = 0
   for (const peer of peers) {
+    if (message.bytes > LARGE_BYTES) state.longQueues.handleLarge(peer, message.bytes)
     if (policy !== undefined && !applyOverflowPolicy(state, peer, { group, policy })) continue
     // A group with a policy expects losses.
     count += post(state, peer, message, policy === undefined ? work : undefined)
@@ -72,8 +75,9 @@ function shoutLatest(
   let count = 0
   for (const peer of state.groups.members(group) ?? []) {
     const { mailbox } = peer
+    mailbox.latest?.handleOffer(group)
     dropLatest(state, peer, group)
-    if (!mustKeep(state, peer, message.sender) && !mailbox.full(CROWDED_SHARE)) {
+    if (!mustKeep(state, peer, group, message.bytes) && !mailbox.full(CROWDED_SHARE)) {
       count += post(state, peer, message, work)
       continue
     }
@@ -91,7 +95,8 @@ export function sendLatest(state: PeerMachineState, peer: PeerRecord): void {
   const { mailbox } = peer
   if (!mailbox.latest?.count) return
   for (const group of mailbox.latest.groups()) {
-    if (mustKeep(state, peer, senderOf(group)) || mailbox.full(CROWDED_SHARE)) continue
+    const bytes = mailbox.latest.bytesOf(group)
+    if (mustKeep(state, peer, group, bytes) || mailbox.full(CROWDED_SHARE)) continue
     const message = mailbox.latest.take(group) as QueuedMessage
     post(state, peer, message, message.work)
   }
@@ -112,11 +117,6 @@ export function sendAllLatest(state: PeerMachineState): void {
 /** Drops the shout with the policy `keep-latest` that waits for a peer, if there is one. */
 export function dropLatest(state: PeerMachineState, { mailbox }: PeerRecord, group: string): void {
   if (mailbox.latest?.drop(group)) state.count('keep-latest')
-}
-
-/** The name of a library begins with that of its channel, which has no line feed. */
-function senderOf(group: string): string {
-  return `\n${group}`
 }
 
 /** The next turn of a shout comes with an answer, so its PING does not wait for the other peers. */
@@ -199,7 +199,8 @@ export function estimateLink(state: PeerMachineState, peer: PeerRecord, answer: 
   if (mailbox.estimate === undefined && aheadBytes <= LITTLE_BYTES) return
 
   const behindBytes = mailbox.load.bytes
-  const round = { roundTripMs, position, aheadBytes, behindBytes, incomingBytes }
+  const isResumed = position - aheadBytes < mailbox.resumedPosition
+  const round = { roundTripMs, position, aheadBytes, behindBytes, incomingBytes, isResumed }
   if (!mailbox.estimateLink(liveness.roundTripMs, state.now).handleRound(round, state.now)) return
 
   // New messages wait in the mailbox until the next write, so that the PING leaves before them.

@@ -2,6 +2,7 @@
 // and nothing else shows how late they are.
 // Spec: links.md 7.
 
+import type { LongQueue } from '../../../protocol/peers/delivery/long-queues.ts'
 import type { Harmony } from '../../../protocol/peers/harmony.ts'
 import type { Mistakes } from './mistakes.ts'
 
@@ -18,11 +19,23 @@ export function warnOfLongQueue({ harmony, mistakes, unconfirmedWork }: SendingN
   const queue = harmony.longQueue
   if (queue === undefined || !unconfirmedWork.hasProgramSent) return
 
-  const seconds = Math.round(queue.queueMs / 1_000)
-  const advice =
-    `messages to ${queue.name} wait about ${seconds} s, because this program sends more than the ` +
+  // No single line of the program is to blame.
+  mistakes.warn('queue-long', adviceOn(queue), { stack: '' })
+}
+
+function adviceOn({ name, queueMs, messageBytes }: LongQueue): string {
+  const seconds = Math.round(queueMs / 1_000)
+  if (messageBytes !== undefined) {
+    const megabytes = Number((messageBytes / 1_000_000).toPrecision(2))
+    return (
+      `messages to ${name} wait about ${seconds} s behind one message of ${megabytes} MB. Split ` +
+      'it into small messages that you send over time, or share it with lyre/files'
+    )
+  }
+
+  return (
+    `messages to ${name} wait about ${seconds} s, because this program sends more than the ` +
     'link or the peer can take. Await drained() or skip messages while congested() is true, or ' +
     "give a group of pictures or positions the overflow policy 'keep-latest'"
-  // No single line of the program is to blame.
-  mistakes.warn('queue-long', advice, { stack: '' })
+  )
 }

@@ -488,7 +488,8 @@ interface Codes {
    */
   'events-missed': Code<'event'>
   /**
-   * A program keeps adding messages that wait more than 5 s behind earlier ones.
+   * A program keeps adding messages that wait more than 5 s, behind too many others or behind one
+   * large message.
    * @see docs/guide/slow-links.md#the-warning-queue-long
    */
   'queue-long': Code<'event'>

@@ -3,12 +3,18 @@
 // inheritance instead of a second object per link, because creating that object takes 7 % of the
 // time when many nodes come and go.
 
+import { isLoopback } from '../../../protocol/base/addresses.ts'
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import type { WireError } from '../../../protocol/base/errors.ts'
 import type { Claim } from '../../../protocol/devices/device.ts'
 import type { Continuation } from '../../../protocol/peers/effects.ts'
 import type { ConnectionId } from '../../../protocol/peers/peer/link-state.ts'
-import type { KeptMessages, Mailbox, Wire } from '../../../protocol/peers/peer/mailbox.ts'
+import type {
+  KeptMessages,
+  Mailbox,
+  NetworkPath,
+  Wire,
+} from '../../../protocol/peers/peer/mailbox.ts'
 import type { ContactOffer } from '../../../protocol/peers/peer/session-resumption.ts'
 import type { Mark } from '../../../protocol/peers/peer/written-messages.ts'
 import type { Roll, RollCall } from '../../../protocol/zmtp/indirect-heartbeat-commands.ts'
@@ -139,7 +145,7 @@ const LARGE_PIECE_BYTES = 32_768
  * One connection, accepted or dialled. If its contact can be continued, it keeps unconfirmed
  * messages, even after it is lost.
  */
-export abstract class Link implements StreamHandlers, Wire, KeptMessages {
+export abstract class Link implements StreamHandlers, Wire, KeptMessages, NetworkPath {
   readonly connection: ConnectionId
   /** Set before the link gets any event. */
   stream!: Stream
@@ -180,6 +186,8 @@ export abstract class Link implements StreamHandlers, Wire, KeptMessages {
   token: ContactToken = ''
   /** Whether a mailbox was written over this link. */
   hasMailbox = false
+  /** Whether both ends are on one machine. Set with `hasMailbox`. */
+  #isLocal = false
   /** How many messages of the contact the other side is known to have. */
   confirmed = 0
   /** PINGs without an answer, in order. */
@@ -270,7 +278,7 @@ export abstract class Link implements StreamHandlers, Wire, KeptMessages {
    */
   ask(number: number, now: number, mailbox: Mailbox | undefined): void {
     const pings = this.#pings ?? []
-    if (!this.heartbeats || pings.length >= (this.resumable ? PINGS_MAX : 1)) return
+    if (!this.heartbeats || pings.length >= (this.#takesManyPings ? PINGS_MAX : 1)) return
     this.#pings = pings
     const { position, receivedBytes } = this
     const count = mailbox?.writtenCount ?? 0
@@ -279,9 +287,25 @@ export abstract class Link implements StreamHandlers, Wire, KeptMessages {
     this.ping(number)
   }
 
-  /** Puts a PING between two messages. Only Lyre nodes get several PINGs at once. */
+  /** Puts a PING between two messages. */
   measure(): void {
-    if (this.resumable && (this.#pings?.length ?? 0) < PINGS_MAX) this.owner.measure(this)
+    if (this.#takesManyPings && (this.#pings?.length ?? 0) < PINGS_MAX) this.owner.measure(this)
+  }
+
+  /** A foreign peer needs several PINGs at once only to show its progress on a slow link. */
+  get #takesManyPings(): boolean {
+    return this.resumable || !this.isUnlimited
+  }
+
+  get isUnlimited(): boolean {
+    return this.#isLocal || this.stream.isUnlimited === true
+  }
+
+  /** A mailbox is written over this link from now on. */
+  handleMailbox(): void {
+    const { localAddress, remoteAddress } = this.stream
+    this.hasMailbox = true
+    this.#isLocal = remoteAddress === localAddress || isLoopback(remoteAddress)
   }
 
   /** Bytes that were written since the last PING. */

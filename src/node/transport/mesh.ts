@@ -795,7 +795,8 @@ export class Mesh {
    * confirmed are written again first.
    */
   #begin(link: Link, mailbox: Mailbox): void {
-    link.hasMailbox = true
+    link.handleMailbox()
+    mailbox.path = link
     if (!link.resumable) return
     link.keep()
     const { kept } = mailbox

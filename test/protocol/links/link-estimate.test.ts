@@ -26,7 +26,7 @@ class Path {
   }
 
   get bound() {
-    return this.estimate.boundBytes(this.bytes)
+    return this.estimate.boundBytes()
   }
 
   /** How long a new message would wait. */
@@ -68,7 +68,7 @@ class Path {
 
 const stream = (bytes, everyMs) => (path) => path.now % everyMs === 0 && path.send(bytes)
 const loop = (path) => {
-  while (path.bytes <= (path.bound ?? 1_000_000)) path.send(10_000)
+  while (path.bytes <= path.bound) path.send(10_000)
 }
 const fresh = (path) => {
   while (path.bytes <= path.estimate.windowBytes(100)) path.send(5_000)
@@ -78,23 +78,13 @@ function near(t, value, wanted, message) {
   t.ok(Math.abs(value - wanted) <= wanted / 4, `${message}: ${Math.round(value)}`)
 }
 
-/** Runs the path, and says whether it has had a bound at any time. */
-function isEverBound(path, ms, act) {
-  let isBound = false
-  path.run(ms, () => {
-    act?.(path)
-    isBound ||= path.bound !== undefined
-  })
-  return isBound
-}
-
 for (const [rate, delayMs] of [
   [250, 2],
   [1_250, 2],
   [625, 200],
 ]) {
   t.test(
-    `a loop fills a link of ${rate} kB/s and ${delayMs} ms with 500 ms of queue (links.md 2.1, 4.2)`,
+    `a loop fills a link of ${rate} kB/s and ${delayMs} ms with 500 ms of queue (links.md 2.1, 4.1)`,
     async (t) => {
       const path = new Path(rate, delayMs)
       path.run(10_000, loop)
@@ -135,50 +125,47 @@ t.test('a link that is no longer filled is forgotten to be slow (links.md 2.4)',
   near(t, path.bound, 650_000, 'the bound')
 })
 
-t.test('a queue that goes away by itself is no standing one (links.md 4.1)', async (t) => {
-  const burst = new Path(250, 2)
-  for (let count = 0; count < 20; count++) burst.send(100_000)
-  t.equal(isEverBound(burst, 10_000, stream(200, 250)), false, 'a burst, and commands behind it')
+t.test('links share the assumed rate, also after a quiet time (links.md 2.4, 4.2)', async (t) => {
+  const path = new Path(100, 0)
+  const bounds = () =>
+    [1, 4, 100].map((count) => Math.round(path.estimate.boundBytes(count) / 1024))
+  t.strictSame(bounds(), [640, 160, 32])
 
-  const paused = new Path(250, 2)
-  paused.run(3_000, stream(20_000, 100))
-  paused.rate = 20_000 / 3_000
-  paused.send(20_000)
-  paused.rate = 250
-  t.equal(isEverBound(paused, 20_000, stream(20_000, 100)), false, 'the backlog of a pause')
+  path.run(30_000, loop)
+  t.strictSame(new Set(bounds()).size, 1, 'a measured rate is not shared')
+  path.run(11_000, stream(200, 100))
+  t.strictSame(bounds().slice(0, 2), [643, 161])
+})
 
-  const batches = new Path(250, 2)
-  const isBatchBound = isEverBound(batches, 30_000, () => {
-    if (batches.now % 10_000 < 2_000) stream(100_000, 200)(batches)
-    stream(5_000, 100)(batches)
+t.test('samples raise a shared rate (links.md 2.2, 4.2)', async (t) => {
+  const path = new Path(5_000, 1)
+  path.run(2_000, () => {
+    while (path.bytes <= path.estimate.boundBytes(20)) path.send(10_000)
   })
-  t.equal(isBatchBound, false, 'a batch of two seconds now and then, beside readings')
-
-  const large = new Path(250, 2)
-  t.equal(isEverBound(large, 20_000, stream(1_000_000, 5_000)), false, 'messages that take seconds')
-
-  const sleepy = new Path(1_250, 2)
-  const isBound = isEverBound(sleepy, 20_000, () => {
-    if (sleepy.now % 1_000 === 1) sleepy.pausedUntil = sleepy.now + 999
-    stream(20_000, 100)(sleepy)
-  })
-  t.equal(isBound, false, 'a peer that wakes once a second')
+  near(t, path.estimate.boundBytes(20), 2_500_000, 'the bound')
 })
 
-t.test('a stream that is a little too fast shows a standing queue (links.md 4.1)', async (t) => {
-  t.equal(isEverBound(new Path(250, 2), 8_000, stream(30_000, 100)), true)
+t.test(
+  'the first sample of a full link prevents a second first burst (links.md 4.2)',
+  async (t) => {
+    const path = new Path(100, 2)
+    path.send(300_000)
+    path.run(3_100)
+    path.run(1_000, stream(100, 250))
+    near(t, path.bound, 50_000, 'the bound')
+    near(t, path.estimate.windowBytes(100), 131_072, 'the window of keep-latest')
+  },
+)
+
+t.test('bytes that an earlier connection has delivered are no sample (links.md 2.1)', async (t) => {
+  const estimate = new LinkEstimate(2, 0)
+  const before = estimate.boundBytes()
+  const round = { roundTripMs: 4, position: 5e6, aheadBytes: 5e6, behindBytes: 0, incomingBytes: 0 }
+  estimate.handleRound({ ...round, isResumed: true }, 8_000)
+  t.equal(estimate.boundBytes(), before)
 })
 
-t.test('a library has a bound after one long round (links.md 4.2)', async (t) => {
-  const path = new Path(250, 2)
-  const bounds = () => [false, true].map((isLibrary) => path.estimate.boundBytes(0, isLibrary) > 0)
-  path.run(400, stream(30_000, 33))
-  t.same(bounds(), [false, false])
-  path.run(1_000, stream(30_000, 33))
-  t.same(bounds(), [false, true])
-})
-
-t.test('a loop keeps the link busy through repeated pauses (links.md 4.4)', async (t) => {
+t.test('a loop keeps the link busy through repeated pauses (links.md 4.3)', async (t) => {
   const path = new Path(1_250, 2)
   const pausingLoop = () => {
     if (path.now % 3_000 === 0) path.pausedUntil = path.now + 1_500
@@ -235,7 +222,7 @@ t.test('a drain that a sender ignores is given up (links.md 3.4)', async (t) => 
   near(t, path.bound, 125_000, 'the bound')
 })
 
-t.test('a sender may send nearly as much as the peer sends back (links.md 4.2)', async (t) => {
+t.test('a sender may send nearly as much as the peer sends back (links.md 4.1)', async (t) => {
   const path = new Path(250, 2)
   path.run(20_000, loop)
   path.incomingBytes = 1_000_000

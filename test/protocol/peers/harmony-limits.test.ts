@@ -281,7 +281,7 @@ t.test('a sender can see that its mailbox is congested (harmony.md 7.6)', async 
   machine.whisper(1, '')
   t.same(seen(), [true, true, false, true, false])
   machine.at(5_000)
-  t.same(seen(), [false, true, false, false, false], 'an evasive peer does not hold up a group')
+  t.same(seen(), [false, true, false, true, false], 'an evasive peer holds up only its own group')
 })
 
 t.test('a peer that has not entered can have a full queue (harmony.md 7.6)', async (t) => {

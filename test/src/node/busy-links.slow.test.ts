@@ -11,6 +11,8 @@ import { skipDigest } from '../../support/digest.ts'
 /** 2 Mbit/s. */
 const BANDWIDTH_BYTES = 250_000
 const PICTURE_BYTES = 50_000
+/** The time for a new connection, and for the queue that was on its way before a dropout. */
+const RECOVERY_MS = 10_000
 const picture = () => new Uint8Array(PICTURE_BYTES)
 
 async function site(t, { count = 2, optionsOf = () => ({}), ...options } = {}) {
@@ -30,9 +32,10 @@ async function site(t, { count = 2, optionsOf = () => ({}), ...options } = {}) {
   return { simulation, nodes, warnings }
 }
 
-async function sendInLoop(from, group, bytes = PICTURE_BYTES) {
+async function sendInLoop(from, group, bytes = PICTURE_BYTES, options = {}) {
+  const receivers = { group, ...options }
   while (from.state === 'started' && from.shout(group, new Uint8Array(bytes)) > 0) {
-    if (from.congested({ group })) await from.drained({ group }).catch(() => {})
+    if (from.congested(receivers)) await from.drained(receivers).catch(() => {})
   }
 }
 
@@ -218,6 +221,36 @@ for (const [
   }
 }
 
+for (const [bulk, { start, policy, isOfProgram, delayMs = 1_200 }] of Object.entries(BULK)) {
+  for (const dropoutMs of [2_000, 8_000, 20_000]) {
+    t.test(`small traffic beside ${bulk} recovers from a dropout of ${dropoutMs} ms`, async (t) => {
+      const overflow = { 'bob/position': 'keep-latest', ...(policy && { bob: policy }) }
+      const limits = policy === 'drop-oldest' ? { queueBytesMax: 1_000_000 } : {}
+      const { simulation, nodes, warnings } = await site(t, {
+        links: { bandwidthBytes: BANDWIDTH_BYTES },
+        optionsOf: (name) => ({ overflow, limits, state: `/${name}` }),
+      })
+      const [ada, bob] = nodes
+      const agesOf = await startSmall(simulation, ada, bob)
+      await simulation.runUntil(Promise.resolve(start(ada, bob)))
+      await simulation.run(15_000)
+
+      const heal = simulation.partition([[ada], [bob]])
+      await simulation.run(dropoutMs)
+      heal()
+      await simulation.run(RECOVERY_MS)
+
+      for (const [kind, ageMs] of agesOf()) {
+        if (isOfProgram && kind === 'a program that skips') continue
+        t.ok(ageMs <= 250 + 2 * delayMs, `${kind}: ${Math.round(ageMs)} ms`)
+      }
+      t.equal(ada.diagnostics().messages.lost, 0)
+      t.notOk(warnings.includes('exit'))
+      if (policy !== 'drop-oldest') t.notOk(warnings.includes('queue-long'))
+    })
+  }
+}
+
 function bytesReceivedBy(node) {
   const { samples } = node.metrics().lyre_message_bytes_total
   const received = samples.filter(({ labels }) => labels.direction === 'in')
@@ -276,6 +309,73 @@ t.test('a member that loses its power does not hold up a stream to another', asy
   simulation.crash(eve)
   await simulation.run(10_000)
   t.equal(waitCount, 0)
+})
+
+/** A loop sends to two members at 20 Mbit/s each, and one of them drops out for 20 s. */
+async function loopThroughDropout(t, options) {
+  const { simulation, nodes } = await site(t, { count: 3, links: { bandwidthBytes: 2_500_000 } })
+  const [ada, bob, eve] = nodes
+  const arrivals = []
+  for (const member of [bob, eve]) member.join('ALL')
+  bob.on('shout', () => arrivals.push(simulation.now))
+  await simulation.run(100)
+  void sendInLoop(ada, 'ALL', PICTURE_BYTES, options)
+  await simulation.run(2_000)
+
+  const heal = simulation.partition([[eve]])
+  const cutAt = simulation.now
+  await simulation.run(20_000)
+  heal()
+  await simulation.run(5_000)
+  const resumedMs = arrivals.find((at) => at > cutAt + 1_000) - cutAt
+  return { resumedMs, problems: ada.problems(), lost: ada.diagnostics().messages.lost }
+}
+
+t.test(
+  'a loop with everyMember waits for a member that drops out, and loses nothing',
+  async (t) => {
+    const { resumedMs, problems, lost } = await loopThroughDropout(t, { everyMember: true })
+    t.strictSame([resumedMs > 20_000, problems, lost], [true, [], 0])
+  },
+)
+
+t.test('a loop goes on without such a member, and its loss names the option', async (t) => {
+  const { resumedMs, problems } = await loopThroughDropout(t, {})
+  t.ok(resumedMs < 1_700, `it goes on after ${resumedMs} ms`)
+  t.match(problems[0].text, /messages to eve were dropped.*everyMember: true/)
+})
+
+t.test('a program is not blamed for the backlog of an outage', async (t) => {
+  const links = { bandwidthBytes: BANDWIDTH_BYTES }
+  const { simulation, nodes, warnings } = await site(t, { links })
+  const [ada, bob] = nodes
+  ada.every(100, () => void ada.shout('bob', new Uint8Array(23_000)))
+  await simulation.run(10_000)
+  const heal = simulation.partition([[ada], [bob]])
+  await simulation.run(20_000)
+  heal()
+  await simulation.run(60_000)
+  t.strictSame([ada.congested(), warnings], [true, []])
+})
+
+t.test('commands behind one large message get the advice to split it', async (t) => {
+  const { simulation, nodes } = await site(t, { links: { bandwidthBytes: BANDWIDTH_BYTES } })
+  const [ada, bob] = nodes
+  const texts = []
+  ada.on('warning', ({ code, text }) => texts.push(`${code}: ${text}`))
+  ada.whisper(bob.uuid, new Uint8Array(5_000_000))
+  ada.every(250, () => void ada.whisper(bob.uuid, 'stop'))
+  await simulation.run(30_000)
+  t.match(texts.join(), /^queue-long: .* behind one message of 5 MB\. Split .*lyre\/files$/)
+})
+
+t.test('only a simulated link with a bandwidth bounds the first burst', async (t) => {
+  const { simulation, nodes } = await site(t)
+  const [ada, bob] = nodes
+  ada.shout('bob', new Uint8Array(800_000))
+  t.equal(ada.congested({ group: 'bob' }), false)
+  simulation.setLink(ada, bob, { bandwidthBytes: BANDWIDTH_BYTES })
+  t.equal(ada.congested({ group: 'bob' }), true)
 })
 
 t.test('a first burst does not wait', async (t) => {

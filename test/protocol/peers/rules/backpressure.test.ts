@@ -33,10 +33,10 @@ function confirm(machine, connection = 1) {
   machine.harmony.handleLink(connection, { type: 'measured', roundTripMs: 0, mark }, machine.now)
 }
 
-/** Two Lyre peers in both groups, whose links are idle. */
+/** Two Lyre peers in all groups, whose links are idle. */
 function withMembers(options = {}) {
   const machine = new Machine({ overflow: LATEST, ...options })
-  for (const peer of [1, 2]) machine.enterLyre(peer, { groups: ['CAMERA', 'POSITION'] })
+  for (const peer of [1, 2]) machine.enterLyre(peer, { groups: ['CAMERA', 'POSITION', 'SAMPLES'] })
   for (const peer of [1, 2]) machine.pong(peer)
   return machine
 }
@@ -91,17 +91,97 @@ t.test('all senders wait near the limit of a mailbox (links.md 5.4)', async (t) 
   t.same([harmony.mustWait(uuidOf(9), 'feed'), harmony.isNearLimit(uuidOf(9))], [false, false])
 })
 
-t.test('a standing queue is too long although no message waits here (links.md 5.2)', async (t) => {
+t.test('the first burst is bounded, although no message waits here (links.md 5.2)', async (t) => {
   const machine = withMembers()
-  overload(machine, 1_000)
-  t.equal(machine.harmony.congested(PEER), false, 'not during the first burst')
-  overload(machine, 5_000)
-  t.same([machine.harmony.congested(PEER), machine.harmony.mustWait(PEER, 'feed')], [true, false])
+  const { harmony } = machine
+  whisper(machine, 600_000)
+  t.equal(harmony.congested(PEER), false)
+  whisper(machine, 100_000)
+  sent(machine)
+  t.strictSame([harmony.congested(PEER), harmony.mustWait(PEER, 'feed')], [true, false])
   confirm(machine)
-  t.equal(machine.harmony.congested(PEER), false)
+  t.equal(harmony.congested(PEER), false)
 })
 
-t.test('the link to a foreign peer has no bound and no warning (links.md 4.3)', async (t) => {
+t.test('a fast link has no bound until a round has been queued (links.md 4.1)', async (t) => {
+  const machine = withMembers()
+  machine.harmony.mailbox(1).path = { isUnlimited: true }
+  whisper(machine, 700_000)
+  sent(machine)
+  t.equal(machine.harmony.congested(PEER), false)
+  overload(machine, 4_000)
+  t.equal(machine.harmony.congested(PEER), true)
+})
+
+t.test('the members of a group share the assumed rate (links.md 4.2)', async (t) => {
+  const machine = withMembers()
+  const { harmony } = machine
+  shout(machine, 400_000, 'SAMPLES')
+  const results = [
+    harmony.congested(undefined, 'SAMPLES'),
+    harmony.congested(),
+    harmony.congested(PEER),
+  ]
+  t.strictSame(results, [true, true, false])
+  t.equal(harmony.congested(undefined, 'EMPTY'), false)
+})
+
+/** Both members owe an answer for more than their bound. */
+function withFullLinks() {
+  const machine = withMembers()
+  shout(machine, 700_000, 'SAMPLES')
+  machine.at(100)
+  const waits = (everyMember?) =>
+    machine.harmony.congested(undefined, 'SAMPLES', everyMember, machine.now)
+  return { machine, waits }
+}
+
+/** Lets time pass in which only member 2 is heard. */
+function hearSecond(machine, until) {
+  while (machine.now < until) {
+    machine.at(machine.now + 100)
+    machine.harmony.handleActivity(-2, machine.now)
+    confirm(machine, 2)
+  }
+}
+
+t.test('a paused member is skipped until its mailbox is too long (links.md 5.5)', async (t) => {
+  const { machine, waits } = withFullLinks()
+  hearSecond(machine, 1_500)
+  t.strictSame([waits(), machine.harmony.nextPauseAt('SAMPLES', machine.now)], [true, 1_600])
+  hearSecond(machine, 1_600)
+  t.strictSame([waits(), waits(true)], [false, true])
+
+  machine.stalled.add(1)
+  whisper(machine, 2_000_000)
+  t.equal(waits(), true)
+  hearSecond(machine, 6_000)
+  t.equal(machine.harmony.peer(PEER).state, 'silent')
+  t.strictSame([waits(), waits(true)], [false, true], 'an evasive member is always skipped')
+})
+
+t.test('a member without a connection counts as paused (links.md 5.5)', async (t) => {
+  const { machine, waits } = withFullLinks()
+  machine.lost(1)
+  hearSecond(machine, 1_400)
+  t.equal(waits(), true)
+  hearSecond(machine, 1_500)
+  t.equal(waits(), false)
+})
+
+t.test('the wait for a group goes on while no member answers (links.md 5.5)', async (t) => {
+  const { machine, waits } = withFullLinks()
+  const { harmony } = machine
+  for (const at of [2_000, 20_000]) {
+    machine.at(at)
+    t.equal(waits(), true)
+  }
+  t.strictSame([harmony.congested(), harmony.congested(undefined, undefined, true)], [false, true])
+  machine.at(31_000)
+  t.equal(waits(), false, 'until they exit')
+})
+
+t.test('the link to a foreign peer has no bound and no warning (links.md 4.1)', async (t) => {
   const machine = new Machine()
   machine.enter(1)
   overload(machine, 20_000)
@@ -169,6 +249,24 @@ t.test('a group gets its turn in a queue that others keep long (links.md 6.1, 6.
   t.same(sent(machine), ['1:12', '1:1002'])
 })
 
+t.test('a large shout leaves just in time only under overload (links.md 6.1)', async (t) => {
+  /** How many shouts leave at once after some were replaced. */
+  const countAfter = (replacedCount, bytes) => {
+    const machine = withMembers()
+    machine.say(-2, { type: 'goodbye' })
+    for (const size of [200_000, ...Array(replacedCount + 1).fill(1)]) shout(machine, size)
+    for (const _ of ['the first shout', 'the waiting shout']) {
+      sent(machine)
+      confirm(machine)
+    }
+    for (const _ of [1, 2]) shout(machine, bytes)
+    return sent(machine).length
+  }
+  t.equal(countAfter(20, 120_000), 1)
+  t.equal(countAfter(2, 120_000), 2, 'not if the link carries nearly all')
+  t.equal(countAfter(20, 40_000), 2, 'not for a small shout')
+})
+
 t.test('a member that pauses or has no connection gets no old shouts (links.md 6.1)', async (t) => {
   const machine = withMembers()
   machine.at(1_000)
@@ -211,7 +309,7 @@ t.test(
       const machine = withMembers()
       for (const bytes of [200_000, 7]) shout(machine, bytes)
       sent(machine)
-      machine.say(-2, { type: 'leave', group: 'CAMERA', status: 3 })
+      machine.say(-2, { type: 'leave', group: 'CAMERA', status: 4 })
       end(machine.harmony)
       t.same(sent(machine), ['1:7'])
     }
@@ -282,3 +380,83 @@ t.test('a program that keeps adding to a long queue is noticed (links.md 7.1)', 
   overload(burst, 20_000, () => whisper(burst, 100, 'values'))
   t.equal(burst.harmony.longQueue, undefined, 'one that has ended its burst is not')
 })
+
+t.test('a single large burst is a cause of a long queue (links.md 7.1)', async (t) => {
+  const machine = withMembers()
+  machine.pings = Array.from({ length: 100 }, () => {
+    whisper(machine, 100_000)
+    machine.lines()
+    return { at: 0, mark: machine.harmony.mailbox(1).mark() }
+  })
+  overload(machine, 13_000, () => whisper(machine, 16))
+  t.strictSame(Object.keys(machine.harmony.longQueue), ['name', 'queueMs'])
+})
+
+t.test('commands that wait behind one large message are noticed (links.md 7.1)', async (t) => {
+  const machine = withMembers()
+  whisper(machine, 20_000_000)
+  const addCommands = (until) => {
+    while (machine.now < until) {
+      whisper(machine, 16)
+      machine.at(machine.now + 250)
+      for (const connection of [1, -1]) machine.harmony.handleActivity(connection, machine.now)
+    }
+  }
+  addCommands(14_000)
+  t.equal(machine.harmony.longQueue, undefined)
+  addCommands(17_000)
+  t.equal(machine.harmony.longQueue.messageBytes, 20_000_000)
+})
+
+/** A foreign peer that has confirmed the first of several large whispers after a long time. */
+function withForeignPeer() {
+  const machine = new Machine()
+  machine.enter(1)
+  const sendOne = () => {
+    whisper(machine, 100_000)
+    machine.lines()
+    return machine.harmony.mailbox(1).mark()
+  }
+  const marks = Array.from({ length: 8 }, sendOne)
+  const confirmAt = (at, mark) => [
+    ...machine.at(at),
+    ...machine.link(1, { type: 'measured', roundTripMs: at, mark }),
+  ]
+  return { machine, marks, sendOne, confirmAt }
+}
+
+t.test(
+  'a foreign peer is alive while our PING waits behind its data (harmony.md 4.17)',
+  async (t) => {
+    const { machine, marks, confirmAt } = withForeignPeer()
+    const lines = marks.flatMap((mark, index) => confirmAt(2_000 * (index + 1), mark))
+    t.strictSame(lines, ['send 1 ping 10'])
+    t.equal(machine.harmony.peer(PEER).state, 'entered')
+  },
+)
+
+t.test(
+  'a foreign peer whose program hangs expires, although its library confirms (harmony.md 4.17)',
+  async (t) => {
+    const { marks, sendOne, confirmAt } = withForeignPeer()
+    const lines = confirmAt(1_000, marks.at(-1))
+    for (let at = 2_000; at <= 30_000; at += 1_000) lines.push(...confirmAt(at, sendOne()))
+    t.strictSame(
+      [...lines, ...confirmAt(31_000, { messages: 0 })]
+        .filter((line) => !line.startsWith('send'))
+        .map((line) => line.split(' ')[0]),
+      ['evasive', 'silent', 'exit', 'close', 'close'],
+    )
+  },
+)
+
+t.test(
+  'a PING of a peer that reports progress renews no connection (harmony.md 5.7)',
+  async (t) => {
+    const machine = withMembers()
+    whisper(machine, 700_000)
+    machine.at(2_000)
+    machine.harmony.handleActivity(1, machine.now)
+    t.strictSame(machine.say(-1, { type: 'ping' }), ['send 1 ping-ok 3'])
+  },
+)

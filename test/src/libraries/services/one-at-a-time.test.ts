@@ -95,8 +95,8 @@ t.test('a caller that reads results slowly holds up only its own calls', async (
   const door = use(ada, DOOR, { timeoutMs: 600_000 })
   const counts = Promise.all([1, 2, 3, 4, 5].map(async () => (await door.watch()).count))
   await simulation.run(500)
-  t.equal(await simulation.runUntil(use(bob, DOOR, { timeoutMs: 1_000 }).watch()), 4)
-  t.same(await simulation.runUntil(counts, { timeoutMs: 60_000 }), [1, 2, 3, 5, 6])
+  t.equal(await simulation.runUntil(use(bob, DOOR, { timeoutMs: 1_000 }).watch()), 3)
+  t.same(await simulation.runUntil(counts, { timeoutMs: 60_000 }), [1, 2, 4, 5, 6])
 })
 
 t.test('a stream that its caller does not read is reported while calls wait', async (t) => {
