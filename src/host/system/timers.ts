@@ -10,7 +10,7 @@ import type { Clock, Timer } from '../host.ts'
 const { setTimeout, clearTimeout, setImmediate } = timers
 const now = performance.now.bind(performance)
 
-/** setTimeout() fires at once for longer delays. A node sets a timer again if it fires early. */
+/** setTimeout() fires at once for longer delays. A timer waits for those in steps. */
 const DELAY_MAX_MS = 2 ** 31 - 1
 
 export const systemTimers: Pick<Clock, 'now' | 'timer' | 'defer'> = {
@@ -33,8 +33,11 @@ class SystemTimer implements Timer {
     this.#handle = undefined
     if (at === Number.POSITIVE_INFINITY) return
     // Rounded up, because a timer that fires a fraction too early would have to be set again.
-    const delayMs = Math.min(DELAY_MAX_MS, Math.max(0, Math.ceil(at - now())))
-    this.#handle = setTimeout(this.#callback, delayMs)
+    const delayMs = Math.max(0, Math.ceil(at - now()))
+    this.#handle =
+      delayMs > DELAY_MAX_MS
+        ? setTimeout(() => this.set(at), DELAY_MAX_MS)
+        : setTimeout(this.#callback, delayMs)
     if (this.#isWeak) this.#handle.unref()
   }
 
