@@ -11,8 +11,14 @@ import type { FieldSummary } from '../libraries/feeds/types.ts'
 import { type Cell, DIGITS_MAX } from './xlsx-cells.ts'
 
 const MEAN_DECIMALS = 2
-/** A figure with more decimals was computed, and is rounded for the eye as a mean is. */
+/** Further digits are the noise of floating point, as in 0.1 + 0.2. */
+const EXACT_DIGITS = 12
+/** A figure with more decimals was computed, and is rounded for the eye. */
 const DECIMALS_MAX = 6
+/** The significant digits of such a figure. A float32 has no more. */
+const ROUNDED_DIGITS = 7
+/** A spreadsheet shows this many characters of a number without a format. */
+const PLAIN_LENGTH_MAX = 11
 /** A spreadsheet shows a number without a format with an exponent from here on. */
 const EXPONENT_MIN = 1e11
 
@@ -41,13 +47,30 @@ export function figureCellsOf(
     if (key === 'share') return { number: summary.mean, format: 'share' }
 
     const number = summary[key]
-    const isShort = key !== 'mean' && Number(number.toFixed(DECIMALS_MAX)) === number
-    return isShort ? number : { number, format: decimalsFor(summary) }
+    if (key === 'mean') {
+      const ends = [summary.min, summary.max].map((end) => decimalsOf(end, summary))
+      return { number, format: Math.max(leastDecimalsFor(summary), ...ends) }
+    }
+
+    const format = decimalsOf(number, summary)
+    const text = number.toFixed(format)
+    const isPlain = format <= DECIMALS_MAX && text === String(number)
+    return isPlain && text.length <= PLAIN_LENGTH_MAX ? number : { number, format }
   })
 }
 
+/** The decimals with which a minimum, a maximum or a sum is shown. */
+function decimalsOf(figure: number, summary: FieldSummary): number {
+  const measured = Number(figure.toPrecision(EXACT_DIGITS))
+  for (let decimals = 0; decimals <= DECIMALS_MAX; decimals++)
+    if (Number(measured.toFixed(decimals)) === measured) return decimals
+
+  const rounded = ROUNDED_DIGITS - 1 - Math.floor(Math.log10(Math.abs(measured)))
+  return Math.min(DIGITS_MAX, Math.max(rounded, leastDecimalsFor(summary)))
+}
+
 /** Readings below 1 get three digits. */
-function decimalsFor({ min, max }: FieldSummary): number {
+function leastDecimalsFor({ min, max }: FieldSummary): number {
   const size = Math.min(1, Math.max(Math.abs(min), Math.abs(max))) || 1
   return Math.min(DIGITS_MAX, MEAN_DECIMALS - Math.floor(Math.log10(size)))
 }

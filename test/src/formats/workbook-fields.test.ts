@@ -16,17 +16,32 @@ t.test('a reading has a format that shows all its digits', async (t) => {
   ])
 })
 
-t.test(
-  'a figure with more than six decimals is exact, and has the format of the mean',
-  async (t) => {
-    t.strictSame(figureCellsOf([], NUMBER, [2, 1.000001, 2.0000001, 3.0000011]), [
-      1.000001,
-      { number: 1.50000055, format: 2 },
-      { number: 2.0000001, format: 2 },
-      { number: 3.0000011, format: 2 },
-    ])
-  },
-)
+/** The minimum, mean, maximum and sum of two readings, as a spreadsheet shows them. */
+function shown(min: number, max: number): string[] {
+  return figureCellsOf([], NUMBER, [2, min, max, min + max]).map((cell) =>
+    typeof cell === 'number' ? String(cell) : cell.number.toFixed(cell.format),
+  )
+}
+
+t.test('a figure with up to six decimals is shown in full, without its noise', async (t) => {
+  t.strictSame(shown(1.0256, 1.0346), ['1.0256', '1.0301', '1.0346', '2.0602'])
+  t.strictSame(shown(0.1 + 0.2, 4_759.277_000_000_045), ['0.3', '2379.789', '4759.277', '4759.577'])
+  t.strictSame(figureCellsOf([], NUMBER, [1, 0, 123_456.123_456, 0])[2], {
+    number: 123_456.123_456,
+    format: 6,
+  })
+})
+
+t.test('a longer figure is shown with seven digits, and its cell is exact', async (t) => {
+  const float = Math.fround(21.3)
+  t.strictSame(shown(float, float), ['21.30000', '21.30000', '21.30000', '42.60000'])
+  t.strictSame(figureCellsOf([], NUMBER, [1, float, float, float])[0], { number: float, format: 5 })
+  t.strictSame(shown(-4.2e-7, 0), ['-0.0000004200000', '-0.0000002100000', '0', '-0.0000004200000'])
+})
+
+t.test('a mean has at least two decimals, and three digits below 1', async (t) => {
+  t.strictSame([shown(1, 2)[1], shown(0.01, 0.02)[1]], ['1.50', '0.0150'])
+})
 
 t.test('a label chooses the figures of its field', async (t) => {
   const cellsWith = (figures, column = NUMBER) =>
