@@ -42,9 +42,11 @@ const NOISE_MIN = { anywhere: 13, alone: 7, token: 2 }
 const VALUE_LENGTH_MIN = 6
 /** An installed program finds the names of its secrets here, with commas between them. */
 export const SECRETS_VARIABLE = 'LYRE_SECRETS'
+/** A constant that callers compare, such as `sensor-not-ready`. */
+const ORDINARY_CODE = /^[\p{L}_-]+$/u
 
 type Variable = readonly [name: string, value: string]
-type Hide = (text: string) => string
+type Hide = (text: string, kind?: 'code') => string
 
 /** A function, so that the bundle of a page, which has no such secrets, lacks hideValues(). */
 let ownHider: Hide | undefined
@@ -64,9 +66,11 @@ export function ownSecretsHider(): Hide | undefined {
 /**
  * Replaces the secrets of this process, and guesses no others. Each text that Lyre makes of an
  * error passes it before it is cut, sent or printed.
+ * @param kind an ordinary `code` stays unless it equals a secret. A secret inside it is only a
+ *   word, such as the user name `sensor`.
  */
-export function withoutOwnSecrets(text: string): string {
-  return ownHider?.(text) ?? text
+export function withoutOwnSecrets(text: string, kind?: 'code'): string {
+  return ownHider?.(text, kind) ?? text
 }
 
 /**
@@ -104,8 +108,12 @@ function hiderOf(variables: readonly Variable[]): Hide {
     .flatMap(({ name, line }) => formsOf(line).map((form) => ({ name, form })))
     .filter(({ form }) => form.length >= VALUE_LENGTH_MIN)
     .sort((one, other) => other.form.length - one.form.length)
-  return (output) =>
-    forms.reduce((text, { name, form }) => text.replaceAll(form, () => `$${name}`), output)
+
+  return (output, kind) => {
+    const isOrdinary = kind === 'code' && ORDINARY_CODE.test(output)
+    const hidden = isOrdinary ? forms.filter(({ form }) => form === output) : forms
+    return hidden.reduce((text, { name, form }) => text.replaceAll(form, () => `$${name}`), output)
+  }
 }
 
 /**

@@ -164,9 +164,11 @@ export function whyNotSent(
 /** The code and text of a handler's error, which are sent to the caller. The stack is not sent. */
 export function describeError(error: unknown): { readonly code: string; readonly text: string } {
   try {
-    const { code = 'failed', message = String(error) } =
-      typeof error === 'object' && error !== null ? (error as Partial<CallError>) : {}
-    return { code: withoutOwnSecrets(String(code)), text: withoutOwnSecrets(String(message)) }
+    const { code = 'failed', message = String(error) }: Partial<CallError> = Object(error)
+    return {
+      code: withoutOwnSecrets(String(code), 'code'),
+      text: withoutOwnSecrets(String(message)),
+    }
   } catch {
     return { code: 'failed', text: 'the handler threw something that has no text' }
   }

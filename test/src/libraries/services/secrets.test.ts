@@ -32,6 +32,16 @@ t.test('the code and text for a caller lose the secret, and nothing else', async
   t.equal(new CallError('failed', `${HASH} ${PASSWORD}`).reason, `${HASH} $PASSWORD`)
 })
 
+t.test('an ordinary code stays as it was thrown, unless it equals a secret', async (t) => {
+  hideOwnSecrets({ LYRE_SECRETS: 'PASSWORD,USER', PASSWORD, USER: 'sensor\n' })
+  const codes = ['sensor-not-ready', 'no_sensor', 'sensor', 'sensor-2', 'no sensor']
+  t.same(
+    codes.map((code) => describeError({ code }).code),
+    ['sensor-not-ready', 'no_sensor', '$USER', '$USER-2', 'no $USER'],
+  )
+  t.equal(describeError('sensor-not-ready').text, '$USER-not-ready')
+})
+
 t.test('a failure hides the secret, and a result keeps it', async (t) => {
   const { simulation, meter, desk, warnings } = await startPair(t)
   const error = new Error(`${HASH} ${PASSWORD}`)
