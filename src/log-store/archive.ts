@@ -21,20 +21,25 @@ import { type LogLine, UsageError } from '../index.ts'
 import { parseSavedObject } from '../json-lines/saved-json.ts'
 import { DuplicateDetector, type PresentNodes } from './duplicate-records.ts'
 import { syncName } from './fsync.ts'
+import { deleteOldest } from './oldest-files.ts'
 import { readTracks, writeTracks } from './saved-tracks.ts'
 import { type StoreCounts, type StoreHandlers, WriteFailures } from './write-failures.ts'
 
 /** A path. It is a Buffer if it is not valid UTF-8. */
 export type FilePath = string | Buffer
 
-/** The thresholds for starting a new file. */
+/** The thresholds for starting a new file, and for deleting old ones. */
 export interface Rotation {
   readonly bytesMax: number
   readonly ageMaxMs: number
+  /** The limit for all files together. Default: none is deleted. */
+  readonly folderBytesMax?: number | undefined
 }
 
 /** The default rotation thresholds. */
 export const ROTATION: Rotation = { bytesMax: 64 * 1_048_576, ageMaxMs: 86_400_000 }
+/** The part of the folder's limit that one file may use, so that deleting it loses little. */
+const FILE_SHARE = 1 / 8
 
 /**
  * Matches the name of a log file: its number, and the time of its first line. Files are ordered by
@@ -67,7 +72,8 @@ export class LogArchive {
   constructor(folder: string, rotation: Rotation, handlers: StoreHandlers, present?: PresentNodes) {
     this.#present = present
     this.#folder = folder
-    this.#rotation = rotation
+    const { bytesMax, folderBytesMax = Number.POSITIVE_INFINITY } = rotation
+    this.#rotation = { ...rotation, bytesMax: Math.min(bytesMax, folderBytesMax * FILE_SHARE) }
     this.#handlers = handlers
     this.#writeFailures = new WriteFailures(handlers)
     this.#saved = new DuplicateDetector(present, readTracks(folder))
@@ -99,8 +105,10 @@ export class LogArchive {
   /** Like add(), for lines that are already JSON, without a line feed. */
   addTexts(texts: readonly string[]): void {
     this.#writeFailures.attempt(texts.length, () => {
+      const data = Buffer.from(texts.map((text) => `${text}\n`).join(''))
       this.#rotate()
-      this.#write(Buffer.from(texts.map((text) => `${text}\n`).join('')))
+      this.#makeRoom(data.length)
+      this.#write(data)
     })
   }
 
@@ -161,6 +169,16 @@ export class LogArchive {
     if (isGone) this.#handlers.replaced?.(path, this.#file.path)
   }
 
+  /** Makes room for the whole file at once, so that few writes have to list the folder. */
+  #makeRoom(bytes: number): void {
+    const file = this.#file
+    const { bytesMax, folderBytesMax } = this.#rotation
+    if (folderBytesMax === undefined || file.bytes + bytes <= file.roomBytes) return
+    const roomBytes = Math.max(bytesMax, file.bytes + bytes)
+    deleteOldest(this.#folder, file.path, folderBytesMax - roomBytes)
+    file.roomBytes = roomBytes
+  }
+
   /** Writes the whole text or nothing: if the disk is full, the incomplete part is removed. */
   #write(data: Uint8Array): void {
     const file = this.#file
@@ -184,6 +202,8 @@ interface File {
   readonly begunAt: number
   bytes: number
   syncedBytes: number
+  /** The size that it may reach within the limit of the folder. */
+  roomBytes: number
 }
 
 /** Whether the open file is still at its path, and has not been truncated. */
@@ -228,7 +248,8 @@ function begin(folder: string): File {
     try {
       const descriptor = openSync(path, 'ax', 0o640)
       const inode = findFile(path)?.ino
-      return { path, descriptor, inode, begunAt: performance.now(), bytes: 0, syncedBytes: 0 }
+      const begunAt = performance.now()
+      return { path, descriptor, inode, begunAt, bytes: 0, syncedBytes: 0, roomBytes: 0 }
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error
     }

@@ -13,6 +13,8 @@ export interface StoreSettings {
   /** A folder. */
   readonly save?: string
   /** Bytes. */
+  readonly saveMax?: number
+  /** Bytes. */
   readonly rotateSize?: number
   /** Milliseconds. */
   readonly rotateTime?: number
@@ -65,7 +67,7 @@ export class Stores {
 
   /** @throws UsageError if a store cannot be opened. */
   constructor(settings: StoreSettings, collector: Keeper, context: StoreContext) {
-    const { save, sqlite, rotateSize, rotateTime } = settings
+    const { save, saveMax, sqlite, rotateSize, rotateTime } = settings
     this.#collector = collector
     this.#context = context
     // Open the database before creating the folder, because this Node.js may have no SQLite.
@@ -77,12 +79,15 @@ export class Stores {
       const rotation = {
         bytesMax: rotateSize ?? ROTATION.bytesMax,
         ageMaxMs: rotateTime ?? ROTATION.ageMaxMs,
+        folderBytesMax: saveMax,
       }
       // Write to the folder first, because the database can be filled from the folder later.
       const present: PresentNodes = () => collector.lyre?.peers() ?? []
       const store = new LogArchive(save, rotation, this.#handlersOf(save), present)
       this.#stores.unshift({ path: save, store })
     }
+    if (save === undefined && saveMax !== undefined)
+      context.warn('--save-max limits only the folder of --save, so it has no effect here')
     this.#trustAll()
   }
 

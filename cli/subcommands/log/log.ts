@@ -67,6 +67,12 @@ export function declare(subcommand: Subcommand): void {
   logOption(subcommand, '--save <folder>', 'save all records in files in this folder')
   logOption(
     subcommand,
+    '--save-max <size>',
+    'delete the oldest files of --save to stay within this size (default no limit)',
+    parseSize,
+  )
+  logOption(
+    subcommand,
     '--rotate-size <size>',
     `begin a new file at this size (default ${ROTATION.bytesMax / 2 ** 20}M)`,
     parseSize,
@@ -97,7 +103,7 @@ with the option log: { level: 'info' } of createLyre().
 Examples:
   lyre log
   lyre log --level debug --peer kitchen --event text
-  lyre log --save logs --rotate-size 16M
+  lyre log --save logs --save-max 500M
   lyre log --json | jq -r .record.text
   lyre log show logs --since 10m --level warning
   lyre log stats logs

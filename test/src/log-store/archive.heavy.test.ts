@@ -302,3 +302,37 @@ holds(t, 'any text is a line of a log or none', fc.string(), (text) => {
   parseLine(text)
   return true
 })
+
+t.test('a folder with a limit loses only its own oldest files', async (t) => {
+  const folder = newFolder(t)
+  const foreign = ['00000001-20260101T000000Z.ndjson.gz', 'notes.ndjson']
+  for (const name of foreign) writeFileSync(join(folder, name), 'x'.repeat(9_000))
+  writeFileSync(join(folder, '00000002-20990101T000000Z.ndjson'), `${'x'.repeat(9_000)}\n`)
+  const ownLines = () =>
+    readdirSync(folder)
+      .filter((name) => !foreign.includes(name))
+      .flatMap((name) => readFileSync(join(folder, name), 'utf8').split('\n').slice(0, -1))
+
+  const { archive, told } = archiveIn(t, folder, { ...NEVER, folderBytesMax: 8_000 })
+  const lines = Array.from({ length: 100 }, (_, index) => String(index).padEnd(299))
+  const counts = lines.map((line) => {
+    archive.addTexts([line])
+    return ownLines().length
+  })
+
+  t.ok(300 * Math.max(...counts) <= 8_000, 'the folder never exceeds its limit')
+  t.ok(300 * counts.at(-1) >= 6_000, 'it keeps most of what fits')
+  t.same(ownLines(), lines.slice(-counts.at(-1)))
+  t.ok(foreign.every((name) => readdirSync(folder).includes(name)))
+  t.same(told, [])
+})
+
+t.test('a limit keeps the number of files from growing with the past', async (t) => {
+  const counts = [100, 1_000].map((count) => {
+    const folder = newFolder(t)
+    const { archive } = archiveIn(t, folder, { ...NEVER, folderBytesMax: 8_000 })
+    for (let index = 0; index < count; index++) archive.addTexts(['x'.repeat(99)])
+    return readdirSync(folder).length
+  })
+  t.same(counts, [8, 8])
+})
