@@ -9,6 +9,7 @@ import { type Proof, readProofs, withProof } from '../../../../protocol/files/si
 import { closeAfter, isMissing, UsageError } from '../../kit.ts'
 import { titleOf } from '../display-names.ts'
 import type { FileStore } from '../file-store.ts'
+import { RecordNames } from './record-names.ts'
 
 const VERSION = 1
 const HASH_BYTES = 32
@@ -145,16 +146,22 @@ export class WriteRecord {
    */
   async inherit(name: string): Promise<void> {
     if (this.#latest !== undefined) return
-    for (const file of await this.#store.list(this.#folder).catch(() => [])) {
-      const [, seriesPrefix] = RECORD.exec(file) ?? []
-      if (seriesPrefix === undefined) continue
+    const listed = await this.#store.list(this.#folder).catch(() => [])
+    const seriesPrefixes = listed.flatMap((file) => RECORD.exec(file)?.[1] ?? [])
+    const names = new RecordNames(this.#store, this.#folder)
+
+    for (const seriesPrefix of names.candidatesFor(name, seriesPrefixes)) {
       const other = new WriteRecord(this.#store, this.#folder, seriesPrefix)
       // Skip an unreadable record, such as another user's. Its files then count as being in the
       // way.
       await other.load().catch(() => undefined)
       const files = other.names().filter((one) => other.statesOf(one, 'file').length > 0)
       // A record without a name is matched by its default title, which is derived from its files.
-      if ((other.#name ?? titleOf(files)) !== name) continue
+      const otherName = other.#name ?? titleOf(files)
+      // An unreadable record has no version, and is tried again by the next fetch.
+      if (other.#latest !== undefined) names.set(seriesPrefix, otherName)
+      if (otherName !== name) continue
+
       for (const one of other.names()) this.adopt(other, one)
       this.#proofs = other.#proofs.reduce(withProof, this.#proofs)
       if ((other.#latest?.at ?? -1) > (this.latest?.at ?? -1)) this.#latest = other.#latest

@@ -459,3 +459,21 @@ t.test(
     await t.rejects(fetch(disk, {}), /a later version of Lyre/)
   },
 )
+
+t.test('a fetch reads no more records after ten times as many offers', async (t) => {
+  const disk = new MemoryDisk()
+  const readCounts: number[] = []
+  for (let number = 0; number <= 50; number++) {
+    readCounts[number] = 0
+    disk.onCall = (_name, path) => /\.files$/.test(String(path)) && readCounts[number]++
+    const name = `${number}.jpg`
+    const series = String(number).padStart(8, '0').repeat(4)
+    await fetch(disk, { [name]: '644 photo' }, { name, series, inherits: true, at: number })
+  }
+  t.equal(readCounts[50], readCounts[5])
+
+  let latest: unknown
+  const checkOrder = (record) => (latest = record.latest)
+  await fetch(disk, { '7.jpg': '644 other' }, { name: '7.jpg', inherits: true, checkOrder })
+  t.has(latest, { at: 7 }, 'an offer still finds the record of its name')
+})
