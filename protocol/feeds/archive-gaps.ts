@@ -15,6 +15,8 @@ export interface ArchiveGap {
    * others concern the files of the archive.
    */
   readonly cause: SavedGap['cause'] | 'unsaved' | 'pending' | 'missing-file' | 'damaged-file'
+  /** Set if the logger has noted that it refused these `unsaved` entries, as its schema does. */
+  readonly isRefused?: true | undefined
   /** Undefined if the gap concerns all writers. */
   readonly writer?: string | undefined
   /** How many entries or lines, if that is known. */

@@ -2,6 +2,14 @@
 
 import type { FeedEntry } from './types.ts'
 
+/** An entry that is not JSON, or that the reader's schema refuses. */
+export interface RefusedEntry extends Pick<FeedEntry, 'writer' | 'writtenAt' | 'ageMs'> {
+  readonly epoch: string
+  /** The epoch before `epoch`. */
+  readonly parent: string | undefined
+  readonly number: number
+}
+
 /**
  * Saves entries, and resolves when they and all gaps reported so far are on the disk. Ignores
  * duplicates.
@@ -10,6 +18,7 @@ import type { FeedEntry } from './types.ts'
 export type BulkHandler = (
   entries: readonly FeedEntry[],
   addressing?: readonly string[],
+  refused?: readonly RefusedEntry[],
 ) => Promise<void>
 
 const bulkHandlers = new WeakMap<object, BulkHandler>()

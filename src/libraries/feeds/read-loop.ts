@@ -25,7 +25,7 @@ import { Bookmark } from '../../../protocol/feeds/reader-bookmark.ts'
 import type { RemoteLog } from '../../../protocol/feeds/remote-log.ts'
 import type { Synced } from '../../../protocol/peers/sync/member-sync.ts'
 import { awaitAnswers, doubtOf, noteDone, ResettableTimer, UsageError } from '../kit.ts'
-import { bulkOf } from './bulk-handler.ts'
+import { bulkOf, type RefusedEntry } from './bulk-handler.ts'
 import type { CallStore, FeedContext, HandlerCalls } from './context.ts'
 import { FetchDriver } from './fetch-driver.ts'
 import { formatId, type ReadSettings, valueOfEntry } from './options.ts'
@@ -426,6 +426,7 @@ export class ReadLoop {
     const agedMs = this.#context.clock.uptime() - delivery.measuredAt
     const entries = new Map<number, FeedEntry>()
     const addressing = new Set<string>()
+    const refused: RefusedEntry[] = []
     for (const { epochRanges, batches } of runsOf(delivery)) {
       const former = finishedIn(formerBranchPositions, epochRanges)
       for (const batch of batches) {
@@ -435,12 +436,12 @@ export class ReadLoop {
           if (entry.to !== undefined && entry.to !== this.#context.links.self.name)
             addressing.add(batch.writer ?? delivery.remote.log.writer)
           if (!this.#isDue(delivery, batch, entry, number, former)) continue
-          const given = this.#entryOf(delivery, batch, entry, number, agedMs)
+          const given = this.#entryOf(delivery, batch, entry, number, agedMs, refused)
           if (given !== undefined) entries.set(number, given)
         }
       }
     }
-    await bulk([...entries.values()], [...addressing])
+    await bulk([...entries.values()], [...addressing], refused)
     return entries
   }
 
@@ -458,14 +459,16 @@ export class ReadLoop {
 
   /**
    * Undefined if the entry has expired, or is unreadable, invalid or withheld.
+   * @param refused gets the entry if it is unreadable or invalid.
    * @throws UsageError if the validator fails.
    */
   #entryOf(
     { remote }: Delivery,
-    { epoch, writtenAt, age, writer = remote.log.writer }: Batch,
+    { epoch, parent, writtenAt, age, writer = remote.log.writer }: Batch,
     entry: Entry,
     number: number,
     agedMs: number,
+    refused?: RefusedEntry[],
   ): FeedEntry | undefined {
     const { reports, accessControl } = this.#context
     const { to, expiresMs } = entry
@@ -484,6 +487,7 @@ export class ReadLoop {
     const value = valueOfEntry(entry)
     if (value === undefined) {
       reports.refuse(writer, 'an entry is not JSON')
+      refused?.push({ writer, epoch, parent, number, writtenAt, ageMs })
       return undefined
     }
     const id = formatId({ epoch, number, to })
@@ -495,6 +499,7 @@ export class ReadLoop {
     }
     if (valid.isUndecided) throw new UsageError(valid.failure)
     reports.handleInvalid(writer, valid.failure)
+    refused?.push({ writer, epoch, parent, number, writtenAt, ageMs })
     return undefined
   }
 }

@@ -4,6 +4,7 @@
 import { toBase64 } from '../../../../protocol/base/base64.ts'
 import { BYTES_DEFAULT, defaultBytesFor } from '../../../../protocol/feeds/retention.ts'
 import { type Lyre, ResettableTimer, Scope } from '../../kit.ts'
+import type { RefusedEntry } from '../bulk-handler.ts'
 import { parseId } from '../options.ts'
 import type { FeedEntry, FeedGap } from '../types.ts'
 import { ArchiveIds } from './archive-ids.ts'
@@ -13,6 +14,7 @@ import type { ArchiveLock } from './archive-lock.ts'
 import { addJump, ClockWatch } from './clock-jumps.ts'
 import { DiskReserve } from './disk-reserve.ts'
 import { addAddressing, GAPS_PREFIX, unlessMissing } from './folder.ts'
+import { RefusedEntries } from './refused-entries.ts'
 import { type LineFile, LineFiles } from './rotating-line-files.ts'
 import { TotalsWriter } from './saved-totals.ts'
 
@@ -40,6 +42,7 @@ export class FeedArchive {
   readonly #entries: LineFiles
   readonly #gaps: LineFiles
   readonly #ids: ArchiveIds
+  readonly #refused: RefusedEntries
   readonly #index: ArchiveIndex
   readonly #totals: TotalsWriter
   readonly #clockWatch: ClockWatch
@@ -65,6 +68,7 @@ export class FeedArchive {
     this.#lyre = lyre
     this.#folder = folder
     this.#ids = new ArchiveIds(lyre)
+    this.#refused = new RefusedEntries(lyre.disk, folder, this.#ids)
     this.#index = new ArchiveIndex(lyre.disk, folder)
     this.#scope = Scope.overRestarts(lyre)
     this.#totals = new TotalsWriter(this.#scope, folder)
@@ -88,6 +92,7 @@ export class FeedArchive {
     await disk.mkdir(this.#folder, { recursive: true })
     await this.#lock.claim()
     await this.#gaps.load()
+    await this.#refused.load()
     const writtenUntil = await this.#loadEntries(isRewound)
     if (isRewound || isNewReader) this.#savedUntil = writtenUntil
 
@@ -146,14 +151,18 @@ export class FeedArchive {
   }
 
   /** Resolves when the entries, and all gaps so far, are on the disk. */
-  save(entries: readonly FeedEntry[], addressing: readonly string[] = []): Promise<void> {
+  save(
+    entries: readonly FeedEntry[],
+    addressing: readonly string[] = [],
+    refused: readonly RefusedEntry[] = [],
+  ): Promise<void> {
     this.#noteJump()
     // The ages of the entries were measured just now.
     const savedAt = Math.round(this.#lyre.clock.wall())
     for (const entry of entries) this.#clockWatch.handleSaved(entry, savedAt)
     for (const writer of addressing)
       this.#writing = this.#writing.then(() => addAddressing(this.#lyre.disk, this.#folder, writer))
-    this.#writing = this.#writing.then(() => this.#write(entries, savedAt))
+    this.#writing = this.#writing.then(() => this.#write(entries, refused, savedAt))
     return this.#writing
   }
 
@@ -179,7 +188,11 @@ export class FeedArchive {
     this.#writing.catch(() => {})
   }
 
-  async #write(entries: readonly FeedEntry[], savedAt: number): Promise<void> {
+  async #write(
+    entries: readonly FeedEntry[],
+    refused: readonly RefusedEntry[],
+    savedAt: number,
+  ): Promise<void> {
     const bytesMax = this.#bytesMax
     const { used } = this.#entries
     const fileBytesMax = Math.min(bytesMax * FILE_SHARE, FILE_BYTES_MAX)
@@ -189,6 +202,7 @@ export class FeedArchive {
     const waiting = new Map(
       entries.map((entry) => [entry, { ...parseId(entry.id), writer: entry.writer }]),
     )
+    const epochs = new Set(Array.from(waiting.values(), ({ epoch }) => epoch))
     // Loop, because appending reread entries can delete the file that holds later entries of this
     // batch, which then need saving too.
     for (;;) {
@@ -206,6 +220,7 @@ export class FeedArchive {
         waiting.delete(entry)
       }
     }
+    await this.#refused.update(refused, epochs, savedAt)
 
     const isWatching = this.#gaps.isWatching || this.#entries.isWatching
     if (isWatching && !this.#watchTimer.isSet) this.#watchTimer.within(WATCH_MS)

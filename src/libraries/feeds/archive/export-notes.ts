@@ -16,6 +16,7 @@ const CAUSES: ReadonlyMap<string, string> = new Map([
     'they have not arrived yet, the logger has skipped them, or their lines were removed',
   ],
 ])
+const REFUSED = 'the logger has refused them: compare them with its schema'
 const UNITS = [
   ['days', 86_400_000],
   ['hours', 3_600_000],
@@ -23,7 +24,7 @@ const UNITS = [
 ] as const
 
 export function describeGap(
-  { cause, writer, count = 0, files, since, until }: ArchiveGap,
+  { cause, isRefused, writer, count = 0, files, since, until }: ArchiveGap,
   times: TimeFormat,
 ): string {
   const bounds = [
@@ -35,8 +36,10 @@ export function describeGap(
       ? `the logger is not saving, so the archive lacks entries${bounds}: see lyre status`
       : `the logger has not yet saved the entries of ${writer}${bounds}: try again later`
   }
-  if (files === undefined)
-    return `the archive lacks ${entriesOf(count)} of ${writer}${bounds}, because ${CAUSES.get(cause)}`
+  if (files === undefined) {
+    const reason = isRefused ? REFUSED : CAUSES.get(cause)
+    return `the archive lacks ${entriesOf(count)} of ${writer}${bounds}, because ${reason}`
+  }
 
   const first = fileNameOf(files.first)
   const names =

@@ -10,6 +10,7 @@ import {
   pendingGaps,
 } from '../../../../protocol/feeds/archive-gaps.ts'
 import { readEntryLine, type SavedEntry } from '../../../../protocol/feeds/archive-lines.ts'
+import { refusedGaps } from '../../../../protocol/feeds/archive-refusals.ts'
 import { findRenames, type Rename } from '../../../../protocol/feeds/archive-renames.ts'
 import { FIELDS_MAX, type FieldPath, touches } from '../../../../protocol/feeds/archive-summary.ts'
 import { type Disk, isMissing, type Lyre } from '../../kit.ts'
@@ -21,6 +22,7 @@ import { ExportDigest } from './export-digest.ts'
 import { type ArchiveQuery, type ExportPart, RETIRED_MS } from './export-parts.ts'
 import { fileNameOf, linesIn } from './folder.ts'
 import { type FolderOutline, type OutlinedFile, readOutline } from './folder-outline.ts'
+import { refusedRunsIn } from './refused-entries.ts'
 import { totalsIn } from './saved-totals.ts'
 import type { SummaryTurn } from './summary-turn.ts'
 
@@ -56,9 +58,12 @@ export async function* readFolder(
   const { since, until, every } = query
   const outline = await readOutline(disk, folder, query)
   const files = outline.files.filter((file) => touches(file, since, until))
-  const gaps = [...findGaps(outline), ...pendingGaps(outline, logger?.pending ?? [])].filter(
-    (gap) => (gap.since ?? since) < until && (gap.until ?? until) > since,
-  )
+  const found = findGaps(outline)
+  const gaps = [
+    ...found,
+    ...refusedGaps(outline, await refusedRunsIn(disk, folder), found),
+    ...pendingGaps(outline, logger?.pending ?? []),
+  ].filter((gap) => (gap.since ?? since) < until && (gap.until ?? until) > since)
   const fields = fieldsOf(files, outline)
   const filter = new EntryFilter(query, files)
   const digest = new ExportDigest(fields, query)

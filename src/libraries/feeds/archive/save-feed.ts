@@ -65,7 +65,7 @@ export async function saveFeedWith(
     // An application may pass a wrapper of the feed that has only read().
     feed.on?.('gap', handleGap)
     await feed.read(
-      handlerOf((entries, addressing) => archive.save(entries, addressing)),
+      handlerOf((entries, addressing, refused) => archive.save(entries, addressing, refused)),
       { ...ARCHIVE_OPTIONS, signal, from, orderWaitMs, idleMs, revoked },
     )
     await archive.save([])

@@ -1,0 +1,67 @@
+// Notes in the folder of an archive which entries the logger has refused. Spec: storage.md.
+
+import {
+  type RefusedRun,
+  readRunLine,
+  withRun,
+} from '../../../../protocol/feeds/archive-refusals.ts'
+import { type Disk, saveFile } from '../../kit.ts'
+import type { RefusedEntry } from '../bulk-handler.ts'
+import type { ArchiveIds } from './archive-ids.ts'
+import { linesOfNote, unlessMissing } from './folder.ts'
+
+const REFUSED_FILE = '.refused'
+
+export async function refusedRunsIn(disk: Disk, folder: string): Promise<RefusedRun[]> {
+  const lines = await linesOfNote(disk, disk.path.join(folder, REFUSED_FILE))
+  return lines.flatMap((line) => readRunLine(line) ?? [])
+}
+
+export class RefusedEntries {
+  readonly #disk: Disk
+  readonly #folder: string
+  readonly #ids: ArchiveIds
+  #runs: readonly RefusedRun[] = []
+
+  constructor(disk: Disk, folder: string, ids: ArchiveIds) {
+    this.#disk = disk
+    this.#folder = folder
+    this.#ids = ids
+  }
+
+  async load(): Promise<void> {
+    this.#runs = await refusedRunsIn(this.#disk, this.#folder)
+  }
+
+  /**
+   * Call it after each write of entries.
+   * @param epochs those of the entries that were written.
+   */
+  async update(
+    refused: readonly RefusedEntry[],
+    epochs: ReadonlySet<string>,
+    savedAt: number,
+  ): Promise<void> {
+    // A logger that reads its feed again with a stricter schema refuses entries that it has.
+    const lacking = refused.filter((entry) => !this.#ids.has(entry))
+    let runs = this.#runs
+    for (const { writer, epoch, parent, number, writtenAt, ageMs } of lacking) {
+      const at = ageMs === undefined ? writtenAt : savedAt - ageMs
+      const run = { writer, epoch, first: number, last: number, firstAt: at, lastAt: at }
+      runs = withRun(runs, run, parent)
+    }
+
+    runs = runs.filter((run) => !epochs.has(run.epoch) || this.#isNeeded(run))
+    if (lacking.length === 0 && runs.length === this.#runs.length) return
+    this.#runs = runs
+    const text = runs.map((run) => `${JSON.stringify(run)}\n`).join('')
+    const path = this.#disk.path.join(this.#folder, REFUSED_FILE)
+    await unlessMissing(saveFile(this.#disk, path, text))
+  }
+
+  /** False if the run was saved after all, or if the entries around it show the gap. */
+  #isNeeded({ writer, epoch, first, last }: RefusedRun): boolean {
+    const has = (number: number): boolean => this.#ids.has({ writer, epoch, number })
+    return !has(last) && !(has(first - 1) && has(last + 1))
+  }
+}
