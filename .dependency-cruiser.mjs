@@ -58,7 +58,7 @@ const FIELDS = 'protocol/descriptions/fields.ts'
 
 /** Small helpers that know nothing of nodes, so the command hides no gap in the API with them. */
 const HELPERS =
-  'protocol/base/short-lists.ts protocol/base/plain-data.ts src/base/bounded-cache.ts src/base/durations.ts src/base/process-stat.ts src/base/sizes.ts src/base/sort-order.ts src/base/times.ts src/base/wording.ts src/base/nearest-name.ts src/base/peer-words.ts'
+  'protocol/base/short-lists.ts protocol/base/plain-data.ts src/base/bounded-cache.ts src/base/durations.ts src/base/process-stat.ts src/base/sizes.ts src/base/sort-order.ts src/base/times.ts src/base/version.ts src/base/wording.ts src/base/nearest-name.ts src/base/peer-words.ts'
 
 /** The project file, lines of JSON, formats of downloads and visitors: no part of the API. */
 const SHARED = 'src/project/ src/json-lines/ src/formats/ src/visitors/'

@@ -5,6 +5,7 @@ import { sanitize } from '../../../src/base/wording.ts'
 import { checkPackages } from '../../../src/fleet/common/stale-packages.ts'
 import { commandFor, ownCommand, typedWord } from '../../../src/fleet/common/typed-commands.ts'
 import { describeReported, warnOfStatus } from '../../../src/fleet/deploy/deploy-verdict.ts'
+import { warnOfEarlierUpdaters } from '../../../src/fleet/deploy/earlier-updaters.ts'
 import { SettingsError } from '../../../src/fleet/deploy/project-deploy.ts'
 import { refuseOtherPackage } from '../../../src/fleet/laptop/installed-project.ts'
 import { checkAnswers } from '../../../src/fleet/laptop/questions.ts'
@@ -226,6 +227,7 @@ async function rollOut(source: Source, settings: DeploySettings, io: ProcessIo):
       if (project !== undefined) {
         const ofProject = createProjectDeploy(visit, project, settings, io)
         const rollout = await ofProject.run(stages, version)
+        await warnOfEarlierUpdaters(visit, project, report.statuses, commandFor(project, 'install'))
         report.endWatch()
         const reasons = await ofProject.verify(rollout)
         report.end(rollout, true)
@@ -244,6 +246,8 @@ async function rollOut(source: Source, settings: DeploySettings, io: ProcessIo):
               expect,
               facts: { withoutNode },
             })
+      const app = { group, name: rollout.name }
+      await warnOfEarlierUpdaters(visit, app, report.statuses, `${ownCommand()} install`)
       report.end(rollout, true)
       if (expect === undefined) report.warnOfAbsent(rollout)
       warnOfStatus(visit, describeReported(lyre, report.statuses))

@@ -1,8 +1,11 @@
 /** What the deploy of a project waits for, what stops it, and what it leaves running. */
 
 import t from 'tap'
+import { LYRE_VERSION } from '../../../../src/base/version.ts'
 import { servePrograms } from '../../../../src/fleet/updater/program-server.ts'
+import { StatusWatch } from '../../../../src/node/status/status-watch.ts'
 import { asVisitor } from '../../../../src/visitors/visitor-headers.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 import { begin, FAN, POSIX } from '../../../support/project-site.ts'
 
 t.test('a problem that clears within a minute is named, and fails no deploy', POSIX, async (t) => {
@@ -196,3 +199,28 @@ t.test('a deploy that mends a failed one does not say that status fails', POSIX,
     t.notMatch(errors, 'still fails')
   }
 })
+
+t.test(
+  'one line names the machines with an earlier updater, and fails nothing',
+  POSIX,
+  async (t) => {
+    const versions = { a: '0.9.1', b: LYRE_VERSION, c: '100.0.0', d: '0.8.0', other: '0.8.0' }
+    const { list } = StatusWatch.prototype
+    t.teardown(() => Object.assign(StatusWatch.prototype, { list }))
+    StatusWatch.prototype.list = function () {
+      return list
+        .call(this)
+        .map((one) => ({ ...one, lyreVersion: versions[one.peer.name] ?? null }))
+    }
+
+    const { site, command, describe, boot } = await begin(t)
+    describe({ machines: { a: FAN, b: FAN, c: FAN, d: FAN } })
+    for (const name of ['c', 'd']) await boot(name)
+    const { simulation, networkKey } = site
+    await simulation.runUntil(simulation.createLyre({ name: 'other', networkKey }).start())
+
+    const { code, errors } = await command('deploy')
+    t.equal(code, 0)
+    t.match(errors.match(/.*updater.*/g), wholeList([/: a, d have an updater .* run .* install /]))
+  },
+)
