@@ -114,3 +114,43 @@ t.test('a tablet finishes a reload that is cut off', async (t) => {
   deployAndCut()
   await t.resolves(tablet.getByText('version 2 at ?room=1 is styled').waitFor())
 })
+
+t.test('a page with decimal commas stays open over a deploy', async (t) => {
+  const { server, open, beaconPort } = await openSite(t, {}, 'de-DE')
+  const state = newFolder(t)
+  const startTank = async (max: number) => {
+    const [{ lyre }] = await createNodes(t, ['tank'], { beaconPort, state })
+    const gravity = z.number().refine((value) => value <= max)
+    const keys = { gravity: gravity.default(1.025) }
+    return { lyre, map: await openMap(lyre, 'settings', { keys, defaults: true, findMs: 0 }) }
+  }
+  const { lyre, map } = await startTank(2)
+  const page = await open(server.url)
+  const field = page.getByRole('textbox', { name: 'gravity' })
+
+  await t.test('a value without a reading shows a dash', async (t) => {
+    lyre.set('celsius', null)
+    await t.resolves(page.locator('.reading', { hasText: /celsius –/ }).waitFor())
+  })
+
+  await t.test('a field takes its own text, and asks what another one means', async (t) => {
+    await shows(page, 'Settings', /gravity 1,025/)
+    t.equal(await field.inputValue(), '1,025')
+    const mistakeOf = async (text: string) => {
+      await type(page, 'gravity', text)
+      return await field.evaluate((input) => input.validationMessage)
+    }
+    await page.locator('fieldset:enabled', { has: field }).waitFor()
+    t.equal(await mistakeOf('1,025'), '')
+    t.equal(await mistakeOf('1,030'), 'Enter 1030 or 1.030.')
+    t.equal(await mistakeOf('1,5'), '')
+    await eventually('it is saved', () => map.get('gravity') === 1.5)
+  })
+
+  await t.test('a setting says that a later version ignores it', async (t) => {
+    await shows(page, 'Settings', /gravity 1,5/)
+    await lyre.stop()
+    await startTank(1.1)
+    await t.resolves(shows(page, 'Settings', /ignores it/))
+  })
+})

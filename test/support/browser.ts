@@ -16,7 +16,7 @@ export const LAN_NAME = 'lyre.test'
 /**
  * Starts a browser for one test. Errors of its pages, and requests to other servers, fail the test.
  */
-export async function openBrowser(t: Test) {
+export async function openBrowser(t: Test, locale = 'en-US') {
   const { PATH = '', LYRE_CHROMIUM } = process.env
   const executablePath =
     LYRE_CHROMIUM ??
@@ -33,7 +33,7 @@ export async function openBrowser(t: Test) {
   })
   t.teardown(() => browser.close())
 
-  const context = await browser.newContext({ viewport: { width: 1280, height: 800 } })
+  const context = await browser.newContext({ viewport: { width: 1280, height: 800 }, locale })
   context.setDefaultTimeout(60_000)
   // tsx wraps the functions that tests pass to a page in this call.
   await context.addInitScript('globalThis.__name = (named) => named')
@@ -53,12 +53,12 @@ export async function openBrowser(t: Test) {
 }
 
 /** The nodes `host` and `ada`, the server of `host`, and a browser. */
-export async function openSite(t: Test, options: WebOptions = {}) {
+export async function openSite(t: Test, options: WebOptions = {}, locale?: string) {
   const beaconPort = await freePort()
   const [host, ada] = await createNodes(t, ['host', 'ada'], { beaconPort })
   const server = await serveWeb(host.lyre, { port: 0, ...options })
   const flags = ['--interface', '127.0.0.1', '--port', String(beaconPort)]
-  return { host, ada, server, beaconPort, flags, ...(await openBrowser(t)) }
+  return { host, ada, server, beaconPort, flags, ...(await openBrowser(t, locale)) }
 }
 
 /** The link to the map with all side panes unfolded. */

@@ -1,11 +1,10 @@
 // Small parts that several panes use.
 
 import type { ComponentChildren, VNode } from 'preact'
-import type { Format } from '../shared/values.ts'
 import type { ViewModel, ViewNode } from '../shared/view-model.ts'
 import type { ChatSession } from './chat-session.ts'
 import type { PageState, PageViewModel } from './page-state.ts'
-import { formatted, label } from './text-formatting.ts'
+import { formatted, label, type ShownFormat } from './text-formatting.ts'
 
 export interface PaneProps {
   readonly pageState: PageState
@@ -90,7 +89,7 @@ export function Clipped({ text }: { readonly text: string }): VNode {
 }
 
 /** A value with its unit. */
-export function Quantity(props: { readonly text: string; readonly format: Format }): VNode {
+export function Quantity(props: { readonly text: string; readonly format: ShownFormat }): VNode {
   const [value, unit] = formatted(props.text, props.format)
   return (
     <bdi>

@@ -4,6 +4,11 @@ import type { NodeCondition } from '../../src/node/status/simulation-timeline.ts
 import { type Format, isDecimal } from '../shared/values.ts'
 import type { ViewNode } from '../shared/view-model.ts'
 
+/** How to show a value, with what its text does not say. */
+export interface ShownFormat extends Format {
+  readonly isNumber?: boolean | undefined
+}
+
 export const CONDITIONS: Readonly<Record<NodeCondition, string>> = {
   here: 'online',
   evasive: 'quiet',
@@ -15,6 +20,12 @@ export const CONDITIONS: Readonly<Record<NodeCondition, string>> = {
 
 /** Significant digits to show. No sensor measures more: a position to the millimetre has 11. */
 const DIGITS_MAX = 12
+
+/** Stands for a value without a reading. */
+export const NO_READING = '–'
+/** That of the browser's language. */
+export const DECIMAL_SIGN: string =
+  new Intl.NumberFormat().formatToParts(0.5).find(({ type }) => type === 'decimal')?.value ?? '.'
 
 const collator = new Intl.Collator('en', { numeric: true })
 export const inOrder: (one: string, other: string) => number = collator.compare
@@ -58,14 +69,30 @@ export function rounded(text: string): string {
   return String(Number(Number(text).toPrecision(Math.max(DIGITS_MAX, whole.length + 3))))
 }
 
-/** A value as its node wants it to be shown. Only numbers have a unit. */
+/** A number with the decimal sign of the browser, and all its digits. */
+export function localized(number: number | string): string {
+  return String(number).replace('.', DECIMAL_SIGN)
+}
+
+/** The title of an option. A number without a title of its own is localized. */
+export function titleOf(option: { readonly value: unknown; readonly title: string }): string {
+  const { value, title } = option
+  return typeof value === 'number' && title === String(value) ? localized(title) : title
+}
+
+/**
+ * A value as its node wants it to be shown. Only numbers have a unit. A string without a hint keeps
+ * its point, because it may be a version such as `1.10`.
+ */
 export function formatted(
   text: string,
-  { unit = '', decimals }: Format,
+  { unit = '', decimals, isNumber }: ShownFormat,
 ): [value: string, unit: string] {
+  if (text === 'null') return [NO_READING, '']
   if (!isDecimal(text)) return [plain(text), '']
   const isFixed = decimals !== undefined && Math.abs(Number(text)) <= Number.MAX_SAFE_INTEGER
-  return [isFixed ? Number(text).toFixed(decimals) : rounded(text.trim()), plain(unit)]
+  const digits = isFixed ? Number(text).toFixed(decimals) : rounded(text.trim())
+  return [isNumber || unit || isFixed ? localized(digits) : digits, plain(unit)]
 }
 
 /** The time of day, with the date unless it is today. */

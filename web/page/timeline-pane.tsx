@@ -3,7 +3,7 @@
 import type { VNode } from 'preact'
 import { BARS, type RunPosition, type RunResult, type Timeline } from '../shared/view-model.ts'
 import { IconButton, type PaneProps } from './shared-components.tsx'
-import { plain, runTime } from './text-formatting.ts'
+import { localized, plain, runTime } from './text-formatting.ts'
 
 type RunProps = PaneProps & { readonly run: RunPosition }
 
@@ -87,7 +87,7 @@ function Player(props: RunProps): VNode {
         >
           {SPEEDS.map((speed) => (
             <option key={speed} value={speed}>
-              {speed}×
+              {localized(speed)}×
             </option>
           ))}
         </select>

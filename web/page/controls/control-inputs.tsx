@@ -6,7 +6,7 @@ import type { Control, ControlOption, ControlValue, NumberInput } from '../../sh
 import type { ValueRow } from '../../shared/values.ts'
 import { Checkboxes } from '../fields/checkboxes.tsx'
 import { readNumber } from '../fields/field-texts.ts'
-import { formatted, label } from '../text-formatting.ts'
+import { formatted, label, localized, type ShownFormat } from '../text-formatting.ts'
 import { SliderTouch } from './slider-touch.ts'
 
 /** A choice with more options is a menu. */
@@ -21,7 +21,7 @@ const OFF_AND_ON: readonly ControlOption[] = [
 export interface InputProps {
   readonly control: Pick<Control, 'title' | 'unit' | 'input' | 'value'>
   /** The real state. Undefined if the node has not set the value. */
-  readonly row: Pick<ValueRow, 'text' | 'number' | 'unit' | 'decimals'> | undefined
+  readonly row: (Pick<ValueRow, 'text' | 'number'> & ShownFormat) | undefined
   readonly isBusy: boolean
   readonly send: (...args: ControlValue[]) => void
 }
@@ -90,7 +90,10 @@ function Choice(props: InputProps & { readonly options: readonly ControlOption[]
   const { control, row, options, send } = props
   const current = options.findIndex(({ value }) => String(value) === row?.text)
   const [shown, setDraft] = useDraft(current, props.isBusy)
-  const titles = options.map(({ title }) => formatted(label(title), control).join(' ').trim())
+  const titles = options.map(({ title, value }) => {
+    const format = { ...control, isNumber: typeof value === 'number' }
+    return formatted(label(title), format).join(' ').trim()
+  })
 
   const choose = (index: number): void => {
     setDraft(index)
@@ -163,11 +166,11 @@ function Slider(props: InputProps & { readonly range: NumberInput }): VNode {
     <>
       <Caption control={control} state={stateOf(props)} />
       <div class="beside">
-        <small>{range.min}</small>
+        <small>{localized(range.min ?? '')}</small>
         <input
           type="range"
           aria-label={label(control.title)}
-          aria-valuetext={formatted(String(shown), control).join(' ')}
+          aria-valuetext={formatted(String(shown), { ...control, isNumber: true }).join(' ')}
           min={range.min}
           max={end}
           step={range.step}
@@ -185,7 +188,7 @@ function Slider(props: InputProps & { readonly range: NumberInput }): VNode {
             setDraft(undefined)
           }}
         />
-        <small>{range.max}</small>
+        <small>{localized(range.max ?? '')}</small>
       </div>
     </>
   )
@@ -194,7 +197,8 @@ function Slider(props: InputProps & { readonly range: NumberInput }): VNode {
 /** A field for a string, or for a number if it has a range. `type=number` reads 21,5 as 215. */
 function Entry(props: InputProps & { readonly range?: NumberInput }): VNode {
   const { control, range, send } = props
-  const present = wholeTextOf(props)
+  const whole = wholeTextOf(props)
+  const present = range && whole ? localized(whole) : whole
   const [typed, setTyped] = useState<string>()
   // What was sent stays in the field until the device has it, so that a typo can be corrected.
   const [sent, setSent] = useState<string>()
@@ -220,6 +224,7 @@ function Entry(props: InputProps & { readonly range?: NumberInput }): VNode {
     const { value, mistake } = readNumber(
       { ...range, kind: 'number', isInteger: false, step },
       field.value.trim(),
+      whole,
     )
     field.setCustomValidity(mistake ?? '')
     if (field.reportValidity()) send(value as number)
@@ -227,7 +232,10 @@ function Entry(props: InputProps & { readonly range?: NumberInput }): VNode {
 
   const { min, max } = range ?? {}
   const Field = (present?.includes('\n') ? 'textarea' : 'input') as 'input'
-  const limits = [min !== undefined && `from ${min}`, max !== undefined && `up to ${max}`]
+  const limits = [
+    min !== undefined && `from ${localized(min)}`,
+    max !== undefined && `up to ${localized(max)}`,
+  ]
   return (
     <>
       <Caption control={control} state={stateOf(props)} />

@@ -161,6 +161,7 @@ function Row(props: RowProps & { readonly part: Part }): VNode {
   const input = inputOf(field)
   const { unit, description } = field
   const number = ['number', 'boolean'].includes(typeof value) ? Number(value) : undefined
+  const isNumber = typeof value === 'number'
   const send = (next: ControlValue): void =>
     void saves.send(copy, setting, property, { shown: value, value: next })
 
@@ -173,7 +174,7 @@ function Row(props: RowProps & { readonly part: Part }): VNode {
         {input ? (
           <Input
             control={{ title, unit, input, value }}
-            row={value === undefined ? undefined : { text: String(value), number, unit }}
+            row={value === undefined ? undefined : { text: String(value), number, isNumber, unit }}
             isBusy={isBusy}
             send={send}
           />
@@ -219,7 +220,8 @@ function wordsOf(value: unknown, field: Field): string {
     field.kind === 'choice' ? field.choices : field.kind === 'other' ? field.options : []
   const title = choices?.find((choice) => choice.value === value)?.title
   const text = title ?? (typeof value === 'boolean' ? (value ? 'On' : 'Off') : String(value))
-  return text === '' ? 'empty' : formatted(label(text), field).join(' ').trim()
+  const format = { ...field, isNumber: typeof value === 'number' }
+  return text === '' ? 'empty' : formatted(label(text), format).join(' ').trim()
 }
 
 /** Why the control is disabled. */

@@ -2,7 +2,7 @@
 
 import type { VNode } from 'preact'
 import type { ControlOption, ControlValue } from '../../shared/controls.ts'
-import { label } from '../text-formatting.ts'
+import { label, titleOf } from '../text-formatting.ts'
 
 interface CheckboxesProps {
   readonly options: readonly ControlOption[]
@@ -21,7 +21,7 @@ export function Checkboxes({ options, chosen, onChange }: CheckboxesProps): VNod
       {options.map(({ value, title }, index) => (
         <label key={index}>
           <input type="checkbox" checked={chosen.includes(value)} onChange={() => toggle(value)} />
-          {label(title)}
+          {label(titleOf({ value, title }))}
         </label>
       ))}
     </div>

@@ -2,7 +2,7 @@
 
 import type { VNode } from 'preact'
 import type { ControlValue } from '../../shared/controls.ts'
-import { label, plain } from '../text-formatting.ts'
+import { label, plain, titleOf } from '../text-formatting.ts'
 import { Checkboxes } from './checkboxes.tsx'
 import { choicesOf, type Filled, type Input, isCheckbox, rangeOf } from './field-texts.ts'
 
@@ -117,7 +117,7 @@ function BareInput({ id, input, showsMistakes, isMultiline, onEdit }: InputProps
         <option value="">{field.isOptional || field.isNullable ? 'None' : 'Choose…'}</option>
         {choices.map(({ value, title }, index) => (
           <option key={index} value={JSON.stringify(value)}>
-            {label(title)}
+            {label(titleOf({ value, title }))}
           </option>
         ))}
       </select>

@@ -1,7 +1,7 @@
 // Converts between values and the texts of their inputs, and says in plain words what is wrong.
 
 import type { Choice, Field, NumberField } from '../../../protocol/descriptions/fields.ts'
-import { counted } from '../text-formatting.ts'
+import { counted, DECIMAL_SIGN, localized, titleOf } from '../text-formatting.ts'
 
 /** What a user has entered, by the name of the property. A value that is no object has ''. */
 export type Edits = ReadonlyMap<string, string>
@@ -34,7 +34,7 @@ const ON_OFF: readonly Choice[] = [
   { value: false, title: 'Off' },
 ]
 /** Many keyboards have a decimal comma, but 1,000 could also be a thousand. */
-const DECIMAL_COMMA = /^-?(0,\d+|\d*,(?!\d{3}$)\d+)$/
+const AMBIGUOUS = /^[+-]?[1-9]\d*,\d{3}$/
 
 /** @param present fills the untouched inputs. Its properties that have no input are kept. */
 export function fill(field: Field, edits: Edits, present?: unknown): Filled {
@@ -78,12 +78,12 @@ export function choicesOf(field: Field): readonly Choice[] | undefined {
 /** The limits of a number, such as `1 to 120 min`. Empty if it has none. */
 export function rangeOf({ min, max, excludesMin, excludesMax, unit = '' }: NumberField): string {
   const limits = [
-    ...(min === undefined ? [] : [`${excludesMin ? 'more than' : 'at least'} ${min}`]),
-    ...(max === undefined ? [] : [`${excludesMax ? 'less than' : 'at most'} ${max}`]),
+    ...(min === undefined ? [] : [`${excludesMin ? 'more than' : 'at least'} ${localized(min)}`]),
+    ...(max === undefined ? [] : [`${excludesMax ? 'less than' : 'at most'} ${localized(max)}`]),
   ]
   if (limits.length === 0) return ''
-  const isClosed = limits.length === 2 && !excludesMin && !excludesMax
-  return `${isClosed ? `${min} to ${max}` : limits.join(' and ')} ${unit}`.trim()
+  const isClosed = min !== undefined && max !== undefined && !excludesMin && !excludesMax
+  return `${isClosed ? `${localized(min)} to ${localized(max)}` : limits.join(' and ')} ${unit}`.trim()
 }
 
 /** A value in the words of its field, such as `45 min`. Undefined if it has another type. */
@@ -98,9 +98,13 @@ export function formatValue(field: Field, value: unknown): string | undefined {
   }
 
   const choices = choicesOf(field)
-  if (choices !== undefined) return choices.find((choice) => choice.value === value)?.title
+  const chosen = choices?.find((choice) => choice.value === value)
+  if (choices !== undefined) return chosen && titleOf(chosen)
   if (typeof value !== field.kind) return undefined
-  return `${value} ${field.unit ?? ''}`.trim() || '(empty)'
+  return (
+    `${typeof value === 'number' ? localized(value) : value} ${field.unit ?? ''}`.trim() ||
+    '(empty)'
+  )
 }
 
 function propertiesOf(value: unknown): Map<string, unknown> {
@@ -113,12 +117,13 @@ function isUnreadable({ value, mistake }: Reading): boolean {
 }
 
 function inputOf(name: string, field: Field, edits: Edits, present: unknown): Input {
-  const text = edits.get(name) ?? textOf(field, present === undefined ? field.default : present)
+  const own = textOf(field, present === undefined ? field.default : present)
+  const text = edits.get(name) ?? (field.kind === 'number' ? localized(own) : own)
   // Null, the empty string and a missing property all look empty, and must not become each other.
   const isEmpty = present === null ? field.isNullable : present === '' && field.kind === 'string'
   const mayBeEmpty = field.isOptional || field.isNullable
   if (isEmpty && mayBeEmpty && !edits.has(name)) return { name, field, text, value: present }
-  return { name, field, text, ...read(field, text) }
+  return { name, field, text, ...read(field, text, own) }
 }
 
 function textOf(field: Field, value: unknown): string {
@@ -128,7 +133,7 @@ function textOf(field: Field, value: unknown): string {
   return field.kind === 'string' && typeof value === 'string' ? value : JSON.stringify(value)
 }
 
-function read(field: Field, text: string): Reading {
+function read(field: Field, text: string, own: string): Reading {
   if (isCheckbox(field)) return { value: text === 'true' }
   if (text === '') {
     // Leaving out a cleared input would bring its default back.
@@ -137,7 +142,7 @@ function read(field: Field, text: string): Reading {
     if (field.isNullable && field.kind !== 'other') return { value: null }
   }
 
-  if (field.kind === 'number') return readNumber(field, text.trim())
+  if (field.kind === 'number') return readNumber(field, text.trim(), own)
   if (field.kind === 'string') {
     const { minLength = 0, maxLength = Number.POSITIVE_INFINITY } = field
     const exceed = (limit: string, length: number): Reading => {
@@ -154,8 +159,14 @@ function read(field: Field, text: string): Reading {
   return chosen ? { value: chosen.value } : { mistake: 'Choose one.' }
 }
 
-export function readNumber(field: NumberField, text: string): Reading {
-  const value = Number(DECIMAL_COMMA.test(text) ? text.replace(',', '.') : text)
+/** @param own the present value with a decimal point. The input shows it localized. */
+export function readNumber(field: NumberField, typed: string, own = ''): Reading {
+  const isOwn = typed === localized(own)
+  const text = isOwn ? own : typed.replace(',', '.').replace(DECIMAL_SIGN, '.')
+  if (!isOwn && AMBIGUOUS.test(typed))
+    return { mistake: `Enter ${typed.replace(',', '')} or ${text}.` }
+
+  const value = Number(text)
   if (text === '' || !Number.isFinite(value)) return { mistake: 'Enter a number.' }
   if (/^-?\d+$/.test(text) && !Number.isSafeInteger(value)) {
     return { mistake: 'This number has too many digits.' }
@@ -168,5 +179,8 @@ export function readNumber(field: NumberField, text: string): Reading {
   // The rounding removes the error of binary fractions, as in 0.3 / 0.1.
   if (step === undefined || Number.isInteger(Number((value / step).toPrecision(14))))
     return { value }
-  return { value, mistake: step === 1 ? 'Enter a whole number.' : `Enter a multiple of ${step}.` }
+  return {
+    value,
+    mistake: step === 1 ? 'Enter a whole number.' : `Enter a multiple of ${localized(step)}.`,
+  }
 }

@@ -7,7 +7,7 @@ import { Clipped } from '../shared-components.tsx'
 import { label } from '../text-formatting.ts'
 import type { ChartData } from '../values/chart.ts'
 import { AllLines, ChartBox, colourOf, Legend, SHORT_LEGEND } from '../values/plot-parts.tsx'
-import { extremesOf, figuresAt, NUMBERS, seriesOf } from './history-figures.ts'
+import { extremesOf, figuresAt, seriesOf } from './history-figures.ts'
 
 interface HistoryPlotProps {
   readonly history: History
@@ -99,6 +99,5 @@ function dataOf(
       }),
     states: undefined,
     hasIntervals: true,
-    decimalSign: NUMBERS.formatToParts(0.5).find(({ type }) => type === 'decimal')?.value,
   }
 }

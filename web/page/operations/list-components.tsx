@@ -3,7 +3,7 @@
 import type { ComponentChildren, VNode } from 'preact'
 import { useState } from 'preact/hooks'
 import { andMore } from '../../../protocol/base/short-lists.ts'
-import { inOrder, label } from '../text-formatting.ts'
+import { inOrder, label, localized } from '../text-formatting.ts'
 
 /** The severity of a row, which is also its CSS class. */
 export type Trouble = 'bad' | 'warn' | undefined
@@ -90,7 +90,7 @@ export function Tag(props: {
 }
 
 export function numberOf(count: number): string {
-  return count.toLocaleString('en')
+  return count.toLocaleString()
 }
 
 /** A size for people: `12 bytes`, `1.4 MiB`. */
@@ -98,5 +98,5 @@ export function sizeOf(bytes: number): string {
   if (bytes < 1_000) return bytes === 1 ? '1 byte' : `${bytes} bytes`
   const index = UNITS.findLastIndex((_, at) => bytes >= 1_000 * 1_024 ** at)
   const size = bytes / 1_024 ** (index + 1)
-  return `${size.toFixed(size < 10 ? 1 : 0)} ${UNITS[index]}`
+  return `${localized(size.toFixed(size < 10 ? 1 : 0))} ${UNITS[index]}`
 }

@@ -5,6 +5,9 @@ import { MapCopy } from '../../client/map-replica.ts'
 import type { KeysCheck } from '../../shared/maps.ts'
 import type { PageState } from '../page-state.ts'
 
+/** A deploy can change the rules of a holder, and the page cannot see that in its name. */
+const RECHECK_MS = 5_000
+
 /** Follows a map while the component is there. `version` grows with each change. */
 export function useCopy(
   pageState: PageState,
@@ -45,10 +48,18 @@ export function useRefused(copy: MapCopy, declared: readonly string[]): readonly
       const rest = entries.filter(({ key }) => !keys.includes(key))
       return rest.length === entries.length ? [] : [...keys, ...(await ask(rest))]
     }
-    const show = (keys: readonly string[]) => isCurrent && setRefused(keys)
-    ask(stored).then(show, () => show([]))
+
+    let timer: ReturnType<typeof setTimeout> | undefined
+    const check = async (): Promise<void> => {
+      const keys = await ask(stored).catch(() => [])
+      if (!isCurrent) return
+      setRefused(keys)
+      timer = setTimeout(check, RECHECK_MS)
+    }
+    void check()
     return () => {
       isCurrent = false
+      clearTimeout(timer)
     }
   }, [copy, JSON.stringify(stored), copy.status?.holders.join()])
   return refused

@@ -1,7 +1,7 @@
 // Rounds the readings on cards for people.
 
 import type { ValueRow } from '../../shared/values.ts'
-import { formatted, plain } from '../text-formatting.ts'
+import { formatted, localized, plain } from '../text-formatting.ts'
 
 const DIGITS = 4
 /** A number with no more decimals is as its program means it, such as the dial of a meter. */
@@ -26,7 +26,7 @@ export function forPeople(row: ValueRow, locale?: string): [value: string, unit:
   if (wording !== undefined || number === undefined || !isNumber)
     return formatted(wording ?? text, row)
   if (Number.isInteger(number) && !(decimals && Number.isSafeInteger(number)))
-    return [text, plain(unit)]
+    return [localized(text), plain(unit)]
 
   const options = optionsFor(Math.abs(number), decimals)
   const key = JSON.stringify([locale, options])

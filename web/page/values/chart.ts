@@ -1,6 +1,7 @@
 // Draws a plot with uPlot. This is a bundle of its own, which the page loads for its first plot.
 
 import UPlot from 'uplot'
+import { localized } from '../text-formatting.ts'
 import { ticksFor } from './axis-ticks.ts'
 import { drawDots, nearestFilled } from './chart-intervals.ts'
 
@@ -37,8 +38,6 @@ export interface ChartData {
   readonly states: readonly string[] | undefined
   /** Whether each pair of times is an interval. The pointer then takes the nearest with a value. */
   readonly hasIntervals?: boolean
-  /** For the axis, if the legend has numbers in the browser's locale. */
-  readonly decimalSign?: string | undefined
 }
 
 /** What a user does with a chart. */
@@ -80,7 +79,7 @@ export class Chart {
    * Passes uPlot axis positions instead of raw values, because its own axes fail for very large,
    * very small and nearly equal values.
    */
-  draw({ times, lines, states, hasIntervals = false, decimalSign = '.' }: ChartData): void {
+  draw({ times, lines, states, hasIntervals = false }: ChartData): void {
     this.#hasIntervals = hasIntervals
     let least = Number.POSITIVE_INFINITY
     let most = Number.NEGATIVE_INFINITY
@@ -100,7 +99,7 @@ export class Chart {
       : least > most
         ? { labels: ['', ''], heightOf: Number }
         : ticksFor(least, most)
-    this.#labels = labels.map((text) => text.replace('.', decimalSign))
+    this.#labels = labels.map(localized)
     const heightsOf = (numbers: Numbers): (number | null)[] =>
       numbers.map((number) => (number === null ? null : heightOf(number)))
     const heights = lines.map(({ numbers }) => heightsOf(numbers))

@@ -5,7 +5,7 @@ import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import type { ValueRow } from '../../shared/values.ts'
 import { load } from '../lazy-scripts.ts'
 import { Clipped, IconButton, type PaneProps, Quantity } from '../shared-components.tsx'
-import { counted, dayTime, label, plain } from '../text-formatting.ts'
+import { counted, dayTime, label, NO_READING, plain } from '../text-formatting.ts'
 import { AllLines, ChartBox, colourOf, Legend, SHORT_LEGEND } from './plot-parts.tsx'
 import type { Plot } from './plots.ts'
 
@@ -64,7 +64,7 @@ export function PlotCard({
   const textOf = (row: ValueRow, index: number): string => {
     if (pointed === undefined) return table.nodes.get(row.node)?.death ? 'gone' : row.text
     const number = lines[index]?.[pointed] ?? null
-    return number === null ? '–' : (states?.[number] ?? String(number))
+    return number === null ? NO_READING : (states?.[number] ?? String(number))
   }
 
   return (
@@ -83,7 +83,12 @@ export function PlotCard({
           name: table.nameOf(row),
           colour: colourOf(index),
           isShown: shown[index] === true,
-          value: <Quantity text={plain(textOf(row, index), 32)} format={row} />,
+          value: (
+            <Quantity
+              text={plain(textOf(row, index), 32)}
+              format={{ ...row, isNumber: row.isNumber || pointed !== undefined }}
+            />
+          ),
         }))}
         toggle={toggle}
       />
