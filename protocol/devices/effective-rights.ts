@@ -62,6 +62,8 @@ export class EffectiveRights {
   readonly roles = new Map<string, Role>()
   /** How many devices each invitation has admitted, revoked ones too. */
   readonly invited = new Map<string, number>()
+  /** For each device that was renamed, all names that it has had. */
+  readonly #renamed: ReadonlySet<string>[] = []
   readonly #views = new Map<string, Device>()
 
   /** @param entries all valid entries, sorted by their ids. */
@@ -92,6 +94,9 @@ export class EffectiveRights {
         this.revoked.set(id, name)
         this.formers.set(id, { id, name, nodes: granted.nodes, isReplaced: !stolen.has(id) })
       } else this.devices.set(id, granted)
+
+      const names = new Set(all.map(({ content }) => content.name))
+      if (names.size > 1) this.#renamed.push(names)
     }
 
     for (const [name, all] of roles) this.roles.set(name, roleOf(headsOf(all)))
@@ -145,6 +150,16 @@ export class EffectiveRights {
     if (isListed && holder?.via === undefined) return given
     const prefix = `${granted?.name ?? KEY_ONLY}/${holder?.via === undefined ? '' : `${holder.via}/`}`
     return given.startsWith(prefix) ? given : cut(prefix + given, NAME_BYTES_MAX)
+  }
+
+  /**
+   * Turns `NEW/OLD/probe` into `NEW/probe`. An installed program has the longer name from the
+   * rename of its device until the next install.
+   */
+  withoutFormerName(name: string): string {
+    const [device = '', former = '', ...rest] = name.split('/')
+    const isFormer = this.#renamed.some((names) => names.has(device) && names.has(former))
+    return isFormer && rest.length > 0 ? this.withoutFormerName([device, ...rest].join('/')) : name
   }
 }
 

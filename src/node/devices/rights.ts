@@ -201,6 +201,11 @@ export class Rights {
     return effectiveRights?.isEnforced ? effectiveRights.nameOf(device, name) : name
   }
 
+  /** See `EffectiveRights.withoutFormerName()`. */
+  withoutFormerName(name: string): string {
+    return this.#gate?.effectiveRights.withoutFormerName(name) ?? name
+  }
+
   /**
    * Calls back soon after each change of the list.
    * @returns a function that ends this.

@@ -18,6 +18,13 @@ export interface Written {
   readonly writer: string
 }
 
+/**
+ * The name of a writer in an archive, which does not change when a renamed machine is installed.
+ */
+export function savedNameOf(lyre: Lyre, writer: string): string {
+  return Rights.of(lyre).withoutFormerName(writer)
+}
+
 /** The ids of the entries that are already saved in the files of one folder. */
 export class ArchiveIds {
   readonly #lyre: Lyre
@@ -32,12 +39,13 @@ export class ArchiveIds {
 
   /**
    * Whether an entry is already saved. Also tries the writer's name without its device prefix,
-   * which it may have got since.
+   * which it may have got since, and the name under which the archive saves it.
    */
   has({ epoch, number, writer }: Written): boolean {
     if (this.#ids.has(this.#keyOf(epoch, writer), number)) return true
     if (!this.#hasDevices || !writer.includes('/')) return false
-    return this.#ids.has(this.#keyOf(epoch, writer.slice(writer.indexOf('/') + 1)), number)
+    const names = [writer.slice(writer.indexOf('/') + 1), savedNameOf(this.#lyre, writer)]
+    return names.some((name) => this.#ids.has(this.#keyOf(epoch, name), number))
   }
 
   /**
@@ -45,7 +53,7 @@ export class ArchiveIds {
    * @param file the number of the file that it was written to.
    */
   add({ epoch, number, writer }: Written, file: number): void {
-    this.#ids.add(this.#keyOf(epoch, writer), number, file)
+    this.#ids.add(this.#keyOf(epoch, savedNameOf(this.#lyre, writer)), number, file)
   }
 
   addRange([writer, epoch, first, last]: IdRange, file: number): void {

@@ -20,6 +20,7 @@ import {
 import type * as Services from '../../services/index.ts'
 import { OpenFeed } from '../feed.ts'
 import type { Feed } from '../types.ts'
+import { savedNameOf } from './archive-ids.ts'
 import { writerNameOf } from './entry-table.ts'
 import { ExportDigest } from './export-digest.ts'
 import { type ArchiveQuery, checkEvery, type ExportPart, RETIRED_MS } from './export-parts.ts'
@@ -60,7 +61,9 @@ export async function serveArchive(lyre: Lyre, source: Feed, folder: string): Pr
 
   async function* read(query: ArchiveQuery): AsyncGenerator<ExportPart> {
     const pending = await findPending(scope, source)
-    const names = new Map([lyre, ...lyre.peers()].map(({ uuid, name }) => [uuid, name]))
+    const names = new Map(
+      [lyre, ...lyre.peers()].map(({ uuid, name }) => [uuid, savedNameOf(lyre, name)]),
+    )
     const present = new Set(names.values())
     const owners = new Map<string, string>()
     for (const [epoch, uuid] of (source instanceof OpenFeed && source.owners) || []) {
@@ -100,7 +103,7 @@ async function findPending({ lyre, signal }: Scope, feed: Feed): Promise<Pending
     await pause(lyre.clock, POLL_MS, signal)
     unread ??= feed.watchUnread()
   }
-  return unread?.() ?? 'all'
+  return unread?.().map((writer) => savedNameOf(lyre, writer)) ?? 'all'
 }
 
 /**

@@ -7,7 +7,7 @@ import { type Lyre, ResettableTimer, Scope } from '../../kit.ts'
 import type { RefusedEntry } from '../bulk-handler.ts'
 import { parseId } from '../options.ts'
 import type { FeedEntry, FeedGap } from '../types.ts'
-import { ArchiveIds } from './archive-ids.ts'
+import { ArchiveIds, savedNameOf } from './archive-ids.ts'
 import { ArchiveIndex, type IndexedFile } from './archive-index.ts'
 import { loadLimit, saveLimit } from './archive-limit.ts'
 import type { ArchiveLock } from './archive-lock.ts'
@@ -68,7 +68,7 @@ export class FeedArchive {
     this.#lyre = lyre
     this.#folder = folder
     this.#ids = new ArchiveIds(lyre)
-    this.#refused = new RefusedEntries(lyre.disk, folder, this.#ids)
+    this.#refused = new RefusedEntries(lyre, folder, this.#ids)
     this.#index = new ArchiveIndex(lyre.disk, folder)
     this.#scope = Scope.overRestarts(lyre)
     this.#totals = new TotalsWriter(this.#scope, folder)
@@ -141,7 +141,7 @@ export class FeedArchive {
   handleGap({ writer, count, cause }: FeedGap): void {
     const record = {
       version: GAP_VERSION,
-      writer,
+      writer: savedNameOf(this.#lyre, writer),
       count,
       cause,
       noticedAt: this.#lyre.clock.wall(),
@@ -160,7 +160,7 @@ export class FeedArchive {
     // The ages of the entries were measured just now.
     const savedAt = Math.round(this.#lyre.clock.wall())
     for (const entry of entries) this.#clockWatch.handleSaved(entry, savedAt)
-    for (const writer of addressing)
+    for (const writer of addressing.map((name) => savedNameOf(this.#lyre, name)))
       this.#writing = this.#writing.then(() => addAddressing(this.#lyre.disk, this.#folder, writer))
     this.#writing = this.#writing.then(() => this.#write(entries, refused, savedAt))
     return this.#writing
@@ -208,7 +208,9 @@ export class FeedArchive {
     for (;;) {
       const fresh = [...waiting].filter(([, written]) => !this.#ids.has(written))
       if (fresh.length === 0) break
-      const lines = fresh.map(([entry]) => `${JSON.stringify(recordOf(entry, savedAt))}\n`)
+      const lines = fresh.map(
+        ([entry]) => `${JSON.stringify(recordOf(this.#lyre, entry, savedAt))}\n`,
+      )
       const { deletedUpTo } = this.#entries
       const files = await this.#entries.append(lines, bytesMax - this.#gaps.bytes, fileBytesMax)
 
@@ -283,9 +285,18 @@ const ENTRY_LINE = /^\{"id":"[\da-f]{16}-\d+[@"]/
 const GAP_LINE = /^\{"version":\d+,"writer":/
 
 function recordOf(
+  lyre: Lyre,
   { id, writer, writtenAt, ageMs, value, isRevoked }: FeedEntry,
   savedAt: number,
 ): object {
   const plain = value instanceof Uint8Array ? { base64: toBase64(value) } : value
-  return { id, writer, writtenAt, savedAt, ageMs, isRevoked, value: plain }
+  return {
+    id,
+    writer: savedNameOf(lyre, writer),
+    writtenAt,
+    savedAt,
+    ageMs,
+    isRevoked,
+    value: plain,
+  }
 }

@@ -5,9 +5,9 @@ import {
   readRunLine,
   withRun,
 } from '../../../../protocol/feeds/archive-refusals.ts'
-import { type Disk, saveFile } from '../../kit.ts'
+import { type Disk, type Lyre, saveFile } from '../../kit.ts'
 import type { RefusedEntry } from '../bulk-handler.ts'
-import type { ArchiveIds } from './archive-ids.ts'
+import { type ArchiveIds, savedNameOf } from './archive-ids.ts'
 import { linesOfNote, unlessMissing } from './folder.ts'
 
 const REFUSED_FILE = '.refused'
@@ -18,19 +18,19 @@ export async function refusedRunsIn(disk: Disk, folder: string): Promise<Refused
 }
 
 export class RefusedEntries {
-  readonly #disk: Disk
+  readonly #lyre: Lyre
   readonly #folder: string
   readonly #ids: ArchiveIds
   #runs: readonly RefusedRun[] = []
 
-  constructor(disk: Disk, folder: string, ids: ArchiveIds) {
-    this.#disk = disk
+  constructor(lyre: Lyre, folder: string, ids: ArchiveIds) {
+    this.#lyre = lyre
     this.#folder = folder
     this.#ids = ids
   }
 
   async load(): Promise<void> {
-    this.#runs = await refusedRunsIn(this.#disk, this.#folder)
+    this.#runs = await refusedRunsIn(this.#lyre.disk, this.#folder)
   }
 
   /**
@@ -45,7 +45,8 @@ export class RefusedEntries {
     // A logger that reads its feed again with a stricter schema refuses entries that it has.
     const lacking = refused.filter((entry) => !this.#ids.has(entry))
     let runs = this.#runs
-    for (const { writer, epoch, parent, number, writtenAt, ageMs } of lacking) {
+    for (const { writer: name, epoch, parent, number, writtenAt, ageMs } of lacking) {
+      const writer = savedNameOf(this.#lyre, name)
       const at = ageMs === undefined ? writtenAt : savedAt - ageMs
       const run = { writer, epoch, first: number, last: number, firstAt: at, lastAt: at }
       runs = withRun(runs, run, parent)
@@ -55,8 +56,8 @@ export class RefusedEntries {
     if (lacking.length === 0 && runs.length === this.#runs.length) return
     this.#runs = runs
     const text = runs.map((run) => `${JSON.stringify(run)}\n`).join('')
-    const path = this.#disk.path.join(this.#folder, REFUSED_FILE)
-    await unlessMissing(saveFile(this.#disk, path, text))
+    const { disk } = this.#lyre
+    await unlessMissing(saveFile(disk, disk.path.join(this.#folder, REFUSED_FILE), text))
   }
 
   /** False if the run was saved after all, or if the entries around it show the gap. */

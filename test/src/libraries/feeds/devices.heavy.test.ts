@@ -1,11 +1,13 @@
 /** Feeds in a network with a key for each device. */
 
+import { text as textOf } from 'node:stream/consumers'
 import t from 'tap'
 import { decodeFeedMessage, encodeFeedMessage } from '../../../../protocol/feeds/feeds.ts'
 import { splitMessage } from '../../../../protocol/feeds/message-fragments.ts'
 import { readerKeyOf } from '../../../../protocol/feeds/reader-ids.ts'
 import { devices } from '../../../../src/libraries/devices/index.ts'
-import { listFeeds, saveFeed } from '../../../../src/libraries/feeds/index.ts'
+import { loadServices } from '../../../../src/libraries/feeds/archive/archive-service.ts'
+import { exportFeed, listFeeds, saveFeed } from '../../../../src/libraries/feeds/index.ts'
 import { simulatedDevices } from '../../../support/devices.ts'
 import { wholeList } from '../../../support/list-patterns.ts'
 import { Farm, numbers } from './farm.ts'
@@ -388,3 +390,30 @@ t.test(
     t.same(logger.values, [1])
   },
 )
+
+t.test('a renamed machine has two names in an archive, and each entry once', async (t) => {
+  await loadServices()
+  const { farm, owner, open } = await farmOf(t, ['tank', 'logger'])
+  const probe = await open('tank', {}, { name: 'tank/probe' })
+  const { lyre, feed } = await open('logger')
+  const ending = new AbortController()
+  const saving = saveFeed(lyre, feed, { to: '/saved', signal: ending.signal })
+  await probe.append(1)
+  await farm.run(2_000)
+
+  await farm.until(owner.set('tank', { name: 'cellar' }))
+  await farm.run(5_000)
+  await probe.append(2)
+  await farm.run(2_000)
+  t.equal(probe.lyre.name, 'cellar/tank/probe')
+  ending.abort()
+  await farm.until(saving)
+  void saveFeed(lyre, feed, { to: '/saved', from: 'start', serve: true })
+  await farm.run(2_000)
+
+  const said: string[] = []
+  const onCoverage = ({ writer, count }) => said.push(`${count} of ${writer}`)
+  const entries = exportFeed(lyre, { feed: 'farm', onCoverage, onWarning: (it) => said.push(it) })
+  await farm.until(textOf(entries.csv()))
+  t.same(said, ['1 of cellar/probe', '1 of tank/probe'])
+})
