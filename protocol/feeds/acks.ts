@@ -2,6 +2,7 @@
 // absent.
 // Spec: feeds.md.
 
+import { SetMap } from '../base/set-map.ts'
 import type { EpochRange } from './epoch-ranges.ts'
 import type { Ack } from './feeds.ts'
 import { finishedIn, handledIn, presumedIn, sharedUpTo, weightOf } from './history-comparison.ts'
@@ -27,7 +28,8 @@ interface LogEntries {
 export class Acks {
   readonly #acks = new Map<string, Ack>()
   /** The acknowledgements by origin and reader name, oldest first. */
-  readonly #named = new Map<string, Set<Ack>>()
+  readonly #named = new SetMap<string, Ack>()
+  readonly #byOrigin = new SetMap<string, Ack>()
   /**
    * The keys of the acknowledgements that protect no entry from deletion, oldest first. They are
    * evicted first (feeds.md 7.1).
@@ -73,8 +75,8 @@ export class Acks {
     this.#remove(key)
     this.#remove(keyOf({ ...ack, isTransient: true }))
     this.#acks.set(key, ack)
-    const named = `${ack.origin} ${ack.name}`
-    this.#named.set(named, (this.#named.get(named) ?? new Set<Ack>()).add(ack))
+    this.#named.add(`${ack.origin} ${ack.name}`, ack)
+    this.#byOrigin.add(ack.origin, ack)
     this.#watcher?.(ack)
     this.#weight += ACK_WEIGHT + weightOf(ack.branchPositions)
     if (ack.isTransient || ack.isForgotten) this.#evictFirst.add(key)
@@ -87,8 +89,7 @@ export class Acks {
    * name.
    */
   of(origin: string, to?: string): Ack[] {
-    if (to !== undefined) return [...(this.#named.get(`${origin} ${to}`) ?? [])]
-    return [...this.all].filter((it) => it.origin === origin)
+    return to === undefined ? this.#byOrigin.get(origin) : this.#named.get(`${origin} ${to}`)
   }
 
   /**
@@ -102,11 +103,13 @@ export class Acks {
   ): Map<string, { name: string; backlog: number }> {
     const backlogs = new Map<string, { name: string; backlog: number }>()
     const total = logs.reduce((sum, { ranges }) => sum + countOf(ranges), 0)
+    const byOrigin = new SetMap<string, LogEntries>()
+    for (const log of logs) byOrigin.add(log.origin, log)
+
     const counted = [...this.all].filter((it) => !it.isTransient || present.has(it.reader))
     for (const { reader, name, origin, branchPositions } of latestOf(counted)) {
       let backlog = backlogs.get(reader)?.backlog ?? total
-      for (const log of logs) {
-        if (log.origin !== origin) continue
+      for (const log of byOrigin.get(origin)) {
         backlog -= countOf(intersect(log.ranges, presumedIn(branchPositions, log.epochRanges)))
       }
       backlogs.set(reader, { name, backlog })
@@ -147,10 +150,8 @@ export class Acks {
     if (known === undefined) return
     this.#acks.delete(key)
     this.#evictFirst.delete(key)
-    const named = `${known.origin} ${known.name}`
-    const others = this.#named.get(named) as Set<Ack>
-    others.delete(known)
-    if (others.size === 0) this.#named.delete(named)
+    this.#named.delete(`${known.origin} ${known.name}`, known)
+    this.#byOrigin.delete(known.origin, known)
     this.#watcher?.(known)
     this.#weight -= ACK_WEIGHT + weightOf(known.branchPositions)
   }

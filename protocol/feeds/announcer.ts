@@ -27,13 +27,23 @@ const ITEM_MS = 0.25
  */
 const SEND_WEIGHT_MAX = 512
 
+/** Beyond this many changes, as for a peer under backpressure, everything is compared. */
+const CHANGED_MAX = 1_024
+
+/**
+ * The keys at which a peer may lack something, so that the work for one entry does not grow with
+ * the number of writers. Undefined stands for all.
+ */
+type Changed = Set<string> | undefined
+
 /** What an announcer needs of its node. */
 export interface AnnouncerOptions {
-  readonly logs: () => readonly HeldLog[]
-  /** The acknowledgements of this node's reader. */
-  readonly own: () => Iterable<Ack>
-  /** The acknowledgements of other readers that this node relays. */
-  readonly relayed: () => Iterable<Ack>
+  /** The own logs and the copies with these ids. Without ids, all logs. */
+  readonly logs: (ids: Changed) => readonly HeldLog[]
+  /** The acknowledgements of this node's reader, for these origins or for all. */
+  readonly own: (origins: Changed) => Iterable<Ack>
+  /** The same for the other readers, whose acknowledgements this node relays. */
+  readonly relayed: (origins: Changed) => Iterable<Ack>
   /** See `FetchScheduler.roleOf()`. */
   readonly roleOf: (peer: Uuid, origin: string) => 'writer' | 'holder' | undefined
   /** False while there is backpressure from the peer. */
@@ -49,6 +59,9 @@ interface PeerRecord {
   announcedLogs: Map<string, HeldLog> | undefined
   /** Whether the peer is still waiting for its first HAVE. */
   isNew: boolean
+  changedLogs: Changed
+  /** The origins of the acknowledgements that the peer may lack. */
+  changedOrigins: Changed
   sent: WeakSet<Ack>
   /** The audience of this node as the peer knows it. */
   announcedAudience: readonly Uuid[]
@@ -88,7 +101,13 @@ export class Announcer {
       announcedAudience: [],
       isAudienceStale: false,
     }
-    this.#peers.set(peer, { ...before, announcedLogs, isNew: isPuller })
+    this.#peers.set(peer, {
+      ...before,
+      announcedLogs,
+      isNew: isPuller,
+      changedLogs: undefined,
+      changedOrigins: undefined,
+    })
     this.#audience = undefined
     if (!isPuller) this.#endAudience(peer)
   }
@@ -96,7 +115,23 @@ export class Announcer {
   /** Resends all acknowledgements to a peer, which may have ignored them. */
   repeatAcks(peer: Uuid): void {
     const record = this.#peers.get(peer)
-    if (record !== undefined) record.sent = new WeakSet()
+    if (record === undefined) return
+    record.sent = new WeakSet()
+    record.changedOrigins = undefined
+  }
+
+  /** Notes that a log has changed or is gone. Without an id, any log may have changed. */
+  handleLog(id?: string): void {
+    for (const record of this.#peers.values()) record.changedLogs = withKey(record.changedLogs, id)
+  }
+
+  /**
+   * Notes that the acknowledgements for an origin, or the roles of peers in it, have changed.
+   * Without an origin, that concerns all.
+   */
+  handleOrigin(origin?: string): void {
+    for (const record of this.#peers.values())
+      record.changedOrigins = withKey(record.changedOrigins, origin)
   }
 
   /** Call this before the acknowledgement is stored for relaying. */
@@ -115,7 +150,9 @@ export class Announcer {
     this.#endAudience(peer)
     for (const [other, record] of this.#peers) {
       record.isAudienceStale ||= record.announcedAudience.includes(peer)
-      if (record.isAudienceStale) this.#queue.add(other)
+      if (!record.isAudienceStale) continue
+      record.changedOrigins = undefined
+      this.#queue.add(other)
     }
   }
 
@@ -124,13 +161,11 @@ export class Announcer {
    * @param peers those that may need an update.
    */
   announceLogs(peers: Iterable<Uuid> = this.#peers.keys()): void {
-    let logs: readonly HeldLog[] | undefined
     for (const peer of peers) {
       const record = this.#peers.get(peer)
       if (record?.announcedLogs === undefined || !this.#options.isFree(peer)) continue
-      logs ??= this.#options.logs()
-      this.#have(peer, record, logs, (log, known) => log.isOwn && !isAlike(log, known))
-      if (logs.some(({ isOwn }) => !isOwn)) this.#queue.add(peer)
+      this.#have(peer, record, (log, known) => log.isOwn && !isAlike(log, known))
+      if (record.changedLogs?.size !== 0) this.#queue.add(peer)
     }
   }
 
@@ -143,7 +178,8 @@ export class Announcer {
     if (record?.announcedLogs === undefined) return
     const isChanged = (log: HeldLog, known: HeldLog | undefined) =>
       log.id === id && !isSame(log, known)
-    this.#have(peer, record, this.#options.logs(), isChanged)
+    record.changedLogs = withKey(record.changedLogs, id)
+    this.#have(peer, record, isChanged)
   }
 
   /**
@@ -154,7 +190,7 @@ export class Announcer {
     for (const peer of peers) {
       const record = this.#peers.get(peer)
       if (record === undefined || !(isLast || this.#options.isFree(peer))) continue
-      for (const ack of this.#options.own()) {
+      for (const ack of this.#options.own(record.changedOrigins)) {
         const role = record.sent.has(ack) ? undefined : this.#role(peer, ack)
         if (role === 'writer' || (role && isLast)) this.#done(peer, record, ack, false)
       }
@@ -184,10 +220,11 @@ export class Announcer {
   #sendUpdates(peer: Uuid, record: PeerRecord): number {
     const isChanged = (log: HeldLog, known: HeldLog | undefined) =>
       !log.isOwn && !isSame(log, known)
-    const logs = this.#have(peer, record, this.#options.logs(), isChanged)
+    const logs = this.#have(peer, record, isChanged)
+    const { own, relayed } = this.#options
     let weight = 0
     for (const isRelayed of [false, true]) {
-      for (const ack of isRelayed ? this.#options.relayed() : this.#options.own()) {
+      for (const ack of (isRelayed ? relayed : own)(record.changedOrigins)) {
         const isKnown = isRelayed
           ? record.sent.has(ack) || this.#getsDirectly(peer, ack)
           : record.sent.has(ack) && !record.isAudienceStale
@@ -200,6 +237,7 @@ export class Announcer {
         weight += 4 + weightOf(ack.branchPositions)
       }
     }
+    record.changedOrigins = new Set()
     return logs + weight
   }
 
@@ -215,6 +253,7 @@ export class Announcer {
    */
   #endAudience(reader: Uuid): void {
     if (!this.#audiences.delete(reader)) return
+    this.handleOrigin()
     for (const peer of this.#peers.keys()) this.#queue.add(peer)
   }
 
@@ -245,17 +284,23 @@ export class Announcer {
   #have(
     peer: Uuid,
     record: PeerRecord,
-    all: readonly HeldLog[],
     isChanged: (log: HeldLog, known: HeldLog | undefined) => boolean,
   ): number {
-    const { announcedLogs, isNew } = record
+    const { announcedLogs, isNew, changedLogs } = record
     if (announcedLogs === undefined) return 0
     record.isNew = false
+
+    const all = this.#options.logs(changedLogs)
     const logs = all.filter((log) => isNew || isChanged(log, announcedLogs.get(log.id)))
     const ids = new Set(all.map(({ id }) => id))
-    const removed = [...announcedLogs.keys()].filter((id) => !ids.has(id))
+    const removed = [...(changedLogs ?? announcedLogs.keys())].filter(
+      (id) => !ids.has(id) && announcedLogs.has(id),
+    )
     for (const id of removed) announcedLogs.delete(id)
     for (const log of logs) announcedLogs.set(log.id, log)
+    const unsent = all.filter((log) => !log.isOwn && !isSame(log, announcedLogs.get(log.id)))
+    record.changedLogs = new Set(unsent.map(({ id }) => id))
+
     for (let start = 0; start < Math.max(logs.length, removed.length); start += HAVE_LOGS_MAX) {
       const end = start + HAVE_LOGS_MAX
       const have = { logs: logs.slice(start, end), removed: removed.slice(start, end) }
@@ -263,6 +308,10 @@ export class Announcer {
     }
     return logs.reduce((sum, { epochRanges }) => sum + 4 + epochRanges.length, removed.length)
   }
+}
+
+function withKey(changed: Changed, key: string | undefined): Changed {
+  return key === undefined || (changed?.size ?? 0) >= CHANGED_MAX ? undefined : changed?.add(key)
 }
 
 /** Whether a log is unchanged except for its tip. Pullers learn a writer's tip from its batches. */

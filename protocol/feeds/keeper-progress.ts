@@ -1,7 +1,7 @@
 // Tracks how far a keeper has fetched, derived from the logs in its store.
 // Spec: feeds.md.
 
-import { RecentMap } from '../base/recent-map.ts'
+import { SetMap } from '../base/set-map.ts'
 import type { EpochRange } from './epoch-ranges.ts'
 import { type BranchPosition, finishedIn, tipOf } from './history-comparison.ts'
 import type { StoredLog } from './lost-entries.ts'
@@ -14,34 +14,41 @@ const ENDED_MAX = 1_024
  * fetched again (feeds.md 4.5).
  */
 export class KeeperProgress {
-  #logs: readonly StoredLog[]
+  readonly #logs = new Map<string, StoredLog>()
   /**
-   * Tombstones of logs that were evicted entirely. Without them, the keeper would fetch and delete
-   * their entries forever.
+   * Tombstones of logs that were evicted entirely, oldest first. Without them, the keeper would
+   * fetch and delete their entries forever.
    */
-  readonly #ended = new RecentMap<string, StoredLog>(ENDED_MAX)
+  readonly #ended: StoredLog[] = []
+  /** Has both the logs and the tombstones. */
+  readonly #byOrigin = new SetMap<string, StoredLog>()
 
   constructor(logs: readonly StoredLog[]) {
-    this.#logs = logs
+    for (const log of logs) this.handleLog(log)
   }
 
-  /** @returns the origins that have new damage. */
-  handleLogs(logs: readonly StoredLog[]): string[] {
-    const before = new Map(this.#logs.map((log) => [log.id, log]))
-    const damaged: string[] = []
-    for (const log of logs) {
-      if (countOf(log.damaged) > countOf(before.get(log.id)?.damaged ?? []))
-        damaged.push(log.origin)
-      before.delete(log.id)
-    }
-    for (const [id, log] of before) this.#ended.set(id, log)
-    this.#logs = logs
-    return damaged
+  /** @returns whether the log has new damage. */
+  handleLog(log: StoredLog): boolean {
+    const before = this.#logs.get(log.id)
+    if (before !== undefined) this.#byOrigin.delete(log.origin, before)
+    this.#logs.set(log.id, log)
+    this.#byOrigin.add(log.origin, log)
+    return countOf(log.damaged) > countOf(before?.damaged ?? [])
+  }
+
+  /** A log was evicted entirely. */
+  handleEnd(id: string): void {
+    const log = this.#logs.get(id)
+    if (log === undefined) return
+    this.#logs.delete(id)
+    this.#ended.push(log)
+    const oldest = this.#ended.length > ENDED_MAX && this.#ended.shift()
+    if (oldest) this.#byOrigin.delete(oldest.origin, oldest)
   }
 
   /** The numbers of a history that the keeper has now. */
   heldOf(origin: string, epochRanges: readonly EpochRange[]): Range[] {
-    const logs = this.#logs.filter((log) => log.origin === origin)
+    const logs = this.#byOrigin.get(origin).filter(({ id }) => this.#logs.has(id))
     return finishedIn(
       logs.map((log) => ({ ...log, passed: [] })),
       epochRanges,
@@ -49,11 +56,9 @@ export class KeeperProgress {
   }
 
   branchPositionsOf(origin: string): BranchPosition[] {
-    return [...this.#logs, ...this.#ended.values()]
-      .filter((log) => log.origin === origin)
-      .map(({ epochRanges, since, damaged }) => {
-        const ranges = subtract([{ first: since, last: tipOf(epochRanges) }], damaged)
-        return { epochRanges, ranges, passed: [] }
-      })
+    return this.#byOrigin.get(origin).map(({ epochRanges, since, damaged }) => {
+      const ranges = subtract([{ first: since, last: tipOf(epochRanges) }], damaged)
+      return { epochRanges, ranges, passed: [] }
+    })
   }
 }

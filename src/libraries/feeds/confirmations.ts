@@ -368,6 +368,6 @@ export class FeedConfirmations {
   }
 
   #ownLogs(): LogSummary[] {
-    return this.#context.store.logs().filter(({ isOwn }) => isOwn)
+    return this.#context.store.ownLogs()
   }
 }

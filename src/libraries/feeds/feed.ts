@@ -156,9 +156,9 @@ export class OpenFeed extends ClosableEmitter<FeedEvents> implements Feed {
     return this.#context.settings.validators?.declaredFor('*')
   }
 
-  /** The logs have changed. */
-  handleChange(): void {
-    this.#router.handleChange()
+  /** A log has changed. */
+  handleChange(logId: string): void {
+    this.#router.handleChange(logId)
     this.#backlogWatch.handleChange()
   }
 

@@ -31,11 +31,14 @@ export class Keeper {
     context.links.setRoles({ isKeeper: true })
   }
 
-  /** The logs have changed. */
-  handleChange(): void {
-    const damaged = this.#keeperProgress.handleLogs(this.#context.store.logs())
-    for (const origin of damaged) this.fetchDriver.scheduler.handleLoss(origin)
-    if (damaged.length > 0) this.fetchDriver.proceed()
+  /** A log has changed. */
+  handleChange(logId: string): void {
+    const log = this.#context.store.log(logId)
+    if (log === undefined) this.#keeperProgress.handleEnd(logId)
+    else if (this.#keeperProgress.handleLog(log)) {
+      this.fetchDriver.scheduler.handleLoss(log.origin)
+      this.fetchDriver.proceed()
+    }
   }
 
   async #keep({ remote, batches, measuredAt }: Delivery): Promise<boolean> {

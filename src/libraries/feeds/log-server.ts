@@ -8,6 +8,7 @@ import { epochRangeOf } from '../../../protocol/feeds/batch.ts'
 import {
   CREDIT_BYTES,
   type Done,
+  type Have,
   type Query,
   type Want,
   withinCredit,
@@ -22,7 +23,7 @@ import type { ResettableTimer } from '../kit.ts'
 import type { FeedContext } from './context.ts'
 import { answerQuery } from './handled-entries.ts'
 import type { Member } from './peer-links.ts'
-import type { Excerpt } from './store/types.ts'
+import type { Excerpt, LogSummary } from './store/types.ts'
 
 /** The serving side of a feed. */
 export class FeedLogServer {
@@ -53,13 +54,14 @@ export class FeedLogServer {
     this.#context = context
     this.#wants = new PendingWants((id) => this.#tipOf(id))
     this.#announcer = new Announcer({
-      logs: () => peerStates.lostEntries.describe(store.logs(), clock.now()),
-      own: () => peerStates.own,
-      relayed: () => (settings.keeper ? peerStates.others : []),
+      logs: (ids) => peerStates.lostEntries.describe(this.#logsWith(ids), clock.now()),
+      own: (origins) => peerStates.ownOf(origins),
+      relayed: (origins) => (settings.keeper ? peerStates.othersOf(origins) : []),
       roleOf,
       isFree: (peer) => links.isFree(peer),
       send: (peer, message) => links.send(peer, message),
     })
+    peerStates.onAck = (origin) => this.#announcer.handleOrigin(origin)
     this.#timer = scope.timer(() => {
       const { lostEntries } = peerStates
       if (clock.now() >= lostEntries.pollTimeout()) {
@@ -100,7 +102,7 @@ export class FeedLogServer {
 
   handleWant({ uuid, name }: Member, want: Want): void {
     const { store, links, clock } = this.#context
-    const log = store.logs().find(({ id }) => id === want.log)
+    const log = store.log(want.log)
     if (log?.isOwn && uuid !== links.self.uuid && want.from <= tipOf(log.epochRanges) + 1) {
       this.#count(uuid, name, want)
     }
@@ -111,6 +113,12 @@ export class FeedLogServer {
   handleQuery({ uuid }: Member, query: Query): void {
     this.#queries.set(uuid, query)
     void this.#serve(uuid)
+  }
+
+  /** A reader has begun here, so peers may need any of its acknowledgements. */
+  handleReader(): void {
+    this.#announcer.handleOrigin()
+    this.announce()
   }
 
   /** The list of devices has changed. */
@@ -134,8 +142,19 @@ export class FeedLogServer {
     this.#announcer.handleExit(peer)
   }
 
-  /** The logs have changed. */
-  handleChange(): void {
+  /**
+   * A peer has announced logs, so it may need the acknowledgements for them.
+   * @param hasDeclared whether it has declared entries gone, which changes the copies here.
+   */
+  handleHave({ uuid }: Member, { logs }: Have, hasDeclared: boolean): void {
+    for (const { origin } of logs) this.#announcer.handleOrigin(origin)
+    if (hasDeclared) this.#announcer.handleLog()
+    this.announce(hasDeclared ? undefined : [uuid])
+  }
+
+  /** A log has changed. */
+  handleChange(logId: string): void {
+    this.#announcer.handleLog(logId)
     this.#announcer.announceLogs()
     this.#pace()
     for (const peer of this.#wants.peers) void this.#serve(peer)
@@ -150,6 +169,13 @@ export class FeedLogServer {
     this.#announcer.sendAcks(peers, isLast)
     this.#pace()
     for (const peer of peers ?? []) void this.#serve(peer)
+  }
+
+  /** See `AnnouncerOptions.logs`. */
+  #logsWith(ids: Iterable<string> | undefined): readonly LogSummary[] {
+    const { store } = this.#context
+    if (ids === undefined) return store.logs()
+    return [...new Set([...store.ownLogs(), ...[...ids].flatMap((id) => store.log(id) ?? [])])]
   }
 
   #count(uuid: Uuid, name: string, want: Want): void {
@@ -199,7 +225,7 @@ export class FeedLogServer {
     try {
       if (credit === 0) return { epochRange: await store.epochRangeAt(log, from), batches: [] }
       const { batches } = await store.read(log, from, Math.min(credit, CREDIT_BYTES))
-      const origin = store.logs().find(({ id }) => id === log)?.origin
+      const origin = store.log(log)?.origin
       if (origin !== undefined) peerStates.expectAcks(origin, batches)
       return { epochRange: undefined, batches: withinCredit(batches, credit) }
     } catch (error) {
@@ -211,7 +237,7 @@ export class FeedLogServer {
   }
 
   #tipOf(id: string): number | undefined {
-    const log = this.#context.store.logs().find((each) => each.id === id)
+    const log = this.#context.store.log(id)
     return log && tipOf(log.epochRanges)
   }
 }

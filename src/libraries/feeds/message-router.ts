@@ -79,16 +79,16 @@ export class MessageRouter {
     if (reader === undefined) this.logServer.announce(undefined, true)
     this.#reader = reader
     this.context.links.setRoles({ isReader: reader !== undefined })
-    if (reader !== undefined) this.logServer.announce()
+    if (reader !== undefined) this.logServer.handleReader()
     this.#status.publish()
     this.#changed()
   }
 
-  /** The logs have changed. */
-  handleChange(): void {
+  /** A log has changed. */
+  handleChange(logId: string): void {
     if (this.context.scope.isClosed) return
-    this.#keeper?.handleChange()
-    this.logServer.handleChange()
+    this.#keeper?.handleChange(logId)
+    this.logServer.handleChange(logId)
     this.#status.publishSoon()
   }
 
@@ -167,8 +167,10 @@ export class MessageRouter {
         this.#reader?.handleMessage(member, message)
         if (!isSelf) this.#keeper?.fetchDriver.handleMessage(member, message)
         if (message.type === 'batch' || isSelf) break
-        this.logServer.announce(
-          this.#keeper && peerStates.handleHave(message) ? undefined : [member.uuid],
+        this.logServer.handleHave(
+          member,
+          message,
+          this.#keeper !== undefined && peerStates.handleHave(message),
         )
     }
   }

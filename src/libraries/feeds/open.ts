@@ -69,7 +69,7 @@ async function open(
   const store = await openStore(scope.lyre, name, {
     ...settings,
     origins: accessControl.origins,
-    onChange: () => feed?.handleChange(),
+    onChange: (logId) => feed?.handleChange(logId),
     readOf: (log) => feed?.readOf(log) ?? [],
     onProblem: (problem) => reports.handleStoreProblem(problem),
   })

@@ -3,6 +3,7 @@
 // Spec: feeds.md.
 
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
+import { SetMap } from '../../../protocol/base/set-map.ts'
 import { NEVER } from '../../../protocol/base/time.ts'
 import { Acks } from '../../../protocol/feeds/acks.ts'
 import type { Batch } from '../../../protocol/feeds/batch.ts'
@@ -61,11 +62,14 @@ export class PeerStates {
    * reader.
    */
   onForget: (nameOrId: string) => void = () => {}
+  /** Called when the acknowledgements for an origin may have changed. */
+  onAck: (origin: string) => void = () => {}
   /**
    * The acknowledgements of this node's reader, by ownKeyOf(). They are saved with the read
    * position, not by this class.
    */
   readonly #own = new Map<string, Ack>()
+  readonly #ownByOrigin = new SetMap<string, Ack>()
   readonly #store: Store
   readonly #settings: FeedSettings
   readonly #reports: FeedReports
@@ -123,8 +127,16 @@ export class PeerStates {
     if (this.#unsavedReplaced() !== undefined) this.#saveLater(true)
   }
 
-  get own(): Iterable<Ack> {
-    return this.#own.values()
+  /** The acknowledgements of this node's reader, for these origins or for all. */
+  ownOf(origins?: Iterable<string>): Iterable<Ack> {
+    if (origins === undefined) return this.#own.values()
+    return [...origins].flatMap((origin) => this.#ownByOrigin.get(origin))
+  }
+
+  /** Like ownOf(), for the other readers. */
+  othersOf(origins?: Iterable<string>): Ack[] {
+    if (origins === undefined) return this.others
+    return [...origins].flatMap((origin) => this.acks.of(origin)).filter((it) => !this.isOwn(it))
   }
 
   get others(): Ack[] {
@@ -146,9 +158,14 @@ export class PeerStates {
    * unless it announces the reader.
    */
   handleOwn(ack: Ack): void {
-    if (ack.branchPositions.length === 0 && ack.origin !== NO_ORIGIN)
-      this.#own.delete(ownKeyOf(ack))
-    else this.#own.set(ownKeyOf(ack), ack)
+    const key = ownKeyOf(ack)
+    const before = this.#own.get(key)
+    if (before !== undefined) this.#ownByOrigin.delete(ack.origin, before)
+    if (ack.branchPositions.length === 0 && ack.origin !== NO_ORIGIN) this.#own.delete(key)
+    else {
+      this.#own.set(key, ack)
+      this.#ownByOrigin.add(ack.origin, ack)
+    }
     this.#put(ack, false)
   }
 
@@ -192,7 +209,7 @@ export class PeerStates {
     if (isForgotten && isBare && this.#accessControl.rights.isEnforced) {
       return this.#retire(this.acks.of(origin).filter((it) => it.reader === reader))
     }
-    const isHeld = origin === NO_ORIGIN || this.#store.logs().some((log) => log.origin === origin)
+    const isHeld = origin === NO_ORIGIN || this.#store.logsOf(origin).length > 0
     const own = this.#own.get(ownKeyOf(ack))
     if (!isHeld || (own !== undefined && !own.isForgotten)) return false
     const known = this.acks.of(origin, name).find((it) => it.reader === reader)
@@ -312,6 +329,7 @@ export class PeerStates {
       .find((it) => it.reader === ack.reader && !it.isTransient === !ack.isTransient)
     const results = admit(ack, isRelayed, known).map((each) => this.acks.put(...each))
     this.#expectedReaders = undefined
+    this.onAck(ack.origin)
     return results.includes(true)
   }
 

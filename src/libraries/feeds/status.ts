@@ -28,6 +28,8 @@ import type { FeedStatus, PeerFeedStatus } from './types.ts'
  */
 const GROUP = 'lyre/feeds'
 const PUBLISH_MS = 1_000
+/** A status counts all logs, so a store with more than these publishes it less often. */
+const LOGS_PER_PUBLISH = 250
 /**
  * The most readers listed in a local status, and in the status that is published as a live value.
  */
@@ -36,7 +38,13 @@ const PUBLISHED_READERS_MAX = 32
 const ROLES = ['writer', 'reader', 'keeper'] as const
 const RIGHT_OF_ROLE = { writer: 'append', keeper: 'keep' } as const
 
+/** A node that lists feeds may also read its own statuses, as the dashboard does. */
+const ownStatusesOf = perNode(() => ({ values: new Set<StatusValue>(), areListed: false }))
+
 const watchStatuses = perNode((lyre) => {
+  const own = ownStatusesOf(lyre)
+  own.areListed = true
+  for (const value of own.values) value.publish()
   lyre.want(`${FEED_PREFIX}*`)
   lyre.join(GROUP)
 })
@@ -88,22 +96,30 @@ export class StatusValue {
   readonly #context: FeedContext
   readonly #timer: ResettableTimer
   #published = ''
+  #pauseMs = PUBLISH_MS
 
   constructor(context: FeedContext) {
     this.#context = context
     this.#timer = context.scope.timer(() => this.publish())
-    context.scope.own(() => this.#set(undefined))
+    const values = ownStatusesOf(context.scope.lyre).values.add(this)
+    context.scope.own(() => {
+      values.delete(this)
+      this.#set(undefined)
+    })
     // Publish at once when a node joins the group, because it may read the status only once and
     // must not get a stale one.
     context.scope.on(context.scope.lyre, 'join', ({ group }) => group === GROUP && this.publish())
   }
 
   publishSoon(): void {
-    this.#timer.within(PUBLISH_MS)
+    const { lyre } = this.#context.scope
+    const isListed = ownStatusesOf(lyre).areListed || lyre.peersInGroup(GROUP).length > 0
+    if (isListed) this.#timer.within(this.#pauseMs)
   }
 
   publish(): void {
     if (this.#context.scope.isClosed) return
+    this.#pauseMs = PUBLISH_MS * Math.max(1, this.#context.store.logs().length / LOGS_PER_PUBLISH)
     const { name, readers, ...rest } = statusOf(this.#context)
     const value = { ...rest, readers: readers.slice(0, PUBLISHED_READERS_MAX) }
     const text = JSON.stringify(value)

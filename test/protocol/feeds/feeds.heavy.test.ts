@@ -212,6 +212,7 @@ t.test('writers tell at once, and keepers in turns (feeds.md 3.1, feeds.md 6.2)'
   )
 
   logs = logs.slice(0, 1)
+  announcer.handleLog(name(8))
   relayed = many(99, (index) => ack(1, `r${index}`))
   t.has(
     after(() => announcer.handleTimeout(1_000)),
@@ -310,9 +311,9 @@ t.test(
 
 t.test('a keeper fetches damage again, but not what it deleted (feeds.md 4.5)', async (t) => {
   const keeperProgress = new KeeperProgress([])
-  t.same(keeperProgress.handleLogs([stored({ ranges: [] })]), [])
-  t.same(keeperProgress.handleLogs([stored({ damaged: [range(4, 4)] })]), [origin])
-  keeperProgress.handleLogs([])
+  t.notOk(keeperProgress.handleLog(stored({ ranges: [] })))
+  t.ok(keeperProgress.handleLog(stored({ damaged: [range(4, 4)] })))
+  keeperProgress.handleEnd(stored({}).id)
   const { scheduler, have, poll } = createScheduler(keeperProgress.branchPositionsOf(origin), true)
   have('w', [log()])
   scheduler.handleLoss(origin)

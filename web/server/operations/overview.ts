@@ -147,11 +147,13 @@ function rowOf(offer: Offer): OfferRow {
 }
 
 function feedsOf(lyre: Lyre): FeedRow[] {
+  // The first listing also brings the own statuses up to date.
+  const others = listFeeds(lyre)
   const own = lyre
     .ownValues()
     .filter(({ key }) => key.startsWith(FEED_PREFIX))
     .map(({ key, value }) => ({ ...(value as FeedStatus), name: key.slice(FEED_PREFIX.length) }))
-  return [...own.map((status) => ({ ...status, peer: lyre })), ...listFeeds(lyre)]
+  return [...own.map((status) => ({ ...status, peer: lyre })), ...others]
     .filter(({ peer }) => !peer.name.endsWith(TAIL_READER))
     .map(({ peer, ...status }) => {
       const readers = status.readers.filter(({ name }) => !name.endsWith(TAIL_READER))

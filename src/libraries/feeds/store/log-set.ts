@@ -1,10 +1,11 @@
 // The logs of a store, and the deletions that keep them within its limits. Callers must serialize
 // changes.
 
+import { SetMap } from '../../../../protocol/base/set-map.ts'
 import type { Batch } from '../../../../protocol/feeds/batch.ts'
 import { ageAt } from '../../../../protocol/feeds/entry-ages.ts'
 import { countOf, intersect, subtract } from '../../../../protocol/feeds/ranges.ts'
-import { bytesOnFullDisk, chooseVictim } from '../../../../protocol/feeds/retention.ts'
+import { bytesOnFullDisk, chooseVictim, LOGS_MAX } from '../../../../protocol/feeds/retention.ts'
 import { bytesOfBatch, isNext } from '../../../../protocol/feeds/segment.ts'
 import { codeOf } from '../../kit.ts'
 import { FeedFullError } from '../errors.ts'
@@ -31,29 +32,55 @@ export type Source = Pick<LogState, 'origin' | 'writer' | 'isOwn'>
 /** All logs of one feed on one node. */
 export class LogSet {
   readonly #context: LogSetContext
-  #logs: readonly Log[]
+  readonly #byId = new Map<string, Log>()
+  readonly #byOrigin = new SetMap<string, Log>()
+  readonly #own = new Set<Log>()
+  /** The logs that were written since their last flush(). */
+  readonly #written = new Set<Log>()
+  #charge = 0
   /** For each own log, the last entry that is near `keepMs`. */
   readonly #agedUpTo = new WeakMap<Log, number>()
 
   constructor(context: LogSetContext, states: readonly LogState[]) {
     this.#context = context
-    this.#logs = states.map((state) => new Log(context, state))
+    for (const state of states) this.#list(this.#create(state))
   }
 
   get logs(): readonly Log[] {
-    return this.#logs
+    return [...this.#byId.values()]
+  }
+
+  get size(): number {
+    return this.#byId.size
+  }
+
+  get ownLogs(): Log[] {
+    return [...this.#own]
+  }
+
+  /** The logs with buffered bytes. */
+  get unsynced(): Log[] {
+    return [...this.#written].filter(({ unsyncedBytes }) => unsyncedBytes > 0)
+  }
+
+  get(id: string): Log | undefined {
+    return this.#byId.get(id)
+  }
+
+  of(origin: string): Log[] {
+    return this.#byOrigin.get(origin)
   }
 
   /** The log that this node appends to. Undefined if the next append starts a new origin. */
   get own(): Log | undefined {
     const { origins } = this.#context
-    return this.#logs.find(
-      ({ isOwn, tip, origin }) => isOwn && tip !== undefined && (origins?.has(origin) ?? true),
+    return this.ownLogs.find(
+      ({ tip, origin }) => tip !== undefined && (origins?.has(origin) ?? true),
     )
   }
 
   get isPinned(): boolean {
-    return this.#logs.some((log) => this.#isPinned(log))
+    return this.ownLogs.some((log) => this.#isPinned(log))
   }
 
   /**
@@ -65,9 +92,8 @@ export class LogSet {
     const { bytesMax } = limits
     const [batch] = batches as [Batch]
 
-    const isContinued = ({ isOwn, origin, tip }: Log) =>
-      isOwn === source.isOwn && origin === source.origin && tip && isNext(batch, tip)
-    const known = this.#logs.find(isContinued)
+    const isContinued = ({ isOwn, tip }: Log) => isOwn === source.isOwn && tip && isNext(batch, tip)
+    const known = this.of(source.origin).find(isContinued)
 
     const bytes = batches.reduce((sum, each) => sum + bytesOfBatch(each), 0)
     await this.trim(bytesMax - Math.min(bytes, segmentBytes()), known)
@@ -83,23 +109,24 @@ export class LogSet {
     }
 
     const empty = { since: batch.first, epochRanges: [], damaged: [], segments: [] }
-    const log =
-      known ?? new Log(this.#context, { ...source, ...empty, id: drawName(), stamp: now() })
-    const waiting = this.#logs.reduce((sum, { unsyncedBytes }) => sum + unsyncedBytes, bytes)
+    const log = known ?? this.#create({ ...source, ...empty, id: drawName(), stamp: now() })
+    const waiting = this.unsynced.reduce((sum, { unsyncedBytes }) => sum + unsyncedBytes, bytes)
     const mayWait = syncMs > 0 && waiting <= UNSYNCED_BYTES_MAX
     await this.#retryOnFullDisk(log, bytes, () => log.add(source.writer, batches, mayWait))
-    if (known === undefined) this.#logs = [...this.#logs, log]
+    if (known === undefined) this.#list(log)
+    if (log.unsyncedBytes > 0) this.#written.add(log)
 
     // Ignore a failed trim, because the batches are already stored. The next call reports the
     // failure.
     await this.trim(bytesMax, log).catch(() => {})
-    onChange()
+    onChange(log.id)
   }
 
   /** Writes and fsyncs the buffered bytes of a log. */
   async flush(log: Log): Promise<void> {
     // The log may have been evicted to free space for another.
-    if (this.#logs.includes(log)) await this.#retryOnFullDisk(log, 0, () => log.flush())
+    if (this.#byId.has(log.id)) await this.#retryOnFullDisk(log, 0, () => log.flush())
+    this.#written.delete(log)
   }
 
   /**
@@ -115,9 +142,9 @@ export class LogSet {
   ): Promise<void> {
     const mayGo = (log: Log, last: number, isWhole: boolean) =>
       !this.#isPinned(log, last) && mayLose(log, last, isWhole)
-    for (;;) {
+    while (this.#charge > bytesMax || this.size > LOGS_MAX) {
       const { own } = this
-      const victim = chooseVictim(this.#logs, bytesMax, {
+      const victim = chooseVictim(this.logs, bytesMax, {
         mayShrink: (log) => mayGo(log, lastOfOldest(log), false),
         mayEnd: (log) => log !== own && log !== spared && mayGo(log, log.span.last, true),
         isRead: (log) => this.#countUnread(log, log.span.last) === 0,
@@ -144,22 +171,19 @@ export class LogSet {
     const charge = this.#charge
     if (charge <= SAFE_SHARE * bytesMax && keepMs === Number.POSITIVE_INFINITY) return []
 
-    return this.#logs
-      .filter(({ isOwn }) => isOwn)
-      .flatMap((log) => {
-        // Copies make room first, down to half of the limit.
-        let excess =
-          log.charge - SAFE_SHARE * Math.max(bytesMax / 2, bytesMax - charge + log.charge)
-        let last = this.#agedUpTo.get(log) ?? 0
-        for (const segment of log.segments) {
-          if (excess <= 0) break
-          excess -= segment.size
-          last = Math.max(last, log.endOf(segment) - 1)
-        }
-        return last === 0
-          ? []
-          : { ...log.summary, ranges: intersect(log.summary.ranges, [{ first: 1, last }]) }
-      })
+    return this.ownLogs.flatMap((log) => {
+      // Copies make room first, down to half of the limit.
+      let excess = log.charge - SAFE_SHARE * Math.max(bytesMax / 2, bytesMax - charge + log.charge)
+      let last = this.#agedUpTo.get(log) ?? 0
+      for (const segment of log.segments) {
+        if (excess <= 0) break
+        excess -= segment.size
+        last = Math.max(last, log.endOf(segment) - 1)
+      }
+      return last === 0
+        ? []
+        : { ...log.summary, ranges: intersect(log.summary.ranges, [{ first: 1, last }]) }
+    })
   }
 
   async #findAged(log: Log, ageMs: number): Promise<void> {
@@ -169,12 +193,26 @@ export class LogSet {
       const newest = await newestOf(log, segment)
       if (newest === undefined || ageAt(newest, this.#context.now()).ms < ageMs) return
       this.#agedUpTo.set(log, last)
-      this.#context.onChange()
+      this.#context.onChange(log.id)
     }
   }
 
-  get #charge(): number {
-    return this.#logs.reduce((sum, { charge }) => sum + charge, 0)
+  #create(state: LogState): Log {
+    return new Log(this.#context, state, (bytes) => {
+      this.#charge += bytes
+    })
+  }
+
+  #list(log: Log): void {
+    this.#byId.set(log.id, log)
+    this.#byOrigin.add(log.origin, log)
+    if (log.isOwn) this.#own.add(log)
+  }
+
+  #unlist(log: Log): void {
+    this.#byId.delete(log.id)
+    this.#byOrigin.delete(log.origin, log)
+    for (const logs of [this.#own, this.#written]) logs.delete(log)
   }
 
   #countUnread({ summary }: Log, last: number): number {
@@ -193,9 +231,9 @@ export class LogSet {
     const { writer } = log.summary
     const count = this.#countUnread(log, log.span.last)
     await log.end()
-    this.#logs = this.#logs.filter((other) => other !== log)
+    this.#unlist(log)
     if (count > 0) onProblem({ kind: 'dropped', writer, count })
-    onChange()
+    onChange(log.id)
   }
 
   /**

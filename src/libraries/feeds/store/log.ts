@@ -82,6 +82,7 @@ export class Log implements Usage {
   /** The oldest comes first. */
   readonly segments: Segment[]
   readonly #context: LogContext
+  readonly #onCharge: (bytes: number) => void
   readonly #since: number
   #writer: string
   #epochRanges: readonly EpochRange[]
@@ -106,8 +107,10 @@ export class Log implements Usage {
   #charge = 0
   #summary: LogSummary | undefined
 
-  constructor(context: LogContext, state: LogState) {
+  /** @param onCharge gets each change of `charge`, beginning with its first value. */
+  constructor(context: LogContext, state: LogState, onCharge: (bytes: number) => void) {
     this.#context = context
+    this.#onCharge = onCharge
     this.id = state.id
     this.origin = state.origin
     this.isOwn = state.isOwn
@@ -263,7 +266,7 @@ export class Log implements Usage {
     this.#holes = [...this.#holes, hole].slice(-HOLES_MAX)
     this.#summary = undefined
     reportHole(this.#context, this.fileOf(segment.first), this.#writer, hole)
-    this.#context.onChange()
+    this.#context.onChange(this.id)
   }
 
   #isFullFor(size: number, incoming: StampedAge): boolean {
@@ -335,14 +338,16 @@ export class Log implements Usage {
       this.#count(0, oldest.size)
       throw error
     }
-    this.#context.onChange()
+    this.#context.onChange(this.id)
   }
 
   /** Notes that a segment has changed its size. */
   #count(before: number, after: number): void {
     const chargeOf = (size: number) => (size === 0 ? 0 : Math.max(size, BLOCK_BYTES))
     this.#bytes += after - before
-    this.#charge += chargeOf(after) - chargeOf(before)
+    const bytes = chargeOf(after) - chargeOf(before)
+    this.#charge += bytes
+    this.#onCharge(bytes)
     this.#summary = undefined
   }
 }

@@ -97,12 +97,12 @@ class FileStore implements Store {
       files,
       limits: this.#limits,
       syncMs: options.memory ? 0 : options.syncMs,
-      segmentBytes: () => segmentBytesOf(this.bytesMax, this.#logSet.logs.length),
+      segmentBytes: () => segmentBytesOf(this.bytesMax, this.#logSet.size),
       now: () => this.#now(),
       drawName: () => bytesToName(lyre.randomBytes(NAME_BYTES)),
       // Do not call onChange() while opening, because the caller of openStore() does not have the
       // store yet.
-      onChange: () => this.#writeBatcher !== undefined && options.onChange(),
+      onChange: (logId) => this.#writeBatcher !== undefined && options.onChange(logId),
     }
     this.#logEnds = new LogEndJournal(new FileJournal('tips', quiet), this.#context)
   }
@@ -155,6 +155,18 @@ class FileStore implements Store {
 
   logs(): readonly LogSummary[] {
     return this.#logSet.logs.map(({ summary }) => summary)
+  }
+
+  log(id: string): LogSummary | undefined {
+    return this.#logSet.get(id)?.summary
+  }
+
+  logsOf(origin: string): LogSummary[] {
+    return this.#logSet.of(origin).map(({ summary }) => summary)
+  }
+
+  ownLogs(): LogSummary[] {
+    return this.#logSet.ownLogs.map(({ summary }) => summary)
   }
 
   async append(entry: Entry): ReturnType<Store['append']> {
@@ -245,7 +257,7 @@ class FileStore implements Store {
   ): Promise<Result | undefined> {
     this.#checkOpen()
     return await this.#reads.take(async () => {
-      const log = this.#logSet.logs.find((each) => each.id === id)
+      const log = this.#logSet.get(id)
       return log && (await act(log))
     })
   }
@@ -270,7 +282,7 @@ class FileStore implements Store {
     if (this.#limits.isChanged) await this.#saveLimits()
     this.#isStepDue = false
     if (!this.#writeBatcher.isEmpty) this.#stepSoon()
-    if (this.#logSet.logs.some(({ unsyncedBytes }) => unsyncedBytes > 0)) this.#syncLater()
+    if (this.#logSet.unsynced.length > 0) this.#syncLater()
   }
 
   #syncLater(ms = this.#context.syncMs): void {
@@ -287,7 +299,7 @@ class FileStore implements Store {
       // of the segments.
       const note = (error: unknown) => errors.push(error)
       for (const journal of this.#journals.values()) await journal.flush().catch(note)
-      for (const log of this.#logSet.logs) await this.#logSet.flush(log).catch(note)
+      for (const log of this.#logSet.unsynced) await this.#logSet.flush(log).catch(note)
       if (this.#limits.isChanged) await this.#saveLimits()
       if (errors.length === 0) return
       this.#syncLater(Math.max(RETRY_MS, this.#context.syncMs))

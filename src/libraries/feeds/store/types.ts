@@ -43,9 +43,10 @@ export interface StoreOptions extends GivenLimits {
    */
   readonly syncMs: number
   /**
-   * Called after logs() has changed: entries were added, deleted by retention, or found damaged.
+   * Called after a log has changed: entries were added, deleted by retention, or found damaged, or
+   * the log is gone.
    */
-  readonly onChange: () => void
+  readonly onChange: (logId: string) => void
   readonly onProblem: (problem: StoreProblem) => void
   /** Returns the entry numbers of a log that all its readers have finished. */
   readonly readOf: (log: LogSummary) => readonly Range[]
@@ -125,6 +126,10 @@ export interface Store {
   endangered(): LogSummary[]
   /** The summaries of all logs. A summary keeps its object identity until its log changes. */
   logs(): readonly LogSummary[]
+  /** This and the next two take no longer with more logs, so the work for an entry uses them. */
+  log(id: string): LogSummary | undefined
+  logsOf(origin: string): LogSummary[]
+  ownLogs(): LogSummary[]
   /**
    * Appends an own entry, whose bytes must not change until the promise settles. Concurrent calls
    * share one write and one sync. Rejects with the error of the disk, or with a UsageError if the
