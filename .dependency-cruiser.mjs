@@ -15,7 +15,7 @@ const ORDER = {
   'src/fleet/': 'common < plan < survey < verdict < systemd < installer < laptop, updater < deploy',
   'src/host/': 'host.ts + socket-host.ts < saving < disk < system',
   'src/node/':
-    'reporting < lifecycle < mistakes, security < transport < discovery < channels < descriptions, lists, log, values < status < options, public-node.ts, state < devices, ending < parts, siblings < driver.ts < commands.ts, congestion.ts, dispatcher.ts < assembly.ts < lyre.ts < additions',
+    'reporting < lifecycle < mistakes, security < transport < discovery < channels < descriptions, lists, log, values < status < options, public-node.ts, state < devices, ending < parts, siblings < driver.ts < commands.ts, congestion.ts, dispatcher.ts < sender.ts < assembly.ts < lyre.ts < own-sender.ts < additions',
   'sim/':
     'world < assertions.ts + devices.ts + simulation-loop.ts + node-creator.ts + options.ts + simulation.ts < checker < runs < scenarios < sweeps < former-names.ts < index.ts',
   'web/': 'shared < client, server < page',
@@ -53,6 +53,11 @@ const HEALTH_CHECKS = 'sim/scenarios/project/health-checks.ts'
 /** The options of a node with their flags and variables. */
 const TEXT_OPTIONS = 'src/node/options/flag-options.ts'
 
+/**
+ * The one internal entry of a node: it says that a message is Lyre's own, and not the program's.
+ */
+const OWN_SENDER = 'src/node/own-sender.ts'
+
 /** Reads a JSON Schema, so that the command shows the same fields as the dashboard. */
 const FIELDS = 'protocol/descriptions/fields.ts'
 
@@ -76,7 +81,7 @@ const IMPORTS_ONLY = {
   'src/project/':
     'protocol/ src/errors.ts src/base/ src/node/options/flag-options.ts src/node/devices/list-editor.ts src/node/security/key-text.ts',
   // The fleet code may use the inside of updates, so that its needs do not become exports.
-  'src/fleet/': `protocol/base/ protocol/updates/ src/index.ts ${LIBRARY_ENTRIES} ${UPDATES} src/libraries/files/file-store.ts src/base/tick-loops.ts src/base/secret-redaction.ts src/host/system/ ${TEXT_OPTIONS} ${HELPERS} ${SHARED}`,
+  'src/fleet/': `protocol/base/ protocol/updates/ src/index.ts ${OWN_SENDER} ${LIBRARY_ENTRIES} ${UPDATES} src/libraries/files/file-store.ts src/base/tick-loops.ts src/base/secret-redaction.ts src/host/system/ ${TEXT_OPTIONS} ${HELPERS} ${SHARED}`,
   'src/json-lines/': `protocol/base/ src/base/nearest-name.ts src/index.ts ${LIBRARY_ENTRIES}`,
   'src/log-store/': `src/index.ts src/json-lines/ ${HELPERS}`,
   'src/pipe/': `src/index.ts ${LIBRARY_ENTRIES} src/json-lines/ src/visitors/ ${FIELDS} ${HELPERS}`,
@@ -86,8 +91,8 @@ const IMPORTS_ONLY = {
   [HEALTH_CHECKS]:
     'protocol/ src/fleet/verdict/table.ts src/fleet/verdict/problem-kinds.ts sim/scenarios/',
   // What the command cannot do through the entries is a gap in the API.
-  'cli/': `src/index.ts ${LIBRARY_ENTRIES} ${TEXT_OPTIONS} ${FIELDS} ${HELPERS} ${SHARED} ${ENGINES} protocol/chat/ sim/index.ts sim/sweeps/ web/server/index.ts dist/web/built.js`,
-  'cli/shared/': `src/index.ts ${TEXT_OPTIONS} ${HELPERS} ${SHARED} cli/terminal/`,
+  'cli/': `src/index.ts ${OWN_SENDER} ${LIBRARY_ENTRIES} ${TEXT_OPTIONS} ${FIELDS} ${HELPERS} ${SHARED} ${ENGINES} protocol/chat/ sim/index.ts sim/sweeps/ web/server/index.ts dist/web/built.js`,
+  'cli/shared/': `src/index.ts ${OWN_SENDER} ${TEXT_OPTIONS} ${HELPERS} ${SHARED} cli/terminal/`,
   'cli/terminal/': `src/index.ts ${HELPERS} src/json-lines/`,
   'test/protocol/': 'protocol/ test/',
 }

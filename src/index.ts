@@ -82,7 +82,7 @@ export {
 } from '../protocol/status/shared-causes.ts'
 export type { Problem } from '../protocol/status/status.ts'
 export type { PeerValue } from '../protocol/values/peer-values.ts'
-export type { Headers, ZreCommand, ZreMessage } from '../protocol/zre/zre.ts'
+export { type Headers, isVisitor, type ZreCommand, type ZreMessage } from '../protocol/zre/zre.ts'
 export type { Closable, Subscription } from './base/closable.ts'
 export { freeContent } from './base/free-content.ts'
 export type { Content } from './base/message-content.ts'
@@ -124,6 +124,7 @@ export type {
   PairWithOptions,
 } from './node/additions/pairing/pairing.ts'
 export { type PrometheusRegistry, registerMetrics } from './node/additions/prometheus/prometheus.ts'
+export { type TypedGroup, type TypedShout, typedGroup } from './node/additions/typed-group.ts'
 export {
   type TypedValue,
   type TypedValueEvent,

@@ -5,6 +5,7 @@ import { comparePeers } from '../../src/base/sort-order.ts'
 import { sanitize } from '../../src/base/wording.ts'
 import { type Lyre, type Peer, TimeoutError, text, UsageError } from '../../src/index.ts'
 import { splitList } from '../../src/node/options/flag-options.ts'
+import { ownSenderOf } from '../../src/node/own-sender.ts'
 import {
   formatDuration,
   integer,
@@ -105,14 +106,14 @@ interface Count {
 
 async function serve({ lyre, signal, print, printJson }: Visit): Promise<number> {
   const counts = new Map<string, Count>()
-  lyre.join(GROUP)
+  ownSenderOf(lyre).join(GROUP)
 
   lyre.on('whisper', ({ peer, content }) => {
     const [word, payload] = content
     if (word === undefined || payload === undefined || word.length !== 1) return
     switch (String.fromCharCode(word[0] ?? 0)) {
       case ECHO:
-        lyre.whisper(peer, content)
+        ownSenderOf(lyre).whisper(peer, content)
         break
       case BEGIN:
         counts.set(peer.uuid, { messages: 0, bytes: 0 })
@@ -125,7 +126,7 @@ async function serve({ lyre, signal, print, printJson }: Visit): Promise<number>
         break
       }
       case END:
-        lyre.whisper(peer, [END, JSON.stringify(counts.get(peer.uuid) ?? null)])
+        ownSenderOf(lyre).whisper(peer, [END, JSON.stringify(counts.get(peer.uuid) ?? null)])
     }
   })
 
@@ -241,7 +242,7 @@ class BenchConnection {
   }
 
   send(word: string, payload: Uint8Array): void {
-    if (this.#lyre.whisper(this.#peer, [word, payload]) > 0) return
+    if (ownSenderOf(this.#lyre).whisper(this.#peer, [word, payload]) > 0) return
     throw new Error(`${sanitize(this.#peer.name)} has left`)
   }
 

@@ -88,10 +88,13 @@ function listPeers(settings: PeersSettings, io: ProcessIo): Promise<number> {
 
     const called =
       settings.peer === undefined ? '' : ` called ${sanitize(settings.peer.join(' or '))}`
+    const inGroup = `in the group ${sanitize(group ?? '')}`
+    const none = group === undefined ? 'answered' : `is ${inGroup}`
+    const few = group === undefined ? 'answered within' : `were ${inGroup} after`
     printError(
       count === undefined
-        ? `no peer${called} answered`
-        : `${peers.length} of ${count} peers${called} answered within ${timeoutMs / 1_000} s`,
+        ? `no peer${called} ${none}`
+        : `${peers.length} of ${count} peers${called} ${few} ${timeoutMs / 1_000} s`,
       hintsOfSearch(lyre),
     )
     return count === undefined ? 0 : 1

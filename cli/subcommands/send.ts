@@ -5,6 +5,7 @@ import { comparePeers, sorted } from '../../src/base/sort-order.ts'
 import { listNames, sanitize } from '../../src/base/wording.ts'
 import { type Lyre, type Peer, type Synced, TimeoutError, UsageError } from '../../src/index.ts'
 import type { JsonLine } from '../../src/json-lines/event-lines.ts'
+import { ownSenderOf } from '../../src/node/own-sender.ts'
 import {
   completenessOf,
   describeMissing,
@@ -201,9 +202,9 @@ function deliver(
   const { to, group = '', peers, content } = message
   const [peer] = peers
   if (to === undefined || peer === undefined) {
-    return { reply: 'shout', group, count: lyre.shout(group, content) }
+    return { reply: 'shout', group, count: ownSenderOf(lyre).shout(group, content) }
   }
-  return { reply: 'whisper', to, uuid: peer.uuid, count: lyre.whisper(peer, content) }
+  return { reply: 'whisper', to, uuid: peer.uuid, count: ownSenderOf(lyre).whisper(peer, content) }
 }
 
 /** Reads standard input to its end, or until a signal arrives. */

@@ -23,6 +23,15 @@ export const ID_HEADER = 'X-LYRE-ID'
  * The header of a short-lived command such as `lyre peers`, which is not part of an installation.
  */
 export const VISITOR_HEADER = 'lyre-visitor'
+
+/**
+ * Whether a peer is a command such as `lyre web`, `lyre watch` or `lyre send`, which joins the
+ * network only to look around or to do one thing.
+ */
+export function isVisitor({ headers }: { readonly headers: Headers }): boolean {
+  return headers[VISITOR_HEADER] === 'yes'
+}
+
 /**
  * The header that marks the node of a browser tab. Its value is the uuid of the node that serves
  * the page.

@@ -5,6 +5,7 @@
 import { utf8 } from '../../protocol/base/bytes.ts'
 import type { Lyre } from '../../src/node/lyre.ts'
 import type { LyreOptions } from '../../src/node/options/options.ts'
+import { ownSenderOf } from '../../src/node/own-sender.ts'
 import type { LyreEvent } from '../../src/node/reporting/events.ts'
 import { OPEN_NETWORK, type RunNetwork } from '../checker/checked-nodes.ts'
 import { SLOT_HEADER } from '../checker/encryption-checks.ts'
@@ -220,15 +221,15 @@ abstract class TalkingWorkload implements Workload {
   }
 
   protected whisper(slot: NodeSlot, uuid: string, random: Random): void {
-    slot.lyre.whisper(uuid, this.content(random, HOPS_MAX))
+    ownSenderOf(slot.lyre).whisper(uuid, this.content(random, HOPS_MAX))
   }
 
   protected shout(slot: NodeSlot, group: string, random: Random, hops = HOPS_MAX): void {
-    slot.lyre.shout(group, this.content(random, hops))
+    ownSenderOf(slot.lyre).shout(group, this.content(random, hops))
   }
 
   protected toggle({ lyre }: NodeSlot, group: string): void {
-    if (!lyre.join(group)) lyre.leave(group)
+    if (!ownSenderOf(lyre).join(group)) lyre.leave(group)
   }
 
   /**
@@ -411,7 +412,7 @@ class Flood extends TalkingWorkload {
 
   override prepare(slot: NodeSlot): void {
     super.prepare(slot)
-    slot.lyre.join(GROUPS[slot.index % 3] as string)
+    ownSenderOf(slot.lyre).join(GROUPS[slot.index % 3] as string)
   }
 
   protected act(runNodes: RunNodes): void {
@@ -444,14 +445,14 @@ class Flood extends TalkingWorkload {
     const [head] = this.content(this.random, 0)
     const bytes = new Uint8Array(1_048_576)
     if (head !== undefined) bytes.set(head.subarray(0, HEAD_BYTES))
-    slot.lyre.shout(group, bytes)
+    ownSenderOf(slot.lyre).shout(group, bytes)
   }
 }
 
 class FlashCrowd extends TalkingWorkload {
   override prepare(slot: NodeSlot): void {
     super.prepare(slot)
-    slot.lyre.join(GROUPS[slot.index % 5] as string)
+    ownSenderOf(slot.lyre).join(GROUPS[slot.index % 5] as string)
   }
 
   protected act(runNodes: RunNodes): void {
@@ -485,7 +486,7 @@ class Rolling extends TalkingWorkload {
 
   override prepare(slot: NodeSlot): void {
     super.prepare(slot)
-    slot.lyre.join(GROUPS[slot.index % 3] as string)
+    ownSenderOf(slot.lyre).join(GROUPS[slot.index % 3] as string)
   }
 
   protected act(runNodes: RunNodes): void {
@@ -512,7 +513,7 @@ class Rolling extends TalkingWorkload {
 class Sleepers extends TalkingWorkload {
   override prepare(slot: NodeSlot): void {
     super.prepare(slot)
-    slot.lyre.join(GROUPS[slot.index % 3] as string)
+    ownSenderOf(slot.lyre).join(GROUPS[slot.index % 3] as string)
   }
 
   protected act(runNodes: RunNodes): void {
@@ -534,7 +535,7 @@ class Roam extends TalkingWorkload {
 
   override prepare(slot: NodeSlot): void {
     super.prepare(slot)
-    slot.lyre.join(GROUPS[slot.index % 3] as string)
+    ownSenderOf(slot.lyre).join(GROUPS[slot.index % 3] as string)
   }
 
   protected act(runNodes: RunNodes): void {
@@ -626,7 +627,7 @@ class Logs extends Roam {
 class Soak extends TalkingWorkload {
   override prepare(slot: NodeSlot): void {
     super.prepare(slot)
-    slot.lyre.join(GROUPS[slot.index % 10] as string)
+    ownSenderOf(slot.lyre).join(GROUPS[slot.index % 10] as string)
   }
 
   protected act(runNodes: RunNodes): void {

@@ -86,6 +86,15 @@ export interface ScenarioTools {
     file: string | { readonly href: string },
     options?: ProgramFileOptions,
   ): ProgramFiles<Exports>
+  // TypeScript 7 reports only the error of the last overload, so this one knows functions too.
+  /** Adds a program of either kind. */
+  program<Exports = Readonly<Record<string, unknown>>, Given = unknown>(
+    name: string,
+    source: Given extends (context: never) => unknown
+      ? Given & ((context: ProgramContext) => unknown)
+      : string | { readonly href: string },
+    options?: Given extends (context: never) => unknown ? ProgramOptions : ProgramFileOptions,
+  ): ProgramFiles<Exports>
   /**
    * Adds the machines of lyre.jsonc with their programs, mocks and rights, except commands of Lyre.
    * The run fails if one of these programs crashes, lacks a right, or has not recovered at the end.

@@ -23,15 +23,18 @@ const HEADER_BYTES_MAX = 7 + TEXT_BYTES_MAX
 const NO_CONTENT = 'content has to be a string, a Uint8Array, or an array of these'
 const FREED = 'this content was freed or transferred: send it before you call freeContent()'
 
-/** @throws UsageError if the content has a wrong type or exceeds a limit. */
-export function framesOf(content: Content, limits: ContentLimits): Frames {
+/**
+ * @param objectAdvice ends the message of the error if the content is or contains a plain object.
+ * @throws UsageError if the content has a wrong type or exceeds a limit.
+ */
+export function framesOf(content: Content, limits: ContentLimits, objectAdvice = ''): Frames {
   // The most common case.
   if (content instanceof Uint8Array) {
     const { length } = content
     if (length > 0 && length <= limits.messageBytesMax - HEADER_BYTES_MAX) return [content]
   }
   const parts = typeof content === 'string' || ArrayBuffer.isView(content) ? [content] : content
-  if (!Array.isArray(parts)) throw new UsageError(NO_CONTENT)
+  if (!Array.isArray(parts)) throw noContent(parts, objectAdvice)
   const { messageBytesMax, messageFramesMax } = limits
   if (parts.length >= messageFramesMax) {
     throw new UsageError(
@@ -42,7 +45,7 @@ export function framesOf(content: Content, limits: ContentLimits): Frames {
   let bytes = HEADER_BYTES_MAX
   const frames = parts.map((part: unknown) => {
     const frame = typeof part === 'string' ? utf8(part) : uint8Array(part)
-    if (frame === undefined) throw new UsageError(NO_CONTENT)
+    if (frame === undefined) throw noContent(part, objectAdvice)
     if (frame.length === 0 && isFreed(frame)) throw new UsageError(FREED)
     bytes += frame.length
     return frame
@@ -54,6 +57,11 @@ export function framesOf(content: Content, limits: ContentLimits): Frames {
   }
 
   return frames
+}
+
+function noContent(given: unknown, objectAdvice: string): UsageError {
+  const isObject = Object.prototype.toString.call(given) === '[object Object]'
+  return new UsageError(isObject ? NO_CONTENT + objectAdvice : NO_CONTENT)
 }
 
 /**

@@ -1,7 +1,7 @@
 // Suggests the intended name for a misspelt one.
 
 /** If no name is similar, a message lists all names if there are at most this many. */
-const LISTED_MAX = 8
+const LISTED_MAX = 16
 
 /**
  * The end of a message about an unknown name.
@@ -12,7 +12,7 @@ export function suggestName(given: string, names: readonly string[], noun: strin
   const best = similarNames(given, names)
   if (best.length > 0) return `did you mean ${best.join(' or ')}?`
   if (names.length <= LISTED_MAX) return `the ${noun}s are ${names.join(', ')}`
-  return `the nearest ${noun} is ${rank(given, names)[0]?.name}`
+  return `no ${noun} has a similar name`
 }
 
 /** The names of which `given` is most likely a misspelling, if any. */

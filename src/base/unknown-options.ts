@@ -25,6 +25,29 @@ interface WarnedNode {
   ): boolean
 }
 
+/** The usual events of other libraries, with the events of a node that take their place. */
+const OUR_EVENTS: ReadonlyMap<string, readonly string[]> = /* @__PURE__ */ new Map([
+  ['message', ['shout', 'whisper']],
+  ['data', ['shout', 'whisper']],
+  ['error', ['warning', 'problem']],
+  ['connect', ['enter']],
+  ['connected', ['enter']],
+  ['connection', ['enter']],
+  ['peer', ['enter']],
+  ['online', ['enter']],
+  ['disconnect', ['exit']],
+  ['disconnected', ['exit']],
+  ['expired', ['exit']],
+  ['offline', ['evasive', 'exit']],
+  ['reconnect', ['heard', 'enter']],
+  ['subscribe', ['join']],
+  ['unsubscribe', ['leave']],
+  ['ready', ['start']],
+  ['open', ['start']],
+  ['close', ['stop']],
+  ['end', ['stop']],
+])
+
 const REPORTED_MAX = 256
 /** The map key for calls that have no node. */
 const NO_NODE = {}
@@ -79,7 +102,12 @@ export function warnOfUnknownEvent(
   if (typeof type !== 'string' || Object.hasOwn(names, type)) return
   // once() and on() of node:events listen for errors on each emitter.
   if (type === 'error' && /\b(once|on) \(node:events:/.test(String(new Error().stack))) return
-  const advice = suggestName(type, Object.keys(names), 'event')
+
+  const ours = (OUR_EVENTS.get(type) ?? []).filter((name) => Object.hasOwn(names, name))
+  const advice =
+    ours.length > 0
+      ? `did you mean ${ours.join(' or ')}?`
+      : suggestName(type, Object.keys(names), 'event')
   report(node, `${owner} never emits the event ${type}; ${advice}`)
 }
 
@@ -92,7 +120,9 @@ export function warnOfMqttPattern(node: WarnedNode | undefined, pattern: string)
 
 /** Whether `text` is one of this module's console warnings about an unknown option or event. */
 export function isOptionWarning(text: string): boolean {
-  return /^lyre: .+; (did you mean|the (only|nearest) \w+ is|the (option|event)s are) /.test(text)
+  return /^lyre: .+; (did you mean|the only \w+ is|the (option|event)s are|no \w+ has a similar) /.test(
+    text,
+  )
 }
 
 function mistakesIn(options: unknown, names: object): string[] {

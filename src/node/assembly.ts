@@ -32,7 +32,7 @@ import { Dispatcher, type EventObserver } from './dispatcher.ts'
 import { Driver } from './driver.ts'
 import type { Shutdown } from './ending/shutdown.ts'
 import { UnconfirmedWork } from './ending/unconfirmed-work.ts'
-import { ValueDelivery, type WithValueDelivery } from './ending/value-delivery.ts'
+import { ValueDelivery } from './ending/value-delivery.ts'
 import { repeat } from './lifecycle/periodic-loop.ts'
 import { SharedTick } from './lifecycle/shared-tick.ts'
 import type { WithShutdown } from './lifecycle/stop-participant.ts'
@@ -46,6 +46,7 @@ import { EarlyShouts } from './mistakes/early-shouts.ts'
 import { warnOfLongQueue } from './mistakes/long-queue.ts'
 import { Mistakes, type WithMistakes } from './mistakes/mistakes.ts'
 import { UnreadValues } from './mistakes/unread-values.ts'
+import { VisitorShouts } from './mistakes/visitor-shouts.ts'
 import type { Settings } from './options/settings.ts'
 import type { NodeContext } from './parts/context.ts'
 import { createSocketNode } from './parts/socket-node.ts'
@@ -55,6 +56,7 @@ import { LibraryListeners } from './reporting/library-listeners.ts'
 import type { WithProblems } from './reporting/problems.ts'
 import { Problems } from './reporting/problems.ts'
 import type { Membership } from './security/membership.ts'
+import { Sender } from './sender.ts'
 import type { WithFamily } from './siblings/sibling-creation.ts'
 import type { Siblings } from './siblings/sibling-nodes.ts'
 import { State } from './state/state-folder.ts'
@@ -88,7 +90,6 @@ export class NodeAssembly
     WithShutdown,
     WithSocketNode,
     WithTick,
-    WithValueDelivery,
     WithValues
 {
   readonly host: Host
@@ -104,6 +105,7 @@ export class NodeAssembly
   readonly driver: Driver
   readonly shutdown: Shutdown
   readonly commands: Commands
+  readonly sender: Sender
   readonly events: Dispatcher
   readonly listeners: LibraryListeners
   readonly waiters: Waiters
@@ -146,6 +148,7 @@ export class NodeAssembly
   watches: StatusWatches | undefined
   describer: Describer | undefined
   descriptions: PeerDescriptions | undefined
+  visitorShouts: VisitorShouts | undefined
   #lists: Lists | undefined
 
   readonly #lyre: PublicNode
@@ -233,6 +236,7 @@ export class NodeAssembly
     this.unconfirmedWork = new UnconfirmedWork(this)
     this.shutdown.join(this.unconfirmedWork)
     this.commands = new Commands(this)
+    this.sender = new Sender(lyre, this)
     this.metricSources.add(this.driver.status.samples)
     this.statusReporter = this.#createStatusReporter()
   }
@@ -356,6 +360,13 @@ export class NodeAssembly
     return this.#lists
   }
 
+  openVisitorShouts(): VisitorShouts {
+    if (this.visitorShouts !== undefined) return this.visitorShouts
+    this.visitorShouts = new VisitorShouts(this)
+    this.shutdown.join(this.visitorShouts)
+    return this.visitorShouts
+  }
+
   openWatches(): StatusWatches {
     this.watches ??= new StatusWatches({
       now: () => this.#lyre.clock.now(),
@@ -393,6 +404,7 @@ export class NodeAssembly
       checked: () => {
         this.heardEvents.poll()
         this.earlyShouts.poll()
+        this.visitorShouts?.poll()
         warnOfLongQueue(this)
       },
       changedBuffers: this.changedBuffers,

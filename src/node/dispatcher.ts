@@ -11,7 +11,7 @@ import type { Host } from '../host/host.ts'
 import type { Channels } from './channels/channels.ts'
 import type { Rights } from './devices/rights.ts'
 import type { Driver } from './driver.ts'
-import { isOwnCall, type Mistakes } from './mistakes/mistakes.ts'
+import type { Mistakes } from './mistakes/mistakes.ts'
 import type { Settings } from './options/settings.ts'
 import type { PublicNode } from './public-node.ts'
 import {
@@ -76,16 +76,16 @@ export class Dispatcher {
 
   /**
    * See `Lyre.events()`.
-   * @param site the call of that method.
+   * @param site the program's call of that method. Undefined if Lyre itself reads the stream.
    */
-  openStream(signal: AbortSignal | undefined, site: CallSite): EventStream {
+  openStream(signal: AbortSignal | undefined, site: CallSite | undefined): EventStream {
     const end = () => stream.end()
     const ended = (): void => {
       this.#streams.delete(stream)
       signal?.removeEventListener('abort', end)
     }
     const overran = (): void => {
-      if (!isOwnCall(site)) this.#node.mistakes.warnSoon('events-missed', SLOW_LOOP, site)
+      if (site !== undefined) this.#node.mistakes.warnSoon('events-missed', SLOW_LOOP, site)
     }
 
     const stream = new EventStream(this.#node.settings.limits, ended, overran)

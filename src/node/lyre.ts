@@ -4,7 +4,6 @@
 import { EventEmitter } from 'eventemitter3'
 import { isUuid, type Uuid } from '../../protocol/base/bytes.ts'
 import { canonicalEndpoint } from '../../protocol/base/endpoints.ts'
-import type { Path } from '../../protocol/base/plain-data.ts'
 import { channelOfGroup, publicGroups } from '../../protocol/channels/channels.ts'
 import type { Device } from '../../protocol/devices/device.ts'
 import type { LogFields, LogLevel } from '../../protocol/log/log.ts'
@@ -13,18 +12,12 @@ import type { Peer } from '../../protocol/peers/peer/peer-record.ts'
 import type { Synced } from '../../protocol/peers/sync/member-sync.ts'
 import type { Problem } from '../../protocol/status/status.ts'
 import type { PeerValue } from '../../protocol/values/peer-values.ts'
-import {
-  type Headers,
-  ID_HEADER,
-  INCARNATION_HEADER,
-  TEXT_BYTES_MAX,
-} from '../../protocol/zre/zre.ts'
+import { type Headers, ID_HEADER, INCARNATION_HEADER, isVisitor } from '../../protocol/zre/zre.ts'
 import { checkObject, checkSignal, checkType } from '../base/argument-checks.ts'
 import { captureSite } from '../base/call-site.ts'
 import { noteLogged } from '../base/failure-observer.ts'
-import { type Content, framesOf } from '../base/message-content.ts'
+import type { Content } from '../base/message-content.ts'
 import { clockOf, lendClock, type NodeClock } from '../base/node-clock.ts'
-import { peerNamed } from '../base/peer-names.ts'
 import {
   warnOfMqttPattern,
   warnOfUnknownEvent,
@@ -35,7 +28,7 @@ import { UsageError } from '../errors.ts'
 import type { Disk, Host } from '../host/host.ts'
 import { NodeAssembly } from './assembly.ts'
 import type { Channel } from './channels/channel.ts'
-import { type Commands, checkGroup } from './commands.ts'
+import { checkGroup } from './commands.ts'
 import { awaitDrained, isCongested } from './congestion.ts'
 import type { Dispatcher } from './dispatcher.ts'
 import type { Driver } from './driver.ts'
@@ -46,14 +39,13 @@ import type { FindOptions, Found, List } from './lists/list-queries.ts'
 import { awaitStart } from './lists/sync-waits.ts'
 import { recordedLevelOf } from './log/foreign-levels.ts'
 import { readLogArguments } from './log/log-arguments.ts'
-import { warnOfDates } from './mistakes/dates.ts'
-import { warnOfWildcard } from './mistakes/group-wildcards.ts'
 import type { LyreLimits, LyreOptions } from './options/options.ts'
 import { checkLogLevel, copyNodeOptions, resolveOptions } from './options/settings.ts'
 import type { LyreEvents } from './reporting/events.ts'
 import { EVENT_NAMES, type LyreEvent, type OverrunEvent } from './reporting/events.ts'
-import { LATE_WORK } from './reporting/library-listeners.ts'
+import { LOOP_STARTED } from './reporting/library-listeners.ts'
 import type { WarningEvent } from './reporting/warning-event.ts'
+import type { Sender } from './sender.ts'
 import { deliverEarlierRun, isCourier } from './siblings/earlier-run-courier.ts'
 import { createSibling } from './siblings/sibling-creation.ts'
 import { hooksOfSibling, type SiblingOptions } from './siblings/sibling-nodes.ts'
@@ -67,7 +59,7 @@ import { VolatileFolders } from './status/volatile-folders.ts'
 import type { SimulationHooks } from './transport/simulation-hooks.ts'
 import { checkSubscriptions } from './values/own-subscriptions.ts'
 import type { OwnValue, ValueOptions } from './values/values.ts'
-import { isOfProgram, VALUES_CHANNEL } from './values/values.ts'
+import { VALUES_CHANNEL } from './values/values.ts'
 
 type Handler<Type extends keyof LyreEvents> = EventEmitter.EventListener<LyreEvents, Type>
 
@@ -85,7 +77,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
   readonly #node: NodeAssembly
   readonly #harmony: Harmony
   readonly #driver: Driver
-  readonly #commands: Commands
+  readonly #sender: Sender
   readonly #events: Dispatcher
 
   /** @throws UsageError if an option is wrong. */
@@ -95,7 +87,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
     this.#node = new NodeAssembly(this, resolveOptions(options, stableId), host, hooks)
     this.#harmony = this.#node.harmony
     this.#driver = this.#node.driver
-    this.#commands = this.#node.commands
+    this.#sender = this.#node.sender
     this.#events = this.#node.events
     if (options.state === undefined) return
 
@@ -298,10 +290,6 @@ export class Lyre extends EventEmitter<LyreEvents> {
     this.#leaveFamily(startCount)
   }
 
-  #noteIfLate(): void {
-    if (this.#driver.phase !== 'started') this.#node.listeners.emit(LATE_WORK, undefined)
-  }
-
   /** Detaches a sibling from its parent, unless start() was called again meanwhile. */
   #leaveFamily(startCount: number): void {
     const { family } = this.#node
@@ -357,7 +345,11 @@ export class Lyre extends EventEmitter<LyreEvents> {
     options: { readonly signal?: AbortSignal | undefined; readonly name?: string | undefined } = {},
   ): Promise<void> {
     warnOfUnknownOptions(this, 'every()', options, { signal: true, name: true })
-    return repeat(this, ms, round, options, { onError: this.#node.hooks?.handleFailedRound })
+    const { hooks, listeners } = this.#node
+    const loop = repeat(this, ms, round, options, { onError: hooks?.handleFailedRound })
+    if (listeners.countOf(LOOP_STARTED) > 0)
+      listeners.emit(LOOP_STARTED, { signal: options?.signal, site: captureSite(this.every) })
+    return loop
   }
 
   /** Calls stop() at the end of the block: `await using lyre = createLyre()`. */
@@ -372,11 +364,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
    * @throws UsageError if the name is wrong, or if the node is in too many groups.
    */
   join(group: string): boolean {
-    checkGroup(group)
-    const name = channelOfGroup(group)
-    if (name !== undefined) throw new UsageError(`${group} is a channel: use channel('${name}')`)
-    warnOfWildcard(this.#node.mistakes, group, this.join)
-    return this.#commands.join(group)
+    return this.#sender.join(group, this.join)
   }
 
   /**
@@ -386,7 +374,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
    */
   leave(group: string): boolean {
     checkGroup(group)
-    return channelOfGroup(group) === undefined && this.#commands.leave(group)
+    return channelOfGroup(group) === undefined && this.#node.commands.leave(group)
   }
 
   /**
@@ -399,28 +387,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
    *   `limits.messageBytesMax` or `messageFramesMax`.
    */
   whisper(peer: Uuid | string | Peer, content: Content): number {
-    const target = typeof peer === 'string' ? peer : peer?.uuid
-    // #uuidOf() is inlined here, to save a call for each message.
-    const uuid = target?.length === UUID_DIGITS ? target : this.#uuidOf(peer)
-    const frames = framesOf(content, this.#node.settings.limits)
-    const wrapped = this.#node.channels?.wrap(uuid, frames) ?? frames
-    const count = this.#commands.whisper(uuid, wrapped, undefined, this.whisper)
-    if (count > 0) return count
-
-    this.#noteIfLate()
-    // Checking the digits takes as long as all the rest, so it is only done for an unknown uuid.
-    if (!isUuid(uuid)) return this.whisper(peerNamed(this.peers(), uuid), content)
-    if (typeof peer === 'string') this.#node.earlyShouts.handleUnheard(uuid, this.whisper)
-    return 0
-  }
-
-  /**
-   * Any string with the length of a uuid is treated as one, because checking its digits is too
-   * slow.
-   */
-  #uuidOf(peer: Uuid | string | Peer): Uuid {
-    const target = typeof peer === 'string' ? peer : peer?.uuid
-    return target?.length === UUID_DIGITS ? target : peerNamed(this.peers(), peer).uuid
+    return this.#sender.whisper(peer, content, this.whisper)
   }
 
   /**
@@ -433,28 +400,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
    *   whisper().
    */
   shout(group: string, content: Content): number {
-    const frames = framesOf(content, this.#node.settings.limits)
-    // Check suspicious names even if the group has members: a peer's invalid UTF-8 can decode to a
-    // name that is too long or empty.
-    if (group === '' || group?.length > TEXT_BYTES_MAX / 3) checkGroup(group)
-    if (
-      this.#node.rights.hasDevices &&
-      typeof group === 'string' &&
-      this.#node.rights.refusal(this, 'shout', group)
-    ) {
-      checkGroup(group)
-      return 0
-    }
-
-    const count = this.#commands.shout(group, frames, this.shout)
-    const { earlyShouts } = this.#node
-    if (count === 0) {
-      checkGroup(group)
-      this.#noteIfLate()
-      warnOfWildcard(this.#node.mistakes, group, this.shout)
-      earlyShouts.handleUnheard(group, this.shout)
-    } else earlyShouts.handleHeard(group)
-    return count
+    return this.#sender.shout(group, content, this.shout)
   }
 
   /**
@@ -476,16 +422,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
    *   their keys.
    */
   set(key: string, value: unknown, options: ValueOptions = {}): void {
-    if (options === null) checkObject('options', options)
-    warnOfUnknownOptions(this, 'set()', options, { group: true, keepMs: true, ageMs: true })
-    const dates: Path[] | undefined = typeof value === 'object' ? [] : undefined
-    if (typeof key === 'string' && isOfProgram(key)) {
-      this.#node.valueDelivery.handleSet(this.set)
-      this.#noteIfLate()
-    }
-    this.#node.openValues().set(key, value, options, dates)
-    this.#node.hooks?.handleAction({ type: 'value', key, value })
-    if (dates?.length) warnOfDates(this, `the value of ${key}`, dates)
+    this.#sender.set(key, value, options, this.set)
   }
 
   /**
@@ -600,7 +537,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
       throw new UsageError(`endpoint has to be tcp://HOST:PORT, not ${given}`)
     }
     if (this.#driver.phase !== 'started') throw new UsageError('call start() before requirePeer()')
-    this.#commands.dial(uuid, endpoint)
+    this.#node.commands.dial(uuid, endpoint)
   }
 
   /** All peers that are here: they have entered and not exited. */
@@ -655,7 +592,8 @@ export class Lyre extends EventEmitter<LyreEvents> {
   }
 
   /**
-   * The elected leader of a group that this node is in. Only C Zyre nodes become leaders.
+   * The elected leader of a group that this node is in. Only C Zyre nodes become leaders. To elect
+   * one of your own nodes, use whileLeader() of `lyre/leaders`.
    * @returns undefined while the group has no leader.
    */
   leader(group: string): Peer | undefined {
@@ -664,7 +602,9 @@ export class Lyre extends EventEmitter<LyreEvents> {
 
   /**
    * Waits until at least `count` peers are here, or in `group` if you pass one.
-   * @param options `timeoutMs`: how long to wait, in milliseconds. Default: forever.
+   * @param options `visitors: false` leaves out commands such as `lyre web` and `lyre watch`, which
+   *   join groups only to look at them. `timeoutMs`: how long to wait, in milliseconds. Default:
+   *   forever.
    * @returns these peers.
    * @throws TimeoutError after `timeoutMs`, or if the node stops; UsageError if start() is not
    *   called within 10 seconds; the signal's reason if it is aborted.
@@ -675,6 +615,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
       readonly group?: string | undefined
       readonly signal?: AbortSignal | undefined
       readonly timeoutMs?: number | undefined
+      readonly visitors?: boolean | undefined
     } = {},
   ): Promise<Peer[]> {
     checkObject('options', options)
@@ -682,15 +623,24 @@ export class Lyre extends EventEmitter<LyreEvents> {
       group: true,
       signal: true,
       timeoutMs: true,
+      visitors: true,
     })
 
-    const { group, signal, timeoutMs = Number.POSITIVE_INFINITY } = options
+    const { group, signal, timeoutMs = Number.POSITIVE_INFINITY, visitors } = options
     if (!Number.isInteger(count) || count < 0) {
       throw new UsageError(`count has to be an integer from 0, not ${String(count)}`)
     }
 
-    const find = () =>
-      this.#harmony.peerCount(group) >= count ? this.#harmony.peers(group) : undefined
+    const counted = (): Peer[] =>
+      this.#harmony.peers(group).filter((peer) => visitors !== false || !isVisitor(peer))
+    const find = (): Peer[] | undefined => {
+      if (this.#harmony.peerCount(group) < count) return undefined
+      const peers = counted()
+      if (visitors === undefined && count > 0 && peers.every(isVisitor))
+        this.#node.openVisitorShouts().handleWait(group)
+      return peers.length >= count ? peers : undefined
+    }
+
     const site = captureSite()
     const leftMs = find() ? timeoutMs : await awaitStart(this.#node, { signal, timeoutMs, site })
     return this.#node.waiters.wait(
@@ -698,7 +648,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
       {
         poll: find,
         late: () => {
-          const found = this.#harmony.peerCount(group)
+          const found = counted().length
           const where = group === undefined ? '' : ` in group ${group}`
           const text = `${found} of ${count} peers were there${where} after ${timeoutMs} ms`
           return `${text}; diagnostics() shows which nodes were heard`
@@ -768,7 +718,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
     } = {},
   ): boolean {
     const { peer, group, everyMember } = options ?? {}
-    if (peer !== undefined) return this.#harmony.congested(this.#uuidOf(peer), group)
+    if (peer !== undefined) return this.#harmony.congested(this.#sender.uuidOf(peer), group)
 
     // Loops call this for each message, so check for misspelt options only if neither `peer` nor
     // `group` is set.
@@ -797,7 +747,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
     checkObject('options', options)
     warnOfUnknownOptions(this, 'drained()', options, QUEUE_OPTIONS)
     const { group, everyMember, signal, timeoutMs = Number.POSITIVE_INFINITY } = options
-    const uuid = options.peer === undefined ? undefined : this.#uuidOf(options.peer)
+    const uuid = options.peer === undefined ? undefined : this.#sender.uuidOf(options.peer)
     await awaitDrained(this.#node, { uuid, group, everyMember }, { signal, timeoutMs })
   }
 
@@ -921,5 +871,3 @@ export class Lyre extends EventEmitter<LyreEvents> {
  * The options that both congested() and drained() accept, because loops pass one object to both.
  */
 const QUEUE_OPTIONS = { peer: true, group: true, everyMember: true, signal: true, timeoutMs: true }
-
-const UUID_DIGITS = 32

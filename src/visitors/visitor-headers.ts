@@ -1,9 +1,11 @@
 // Some subcommands, such as `lyre peers`, join the network only to look around or to do one thing.
 // Their nodes are visitors, and a header says so, so that chats do not announce or count them.
 
+import { isVisitor, VISITOR_HEADER } from '../../protocol/zre/zre.ts'
 import type { LyreOptions, Peer } from '../index.ts'
 
-const HEADER = 'lyre-visitor'
+export { isVisitor }
+
 const OBSERVER_HEADER = 'lyre-observer'
 const TAB_HEADER = 'lyre-browser'
 const PUBLISHER_HEADER = 'lyre-publisher'
@@ -14,7 +16,7 @@ const PUBLISHER_HEADER = 'lyre-publisher'
  *   it.
  */
 export function asVisitor(options: LyreOptions, isObserver = false): LyreOptions {
-  const added = { [HEADER]: 'yes', ...(isObserver && { [OBSERVER_HEADER]: 'yes' }) }
+  const added = { [VISITOR_HEADER]: 'yes', ...(isObserver && { [OBSERVER_HEADER]: 'yes' }) }
   return { ...options, headers: { ...options.headers, ...added } }
 }
 
@@ -24,11 +26,6 @@ export const PUBLISHER_HEADERS: Readonly<Record<string, string>> = { [PUBLISHER_
 /** Whether a peer is a visitor that offers no files to its groups. */
 export function isPassiveVisitor(peer: Pick<Peer, 'headers'>): boolean {
   return isVisitor(peer) && peer.headers[PUBLISHER_HEADER] !== 'yes'
-}
-
-/** Whether a peer is a visitor. */
-export function isVisitor({ headers }: Pick<Peer, 'headers'>): boolean {
-  return headers[HEADER] === 'yes'
 }
 
 /**

@@ -149,24 +149,35 @@ for (const { name, path, modes } of COMPILERS) {
   })
 }
 
-t.test('types follow from validators, and each mistake has a message that names it', async (t) => {
-  const program = readFileSync(join(ROOT, 'test/package/validators.ts'), 'utf8')
-  write(project, { 'validators.mts': program })
-  for (const name of ['zod', 'valibot', 'arktype']) {
-    symlinkSync(tool(name), join(project, 'node_modules', name), 'junction')
-  }
+/** Compiles a file of this folder, in which `// Error: TEXT` stands above each mistake. */
+async function checkMistakes(t, compiler: string, name: string) {
+  const program = readFileSync(join(ROOT, `test/package/${name}.ts`), 'utf8')
+  write(project, { [`${name}.mts`]: program })
   const options = { ...BARE, module: 'node16', skipLibCheck: true }
-  const { stdout } = await compile(TYPESCRIPT, options, ['validators.mts'])
+  const { stdout } = await compile(compiler, options, [`${name}.mts`])
   const expected = program.split('\n').flatMap((line, index) => {
     const [, part] = line.split('// Error: ')
-    return part === undefined ? [] : [[`validators.mts(${index + 2},`, part]]
+    return part === undefined ? [] : [[`${name}.mts(${index + 2},`, part]]
   })
   const errors = stdout.split(/^(?=\S)/m)
   t.equal(errors.length, expected.length, 'all other lines compile', { stdout })
   for (const [index, parts] of expected.entries()) {
     for (const part of parts) t.match(errors[index], part)
   }
+}
+
+t.test('types follow from validators, and each mistake has a message that names it', async (t) => {
+  for (const name of ['zod', 'valibot', 'arktype']) {
+    symlinkSync(tool(name), join(project, 'node_modules', name), 'junction')
+  }
+  await checkMistakes(t, TYPESCRIPT, 'validators')
 })
+
+for (const { name, path } of COMPILERS.slice(0, 3)) {
+  t.test(`${name} names the real mistake in a call of an overloaded function`, (t) =>
+    checkMistakes(t, path, 'overloads'),
+  )
+}
 
 t.test('a page with typed stores compiles, also with the TypeScript of Vite', async (t) => {
   write(project, {

@@ -13,7 +13,13 @@ import type {
   ContextStore,
   ServeOptions,
 } from '../../src/libraries/services/handlers.ts'
-import type { Handlers, Implementation, Serving } from '../../src/libraries/services/serve.ts'
+import type {
+  GivenService,
+  Handlers,
+  HandlersOfGiven,
+  Implementation,
+  Serving,
+} from '../../src/libraries/services/serve.ts'
 import type {
   AnyService,
   Service,
@@ -30,6 +36,7 @@ export type { Peer } from '../../protocol/peers/peer/peer-record.ts'
 export type { PeerValue } from '../../protocol/values/peer-values.ts'
 export { NetworkError, TimeoutError, UsageError } from '../../src/errors.ts'
 export { MapError, MapTimeoutError } from '../../src/libraries/maps/errors.ts'
+export { collect, type SettledReply } from '../../src/libraries/services/collect.ts'
 export { CallError } from '../../src/libraries/services/errors.ts'
 export { methodOf } from '../../src/libraries/services/remote-proxy.ts'
 export { defineService, inferService, service } from '../../src/libraries/services/service.ts'
@@ -110,8 +117,6 @@ export function serve<Methods extends object, Called extends object = Methods>(
   handlers: Implementation<Methods>,
   options?: ServeOptions,
 ): Serving
-// This overload stays last, because Parameters<typeof serve> sees only the last overload, and
-// programs that use service() may rely on it.
 /**
  * Serves a result of service().
  * @deprecated Use defineService() and callContext().
@@ -122,7 +127,15 @@ export function serve<Methods extends object>(
   handlers: Handlers<Methods>,
   options?: ServeOptions,
 ): Serving
+// TypeScript 7 reports only the error of the last overload, so this one fits both kinds of service.
+// `Parameters<typeof serve<Methods>>` sees it too, and has to give the types for service().
 /** Serves a result of either function. */
+export function serve<Methods extends object, Given = unknown>(
+  lyre: JoinedTab,
+  service: GivenService<Methods, Given>,
+  handlers: HandlersOfGiven<Methods, Given>,
+  options?: ServeOptions,
+): Serving
 export function serve(
   lyre: JoinedTab,
   service: AnyService,

@@ -22,6 +22,12 @@ export function valueStore<Keys, Pattern extends PatternOf<Keys> = '*'>(
 ): Store<readonly TypedValue<Keys, Pattern>[]>
 /** The values of peers: those of a key, of a pattern such as `room/*`, or all. */
 export function valueStore(lyre: JoinedTab, key?: string): Store<readonly PeerValue[]>
+// TypeScript 7 reports only the error of the last overload, so this one knows typed values too.
+/** The values of peers, from a tab or from its typed values. */
+export function valueStore<Keys = unknown>(
+  source: unknown extends Keys ? JoinedTab : BrowserValues<Keys>,
+  key?: unknown extends Keys ? string : PatternOf<Keys>,
+): Store<readonly PeerValue[]>
 export function valueStore(
   source: { values(key?: string): PeerValue[]; readonly lyre?: JoinedTab },
   pattern = '*',

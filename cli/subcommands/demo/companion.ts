@@ -2,6 +2,7 @@
 // everybody who joins, answers messages, and leaves when somebody says goodbye.
 
 import { createLyre, type Lyre, type Peer, text } from '../../../src/index.ts'
+import { ownSenderOf } from '../../../src/node/own-sender.ts'
 import { type NodeSettings, nodeOptions, withName, withNetwork } from '../../shared/flags.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import type { Subcommand } from '../../shared/subcommand.ts'
@@ -35,7 +36,7 @@ async function runCompanion(settings: NodeSettings, { input, signal }: ProcessIo
     ...nodeOptions(settings),
     headers: { [COMPANION_HEADER]: 'companion' },
   })
-  lyre.join(DEMO_GROUP)
+  ownSenderOf(lyre).join(DEMO_GROUP)
   const left = new Promise<void>((resolve) => {
     const leave = () => resolve()
     signal.addEventListener('abort', leave)
@@ -58,18 +59,18 @@ function play(lyre: Lyre, leave: () => void): void {
   const ask = () => {
     if (lyre.name !== LEADER || asked || !together()) return
     asked = true
-    lyre.shout(DEMO_GROUP, `${SINGER}, we have a guest: will you sing?`)
+    ownSenderOf(lyre).shout(DEMO_GROUP, `${SINGER}, we have a guest: will you sing?`)
   }
 
   const sing = () => {
     if (!asked || people().length === 0) return
     asked = false
-    lyre.shout(DEMO_GROUP, `gladly, ${LEADER}, if you play`)
+    ownSenderOf(lyre).shout(DEMO_GROUP, `gladly, ${LEADER}, if you play`)
   }
 
   lyre.on('join', ({ peer, group }) => {
     if (group !== DEMO_GROUP) return
-    if (!isCompanion(peer)) lyre.shout(DEMO_GROUP, `welcome, ${peer.name}!`)
+    if (!isCompanion(peer)) ownSenderOf(lyre).shout(DEMO_GROUP, `welcome, ${peer.name}!`)
     ask()
     if (lyre.name === SINGER) sing()
   })
@@ -83,14 +84,14 @@ function play(lyre: Lyre, leave: () => void): void {
       return
     }
 
-    lyre.shout(group, replyTo(peer, message))
+    ownSenderOf(lyre).shout(group, replyTo(peer, message))
     if (isGoodbye(message)) leaveSoon(lyre, leave)
   })
 
   lyre.on('whisper', ({ peer, content }) => {
     const message = text(content)
     if (isCompanion(peer)) return
-    lyre.whisper(peer, replyTo(peer, message))
+    ownSenderOf(lyre).whisper(peer, replyTo(peer, message))
     if (isGoodbye(message)) leaveSoon(lyre, leave)
   })
 }

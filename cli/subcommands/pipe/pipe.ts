@@ -2,6 +2,7 @@
 // starts the pipe, or the pipe starts the program. docs/reference/pipe.md documents the lines.
 
 import { UsageError } from '../../../src/index.ts'
+import { ownSenderOf } from '../../../src/node/own-sender.ts'
 import { childVariablesOf } from '../../shared/child-environment.ts'
 import { hintAtDev } from '../../shared/dev-hint.ts'
 import {
@@ -110,14 +111,14 @@ async function pipe(
   const want = settings.want ?? (settings.wantNothing ? [] : undefined)
   const lyre = network.createLyre({ ...nodeOptions(settings), ...limitsOf(settings), want })
   hintAtDev(lyre, settings, io)
-  for (const group of settings.group ?? []) lyre.join(group)
+  for (const group of settings.group ?? []) ownSenderOf(lyre).join(group)
   await serveMetrics(settings, () => lyre, errors)
   if (program !== undefined) {
     const variables = childVariablesOf(io.variables, settings.state)
     return runProgram(lyre, command, { ...io, variables })
   }
 
-  const events = lyre.events()
+  const events = ownSenderOf(lyre).events()
   await lyre.start()
   const connection = new PipeConnection(lyre, events, io)
   let isDelivered: boolean

@@ -4,6 +4,7 @@ import type { Writable } from 'node:stream'
 import { setImmediate, setTimeout as sleep } from 'node:timers/promises'
 import { recordFirstCommand } from '../../../src/fleet/systemd/first-command.ts'
 import type { Lyre } from '../../../src/index.ts'
+import { ownSenderOf } from '../../../src/node/own-sender.ts'
 import type { ProcessIo } from '../../shared/process-io.ts'
 import { SIGNALLED } from '../../shared/processes/process-tree.ts'
 import { unlessAborted } from '../../shared/subcommand-runner.ts'
@@ -36,7 +37,7 @@ export async function runProgram(
   }
 
   const onCommand = recordFirstCommand(lyre.uuid, io.variables)
-  const events = lyre.events()
+  const events = ownSenderOf(lyre).events()
   try {
     await lyre.start({ signal })
   } catch (error) {

@@ -31,6 +31,7 @@ import {
   knownValues,
   type Lyre,
   onAbort,
+  ownSenderOf,
   perNode,
   Scope,
   SerialQueue,
@@ -226,7 +227,7 @@ export class FilesHub {
   join(group: string): void {
     if (pairOf(group) !== undefined) return
     checkGroup(group)
-    if (!this.lyre.ownGroups().includes(group)) this.lyre.join(group)
+    if (!this.lyre.ownGroups().includes(group)) ownSenderOf(this.lyre).join(group)
   }
 
   /**

@@ -15,6 +15,7 @@ import {
   type ResettableTimer,
   type Scope,
 } from '../kit.ts'
+import { ForgottenLoops } from './forgotten-loops.ts'
 import type { Role, RoleContender } from './role.ts'
 import type { Leadership, Lease } from './types.ts'
 
@@ -172,9 +173,12 @@ export class Campaign implements RoleContender {
 
     this.#activeTerm = activeTerm
     this.termCount++
+    const forgottenLoops = new ForgottenLoops(this.#scope.lyre)
     try {
       const result = await work(leadership)
-      return isCutShort() ? undefined : { result }
+      if (isCutShort()) return undefined
+      forgottenLoops.handleEnd(this.#role.name)
+      return { result }
     } catch (error) {
       if (!isCutShort()) throw error
       const { name, message = String(error) } = Object(error)
@@ -185,6 +189,7 @@ export class Campaign implements RoleContender {
       }
       return undefined
     } finally {
+      forgottenLoops.close()
       if (!isLeader()) this.#lose(activeTerm)
       this.#overdueTimer.clear()
       this.#scope.settle('work-failed', 'overdue')

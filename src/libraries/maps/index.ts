@@ -63,6 +63,16 @@ export function openMap<Value, Output = Value>(
   name: string,
   options?: ValueMapOptions<Value, Output>,
 ): Promise<SharedMap<{ readonly '*': StandardSchema<Value, Output> }>>
+// TypeScript 7 reports only the error of the last overload, so this one knows the option `keys`.
+// Without that option it is the one above, which `Parameters<typeof openMap>` has to give.
+/** Opens a map of either kind. */
+export function openMap<Value, Output = Value, Keys = unknown>(
+  lyre: Lyre,
+  name: string,
+  options?: unknown extends Keys
+    ? ValueMapOptions<Value, Output>
+    : MapOptions & { readonly keys: Keys },
+): Promise<SharedMap<{ readonly '*': StandardSchema<Value, Output> }>>
 export function openMap(lyre: Lyre, name: string, options: MapOptions = {}): Promise<unknown> {
   return openMapWith(sha256, lyre, name, options)
 }

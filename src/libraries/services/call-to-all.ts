@@ -216,7 +216,7 @@ export class CallToAll implements OpenCallToAll {
     const request = this.#target
     this.#search?.close()
     const error = errorOf({ type }, request, {
-      lyre: this.#hub.lyre,
+      hub: this.#hub,
       peer: undefined,
       refusal: this.#hub.rights.refusalOfServers(request),
     })

@@ -24,7 +24,14 @@ import {
 import type { AnswerSink } from './answer.ts'
 import type { Hub } from './call-hub.ts'
 import type { CallOutcome } from './call-metrics.ts'
-import { CallError, errorOf, slowValidator, whyNotSent, withOrigin } from './errors.ts'
+import {
+  adviceOnSignal,
+  CallError,
+  errorOf,
+  slowValidator,
+  whyNotSent,
+  withOrigin,
+} from './errors.ts'
 import type { UnreadValue } from './json-guard.ts'
 import type { CallTarget } from './remote-proxy.ts'
 import { validate } from './service.ts'
@@ -94,6 +101,7 @@ export class Call implements CallReceiver {
       }
       this.#send(args, isHeld)
     } catch (error) {
+      if (error instanceof CallError) error.message += adviceOnSignal(args)
       this.#refuse(error)
     }
   }
@@ -135,7 +143,7 @@ export class Call implements CallReceiver {
     const error =
       failure.type === 'timeout' && this.#call?.isHeld
         ? slowValidator('arguments', this.#target)
-        : errorOf(failure, this.#target, { peer: this.#peer, refusal, lyre: this.#hub.lyre })
+        : errorOf(failure, this.#target, { peer: this.#peer, refusal, hub: this.#hub })
     const outcome = failure.type === 'error' || failure.type === 'refusal' ? 'failed' : failure.type
     this.#runLast(() => this.#fail(error, outcome))
   }
@@ -147,7 +155,8 @@ export class Call implements CallReceiver {
       if (this.#isOver) this.#hub.cancel(call)
       else this.#call = call
     } catch (cause) {
-      this.#fail(new UsageError(whyNotSent('arguments', this.#target, cause), { cause }))
+      const text = whyNotSent('arguments', this.#target, cause) + adviceOnSignal(args)
+      this.#fail(new UsageError(text, { cause }))
     }
   }
 

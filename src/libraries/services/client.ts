@@ -135,7 +135,9 @@ function startCall(hub: Hub, target: CallTarget, args: readonly unknown[], site:
  * Like use(), but each call goes to all nodes that serve the service, also to those that this node
  * has not heard yet. The loop gets a reply from each of them, also if the call failed there; of a
  * stream it gets a reply for each value. A node that may serve it and cannot be reached gives a
- * reply with the error `unreachable`. If no node serves it within `findMs`, the loop throws.
+ * reply with the error `unreachable`. If no node serves it within `findMs`, the loop throws. Read
+ * the replies with collect() or `for await`, because a plain `await` returns at once and hides each
+ * failure.
  */
 export function all<Methods extends object>(
   lyre: Lyre,

@@ -5,13 +5,13 @@ import type { CallFailure, CallRequest } from '../../../protocol/services/caller
 import {
   type CallSite,
   describeAbsence,
-  type Lyre,
   LyreError,
   TimeoutError,
   UsageError,
   withoutOwnSecrets,
   withSite,
 } from '../kit.ts'
+import { type CallerKnowledge, whyUnserved } from './unserved-causes.ts'
 
 /**
  * A call failed. If the handler threw an error, `code` is the code of that error; without a code,
@@ -71,7 +71,7 @@ export function withOrigin(error: Error, { request, peer, site }: CallOrigin): E
 
 /** What the node knows when a call fails. */
 interface Circumstances {
-  readonly lyre: Pick<Lyre, 'peers'>
+  readonly hub: CallerKnowledge
   readonly peer: Peer | undefined
   /** Why a peer that announces the service may not serve it. */
   readonly refusal?: string | undefined
@@ -81,7 +81,7 @@ interface Circumstances {
 export function errorOf(
   failure: CallFailure,
   { service, method, timeoutMs, uuid, name: meant = uuid }: CallRequest,
-  { lyre, peer, refusal }: Circumstances,
+  { hub, peer, refusal }: Circumstances,
 ): Error {
   const what = `${service}.${method}`
   const name = peer?.name ?? 'a peer that has exited'
@@ -91,11 +91,13 @@ export function errorOf(
       if (peer === undefined && meant !== undefined) {
         return new CallError(
           'unserved',
-          `${what} cannot be called: ${describeAbsence(lyre.peers(), meant)}`,
+          `${what} cannot be called: ${describeAbsence(hub.lyre.peers(), meant)}`,
         )
       }
       const text = peer === undefined ? `no peer serves ${what}` : `${name} does not serve ${what}`
-      const cause = refusal === undefined ? '' : ` with the right to do so: ${refusal}`
+      const why = peer === undefined ? whyUnserved({ service, method }, hub) : undefined
+      const hint = why === undefined ? '' : `; ${why}`
+      const cause = refusal === undefined ? hint : ` with the right to do so: ${refusal}`
       const error = new CallError('unserved', text + cause)
       return peer === undefined ? error : asRefusal(error)
     }
@@ -159,6 +161,15 @@ export function whyNotSent(
   const noJson = part === 'result' ? 'is no JSON data' : 'are no JSON data'
   const problem = isExact || error instanceof UsageError ? 'cannot be sent' : noJson
   return `the ${part} of ${service}.${method} ${problem}: ${describeError(error).text}`
+}
+
+/** Ends the message about refused arguments, if the program has passed a signal among them. */
+export function adviceOnSignal(args: readonly unknown[]): string {
+  const isSignal = (value: unknown): boolean => value instanceof AbortSignal
+  const hasSignal = args.some((argument) => isSignal(argument) || isSignal(Object(argument).signal))
+  return hasSignal
+    ? '. To cancel a call, pass its signal to use(): use(lyre, service, { signal })'
+    : ''
 }
 
 /** The code and text of a handler's error, which are sent to the caller. The stack is not sent. */

@@ -7,7 +7,14 @@ import { createAsyncStore } from '../../host/system/async-store.ts'
 import { copyOptions, type Lyre, mistakesOf, UsageError, warnOfUnknownOptions } from '../kit.ts'
 import type { CallContext, ContextStore, ServeOptions } from './handlers.ts'
 import { isEmitter } from './handlers.ts'
-import { type Handlers, type Implementation, type Serving, startServing } from './serve.ts'
+import {
+  type GivenService,
+  type Handlers,
+  type HandlersOfGiven,
+  type Implementation,
+  type Serving,
+  startServing,
+} from './serve.ts'
 import type { AnyService, Service, ServiceDefinition } from './service.ts'
 
 export type {
@@ -31,6 +38,7 @@ export {
   use,
   watchServers,
 } from './client.ts'
+export { collect, type SettledReply } from './collect.ts'
 export { CallError } from './errors.ts'
 export type { CallContext, FailedCall, ServeOptions } from './handlers.ts'
 export type {
@@ -67,8 +75,6 @@ export function serve<Methods extends object, Called extends object = Methods>(
   handlers: Implementation<Methods>,
   options?: ServeOptions,
 ): Serving
-// Types such as Parameters<typeof serve> see only the last overload, and programs for service() may
-// use them.
 /**
  * Serves a result of service().
  * @deprecated Use defineService() and callContext().
@@ -79,7 +85,15 @@ export function serve<Methods extends object>(
   handlers: Handlers<Methods>,
   options?: ServeOptions,
 ): Serving
+// TypeScript 7 reports only the error of the last overload, so this one fits both kinds of service.
+// `Parameters<typeof serve<Methods>>` sees it too, and has to give the types for service().
 /** Serves a result of either function. */
+export function serve<Methods extends object, Given = unknown>(
+  lyre: Lyre,
+  service: GivenService<Methods, Given>,
+  handlers: HandlersOfGiven<Methods, Given>,
+  options?: ServeOptions,
+): Serving
 export function serve(
   lyre: Lyre,
   service: AnyService,

@@ -14,7 +14,7 @@ import {
 import { hubOf } from './call-hub.ts'
 import { describeMethods } from './description.ts'
 import { type CallContext, checkServed, methodsOf, type ServedService } from './handlers.ts'
-import { optionsOf } from './service.ts'
+import { optionsOf, type Service, type ServiceDefinition } from './service.ts'
 
 /** What a handler may return: also a promise, if the method of the interface returns none. */
 export type Served<Result> = [Result] extends [AsyncIterable<infer Value>]
@@ -52,6 +52,23 @@ export type Handler<Method> = Method extends (...args: infer Args) => infer Resu
  * @deprecated Use defineService() and Implementation.
  */
 export type Handlers<Methods> = { readonly [Name in keyof Methods]: Handler<Methods[Name]> }
+
+/** The service that serve() has got. If the compiler has inferred none, a result of service(). */
+export type GivenService<Methods extends object, Given> = unknown extends Given
+  ? Service<Methods>
+  : // biome-ignore lint/suspicious/noExplicitAny: any service has to fit, whatever its methods are.
+    Given extends ServiceDefinition<any, any> | Service<any>
+    ? Given
+    : ServiceDefinition<object>
+
+/** The handlers that fit a `GivenService`. */
+export type HandlersOfGiven<Methods extends object, Given> =
+  // biome-ignore lint/suspicious/noExplicitAny: the types of the callers do not matter here.
+  Given extends ServiceDefinition<any, infer Implemented>
+    ? Implementation<Implemented>
+    : Given extends Service<infer Handled>
+      ? Handlers<Handled>
+      : Handlers<Methods>
 
 /** A service that this node serves. */
 export interface Serving extends Closable {

@@ -3,12 +3,10 @@
 import type { Path } from '../../../protocol/base/plain-data.ts'
 import type { PeerValue } from '../../../protocol/values/peer-values.ts'
 import { decodeValue, encodeValueOrThrow } from '../../../protocol/values/values.ts'
-import { internalsOf } from '../../base/internals.ts'
 import { jsonSchemaOf } from '../../base/json-schema.ts'
 import { warnOfMqttPattern } from '../../base/unknown-options.ts'
 import { UsageError } from '../../errors.ts'
 import { describerOf } from '../descriptions/describer.ts'
-import type { WithValueDelivery } from '../ending/value-delivery.ts'
 import type { FindOptions, Found } from '../lists/list-queries.ts'
 import type { Lyre } from '../lyre.ts'
 import { warnOfDates } from '../mistakes/dates.ts'
@@ -116,7 +114,6 @@ class NodeValues extends ValidatedValues {
     if (value === undefined) this.#validators.checkKey(key)
     else
       warnOfDates(this.#lyre, `the value of ${key}`, dates, this.#validators.check(key, received))
-    internalsOf<WithValueDelivery>(this.#lyre)?.valueDelivery.handleSet(this.set)
     // The node knows no validator, and would warn of each Date.
     this.#lyre.set(key, dates.length > 0 ? received : value, options)
     if (this.#isWriter) return

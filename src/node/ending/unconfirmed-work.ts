@@ -11,7 +11,6 @@ import type {
   StopParticipant,
   Unsent,
 } from '../lifecycle/stop-participant.ts'
-import { isOwnCall } from '../mistakes/mistakes.ts'
 
 /** One kind of the program's work. Noting the line of each call would take longer than the call. */
 export interface SendCall {
@@ -28,7 +27,7 @@ interface WorkingNode {
 
 export class UnconfirmedWork implements StopParticipant {
   readonly #node: WorkingNode
-  readonly #byMethod = new Map<unknown, SendCall | undefined>()
+  readonly #byMethod = new Map<unknown, SendCall>()
   #lastMethod: unknown
   #lastWork: SendCall | undefined
 
@@ -38,19 +37,14 @@ export class UnconfirmedWork implements StopParticipant {
 
   /** Whether the program has sent a message itself, and not only through a part of Lyre. */
   get hasProgramSent(): boolean {
-    return [...this.#byMethod.values()].some((work) => work !== undefined)
+    return this.#byMethod.size > 0
   }
 
-  /**
-   * @param method the function that runs now.
-   * @returns undefined if Lyre itself has called it.
-   */
+  /** @param method the function that the program has called. */
   workOf(method: unknown): SendCall | undefined {
     if (method === this.#lastMethod) return this.#lastWork
-    if (!this.#byMethod.has(method)) {
-      const site = captureSite(method)
-      this.#byMethod.set(method, isOwnCall(site) ? undefined : { what: 'its last message', site })
-    }
+    if (!this.#byMethod.has(method))
+      this.#byMethod.set(method, { what: 'its last message', site: captureSite(method) })
     this.#lastMethod = method
     this.#lastWork = this.#byMethod.get(method)
     return this.#lastWork
@@ -78,7 +72,12 @@ export class UnconfirmedWork implements StopParticipant {
   #describe(left: ReturnType<Harmony['unsentWork']>): Unsent[] {
     const { liveWork } = this.#node.valueDelivery
     return left.map(({ name, work }) => {
-      return { ...(work as SendCall), peers: [name], endsWithNode: work === liveWork }
+      return {
+        ...(work as SendCall),
+        peers: [name],
+        endsWithNode: work === liveWork,
+        isOfProgram: true,
+      }
     })
   }
 }

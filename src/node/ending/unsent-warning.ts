@@ -41,8 +41,10 @@ export class UnsentWarning {
       this.#mistakes.warn(mistake.code, mistake.advice, mistake.site)
     }
 
-    // Advice about code is of no use to the user of a command.
-    const losses = lossesOf(unsent, isSignalled).filter(({ site }) => userPlaceOf(site.stack))
+    // A library cannot tell whether the program or a command has called it, but its stack can.
+    const losses = lossesOf(unsent, isSignalled).filter(
+      ({ isOfProgram, site }) => isOfProgram ?? userPlaceOf(site.stack),
+    )
     const [first] = losses
     if (first === undefined || isHurried) return
     this.#mistakes.warn('work-unsent', describeExit(losses), first.site)
@@ -63,7 +65,7 @@ function describeStop(reason: Unsent['reason'], losses: readonly Unsent[]): stri
     case 'alone':
       return `${what} reached nobody, because the node stops without having met a peer: check its network, or await lyre.waitForPeers(1) before stop()`
     case 'replies-unread':
-      return `the node stops, and ${what} may not have reached ${peers ?? 'any server'}: read the replies of all() with for await, because a plain await does not wait for them`
+      return `the node stops, and ${what} may not have reached ${peers ?? 'any server'}: read the replies of all() with collect() or for await, because a plain await does not wait for them`
     default:
       return `the node stops without a confirmation of ${what} from ${peers}, so that may be lost: give stop() a longer lingerMs`
   }

@@ -15,17 +15,11 @@ import type {
   StopParticipant,
   Unsent,
 } from '../lifecycle/stop-participant.ts'
-import { isOwnCall } from '../mistakes/mistakes.ts'
 import { isOfProgram, VALUES_CHANNEL, type Values } from '../values/values.ts'
 import type { SendCall } from './unconfirmed-work.ts'
 import { type DeliveringNode, meetChannel } from './young-node-delivery.ts'
 
 const GROUP = groupOfChannel(VALUES_CHANNEL)
-
-/** The node internals that a wrapper of set() needs. */
-export interface WithValueDelivery {
-  readonly valueDelivery: ValueDelivery
-}
 
 interface SettingNode {
   readonly harmony: Harmony
@@ -45,20 +39,17 @@ export class ValueDelivery implements StopParticipant {
   readonly #node: SettingNode
   /** Undefined until the program has set a value. */
   #works: ValueWorks | undefined
-  /** The functions that Lyre itself has called first. Reading a stack takes longer than set(). */
-  readonly #ownMethods: unknown[] = []
 
   constructor(lyre: DeliveringNode, node: SettingNode) {
     this.#lyre = lyre
     this.#node = node
   }
 
-  /** @param method the running function, which sets a key of the program. */
+  /** @param method the function that the program has called. */
   handleSet(method: unknown): void {
-    if (this.#works !== undefined || this.#ownMethods.includes(method)) return
+    if (this.#works !== undefined) return
     const work = { what: 'its last value', site: captureSite(method) }
-    if (isOwnCall(work.site)) this.#ownMethods.push(method)
-    else this.#works = { kept: work, live: { ...work } }
+    this.#works = { kept: work, live: { ...work } }
   }
 
   /** The last message to this peer has a value of the program. */
@@ -133,6 +124,7 @@ export class ValueDelivery implements StopParticipant {
   #describe({ key, keepMs }: OwnValueRecord, why: Pick<Unsent, 'peers' | 'reason'> = {}): Unsent[] {
     const site = this.#works?.kept.site
     const endsWithNode = keepMs === 0 || !this.#node.harmony.hasMetPeer
-    return site === undefined ? [] : [{ what: 'the value of', key, endsWithNode, site, ...why }]
+    if (site === undefined) return []
+    return [{ what: 'the value of', key, endsWithNode, site, isOfProgram: true, ...why }]
   }
 }

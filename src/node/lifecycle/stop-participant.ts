@@ -35,6 +35,8 @@ export interface Unsent {
   readonly endsWithNode: boolean
   /** The program's first call of this kind. */
   readonly site: CallSite
+  /** Set if it is certain that the program has asked for it, and not a command of Lyre. */
+  readonly isOfProgram?: true
 }
 
 /** Takes the work that a participant of a stop has given up on. */

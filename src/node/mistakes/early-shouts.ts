@@ -6,10 +6,10 @@ import { channelOfGroup } from '../../../protocol/channels/channels.ts'
 import { type CallSite, captureSite } from '../../base/call-site.ts'
 import type { Exit, StopParticipant } from '../lifecycle/stop-participant.ts'
 import type { LyreEvent } from '../reporting/events.ts'
-import { isOwnCall, type Mistakes } from './mistakes.ts'
+import type { Mistakes } from './mistakes.ts'
 
 /** A program that shouts again within this time repeats its news, and so has lost nothing. */
-const REPEAT_MS = 15_000
+export const REPEAT_MS = 15_000
 const GROUPS_MAX = 64
 
 /** What the early shouts need of their node. */
@@ -83,7 +83,7 @@ export class EarlyShouts implements StopParticipant {
   exit({ mistakes }: Exit): void {
     this.#noteSearchEnd()
     for (const [group, { site }] of this.#unheard) {
-      if (!isOwnCall(site)) mistakes.push({ code: 'shout-early', advice: describe(group), site })
+      mistakes.push({ code: 'shout-early', advice: describe(group), site })
     }
   }
 
@@ -108,7 +108,7 @@ export class EarlyShouts implements StopParticipant {
 
   #warn(group: string, { site }: EarlyShout): void {
     this.#unheard.delete(group)
-    if (!isOwnCall(site)) this.#node.mistakes.warn('shout-early', describe(group), site)
+    this.#node.mistakes.warn('shout-early', describe(group), site)
   }
 }
 

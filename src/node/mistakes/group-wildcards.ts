@@ -1,12 +1,18 @@
-// Notices a group whose name has a wildcard of MQTT, which is an ordinary character here.
+// Notices a group whose name has a wildcard of MQTT, NATS or zenoh, which is ordinary text here.
 
+import { captureSite } from '../../base/call-site.ts'
 import type { Mistakes } from './mistakes.ts'
 
-const WILDCARD = /(?:^|\/)[#+](?:\/|$)/
+const MQTT_WILDCARD = /(?:^|\/)[#+](?:\/|$)/
+/** A lone `*` is left out, because programs use it as the name of a group for all nodes. */
+const OTHER_WILDCARD = /(?!^\*$)(?:^|[./])(?:\*\*?(?:[./]|$)|>$)/
 
 /** @param method the function that the program has called. */
 export function warnOfWildcard(mistakes: Mistakes, group: string, method: unknown): void {
-  if (!WILDCARD.test(group)) return
-  const text = `# and + are no wildcards in the group ${group}, which matches only that very name: name each group, or use live values, where want() takes * as a wildcard`
-  mistakes.warnOfCall('group-wildcard', text, method)
+  const isOfMqtt = MQTT_WILDCARD.test(group)
+  if (!(isOfMqtt || OTHER_WILDCARD.test(group)) || mistakes.hasWarned('group-wildcard')) return
+
+  const signs = isOfMqtt ? '# and +' : '* and >'
+  const text = `${signs} are no wildcards in the group ${group}, which matches only that very name: name each group, or use live values, where want() takes * as a wildcard`
+  mistakes.warnSoon('group-wildcard', text, captureSite(method))
 }

@@ -18,6 +18,7 @@ const MISTAKE_CODES = [
   'level-unknown',
   'peer-undefined',
   'group-wildcard',
+  'loop-unawaited',
   'emitter-served',
   'date-as-string',
   'feed-unfetched',
@@ -41,7 +42,10 @@ export function isMistake({ code }: { readonly code: string }): boolean {
   return MISTAKE_CODES.some((known) => known === code)
 }
 
-/** Whether Lyre itself has made a call. Advice about code is of no use to the user of a command. */
+/**
+ * Whether Lyre itself has called a function that has no internal entry, such as use(). Advice about
+ * code is of no use to the user of a command. Messages and values need no stack (sender.ts).
+ */
 export function isOwnCall({ stack }: CallSite): boolean {
   return isOfLyre(framesOf(stack)[0] ?? '')
 }

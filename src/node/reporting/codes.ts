@@ -431,6 +431,11 @@ interface Codes {
    * @see docs/guide/values.md#types
    */
   'value-invalid': Code<'status' | 'event', 'problem'>
+  /**
+   * `typedGroup()` ignores a shout of a peer, because it is not JSON or fails its validator.
+   * @see docs/reference/api.md#typed-groups
+   */
+  'shout-invalid': Code<'event'>
 
   // Mistakes of a program.
 
@@ -499,10 +504,15 @@ interface Codes {
    */
   'key-ignored': Code<'event'>
   /**
-   * A message right after the start has reached nobody.
+   * A message right after the start has reached nobody, or only a command such as `lyre web`.
    * @see docs/reference/api.md#traps
    */
   'shout-early': Code<'event'>
+  /**
+   * The work of a leader has started a loop without returning it, so the node has resigned.
+   * @see docs/reference/api.md#traps
+   */
+  'loop-unawaited': Code<'event'>
   /**
    * The node stops before its peers have a value, a message, a call or a document.
    * @see docs/reference/api.md#traps

@@ -54,6 +54,12 @@ t.test('peers explains why no peer answers', async (t) => {
   t.match(errors, /no peer answered\n {2}this node receives only its own beacons on .*\n/)
 })
 
+t.test('peers says that a group is empty, although peers have answered', async (t) => {
+  const { simulation } = await startNodes(t, { name: 'pump', group: 'OPS' })
+  const { code, errors } = await lyre(['peers', '--group', 'ops'], { simulation })
+  t.strictSame({ code, errors }, { code: 0, errors: 'lyre: no peer is in the group ops\n' })
+})
+
 t.test('lyre peers counts a visitor, and lyre send --count does not', async (t) => {
   const { simulation } = await startNodes(t, { name: 'ada', group: 'CHAT' })
   const watch = simulation.createLyre({ name: 'eye', headers: { 'lyre-visitor': 'yes' } })

@@ -7,6 +7,7 @@ import {
   LyreError,
   logStream,
   registerMetrics,
+  typedGroup,
   typedValues,
   UsageError,
 } from '../../../src/index.ts'
@@ -31,6 +32,7 @@ const EXPORTS = {
   shareYjs,
   logStream,
   registerMetrics,
+  typedGroup,
   typedValues,
 }
 const lamp = services.defineService('lamp')
@@ -58,9 +60,9 @@ const OPENS = {
 const OTHERS =
   `all use servers findServers findFeeds listFeeds saveFeed exportFeed deploy deployBack findOffers listOffers signVersion
   fence findRoles listRoles vote whileLeader findMaps listMaps readHeldMap forgetMqttNode
-  findInstallations logStream registerMetrics typedValues`.split(/\s+/)
+  findInstallations logStream registerMetrics typedGroup typedValues`.split(/\s+/)
 const WITHOUT_NODE =
-  'callContext defineService inferService methodOf service installVersion listVersion reviewVersion planNativePackages'.split(
+  'callContext collect defineService inferService methodOf service installVersion listVersion reviewVersion planNativePackages'.split(
     ' ',
   )
 
@@ -134,6 +136,25 @@ t.test('an unknown option or event gets the nearest name', async (t) => {
     'a map never emits the event change; the only event is conflict',
     'a feed never emits the event entry; the events are gap, withheld',
   ])
+})
+
+t.test('an event of another library gets ours, and an unrelated word no guess', async (t) => {
+  const { simulation, nodes, warnings } = await house(t, 'ada')
+  for (const type of ['message', 'error', 'disconnect']) nodes[0].on(type, nothing)
+  await simulation.run(1)
+  t.strictSame(warnings, [
+    'a node never emits the event message; did you mean shout or whisper?',
+    'a node never emits the event error; did you mean warning or problem?',
+    'a node never emits the event disconnect; did you mean exit?',
+  ])
+  t.throws(() => simulation.createLyre({ url: 'x' }), /; no option has a similar name$/)
+})
+
+t.test('an object in a shout points to typedGroup()', async (t) => {
+  const { nodes } = await house(t, 'ada')
+  for (const content of [{ id: 1 }, [{ id: 1 }]])
+    t.throws(() => nodes[0].shout('orders', content), /use typedGroup\(\) or JSON\.stringify\(\)$/)
+  t.throws(() => nodes[0].shout('orders', 7), /or an array of these$/)
 })
 
 t.test('a star stands for any text in each pattern, and those of MQTT get a warning', async (t) => {

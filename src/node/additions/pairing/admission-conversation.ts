@@ -17,6 +17,7 @@ import {
 import { withoutOwnSecrets } from '../../../base/secret-redaction.ts'
 import { PairingError, TimeoutError } from '../../../errors.ts'
 import type { Lyre } from '../../lyre.ts'
+import { ownSenderOf } from '../../own-sender.ts'
 
 /** The node of one side of a pairing. */
 export interface PairingSide {
@@ -67,7 +68,7 @@ export class AdmissionConversation {
   }
 
   sendPairing(type: PairingMessage['type'], ...parts: readonly Uint8Array[]): void {
-    this.#node.lyre.whisper(this.#peer, encodePairing(type, ...parts))
+    ownSenderOf(this.#node.lyre).whisper(this.#peer, encodePairing(type, ...parts))
   }
 
   /**

@@ -58,3 +58,32 @@ t.test('a last message that is not confirmed is reported', async (t) => {
   t.equal(await close(), false)
   t.match(String(errors.read()), 'may not have arrived')
 })
+
+t.test(
+  "the commands of a short script count as a program's, so a stop delivers them",
+  async (t) => {
+    const { simulation, nodes } = await startNodes(t, { name: 'display', group: 'NEWS' })
+    const [values, codes] = [[], []]
+    nodes[0].on('value', ({ value }) => values.push(value))
+    await simulation.run(3_000)
+
+    const pipe = simulation.createLyre().on('warning', ({ code }) => codes.push(code))
+    const io = { output: new PassThrough(), errors: new PassThrough() }
+    const events = pipe.events()
+    await pipe.start()
+    const connection = new PipeConnection(pipe, events, {
+      ...io,
+      signal: new AbortController().signal,
+    })
+    async function* lines() {
+      const commands = [
+        { set: 'celsius', value: 21, keepMs: 60_000 },
+        { shout: 'NEWS', content: 'x' },
+      ]
+      yield commands.map((command) => Buffer.from(JSON.stringify(command)))
+    }
+    await simulation.runUntil(connection.execute(lines()))
+    await simulation.runUntil(connection.close())
+    t.strictSame([values[0], codes], [21, ['shout-early']])
+  },
+)

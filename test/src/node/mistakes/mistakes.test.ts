@@ -199,6 +199,9 @@ for (const [code, wrong, right] of [
   ['peer-undefined', (lyre) => use(lyre, store, { peer: undefined }), (lyre) => use(lyre, store)],
   ['group-wildcard', (lyre) => lyre.join('rooms/+/door'), (lyre) => lyre.join('#general/c++')],
   ['group-wildcard', (lyre) => lyre.shout('rooms/#', 'x'), (lyre) => lyre.shout('C#', 'x')],
+  ['group-wildcard', (lyre) => lyre.join('orders.*'), (lyre) => lyre.join('*')],
+  ['group-wildcard', (lyre) => lyre.join('orders.>'), (lyre) => lyre.join('a->b')],
+  ['group-wildcard', (lyre) => lyre.join('a/**'), (lyre) => lyre.join('a*b')],
   ['level-unknown', (lyre) => lyre.log('loud', 'x'), (lyre) => lyre.log('warn', 'x')],
   [
     'emitter-served',
