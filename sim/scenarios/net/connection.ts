@@ -62,6 +62,11 @@ export class Connection {
     return EPHEMERAL_PORT_MIN + (this.#transport.connection % EPHEMERAL_PORT_COUNT)
   }
 
+  /** How much of its writes the system has yet to send. */
+  get unsentBytes(): number {
+    return this.#transport.backlogBytes
+  }
+
   /** A dial to a machine without power or cable fails long before TCP would give up. */
   watchTarget(machine: SimulatedMachine): void {
     this.#after(ARP_MS, () => {

@@ -1,5 +1,7 @@
 // The errors of node:net, with the fields and the words that Node.js gives them on Linux.
 
+import { inspect } from 'node:util'
+
 const SYSTEM_ERRORS = {
   EADDRINUSE: { errno: -98, text: 'address already in use' },
   EADDRNOTAVAIL: { errno: -99, text: 'address not available' },
@@ -17,6 +19,8 @@ const SYSTEM_ERRORS = {
 export type SystemCode = keyof typeof SYSTEM_ERRORS
 
 const PORT_MAX = 65_535
+const BYTE_MAX = 255
+const TIMEOUT_MS_MAX = 2 ** 31 - 1
 
 /** @param at the other end of `connect`, or the place of `listen`. */
 export function systemError(
@@ -42,4 +46,33 @@ export function checkPort(given: unknown): number {
 
   const message = `Port should be >= 0 and < 65536. Received ${String(given)}.`
   throw nodeError('ERR_SOCKET_BAD_PORT', message, RangeError)
+}
+
+/**
+ * @returns the time of a timer for the arguments of setTimeout().
+ * @throws TypeError or RangeError if Node.js refuses them.
+ */
+export function checkTimeout(ms: unknown, listener: unknown): number {
+  if (typeof ms !== 'number') throw wrongType('msecs', 'number', ms)
+  if (ms < 0 || !Number.isFinite(ms)) throw outOfRange('msecs', 'a non-negative finite number', ms)
+  if (listener !== undefined && typeof listener !== 'function')
+    throw wrongType('callback', 'function', listener)
+  return Math.min(ms, TIMEOUT_MS_MAX)
+}
+
+/** @throws TypeError or RangeError unless it is a byte. */
+export function checkTypeOfService(given: unknown): number {
+  if (typeof given !== 'number' || Number.isNaN(given)) throw wrongType('tos', 'number', given)
+  if (Number.isInteger(given) && given >= 0 && given <= BYTE_MAX) return given
+  throw outOfRange('tos', `an integer >= 0 && <= ${BYTE_MAX}`, given)
+}
+
+function wrongType(name: string, type: string, given: unknown): Error {
+  const message = `The "${name}" argument must be of type ${type}. Received ${inspect(given)}`
+  return nodeError('ERR_INVALID_ARG_TYPE', message, TypeError)
+}
+
+function outOfRange(name: string, range: string, given: number): Error {
+  const message = `The value of "${name}" is out of range. It must be ${range}. Received ${given}`
+  return nodeError('ERR_OUT_OF_RANGE', message, RangeError)
 }

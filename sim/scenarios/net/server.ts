@@ -36,7 +36,7 @@ export class NetServer extends EventEmitter {
     super()
     this.#process = process
     this.#createSocket = createSocket
-    this.#options = typeof args[0] === 'object' ? { ...args[0] } : {}
+    this.#options = typeof args[0] === 'object' ? { ...args[0], onread: undefined } : {}
     const listener = args.at(-1)
     if (typeof listener === 'function') this.on('connection', listener as () => void)
   }

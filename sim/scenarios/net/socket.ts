@@ -2,15 +2,23 @@
 // events of the real class, and test/sim/scenarios/net/ compares the two.
 
 import type { AddressInfo } from 'node:net'
-import { isIP } from 'node:net'
+import { isIP, Socket as RealSocket } from 'node:net'
 import { Duplex, type DuplexOptions } from 'node:stream'
 import type { EndHandlers } from '../../world/tcp-chunks.ts'
 import { TcpSocket } from '../../world/tcp-connections.ts'
 import type { RequestAttempt } from '../execution-context.ts'
 import { REPLACE } from '../files/process-interface.ts'
 import type { Destination } from './addresses.ts'
+import { BufferReader } from './buffer-reader.ts'
 import { Connection } from './connection.ts'
-import { checkPort, nodeError, type SystemCode, systemError } from './errors.ts'
+import {
+  checkPort,
+  checkTimeout,
+  checkTypeOfService,
+  nodeError,
+  type SystemCode,
+  systemError,
+} from './errors.ts'
 import { type NetProcess, type PlaceOptions, placeOf, shownAddressOf } from './net-process.ts'
 
 type Done = (error?: Error | null) => void
@@ -30,12 +38,22 @@ export interface Ends {
 }
 
 export class NetSocket extends Duplex {
+  static {
+    // Programs test for the methods that only newer versions of Node.js have.
+    for (const name of ['getTypeOfService', 'setTypeOfService'])
+      if (!(name in RealSocket.prototype)) Reflect.deleteProperty(NetSocket.prototype, name)
+  }
+
   /** Resets the state of the stream. Streams have it for the real class. */
   declare _undestroy: () => void
   connecting = false
   bytesRead = 0
   timeout: number | undefined
+  /** The server that has accepted it. */
+  server: object | null = null
   readonly #process: NetProcess
+  /** Undefined without the option `onread`. */
+  readonly #reader: BufferReader | undefined
   /** Undefined before connect() and after the close. A socket may connect again then. */
   #connection: Connection | undefined
   /** Undefined until it is connected. */
@@ -50,16 +68,19 @@ export class NetSocket extends Duplex {
   #mustReset = false
   #sentBytes = 0
   #keepAliveMs: number | undefined
+  #typeOfService = 0
+  /** 0 without a timeout. Unlike `timeout`, it ends when the socket closes. */
+  #timeoutMs = 0
+  /** How much of the blocked write was left when the timeout last looked. */
+  #unsentBytes = 0
   #cancelTimeout = (): void => {}
 
   constructor(process: NetProcess, options: SocketOptions = {}) {
     const allowHalfOpen = Boolean(options.allowHalfOpen)
     super({ ...options, allowHalfOpen, emitClose: false, autoDestroy: true })
     this.#process = process
-    for (const name of ['fd', 'onread'] as const) {
-      if (options[name] !== undefined)
-        process.refuse(`uses the option ${name} of node:net`, REPLACE)
-    }
+    if (options.fd !== undefined) process.refuse('uses the option fd of node:net', REPLACE)
+    this.#reader = BufferReader.of(options.onread, this)
     this.setKeepAlive(options.keepAlive, options.keepAliveInitialDelay)
   }
 
@@ -202,7 +223,7 @@ export class NetSocket extends Duplex {
         this.bytesRead += chunk.length
         this.#restartTimeout()
         context.handlers.work.noteDone(context, 'messages')
-        return this.push(chunk)
+        return this.#reader?.push(chunk) ?? this.push(chunk)
       },
       end: () => this.#handleEnd(),
       drain: () => this.#unblock(),
@@ -225,7 +246,21 @@ export class NetSocket extends Duplex {
   // Reading and writing.
 
   override _read(): void {
-    this.#connection?.resume()
+    if (this.#reader === undefined) this.#connection?.resume()
+  }
+
+  override pause(): this {
+    if (!this.connecting) this.#reader?.pause()
+    return super.pause()
+  }
+
+  override resume(): this {
+    const reader = this.#reader
+    if (reader !== undefined) {
+      reader.resume()
+      this.#soon(() => reader.flush() && this.#connection?.resume())
+    }
+    return super.resume()
   }
 
   /**
@@ -268,6 +303,7 @@ export class NetSocket extends Duplex {
     }
 
     this.#restartTimeout()
+    this.#unsentBytes = chunk.length
     this.#blockedWrite = (error) => {
       this.#sentBytes += chunk.length
       done(error)
@@ -323,8 +359,9 @@ export class NetSocket extends Duplex {
     this.connecting = false
     this.#connection?.close(this.#mustReset)
     this.#connection = undefined
+    this.#reader?.clear()
+    this.#timeoutMs = 0
     this.#unblock(error ?? systemError('write', 'ECANCELED'))
-    this.#cancelTimeout()
 
     done(error)
     this.#soon(() => this.emit('close', Boolean(error)))
@@ -333,8 +370,13 @@ export class NetSocket extends Duplex {
   #handleEnd(): void {
     if (this.#hasPeerEnded) return
     this.#hasPeerEnded = true
-    this.push(null)
-    this.read(0)
+
+    const end = (): void => {
+      this.push(null)
+      this.read(0)
+    }
+    if (this.#reader === undefined) end()
+    else this.#reader.afterData(end)
   }
 
   #handleFailure(code: SystemCode): void {
@@ -351,6 +393,7 @@ export class NetSocket extends Duplex {
 
   setTimeout(ms: number, listener?: () => void): this {
     if (this.destroyed) return this
+    this.#timeoutMs = checkTimeout(ms, listener)
     if (listener) this[ms > 0 ? 'once' : 'off']('timeout', listener)
     this.timeout = ms
     this.#restartTimeout()
@@ -362,6 +405,16 @@ export class NetSocket extends Duplex {
     this.#keepAliveMs = isOn ? Math.trunc(idleMs / 1_000) * 1_000 : undefined
     this.#connection?.setKeepAlive(this.#keepAliveMs)
     return this
+  }
+
+  /** The simulated network treats all types alike. */
+  setTypeOfService(type: number): this {
+    this.#typeOfService = checkTypeOfService(type)
+    return this
+  }
+
+  getTypeOfService(): number {
+    return this.#typeOfService
   }
 
   setNoDelay(): this {
@@ -379,10 +432,18 @@ export class NetSocket extends Duplex {
   #restartTimeout(): void {
     const { executionContext: context } = this.#process
     this.#cancelTimeout()
-    if (!this.timeout || this.destroyed) return
-    this.#cancelTimeout = context.clock.schedule(this.timeout, () =>
-      context.enter(() => this.emit('timeout')),
+    if (this.#timeoutMs === 0) return
+    this.#cancelTimeout = context.clock.schedule(this.#timeoutMs, () =>
+      context.enter(() => this.#handleTimeout()),
     )
+  }
+
+  /** A socket is not idle while a long write makes progress. */
+  #handleTimeout(): void {
+    const before = this.#unsentBytes
+    this.#unsentBytes = this.#connection?.unsentBytes ?? 0
+    if (this.#blockedWrite !== undefined && this.#unsentBytes < before) this.#restartTimeout()
+    else this.emit('timeout')
   }
 
   #soon(act: () => void): void {

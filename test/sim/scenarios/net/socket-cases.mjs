@@ -181,6 +181,56 @@ const CASES = {
     return [state, timeout]
   },
 
+  async 'a timeout ends when its socket closes'() {
+    const [server, port] = await listen({}, (socket) => setTimeout(() => socket.end(), 50))
+    const client = new net.Socket().setTimeout(10).resume()
+    await event(client.connect(port, HOST), 'close')
+    const events = await eventsOf(client.connect(port, HOST))
+    server.close()
+    return [events, client.timeout]
+  },
+
+  async 'wrong timeouts'() {
+    const socket = new net.Socket()
+    const calls = [['5000'], [], [Number.NaN], [-1], [1 / 0], [0, 'listener'], [0, null], [0]]
+    return calls.map((args) => thrownBy(() => socket.setTimeout(...args)))
+  },
+
+  async 'a type of service, if Node.js has it'() {
+    const socket = new net.Socket()
+    const thrown = [160, 256, '1'].map((type) => thrownBy(() => socket.setTypeOfService(type)))
+    return [thrown, socket.getTypeOfService?.()]
+  },
+
+  async 'a buffer of its own, with a pause'() {
+    const seen = []
+    const buffer = Buffer.alloc(4)
+    const callback = (length, given) => {
+      seen.push(given === buffer && buffer.toString('utf8', 0, length))
+      if (seen.length > 1) return true
+      setTimeout(() => seen.push('resumed') && client.resume(), 20)
+      return false
+    }
+    const [client, accepted] = await pair({}, { onread: { buffer, callback } })
+    client.on('data', () => seen.push('data')).on('end', () => seen.push('end'))
+    await new Promise(setImmediate)
+    accepted.resume().end('one two six')
+    await event(client, 'close')
+    return [seen, client.bytesRead]
+  },
+
+  async 'a new buffer for each read'() {
+    const kept = []
+    const callback = (length, buffer) => kept.push(buffer.subarray(0, length))
+    const [client, accepted] = await pair(
+      {},
+      { onread: { buffer: () => Buffer.alloc(2), callback } },
+    )
+    accepted.resume().end('abcde')
+    await event(client, 'close')
+    return kept.map(String)
+  },
+
   async 'a reader that pauses holds up its writer'() {
     const [client, accepted] = await pair({ pauseOnConnect: true })
     const hasRoom = client.write(Buffer.alloc(FLOOD_BYTES))

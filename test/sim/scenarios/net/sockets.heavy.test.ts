@@ -126,6 +126,18 @@ for (const [name, schedule, use, expected] of [
   })
 }
 
+t.test('a long write is idle only when it makes no progress', async (t) => {
+  const file = writeProject(
+    t,
+    `import { connect, createServer } from 'node:net'
+    let readCount = 0
+    createServer((socket) => setInterval(() => readCount++ < 30 && socket.read(), 100)).listen(502)
+    const socket = connect(502).setTimeout(1_000, () => console.log(readCount > 30))
+    socket.write(Buffer.alloc(20_000_000))`,
+  )
+  t.same((await playFile(file)).output, ['true'])
+})
+
 t.test('a run with sockets repeats exactly', async (t) => {
   const schedule = [ofBob('partition', 2_000, 4_000), ofBob('kill', 9_000, 1_000)]
   const use = "setInterval(() => socket.writable && socket.write('?'), 100)"
