@@ -33,7 +33,7 @@ const HARMLESS: ReadonlySet<string> = new Set([
 
 /** The modules that are harmless except for these functions. */
 const REFUSED: ReadonlyMap<string, RegExp> = new Map([
-  ['node:net', /^_createServerHandle$/],
+  ['node:net', /^_createServerHandle$|BoundSocket$/],
   ['node:tls', RegExp(`^(${SERVERS}|connect|TLSSocket)$`)],
   ['node:http', /^ClientRequest$/],
   ['node:https', RegExp(`^(${SERVERS})$`)],
@@ -97,7 +97,10 @@ function copyOfFunction(name: string, real: AnyFunction): object {
   for (const descriptor of Object.values(descriptors)) {
     if (descriptor.value === real) descriptor.value = copy
   }
-  return Object.defineProperties(copy, descriptors)
+  return Object.setPrototypeOf(
+    Object.defineProperties(copy, descriptors),
+    Object.getPrototypeOf(real),
+  )
 }
 
 function membersOf(name: string, machine: Machine, parts: BuiltinParts): object | undefined {

@@ -69,6 +69,10 @@ export class Modules implements Omit<Loader, 'expose' | 'checkAlive' | 'refuseIm
     machine.executionContext.variables = process.env
     this.#console = Object.assign(watchConsole(new Console({ stdout, stderr, colorMode: false })), {
       Console,
+      // Without an inspector, these do nothing on Node.js either.
+      profile() {},
+      profileEnd() {},
+      timeStamp() {},
     })
 
     const fetch = (...args: FetchArguments): Promise<Response> => {

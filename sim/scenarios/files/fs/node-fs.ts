@@ -25,6 +25,8 @@ const CHANGES =
   /^((write|append|copy)File|writev?|rename|unlink|rm|(mk|rm)dir|(sym)?link|f?truncate|f(data)?sync)$/
 /** The functions of the real module that use no disk. */
 const HARMLESS = /^(Stats|Dirent|_toUnixTimestamp)$/
+/** Older versions of Node.js have these constants in the module itself too. */
+const ACCESS_MODES = ['F_OK', 'R_OK', 'W_OK', 'X_OK'] as const
 
 /** Creates the module. Functions that the simulated disk does not have fail the run. */
 export function createNodeFs(machine: Machine, files: FileSystem): NodeFs {
@@ -69,6 +71,7 @@ export function createNodeFs(machine: Machine, files: FileSystem): NodeFs {
   const { constants, Stats, Dirent } = realFs
   const module = Object.assign(fs, { constants, Stats, Dirent, promises }) as unknown as NodeFs
   Object.assign(fs, existenceOf(machine, module), streamsOf(module))
+  for (const key of ACCESS_MODES) if (key in realFs) Reflect.set(fs, key, constants[key])
   for (const key of ['realpath', 'realpathSync']) Object.assign(fs[key] ?? {}, { native: fs[key] })
 
   Object.assign(promises, {
@@ -179,6 +182,7 @@ function streamsOf({ open, close, read, write, fsync }: NodeFs): object {
       return this instanceof real ? Reflect.apply(real, this, args) : Reflect.construct(real, args)
     }
     streams[name] = Object.assign(create, { prototype: real.prototype })
+    streams[`File${name}`] = streams[name]
     streams[`create${name}`] = (path: unknown, options: unknown) => create.call(null, path, options)
   }
   return streams
