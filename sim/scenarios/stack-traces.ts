@@ -41,6 +41,12 @@ export function ownSites({ stack }: { readonly stack?: unknown }): string[] {
   return places.filter((place) => !place.includes('node_modules'))
 }
 
+/** The file of the user or of a package whose code runs now. */
+export function callingFile(): string | undefined {
+  const frame = framesOf(new Error().stack).find(isOfUser)
+  return frame && placeOf(frame).replace(/:\d+:\d+$/, '')
+}
+
 /** The package that the user's own code has called: the outermost one on the current stack. */
 export function calledPackage(): string | undefined {
   return calledPackages().at(-1)

@@ -12,7 +12,7 @@ import { calledPackages, packageOf } from '../stack-traces.ts'
 import { createBuiltin } from './builtins.ts'
 import type { Loader, OwnGlobals } from './bundle/bundle.ts'
 import { IMPORT_JSON, isPath, META_RESOLVE, nameOf } from './bundle/module-names.ts'
-import { findModule } from './bundle/require-resolve.ts'
+import { findModule, isAbsentPackage } from './bundle/require-resolve.ts'
 import { createNodeFs, type NodeFs } from './fs/node-fs.ts'
 import { createGlobalObject } from './global-object.ts'
 import { createEntry } from './lyre-entry-points.ts'
@@ -140,6 +140,10 @@ export class Modules implements Omit<Loader, 'expose' | 'checkAlive' | 'refuseIm
     )
   }
 
+  importComputed(name: unknown): unknown {
+    return this.#require(String(name), posix.dirname(this.#sources.main), 'ERR_MODULE_NOT_FOUND')
+  }
+
   get #fs(): NodeFs {
     return this.module('node:fs') as NodeFs
   }
@@ -198,14 +202,18 @@ export class Modules implements Omit<Loader, 'expose' | 'checkAlive' | 'refuseIm
     return this.#machine.refuse(`uses import.meta.resolve() for the package ${name}`, REPLACE)
   }
 
-  #require(name: string, folder: string): unknown {
+  /** @param code the error code to use if the module is missing. */
+  #require(name: string, folder: string, code = 'MODULE_NOT_FOUND'): unknown {
     const key = this.#keyOf(name)
     if (key !== undefined) return this.replacement(key)
     if (isBuiltin(name)) return this.module(nameOf(name))
     if (name.endsWith('.node')) return this.addon(isPath(name) ? name : `node_modules/${name}`)
     if (/^[./].*\.json$/.test(name)) {
-      return this.#json(posix.resolve(folder, name), 'MODULE_NOT_FOUND')
+      return this.#json(posix.resolve(folder, name), code)
     }
+
+    // Packages probe for optional dependencies, and hide their names from bundlers.
+    if (isAbsentPackage(name)) throw notFound(name, code)
     return this.#machine.refuse(
       `loads ${name} by a computed name`,
       `Write the name into the import, or a pattern such as \`./parts/\${name}.mjs\`. ${REPLACE}`,

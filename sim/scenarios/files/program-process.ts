@@ -182,6 +182,7 @@ export class ProgramProcess implements Machine {
         module: (name: string) => modules.module(name),
         replacement: (name: string) => modules.replacement(name),
         addon: (path: string) => modules.addon(path),
+        importComputed: (name: unknown) => modules.importComputed(name),
         checkAlive: () => this.checkAlive(),
         refuseImport: () => this.refuse(...COMPILED_IMPORT),
         expose: (read: () => Readonly<Record<string, unknown>> | undefined) => {

@@ -50,6 +50,8 @@ export interface Loader {
   addon(path: string): never
   /** Fails the run: the program calls import() in code that it has compiled at run time. */
   refuseImport(): never
+  /** The program calls import() with a name that esbuild could not resolve. */
+  importComputed(name: unknown): unknown
   /**
    * Called at the beginning of each catch block.
    * @throws Error if the process has ended.

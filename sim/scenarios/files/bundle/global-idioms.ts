@@ -11,6 +11,8 @@ import type { ParsedBundle } from './parsed-bundle.ts'
 const FINDS_GLOBAL = /(?<![\w$.])(new )?Function\("return this;?"\)\(\)|\(0, eval\)\("this"\)/g
 /** Matches the idiom with which packages hide an import() from compilers, in esbuild's output. */
 const HIDES_IMPORT = /(?<![\w$.])(new )?Function\("\w+", "return import\(\w+\);?"\)/g
+/** Matches the require() that esbuild has made of the import() of a computed name. */
+const LOWERED_IMPORT = /(?<=Promise\.resolve\(\)\.then\(\(\) => __toESM\()__require(?=\()/g
 
 export function replaceGlobalIdioms(bundle: ParsedBundle, edits: Edits): void {
   const isCode = (offset: number): boolean =>
@@ -24,4 +26,5 @@ export function replaceGlobalIdioms(bundle: ParsedBundle, edits: Edits): void {
 
   replace(FINDS_GLOBAL, '__lyreGlobal')
   replace(HIDES_IMPORT, `${LOADER}.refuseImport`)
+  replace(LOWERED_IMPORT, `${LOADER}.importComputed`)
 }

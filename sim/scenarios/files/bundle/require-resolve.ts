@@ -1,9 +1,12 @@
-// Answers require.resolve() from the real files of a project.
+// Looks for modules at run time, as for require.resolve(), in the real files of a project.
 
 import { createRequire } from 'node:module'
-import { join, posix } from 'node:path'
+import { isAbsolute, join, posix } from 'node:path'
 import { currentExecutionContext, type ExecutionContext, outside } from '../../execution-context.ts'
+import { callingFile } from '../../stack-traces.ts'
 import type { Project } from '../project-paths.ts'
+
+const PACKAGE_NAME = /^@?\w[^:]*$/
 
 const projects = new WeakMap<ExecutionContext, Project>()
 
@@ -31,6 +34,20 @@ export function findModule(
       return project.simulatedPathOf(resolve(posix.isAbsolute(name) ? realOf(name) : name))
     } catch {
       return undefined
+    }
+  })
+}
+
+/** Whether Node.js would find no such package for the file whose code runs now. */
+export function isAbsentPackage(name: string): boolean {
+  const file = callingFile()
+  if (!PACKAGE_NAME.test(name) || file === undefined || !isAbsolute(file)) return false
+  return outside(() => {
+    try {
+      createRequire(file).resolve(name)
+      return false
+    } catch (error) {
+      return Object(error).code === 'MODULE_NOT_FOUND'
     }
   })
 }

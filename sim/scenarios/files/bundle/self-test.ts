@@ -15,6 +15,7 @@ const SAMPLE = {
   'package.json': '{}',
   'main.mjs': `import { late } from './late.mjs'; import 'cron'; import 'retry'
     export const early = (one) => late + one
+    export const load = (name) => import(name)
     export function plain() { return Function('return this')() ?? Function('a', 'return import(a)') }`,
   'late.mjs':
     'await 1; export const late = 1; try { late() } catch {}; (async () => { await 2 })()',
@@ -34,6 +35,7 @@ const WANTED: Readonly<Record<string, RegExp>> = {
   'try blocks': /let __lyreThrown.*noteTry/s,
   CommonJS: /__lyreModule\(/,
   'Function()': /__lyreGlobal.*refuseImport/s,
+  'import()': /importComputed\(name\)/,
 }
 
 const proven = new WeakSet<object>()

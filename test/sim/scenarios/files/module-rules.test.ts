@@ -121,3 +121,24 @@ t.test('only the modules that import a module wait for its top-level await', asy
   }
   t.same(await printedBy(t, files), ['slow', 'old', 'sibling', 'user', 'main'])
 })
+
+const PROBING = `exports.probe = (name) => { try { require(name) } catch ({ code }) { return code } }
+  exports.probeLater = (name) => import(name).catch(({ code }) => code)`
+
+t.test('a probe by a computed name gets the error of Node.js for an absent package', async (t) => {
+  const files = {
+    'main.mjs': `import { probe, probeLater } from 'database'
+      setTimeout(async () => console.log(probe('colours'), await probeLater('@all/colours')))`,
+    'node_modules/database/index.js': PROBING,
+  }
+  t.same(await printedBy(t, files), ['MODULE_NOT_FOUND ERR_MODULE_NOT_FOUND'])
+})
+
+t.test('a package that only the probing package can see is not absent', async (t) => {
+  const files = {
+    'main.mjs': "import { probe } from 'database'; probe('colours')",
+    'node_modules/database/index.js': PROBING,
+    'node_modules/database/node_modules/colours/index.js': '',
+  }
+  await t.rejects(printedBy(t, files), /loads colours by a computed name/)
+})

@@ -70,6 +70,7 @@ t.test(
       'config.json': '',
       'data/old': '',
       'gpio.node': '',
+      'node_modules/node/index.js': '',
     })
     for (const [index, [code, what, advice = '`modules`']] of CASES.entries()) {
       const { name, message } = await playFile(file, { args: [`${index}`] }).catch((error) => error)
