@@ -2,13 +2,20 @@
 // simulated network into steps of the program, with the error codes of Linux.
 
 import type { SimulatedMachine } from '../../world/network.ts'
+import type { Random } from '../../world/random.ts'
 import type { EndHandlers } from '../../world/tcp-chunks.ts'
 import { CLOSED_BY_PEER, type TcpSocket } from '../../world/tcp-connections.ts'
+import { SEGMENT_BYTES } from '../../world/wifi/tcp.ts'
 import type { ExecutionContext } from '../execution-context.ts'
 import type { SystemCode } from './errors.ts'
 
 /** libuv reads at most this much at once. */
 const READ_BYTES = 65_536
+/**
+ * How likely a process reads between two packets of one write. It keeps its chance while it runs,
+ * because a fast reader on a slow link gets no long message in one piece at all.
+ */
+const SPLIT_CHANCES = [0.1, 0.5, 1]
 /** ARP gives up after three requests, which are a second apart. */
 const ARP_MS = 3_000
 /** The keep-alive of Linux begins after two hours, and Node.js then sends ten probes. */
@@ -41,10 +48,13 @@ export class Connection {
   readonly #context: ExecutionContext
   readonly #transport: TcpSocket
   readonly #handlers: ConnectionHandlers
+  readonly #random: Random
+  /** 0 within one machine, which has no small packets. */
+  readonly #splitChance: number
   #isOpen = false
   #isClosed = false
-  /** What has arrived since the last step. A program gets it as one chunk, as from a real read. */
-  #arrived: Uint8Array[] = []
+  /** The reads that wait for their steps. A program gets the parts of each as one chunk. */
+  readonly #reads: Uint8Array[][] = []
   #arrivedBytes = 0
   /** Undefined without keep-alive. */
   #idleMs: number | undefined
@@ -55,6 +65,11 @@ export class Connection {
     this.#context = context
     this.#transport = transport
     this.#handlers = handlers
+
+    const { from, to } = transport.path
+    const random = context.random.fork('reads')
+    this.#splitChance = from === to ? 0 : random.pick(SPLIT_CHANCES)
+    this.#random = random.fork(`connection ${transport.connection}`)
   }
 
   /** The port of the side that has dialled. Both sides derive it from the connection's number. */
@@ -118,16 +133,22 @@ export class Connection {
   }
 
   #receive(bytes: Uint8Array): void {
-    if (this.#arrived.length === 0) this.#soon(() => this.#deliver())
-    this.#arrived.push(bytes)
+    for (let start = 0; start < bytes.length; start += SEGMENT_BYTES) {
+      const isSplit = start > 0 && this.#random.chance(this.#splitChance)
+      if (isSplit || this.#reads.length === 0) {
+        this.#reads.push([])
+        this.#soon(() => this.#deliver())
+      }
+      this.#reads.at(-1)?.push(bytes.subarray(start, start + SEGMENT_BYTES))
+    }
+
     this.#arrivedBytes += bytes.length
     if (this.#arrivedBytes >= READ_BYTES) this.pause()
   }
 
   #deliver(): void {
-    const chunk = Buffer.concat(this.#arrived)
-    this.#arrived = []
-    this.#arrivedBytes = 0
+    const chunk = Buffer.concat(this.#reads.shift() ?? [])
+    this.#arrivedBytes -= chunk.length
     this.#restartKeepAlive()
 
     let wantsMore = true

@@ -138,6 +138,41 @@ t.test('a long write is idle only when it makes no progress', async (t) => {
   t.same((await playFile(file)).output, ['true'])
 })
 
+/** Over thirty seeds, the lengths of the chunks in which a program reads one write. */
+async function readsOf(t, host, bytes) {
+  const file = writeProject(
+    t,
+    `import { connect, createServer } from 'node:net'
+    const sent = Buffer.from(Array.from({ length: ${bytes} }, (_, index) => index % 251))
+    createServer((socket) => socket.end(sent)).listen(502)
+    await new Promise((resolve) => setTimeout(resolve, 100))
+    const chunks = await connect(502, '${host}').toArray()
+    console.log(sent.equals(Buffer.concat(chunks)) && chunks.map(({ length }) => length).join())`,
+  )
+
+  const reads = new Set()
+  for (let seed = 1; seed <= 30; seed++) {
+    let ada: { copies: { output: string[] }[] }
+    const define = ({ program, always }) => {
+      ada = program('ada', file)
+      program('bob', file)
+      always('nothing', () => true)
+    }
+    await play(define, [], { seed, calmMs: 1_000 })
+    reads.add(ada.copies[0].output[0])
+  }
+  return [...reads].sort()
+}
+
+t.test('the seed chooses at which packets a write between machines is split', async (t) => {
+  t.same(await readsOf(t, 'bob', 4_000), ['1448,1448,1104', '1448,2552', '2896,1104', '4000'])
+})
+
+t.test('one packet, and a write within a machine, arrive whole', async (t) => {
+  t.same(await readsOf(t, 'bob', 1_448), ['1448'])
+  t.same(await readsOf(t, 'localhost', 4_000), ['4000'])
+})
+
 t.test('a run with sockets repeats exactly', async (t) => {
   const schedule = [ofBob('partition', 2_000, 4_000), ofBob('kill', 9_000, 1_000)]
   const use = "setInterval(() => socket.writable && socket.write('?'), 100)"
