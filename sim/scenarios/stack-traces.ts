@@ -2,6 +2,7 @@
 
 import { isAbsolute } from 'node:path'
 import { inspect, types } from 'node:util'
+import type { CallSite } from '../../src/base/call-site.ts'
 import { framesOf, isOfUser, placeOf, userPlaceOf } from '../../src/base/stack-frames.ts'
 
 /** Enough frames to get from the depths of a node to the program that called it. */
@@ -10,21 +11,37 @@ const CAUSES_MAX = 5
 /** Matches the names of built-in errors, which a subclass inherits unless it sets its own name. */
 const BUILT_IN_NAME = /^(Aggregate|Eval|Range|Reference|Syntax|Type|URI)?Error$/
 
+const origins = new WeakMap<object, CallSite>()
+
+/**
+ * Lets reports name the line that has opened a socket, which the stack of its error lacks. The
+ * error itself stays as on Node.js.
+ */
+export function noteOrigin(error: unknown, site: CallSite): void {
+  if (isError(error) && !origins.has(error)) origins.set(error, site)
+}
+
 /**
  * The frames of an error and of its causes that are outside of Node.js and Lyre, or all frames of
  * the error if there are none. Undefined without a stack.
  */
 export function userStack(error: unknown): string | undefined {
-  const frames = framesOf(Object(error).stack)
+  const frames = framesWithOrigin(Object(error))
   const lines = frames.filter(isOfUser)
 
   for (const cause of causesOf(error).filter(isError)) {
-    const added = framesOf(cause.stack).filter((frame) => isOfUser(frame) && !lines.includes(frame))
+    const added = framesWithOrigin(cause).filter(
+      (frame) => isOfUser(frame) && !lines.includes(frame),
+    )
     const [headline] = describeOne(cause).split('\n')
     if (added.length > 0) lines.push(`caused by ${headline}`, ...added)
   }
 
   return (lines.length > 0 ? lines : frames).map((line) => line.trim()).join('\n') || undefined
+}
+
+function framesWithOrigin(error: CallSite): string[] {
+  return [...framesOf(error.stack), ...framesOf(origins.get(error)?.stack)]
 }
 
 /** The file and line of the user's code that runs now, or that created an error. */

@@ -4,6 +4,8 @@
 import type { ClientRequest, IncomingMessage, RequestOptions } from 'node:http'
 import { lacksServer } from '../http/simulated-fetch.ts'
 import { SimulatedSocket } from '../http/socket.ts'
+import { noteOrigin } from '../stack-traces.ts'
+import { deepTrace } from '../work/attempts.ts'
 import { type Machine, REPLACE } from './process-interface.ts'
 
 type Client = Pick<typeof import('node:http'), 'request' | 'globalAgent'>
@@ -38,12 +40,14 @@ export function clientOf(machine: Machine, real: Client): object {
     }
 
     const attempt = context.handlers.work.beginRequest(context, sent.method, href)
+    const site = deepTrace()
     // A listener would change what Node.js does with a response that the program ignores.
     const { emit } = sent
     sent.emit = (event: string, ...rest: unknown[]) => {
       const answer = rest[0] as IncomingMessage | undefined
       const status = Number(answer?.statusCode)
       const refuse = (): void => context.handlers.errors.handleRefusal(context)
+      if (event === 'error') noteOrigin(rest[0], site)
       if (event === 'error') attempt.fail(rest[0])
       if (event === 'response' || event === 'upgrade') attempt.answer(status)
       if (event === 'response' && status >= 500) refuse()

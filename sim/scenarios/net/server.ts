@@ -2,11 +2,13 @@
 
 import { EventEmitter, once } from 'node:events'
 import type { AddressInfo } from 'node:net'
+import type { CallSite } from '../../../src/base/call-site.ts'
 import { NetworkError } from '../../../src/errors.ts'
 import type { EndHandlers } from '../../world/tcp-chunks.ts'
 import type { TcpSocket } from '../../world/tcp-connections.ts'
 import { Server } from '../../world/tcp-servers.ts'
 import { REPLACE } from '../files/process-interface.ts'
+import { deepTrace } from '../work/attempts.ts'
 import { checkPort, nodeError, type SystemCode, systemError } from './errors.ts'
 import { type NetProcess, placeOf, shownAddressOf } from './net-process.ts'
 import type { NetSocket, SocketOptions } from './socket.ts'
@@ -112,7 +114,10 @@ export class NetServer extends EventEmitter {
 
     try {
       const place = { address: isAny ? '0.0.0.0' : (found?.address ?? host), port }
-      const listener = new Server(systemProcess, place, (end) => this.#accept(end as TcpSocket, at))
+      const site = deepTrace()
+      const listener = new Server(systemProcess, place, (end) =>
+        this.#accept(end as TcpSocket, at, site),
+      )
       const at: AddressInfo = {
         address,
         family: address === '::' ? 'IPv6' : 'IPv4',
@@ -127,7 +132,7 @@ export class NetServer extends EventEmitter {
     }
   }
 
-  #accept(transport: TcpSocket, { family, port }: AddressInfo): EndHandlers {
+  #accept(transport: TcpSocket, { family, port }: AddressInfo, site: CallSite): EndHandlers {
     this.#process.http.servers.noteRequest(this)
     if (this.#sockets.size >= (this.maxConnections ?? Number.POSITIVE_INFINITY)) {
       transport.destroy()
@@ -150,7 +155,7 @@ export class NetServer extends EventEmitter {
       this.#emitCloseIfDone()
     })
     this.#soon(() => this.emit('connection', socket))
-    return socket.accept(transport, endsOf, this.#options.pauseOnConnect === true)
+    return socket.accept(transport, endsOf, this.#options.pauseOnConnect === true, site)
   }
 
   #emitCloseIfDone(): void {

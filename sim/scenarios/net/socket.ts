@@ -4,10 +4,13 @@
 import type { AddressInfo } from 'node:net'
 import { isIP, Socket as RealSocket } from 'node:net'
 import { Duplex, type DuplexOptions } from 'node:stream'
+import type { CallSite } from '../../../src/base/call-site.ts'
 import type { EndHandlers } from '../../world/tcp-chunks.ts'
 import { TcpSocket } from '../../world/tcp-connections.ts'
 import type { RequestAttempt } from '../execution-context.ts'
 import { REPLACE } from '../files/process-interface.ts'
+import { noteOrigin } from '../stack-traces.ts'
+import { deepTrace } from '../work/attempts.ts'
 import type { Destination } from './addresses.ts'
 import { BufferReader } from './buffer-reader.ts'
 import { Connection } from './connection.ts'
@@ -56,6 +59,8 @@ export class NetSocket extends Duplex {
   readonly #reader: BufferReader | undefined
   /** Undefined before connect() and after the close. A socket may connect again then. */
   #connection: Connection | undefined
+  /** The stack of its connect(), or of its server's listen(). */
+  #site: CallSite = {}
   /** Undefined until it is connected. */
   #ends: Ends | undefined
   /** The running connect(), which a sweep counts like a request. */
@@ -155,6 +160,7 @@ export class NetSocket extends Duplex {
     this._undestroy()
     this.connecting = true
     this.#ends = undefined
+    this.#site = deepTrace()
     this.#dial = { to, attempt }
     const transport = TcpSocket.dial(systemProcess, { address: destination.address, port: to.port })
     const connection = this.#attach(transport, () => {
@@ -173,8 +179,15 @@ export class NetSocket extends Duplex {
   /**
    * Makes it the server's side of a connection.
    * @param endsOf gets the port of the client.
+   * @param site that of listen().
    */
-  accept(transport: TcpSocket, endsOf: (port: number) => Ends, isPaused: boolean): EndHandlers {
+  accept(
+    transport: TcpSocket,
+    endsOf: (port: number) => Ends,
+    isPaused: boolean,
+    site: CallSite,
+  ): EndHandlers {
+    this.#site = site
     const connection = this.#attach(transport, () => {})
     connection.accept()
     connection.setKeepAlive(this.#keepAliveMs)
@@ -353,6 +366,7 @@ export class NetSocket extends Duplex {
   override _destroy(error: Error | null, done: Done): void {
     const { executionContext: context } = this.#process
     if (error && 'syscall' in error) context.handlers.errors.handleRefusal(context)
+    noteOrigin(error, this.#site)
     this.#dial?.attempt.fail(error ?? new Error('it was closed before it had connected'))
     this.#dial = undefined
 

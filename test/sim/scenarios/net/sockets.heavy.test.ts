@@ -173,6 +173,24 @@ t.test('one packet, and a write within a machine, arrive whole', async (t) => {
   t.same(await readsOf(t, 'localhost', 4_000), ['4000'])
 })
 
+for (const [name, code] of Object.entries({
+  'connect() for a refusal': 'net.connect(503)',
+  'connect() for a reset': 'net.connect(502)',
+  'connect() if a client passes it on':
+    "net.connect(502).on('error', (error) => new EventEmitter().emit('error', error))",
+  'listen() for an accepted socket': `net.createServer().listen(503)
+    const client = net.connect(503, () => client.resetAndDestroy())`,
+  'a request of node:http': "http.get('http://localhost:502')",
+})) {
+  t.test(`an unhandled socket error names the line of ${name}`, async (t) => {
+    const main = `import { EventEmitter } from 'node:events'; import http from 'node:http'; import net from 'node:net'
+      net.createServer((socket) => setTimeout(() => socket.resetAndDestroy(), 100)).listen(502)
+      ${code}`
+    const { failure } = await playFile(writeProject(t, main))
+    t.match(failure, { text: /ECONN|hang up/, stack: /^.*main\.mjs:3:/ })
+  })
+}
+
 t.test('a run with sockets repeats exactly', async (t) => {
   const schedule = [ofBob('partition', 2_000, 4_000), ofBob('kill', 9_000, 1_000)]
   const use = "setInterval(() => socket.writable && socket.write('?'), 100)"
