@@ -69,6 +69,13 @@ export interface ErrorObserver {
    * answer that it sends or reads is cut.
    */
   handleRefusal(context: ExecutionContext): void
+  /**
+   * A port refuses its connection of node:net.
+   * @param hasServer whether a server has listened for it there, at any time of the run so far.
+   */
+  handleClosedPort(context: ExecutionContext, port: string, hasServer: () => boolean): void
+  /** The other side ends one of its connections of node:net. */
+  handlePeerEnd(context: ExecutionContext): void
 }
 
 /** The machine of a program to which a request goes. */
@@ -140,7 +147,7 @@ export interface ExecutionHandlers {
    * @param canStop whether the handler may throw to prevent it.
    */
   beginRealIo(executionContext: ExecutionContext, what: string, canStop?: boolean): void
-  /** The context uses a socket of `lyre/zeromq` or of node:net. */
+  /** The context uses a socket of `lyre/zeromq` or of node:net, or a WebSocket. */
   useSockets?(): void
   /**
    * The context used random numbers that the seed does not decide.

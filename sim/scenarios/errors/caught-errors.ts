@@ -27,14 +27,11 @@ import { MissingFiles } from './missing-files.ts'
 import { type MockedCopy, ownerOf } from './mock-frames.ts'
 import { errorIn } from './printed-errors.ts'
 import { Recoveries } from './recoveries.ts'
+import { type ClosedPort, findRefusal, NO_REFUSAL, RECENT_MS, type Refusals } from './refusals.ts'
 
 const TEXT_LENGTH_MAX = 200
 const THROWN_AT = 'thrown at '
 const NO_OWN_SITE = 'a line of a package'
-/** A program prints an error, or throws for a status, within this time after it has got it. */
-const RECENT_MS = 100
-/** A program gives up a request within this time after its last attempt. */
-const RETRY_MS = 10_000
 const RECENT_MAX = 16
 /** How long the start of a process lasts. */
 const START_MS = 1_000
@@ -60,6 +57,7 @@ interface RunContext {
     errors: readonly [Error, ...Error[]],
     showing: Showing,
   ): void
+  isFaultActive(): boolean
   /** Whether a fault is active, or the run has just begun. */
   mayBeInOutage(): boolean
   /** See `Catchers.watchPlaces()`. */
@@ -90,12 +88,12 @@ interface Seen {
   status: number
 }
 
-interface ProcessErrors {
+interface ProcessErrors extends Refusals {
   recent: Seen[]
   /** The expected errors with which its work may have ended. */
   expected: Seen[]
-  /** When a request of it last failed. */
-  refusedAt: number
+  /** When a peer last ended one of its connections while a fault was active. */
+  cutAt: number
   /** How many requests its servers have yet to answer. */
   openCount: number
   /** When one of its servers last answered with 4xx. */
@@ -120,6 +118,8 @@ export class CaughtErrors implements ErrorObserver {
   readonly #rejections = new Map<string, string | undefined>()
   /** The failed assertions that programs have got from their mocks. */
   readonly #leftMocks = new WeakSet<Error>()
+  /** The errors that count unless one of their ports gets a server before the run ends. */
+  readonly #undecided: { readonly ports: readonly ClosedPort[]; add(): void }[] = []
   /** The message of the error behind the last answer with 5xx. */
   #lastServerError: string | undefined
 
@@ -292,8 +292,22 @@ export class CaughtErrors implements ErrorObserver {
     this.#processOf(context).refusedAt = context.clock.now()
   }
 
-  /** Adds the expected errors after which a program has not worked again. */
+  handleClosedPort(context: ExecutionContext, port: string, hasServer: () => boolean): void {
+    this.#processOf(context).closedPorts.set(port, { refusedAt: context.clock.now(), hasServer })
+  }
+
+  handlePeerEnd(context: ExecutionContext): void {
+    if (this.#run.isFaultActive()) this.#processOf(context).cutAt = context.clock.now()
+  }
+
+  /**
+   * Adds the errors that only a missing server would excuse, and the expected errors after which a
+   * program has not worked again.
+   */
   checkEnd(): void {
+    for (const { ports, add } of this.#undecided.splice(0))
+      if (!ports.some(({ hasServer }) => hasServer())) add()
+
     for (const [context, { expected }] of this.#processes) {
       const copy = this.#run.copyOf(context.name)
       // A function of a scenario ends its loops on purpose, when the recovery period begins.
@@ -357,14 +371,16 @@ export class CaughtErrors implements ErrorObserver {
         (isOwn && !one.isJudged && one.at === at) ||
         (one.error.message && String(error.message).includes(one.error.message)),
     )
-    const isForStatus =
-      isOwn && at <= process.refusedAt + (error.name === 'Error' ? RETRY_MS : RECENT_MS)
-    const isSoon = at <= process.refusedAt + RECENT_MS
-    const afterRefusal = isForStatus ? (isSoon ? 'at once' : 'later') : undefined
+    const { afterRefusal, missingPorts } = isOwn ? findRefusal(process, seen) : NO_REFUSAL
+    const isForStatus = afterRefusal !== undefined
+    // A client has its own error for a connection that the server ends.
+    const isOfFault =
+      (isOwn && at <= process.cutAt + RECENT_MS) ||
+      origins.some((one) => mayComeFromFault(one.error))
     const isOfMock = origins.some((one) => isCausedByMock(one.error, copy.mockFiles ?? []))
     const isTolerated = this.isTolerated(describeError(error))
     if (isOfMock || isTolerated) this.#accepted.add(error.message)
-    const isDoubtful = isForStatus || origins.some((one) => mayComeFromFault(one.error))
+    const isDoubtful = isForStatus || isOfFault
     if (isOfMock || isDoubtful) expect(process, seen)
     if (isTolerated) return
 
@@ -387,8 +403,13 @@ export class CaughtErrors implements ErrorObserver {
         const excuse = site && this.#awaitExcuse(context, copy, { seen, errors, site })
         if (excuse) expect(process, seen)
         this.#add(context, error, site, 'went on', excuse)
-      } else if (!this.#isPassedOn(errors, isForStatus))
+      } else if (!this.#isPassedOn(errors, isForStatus)) {
         this.#run.onDoubtful(context, errors, showing)
+        if (isOfFault || missingPorts.length === 0) return
+        const excuse = site && this.#awaitExcuse(context, copy, { seen, errors, site })
+        const add = (): void => this.#add(context, error, site, 'went on', excuse)
+        this.#undecided.push({ ports: missingPorts, add })
+      }
     }
     // A server may be about to turn the error into an answer with 4xx.
     if (process.openCount > 0 && seen.status === 0) this.#run.schedule(RECENT_MS, report)
@@ -457,6 +478,8 @@ export class CaughtErrors implements ErrorObserver {
       recent: [],
       expected: [],
       refusedAt: Number.NEGATIVE_INFINITY,
+      closedPorts: new Map(),
+      cutAt: Number.NEGATIVE_INFINITY,
       openCount: 0,
       rejectedAt: Number.NEGATIVE_INFINITY,
     }

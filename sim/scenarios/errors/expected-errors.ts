@@ -34,6 +34,13 @@ export function mayComeFromFault(error: Error): boolean {
   return withCauses(error).some(isOfFault)
 }
 
+/** Whether it quotes the error of a refused connection, or has it as a cause or in a field. */
+export function tellsOfRefusal(error: Error): boolean {
+  const isRefusal = (one: unknown): boolean =>
+    one instanceof Error && `${Object(one).code} ${one.message}`.includes('ECONNREFUSED')
+  return withCauses(error).some((one) => isRefusal(one) || Object.values(one).some(isRefusal))
+}
+
 /** Whether no outage excuses it: an error of the language, a wrong use of Lyre, or an assertion. */
 export function isBug(error: Error): boolean {
   return withCauses(error).some(

@@ -40,6 +40,12 @@ export interface Ends {
   readonly remote: AddressInfo
 }
 
+interface Dial {
+  readonly to: AddressInfo
+  readonly destination: Destination
+  readonly attempt: RequestAttempt
+}
+
 export class NetSocket extends Duplex {
   static {
     // Programs test for the methods that only newer versions of Node.js have.
@@ -64,7 +70,7 @@ export class NetSocket extends Duplex {
   /** Undefined until it is connected. */
   #ends: Ends | undefined
   /** The running connect(), which a sweep counts like a request. */
-  #dial: { readonly to: AddressInfo; readonly attempt: RequestAttempt } | undefined
+  #dial: Dial | undefined
   /** The callback of the write that waits for room in the send buffer. */
   #blockedWrite: Done | undefined
   #hasPeerEnded = false
@@ -161,7 +167,7 @@ export class NetSocket extends Duplex {
     this.connecting = true
     this.#ends = undefined
     this.#site = deepTrace()
-    this.#dial = { to, attempt }
+    this.#dial = { to, destination, attempt }
     const transport = TcpSocket.dial(systemProcess, { address: destination.address, port: to.port })
     const connection = this.#attach(transport, () => {
       const port = connection.ephemeralPort
@@ -364,8 +370,7 @@ export class NetSocket extends Duplex {
   }
 
   override _destroy(error: Error | null, done: Done): void {
-    const { executionContext: context } = this.#process
-    if (error && 'syscall' in error) context.handlers.errors.handleRefusal(context)
+    if (error && 'syscall' in error) this.#noteSystemError(error)
     noteOrigin(error, this.#site)
     this.#dial?.attempt.fail(error ?? new Error('it was closed before it had connected'))
     this.#dial = undefined
@@ -381,9 +386,26 @@ export class NetSocket extends Duplex {
     this.#soon(() => this.emit('close', Boolean(error)))
   }
 
+  #noteSystemError({ code }: Error & { readonly code?: unknown }): void {
+    const { executionContext: context, http } = this.#process
+    if (this.#dial === undefined || code !== 'ECONNREFUSED') {
+      context.handlers.errors.handleRefusal(context)
+      return
+    }
+
+    const { port } = this.#dial.to
+    const { machine, isLocal } = this.#dial.destination
+    context.handlers.errors.handleClosedPort(context, `${machine.name}:${port}`, () => {
+      const { hasServer, obstacle } = http.servers.describeTarget(machine.name, port, isLocal)
+      return hasServer && obstacle === undefined
+    })
+  }
+
   #handleEnd(): void {
     if (this.#hasPeerEnded) return
+    const { executionContext: context } = this.#process
     this.#hasPeerEnded = true
+    if (!this.writableEnded) context.handlers.errors.handlePeerEnd(context)
 
     const end = (): void => {
       this.push(null)

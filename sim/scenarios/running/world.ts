@@ -88,6 +88,7 @@ export class ScenarioWorld {
     copyOf: (name) => this.definition?.copies.get(name),
     onFound: (found, error) => this.#failOnError(found, error),
     onDoubtful: (...shown) => this.#work.attempts.noteShown(...shown),
+    isFaultActive: (): boolean => this.#faults.isActive,
     mayBeInOutage: (): boolean => this.#faults.isActiveOrStarting,
     watchPlaces: (errors, handler): unknown[] => this.#work.catchers.watchPlaces(errors, handler),
     resultCountOf: (name): number => this.#work.resultCountOf(name),
