@@ -39,6 +39,8 @@ export function clientOf(machine: Machine, real: Client): object {
       machine.refuse(`opens a ${protocol} to ${origin}`, REPLACE)
     }
 
+    if (upgrade !== undefined) context.handlers.useSockets?.()
+
     const attempt = context.handlers.work.beginRequest(context, sent.method, href)
     const site = deepTrace()
     // A listener would change what Node.js does with a response that the program ignores.
@@ -50,6 +52,7 @@ export function clientOf(machine: Machine, real: Client): object {
       if (event === 'error') noteOrigin(rest[0], site)
       if (event === 'error') attempt.fail(rest[0])
       if (event === 'response' || event === 'upgrade') attempt.answer(status)
+      if (event === 'upgrade') socket.noteUpgrade()
       if (event === 'response' && status >= 500) refuse()
       if (event === 'response') answer?.once('aborted', refuse)
       return Reflect.apply(emit, sent, [event, ...rest])

@@ -46,6 +46,10 @@ class SimulatedServer extends RealServer {
     this.#machine = machine
     // The built-in 'listening' listener would start a real timer.
     this.removeAllListeners('listening')
+    // A server of WebSockets uses sockets even before its first client comes.
+    this.on('newListener', (event) => {
+      if (event === 'upgrade') machine.executionContext.handlers.useSockets?.()
+    })
     Object.defineProperty(this, 'listening', { get: () => this.#address !== null })
   }
 
@@ -69,6 +73,7 @@ class SimulatedServer extends RealServer {
 
   override emit(event: string, ...args: unknown[]): boolean {
     if (event === 'request') this.#watch(args[0] as IncomingMessage, args[1] as ServerResponse)
+    if (event === 'upgrade') this.#noteUpgrade(args[1])
     return super.emit(event, ...args)
   }
 
@@ -123,6 +128,13 @@ class SimulatedServer extends RealServer {
       if (status > 0 && status < 400) work.noteDone(executionContext, 'requests')
     }
     response.on('finish', end).on('close', end)
+  }
+
+  #noteUpgrade(socket: unknown): void {
+    const { executionContext, http } = this.#machine
+    http.servers.noteRequest(this)
+    executionContext.handlers.work.noteDone(executionContext, 'requests')
+    if (socket instanceof SimulatedSocket) socket.noteUpgrade()
   }
 
   #announce(event: string, callback: unknown): this {

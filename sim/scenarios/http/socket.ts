@@ -19,6 +19,7 @@ export class SimulatedSocket extends Duplex {
   remoteFamily: 'IPv4' | 'IPv6' = 'IPv4'
   readonly #context: ExecutionContext
   #transport: Transport | undefined
+  #isUpgraded = false
   #timeoutMs = 0
   #cancelTimeout = (): void => {}
 
@@ -27,7 +28,10 @@ export class SimulatedSocket extends Duplex {
     open: () => this.#soon(() => this.#open()),
     receive: (bytes) => {
       const chunk = Buffer.from(bytes)
-      this.#soon(() => this.push(chunk))
+      this.#soon(() => {
+        if (this.#isUpgraded) this.#context.handlers.work.noteDone(this.#context, 'messages')
+        this.push(chunk)
+      })
     },
     drain() {},
     close: (_, nobodyListens) =>
@@ -56,6 +60,11 @@ export class SimulatedSocket extends Duplex {
 
   attach(transport: Transport): void {
     this.#transport = transport
+  }
+
+  /** It has left HTTP, so its data counts as messages, like that of node:net. */
+  noteUpgrade(): void {
+    this.#isUpgraded = true
   }
 
   /** Connects it in memory to a new socket of the same process. */

@@ -5,6 +5,7 @@ import { fileURLToPath } from 'node:url'
 import t from 'tap'
 import { planScenario } from '../../../../sim/scenarios/run.ts'
 import { scenario } from '../../../../sim/scenarios/scenario.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
 import { playFile, writeProject } from '../../../support/program-files.ts'
 import { fault, play } from '../../../support/scenarios.ts'
 
@@ -248,6 +249,34 @@ t.test('a stand-in that only dials needs no node, and is seen at its address', a
     program('bob', file.replace('ada.mjs', 'bob.mjs'), { address: '192.168.1.60' })
   const { failure, output } = await playFile(file, { address: '192.168.1.2', more })
   t.same([failure, output], [undefined, ['192.168.1.2 192.168.1.60']])
+})
+
+t.test('both ends of an upgraded connection use a socket, and do work', async (t) => {
+  const file = writeProject(t, {
+    'ada.mjs': `import { get } from 'node:http'
+      const options = { headers: { connection: 'upgrade', upgrade: 'echo' } }
+      setTimeout(() => get('http://bob', options).on('upgrade', (_, socket) => socket.write('?')), 2_000)`,
+    'bob.mjs': `import { createServer } from 'node:http'
+      createServer().listen(80).on('upgrade', (_, socket) => {
+        socket.write('HTTP/1.1 101 OK\\r\\nConnection: upgrade\\r\\nUpgrade: echo\\r\\n\\r\\n')
+        socket.pipe(socket)
+      })`,
+  })
+  const more = ({ program }) => program('bob', file.replace('ada.mjs', 'bob.mjs'))
+  const { failure, timers, work } = await playFile(file, { more })
+  const done = { requests: 1, messages: 1 }
+  t.equal(failure, undefined)
+  t.match(
+    timers.find(({ kind }) => kind === 'listening'),
+    { hasRun: true },
+  )
+  t.match(work.programs, wholeList([done, done]))
+})
+
+t.test('a server of plain HTTP still needs a node, or the option that it has none', async (t) => {
+  const main = `import { createServer } from 'node:http'
+    createServer().listen(80); setInterval(() => {}, 1_000)`
+  t.match((await playFile(writeProject(t, main))).failure, { text: /never started a node/ })
 })
 
 t.test('no fault changes an IPv4 address that the scenario has given', async (t) => {
