@@ -76,6 +76,8 @@ export interface ScenarioFailure {
   readonly printed?: ScenarioOutput
   /** For `eventually`: the last error that a program has caught, if there was one. */
   readonly caught?: LastError
+  /** For `eventually`: true if a program has used a socket, which may notice a fault late. */
+  readonly hasSockets?: boolean
 }
 
 /** An error that a program has caught, whether or not a fault explains it. */

@@ -83,6 +83,9 @@ const WORK_NOUNS: Readonly<Record<keyof WorkCounts, readonly [one: string, many:
   mockCalls: ['call of a mock', 'calls of mocks'],
 }
 
+const KEEP_ALIVE_HINT =
+  'hint: a socket may notice a dead peer only at its next keep-alive, which can need a longer recovery period, such as --calm 3m'
+
 const PROTOTYPES = [
   'Changes that a file or its packages make to built-in classes and prototypes survive crashes and seeds:',
   'install a polyfill only if it is missing, or replace its module with the option `modules`.',
@@ -312,6 +315,7 @@ function failureLines(verdict: ScenarioVerdict): string[] {
     ...requests.flatMap(requestLines),
     ...deaths.slice(-DEATHS_SHOWN_MAX).flatMap(deathLines),
     ...problemLines(problems),
+    ...(verdict.failure?.hasSockets ? [KEEP_ALIVE_HINT] : []),
   ]
 }
 

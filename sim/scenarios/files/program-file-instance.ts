@@ -111,6 +111,10 @@ export class FileCopy implements ProgramFileCopy<unknown> {
     return this.#progress.hasStarted && this.#last?.hasStarted === false
   }
 
+  get hasUsedSocket(): boolean {
+    return this.#progress.hasUsedSocket
+  }
+
   /** See `WorkingCopy.siteIn()`. A stack without any file of the user has that of a package. */
   siteIn(trace: { readonly stack?: unknown }): string | undefined {
     const site = userPlaceOf(trace.stack)

@@ -7,6 +7,8 @@ import { describeError } from '../stack-traces.ts'
 export class StartCheck {
   /** Whether any process of the copy has started a node. */
   hasStarted = false
+  /** Whether any process of the copy has used a socket. */
+  hasUsedSocket = false
   #isDue: boolean
   /** Why a node did not start, if none has started since. */
   #startError: unknown
@@ -28,6 +30,7 @@ export class StartCheck {
   }
 
   usedSocket(): void {
+    this.hasUsedSocket = true
     this.#isDue = false
   }
 

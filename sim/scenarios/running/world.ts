@@ -234,6 +234,9 @@ export class ScenarioWorld {
     const actions = this.reporter.actions.latest
     const { printed } = this.notes
     const caught = broken.kind === 'eventually' ? this.#lastCaught() : undefined
+    const hasSockets =
+      broken.kind === 'eventually' &&
+      this.copies.some((copy) => copy instanceof FileCopy && copy.hasUsedSocket)
     this.#failure = {
       ...broken,
       at: this.simulation.now,
@@ -244,6 +247,7 @@ export class ScenarioWorld {
       ...(actions.length > 0 && { actions }),
       ...(printed !== undefined && { printed }),
       ...(caught !== undefined && { caught }),
+      ...(hasSockets && { hasSockets }),
     }
   }
 

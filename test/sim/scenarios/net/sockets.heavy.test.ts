@@ -5,6 +5,7 @@ import { fileURLToPath } from 'node:url'
 import t from 'tap'
 import { planScenario } from '../../../../sim/scenarios/run.ts'
 import { scenario } from '../../../../sim/scenarios/scenario.ts'
+import { storyOf } from '../../../../sim/sweeps/result-formatting.ts'
 import { wholeList } from '../../../support/list-patterns.ts'
 import { playFile, writeProject } from '../../../support/program-files.ts'
 import { fault, play } from '../../../support/scenarios.ts'
@@ -278,6 +279,20 @@ t.test('a server of plain HTTP still needs a node, or the option that it has non
     createServer().listen(80); setInterval(() => {}, 1_000)`
   t.match((await playFile(writeProject(t, main))).failure, { text: /never started a node/ })
 })
+
+for (const [main, check, hasHint] of [
+  [ECHO, 'eventually', true],
+  [ECHO, 'always', false],
+  ['setInterval(() => {}, 1_000)', 'eventually', false],
+]) {
+  const subject = `a failed ${check}() ${main === ECHO ? 'with' : 'without'} sockets`
+  t.test(`the report of ${subject} has ${hasHint ? 'a' : 'no'} hint at --calm`, async (t) => {
+    const more = (tools, ada) => tools[check]('never', () => ada.running.length === 0)
+    const verdict = await playFile(writeProject(t, main), { node: false, more })
+    const story = storyOf({ type: 'ended', verdict }).join('\n')
+    t.same([verdict.failure.kind, /keep-alive.*--calm/.test(story)], [check, hasHint])
+  })
+}
 
 t.test('no fault changes an IPv4 address that the scenario has given', async (t) => {
   const played = scenario(({ program, always }) => {
