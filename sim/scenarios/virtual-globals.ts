@@ -18,6 +18,7 @@ import type { FetchArguments } from './http/simulated-fetch.ts'
 import { trackNodeTimers } from './jobs/node-timers.ts'
 import { replaceRareClocks } from './other-time-apis.ts'
 import { replaceKeys } from './seeded-crypto-keys.ts'
+import { stateOf } from './state-proxy.ts'
 import { noteDate, noteReading, replaceLocalTime, withoutLocalTime } from './time/local-time.ts'
 import { Timeout, ticks, wait } from './timers.ts'
 import { replaceCompilers } from './web-assembly.ts'
@@ -59,6 +60,8 @@ export function installVirtualGlobals(): void {
     (executionContext, args: FetchArguments, real) =>
       executionContext.handlers.fetch(executionContext, fetch, args) ?? real(),
   )
+  // A check may copy an exported object, and the real function refuses the proxy around it.
+  replace(globalThis, 'structuredClone', (_, args: unknown[], real) => real(args.map(stateOf)))
 
   noticeRealWork()
   findCallersWith(() => {

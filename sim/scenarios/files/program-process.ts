@@ -23,7 +23,7 @@ import type { SimulatedHttp } from '../http/simulated-http.ts'
 import type { Destination } from '../net/addresses.ts'
 import type { SharedByCopies } from '../program-instance.ts'
 import { calledPackage, userSite } from '../stack-traces.ts'
-import { viewOf } from '../state-proxy.ts'
+import { exportsViewer, viewOf } from '../state-proxy.ts'
 import type { Bundle } from './bundle/bundle.ts'
 import { unwindingError } from './dead-process-unwinding.ts'
 import { ProcessFiles } from './fs/process-files.ts'
@@ -407,6 +407,7 @@ export class ProgramProcess implements Machine {
     const { executionContext, nodes } = this
     const { isCommonJs } = this.#settings.bundle
     const readExports = () => this.#readExports()
+    const viewOfExports = exportsViewer(executionContext)
     this.state ??= {
       get lyre() {
         return viewOf(nodes[0], executionContext)
@@ -416,7 +417,7 @@ export class ProgramProcess implements Machine {
       },
       get exports() {
         const all = readExports() ?? {}
-        return viewOf(isCommonJs ? (Reflect.get(all, 'default') ?? {}) : all, executionContext)
+        return viewOfExports(isCommonJs ? (Reflect.get(all, 'default') ?? {}) : all)
       },
     }
   }
