@@ -26,6 +26,7 @@ affected_by=(
   'test/web/* test/examples/* test/end-to-end/* : check test heavy slow'
   'test/repo/* : check test heavy docs'
   'test/browser/* : check test browser'
+  'test/clients/* : check test simulator'
   'test/interop/* : check test interop releases network systemd-takeover systemd-upgrade'
   'test/mqtt/* : check test mqtt'
   'test/package/* : check test contents package windows'
