@@ -4,6 +4,7 @@ import type { AddressInfo } from 'node:net'
 import { Duplex } from 'node:stream'
 import type { Stream, StreamHandlers } from '../../../src/host/host.ts'
 import type { ExecutionContext } from '../execution-context.ts'
+import { checkTimeout } from '../net/errors.ts'
 
 type Transport = Pick<Stream, 'write' | 'end' | 'destroy' | 'remoteAddress' | 'localAddress'>
 
@@ -86,8 +87,8 @@ export class SimulatedSocket extends Duplex {
   }
 
   setTimeout(ms: number, listener?: () => void): this {
+    this.#timeoutMs = checkTimeout(ms, listener)
     if (listener) this[ms > 0 ? 'once' : 'off']('timeout', listener)
-    this.#timeoutMs = ms
     this.#restartTimeout()
     return this
   }

@@ -274,6 +274,13 @@ t.test('both ends of an upgraded connection use a socket, and do work', async (t
   t.match(work.programs, wholeList([done, done]))
 })
 
+t.test('the socket of a request refuses a wrong timeout too', async (t) => {
+  const main = `import { createServer, get } from 'node:http'
+    createServer().listen(80)
+    get('http://localhost').on('socket', (socket) => socket.setTimeout('5000'))`
+  t.match((await playFile(writeProject(t, main))).failure, { text: /TypeError: The "msecs"/ })
+})
+
 t.test('a server of plain HTTP still needs a node, or the option that it has none', async (t) => {
   const main = `import { createServer } from 'node:http'
     createServer().listen(80); setInterval(() => {}, 1_000)`
