@@ -24,12 +24,15 @@ export function viewOf<State>(
   if (!isOrdinary(state)) return state
   // A proxy must return the exact values of a frozen target, so use an unfrozen copy as the target.
   const target = Object.isFrozen(state) ? unfrozenCopyOf(state) : state
+  const methods = new WeakMap<object, unknown>()
   const view = new Proxy(target, {
     get(_, key) {
       const value: unknown = executionContext.run(() => Reflect.get(state, key))
       if (key === 'constructor' || isFixed(target, key)) return value
       if (typeof value !== 'function') return show(value)
-      return inExecutionContext(value, state, executionContext, show)
+      if (!methods.has(value))
+        methods.set(value, inExecutionContext(value, state, executionContext, show))
+      return methods.get(value)
     },
     set: (_, key, value) => executionContext.run(() => Reflect.set(state, key, stateOf(value))),
   })
@@ -38,20 +41,24 @@ export function viewOf<State>(
 }
 
 /**
- * Creates the function that gives the view of a file's exports. Each object with methods or getters
- * that a check reaches through it is a view too, and the same one at each read.
+ * Creates the function that gives the view of a file's exports. Each export with methods or getters
+ * is a view too, and the same one at each read. Other objects stay as they are, because a check
+ * would not find a view in the array or map that holds its object.
  */
-export function exportsViewer(executionContext: ExecutionContext): <All>(all: All) => All {
+export function exportsViewer(executionContext: ExecutionContext): (all: object) => object {
   const shown = new WeakMap<object, object>()
-  const show: Show = (value) => {
-    if (!isOrdinary(value)) return value
+  return (all) => {
     // A node has its own clock, and the functions of Lyre need the node itself.
-    const needsView = (): boolean => !(value instanceof Lyre) && hasCode(value)
-    if (!shown.has(value))
-      shown.set(value, needsView() ? viewOf(value, executionContext, show) : value)
-    return shown.get(value)
+    const needsView = (value: object): boolean =>
+      !(value instanceof Lyre) && hasCode(value) && executionContext.run(() => holds(all, value))
+    const show: Show = (value) => {
+      if (!isOrdinary(value)) return value
+      if (!shown.has(value))
+        shown.set(value, needsView(value) ? viewOf(value, executionContext, show) : value)
+      return shown.get(value)
+    }
+    return viewOf(all, executionContext, show)
   }
-  return (all) => viewOf(all, executionContext, show)
 }
 
 /** The object behind a view. Any other value stays as it is. */
@@ -61,6 +68,17 @@ export function stateOf(value: unknown): unknown {
 
 function isOrdinary(value: unknown): value is object {
   return Object.prototype.toString.call(value) === '[object Object]'
+}
+
+function holds(all: object, value: object): boolean {
+  return Object.keys(all).some((key) => {
+    try {
+      return Reflect.get(all, key) === value
+    } catch {
+      // The top level has not reached this export yet.
+      return false
+    }
+  })
 }
 
 /** Whether an object has or inherits a method or a getter, other than those of all objects. */

@@ -19,6 +19,9 @@ const MAIN = `import { createLyre } from 'lyre'
   export const site = Object.freeze({ meter, get last() { throw new Error('no reading yet') } })
   export const fixed = Object.defineProperty({ now }, 'meter', { value: meter })
   export const totals = { days: [{ watts: 7 }] }
+  const meters = [new Meter(), new Meter()]
+  export const rack = { meters, spare: meters[1], first: () => meters[0] }
+  export const pump = { idle: now, step: now }
   export const lyre = createLyre()`
 
 /** What a check reads from the exports of a program whose clock is an hour ahead. */
@@ -50,6 +53,19 @@ t.test('an object is the same at each read, and on each way to it', async (t) =>
     exports.totals === totals,
   ])
   t.strictSame(seen, [true, true, true, true])
+})
+
+t.test('a check finds a member or a result in the array that holds it', async (t) => {
+  const seen = await seenIn(t, ({ rack }) => [
+    rack.meters.indexOf(rack.first()),
+    rack.meters.indexOf(rack.spare),
+    structuredClone([rack.spare]),
+  ])
+  t.strictSame(seen, [0, 1, [{ watts: 7 }]])
+})
+
+t.test('two fields of an object that hold the same function are equal', async (t) => {
+  t.equal(await seenIn(t, ({ pump }) => pump.step === pump.idle), true)
 })
 
 t.test('plain data and nodes are not wrapped', async (t) => {
