@@ -74,7 +74,7 @@ export interface ErrorObserver {
    * @param hasServer whether a server has listened for it there, at any time of the run so far.
    */
   handleClosedPort(context: ExecutionContext, port: string, hasServer: () => boolean): void
-  /** The other side ends one of its connections of node:net. */
+  /** The other side ends one of its connections of node:net, or one of its WebSockets. */
   handlePeerEnd(context: ExecutionContext): void
 }
 

@@ -37,7 +37,7 @@ export class SimulatedSocket extends Duplex {
     drain() {},
     close: (_, nobodyListens) =>
       this.#soon(() => {
-        if (!this.connecting) this.push(null)
+        if (!this.connecting) this.#handleEnd()
         else this.destroy(socketError('connect', nobodyListens ? 'ECONNREFUSED' : 'EHOSTUNREACH'))
       }),
   }
@@ -140,6 +140,12 @@ export class SimulatedSocket extends Duplex {
   #open(): void {
     this.connecting = false
     this.emit('connect')
+  }
+
+  #handleEnd(): void {
+    const context = this.#context
+    if (this.#isUpgraded && !this.writableEnded) context.handlers.errors.handlePeerEnd(context)
+    this.push(null)
   }
 
   #whenOpen(act: () => void): void {

@@ -93,3 +93,19 @@ t.test('a connection that ends without a fault excuses nothing', async (t) => {
   const bob = 'createServer((socket) => setTimeout(() => socket.end(), 40_000)).listen(1883)'
   t.match(await reportOf(t, GONE, bob), /^failed.*the server has gone/s)
 })
+
+t.test("a fault that ends a WebSocket excuses its client's own error", async (t) => {
+  const ada = `import { get } from 'node:http'
+    const headers = { connection: 'upgrade', upgrade: 'websocket' }
+    setTimeout(() => get('http://bob', { headers }).on('upgrade', (_, socket) =>
+      socket.resume().on('close', () => show(new Error('the server has gone')))), 1_000)`
+  const serve = (more: string) => `import http from 'node:http'
+    http.createServer().listen(80).on('upgrade', (_, socket) => {
+      socket.write('HTTP/1.1 101 OK\\r\\nConnection: upgrade\\r\\nUpgrade: websocket\\r\\n\\r\\n')
+      ${more}
+    })`
+  t.match(await reportOf(t, ada, serve(''), kill), /^passed/)
+
+  const withoutFault = serve('setTimeout(() => socket.end(), 40_000)')
+  t.match(await reportOf(t, ada, withoutFault), /^failed.*the server has gone/s)
+})
