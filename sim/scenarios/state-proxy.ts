@@ -118,6 +118,13 @@ function inExecutionContext(
   show: Show,
 ): unknown {
   return new Proxy(method as () => unknown, {
+    // A static method of an exported class may get a view as its argument too.
+    get(target, key) {
+      const value: unknown = Reflect.get(target, key)
+      const isStatic =
+        typeof value === 'function' && Object.hasOwn(target, key) && !isFixed(target, key)
+      return isStatic ? inExecutionContext(value, target, executionContext, show) : value
+    },
     apply: (target, _, args: unknown[]) =>
       show(executionContext.run(() => Reflect.apply(target, state, args.map(stateOf)))),
   })

@@ -6,7 +6,8 @@ import { fault } from '../../../support/scenarios.ts'
 import { playFile, writeProject } from './without-node.ts'
 
 const MAIN = `import { createLyre } from 'lyre'
-  class Meter {
+  export class Meter {
+    static unitOf(meter) { return meter.#unit }
     #unit = 'W'
     watts = 7
     now() { return Date.now() }
@@ -74,10 +75,11 @@ t.test('plain data and nodes are not wrapped', async (t) => {
 })
 
 t.test('a wrapped object can be cloned, and has its private and fixed fields', async (t) => {
-  const seen = await seenIn(t, ({ meter, fixed }) => [
+  const seen = await seenIn(t, ({ Meter, meter, fixed }) => [
     structuredClone(meter),
     meter.describe(meter),
+    Meter.unitOf(meter),
     fixed.meter.watts,
   ])
-  t.strictSame(seen, [{ watts: 7 }, 'W', 7])
+  t.strictSame(seen, [{ watts: 7 }, 'W', 'W', 7])
 })
