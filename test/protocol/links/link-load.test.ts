@@ -6,7 +6,7 @@ t.test(
   async (t) => {
     const load = new LinkLoad()
     const shares = () => [undefined, 'feed', 'values'].map((sender) => load.bytesOf(sender))
-    t.same(shares(), [0, 0, 0])
+    t.strictSame(shares(), [0, 0, 0])
 
     load.write({ bytes: 936, sender: 'feed' })
     load.write({ bytes: 936, sender: 'feed' })
@@ -14,16 +14,20 @@ t.test(
     load.write({ bytes: 936, sender: 'feed' })
     load.add({ bytes: 136, sender: 'values' })
     load.add({ bytes: 36 })
-    t.same([shares(), load.position, load.bytes], [[200, 3_000, 200], 3_100, 3_400])
+    t.strictSame([shares(), load.position, load.bytes], [[200, 3_000, 200], 3_100, 3_400])
 
     load.confirm(1_000)
-    t.same(shares(), [200, 2_000, 200], 'a confirmation can end between two messages of a sender')
+    t.strictSame(
+      shares(),
+      [200, 2_000, 200],
+      'a confirmation can end between two messages of a sender',
+    )
     load.confirm(2_100)
-    t.same(shares(), [100, 1_000, 200])
+    t.strictSame(shares(), [100, 1_000, 200])
 
     load.remove({ bytes: 136, sender: 'values' })
     load.confirm(3_100)
     load.confirm(0)
-    t.same([shares(), load.bytes], [[100, 0, 0], 100])
+    t.strictSame([shares(), load.bytes], [[100, 0, 0], 100])
   },
 )

@@ -28,10 +28,10 @@ function loseShared({ confirmed }: { readonly confirmed: number }) {
 
 t.test('a peer that has not read our HELLO yet can continue (harmony.md 5.7)', async (t) => {
   const { machine, events } = loseShared({ confirmed: 0 })
-  t.same(events, ['enter p1'])
+  t.strictSame(events, ['enter p1'])
   t.match(machine.continue(-2, 1, { read: 0 }).join(), 'share -2')
 })
 
 t.test('a peer that has read our HELLO and forgotten it exits (harmony.md 5.7)', async (t) => {
-  t.same(loseShared({ confirmed: 1 }).events, ['enter p1', 'exit p1 link'])
+  t.strictSame(loseShared({ confirmed: 1 }).events, ['enter p1', 'exit p1 link'])
 })

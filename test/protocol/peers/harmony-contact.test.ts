@@ -24,11 +24,11 @@ function exitsOf(lines: readonly string[]): string[] {
 
 t.test('after our connection broke, the contact continues (harmony.md 5.7)', async (t) => {
   const machine = met()
-  t.same(machine.lost(1), [AGAIN])
+  t.strictSame(machine.lost(1), [AGAIN])
   t.equal(machine.whisper(1, 'meanwhile'), 1)
-  t.same(machine.settle(), [])
-  t.same(machine.continue(2, 1), ['send 2 whisper 2'])
-  t.same(exitsOf(machine.at(1_500)), [])
+  t.strictSame(machine.settle(), [])
+  t.strictSame(machine.continue(2, 1), ['send 2 whisper 2'])
+  t.strictSame(exitsOf(machine.at(1_500)), [])
 })
 
 t.test('a connection is asked for a confirmation once it is up (harmony.md 5.8)', async (t) => {
@@ -43,7 +43,7 @@ t.test('a connection is asked for a confirmation once it is up (harmony.md 5.8)'
 
   machine.now += 100
   machine.harmony.handleTimeout(machine.now)
-  t.same(machine.effects(), [{ type: 'measure', connection: 2 }])
+  t.strictSame(machine.effects(), [{ type: 'measure', connection: 2 }])
 })
 
 t.test('dials back off if a greeted peer continues and then closes (harmony.md 2.8)', async (t) => {
@@ -70,17 +70,17 @@ t.test('a peer that continues its contact is alive (harmony.md 4.5)', async (t) 
   machine.at(4_000)
   machine.lost(1)
   machine.continue(2, 1)
-  t.same(exitsOf(machine.at(8_000)), [], 'its proof was a sign of life')
-  t.same(exitsOf(machine.at(10_000)), ['evasive p1'])
+  t.strictSame(exitsOf(machine.at(8_000)), [], 'its proof was a sign of life')
+  t.strictSame(exitsOf(machine.at(10_000)), ['evasive p1'])
 })
 
 t.test("after a peer's connection broke, the contact continues (harmony.md 5.7)", async (t) => {
   const machine = met()
   machine.say(-1, WHISPER)
-  t.same(machine.lost(-1), [])
+  t.strictSame(machine.lost(-1), [])
   t.match(machine.harmony.contactWith(uuidOf(1)), { received: 2 })
-  t.same(machine.continue(-2, 1, { told: 2 }), ['hold -2', 'resume -2'])
-  t.same(machine.say(-2, WHISPER, 3), ['whisper p1'])
+  t.strictSame(machine.continue(-2, 1, { told: 2 }), ['hold -2', 'resume -2'])
+  t.strictSame(machine.say(-2, WHISPER, 3), ['whisper p1'])
 })
 
 t.test('a repeated message is not reported again (harmony.md 5.7)', async (t) => {
@@ -88,9 +88,9 @@ t.test('a repeated message is not reported again (harmony.md 5.7)', async (t) =>
   machine.say(-1, WHISPER)
   t.match(machine.harmony.contactWith(uuidOf(1)), { received: 2 }, 'told in the handshake')
   machine.say(-1, WHISPER)
-  t.same(machine.continue(-2, 1, { told: 2 }), ['close -1', 'hold -2', 'resume -2'])
-  t.same(machine.say(-2, WHISPER, 3), [])
-  t.same(machine.say(-2, WHISPER, 4), ['whisper p1'])
+  t.strictSame(machine.continue(-2, 1, { told: 2 }), ['close -1', 'hold -2', 'resume -2'])
+  t.strictSame(machine.say(-2, WHISPER, 3), [])
+  t.strictSame(machine.say(-2, WHISPER, 4), ['whisper p1'])
 })
 
 /**
@@ -110,13 +110,15 @@ function refuse(machine: Machine, first: string[], end: number, eachStep = () =>
 
 t.test('a peer whose process ended exits soon (harmony.md 5.7)', async (t) => {
   const machine = met()
-  t.same(refuse(machine, [...machine.lost(-1), ...machine.lost(1)], 5_000), ['4000 exit p1 link'])
+  t.strictSame(refuse(machine, [...machine.lost(-1), ...machine.lost(1)], 5_000), [
+    '4000 exit p1 link',
+  ])
 })
 
 t.test('a peer that says goodbye and stops listening exits at once (harmony.md 5.7)', async (t) => {
   const machine = met()
   machine.harmony.handleGoodbyeHint(uuidOf(1), machine.now)
-  t.same(refuse(machine, [...machine.lost(-1), ...machine.lost(1)], 2_000), [
+  t.strictSame(refuse(machine, [...machine.lost(-1), ...machine.lost(1)], 2_000), [
     '1250 exit p1 goodbye',
   ])
 })
@@ -124,7 +126,7 @@ t.test('a peer that says goodbye and stops listening exits at once (harmony.md 5
 t.test('short resets end no contact, even without beacons (harmony.md 5.7)', async (t) => {
   const machine = met()
   machine.at(2_900)
-  t.same(refuse(machine, [...machine.lost(-1), ...machine.lost(1)], 4_900), [])
+  t.strictSame(refuse(machine, [...machine.lost(-1), ...machine.lost(1)], 4_900), [])
 })
 
 t.test('resets end no contact while beacons go on (harmony.md 5.7)', async (t) => {
@@ -133,7 +135,7 @@ t.test('resets end no contact while beacons go on (harmony.md 5.7)', async (t) =
     const node = { uuid: uuidOf(1), endpoint: endpointOf(1), source: 'beacon' } as const
     if (machine.now % 1_000 === 0) machine.harmony.handleDiscovered(node, machine.now)
   }
-  t.same(refuse(machine, [...machine.lost(-1), ...machine.lost(1)], 15_000, beacon), [])
+  t.strictSame(refuse(machine, [...machine.lost(-1), ...machine.lost(1)], 15_000, beacon), [])
 })
 
 t.test('a crash after short resets is noticed soon (harmony.md 5.12)', async (t) => {
@@ -141,7 +143,7 @@ t.test('a crash after short resets is noticed soon (harmony.md 5.12)', async (t)
   refuse(machine, machine.lost(1), 1_900)
   t.match(machine.continue(-2, 1), wholeList(['close -1', 'hold -2', 'resume -2']))
   t.match(machine.at(2_000).join(), 'share -2')
-  t.same(refuse(machine, machine.lost(-2), 6_000), ['5000 exit p1 link'])
+  t.strictSame(refuse(machine, machine.lost(-2), 6_000), ['5000 exit p1 link'])
 })
 
 t.test(
@@ -154,8 +156,12 @@ t.test(
     machine.link(2, REFUSED)
     machine.at(1_250)
     machine.link(3, REFUSED)
-    t.same(machine.at(1_750), [`dial 4 ${endpointOf(9)} again`])
-    t.same(exitsOf(machine.at(4_000)), ['exit p1 link'], 'no answer from there delays nothing')
+    t.strictSame(machine.at(1_750), [`dial 4 ${endpointOf(9)} again`])
+    t.strictSame(
+      exitsOf(machine.at(4_000)),
+      ['exit p1 link'],
+      'no answer from there delays nothing',
+    )
   },
 )
 
@@ -163,21 +169,21 @@ t.test('a peer that cannot be reached expires after its time (harmony.md 4.5)', 
   const machine = met()
   machine.lost(-1)
   machine.lost(1)
-  t.same(exitsOf(machine.lost(2)), [], 'one dial that fails is no silence')
-  t.same(exitsOf(machine.at(4_000)), [])
-  t.same(exitsOf(machine.at(6_000)), ['evasive p1'])
-  t.same(exitsOf(machine.at(32_000)), ['exit p1 expired'])
+  t.strictSame(exitsOf(machine.lost(2)), [], 'one dial that fails is no silence')
+  t.strictSame(exitsOf(machine.at(4_000)), [])
+  t.strictSame(exitsOf(machine.at(6_000)), ['evasive p1'])
+  t.strictSame(exitsOf(machine.at(32_000)), ['exit p1 expired'])
 })
 
 t.test('a peer that has forgotten the contact is greeted again (harmony.md 5.7)', async (t) => {
   const machine = met()
   machine.lost(1)
   const forgotten = { contact: { continues: false, told: 0, read: 0 } }
-  t.same(machine.up(2, uuidOf(1), forgotten), ['close 2'], 'it may be somebody else')
-  t.same(machine.at(1_250), ['dial 3 tcp://10.0.0.1:49152 again'])
-  t.same(machine.up(3, uuidOf(1), forgotten), ['close 3', 'exit p1 link', 'close -1'])
-  t.same(machine.at(1_350), ['dial 4 tcp://10.0.0.1:49152'])
-  t.same(machine.up(4, uuidOf(1), forgotten), ['send 4 hello 1'])
+  t.strictSame(machine.up(2, uuidOf(1), forgotten), ['close 2'], 'it may be somebody else')
+  t.strictSame(machine.at(1_250), ['dial 3 tcp://10.0.0.1:49152 again'])
+  t.strictSame(machine.up(3, uuidOf(1), forgotten), ['close 3', 'exit p1 link', 'close -1'])
+  t.strictSame(machine.at(1_350), ['dial 4 tcp://10.0.0.1:49152'])
+  t.strictSame(machine.up(4, uuidOf(1), forgotten), ['send 4 hello 1'])
 })
 
 t.test('beacons of a peer that moved and forgot us delay no exit (harmony.md 4.4)', async (t) => {
@@ -186,7 +192,7 @@ t.test('beacons of a peer that moved and forgot us delay no exit (harmony.md 4.4
     const forgotten = { contact: { continues: false, told: 0, read: 0 } }
     machine.discover(1, endpointOf(9))
     machine.at(2_500)
-    t.same(machine.up(2, uuidOf(1), forgotten), ['close 2'], 'it may be somebody else')
+    t.strictSame(machine.up(2, uuidOf(1), forgotten), ['close 2'], 'it may be somebody else')
     const events: string[] = []
     for (let at = 3_000; at <= 32_000; at += 1_000) {
       events.push(...machine.at(at))
@@ -194,20 +200,20 @@ t.test('beacons of a peer that moved and forgot us delay no exit (harmony.md 4.4
     }
     return exitsOf(events)
   }
-  t.same(eventsWithBeaconsFrom(endpointOf(9)), ['evasive p1', 'exit p1 expired'])
-  t.same(eventsWithBeaconsFrom(endpointOf(1)), ['evasive p1'], 'other beacons still count')
+  t.strictSame(eventsWithBeaconsFrom(endpointOf(9)), ['evasive p1', 'exit p1 expired'])
+  t.strictSame(eventsWithBeaconsFrom(endpointOf(1)), ['evasive p1'], 'other beacons still count')
 })
 
 t.test('a peer that moved continues there, without an event (harmony.md 5.5)', async (t) => {
   const machine = met()
-  t.same(machine.discover(1, endpointOf(9)), [], 'asked by a PING of ZMTP')
-  t.same(machine.at(2_500), ['close 1', 'close -1', `dial 2 ${endpointOf(9)} again`])
-  t.same(machine.continue(2, 1), [])
-  t.same(exitsOf(machine.at(3_000)), [])
+  t.strictSame(machine.discover(1, endpointOf(9)), [], 'asked by a PING of ZMTP')
+  t.strictSame(machine.at(2_500), ['close 1', 'close -1', `dial 2 ${endpointOf(9)} again`])
+  t.strictSame(machine.continue(2, 1), [])
+  t.strictSame(exitsOf(machine.at(3_000)), [])
   const liar = met()
   liar.discover(1, endpointOf(9))
   liar.pong(1)
-  t.same(liar.at(2_900), [], 'it is where it was')
+  t.strictSame(liar.at(2_900), [], 'it is where it was')
 })
 
 t.test(
@@ -219,7 +225,7 @@ t.test(
     machine.continue(2, 1)
     machine.pong(2)
     machine.at(10_000)
-    t.same(machine.link(3, REFUSED), [])
+    t.strictSame(machine.link(3, REFUSED), [])
     t.match(
       machine.at(11_000),
       wholeList([`dial 4 ${endpointOf(9)} again`]),
@@ -234,7 +240,7 @@ t.test('a peer that moved and speaks to us is dialled where it is (harmony.md 5.
   machine.discover(1, endpointOf(9))
   machine.at(2_000)
   machine.say(-2, WHISPER, 2)
-  t.same(machine.at(2_600), ['close 1', `dial 2 ${endpointOf(9)} again`])
+  t.strictSame(machine.at(2_600), ['close 1', `dial 2 ${endpointOf(9)} again`])
 })
 
 t.test('a peer that came from a new address is dialled there first (harmony.md 5.5)', async (t) => {
@@ -242,26 +248,26 @@ t.test('a peer that came from a new address is dialled there first (harmony.md 5
   machine.discover(1)
   machine.discover(1, endpointOf(9))
   machine.continue(-2, 1, { address: '10.0.0.9' })
-  t.same(machine.at(2_500), ['close 1', 'close -2', `dial 2 ${endpointOf(9)} again`])
+  t.strictSame(machine.at(2_500), ['close 1', 'close -2', `dial 2 ${endpointOf(9)} again`])
 })
 
 t.test('another node at the endpoint of a peer gets no message (harmony.md 5.10)', async (t) => {
   const machine = met()
   machine.lost(1)
   machine.whisper(1, 'secret')
-  t.same(machine.up(2, uuidOf(2)), ['close 2'])
-  t.same(machine.at(1_250), ['dial 3 tcp://10.0.0.1:49152 again'])
-  t.same(machine.up(3, undefined), ['close 3'])
+  t.strictSame(machine.up(2, uuidOf(2)), ['close 2'])
+  t.strictSame(machine.at(1_250), ['dial 3 tcp://10.0.0.1:49152 again'])
+  t.strictSame(machine.up(3, undefined), ['close 3'])
 })
 
 t.test('a dead connection is renewed when the peer asks for us (harmony.md 5.7)', async (t) => {
   const machine = met()
   machine.whisper(1, 'lost on the way')
   machine.at(1_200)
-  t.same(machine.say(-1, { type: 'ping' }), ['send 1 ping-ok 3'], 'it was asked a moment ago')
+  t.strictSame(machine.say(-1, { type: 'ping' }), ['send 1 ping-ok 3'], 'it was asked a moment ago')
   machine.at(2_500)
   const lines = machine.say(-1, { type: 'ping' })
-  t.same(lines, ['send 1 ping-ok 4', 'close 1', AGAIN])
+  t.strictSame(lines, ['send 1 ping-ok 4', 'close 1', AGAIN])
 })
 
 t.test(
@@ -270,11 +276,17 @@ t.test(
     const machine = new Machine()
     const contact = { continues: false, told: 0, read: 0, token: 'token' }
     machine.up(-1, uuidOf(1), { address: '10.0.0.1', contact })
-    t.same(machine.say(-1, helloOf(1)), ['hold -1', 'dial 1 tcp://10.0.0.1:49152'])
-    t.same(machine.at(1_000), ['close 1', 'share -1', 'send -1 hello 1', 'enter p1', 'resume -1'])
+    t.strictSame(machine.say(-1, helloOf(1)), ['hold -1', 'dial 1 tcp://10.0.0.1:49152'])
+    t.strictSame(machine.at(1_000), [
+      'close 1',
+      'share -1',
+      'send -1 hello 1',
+      'enter p1',
+      'resume -1',
+    ])
     machine.whisper(1, 'hi')
-    t.same(machine.settle(), ['send -1 whisper 2'])
-    t.same(machine.lost(-1), ['dial 2 tcp://10.0.0.1:49152'], 'it may be possible now')
+    t.strictSame(machine.settle(), ['send -1 whisper 2'])
+    t.strictSame(machine.lost(-1), ['dial 2 tcp://10.0.0.1:49152'], 'it may be possible now')
   },
 )
 
@@ -290,7 +302,7 @@ function metWithoutDial(): Machine {
 
 t.test('a peer that no dial has reached exits soon after a crash (harmony.md 5.7)', async (t) => {
   const machine = metWithoutDial()
-  t.same(refuse(machine, machine.lost(-1), 5_000), ['4000 exit p1 link'])
+  t.strictSame(refuse(machine, machine.lost(-1), 5_000), ['4000 exit p1 link'])
 })
 
 t.test('a false report ends no peer that no dial has reached (harmony.md 5.7)', async (t) => {
@@ -309,7 +321,7 @@ t.test('a false report ends no peer that no dial has reached (harmony.md 5.7)', 
           if (type === 'dial') lines.push(...machine.link(Number(connection), loss))
         }
       }
-      t.same(exitsOf(lines), ['evasive p1'], `${failure.reason} at ${falseEndpoint}`)
+      t.strictSame(exitsOf(lines), ['evasive p1'], `${failure.reason} at ${falseEndpoint}`)
     }
   }
 })
@@ -322,10 +334,10 @@ t.test('a firewall that refuses our dials ends no contact (harmony.md 5.12)', as
   const lines = [...machine.link(1, REFUSED), ...machine.at(900)]
   t.match(lines, wholeList(['dial 2 tcp://10.0.0.1:49152']))
   machine.link(2, REFUSED)
-  t.same(exitsOf(machine.at(1_000)), ['enter p1'])
+  t.strictSame(exitsOf(machine.at(1_000)), ['enter p1'])
   machine.lost(-1)
   for (const connection of [3, 4, 5]) {
-    t.same(exitsOf(machine.link(connection, REFUSED)), [])
+    t.strictSame(exitsOf(machine.link(connection, REFUSED)), [])
     t.match(
       machine.at(machine.now + 1_000),
       wholeList([`dial ${connection + 1} tcp://10.0.0.1:49152`]),
@@ -345,7 +357,7 @@ t.test('a firewall may refuse dials at one address only (harmony.md 5.12)', asyn
   t.match(machine.at(1_000).join(), /share -1.*enter p1/)
   machine.lost(-1)
   for (const connection of [3, 4, 5]) {
-    t.same(exitsOf(machine.link(connection, REFUSED)), [])
+    t.strictSame(exitsOf(machine.link(connection, REFUSED)), [])
     machine.at(machine.now + 1_000)
   }
 })
@@ -356,9 +368,9 @@ t.test('a new connection of that peer replaces the shared one (harmony.md 5.11)'
   machine.up(-1, uuidOf(1), { address: '10.0.0.1', contact })
   machine.say(-1, helloOf(1))
   machine.at(1_000)
-  t.same(machine.continue(-2, 1), ['close -1', 'hold -2', 'share -2', 'resume -2'])
+  t.strictSame(machine.continue(-2, 1), ['close -1', 'hold -2', 'share -2', 'resume -2'])
   machine.whisper(1, 'hi')
-  t.same(machine.settle(), ['send -2 whisper 2'])
+  t.strictSame(machine.settle(), ['send -2 whisper 2'])
 })
 
 t.test('a count of read messages confirms the contents among them', async (t) => {
@@ -376,7 +388,7 @@ t.test('the next connection of that peer is used at once (harmony.md 5.11)', asy
   machine.up(-1, uuidOf(1), { address: '10.0.0.1', contact })
   machine.say(-1, helloOf(1))
   machine.at(1_000)
-  t.same(machine.lost(-1), ['dial 2 tcp://10.0.0.1:49152'])
+  t.strictSame(machine.lost(-1), ['dial 2 tcp://10.0.0.1:49152'])
   t.match(machine.continue(-2, 1), wholeList(['hold -2', 'close 2', 'share -2', 'resume -2']))
 })
 
@@ -387,24 +399,28 @@ t.test(
     machine.continue(-2, 1, { read: 99 })
     machine.lost(1)
     const lines = machine.at(2_100)
-    t.same(lines, ['close 2', 'close -2', 'dial 3 tcp://10.0.0.1:49152 again'])
+    t.strictSame(lines, ['close 2', 'close -2', 'dial 3 tcp://10.0.0.1:49152 again'])
   },
 )
 
 t.test('a delayed handshake replaces no newer connection (harmony.md 5.7)', async (t) => {
   const machine = met()
   t.match(machine.continue(-3, 1), wholeList(['close -1', 'hold -3', 'resume -3']))
-  t.same(machine.continue(-2, 1), ['close -2'])
-  t.same(machine.say(-3, WHISPER, 2), ['whisper p1'])
+  t.strictSame(machine.continue(-2, 1), ['close -2'])
+  t.strictSame(machine.say(-3, WHISPER, 2), ['whisper p1'])
 })
 
 t.test('a peer can connect again while it reads what we send (harmony.md 5.7)', async (t) => {
   const machine = met()
   Object.assign(machine.harmony.mailbox(1) ?? {}, { kept: { token: 'token', confirmed: 2 } })
   machine.lost(-1)
-  t.same(machine.continue(-2, 1, { read: 1 }), ['hold -2', 'resume -2'], 'it read more since then')
+  t.strictSame(
+    machine.continue(-2, 1, { read: 1 }),
+    ['hold -2', 'resume -2'],
+    'it read more since then',
+  )
   machine.lost(1)
-  t.same(machine.continue(-3, 1, { read: 1 }), ['close -3'], 'it has to say what it has read')
+  t.strictSame(machine.continue(-3, 1, { read: 1 }), ['close -3'], 'it has to say what it has read')
 })
 
 t.test(
@@ -413,8 +429,8 @@ t.test(
     const machine = met()
     machine.lost(1)
     machine.continue(2, 1)
-    t.same(machine.lost(2), [])
-    t.same(machine.at(machine.now + 300), ['dial 3 tcp://10.0.0.1:49152 again'])
+    t.strictSame(machine.lost(2), [])
+    t.strictSame(machine.at(machine.now + 300), ['dial 3 tcp://10.0.0.1:49152 again'])
   },
 )
 
@@ -425,16 +441,16 @@ t.test('a contact continues after an unconfirmed second HELLO (harmony.md 5.7)',
   machine.lost(1)
   machine.up(2, uuidOf(1), forgotten)
   machine.at(1_300)
-  t.same(exitsOf(machine.up(3, uuidOf(1), forgotten)), ['exit p1 link'])
+  t.strictSame(exitsOf(machine.up(3, uuidOf(1), forgotten)), ['exit p1 link'])
   machine.at(2_000)
   const contact = { continues: false, told: 0, read: 0, token: 'new' }
   machine.tokens.set(4, 'new')
-  t.same(machine.up(4, uuidOf(1), { contact }), ['send 4 hello 1'])
+  t.strictSame(machine.up(4, uuidOf(1), { contact }), ['send 4 hello 1'])
   machine.up(-2, uuidOf(1), { address: '10.0.0.1', contact })
   t.match(machine.say(-2, helloOf(1)), wholeList(['enter p1', 'resume -2']))
   machine.at(2_100)
-  t.same(machine.lost(4), ['dial 5 tcp://10.0.0.1:49152 again'])
-  t.same(machine.continue(5, 1, { read: 1 }), [])
+  t.strictSame(machine.lost(4), ['dial 5 tcp://10.0.0.1:49152 again'])
+  t.strictSame(machine.continue(5, 1, { read: 1 }), [])
 })
 
 t.test(
@@ -444,7 +460,7 @@ t.test(
     machine.lost(-1)
     machine.discover(2, endpointOf(1))
     const lines = machine.at(2_600)
-    t.same(lines, ['close 1', AGAIN])
+    t.strictSame(lines, ['close 1', AGAIN])
   },
 )
 
@@ -455,7 +471,7 @@ t.test(
     machine.lost(1)
     machine.continue(-2, 1, { address: '10.0.0.20' })
     t.match(machine.at(2_000).join(), 'share -2')
-    t.same(refuse(machine, machine.lost(-2), 20_000), ['6000 evasive p1'])
+    t.strictSame(refuse(machine, machine.lost(-2), 20_000), ['6000 evasive p1'])
   },
 )
 
@@ -465,21 +481,25 @@ t.test('a peer that may lack our HELLO cannot know the contact (harmony.md 5.7)'
   machine.tokens.set(-1, 'token')
   machine.up(-1, uuidOf(1), { address: '10.0.0.1', contact })
   machine.say(-1, helloOf(1))
-  t.same(exitsOf(machine.at(1_000)), ['enter p1'])
+  t.strictSame(exitsOf(machine.at(1_000)), ['enter p1'])
   t.match(machine.continue(-2, 1, { read: 0 }).join(), 'share -2')
   machine.lost(-2)
   const lines = [2, 3, 4].flatMap((dial) => [
     ...machine.at(500 * dial + 500),
     ...machine.up(dial, uuidOf(1), { contact }),
   ])
-  t.same(
+  t.strictSame(
     lines.filter((line) => /^(close|exit)/.test(line)),
     ['close 2', 'close 3', 'close 4'],
   )
   machine.at(16_000)
   machine.up(5, uuidOf(1), { contact })
   machine.at(17_000)
-  t.same(exitsOf(machine.up(6, uuidOf(1), { contact })), ['exit p1 link'], 'unless it stays away')
+  t.strictSame(
+    exitsOf(machine.up(6, uuidOf(1), { contact })),
+    ['exit p1 link'],
+    'unless it stays away',
+  )
 })
 
 t.test('a peer that proves our token has our last HELLO (harmony.md 5.11)', async (t) => {
@@ -490,11 +510,11 @@ t.test('a peer that proves our token has our last HELLO (harmony.md 5.11)', asyn
   machine.lost(1)
   machine.at(200)
   machine.tokens.set(2, 'second')
-  t.same(machine.up(2, uuidOf(1), { contact }), ['send 2 hello 1'])
-  t.same(machine.say(2, helloOf(1)), ['enter p1'])
+  t.strictSame(machine.up(2, uuidOf(1), { contact }), ['send 2 hello 1'])
+  t.strictSame(machine.say(2, helloOf(1)), ['enter p1'])
   machine.lost(2)
   machine.at(1_300)
-  t.same(machine.continue(-1, 1), ['hold -1', 'close 3', 'share -1', 'resume -1'])
+  t.strictSame(machine.continue(-1, 1), ['hold -1', 'close 3', 'share -1', 'resume -1'])
 })
 
 t.test('a forgotten peer may count our earlier HELLO (harmony.md 5.19)', async (t) => {
@@ -503,7 +523,7 @@ t.test('a forgotten peer may count our earlier HELLO (harmony.md 5.19)', async (
     const machine = new Machine()
     machine.tokens.set(1, 'ours')
     machine.discover(greeted)
-    t.same(machine.up(1, uuidOf(greeted), { contact }), ['send 1 hello 1'])
+    t.strictSame(machine.up(1, uuidOf(greeted), { contact }), ['send 1 hello 1'])
 
     forget(machine)
     machine.settle()
@@ -522,10 +542,10 @@ t.test('a forgotten peer may count our earlier HELLO (harmony.md 5.19)', async (
     harmony.start(endpointOf(100))
   }
 
-  t.same(exitsAfter(hint(1)), ['exit p1 link'], 'after a goodbye beacon')
-  t.same(exitsAfter(expire), ['exit p1 link'], 'after the expired timeout')
-  t.same(exitsAfter(restart), ['exit p1 link'], 'after this node has stopped')
-  t.same(exitsAfter(hint(2), 2), [], 'a peer that got only one HELLO continues')
+  t.strictSame(exitsAfter(hint(1)), ['exit p1 link'], 'after a goodbye beacon')
+  t.strictSame(exitsAfter(expire), ['exit p1 link'], 'after the expired timeout')
+  t.strictSame(exitsAfter(restart), ['exit p1 link'], 'after this node has stopped')
+  t.strictSame(exitsAfter(hint(2), 2), [], 'a peer that got only one HELLO continues')
 })
 
 t.test('a HELLO that is repeated over our connection is no restart (harmony.md 5.7)', async (t) => {
@@ -537,21 +557,21 @@ t.test('a HELLO that is repeated over our connection is no restart (harmony.md 5
   machine.up(-1, uuidOf(1), { address: '10.0.0.1', contact })
   machine.lost(1)
   machine.at(1_000)
-  t.same(exitsOf(machine.continue(2, 1, { told: 0 })), [])
-  t.same(exitsOf(machine.say(-1, helloOf(1))), ['enter p1'], 'it was late')
-  t.same(machine.say(-1, WHISPER), ['whisper p1'])
+  t.strictSame(exitsOf(machine.continue(2, 1, { told: 0 })), [])
+  t.strictSame(exitsOf(machine.say(-1, helloOf(1))), ['enter p1'], 'it was late')
+  t.strictSame(machine.say(-1, WHISPER), ['whisper p1'])
   t.match(machine.harmony.contactWith(uuidOf(1)), { token: 'token' })
-  t.same(machine.say(2, helloOf(1)), ['close -1'])
+  t.strictSame(machine.say(2, helloOf(1)), ['close -1'])
   t.match(machine.harmony.contactWith(uuidOf(1)), { token: 'ours' }, 'that of this connection')
-  t.same(machine.say(2, WHISPER, 2), [])
-  t.same(machine.say(2, WHISPER, 3), ['whisper p1'])
+  t.strictSame(machine.say(2, WHISPER, 2), [])
+  t.strictSame(machine.say(2, WHISPER, 3), ['whisper p1'])
 })
 
 t.test('another HELLO over our connection is a restart (harmony.md 5.7)', async (t) => {
   const machine = met()
   machine.lost(1)
   machine.continue(2, 1, { told: 1 })
-  t.same(machine.say(2, helloOf(1)), ['close -1', 'exit p1 restart', 'enter p1'])
+  t.strictSame(machine.say(2, helloOf(1)), ['close -1', 'exit p1 restart', 'enter p1'])
 })
 
 t.test('a peer ends if another node took its port (harmony.md 5.7)', async (t) => {
@@ -559,10 +579,10 @@ t.test('a peer ends if another node took its port (harmony.md 5.7)', async (t) =
   machine.lost(-1)
   machine.lost(1)
   machine.link(2, { type: 'lost', reason: 'reset' })
-  t.same(machine.discover(2, endpointOf(1)), [`dial 3 ${endpointOf(1)}`])
+  t.strictSame(machine.discover(2, endpointOf(1)), [`dial 3 ${endpointOf(1)}`])
   machine.up(3, uuidOf(2), { contact: { continues: false, told: 0, read: 0, token: 'new' } })
-  t.same(exitsOf(machine.at(4_000)), [], 'the two may have swapped addresses')
-  t.same(exitsOf(machine.at(4_500)), ['exit p1 link'])
+  t.strictSame(exitsOf(machine.at(4_000)), [], 'the two may have swapped addresses')
+  t.strictSame(exitsOf(machine.at(4_500)), ['exit p1 link'])
 })
 
 t.test(
@@ -582,8 +602,8 @@ t.test(
       machine.up(-2, uuidOf(2), { address })
       return exitsOf(machine.say(-2, helloOf(2, { endpoint })))
     }
-    t.same(afterEntryFrom('10.0.0.1'), ['enter p2', 'exit p1 link'])
-    t.same(afterEntryFrom('10.0.0.2'), ['enter p2'])
+    t.strictSame(afterEntryFrom('10.0.0.1'), ['enter p2', 'exit p1 link'])
+    t.strictSame(afterEntryFrom('10.0.0.2'), ['enter p2'])
   },
 )
 
@@ -592,8 +612,8 @@ t.test('a peer that is followed elsewhere frees its endpoint (harmony.md 5.5)', 
   machine.discover(1, 'tcp://10.0.9.1:1')
   machine.at(2_000)
   machine.say(-1, WHISPER)
-  t.same(machine.at(2_500), ['close 1', 'dial 2 tcp://10.0.9.1:1 again'])
-  t.same(machine.discover(2, endpointOf(1)), [`dial 3 ${endpointOf(1)}`])
+  t.strictSame(machine.at(2_500), ['close 1', 'dial 2 tcp://10.0.9.1:1 again'])
+  t.strictSame(machine.discover(2, endpointOf(1)), [`dial 3 ${endpointOf(1)}`])
 })
 
 t.test('a peer that sends over our connection keeps its endpoint (harmony.md 5.11)', async (t) => {
@@ -603,8 +623,8 @@ t.test('a peer that sends over our connection keeps its endpoint (harmony.md 5.1
   machine.discover(1, 'tcp://10.0.9.1:1')
   t.equal(machine.harmony.peer(uuidOf(1))?.endpoint, endpointOf(1))
 
-  t.same(exitsOf(machine.say(1, { type: 'goodbye' })), ['exit p1 goodbye'])
-  t.same(machine.discover(2, endpointOf(1)), [`dial 2 ${endpointOf(1)}`], 'and then frees it')
+  t.strictSame(exitsOf(machine.say(1, { type: 'goodbye' })), ['exit p1 goodbye'])
+  t.strictSame(machine.discover(2, endpointOf(1)), [`dial 2 ${endpointOf(1)}`], 'and then frees it')
 })
 
 t.test('a present peer is not unreachable while its endpoint is taken', async (t) => {
@@ -630,7 +650,7 @@ t.test('a peer behind a forwarded port ends once it is evasive (harmony.md 5.7)'
     }
     lines.push(...machine.at(at))
   }
-  t.same(exitsOf(lines), ['evasive p1', 'exit p1 link'])
+  t.strictSame(exitsOf(lines), ['evasive p1', 'exit p1 link'])
 })
 
 t.test(
@@ -651,9 +671,9 @@ t.test('a peer that cannot dial us speaks over our connection (harmony.md 5.11)'
   const machine = new Machine()
   machine.discover(1)
   machine.up(1, uuidOf(1), { contact: { continues: false, told: 0, read: 0 } })
-  t.same(machine.say(1, helloOf(1, { groups: ['A'] })), ['enter p1', 'join p1 A'])
-  t.same(machine.say(1, WHISPER), ['whisper p1'])
-  t.same(machine.say(1, PING_OK), [])
+  t.strictSame(machine.say(1, helloOf(1, { groups: ['A'] })), ['enter p1', 'join p1 A'])
+  t.strictSame(machine.say(1, WHISPER), ['whisper p1'])
+  t.strictSame(machine.say(1, PING_OK), [])
 })
 
 t.test('a dead connection that carried only our HELLO is renewed (harmony.md 5.13)', async (t) => {
@@ -664,10 +684,10 @@ t.test('a dead connection that carried only our HELLO is renewed (harmony.md 5.1
   machine.up(1, uuidOf(1), { contact })
   machine.at(1_000)
   machine.pong(1)
-  t.same(machine.at(6_900), ['send 1 ping 2'], 'the peer may be slow')
-  t.same(machine.at(8_000), ['close 1', AGAIN])
-  t.same(machine.continue(2, 1), [])
-  t.same(machine.at(9_000), [])
+  t.strictSame(machine.at(6_900), ['send 1 ping 2'], 'the peer may be slow')
+  t.strictSame(machine.at(8_000), ['close 1', AGAIN])
+  t.strictSame(machine.continue(2, 1), [])
+  t.strictSame(machine.at(9_000), [])
 })
 
 t.test('our sleep does not make a greeted peer late (harmony.md 4.7)', async (t) => {
@@ -679,8 +699,8 @@ t.test('our sleep does not make a greeted peer late (harmony.md 4.7)', async (t)
   machine.at(500)
   machine.now = 61_000
   machine.harmony.handleWake(machine.now)
-  t.same(machine.settle(), [])
-  t.same(machine.at(64_000), ['close 1', AGAIN], 'its time goes on from there')
+  t.strictSame(machine.settle(), [])
+  t.strictSame(machine.at(64_000), ['close 1', AGAIN], 'its time goes on from there')
 })
 
 t.test('a peer that lost its first connection can greet again (harmony.md 5.4)', async (t) => {
@@ -690,7 +710,7 @@ t.test('a peer that lost its first connection can greet again (harmony.md 5.4)',
   machine.say(-1, helloOf(1))
   machine.lost(-1)
   machine.up(-2, uuidOf(1), { address: '10.0.0.1', contact: { ...contact, token: 'new' } })
-  t.same(machine.say(-2, helloOf(1)), ['hold -2', 'close 1', 'hold -2'])
+  t.strictSame(machine.say(-2, helloOf(1)), ['hold -2', 'close 1', 'hold -2'])
   t.match(machine.at(2_000).join(), /share -2,send -2 hello 1,enter p1,resume -2/)
 })
 
@@ -703,7 +723,7 @@ t.test(
     machine.up(-3, uuidOf(1), { contact: { continues: false, told: 0, read: 0, token: 'new' } })
     machine.say(-3, helloOf(1))
     t.match(machine.at(2_000).join(), 'share -2')
-    t.same(
+    t.strictSame(
       exitsOf(machine.at(2_500)),
       ['exit p1 restart'],
       'our old HELLO ended with that connection',
@@ -722,9 +742,9 @@ t.test('a connection whose HELLO has not come can be continued (harmony.md 5.14)
     const machine = new Machine()
     machine.up(-1, uuidOf(1), { address: '10.0.0.1', contact })
     machine.at(lateMs)
-    t.same(machine.harmony.contactWith(uuidOf(1)), { token: 'token', received: 0 })
-    t.same(machine.up(-2, uuidOf(1), { address: '10.0.0.1', contact: again }), closed)
-    t.same(machine.say(-2, helloOf(1)), ['hold -2', 'dial 1 tcp://10.0.0.1:49152'])
+    t.strictSame(machine.harmony.contactWith(uuidOf(1)), { token: 'token', received: 0 })
+    t.strictSame(machine.up(-2, uuidOf(1), { address: '10.0.0.1', contact: again }), closed)
+    t.strictSame(machine.say(-2, helloOf(1)), ['hold -2', 'dial 1 tcp://10.0.0.1:49152'])
   }
 })
 

@@ -47,7 +47,7 @@ t.test(
     const found = new Machine()
     found.harmony.handleDiscovered({ uuid: MARKED, endpoint: endpointOf(1), source: 'beacon' }, 0)
     found.settle()
-    t.same(found.link(1, unnamed).slice(0, 1), ['close 1'], 'found by a beacon')
+    t.strictSame(found.link(1, unnamed).slice(0, 1), ['close 1'], 'found by a beacon')
     for (const dial of [
       (machine: Machine) => machine.discover(9, endpointOf(1)),
       (machine: Machine) => machine.seed(endpointOf(1)),
@@ -96,10 +96,10 @@ t.test(
           effect.type === 'exit' ? [`${effect.peer.name} ${effect.cause}`] : [],
         )
     }
-    t.same(exits(), [])
+    t.strictSame(exits(), [])
 
     names.set('a', 'gate').delete('b')
-    t.same(exits(), ['door/p1 restart', 'reader/p2 refused'])
+    t.strictSame(exits(), ['door/p1 restart', 'reader/p2 refused'])
     exits()
     t.equal(machine.harmony.claimOf(OTHER), undefined, 'the refused one is forgotten')
 

@@ -20,11 +20,11 @@ t.test('a second HELLO over a connection is a restart (harmony.md 5.1)', async (
   machine.enter(1, { groups: ['A'] })
   machine.say(-1, PING)
   const anew = helloOf(1, { name: 'anew', groups: ['B'] })
-  t.same(machine.say(-1, anew, 1), ['exit p1 restart', 'close 1', 'hold -1'])
-  t.same(machine.harmony.peerGroups(), [])
-  t.same(machine.at(50), ['dial 2 tcp://10.0.0.1:49152'])
-  t.same(machine.up(2), ['send 2 hello 1', 'enter anew', 'join anew B', 'resume -1'])
-  t.same(machine.say(-1, whisper('hi')), ['whisper anew hi'])
+  t.strictSame(machine.say(-1, anew, 1), ['exit p1 restart', 'close 1', 'hold -1'])
+  t.strictSame(machine.harmony.peerGroups(), [])
+  t.strictSame(machine.at(50), ['dial 2 tcp://10.0.0.1:49152'])
+  t.strictSame(machine.up(2), ['send 2 hello 1', 'enter anew', 'join anew B', 'resume -1'])
+  t.strictSame(machine.say(-1, whisper('hi')), ['whisper anew hi'])
 })
 
 t.test('a restart with an invalid HELLO is an exit', async (t) => {
@@ -35,42 +35,42 @@ t.test('a restart with an invalid HELLO is an exit', async (t) => {
     const machine = new Machine()
     machine.enter(1)
     const lines = machine.say(-1, helloOf(1, hello), sequence)
-    t.same(lines, [`exit p1 ${cause}`, 'close 1', 'close -1'])
+    t.strictSame(lines, [`exit p1 ${cause}`, 'close 1', 'close -1'])
   }
 })
 
 t.test('a peer that restarts while it is dialled is dialled again', async (t) => {
   const machine = new Machine()
   machine.greet(-1, 1)
-  t.same(machine.say(-1, helloOf(1), 1), ['close 1', 'hold -1'])
+  t.strictSame(machine.say(-1, helloOf(1), 1), ['close 1', 'hold -1'])
   t.equal(machine.diagnostics().dials, 0)
-  t.same(machine.at(50), ['dial 2 tcp://10.0.0.1:49152'])
+  t.strictSame(machine.at(50), ['dial 2 tcp://10.0.0.1:49152'])
 })
 
 t.test('a closed inbound connection is an exit at once (harmony.md 5.2)', async (t) => {
   const machine = new Machine()
   machine.enter(1)
   machine.at(1_500)
-  t.same(machine.lost(-1), ['exit p1 link', 'close 1'])
-  t.same(machine.at(1_549), [])
-  t.same(machine.at(1_550), ['dial 2 tcp://10.0.0.1:49152'])
+  t.strictSame(machine.lost(-1), ['exit p1 link', 'close 1'])
+  t.strictSame(machine.at(1_549), [])
+  t.strictSame(machine.at(1_550), ['dial 2 tcp://10.0.0.1:49152'])
 })
 
 t.test('our connection stays if our HELLO was young at the exit (harmony.md 5.2)', async (t) => {
   const machine = new Machine()
   machine.enter(1, { groups: ['A'] })
   machine.at(500)
-  t.same(machine.lost(-1), ['exit p1 link'])
-  t.same(machine.harmony.peers(), [])
-  t.same(machine.harmony.peerGroups(), [])
-  t.same(machine.at(1_000), [])
-  t.same(machine.greet(-2, 1), ['enter p1', 'resume -2'], 'our HELLO and our link still hold')
+  t.strictSame(machine.lost(-1), ['exit p1 link'])
+  t.strictSame(machine.harmony.peers(), [])
+  t.strictSame(machine.harmony.peerGroups(), [])
+  t.strictSame(machine.at(1_000), [])
+  t.strictSame(machine.greet(-2, 1), ['enter p1', 'resume -2'], 'our HELLO and our link still hold')
   t.equal(machine.harmony.whisper(uuidOf(1), content('hi'), machine.now), 1)
-  t.same(machine.lines(), ['send 1 whisper 2'])
-  t.same(machine.lost(-2), ['exit p1 link lost 1'])
-  t.same(machine.at(2_499), [])
-  t.same(machine.at(2_500), ['close 1'], 'who does not greet is dialled again')
-  t.same(machine.at(2_600), ['dial 2 tcp://10.0.0.1:49152'])
+  t.strictSame(machine.lines(), ['send 1 whisper 2'])
+  t.strictSame(machine.lost(-2), ['exit p1 link lost 1'])
+  t.strictSame(machine.at(2_499), [])
+  t.strictSame(machine.at(2_500), ['close 1'], 'who does not greet is dialled again')
+  t.strictSame(machine.at(2_600), ['dial 2 tcp://10.0.0.1:49152'])
 })
 
 t.test('a HELLO replaces all that was known of a peer (harmony.md 4.2)', async (t) => {
@@ -80,29 +80,31 @@ t.test('a HELLO replaces all that was known of a peer (harmony.md 4.2)', async (
   machine.lost(-1)
   machine.greet(-2, 1)
   t.match(machine.harmony.peers(), wholeList([{ groups: { length: 0 } }]))
-  t.same(machine.say(-2, { type: 'join', group: 'B', status: 1 }), ['join p1 B'])
+  t.strictSame(machine.say(-2, { type: 'join', group: 'B', status: 1 }), ['join p1 B'])
   t.equal(machine.count('wrong-status'), 0)
   for (let sequence = 3; sequence <= 65_534; sequence++) machine.say(-2, PING_OK)
-  t.same(machine.say(-2, whisper('counts modulo 65535'), 0), ['whisper p1 counts modulo 65535'])
+  t.strictSame(machine.say(-2, whisper('counts modulo 65535'), 0), [
+    'whisper p1 counts modulo 65535',
+  ])
 })
 
 t.test('a peer has 250 ms after the loss of our connection (harmony.md 5.2)', async (t) => {
   const machine = new Machine()
   machine.enter(1, { groups: ['A'] })
-  t.same(machine.lost(1), [])
-  t.same(machine.say(-1, whisper('last words')), ['whisper p1 last words'])
-  t.same(machine.say(-1, PING), [], 'there is no way to answer')
-  t.same(machine.say(-1, PING_OK), [], 'and no answer that helps')
+  t.strictSame(machine.lost(1), [])
+  t.strictSame(machine.say(-1, whisper('last words')), ['whisper p1 last words'])
+  t.strictSame(machine.say(-1, PING), [], 'there is no way to answer')
+  t.strictSame(machine.say(-1, PING_OK), [], 'and no answer that helps')
   t.equal(machine.whisper(1, 'waits'), 1)
   t.equal(machine.shout('A', 'waits too'), 1)
   machine.harmony.join('B', machine.now)
   machine.harmony.handleGoodbyeHint(uuidOf(1), 0)
-  t.same(machine.discover(1, 'tcp://10.0.9.1:1'), [])
-  t.same(machine.greet(-2, 1), ['hold -2'])
-  t.same(machine.at(249), [])
-  t.same(machine.at(250), ['exit p1 link', 'close -1', 'hold -2'])
-  t.same(machine.at(350), ['dial 2 tcp://10.0.0.1:49152'])
-  t.same(machine.up(2), [
+  t.strictSame(machine.discover(1, 'tcp://10.0.9.1:1'), [])
+  t.strictSame(machine.greet(-2, 1), ['hold -2'])
+  t.strictSame(machine.at(249), [])
+  t.strictSame(machine.at(250), ['exit p1 link', 'close -1', 'hold -2'])
+  t.strictSame(machine.at(350), ['dial 2 tcp://10.0.0.1:49152'])
+  t.strictSame(machine.up(2), [
     'send 2 hello 1',
     'send 2 whisper 2',
     'send 2 shout A 3',
@@ -117,11 +119,11 @@ t.test(
     const machine = new Machine()
     machine.enter(1)
     machine.at(500)
-    t.same(machine.lost(1), [])
-    t.same(machine.lost(-1), ['exit p1 link'])
-    t.same(machine.greet(-2, 1), ['hold -2'], 'it cannot enter before it has our HELLO')
-    t.same(machine.at(600), ['dial 2 tcp://10.0.0.1:49152'])
-    t.same(machine.up(2), ['send 2 hello 1', 'enter p1', 'resume -2'])
+    t.strictSame(machine.lost(1), [])
+    t.strictSame(machine.lost(-1), ['exit p1 link'])
+    t.strictSame(machine.greet(-2, 1), ['hold -2'], 'it cannot enter before it has our HELLO')
+    t.strictSame(machine.at(600), ['dial 2 tcp://10.0.0.1:49152'])
+    t.strictSame(machine.up(2), ['send 2 hello 1', 'enter p1', 'resume -2'])
   },
 )
 
@@ -129,8 +131,8 @@ t.test('a GOODBYE after our connection broke counts (harmony.md 5.2 and 6.1)', a
   const machine = new Machine()
   machine.enter(1)
   machine.lost(1)
-  t.same(machine.say(-1, GOODBYE), ['exit p1 goodbye', 'close -1'])
-  t.same(machine.at(40_000), [])
+  t.strictSame(machine.say(-1, GOODBYE), ['exit p1 goodbye', 'close -1'])
+  t.strictSame(machine.at(40_000), [])
 })
 
 t.test('each cause of an exit has its reason (harmony.md 6.1 and 6.2)', async (t) => {
@@ -157,7 +159,7 @@ t.test('each cause of an exit has its reason (harmony.md 6.1 and 6.2)', async (t
     machine.at(2_000)
 
     const lines = happens(machine).filter((text) => text.startsWith('exit'))
-    t.same(lines, [cause === 'limit' ? 'exit p1 limit lost 131072' : `exit p1 ${cause}`])
+    t.strictSame(lines, [cause === 'limit' ? 'exit p1 limit lost 131072' : `exit p1 ${cause}`])
     const dials = machine.at(machine.now + 100).filter((text) => text.startsWith('dial'))
     t.equal(dials.length, again ? 1 : 0, `${cause}: dialled again or forgotten`)
     t.equal(machine.diagnostics().peers.length, again ? 1 : 0)
@@ -176,8 +178,8 @@ t.test(
       peers: wholeList([{ uuid: uuidOf(1), failureCount: 1 }]),
       dials: 1,
     })
-    t.same(machine.lost(2), [])
-    t.same(machine.diagnostics().peers, [])
+    t.strictSame(machine.lost(2), [])
+    t.strictSame(machine.diagnostics().peers, [])
     t.equal(machine.diagnostics().dials, 0)
   },
 )
@@ -190,7 +192,7 @@ t.test('a peer that never enters is unreachable, then forgotten (harmony.md 6.3)
   machine.discover(3)
   machine.link(3, { type: 'lost', reason: 'connection refused' })
   const unreachable = () => machine.diagnostics().peers.map(({ unreachable }) => unreachable)
-  t.same(unreachable(), [null, null, 'connection refused'])
+  t.strictSame(unreachable(), [null, null, 'connection refused'])
   machine.at(4_999)
   t.match(unreachable(), wholeList([null, null, 'connection refused']))
   machine.at(5_000)
@@ -202,7 +204,7 @@ t.test('a peer that never enters is unreachable, then forgotten (harmony.md 6.3)
   machine.at(29_999)
   t.equal(machine.diagnostics().peers.length, 3)
   const lines = machine.at(30_000).filter((text) => !text.startsWith('dial'))
-  t.same(lines.slice(0, 2), ['close 1', 'close 2'])
+  t.strictSame(lines.slice(0, 2), ['close 1', 'close 2'])
   t.match(machine.diagnostics(), { peers: { length: 0 }, connections: 0, dials: 0 })
 })
 
@@ -231,20 +233,20 @@ t.test('a node that stops asks foreign peers what they have read (harmony.md 6.6
     return machine.lines()
   }
 
-  t.same(ask(), [], 'nothing was said')
+  t.strictSame(ask(), [], 'nothing was said')
   t.notOk(machine.harmony.awaited)
 
   machine.whisper(1, 'a')
   machine.whisper(2, 'a')
   machine.settle()
-  t.same(ask(), ['send 1 ping 3'], 'peer 2 is a Lyre: it reads everything before our GOODBYE')
+  t.strictSame(ask(), ['send 1 ping 3'], 'peer 2 is a Lyre: it reads everything before our GOODBYE')
   t.ok(machine.harmony.awaited)
-  t.same(ask(), [], 'once')
+  t.strictSame(ask(), [], 'once')
 
   machine.whisper(1, 'too late')
   machine.say(-1, { type: 'ping-ok' })
   t.notOk(machine.harmony.awaited, 'what is said later is not waited for')
-  t.same(ask(), ['send 1 ping 5'])
+  t.strictSame(ask(), ['send 1 ping 5'])
 
   machine.lost(-1)
   t.notOk(machine.harmony.awaited, 'nor is a peer that is gone')
@@ -255,9 +257,9 @@ t.test('a node that stops reads no more messages (harmony.md 6.5)', async (t) =>
   machine.enter(1)
   machine.up(-2, uuidOf(2))
   machine.harmony.stop()
-  t.same(machine.lines(), ['hold -1', 'hold -2', 'send 1 goodbye 2', 'exit p1 stop'])
-  t.same(machine.up(-3, uuidOf(1), { sequence: 1 }), ['close -3'], 'nor does a link go on')
-  t.same(machine.up(3), [], 'what we dialled is closed by who carries out the stop')
+  t.strictSame(machine.lines(), ['hold -1', 'hold -2', 'send 1 goodbye 2', 'exit p1 stop'])
+  t.strictSame(machine.up(-3, uuidOf(1), { sequence: 1 }), ['close -3'], 'nor does a link go on')
+  t.strictSame(machine.up(3), [], 'what we dialled is closed by who carries out the stop')
 })
 
 t.test(
@@ -267,7 +269,7 @@ t.test(
     machine.enter(1)
     machine.harmony.stop()
     machine.lines()
-    t.same(machine.say(1, { type: 'ping' }), ['hold 1'])
+    t.strictSame(machine.say(1, { type: 'ping' }), ['hold 1'])
   },
 )
 
@@ -280,15 +282,15 @@ t.test('a node that stops says GOODBYE and keeps its groups (harmony.md 6.4)', a
   machine.discover(3)
   machine.greet(-9, 1)
   machine.harmony.stop()
-  t.same(machine.lines().slice(2), ['send 1 goodbye 3', 'exit p1 stop', 'send 2 goodbye 2'])
+  t.strictSame(machine.lines().slice(2), ['send 1 goodbye 3', 'exit p1 stop', 'send 2 goodbye 2'])
   machine.harmony.finish()
   t.match(machine.diagnostics(), { peers: { length: 0 }, connections: 0, dials: 0, arrivals: 0 })
-  t.same(machine.harmony.peerGroups(), [])
+  t.strictSame(machine.harmony.peerGroups(), [])
   t.equal(machine.harmony.pollTimeout(), Number.POSITIVE_INFINITY)
   machine.harmony.handleTimeout(1)
-  t.same(machine.say(-1, GOODBYE), [])
+  t.strictSame(machine.say(-1, GOODBYE), [])
   machine.harmony.start('tcp://10.0.0.0:49999')
-  t.same(machine.discover(1), ['dial 4 tcp://10.0.0.1:49152'])
+  t.strictSame(machine.discover(1), ['dial 4 tcp://10.0.0.1:49152'])
   machine.harmony.handleLink(4, UP, 0)
   t.match(
     machine.effects(),
@@ -299,7 +301,7 @@ t.test('a node that stops says GOODBYE and keeps its groups (harmony.md 6.4)', a
       },
     ]),
   )
-  t.same(machine.greet(-1, 1), ['enter p1', 'resume -1'])
+  t.strictSame(machine.greet(-1, 1), ['enter p1', 'resume -1'])
 })
 
 t.test('a stop waits for earlier messages to present Lyre peers (harmony.md 6.7)', async (t) => {
@@ -329,7 +331,7 @@ t.test('a stop names the peers that lack work of the program (harmony.md 6.8)', 
   const work = {}
   for (const { uuid, name } of harmony.peers()) if (name !== 'p4') harmony.markWork(uuid, work)
   const unconfirmed = harmony.watchWork()
-  t.same(
+  t.strictSame(
     unconfirmed(),
     ['p1', 'p2', 'p3'].map((name) => ({ name, work })),
   )
@@ -337,7 +339,7 @@ t.test('a stop names the peers that lack work of the program (harmony.md 6.8)', 
   const mailbox = harmony.mailbox(1)
   mailbox.confirm(mailbox.mark())
   machine.say(-2, { type: 'goodbye' })
-  t.same(unconfirmed(), [{ name: 'p3', work }])
+  t.strictSame(unconfirmed(), [{ name: 'p3', work }])
 })
 
 t.test('an exit says goodbye only to peers that drop nothing then (harmony.md 6.9)', async (t) => {
@@ -351,7 +353,7 @@ t.test('an exit says goodbye only to peers that drop nothing then (harmony.md 6.
   const callees = harmony.peers().filter(({ name }) => name === 'p2' || name === 'p3')
   harmony.sayGoodbye(new Set(callees.map(({ uuid }) => uuid)))
   const next = [1, 2, 3, 4].map((connection) => harmony.mailbox(connection).poll()?.type)
-  t.same(next, ['goodbye', 'shout', 'goodbye', undefined])
+  t.strictSame(next, ['goodbye', 'shout', 'goodbye', undefined])
 })
 
 t.test('a peer that announces its exit leaves a moment later (harmony.md 6.10)', async (t) => {
@@ -382,11 +384,11 @@ t.test('an exit loses no work before an answered message (harmony.md 6.11)', asy
   const after = send('a call')
   machine.settle()
 
-  t.same(seen(), [1, Infinity])
+  t.strictSame(seen(), [1, Infinity])
   harmony.handleRead({ ...after, contents: 4 })
-  t.same(seen(), [1, Infinity], 'a position beyond all that was written proves nothing')
+  t.strictSame(seen(), [1, Infinity], 'a position beyond all that was written proves nothing')
   harmony.handleRead(before)
-  t.same(seen(), [1, after.bytes - before.bytes])
+  t.strictSame(seen(), [1, after.bytes - before.bytes])
   for (const position of [after, before]) harmony.handleRead(position)
-  t.same(seen(), [0, 0])
+  t.strictSame(seen(), [0, 0])
 })

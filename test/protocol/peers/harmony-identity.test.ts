@@ -34,23 +34,23 @@ t.test('an earlier start of a node exits if it does not answer (harmony.md 9.2)'
   machine.stalled.add(1)
   machine.lines()
   t.equal(machine.whisper(1, 'two'), 1)
-  t.same(greet(machine, headersOf(4)), ['send 2 hello 1', 'enter p2', 'resume -2'])
+  t.strictSame(greet(machine, headersOf(4)), ['send 2 hello 1', 'enter p2', 'resume -2'])
   t.equal(machine.count('superseded'), 1)
   const [exit, ...rest] = machine.at(machine.now + 1_500)
-  t.same([exit, ...rest], ['exit p1 restart lost 2', 'close 1', 'close -1'])
+  t.strictSame([exit, ...rest], ['exit p1 restart lost 2', 'close 1', 'close -1'])
   t.match(
     machine.diagnostics().peers,
     wholeList([{ uuid: uuidOf(2) }]),
     'it is not dialled any more',
   )
-  t.same(machine.diagnostics().messages.waiting, 0, 'and nothing of it goes to the newcomer')
+  t.strictSame(machine.diagnostics().messages.waiting, 0, 'and nothing of it goes to the newcomer')
 })
 
 t.test('a peer that answers stays, whatever others claim (harmony.md 9.2)', async (t) => {
   const machine = met()
-  t.same(greet(machine, headersOf(4)), ['send 2 hello 1', 'enter p2', 'resume -2'])
+  t.strictSame(greet(machine, headersOf(4)), ['send 2 hello 1', 'enter p2', 'resume -2'])
   machine.pong(1)
-  t.same(
+  t.strictSame(
     machine.at(machine.now + 4_000).filter((line) => line.startsWith('exit')),
     [],
   )
@@ -59,8 +59,8 @@ t.test('a peer that answers stays, whatever others claim (harmony.md 9.2)', asyn
 
 t.test('a lost earlier start exits before the new one enters (harmony.md 9.2)', async (t) => {
   const machine = met()
-  t.same(machine.lost(-1), [], 'it may come back')
-  t.same(greet(machine, headersOf(4)), [
+  t.strictSame(machine.lost(-1), [], 'it may come back')
+  t.strictSame(greet(machine, headersOf(4)), [
     'send 2 hello 1',
     'exit p1 restart',
     'close 1',
@@ -140,7 +140,7 @@ t.test('the headers of our HELLO can change at each start (harmony.md 9.1)', asy
     machine.now,
   )
   const told = machine.effects().find((deed) => deed.type === 'send')
-  t.same(
+  t.strictSame(
     told?.type === 'send' && told.command.type === 'hello' && told.command.headers,
     headersOf(5),
   )

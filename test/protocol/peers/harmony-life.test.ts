@@ -47,12 +47,12 @@ t.test('a peer is discovered, dialling, greeted, entered, gone (harmony.md 3.1)'
   t.equal(state(machine), 'dialling')
   machine.up(1)
   t.equal(state(machine), 'greeted')
-  t.same(machine.harmony.peers(), [], 'nobody is there before it enters')
+  t.strictSame(machine.harmony.peers(), [], 'nobody is there before it enters')
   t.equal(machine.harmony.peer(uuidOf(1)), undefined)
   machine.greet(-1, 1)
   t.equal(state(machine), 'entered')
   t.match(machine.harmony.peer(uuidOf(1)), { name: 'p1', state: 'entered' })
-  t.same([machine.harmony.peerCount(), machine.harmony.peerCount('CHAT')], [1, 0])
+  t.strictSame([machine.harmony.peerCount(), machine.harmony.peerCount('CHAT')], [1, 0])
   machine.harmony.handleMessage(-1, { type: 'goodbye', sequence: 2 }, 0)
   t.match(machine.effects().filter(isEvent), wholeList([{ type: 'exit', peer: { state: 'gone' } }]))
   t.equal(state(machine), undefined)
@@ -60,18 +60,18 @@ t.test('a peer is discovered, dialling, greeted, entered, gone (harmony.md 3.1)'
 
 t.test('a peer enters when both directions are open (harmony.md 3.2)', async (t) => {
   const ours = new Machine()
-  t.same(ours.discover(1), ['dial 1 tcp://10.0.0.1:49152'])
-  t.same(ours.up(1), ['send 1 hello 1'])
-  t.same(ours.greet(-1, 1), ['enter p1', 'resume -1'])
+  t.strictSame(ours.discover(1), ['dial 1 tcp://10.0.0.1:49152'])
+  t.strictSame(ours.up(1), ['send 1 hello 1'])
+  t.strictSame(ours.greet(-1, 1), ['enter p1', 'resume -1'])
   const theirs = new Machine()
-  t.same(theirs.greet(-1, 1), ['hold -1', 'dial 1 tcp://10.0.0.1:49152'])
-  t.same(theirs.up(1), ['send 1 hello 1', 'enter p1', 'resume -1'])
+  t.strictSame(theirs.greet(-1, 1), ['hold -1', 'dial 1 tcp://10.0.0.1:49152'])
+  t.strictSame(theirs.up(1), ['send 1 hello 1', 'enter p1', 'resume -1'])
   t.equal(
     theirs.harmony.whisper(uuidOf(1), content('hi'), theirs.now),
     1,
     'and a whisper comes behind HELLO',
   )
-  t.same(theirs.lines(), ['send 1 whisper 2'])
+  t.strictSame(theirs.lines(), ['send 1 whisper 2'])
 })
 
 t.test('a message sent during enter leaves in the same drain (harmony.md 3.2)', async (t) => {
@@ -85,20 +85,20 @@ t.test('a message sent during enter leaves in the same drain (harmony.md 3.2)', 
     seen.push(effect.type)
     if (seen.at(-1) === 'enter') machine.harmony.whisper(uuidOf(1), content('hi'), machine.now)
   }
-  t.same(seen, ['enter', 'write', 'resume', 'write', 'measure'])
+  t.strictSame(seen, ['enter', 'write', 'resume', 'write', 'measure'])
 })
 
 t.test('each group of the HELLO is reported as a join (harmony.md 3.3)', async (t) => {
   const machine = new Machine()
   machine.discover(1)
   machine.up(1)
-  t.same(machine.greet(-1, 1, { groups: ['A', 'B', 'A'] }), [
+  t.strictSame(machine.greet(-1, 1, { groups: ['A', 'B', 'A'] }), [
     'enter p1',
     'join p1 A',
     'join p1 B',
     'resume -1',
   ])
-  t.same(machine.harmony.peers('A').length, 1)
+  t.strictSame(machine.harmony.peers('A').length, 1)
   t.equal(machine.harmony.peerCount('A'), 1)
   t.match(
     machine.harmony.peer(uuidOf(1)),
@@ -113,7 +113,7 @@ t.test('the description of a peer is frozen', async (t) => {
   const before = machine.harmony.peer(uuidOf(1))
   t.equal(machine.harmony.peer(uuidOf(1)), before, 'no copy is made for nothing')
   machine.say(-1, { type: 'join', group: 'B', status: 2 })
-  t.same(before, {
+  t.strictSame(before, {
     uuid: uuidOf(1),
     name: 'p1',
     endpoint: 'tcp://10.0.0.1:49152',
@@ -124,7 +124,7 @@ t.test('the description of a peer is frozen', async (t) => {
   t.ok(Object.isFrozen(before) && Object.isFrozen(before?.groups))
   t.match(machine.harmony.peer(uuidOf(1)), { groups: wholeList(['A', 'B']) })
   t.match(machine.harmony.peers('B'), wholeList([{ name: 'p1' }]))
-  t.same(machine.harmony.peers('C'), [])
+  t.strictSame(machine.harmony.peers('C'), [])
 })
 
 t.test('no event of a peer follows its exit (harmony.md 3.4)', async (t) => {
@@ -134,26 +134,26 @@ t.test('no event of a peer follows its exit (harmony.md 3.4)', async (t) => {
   machine.harmony.handleMessage(-1, { type: 'goodbye', sequence: 3 }, 0)
   machine.harmony.handleLink(1, { type: 'lost', reason: '' }, 0)
   machine.harmony.handleActivity(-1, 0)
-  t.same(machine.settle(), ['exit p1 goodbye', 'close 1', 'close -1'])
+  t.strictSame(machine.settle(), ['exit p1 goodbye', 'close 1', 'close -1'])
 })
 
 t.test('a shout is reported only to members of its group (harmony.md 3.5)', async (t) => {
   const machine = new Machine()
   machine.enter(1)
-  t.same(machine.say(-1, shout('CHAT', 'hi')), [])
+  t.strictSame(machine.say(-1, shout('CHAT', 'hi')), [])
   t.equal(machine.count('shout-after-leave'), 1)
   machine.harmony.join('CHAT', machine.now)
-  t.same(machine.say(-1, shout('CHAT', 'hi', 'there')).slice(1), ['shout p1 CHAT hi there'])
+  t.strictSame(machine.say(-1, shout('CHAT', 'hi', 'there')).slice(1), ['shout p1 CHAT hi there'])
   machine.harmony.leave('CHAT', machine.now)
-  t.same(machine.say(-1, shout('CHAT', 'hi')).slice(1), [])
+  t.strictSame(machine.say(-1, shout('CHAT', 'hi')).slice(1), [])
 })
 
 t.test('messages from an inbox are ignored (harmony.md 3.6)', async (t) => {
   const machine = new Machine()
   machine.enter(1)
   machine.at(500)
-  t.same(machine.say(1, whisper('hi')), [])
-  t.same(machine.say(1, GOODBYE), [])
+  t.strictSame(machine.say(1, whisper('hi')), [])
+  t.strictSame(machine.say(1, GOODBYE), [])
   machine.harmony.handleActivity(1, 500)
   t.equal(machine.count('message-from-inbox'), 2)
   t.match(machine.diagnostics().peers, wholeList([{ heardMsAgo: 500 }]))
@@ -167,10 +167,10 @@ t.test('every message has the next sequence, 0 after 65535 (harmony.md 4.1)', as
     machine.harmony.whisper(uuidOf(1), [], machine.now)
     for (const effect of machine.effects()) if (effect.type === 'send') sent.push(effect.sequence)
   }
-  t.same([sent[0], ...sent.slice(-4)], [2, 65_535, 0, 1, 2])
+  t.strictSame([sent[0], ...sent.slice(-4)], [2, 65_535, 0, 1, 2])
   const seen = machine.say(-1, { type: 'unknown', id: 99, sequence: 2 })
-  t.same(seen, [])
-  t.same(machine.say(-1, whisper('counted')), ['whisper p1 counted'])
+  t.strictSame(seen, [])
+  t.strictSame(machine.say(-1, whisper('counted')), ['whisper p1 counted'])
 })
 
 t.test(
@@ -188,8 +188,8 @@ t.test(
       machine.say(-1, first)
       for (let sequence = 3; sequence <= 65_534; sequence++) machine.say(-1, PING_OK)
       const lines = sequences.flatMap((sequence) => machine.say(-1, PING_OK, sequence))
-      if (last === undefined) t.same(lines, ['exit p1 sequence', 'close 1', 'close -1'])
-      else t.same([...lines, ...machine.say(-1, whisper(last))], [`whisper p1 ${last}`])
+      if (last === undefined) t.strictSame(lines, ['exit p1 sequence', 'close 1', 'close -1'])
+      else t.strictSame([...lines, ...machine.say(-1, whisper(last))], [`whisper p1 ${last}`])
     }
   },
 )
@@ -198,20 +198,24 @@ t.test('a wrong sequence is an exit, and a new dial (harmony.md 4.2 and 6.2)', a
   for (const sequence of [0, 1, 3, 65_535]) {
     const machine = new Machine()
     machine.enter(1)
-    t.same(machine.say(-1, whisper('hi'), sequence), ['exit p1 sequence', 'close 1', 'close -1'])
-    t.same(machine.at(50), ['dial 2 tcp://10.0.0.1:49152'])
-    t.same(machine.up(2), ['send 2 hello 1'], 'our count begins anew')
-    t.same(machine.greet(-2, 1), ['enter p1', 'resume -2'], 'and so does its own')
-    t.same(machine.say(-2, whisper('hi')), ['whisper p1 hi'])
+    t.strictSame(machine.say(-1, whisper('hi'), sequence), [
+      'exit p1 sequence',
+      'close 1',
+      'close -1',
+    ])
+    t.strictSame(machine.at(50), ['dial 2 tcp://10.0.0.1:49152'])
+    t.strictSame(machine.up(2), ['send 2 hello 1'], 'our count begins anew')
+    t.strictSame(machine.greet(-2, 1), ['enter p1', 'resume -2'], 'and so does its own')
+    t.strictSame(machine.say(-2, whisper('hi')), ['whisper p1 hi'])
   }
 })
 
 t.test('a wrong status is counted and followed (harmony.md 4.3, W1)', async (t) => {
   const machine = new Machine()
   machine.enter(1)
-  t.same(machine.say(-1, { type: 'join', group: 'GM', status: 77 }), ['join p1 GM'])
+  t.strictSame(machine.say(-1, { type: 'join', group: 'GM', status: 77 }), ['join p1 GM'])
   t.equal(machine.count('wrong-status'), 1)
-  t.same(machine.say(-1, { type: 'leave', group: 'GM', status: 78 }), ['leave p1 GM'])
+  t.strictSame(machine.say(-1, { type: 'leave', group: 'GM', status: 78 }), ['leave p1 GM'])
   t.equal(machine.count('wrong-status'), 1, 'it counts on from there')
 })
 
@@ -239,16 +243,16 @@ t.test('our status counts modulo 256, that of zyre.js modulo 255 (harmony.md 4.3
     const [effect] = machine.effects()
     if (effect?.type === 'send' && 'status' in effect.command) told.push(effect.command.status)
   }
-  t.same(told.slice(-3), [255, 0, 1])
+  t.strictSame(told.slice(-3), [255, 0, 1])
 })
 
 t.test('repeated joins, as of zyre.js, are reported once (harmony.md 4.9)', async (t) => {
   const machine = new Machine()
   machine.enter(1, { groups: ['CHAT'] })
-  t.same(machine.say(-1, { type: 'join', group: 'CHAT', status: 2 }), [])
-  t.same(machine.say(-1, { type: 'leave', group: 'NEWS', status: 3 }), [])
-  t.same(machine.say(-1, { type: 'leave', group: 'CHAT', status: 4 }), ['leave p1 CHAT'])
-  t.same(machine.say(-1, { type: 'leave', group: 'CHAT', status: 5 }), [])
+  t.strictSame(machine.say(-1, { type: 'join', group: 'CHAT', status: 2 }), [])
+  t.strictSame(machine.say(-1, { type: 'leave', group: 'NEWS', status: 3 }), [])
+  t.strictSame(machine.say(-1, { type: 'leave', group: 'CHAT', status: 4 }), ['leave p1 CHAT'])
+  t.strictSame(machine.say(-1, { type: 'leave', group: 'CHAT', status: 5 }), [])
   t.equal(machine.count('wrong-status'), 0)
 })
 
@@ -260,14 +264,14 @@ t.test('our joins go to all peers that have our HELLO (harmony.md 4.9)', async (
   machine.discover(3)
   t.ok(machine.harmony.join('CHAT', machine.now))
   t.notOk(machine.harmony.join('CHAT', machine.now))
-  t.same(machine.lines(), ['send 1 join CHAT 2', 'send 2 join CHAT 2'])
-  t.same(machine.harmony.ownGroups(), ['CHAT'])
+  t.strictSame(machine.lines(), ['send 1 join CHAT 2', 'send 2 join CHAT 2'])
+  t.strictSame(machine.harmony.ownGroups(), ['CHAT'])
   t.equal(machine.harmony.ownGroupCount, 1)
   t.ok(machine.harmony.isIn('CHAT'))
   t.notOk(machine.harmony.isIn('NOBODY'))
   t.ok(machine.harmony.leave('CHAT', machine.now))
   t.notOk(machine.harmony.leave('CHAT', machine.now))
-  t.same(machine.lines(), ['send 1 leave CHAT 3', 'send 2 leave CHAT 3'])
+  t.strictSame(machine.lines(), ['send 1 leave CHAT 3', 'send 2 leave CHAT 3'])
 })
 
 t.test('a shout goes to the peers of its group, a whisper to one', async (t) => {
@@ -279,7 +283,7 @@ t.test('a shout goes to the peers of its group, a whisper to one', async (t) => 
   t.equal(machine.harmony.shout('NONE', content('hi'), machine.now), 0)
   t.equal(machine.harmony.whisper(uuidOf(2), content('hi'), machine.now), 1)
   t.equal(machine.harmony.whisper(uuidOf(3), content('hi'), machine.now), 0)
-  t.same(machine.lines(), [
+  t.strictSame(machine.lines(), [
     'send 1 shout CHAT 2',
     'send 2 shout CHAT 2',
     'send 2 shout NEWS 3',
@@ -297,7 +301,7 @@ t.test('data is a sign of life, a beacon only for half the timeout (harmony.md 4
     }
     machine.discover(1)
   }
-  t.same(told.slice(0, 3), [
+  t.strictSame(told.slice(0, 3), [
     'evasive p1 before 20500',
     'silent p1 before 21500',
     'exit p1 expired before 45500',
@@ -306,7 +310,7 @@ t.test('data is a sign of life, a beacon only for half the timeout (harmony.md 4
   const busy = new Machine()
   busy.enter(1)
   for (let now = 500; now <= 60_500; now += 1_000) {
-    t.same(busy.at(now), [])
+    t.strictSame(busy.at(now), [])
     busy.harmony.handleActivity(-1, now)
   }
 })
@@ -331,8 +335,8 @@ t.test('a quiet peer is pinged, evasive, silent, expired (harmony.md 4.5 and 4.6
     29: wholeList(['send 1 ping 28']),
     30: wholeList(['exit p1 expired', 'close 1', 'close -1']),
   })
-  t.same(quietCounts, [...Array(5).fill(0), ...Array(25).fill(1), 0])
-  t.same(machine.diagnostics().peers, [])
+  t.strictSame(quietCounts, [...Array(5).fill(0), ...Array(25).fill(1), 0])
+  t.strictSame(machine.diagnostics().peers, [])
 })
 
 t.test('a node that reads a long message sends PINGs meanwhile (harmony.md 4.11)', async (t) => {
@@ -347,7 +351,7 @@ t.test('a node that reads a long message sends PINGs meanwhile (harmony.md 4.11)
     machine.harmony.handleTimeout(now)
     if (machine.effects().some(({ type }) => type === 'measure')) asked.push(now)
   }
-  t.same(asked, [4_000, 7_000, 10_000])
+  t.strictSame(asked, [4_000, 7_000, 10_000])
 })
 
 t.test('a sign of life ends the silence, without an event (harmony.md 4.5)', async (t) => {
@@ -361,8 +365,8 @@ t.test('a sign of life ends the silence, without an event (harmony.md 4.5)', asy
       machine.at(now)
       t.equal(state(machine), before)
       if (sign === 'octets') machine.harmony.handleActivity(-1, now)
-      else if (sign === 'message') t.same(machine.say(-1, PING_OK), [])
-      else t.same(machine.discover(1), [])
+      else if (sign === 'message') t.strictSame(machine.say(-1, PING_OK), [])
+      else t.strictSame(machine.discover(1), [])
       t.equal(state(machine), 'entered', sign)
     }
   }
@@ -379,7 +383,7 @@ t.test('gossip is no sign of life, and hurries no dial (gossip.md 5.2)', async (
   const machine = new Machine()
   machine.enter(1)
   machine.at(5_000)
-  t.same(machine.discover(1, endpointOf(1), 'gossip'), [])
+  t.strictSame(machine.discover(1, endpointOf(1), 'gossip'), [])
   t.equal(state(machine), 'evasive')
   t.equal(machine.harmony.quietMs(uuidOf(1), 5_000), 5_000)
   t.equal(machine.harmony.quietMs(uuidOf(2), 5_000), Number.POSITIVE_INFINITY)
@@ -432,16 +436,16 @@ t.test('sweeps are more frequent if the evasive timeout is short (harmony.md 4.6
   const machine = new Machine(timeouts)
   machine.enter(1)
   t.equal(machine.harmony.pollTimeout(), 40)
-  t.same(machine.at(80), ['send 1 ping 2'], 'asked before it is evasive')
-  t.same(machine.at(120), ['send 1 ping 3', 'evasive p1', 'silent p1'])
-  t.same(machine.at(200).slice(1), ['exit p1 expired', 'close 1', 'close -1'])
+  t.strictSame(machine.at(80), ['send 1 ping 2'], 'asked before it is evasive')
+  t.strictSame(machine.at(120), ['send 1 ping 3', 'evasive p1', 'silent p1'])
+  t.strictSame(machine.at(200).slice(1), ['exit p1 expired', 'close 1', 'close -1'])
 })
 
 t.test('a timer that fires early does nothing', async (t) => {
   const machine = new Machine()
   machine.enter(1)
   for (let now = 0; now < 1_000; now += 100) machine.harmony.handleTimeout(now)
-  t.same(machine.lines(), [])
+  t.strictSame(machine.lines(), [])
   t.equal(machine.harmony.pollTimeout(), 1_000)
 })
 
@@ -455,11 +459,11 @@ t.test('a node that slept does not count that time as silence (harmony.md 4.7)',
   machine.lines()
   machine.harmony.handleTimeout(100_000)
   machine.now = 100_000
-  t.same(machine.lines(), [], 'neither the quiet, nor the asked, nor the awaited')
+  t.strictSame(machine.lines(), [], 'neither the quiet, nor the asked, nor the awaited')
   t.equal(state(machine), 'entered')
   t.match(machine.diagnostics(), { arrivals: 2, dials: 1 })
-  t.same(machine.at(101_499).slice(-1), [])
-  t.same(machine.at(101_500), ['exit p1 restart', 'close 1', 'close -1', 'hold -2'])
+  t.strictSame(machine.at(101_499).slice(-1), [])
+  t.strictSame(machine.at(101_500), ['exit p1 restart', 'close 1', 'close -1', 'hold -2'])
   t.ok(machine.at(104_000).includes('close -4'), 'its time goes on from there')
 })
 
@@ -478,10 +482,10 @@ t.test('a dial does not time out because we slept (harmony.md 4.7)', async (t) =
   machine.discover(1)
   machine.discover(2)
   machine.harmony.handleTimeout(6_000)
-  t.same(machine.lines(), [])
+  t.strictSame(machine.lines(), [])
   machine.now = 6_000
-  t.same(machine.at(9_999), [])
-  t.same(machine.at(10_000), ['close 1', 'dial 2 tcp://10.0.0.2:49152'])
+  t.strictSame(machine.at(9_999), [])
+  t.strictSame(machine.at(10_000), ['close 1', 'dial 2 tcp://10.0.0.2:49152'])
 })
 
 t.test('a sweep that is a little late counts as silence', async (t) => {
@@ -489,14 +493,14 @@ t.test('a sweep that is a little late counts as silence', async (t) => {
   machine.enter(1)
   machine.at(3_000)
   machine.harmony.handleTimeout(5_000)
-  t.same(machine.lines(), ['send 1 ping 3', 'evasive p1'])
+  t.strictSame(machine.lines(), ['send 1 ping 3', 'evasive p1'])
 })
 
 t.test('a PING is answered, an unknown id is not (harmony.md 4.8)', async (t) => {
   const machine = new Machine()
   machine.enter(1)
-  t.same(machine.say(-1, PING), ['send 1 ping-ok 2'])
-  t.same(machine.say(-1, { type: 'unknown', id: 11, sequence: 3 }), [])
+  t.strictSame(machine.say(-1, PING), ['send 1 ping-ok 2'])
+  t.strictSame(machine.say(-1, { type: 'unknown', id: 11, sequence: 3 }), [])
   t.match(machine.diagnostics().counters, { 'ignored-unknown': 1 })
 })
 
@@ -532,19 +536,23 @@ t.test('a peer without PINGs of ZMTP gets one of ZRE after content (harmony.md 5
   machine.discover(1)
   machine.up(1, undefined, { answers: false })
   machine.greet(-1, 1)
-  t.same(machine.at(1_000), [], 'no content, no question')
+  t.strictSame(machine.at(1_000), [], 'no content, no question')
   machine.whisper(1, 'a')
   machine.whisper(1, 'b')
-  t.same(machine.settle(), ['send 1 whisper 2', 'send 1 whisper 3'])
-  t.same(machine.at(1_099), [])
-  t.same(machine.at(1_100), ['send 1 ping 4'])
+  t.strictSame(machine.settle(), ['send 1 whisper 2', 'send 1 whisper 3'])
+  t.strictSame(machine.at(1_099), [])
+  t.strictSame(machine.at(1_100), ['send 1 ping 4'])
   machine.whisper(1, 'c')
-  t.same(machine.at(1_300), ['send 1 whisper 5', 'send 1 ping 6'], 'the first answer is missing')
+  t.strictSame(
+    machine.at(1_300),
+    ['send 1 whisper 5', 'send 1 ping 6'],
+    'the first answer is missing',
+  )
   machine.say(-1, PING_OK)
   t.match(machine.diagnostics().messages, { confirmed: 2, unconfirmed: 1 })
   machine.say(-1, PING_OK)
   t.match(machine.diagnostics().messages, { confirmed: 3, unconfirmed: 0 })
-  t.same(machine.at(3_000), [], 'and then there is nothing to ask')
+  t.strictSame(machine.at(3_000), [], 'and then there is nothing to ask')
 })
 
 t.test('the captured messages of a C Zyre node are accepted (harmony.md 4.1)', async (t) => {
@@ -562,7 +570,7 @@ t.test('the captured messages of a C Zyre node are accepted (harmony.md 4.1)', a
     if (message.type === 'hello') lines.push(...machine.up(1))
   }
 
-  t.same(lines, [
+  t.strictSame(lines, [
     'hold -1',
     'dial 1 tcp://10.78.0.2:6001',
     'send 1 hello 1',
@@ -577,7 +585,7 @@ t.test('the captured messages of a C Zyre node are accepted (harmony.md 4.1)', a
     'close 1',
     'close -1',
   ])
-  t.same(machine.diagnostics().counters, {})
+  t.strictSame(machine.diagnostics().counters, {})
 })
 
 t.test('frames behind a JOIN are never read as another message (W3)', async (t) => {
@@ -589,7 +597,7 @@ t.test('frames behind a JOIN are never read as another message (W3)', async (t) 
   t.throws(() => decodeZre(frames), { name: 'WireError' })
   const machine = new Machine()
   machine.enter(1)
-  t.same(machine.link(-1, { type: 'refused', reason: 'zre.md 2.4' }), [
+  t.strictSame(machine.link(-1, { type: 'refused', reason: 'zre.md 2.4' }), [
     'exit p1 refused',
     'close 1',
   ])
@@ -641,5 +649,5 @@ t.test('the trace says if a peer exits because its connection stays away', async
 t.test('a dial goes on if a peer that has not entered loses its own connection', async (t) => {
   const machine = new Machine()
   machine.greet(-1, 1)
-  t.same([...machine.lost(-1), ...machine.at(6_000)], [])
+  t.strictSame([...machine.lost(-1), ...machine.at(6_000)], [])
 })

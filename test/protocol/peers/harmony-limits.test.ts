@@ -14,11 +14,11 @@ t.test('at most peersMax peers are known (harmony.md 7.1, W13)', async (t) => {
   const machine = new Machine({ limits: { peersMax: 2 } })
   machine.discover(1)
   machine.discover(2)
-  t.same(machine.discover(3), [])
-  t.same(machine.greet(-3, 3), ['close 1', 'hold -3', 'dial 3 tcp://10.0.0.3:49152'])
-  t.same(machine.greet(-4, 4), ['close 2', 'hold -4', 'dial 4 tcp://10.0.0.4:49152'])
-  t.same(machine.greet(-5, 5), ['close -5'], 'who said HELLO keeps its place')
-  t.same(machine.discover(1), [])
+  t.strictSame(machine.discover(3), [])
+  t.strictSame(machine.greet(-3, 3), ['close 1', 'hold -3', 'dial 3 tcp://10.0.0.3:49152'])
+  t.strictSame(machine.greet(-4, 4), ['close 2', 'hold -4', 'dial 4 tcp://10.0.0.4:49152'])
+  t.strictSame(machine.greet(-5, 5), ['close -5'], 'who said HELLO keeps its place')
+  t.strictSame(machine.discover(1), [])
   t.match(machine.diagnostics(), {
     connections: 4,
     arrivals: 0,
@@ -47,24 +47,24 @@ t.test(
 t.test('a peer in more than peerGroupsMax groups is refused (harmony.md 7.2, W18)', async (t) => {
   const machine = new Machine({ limits: { peerGroupsMax: 2 } })
   machine.enter(1, { groups: ['A', 'B'] })
-  t.same(machine.say(-1, { type: 'join', group: 'A', status: 3 }), [])
-  t.same(machine.say(-1, { type: 'join', group: 'C', status: 4 }), [
+  t.strictSame(machine.say(-1, { type: 'join', group: 'A', status: 3 }), [])
+  t.strictSame(machine.say(-1, { type: 'join', group: 'C', status: 4 }), [
     'exit p1 refused',
     'close 1',
     'close -1',
   ])
-  t.same(machine.harmony.peerGroups(), [])
+  t.strictSame(machine.harmony.peerGroups(), [])
 })
 
 t.test('a burst of beacons causes at most dialsMax dials (harmony.md 7.3, W13)', async (t) => {
   const machine = new Machine({ limits: { dialsMax: 2 } })
   for (let peer = 1; peer <= 50; peer++) machine.discover(peer)
   t.equal(machine.diagnostics().dials, 2)
-  t.same(machine.up(1, uuidOf(1)), ['send 1 hello 1', 'dial 3 tcp://10.0.0.3:49152'])
-  t.same(machine.lost(2), ['dial 4 tcp://10.0.0.4:49152'])
-  t.same(machine.up(3, uuidOf(9)), ['close 3', 'dial 5 tcp://10.0.0.5:49152'])
+  t.strictSame(machine.up(1, uuidOf(1)), ['send 1 hello 1', 'dial 3 tcp://10.0.0.3:49152'])
+  t.strictSame(machine.lost(2), ['dial 4 tcp://10.0.0.4:49152'])
+  t.strictSame(machine.up(3, uuidOf(9)), ['close 3', 'dial 5 tcp://10.0.0.5:49152'])
   machine.harmony.handleGoodbyeHint(uuidOf(4), 0)
-  t.same(machine.settle(), ['close 4', 'dial 6 tcp://10.0.0.6:49152'])
+  t.strictSame(machine.settle(), ['close 4', 'dial 6 tcp://10.0.0.6:49152'])
   machine.at(60_000)
   t.match(machine.diagnostics(), { peers: { length: 0 }, dials: 0, connections: 0, arrivals: 0 })
   t.equal(machine.harmony.pollTimeout(), Number.POSITIVE_INFINITY)
@@ -99,13 +99,13 @@ t.test('an address with many connections loses its oldest (harmony.md 7.4)', asy
   const arrive = (connection: number, address: string) =>
     machine.up(connection, uuidOf(-connection), { address })
   for (let connection = -1; connection >= -4; connection--) arrive(connection, '10.0.0.66')
-  t.same(arrive(-5, '10.0.0.66'), ['close -5'])
-  t.same(arrive(-6, '10.0.0.6'), ['close -1'])
-  t.same(arrive(-7, '10.0.0.7'), ['close -2'])
-  t.same(arrive(-8, '10.0.0.8'), ['close -3'])
-  t.same(arrive(-9, '10.0.0.9'), ['close -9'], 'nobody has more than one')
-  t.same(machine.say(-6, helloOf(6)), ['hold -6', 'dial 1 tcp://10.0.0.6:49152'])
-  t.same(arrive(-10, '10.0.0.66'), [], 'there is room again')
+  t.strictSame(arrive(-5, '10.0.0.66'), ['close -5'])
+  t.strictSame(arrive(-6, '10.0.0.6'), ['close -1'])
+  t.strictSame(arrive(-7, '10.0.0.7'), ['close -2'])
+  t.strictSame(arrive(-8, '10.0.0.8'), ['close -3'])
+  t.strictSame(arrive(-9, '10.0.0.9'), ['close -9'], 'nobody has more than one')
+  t.strictSame(machine.say(-6, helloOf(6)), ['hold -6', 'dial 1 tcp://10.0.0.6:49152'])
+  t.strictSame(arrive(-10, '10.0.0.66'), [], 'there is room again')
   t.match(machine.diagnostics(), { arrivals: 4, counters: { 'arrivals-limit': 5 } })
 })
 
@@ -116,14 +116,14 @@ t.test('an IPv6 network of 64 bits counts as one address (harmony.md 7.10)', asy
   for (let connection = -1; connection >= -4; connection--) {
     arrive(connection, `fd00:7::${-connection}:1`)
   }
-  t.same(arrive(-5, 'fd00:7::5:1'), ['close -5'], 'it is the newcomer itself that has most')
-  t.same(arrive(-6, 'fd00:8::6'), ['close -1'])
-  t.same(arrive(-7, 'fe80::7%eth0'), ['close -2'])
-  t.same(arrive(-8, 'fe80::7%eth1'), ['close -3'], 'another link is another network')
-  t.same(arrive(-9, 'fe80::9%eth1'), ['close -9'])
-  t.same(machine.discover(11, 'tcp://[fd00:7::11]:1'), ['dial 1 tcp://[fd00:7::11]:1'])
-  t.same(machine.discover(12, 'tcp://[fd00:7::12]:1'), [], 'a quarter of the dials is taken')
-  t.same(machine.discover(13, 'tcp://[fd00:9::13]:1'), ['dial 2 tcp://[fd00:9::13]:1'])
+  t.strictSame(arrive(-5, 'fd00:7::5:1'), ['close -5'], 'it is the newcomer itself that has most')
+  t.strictSame(arrive(-6, 'fd00:8::6'), ['close -1'])
+  t.strictSame(arrive(-7, 'fe80::7%eth0'), ['close -2'])
+  t.strictSame(arrive(-8, 'fe80::7%eth1'), ['close -3'], 'another link is another network')
+  t.strictSame(arrive(-9, 'fe80::9%eth1'), ['close -9'])
+  t.strictSame(machine.discover(11, 'tcp://[fd00:7::11]:1'), ['dial 1 tcp://[fd00:7::11]:1'])
+  t.strictSame(machine.discover(12, 'tcp://[fd00:7::12]:1'), [], 'a quarter of the dials is taken')
+  t.strictSame(machine.discover(13, 'tcp://[fd00:9::13]:1'), ['dial 2 tcp://[fd00:9::13]:1'])
 })
 
 t.test('the peer in most groups goes if all are in too many (harmony.md 7.2)', async (t) => {
@@ -131,14 +131,14 @@ t.test('the peer in most groups goes if all are in too many (harmony.md 7.2)', a
   machine.enter(1, { groups: ['A', 'B', 'C'] })
   machine.enter(2, { groups: ['A'] })
   machine.enter(3)
-  t.same(machine.say(-2, { type: 'join', group: 'B', status: 2 }), [
+  t.strictSame(machine.say(-2, { type: 'join', group: 'B', status: 2 }), [
     'join p2 B',
     'exit p1 refused',
     'close 1',
     'close -1',
   ])
-  t.same(machine.enter(4, { groups: ['A', 'B'] }).slice(-2), ['join p4 B', 'resume -4'])
-  t.same(machine.enter(5, { groups: ['A', 'B', 'C'] }).slice(-3), [
+  t.strictSame(machine.enter(4, { groups: ['A', 'B'] }).slice(-2), ['join p4 B', 'resume -4'])
+  t.strictSame(machine.enter(5, { groups: ['A', 'B', 'C'] }).slice(-3), [
     'exit p5 refused',
     'close 5',
     'close -5',
@@ -150,11 +150,11 @@ t.test('at most arrivalsMax connections wait for their HELLO (harmony.md 7.4)', 
   const machine = new Machine({ limits: { arrivalsMax: 2 } })
   machine.up(-1, uuidOf(1))
   machine.up(-2, uuidOf(2))
-  t.same(machine.up(-3, uuidOf(3)), ['close -3'])
+  t.strictSame(machine.up(-3, uuidOf(3)), ['close -3'])
   machine.lost(-1)
-  t.same(machine.up(-4, uuidOf(4)), [])
-  t.same(machine.link(-2, { type: 'refused', reason: 'not ZRE' }), [])
-  t.same(machine.up(-5, uuidOf(5)), [])
+  t.strictSame(machine.up(-4, uuidOf(4)), [])
+  t.strictSame(machine.link(-2, { type: 'refused', reason: 'not ZRE' }), [])
+  t.strictSame(machine.up(-5, uuidOf(5)), [])
   t.match(machine.diagnostics().counters, {
     'arrivals-limit': 1,
     'arrival-lost': 1,
@@ -166,11 +166,11 @@ t.test('forgotten peers and empty groups leave no data (harmony.md 7.5, W18)', a
   const machine = new Machine()
   machine.enter(1, { groups: ['A'] })
   machine.say(-1, { type: 'join', group: 'B', status: 2 })
-  t.same(machine.harmony.peerGroups(), ['A', 'B'])
+  t.strictSame(machine.harmony.peerGroups(), ['A', 'B'])
   machine.say(-1, { type: 'leave', group: 'A', status: 3 })
-  t.same(machine.harmony.peerGroups(), ['B'])
+  t.strictSame(machine.harmony.peerGroups(), ['B'])
   machine.say(-1, { type: 'goodbye' })
-  t.same(machine.harmony.peerGroups(), [])
+  t.strictSame(machine.harmony.peerGroups(), [])
   t.match(machine.diagnostics(), { peers: { length: 0 }, connections: 0, dials: 0, arrivals: 0 })
   machine.at(1_000)
   t.equal(machine.harmony.pollTimeout(), Number.POSITIVE_INFINITY)
@@ -185,12 +185,12 @@ t.test('a peer with a full queue exits (harmony.md 7.6 and 7.7)', async (t) => {
   t.equal(machine.whisper(1, '12345'), 1)
   t.equal(machine.whisper(1, '1'), 1, 'the largest does not count')
   t.equal(machine.whisper(1, '2'), 0)
-  t.same(machine.settle().slice(0, 3), ['exit p1 limit lost 4', 'close 1', 'close -1'])
+  t.strictSame(machine.settle().slice(0, 3), ['exit p1 limit lost 4', 'close 1', 'close -1'])
   t.equal(machine.shout('A', '1234567890'), 2)
   t.equal(machine.whisper(2, '1234567'), 1, 'a shout counts once')
   t.equal(machine.whisper(3, '12345678'), 1)
   t.equal(machine.whisper(3, '1'), 0, 'the fullest goes')
-  t.same(
+  t.strictSame(
     machine.settle().filter((text) => text.startsWith('exit')),
     ['exit p3 limit lost 2'],
   )
@@ -214,18 +214,18 @@ t.test('the fullest queue goes if all together are too large (harmony.md 7.7)', 
   for (const peer of [1, 2, 3]) machine.enter(peer, { groups: ['A'] })
   for (const connection of [1, 2, 3]) machine.stalled.add(connection)
   t.equal(machine.shout('A', '1'.repeat(30)), 3, 'what is alone is nobody’s fault')
-  t.same(machine.settle(), [])
+  t.strictSame(machine.settle(), [])
   t.equal(machine.whisper(2, '12'), 1)
-  t.same(machine.settle(), [])
+  t.strictSame(machine.settle(), [])
   t.equal(machine.whisper(2, '3'), 0)
-  t.same(machine.settle().slice(0, 1), ['exit p2 limit lost 2'])
+  t.strictSame(machine.settle().slice(0, 1), ['exit p2 limit lost 2'])
   const other = new Machine({ limits: { queueTotalBytesMax: 25 } })
   for (const peer of [1, 2, 3]) other.enter(peer)
   for (const connection of [1, 2, 3]) other.stalled.add(connection)
   t.equal(other.whisper(1, '1'.repeat(10)), 1)
   t.equal(other.whisper(2, '1'.repeat(11)), 1)
   t.equal(other.whisper(3, '1'.repeat(10)), 1)
-  t.same(other.settle().slice(0, 1), ['exit p2 limit lost 1'])
+  t.strictSame(other.settle().slice(0, 1), ['exit p2 limit lost 1'])
   t.match(other.diagnostics().messages, { waiting: 2, waitingBytes: 20 })
 })
 
@@ -240,8 +240,8 @@ t.test('a group can have its own overflow policy (harmony.md 7.8)', async (t) =>
 
   const shout = (group: string, count: number) =>
     Array.from({ length: count }, (_, index) => machine.shout(group, `${group} ${index}`))
-  t.same(shout('NEW', 6), [1, 1, 1, 1, 0, 0])
-  t.same(shout('OLD', 2), [0, 0], 'none of its own to leave out')
+  t.strictSame(shout('NEW', 6), [1, 1, 1, 1, 0, 0])
+  t.strictSame(shout('OLD', 2), [0, 0], 'none of its own to leave out')
 
   machine.stalled.clear()
   machine.harmony.handleLink(1, { type: 'lost', reason: '' }, machine.now)
@@ -251,7 +251,7 @@ t.test('a group can have its own overflow policy (harmony.md 7.8)', async (t) =>
   other.enter(1, { groups: ['NEW', 'OLD'] })
   other.stalled.add(1)
   for (let index = 0; index < 9; index++) t.equal(other.shout('OLD', `${index}`), 1)
-  t.same(other.settle(), [], 'nobody exits')
+  t.strictSame(other.settle(), [], 'nobody exits')
   t.match(other.diagnostics().messages, { sent: 9, waiting: 4, dropped: 5 })
   t.match(other.diagnostics().counters, { 'drop-oldest': 5 })
 
@@ -260,7 +260,7 @@ t.test('a group can have its own overflow policy (harmony.md 7.8)', async (t) =>
   const polled: (string | undefined)[] = []
   const mailbox = other.harmony.mailbox(1)
   for (let command = mailbox?.poll(); command; command = mailbox?.poll()) polled.push(command.type)
-  t.same(polled, ['shout', 'shout', 'shout', 'shout', 'whisper'])
+  t.strictSame(polled, ['shout', 'shout', 'shout', 'shout', 'whisper'])
 })
 
 t.test('a sender can see that its mailbox is congested (harmony.md 7.6)', async (t) => {
@@ -277,11 +277,15 @@ t.test('a sender can see that its mailbox is congested (harmony.md 7.6)', async 
     harmony.congested(undefined, 'B'),
   ]
   for (let count = 0; count < 2; count++) machine.whisper(1, '')
-  t.same(seen(), [false, false, false, false, false])
+  t.strictSame(seen(), [false, false, false, false, false])
   machine.whisper(1, '')
-  t.same(seen(), [true, true, false, true, false])
+  t.strictSame(seen(), [true, true, false, true, false])
   machine.at(5_000)
-  t.same(seen(), [false, true, false, true, false], 'an evasive peer holds up only its own group')
+  t.strictSame(
+    seen(),
+    [false, true, false, true, false],
+    'an evasive peer holds up only its own group',
+  )
 })
 
 t.test('a peer that has not entered can have a full queue (harmony.md 7.6)', async (t) => {
@@ -289,16 +293,16 @@ t.test('a peer that has not entered can have a full queue (harmony.md 7.6)', asy
   machine.discover(1)
   machine.stalled.add(1)
   machine.up(1)
-  for (const group of ['A', 'B', 'C']) t.same(machine.join(group), [])
-  t.same(machine.join('D'), ['close 1'])
-  t.same(machine.at(100), ['dial 2 tcp://10.0.0.1:49152'])
+  for (const group of ['A', 'B', 'C']) t.strictSame(machine.join(group), [])
+  t.strictSame(machine.join('D'), ['close 1'])
+  t.strictSame(machine.at(100), ['dial 2 tcp://10.0.0.1:49152'])
   const other = new Machine({ limits: { queueTotalBytesMax: 10 } })
   other.enter(1)
   other.enter(2)
   for (const connection of [1, 2, 3]) other.stalled.add(connection)
   for (let count = 0; count < 5; count++) other.whisper(1, 'ab')
   other.lost(1)
-  t.same(other.at(350), ['exit p1 link', 'close -1', 'dial 3 tcp://10.0.0.1:49152'])
+  t.strictSame(other.at(350), ['exit p1 link', 'close -1', 'dial 3 tcp://10.0.0.1:49152'])
   t.equal(other.whisper(2, 'c'), 1)
   t.match(other.diagnostics().messages, { sent: 6, waiting: 1, lost: 5 })
 })
@@ -349,7 +353,7 @@ t.test(
   async (t) => {
     const machine = new Machine({ evasiveTimeoutMs: 20_000, silentTimeoutMs: 25_000 })
     machine.up(-1, uuidOf(1))
-    t.same(machine.at(14_900), [])
-    t.same(machine.at(16_000), ['close -1'])
+    t.strictSame(machine.at(14_900), [])
+    t.strictSame(machine.at(16_000), ['close -1'])
   },
 )

@@ -14,8 +14,8 @@ t.test('a greeted peer is tried at the endpoint reported later (harmony.md 5.5)'
   const machine = new Machine()
   machine.discover(1)
   machine.up(1)
-  t.same(machine.discover(1, 'tcp://10.0.9.1:1'), ['send 1 ping 2'])
-  t.same(machine.at(1_600), ['close 1', 'dial 2 tcp://10.0.9.1:1'])
+  t.strictSame(machine.discover(1, 'tcp://10.0.9.1:1'), ['send 1 ping 2'])
+  t.strictSame(machine.at(1_600), ['close 1', 'dial 2 tcp://10.0.9.1:1'])
 })
 
 t.test('a greeted peer that enters has answered (harmony.md 5.5)', async (t) => {
@@ -24,7 +24,7 @@ t.test('a greeted peer that enters has answered (harmony.md 5.5)', async (t) => 
   machine.up(1)
   machine.discover(1, 'tcp://10.0.9.1:1')
   machine.greet(-1, 1)
-  t.same(machine.at(2_000), [])
+  t.strictSame(machine.at(2_000), [])
   t.match(machine.diagnostics().peers, wholeList([{ state: 'entered' }]))
 })
 
@@ -32,16 +32,16 @@ t.test('an entered peer is asked if another endpoint is reported (harmony.md 5.5
   const machine = new Machine()
   machine.enter(1)
   machine.at(900)
-  t.same(machine.discover(1, 'tcp://10.0.9.1:1'), ['send 1 ping 2'])
-  t.same(machine.discover(1, 'tcp://10.0.9.1:1'), [], 'once')
+  t.strictSame(machine.discover(1, 'tcp://10.0.9.1:1'), ['send 1 ping 2'])
+  t.strictSame(machine.discover(1, 'tcp://10.0.9.1:1'), [], 'once')
   t.match(
     machine.diagnostics().peers,
     wholeList([{ beaconMsAgo: 900 }]),
     'and that is no sign of life',
   )
-  t.same(machine.at(2_399), [])
-  t.same(machine.at(2_400), ['exit p1 link', 'close 1', 'close -1'])
-  t.same(machine.at(2_500), ['dial 2 tcp://10.0.9.1:1'], 'and followed')
+  t.strictSame(machine.at(2_399), [])
+  t.strictSame(machine.at(2_400), ['exit p1 link', 'close 1', 'close -1'])
+  t.strictSame(machine.at(2_500), ['dial 2 tcp://10.0.9.1:1'], 'and followed')
 })
 
 t.test('an endpoint that was reported before is not new (harmony.md 5.5)', async (t) => {
@@ -50,7 +50,7 @@ t.test('an endpoint that was reported before is not new (harmony.md 5.5)', async
   machine.up(1)
   machine.greet(-1, 1)
   machine.at(900)
-  t.same(machine.discover(1), [])
+  t.strictSame(machine.discover(1), [])
   t.match(machine.diagnostics().peers, wholeList([{ beaconMsAgo: 0 }]))
 })
 
@@ -61,16 +61,16 @@ t.test('a peer on two networks is asked when one becomes quiet (harmony.md 5.5)'
 
   machine.at(900)
   machine.discover(1, other)
-  t.same(machine.say(-1, PING_OK), [], 'it answers, so it is there too')
+  t.strictSame(machine.say(-1, PING_OK), [], 'it answers, so it is there too')
 
   for (let second = 1; second <= 10; second++) {
     machine.at(900 + 1_000 * second)
     machine.discover(1)
-    t.same(machine.discover(1, other), [], 'both are heard, and none is asked')
+    t.strictSame(machine.discover(1, other), [], 'both are heard, and none is asked')
   }
   for (const at of [11_900, 12_900]) {
     machine.at(at)
-    t.same(machine.discover(1, other), [])
+    t.strictSame(machine.discover(1, other), [])
   }
 
   machine.at(13_900)
@@ -105,19 +105,19 @@ t.test('a peer that is only on its other network is followed (harmony.md 5.5)', 
   machine.say(-1, PING_OK)
   for (const at of [1_900, 2_900]) {
     machine.at(at)
-    t.same(machine.discover(1, other), [])
+    t.strictSame(machine.discover(1, other), [])
   }
   machine.at(3_900)
   t.match(machine.discover(1, other), wholeList([/^send 1 ping/]))
-  t.same(machine.at(5_400), ['exit p1 link', 'close 1', 'close -1'])
-  t.same(machine.at(5_450), [`dial 2 ${other}`])
+  t.strictSame(machine.at(5_400), ['exit p1 link', 'close 1', 'close -1'])
+  t.strictSame(machine.at(5_450), [`dial 2 ${other}`])
   machine.up(2)
   machine.up(-2, uuidOf(1), { address: '10.0.9.1' })
   t.match(machine.say(-2, helloOf(1, { endpoint: other })), wholeList(['enter p1', 'resume -2']))
   machine.at(8_500)
   machine.discover(1)
   const back = machine.at(10_000).slice(1)
-  t.same(back, ['exit p1 link', 'close 2', 'close -2'], 'and back, however soon')
+  t.strictSame(back, ['exit p1 link', 'close 2', 'close -2'], 'and back, however soon')
 })
 
 t.test('a peer is asked once about each of its addresses (harmony.md 5.5)', async (t) => {
@@ -132,12 +132,12 @@ t.test('a peer is asked once about each of its addresses (harmony.md 5.5)', asyn
   for (let second = 5; second <= 10; second++) {
     machine.at(1_000 * second)
     machine.discover(1)
-    for (const other of others) t.same(machine.discover(1, other), [], 'all are heard')
+    for (const other of others) t.strictSame(machine.discover(1, other), [], 'all are heard')
   }
   t.equal(machine.count('endpoint-changed'), others.length)
   for (const second of [11, 12]) {
     machine.at(1_000 * second)
-    for (const other of others) t.same(machine.discover(1, other), [], 'at the others alone')
+    for (const other of others) t.strictSame(machine.discover(1, other), [], 'at the others alone')
   }
   machine.at(13_000)
   t.match(
@@ -145,8 +145,8 @@ t.test('a peer is asked once about each of its addresses (harmony.md 5.5)', asyn
     wholeList([/^send 1 ping/]),
     'and for long enough',
   )
-  t.same(machine.at(14_500), ['exit p1 link', 'close 1', 'close -1'])
-  t.same(machine.at(14_600), ['dial 2 tcp://10.0.9.1:1'])
+  t.strictSame(machine.at(14_500), ['exit p1 link', 'close 1', 'close -1'])
+  t.strictSame(machine.at(14_600), ['dial 2 tcp://10.0.9.1:1'])
 })
 
 t.test('each peer gets our address on its own network (harmony.md 2.11)', async (t) => {
@@ -204,13 +204,17 @@ t.test('a peer that got an outdated address is greeted again (harmony.md 2.11)',
   machine.enter(2)
   machine.discover(3)
   machine.harmony.move('tcp://10.0.7.7:1', [], machine.now)
-  t.same(machine.settle(), ['close 1', `dial 4 ${endpointOf(1)}`], 'not who entered, or is dialled')
+  t.strictSame(
+    machine.settle(),
+    ['close 1', `dial 4 ${endpointOf(1)}`],
+    'not who entered, or is dialled',
+  )
   const homes = ['tcp://10.0.7.7:1', 'tcp://10.0.9.7:1'].map((endpoint) => ({ endpoint, bits: 24 }))
   machine.harmony.move('tcp://10.0.7.7:1', homes, 0)
-  t.same(machine.settle(), [], 'no link that is not up')
+  t.strictSame(machine.settle(), [], 'no link that is not up')
   machine.up(4)
   machine.harmony.move('tcp://10.0.7.7:1', [], machine.now)
-  t.same(machine.settle(), [], 'and none to whom nothing changes')
+  t.strictSame(machine.settle(), [], 'and none to whom nothing changes')
 })
 
 t.test('a beacon from the address of its HELLO moves a dial (harmony.md 2.6)', async (t) => {
@@ -219,12 +223,12 @@ t.test('a beacon from the address of its HELLO moves a dial (harmony.md 2.6)', a
   const machine = new Machine()
   machine.discover(1)
   machine.up(-1, uuidOf(1), { address: '10.0.9.1' })
-  t.same(machine.say(-1, helloOf(1)), ['hold -1'])
+  t.strictSame(machine.say(-1, helloOf(1)), ['hold -1'])
   machine.at(999)
-  t.same(machine.discover(1, there), [], 'its dial has a second')
+  t.strictSame(machine.discover(1, there), [], 'its dial has a second')
   machine.at(1_100)
-  t.same(machine.discover(1, elsewhere), [], 'and anybody else may tell anything')
-  t.same(machine.discover(1, there), ['close 1', `dial 2 ${there}`])
+  t.strictSame(machine.discover(1, elsewhere), [], 'and anybody else may tell anything')
+  t.strictSame(machine.discover(1, there), ['close 1', `dial 2 ${there}`])
   machine.up(2, uuidOf(1))
   t.equal(machine.harmony.peer(uuidOf(1))?.endpoint, there)
 })
@@ -291,9 +295,9 @@ t.test('a peer known only by beacons is not silent after a sleep (harmony.md 4.7
   // The timer fires once, late.
   machine.now = 3_600_000
   machine.harmony.handleTimeout(machine.now)
-  t.same(machine.lines(), [])
-  t.same(machine.at(3_603_500), ['send 1 ping 2', 'send 1 ping 3'])
-  t.same(machine.at(3_604_500), ['send 1 ping 4', 'evasive p1'])
+  t.strictSame(machine.lines(), [])
+  t.strictSame(machine.at(3_603_500), ['send 1 ping 2', 'send 1 ping 3'])
+  t.strictSame(machine.at(3_604_500), ['send 1 ping 4', 'evasive p1'])
 })
 
 t.test('a report of another endpoint does not end a young dial (harmony.md 5.5)', async (t) => {
@@ -301,5 +305,5 @@ t.test('a report of another endpoint does not end a young dial (harmony.md 5.5)'
   machine.enterLyre(1)
   const lines = [...machine.lost(-1), ...machine.lost(1), ...machine.at(300)]
   t.ok(lines.includes(`dial 2 ${endpointOf(1)} again`))
-  t.same(machine.discover(1, endpointOf(7)), [])
+  t.strictSame(machine.discover(1, endpointOf(7)), [])
 })

@@ -151,7 +151,7 @@ t.test(
     const closed = countOf(village.until(5_000), 'close')
     t.equal(closed, 2)
     for (const peer of peers) village.machine.harmony.handleActivity(peer, 5_001)
-    t.same(village.until(5_900), [])
+    t.strictSame(village.until(5_900), [])
   },
 )
 
@@ -171,8 +171,8 @@ t.test(
         .map(line)
         .filter((line) => /^(send|measure) -50/.test(line))
     }
-    t.same(answerAfter(120), ['send -50 hello 1', 'measure -50'])
-    t.same(answerAfter(20), [])
+    t.strictSame(answerAfter(120), ['send -50 hello 1', 'measure -50'])
+    t.strictSame(answerAfter(20), [])
   },
 )
 
@@ -184,6 +184,6 @@ t.test('silent peers are dialled as they were asked, the next one at an answer',
 
   const lines = village.until(6_100)
   const asked = lines.join().match(/(?<=measure )\d+/g)
-  t.same(dialledIn(lines), asked.slice(0, 2))
-  t.same(dialledIn(village.machine.continue(22, Number(asked[1]), NEW)), [asked[2]])
+  t.strictSame(dialledIn(lines), asked.slice(0, 2))
+  t.strictSame(dialledIn(village.machine.continue(22, Number(asked[1]), NEW)), [asked[2]])
 })

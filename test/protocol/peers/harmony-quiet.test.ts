@@ -11,14 +11,18 @@ t.test('idle peers are pinged in turn, one in each step (harmony.md 4.13)', asyn
     { length: 100 },
     (_, index) => `${16_000 + 1_000 * index} measure ${(index % 40) + 1}`,
   )
-  t.same(new Village(40).until(115_000), turns)
-  t.same(new Village(1).until(50_000), ['16000 measure 1', '31000 measure 1', '46000 measure 1'])
+  t.strictSame(new Village(40).until(115_000), turns)
+  t.strictSame(new Village(1).until(50_000), [
+    '16000 measure 1',
+    '31000 measure 1',
+    '46000 measure 1',
+  ])
 })
 
 t.test(
   'an earlier Lyre is pinged in a way that tests its connection (harmony.md 4.4)',
   async (t) => {
-    t.same(new Village(1, { reportsProgress: false }).until(18_000), [
+    t.strictSame(new Village(1, { reportsProgress: false }).until(18_000), [
       '18000 send 1 ping 2',
       '18000 measure 1',
     ])
@@ -52,7 +56,7 @@ t.test('behind a firewall, other machines wait for no turn (harmony.md 4.13)', a
   machine.say(-1, helloOf(1, { endpoint }))
   for (const peer of [2, 3, 4]) village.enterOverOurs(peer)
   village.until(1_000)
-  t.same(
+  t.strictSame(
     village.until(18_000).filter((line) => !line.endsWith('measure 1')),
     ['16100 measure 2', '16100 measure 3', '16100 measure 4'],
   )
@@ -64,13 +68,13 @@ t.test('a machine without power is noticed long before its turn (harmony.md 4.12
   village.running.delete(100)
   village.dead.add(100)
   const events = village.until(95_000).filter((line) => line.includes('p100'))
-  t.same(events, ['65000 evasive p100', '66000 silent p100', '90000 exit p100 expired'])
+  t.strictSame(events, ['65000 evasive p100', '66000 silent p100', '90000 exit p100 expired'])
 })
 
 t.test('a peer whose beacons are lost is pinged, and stays (harmony.md 4.12)', async (t) => {
   const village = new Village(1)
   village.running.clear()
-  t.same(village.until(10_000), ['3000 measure 1', '6000 measure 1', '9000 measure 1'])
+  t.strictSame(village.until(10_000), ['3000 measure 1', '6000 measure 1', '9000 measure 1'])
 })
 
 t.test(
@@ -78,7 +82,7 @@ t.test(
   async (t) => {
     const village = new Village(1)
     village.dead.add(1)
-    t.same(
+    t.strictSame(
       village.until(50_000).filter((line) => line.includes('exit')),
       ['47000 exit p1 expired'],
     )
@@ -90,11 +94,11 @@ t.test('an occasional message takes its PING along (harmony.md 5.8)', async (t) 
   const { machine } = village
   machine.now = 200
   machine.whisper(1, 'rare')
-  t.same(machine.effects().map(line), ['send 1 whisper 2', 'measure 1'])
+  t.strictSame(machine.effects().map(line), ['send 1 whisper 2', 'measure 1'])
   machine.pong(1)
   machine.whisper(1, 'frequent')
-  t.same(machine.effects().map(line), ['send 1 whisper 3'])
-  t.same(village.until(2_000), ['300 measure 1'])
+  t.strictSame(machine.effects().map(line), ['send 1 whisper 3'])
+  t.strictSame(village.until(2_000), ['300 measure 1'])
 })
 
 t.test('unconfirmed data outranks beacons, with growing patience (harmony.md 5.16)', async (t) => {
@@ -116,7 +120,7 @@ t.test('a slow link that makes progress is not renewed (harmony.md 5.16)', async
   village.until(1_000)
   for (let at = 3_000; at < 60_000; at += 2_000) {
     machine.harmony.handleActivity(1, machine.now)
-    t.same(village.until(at), [])
+    t.strictSame(village.until(at), [])
   }
 })
 
@@ -145,6 +149,6 @@ t.test(
       harmony.handleTimeout(0)
       return harmony.pollTimeout()
     })
-    t.same(firstSteps, [750, 250])
+    t.strictSame(firstSteps, [750, 250])
   },
 )

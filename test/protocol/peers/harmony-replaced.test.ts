@@ -24,10 +24,10 @@ function greet(machine: Machine): string[] {
 
 t.test('a connection made for a dead peer passes to its successor (harmony.md 2.15)', async (t) => {
   const machine = killed()
-  t.same(machine.up(2), ['send 2 hello 1'])
-  t.same(greet(machine), ['enter p2', 'resume -2'], 'without a second HELLO')
+  t.strictSame(machine.up(2), ['send 2 hello 1'])
+  t.strictSame(greet(machine), ['enter p2', 'resume -2'], 'without a second HELLO')
   machine.whisper(2, 'hi')
-  t.same(machine.join('CHAT'), ['send 2 whisper 2', 'send 2 join CHAT 3'])
+  t.strictSame(machine.join('CHAT'), ['send 2 whisper 2', 'send 2 join CHAT 3'])
   t.match(
     machine.diagnostics().peers,
     wholeList([
@@ -44,18 +44,18 @@ t.test('a connection made for a dead peer passes to its successor (harmony.md 2.
 t.test('a successor that sent a beacon gets the connection, too (harmony.md 2.15)', async (t) => {
   const machine = killed()
   machine.up(2)
-  t.same(machine.discover(2, endpointOf(1)), ['send 2 ping 2'], 'peer 1 is asked')
-  t.same(greet(machine), ['enter p2', 'resume -2'])
-  t.same(machine.say(-2, { type: 'ping-ok' }), [])
-  t.same(machine.at(machine.now + 2_000), [], 'and nobody waits for an answer any more')
+  t.strictSame(machine.discover(2, endpointOf(1)), ['send 2 ping 2'], 'peer 1 is asked')
+  t.strictSame(greet(machine), ['enter p2', 'resume -2'])
+  t.strictSame(machine.say(-2, { type: 'ping-ok' }), [])
+  t.strictSame(machine.at(machine.now + 2_000), [], 'and nobody waits for an answer any more')
 })
 
 t.test(
   'a successor that says HELLO before our dial arrives is dialled (harmony.md 2.10)',
   async (t) => {
     const machine = killed()
-    t.same(greet(machine), ['hold -2', 'close 2', 'dial 3 tcp://10.0.0.1:49152'])
-    t.same(machine.up(3), ['send 3 hello 1', 'enter p2', 'resume -2'])
+    t.strictSame(greet(machine), ['hold -2', 'close 2', 'dial 3 tcp://10.0.0.1:49152'])
+    t.strictSame(machine.up(3), ['send 3 hello 1', 'enter p2', 'resume -2'])
   },
 )
 
@@ -68,10 +68,10 @@ t.test('a waiting successor takes the connection once it is up (harmony.md 2.15)
   machine.at(40)
   machine.lost(2)
   machine.discover(1)
-  t.same(greet(machine), ['hold -2'], 'its own dial has just failed')
+  t.strictSame(greet(machine), ['hold -2'], 'its own dial has just failed')
   t.match(machine.at(80), wholeList([/^dial 3/]), 'peer 1 is dialled first')
-  t.same(machine.up(3), ['send 3 hello 1'])
-  t.same(machine.at(140), ['enter p2', 'resume -2'])
+  t.strictSame(machine.up(3), ['send 3 hello 1'])
+  t.strictSame(machine.at(140), ['enter p2', 'resume -2'])
 })
 
 t.test('messages for a dead peer are not sent to its successor (harmony.md 2.15)', async (t) => {
@@ -83,7 +83,7 @@ t.test('messages for a dead peer are not sent to its successor (harmony.md 2.15)
   machine.lost(1)
   while (machine.diagnostics().dials === 0) machine.at(machine.now + 10)
   machine.up(2)
-  t.same(greet(machine), ['hold -2', 'close 2', 'dial 3 tcp://10.0.0.1:49152'])
-  t.same(machine.up(3), ['send 3 hello 1', 'enter p2', 'resume -2'])
+  t.strictSame(greet(machine), ['hold -2', 'close 2', 'dial 3 tcp://10.0.0.1:49152'])
+  t.strictSame(machine.up(3), ['send 3 hello 1', 'enter p2', 'resume -2'])
   t.match(machine.diagnostics().peers, wholeList([{ waiting: 1 }, { waiting: 0 }]))
 })

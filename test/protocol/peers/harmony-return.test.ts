@@ -42,12 +42,12 @@ t.test('a connection has a uuid and the sequence that was read', async (t) => {
   t.equal(harmony.uuidAt(1), uuidOf(1))
   t.equal(harmony.uuidAt(-1), uuidOf(1))
   t.equal(harmony.uuidAt(9), undefined)
-  t.same(harmony.readTo(1), { connection: 1, sequence: 1 }, 'our HELLO')
+  t.strictSame(harmony.readTo(1), { connection: 1, sequence: 1 }, 'our HELLO')
   machine.whisper(1, 'one')
   machine.at(200)
-  t.same(harmony.readTo(-1), { connection: 1, sequence: 1 }, 'and no more, so far')
+  t.strictSame(harmony.readTo(-1), { connection: 1, sequence: 1 }, 'and no more, so far')
   machine.pong(1)
-  t.same(harmony.readTo(1), { connection: 1, sequence: 2 })
+  t.strictSame(harmony.readTo(1), { connection: 1, sequence: 2 })
   t.equal(harmony.readTo(9), undefined)
   machine.lost(1)
   t.equal(harmony.readTo(-1), undefined, 'our link is lost')
@@ -55,12 +55,17 @@ t.test('a connection has a uuid and the sequence that was read', async (t) => {
 
 t.test('a new epoch loses unconfirmed messages (harmony.md 5.9 and 5.10)', async (t) => {
   const machine = machineInDoubt()
-  t.same(machine.lost(1), [])
+  t.strictSame(machine.lost(1), [])
   const again = machine.at(600)
-  t.same(again, ['exit p1 link lost 1', 'close -1', 'dial 2 tcp://10.0.0.1:49152'])
-  t.same(machine.up(2, uuidOf(1)), ['send 2 hello 1'], 'and not yet what waits')
-  t.same(machine.join('B'), [], 'nor what comes behind it')
-  t.same(machine.greet(-2, 1), ['enter p1', 'send 2 whisper 2', 'send 2 join B 3', 'resume -2'])
+  t.strictSame(again, ['exit p1 link lost 1', 'close -1', 'dial 2 tcp://10.0.0.1:49152'])
+  t.strictSame(machine.up(2, uuidOf(1)), ['send 2 hello 1'], 'and not yet what waits')
+  t.strictSame(machine.join('B'), [], 'nor what comes behind it')
+  t.strictSame(machine.greet(-2, 1), [
+    'enter p1',
+    'send 2 whisper 2',
+    'send 2 join B 3',
+    'resume -2',
+  ])
   t.match(machine.diagnostics().messages, { sent: 3, confirmed: 1, lost: 1, unconfirmed: 1 })
 })
 
@@ -76,7 +81,7 @@ t.test('a peer without PINGs, or without a uuid, begins a new epoch', async (t) 
     machine.at(100)
     if (answers) machine.pong(1)
     machine.lost(1)
-    t.same(machine.at(350).slice(0, 1), ['exit p1 link'], `${uuid} ${answers}`)
+    t.strictSame(machine.at(350).slice(0, 1), ['exit p1 link'], `${uuid} ${answers}`)
   }
 })
 
@@ -84,8 +89,8 @@ t.test('a peer that moved with unconfirmed messages begins a new epoch', async (
   const machine = machineInDoubt()
   const moved = endpointOf(9)
   machine.discover(1, moved)
-  t.same(machine.at(1_700), ['exit p1 link lost 1', 'close 1', 'close -1'])
-  t.same(machine.at(1_850), [`dial 2 ${moved}`])
+  t.strictSame(machine.at(1_700), ['exit p1 link lost 1', 'close 1', 'close -1'])
+  t.strictSame(machine.at(1_850), [`dial 2 ${moved}`])
 })
 
 t.test('a beacon ends the wait for the next dial (harmony.md 2.8)', async (t) => {
@@ -98,9 +103,9 @@ t.test('a beacon ends the wait for the next dial (harmony.md 2.8)', async (t) =>
   machine.lost(5)
   const failedAt = machine.now
   machine.at(failedAt + 50)
-  t.same(machine.discover(1), [])
-  t.same(machine.at(failedAt + 99), [])
-  t.same(machine.at(failedAt + 100), ['dial 6 tcp://10.0.0.1:49152'])
+  t.strictSame(machine.discover(1), [])
+  t.strictSame(machine.at(failedAt + 99), [])
+  t.strictSame(machine.at(failedAt + 100), ['dial 6 tcp://10.0.0.1:49152'])
 })
 
 t.test('messages for a peer that never returns are counted as lost (harmony.md 5.9)', async (t) => {
@@ -120,10 +125,15 @@ t.test('messages for a peer that never returns are counted as lost (harmony.md 5
 t.test('peers that have said HELLO have dials of their own (harmony.md 7.3)', async (t) => {
   const machine = new Machine({ limits: { dialsMax: 1 } })
   machine.discover(1)
-  t.same(machine.discover(2), [])
-  t.same(machine.greet(-3, 3), ['hold -3', 'dial 2 tcp://10.0.0.3:49152'])
-  t.same(machine.greet(-2, 2), ['hold -2'])
-  t.same(machine.up(2), ['send 2 hello 1', 'enter p3', 'resume -3', 'dial 3 tcp://10.0.0.2:49152'])
+  t.strictSame(machine.discover(2), [])
+  t.strictSame(machine.greet(-3, 3), ['hold -3', 'dial 2 tcp://10.0.0.3:49152'])
+  t.strictSame(machine.greet(-2, 2), ['hold -2'])
+  t.strictSame(machine.up(2), [
+    'send 2 hello 1',
+    'enter p3',
+    'resume -3',
+    'dial 3 tcp://10.0.0.2:49152',
+  ])
   t.equal(machine.diagnostics().dials, 2)
 })
 
@@ -131,24 +141,28 @@ t.test('a peer dialled in vain gives way to any other (harmony.md 7.1, W13)', as
   const machine = new Machine({ limits: { peersMax: 2 } })
   machine.discover(1)
   machine.discover(2)
-  t.same(machine.discover(3), [])
+  t.strictSame(machine.discover(3), [])
 
   machine.lost(2)
-  t.same(machine.discover(3), ['dial 3 tcp://10.0.0.3:49152'])
-  t.same(machine.discover(2), [])
+  t.strictSame(machine.discover(3), ['dial 3 tcp://10.0.0.3:49152'])
+  t.strictSame(machine.discover(2), [])
   t.match(machine.diagnostics().counters, { 'stranger-evicted': 1, 'peers-limit': 2 })
 
-  t.same(machine.greet(-1, 1), ['hold -1'])
-  t.same(machine.lost(1), [])
-  t.same(machine.discover(2), ['close -1', 'dial 4 tcp://10.0.0.2:49152'], 'a HELLO is no proof')
+  t.strictSame(machine.greet(-1, 1), ['hold -1'])
+  t.strictSame(machine.lost(1), [])
+  t.strictSame(
+    machine.discover(2),
+    ['close -1', 'dial 4 tcp://10.0.0.2:49152'],
+    'a HELLO is no proof',
+  )
 
   machine.up(4)
   machine.greet(-2, 2)
   machine.say(-2, PING_OK, 9)
-  t.same(machine.lost(3), [])
+  t.strictSame(machine.lost(3), [])
   machine.discover(4)
   machine.lost(5)
-  t.same(machine.greet(-5, 5).slice(0, 1), ['hold -5'])
+  t.strictSame(machine.greet(-5, 5).slice(0, 1), ['hold -5'])
   t.match(
     machine.diagnostics().peers.map(({ name }) => name),
     wholeList(['p2', 'p5']),
@@ -160,21 +174,21 @@ t.test('a dial gives way after 5 s if another waits (harmony.md 7.3)', async (t)
   const machine = new Machine({ limits: { dialsMax: 2 } })
   for (const peer of [1, 2]) t.match(machine.greet(-peer, peer), wholeList([/hold/, /dial/]))
   machine.at(4_000)
-  t.same(machine.greet(-3, 3), ['hold -3'])
-  t.same(machine.at(4_999), [])
-  t.same(machine.at(5_000), ['close 1', 'dial 3 tcp://10.0.0.3:49152'])
-  t.same(machine.up(3), ['send 3 hello 1', 'enter p3', 'resume -3'])
+  t.strictSame(machine.greet(-3, 3), ['hold -3'])
+  t.strictSame(machine.at(4_999), [])
+  t.strictSame(machine.at(5_000), ['close 1', 'dial 3 tcp://10.0.0.3:49152'])
+  t.strictSame(machine.up(3), ['send 3 hello 1', 'enter p3', 'resume -3'])
 })
 
 t.test('one address cannot take all dials, except on loopback (harmony.md 7.3)', async (t) => {
   const machine = new Machine({ limits: { dialsMax: 8 } })
   for (let port = 1; port <= 5; port++) machine.discover(port, `tcp://10.0.0.9:${port}`)
   t.equal(machine.diagnostics().dials, 2)
-  t.same(machine.at(1_000), [])
-  t.same(machine.discover(6), ['dial 3 tcp://10.0.0.6:49152'])
+  t.strictSame(machine.at(1_000), [])
+  t.strictSame(machine.discover(6), ['dial 3 tcp://10.0.0.6:49152'])
   machine.at(2_000)
-  t.same(machine.lost(1), ['dial 4 tcp://10.0.0.9:3'])
-  t.same(machine.greet(-7, 7), ['hold -7', 'dial 5 tcp://10.0.0.7:49152'])
+  t.strictSame(machine.lost(1), ['dial 4 tcp://10.0.0.9:3'])
+  t.strictSame(machine.greet(-7, 7), ['hold -7', 'dial 5 tcp://10.0.0.7:49152'])
   const local = new Machine({ limits: { dialsMax: 8 } })
   for (let port = 1; port <= 9; port++) local.discover(port, `tcp://127.0.0.9:${port}`)
   t.equal(local.diagnostics().dials, 8)
@@ -183,8 +197,8 @@ t.test('one address cannot take all dials, except on loopback (harmony.md 7.3)',
 t.test('a peer is not forgotten while a dial to it is young (harmony.md 6.3)', async (t) => {
   const machine = new Machine({ expiredTimeoutMs: 8_000 })
   machine.discover(1)
-  t.same(machine.at(14_999), [])
-  t.same(machine.at(15_000), ['close 1'])
+  t.strictSame(machine.at(14_999), [])
+  t.strictSame(machine.at(15_000), ['close 1'])
   t.match(machine.diagnostics(), { peers: { length: 0 }, dials: 0 })
 })
 
@@ -202,11 +216,11 @@ t.test('waiting messages go only to a peer that names itself (harmony.md 5.10)',
   machine.whisper(1, 'secret')
   machine.settle()
   machine.lost(1)
-  t.same(machine.at(350), ['exit p1 link', 'close -1', 'dial 2 tcp://10.0.0.1:49152'])
+  t.strictSame(machine.at(350), ['exit p1 link', 'close -1', 'dial 2 tcp://10.0.0.1:49152'])
   machine.up(2)
-  t.same(machine.greet(-2, 1, { endpoint: endpointOf(5) }), ['close 2', 'hold -2'])
-  t.same(machine.at(450), [`dial 3 ${endpointOf(5)}`])
-  t.same(machine.up(3), ['send 3 hello 1', 'send 3 whisper 2', 'enter p1', 'resume -2'])
+  t.strictSame(machine.greet(-2, 1, { endpoint: endpointOf(5) }), ['close 2', 'hold -2'])
+  t.strictSame(machine.at(450), [`dial 3 ${endpointOf(5)}`])
+  t.strictSame(machine.up(3), ['send 3 hello 1', 'send 3 whisper 2', 'enter p1', 'resume -2'])
 })
 
 t.test('a dial that ends makes room for an earlier peer at once (harmony.md 7.3)', async (t) => {
@@ -215,7 +229,7 @@ t.test('a dial that ends makes room for an earlier peer at once (harmony.md 7.3)
   machine.discover(2, 'tcp://10.0.0.8:1')
   machine.discover(3, 'tcp://10.0.0.9:2')
   machine.discover(4, 'tcp://10.0.0.7:1')
-  t.same(machine.at(5_000), [
+  t.strictSame(machine.at(5_000), [
     'close 1',
     'dial 3 tcp://10.0.0.7:1',
     'close 2',
@@ -228,11 +242,11 @@ t.test('a peer that does not say HELLO is greeted again (harmony.md 5.5)', async
   machine.discover(1)
   machine.up(1)
   machine.up(-1, uuidOf(1))
-  t.same(machine.say(-1, { type: 'ping' }, 700), [])
-  t.same(machine.say(-1, { type: 'ping' }, 701), [])
-  t.same(machine.at(1_600), ['close 1', 'dial 2 tcp://10.0.0.1:49152'])
-  t.same(machine.up(2), ['send 2 hello 1'])
-  t.same(machine.greet(-2, 1), ['enter p1', 'resume -2'])
+  t.strictSame(machine.say(-1, { type: 'ping' }, 700), [])
+  t.strictSame(machine.say(-1, { type: 'ping' }, 701), [])
+  t.strictSame(machine.at(1_600), ['close 1', 'dial 2 tcp://10.0.0.1:49152'])
+  t.strictSame(machine.up(2), ['send 2 hello 1'])
+  t.strictSame(machine.greet(-2, 1), ['enter p1', 'resume -2'])
 })
 
 t.test(
@@ -244,12 +258,12 @@ t.test(
     machine.whisper(1, 'kept')
     machine.settle()
     machine.stalled.clear()
-    t.same(machine.lost(-1), ['exit p1 link'], 'its link is kept, since our HELLO is new')
-    t.same(machine.join('B'), [])
+    t.strictSame(machine.lost(-1), ['exit p1 link'], 'its link is kept, since our HELLO is new')
+    t.strictSame(machine.join('B'), [])
     machine.lost(1)
-    t.same(machine.at(100), ['dial 2 tcp://10.0.0.1:49152'])
-    t.same(machine.up(2), ['send 2 hello 1'])
-    t.same(machine.greet(-2, 1), ['enter p1', 'send 2 whisper 2', 'resume -2'])
+    t.strictSame(machine.at(100), ['dial 2 tcp://10.0.0.1:49152'])
+    t.strictSame(machine.up(2), ['send 2 hello 1'])
+    t.strictSame(machine.greet(-2, 1), ['enter p1', 'send 2 whisper 2', 'resume -2'])
     t.match(machine.diagnostics().messages, { sent: 1, unconfirmed: 1, lost: 0 })
   },
 )
@@ -282,7 +296,7 @@ t.test('a goodbye hint keeps the messages that wait for a peer (harmony.md 5.3)'
   machine.lost(1)
   machine.at(600)
   machine.harmony.handleGoodbyeHint(uuidOf(1), machine.now)
-  t.same(machine.settle(), [])
+  t.strictSame(machine.settle(), [])
   machine.up(2, uuidOf(1))
   t.match(machine.greet(-2, 1), wholeList(['enter p1', 'send 2 whisper 2', 'resume -2']))
 })

@@ -35,27 +35,27 @@ t.test(
       machine.harmony.handleRoll(-peer, { type: 'roll-call', digest }, machine.now)
       return machine.effects().find(({ type }) => type === 'roll')?.command
     }
-    t.same(call(1), rollOf([1]))
+    t.strictSame(call(1), rollOf([1]))
     village.until(2_000)
-    t.same(call(2), rollOf([1, 2]))
-    t.same(call(2, rollOf([1, 2]).digest), { ...rollOf([1, 2]), ids: [] })
+    t.strictSame(call(2), rollOf([1, 2]))
+    t.strictSame(call(2, rollOf([1, 2]).digest), { ...rollOf([1, 2]), ids: [] })
     village.until(4_000)
-    t.same(call(3), rollOf([2, 3]))
+    t.strictSame(call(3), rollOf([2, 3]))
     t.equal(call(4), undefined, 'a stranger gets none')
   },
 )
 
 t.test('without beacons, the two first peers are called in turn (harmony.md 10.2)', async (t) => {
-  t.same(calledIn(withoutBeacons().until(14_000)), [2, 1, 2, 1])
+  t.strictSame(calledIn(withoutBeacons().until(14_000)), [2, 1, 2, 1])
 })
 
 t.test(
   'nobody is called among beacons, few peers or earlier Lyres (harmony.md 10.2, zmtp.md 9.1)',
   async (t) => {
-    t.same(calledIn(new Village(20, ROLLS).until(10_000)), [])
+    t.strictSame(calledIn(new Village(20, ROLLS).until(10_000)), [])
     for (const village of [new Village(12, ROLLS), new Village(20)]) {
       village.running.clear()
-      t.same(calledIn(village.until(10_000)), [])
+      t.strictSame(calledIn(village.until(10_000)), [])
     }
   },
 )
@@ -65,8 +65,8 @@ t.test('a watcher that does not answer is passed over (harmony.md 10.2)', async 
   village.dead.add(1)
   village.roll = (watcher) => (watcher === 1 ? undefined : rollOf(ALL.slice(1)))
   const lines = village.until(20_000)
-  t.same(new Set(calledIn(lines).slice(-4)), new Set([2, 3]))
-  t.same(
+  t.strictSame(new Set(calledIn(lines).slice(-4)), new Set([2, 3]))
+  t.strictSame(
     lines.filter((line) => /evasive (?!p1$)/.test(line)),
     [],
   )
@@ -74,7 +74,7 @@ t.test('a watcher that does not answer is passed over (harmony.md 10.2)', async 
 
 t.test('listed peers are only pinged in turn, and stay (harmony.md 10.3)', async (t) => {
   const lines = withoutBeacons().until(110_000)
-  t.same(
+  t.strictSame(
     lines.filter((line) => !/roll|measure/.test(line)),
     [],
   )

@@ -21,18 +21,18 @@ t.test(
   'a seed is dialled without a uuid, and no peer before it has one (harmony.md 8.1)',
   async (t) => {
     const machine = new Machine()
-    t.same(machine.seed(AT), [`dial 1 ${AT}`])
-    t.same(machine.seed(AT), [], 'only once')
-    t.same(machine.diagnostics().peers, [])
+    t.strictSame(machine.seed(AT), [`dial 1 ${AT}`])
+    t.strictSame(machine.seed(AT), [], 'only once')
+    t.strictSame(machine.diagnostics().peers, [])
     t.equal(machine.diagnostics().dials, 1)
-    t.same(machine.up(1, uuidOf(1)), [FOUND, 'send 1 hello 1'])
+    t.strictSame(machine.up(1, uuidOf(1)), [FOUND, 'send 1 hello 1'])
     t.match(
       machine.diagnostics().peers,
       wholeList([{ uuid: uuidOf(1), endpoint: AT, source: 'seed' }]),
     )
-    t.same(machine.greet(-1, 1, { groups: ['A'] }), ['enter p1', 'join p1 A', 'resume -1'])
+    t.strictSame(machine.greet(-1, 1, { groups: ['A'] }), ['enter p1', 'join p1 A', 'resume -1'])
     t.equal(machine.whisper(1, 'hi'), 1)
-    t.same(machine.lines(), ['send 1 whisper 2'])
+    t.strictSame(machine.lines(), ['send 1 whisper 2'])
   },
 )
 
@@ -41,10 +41,10 @@ t.test(
   async (t) => {
     const machine = new Machine()
     machine.seed(AT)
-    t.same(machine.up(1), ['send 1 hello 1'])
+    t.strictSame(machine.up(1), ['send 1 hello 1'])
     machine.join('A')
-    t.same(machine.diagnostics().peers, [])
-    t.same(
+    t.strictSame(machine.diagnostics().peers, [])
+    t.strictSame(
       machine.greet(-2, 2, { endpoint: AT }),
       ['hold -2'],
       'it says it is there, and comes from elsewhere',
@@ -57,7 +57,7 @@ t.test(
         { uuid: uuidOf(1), state: 'entered', connections: { inbound: -1, outbound: 1 } },
       ]),
     )
-    t.same(machine.say(-1, { type: 'whisper', content: [] }), ['whisper p1'])
+    t.strictSame(machine.say(-1, { type: 'whisper', content: [] }), ['whisper p1'])
   },
 )
 
@@ -104,8 +104,8 @@ t.test(
   async (t) => {
     const machine = new Machine()
     machine.seed(AT)
-    t.same(machine.greet(-1, 1), [FOUND, 'hold -1'])
-    t.same(machine.up(1, uuidOf(1)), ['send 1 hello 1', 'enter p1', 'resume -1'])
+    t.strictSame(machine.greet(-1, 1), [FOUND, 'hold -1'])
+    t.strictSame(machine.up(1, uuidOf(1)), ['send 1 hello 1', 'enter p1', 'resume -1'])
   },
 )
 
@@ -113,40 +113,40 @@ t.test('a second connection to a peer is closed without a word (harmony.md 8.3)'
   const other = 'tcp://10.0.9.1:1'
   const machine = new Machine()
   machine.enter(1)
-  t.same(machine.seed(AT), [FOUND], 'it is there, and is not dialled')
-  t.same(machine.seed(other), [`dial 2 ${other}`])
+  t.strictSame(machine.seed(AT), [FOUND], 'it is there, and is not dialled')
+  t.strictSame(machine.seed(other), [`dial 2 ${other}`])
   t.match(machine.up(2, uuidOf(1)), wholeList([`close 2`, `seed ${other} 0001`]))
-  t.same(machine.say(-1, { type: 'ping-ok' }), [])
+  t.strictSame(machine.say(-1, { type: 'ping-ok' }), [])
   t.match(machine.diagnostics().peers, wholeList([{ endpoint: AT, state: 'entered' }]))
   t.equal(machine.diagnostics().connections, 2)
 })
 
 t.test('a seed that is this node is not dialled (harmony.md 8.3)', async (t) => {
   const machine = new Machine()
-  t.same(machine.seed(endpointOf(0)), [`seed ${endpointOf(0)} 0000`], 'it need not be asked')
+  t.strictSame(machine.seed(endpointOf(0)), [`seed ${endpointOf(0)} 0000`], 'it need not be asked')
   machine.seed(AT)
-  t.same(machine.up(1, uuidOf(0)), ['close 1', `seed ${AT} 0000`], 'but a way back to us can')
+  t.strictSame(machine.up(1, uuidOf(0)), ['close 1', `seed ${AT} 0000`], 'but a way back to us can')
   machine.harmony.move(AT, [{ endpoint: endpointOf(7), bits: 8 }], 0)
-  t.same(machine.seed(endpointOf(7)), [`seed ${endpointOf(7)} 0000`])
-  t.same(machine.diagnostics().peers, [])
+  t.strictSame(machine.seed(endpointOf(7)), [`seed ${endpointOf(7)} 0000`])
+  t.strictSame(machine.diagnostics().peers, [])
 })
 
 t.test('a seed is not dialled where another node is (harmony.md 8.3)', async (t) => {
   const machine = new Machine()
   machine.discover(1)
   machine.seed(AT)
-  t.same(machine.at(10), [`seed ${AT} another node is dialled there`])
+  t.strictSame(machine.at(10), [`seed ${AT} another node is dialled there`])
   machine.up(1, uuidOf(1))
   machine.greet(-1, 1)
-  t.same(machine.seed(AT), [FOUND])
+  t.strictSame(machine.seed(AT), [FOUND])
 })
 
 t.test('a peer reported at the endpoint of a seed gives way (harmony.md 8.3)', async (t) => {
   const machine = new Machine()
   machine.seed(AT)
-  t.same(machine.discover(1), [], 'one link to each place')
-  t.same(machine.up(1, uuidOf(1)), [FOUND, 'send 1 hello 1'])
-  t.same(machine.greet(-1, 1), ['enter p1', 'resume -1'])
+  t.strictSame(machine.discover(1), [], 'one link to each place')
+  t.strictSame(machine.up(1, uuidOf(1)), [FOUND, 'send 1 hello 1'])
+  t.strictSame(machine.greet(-1, 1), ['enter p1', 'resume -1'])
   t.equal(machine.diagnostics().peers.length, 1)
 
   const slow = greeted()
@@ -158,17 +158,17 @@ t.test('a peer reported at the endpoint of a seed gives way (harmony.md 8.3)', a
 t.test('a peer that has said HELLO is dialled where the seed is (harmony.md 8.3)', async (t) => {
   const inside = 'tcp://172.17.0.2:49152'
   const machine = new Machine()
-  t.same(machine.greet(-1, 1, { endpoint: inside }), ['hold -1', `dial 1 ${inside}`])
+  t.strictSame(machine.greet(-1, 1, { endpoint: inside }), ['hold -1', `dial 1 ${inside}`])
   machine.seed(AT)
-  t.same(machine.at(10), [`dial 2 ${AT}`])
-  t.same(machine.up(2, uuidOf(1)), ['close 2', FOUND, 'close 1', `dial 3 ${AT}`])
-  t.same(machine.up(3, uuidOf(1)), ['send 3 hello 1', 'enter p1', 'resume -1'])
+  t.strictSame(machine.at(10), [`dial 2 ${AT}`])
+  t.strictSame(machine.up(2, uuidOf(1)), ['close 2', FOUND, 'close 1', `dial 3 ${AT}`])
+  t.strictSame(machine.up(3, uuidOf(1)), ['send 3 hello 1', 'enter p1', 'resume -1'])
   t.match(machine.diagnostics().peers, wholeList([{ endpoint: AT, state: 'entered' }]))
 })
 
 t.test('a seed without a HELLO is closed after 5 s (harmony.md 8.4)', async (t) => {
   const machine = greeted()
-  t.same(machine.at(4_999), [])
+  t.strictSame(machine.at(4_999), [])
   t.match(machine.at(5_000), wholeList(['close 1', /^seed .* its HELLO never came/]))
   t.equal(machine.diagnostics().connections, 0)
   t.equal(machine.harmony.pollTimeout() < 10_000, true)
@@ -179,7 +179,7 @@ t.test('a seed without a HELLO is closed after 5 s (harmony.md 8.4)', async (t) 
 t.test('a seed that cannot be reached is no peer, and is forgotten (harmony.md 8.4)', async (t) => {
   const machine = new Machine()
   machine.seed(AT)
-  t.same(machine.lost(1), [`seed ${AT} closed`])
+  t.strictSame(machine.lost(1), [`seed ${AT} closed`])
   t.equal(machine.diagnostics().dials, 0)
   machine.seed(AT)
   const silent = machine.at(60_000)
@@ -189,10 +189,10 @@ t.test('a seed that cannot be reached is no peer, and is forgotten (harmony.md 8
 t.test('a seed does not take the place of a peer (harmony.md 7.1)', async (t) => {
   const machine = new Machine({ limits: { peersMax: 1 } })
   machine.enter(1)
-  t.same(machine.seed(endpointOf(2)), [`seed ${endpointOf(2)} we know too many peers`])
+  t.strictSame(machine.seed(endpointOf(2)), [`seed ${endpointOf(2)} we know too many peers`])
   machine.harmony.stop()
   machine.lines()
-  t.same(machine.seed(endpointOf(2)), [])
+  t.strictSame(machine.seed(endpointOf(2)), [])
 })
 
 t.test('a peer at the endpoint of a failed seed is dialled (harmony.md 8.3)', async (t) => {
@@ -205,7 +205,7 @@ t.test('a peer at the endpoint of a failed seed is dialled (harmony.md 8.3)', as
 t.test('a node that stops says GOODBYE to a greeted seed (harmony.md 6.4)', async (t) => {
   const machine = greeted()
   machine.harmony.stop()
-  t.same(machine.lines(), ['send 1 goodbye 2'])
+  t.strictSame(machine.lines(), ['send 1 goodbye 2'])
 })
 
 t.test('a Zyre that restarts over the connection of a seed enters (harmony.md 8.3)', async (t) => {

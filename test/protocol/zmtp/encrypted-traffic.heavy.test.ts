@@ -83,7 +83,7 @@ for (const pieceBytes of [1, 7, 1_000_000]) {
       const { carried, events } = carry(ada, bob, pieceBytes)
       t.ok(bob.ready)
       t.notOk(Buffer.from(carried).includes(pattern(60)), 'nobody can read it on the way')
-      t.same(events.at(-1), { type: 'message', frames: secret })
+      t.strictSame(events.at(-1), { type: 'message', frames: secret })
       t.match(
         carry(bob, ada, pieceBytes).events,
         wholeList([{ type: 'pong', context: Uint8Array.of(7) }]),
@@ -139,7 +139,7 @@ t.test(
     carry(ada, bob, 1_000)
     bob.allowMessages(3)
     eventsOf(bob)
-    t.same(limits, [ZMTP_LIMITS.messageBytesMax, 3])
+    t.strictSame(limits, [ZMTP_LIMITS.messageBytesMax, 3])
     t.equal(bob.unreadBytes, 5)
   },
 )

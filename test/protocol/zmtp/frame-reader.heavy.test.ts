@@ -82,7 +82,7 @@ t.test('bodies of all sizes are read in all three feeds (zmtp.md 3.7)', async (t
 })
 
 t.test('a body in the long form may be small (zmtp.md 3.5)', async (t) => {
-  t.same(read([fromHex('020000000000000003616263')]), ['0 616263'])
+  t.strictSame(read([fromHex('020000000000000003616263')]), ['0 616263'])
 })
 
 t.test('memory for an announced frame grows with the bytes received (zmtp.md 3.8)', async (t) => {
@@ -112,18 +112,20 @@ t.test('a frame above the limit is refused by its header (zmtp.md 3.3)', async (
     ['2^63', '028000000000000000'],
     ['all ones', '03ffffffffffffffff'],
   ] as const) {
-    t.same(read([fromHex(hex)], 100), ['zmtp.md 3.3'], what)
+    t.strictSame(read([fromHex(hex)], 100), ['zmtp.md 3.3'], what)
   }
   t.ok(memory('arrayBuffers') - before < MIB)
-  t.same(read([fromHex('0064')], 100), [], 'the limit itself is allowed')
-  t.same(read([fromHex('00')], 0), [], 'half a header says nothing')
-  t.same(read([fromHex('02ffffffffffffff')], 0), [], 'nor does half of a long one')
+  t.strictSame(read([fromHex('0064')], 100), [], 'the limit itself is allowed')
+  t.strictSame(read([fromHex('00')], 0), [], 'half a header says nothing')
+  t.strictSame(read([fromHex('02ffffffffffffff')], 0), [], 'nor does half of a long one')
 })
 
 t.test('a command has a limit of its own (zmtp.md 3.3)', async (t) => {
   const largest = octetsOf(COMMAND, pattern(COMMAND_BYTES_MAX))
   t.equal(read([largest], 0).length, 1, 'which is not that of the message')
-  t.same(read([octetsOf(COMMAND, pattern(COMMAND_BYTES_MAX + 1)).subarray(0, 9)]), ['zmtp.md 3.3'])
+  t.strictSame(read([octetsOf(COMMAND, pattern(COMMAND_BYTES_MAX + 1)).subarray(0, 9)]), [
+    'zmtp.md 3.3',
+  ])
 })
 
 t.test('the body of a frame in one piece is not copied', async (t) => {
@@ -269,7 +271,10 @@ t.test('a link keeps its window if a large frame ends with a short read', async 
   t.notOk(reader.next(LIMIT))
   reader.room()?.set(octets.subarray(-9))
   reader.filled(9)
-  t.same([reader.next(LIMIT), reader.next(LIMIT), reader.room()?.length], [true, false, 4_096])
+  t.strictSame(
+    [reader.next(LIMIT), reader.next(LIMIT), reader.room()?.length],
+    [true, false, 4_096],
+  )
 })
 
 t.test('large frames share one window, and the short frames in it stay whole', async (t) => {

@@ -84,16 +84,16 @@ t.test('bodies of all sizes are read in place, in all three feeds', async (t) =>
     const octets = octetsOf([{ flags: MORE, size }])
     const expected = `${MORE} ${digest(pattern(size))}`
     const feeds = feedThree(octets, Uint8Array.of(0, 9, 9), (chunks) => read(chunks).join())
-    t.same(feeds, { whole: expected, byOctet: expected, withTail: expected }, `${size}`)
+    t.strictSame(feeds, { whole: expected, byOctet: expected, withTail: expected }, `${size}`)
   }
 })
 
 t.test('a frame above the limit is refused before it gets memory (zmtp.md 3.3)', async (t) => {
   const before = memory('arrayBuffers')
   for (const hex of ['0065', '020000000000000065', '020000000100000000', '03ffffffffffffffff']) {
-    t.same(read([fromHex(hex)], 100), ['zmtp.md 3.3'], hex)
+    t.strictSame(read([fromHex(hex)], 100), ['zmtp.md 3.3'], hex)
   }
-  t.same(read([fromHex('060000000000004001')]), ['zmtp.md 3.3'], 'a command')
+  t.strictSame(read([fromHex('060000000000004001')]), ['zmtp.md 3.3'], 'a command')
   t.ok(memory('arrayBuffers') - before < MIB)
 })
 
@@ -214,12 +214,12 @@ t.test('pair() reads two frames only if both have arrived', async (t) => {
     ])
     const expected = [digest(pattern(first)), digest(pattern(second))]
 
-    t.same(pairOf(octets), [...expected, 0], `${first} and ${second}`)
-    t.same(pairOf(concat(octets, octets)), [...expected, octets.length], 'and no further')
+    t.strictSame(pairOf(octets), [...expected, 0], `${first} and ${second}`)
+    t.strictSame(pairOf(concat(octets, octets)), [...expected, octets.length], 'and no further')
     for (const size of [0, 1, 2, 3, first + 1, first + 3, first + 6, octets.length - 1]) {
       t.equal(pairOf(octets.subarray(0, Math.min(size, octets.length - 1))), undefined)
     }
-    t.same(pairOf(octets, first + second), [...expected, 0], 'at the limit')
+    t.strictSame(pairOf(octets, first + second), [...expected, 0], 'at the limit')
     if (first + second > 0) t.equal(pairOf(octets, first + second - 1), undefined, 'above it')
   }
 
@@ -463,6 +463,6 @@ t.test('in a stream of large frames, at most a small window of each is copied', 
     heard()
     fill(reader, octets.subarray(1_000), heard)
     t.equal(count, 12)
-    t.same(new Set(allocated), new Set([size, WINDOW_BYTES_MIN]))
+    t.strictSame(new Set(allocated), new Set([size, WINDOW_BYTES_MIN]))
   }
 })

@@ -56,8 +56,8 @@ t.test('messages arrive while a stalled peer has the budget (zmtp.md 3.8)', asyn
   one.announce(MIB, other)
   one.sizes.length = 0
   const body = pattern(MIB)
-  t.same(fill(other, body), [`message ${digest(body)}`])
-  t.same(
+  t.strictSame(fill(other, body), [`message ${digest(body)}`])
+  t.strictSame(
     one.sizes,
     [8, 16, 32, 64, 128, 256, 512, 1_024].map((kib) => kib * 1_024),
   )
@@ -68,7 +68,7 @@ t.test('a growing frame gets its final memory once the rest fits (zmtp.md 3.11)'
   const connection = one.connect()
   one.announce(AHEAD_BYTES_MAX + 5_000, connection)
   fill(connection, pattern(8_192))
-  t.same(one.sizes, [4_096, 8_192, AHEAD_BYTES_MAX + 5_000])
+  t.strictSame(one.sizes, [4_096, 8_192, AHEAD_BYTES_MAX + 5_000])
 })
 
 t.test('the budget returns when a frame or its connection ends (zmtp.md 3.11)', async (t) => {
@@ -96,19 +96,19 @@ t.test('close() ends the input and leaves the output (zmtp.md 6.3)', async (t) =
   connection.close()
   t.equal(connection.unreadBytes, 0)
   t.equal(connection.room(), undefined)
-  t.same(feed(connection, fromHex('63 00 01 64')), [])
+  t.strictSame(feed(connection, fromHex('63 00 01 64')), [])
   connection.send([Uint8Array.of(7)])
-  t.same(outputOf(connection), fromHex('00 01 07'))
+  t.strictSame(outputOf(connection), fromHex('00 01 07'))
 })
 
 t.test('a failed allocation closes only its connection (zmtp.md 3.12)', async (t) => {
   const one = new Process()
   one.bytesMax = 100_000
-  t.same(feed(one.connect(), headerOf(MIB)), ['closed zmtp.md 3.12'], 'at the announcement')
+  t.strictSame(feed(one.connect(), headerOf(MIB)), ['closed zmtp.md 3.12'], 'at the announcement')
   const growing = one.connect()
   one.announce(2 ** 30, growing)
-  t.same(fill(growing, pattern(200_000)), ['closed zmtp.md 3.12'], 'while the frame grows')
-  t.same(eventsOf(growing), [])
+  t.strictSame(fill(growing, pattern(200_000)), ['closed zmtp.md 3.12'], 'while the frame grows')
+  t.strictSame(eventsOf(growing), [])
   one.bytesMax = Number.POSITIVE_INFINITY
   t.equal(one.announce(AHEAD_BYTES_MAX), AHEAD_BYTES_MAX, 'the budget is whole')
 })

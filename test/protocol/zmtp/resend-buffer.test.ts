@@ -31,7 +31,13 @@ t.test('a writer keeps messages of all sizes, but no commands (zmtp.md 8.5)', as
   send(writer, 4)
   give(writer)
   send(writer, 5)
-  t.same(numbersOf(writer), ['1: 3 of 1', '2: 300 of 2', '3: 70000 of 3', '4: 3 of 4', '5: 3 of 5'])
+  t.strictSame(numbersOf(writer), [
+    '1: 3 of 1',
+    '2: 300 of 2',
+    '3: 70000 of 3',
+    '4: 3 of 4',
+    '5: 3 of 5',
+  ])
 })
 
 t.test('confirmed messages are no longer kept (zmtp.md 8.6)', async (t) => {
@@ -48,10 +54,10 @@ t.test('confirmed messages are no longer kept (zmtp.md 8.6)', async (t) => {
   writer.confirm(positions[149] as number)
   t.equal(writer.keptBytes < keptBytes / 2, true)
   writer.confirm(positions[9] as number)
-  t.same(numbersOf(writer).length, 50, 'an earlier confirmation changes nothing')
+  t.strictSame(numbersOf(writer).length, 50, 'an earlier confirmation changes nothing')
   t.match(numbersOf(writer)[0], /^151/)
   writer.confirm(positions[199] as number)
-  t.same(numbersOf(writer), [])
+  t.strictSame(numbersOf(writer), [])
   t.equal(writer.keptBytes, 0)
 })
 
@@ -76,7 +82,7 @@ t.test('a writer that keeps nothing ignores confirmations', async (t) => {
   send(writer, 1)
   give(writer)
   writer.confirm(100)
-  t.same([numbersOf(writer), writer.position, writer.keptBytes], [[], 0, 0])
+  t.strictSame([numbersOf(writer), writer.position, writer.keptBytes], [[], 0, 0])
 })
 
 t.test(

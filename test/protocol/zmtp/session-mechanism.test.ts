@@ -52,11 +52,11 @@ t.test('a contact begins with a token of the side that dials (zmtp.md 8.1)', asy
   const bob = new DiallingMechanism(options(BOB), undefined)
   const alice = accepting()
   t.equal(alice.pollCommand(), undefined, 'the inbox waits for the other READY')
-  t.same(pass(bob, alice), ['READY'])
-  t.same(pass(alice, bob), ['READY'])
-  t.same(pass(bob, alice), [])
+  t.strictSame(pass(bob, alice), ['READY'])
+  t.strictSame(pass(alice, bob), ['READY'])
+  t.strictSame(pass(bob, alice), [])
   t.match(alice.agreement, { continues: false, told: 0, read: 0 })
-  t.same(alice.agreement?.token, bob.agreement?.token)
+  t.strictSame(alice.agreement?.token, bob.agreement?.token)
   t.equal(alice.agreement?.token.length, TOKEN_BYTES)
   t.ok(alice.peer && bob.peer)
 })
@@ -73,10 +73,10 @@ t.test('a contact continues if both prove that they know it (zmtp.md 8.2 and 8.4
   pass(bob, alice, look)
   pass(alice, bob, look)
   t.equal(alice.peer, undefined, 'nothing follows before the proof')
-  t.same(pass(bob, alice, look), ['PROOF'])
+  t.strictSame(pass(bob, alice, look), ['PROOF'])
   t.ok(alice.peer)
-  t.same(bob.agreement, { continues: true, token, told: 5, read: 2 ** 40 })
-  t.same(alice.agreement, { continues: true, token, told: 2 ** 40, read: 5 })
+  t.strictSame(bob.agreement, { continues: true, token, told: 5, read: 2 ** 40 })
+  t.strictSame(alice.agreement, { continues: true, token, told: 2 ** 40, read: 5 })
   t.notOk(seen.join().includes(Buffer.from(token).join()), 'the token is not told again')
 })
 
@@ -87,10 +87,10 @@ t.test('a new contact begins if the other side does not know this one (zmtp.md 8
     const alice = accepting(known)
     pass(bob, alice)
     pass(alice, bob)
-    t.same(pass(bob, alice), ['TOKEN'])
+    t.strictSame(pass(bob, alice), ['TOKEN'])
     t.match(alice.agreement, { continues: false, told: 0, read: 0 })
-    t.same(alice.agreement?.token, bob.agreement?.token)
-    t.notSame(alice.agreement?.token, token)
+    t.strictSame(alice.agreement?.token, bob.agreement?.token)
+    t.strictNotSame(alice.agreement?.token, token)
   }
 })
 
@@ -143,7 +143,7 @@ t.test(
       pass(alice, bob)
       const is = bob === lyre
       const promises = { reportsProgress: is, keepsRoll: is, tellsStatus: is, jam: undefined }
-      t.same([alice.peer, bob.peer].map(promisesOf), [promises, promises])
+      t.strictSame([alice.peer, bob.peer].map(promisesOf), [promises, promises])
     }
   },
 )
@@ -162,7 +162,7 @@ t.test('each side can say that its messages are jammed (zmtp.md 10.2)', async (t
     [bob, alice],
   ])
     pass(from, to)
-  t.same(
+  t.strictSame(
     [alice.peer, bob.peer].map((metadata) => promisesOf(metadata).jam),
     jams,
   )

@@ -51,7 +51,11 @@ t.test('a PUB talks to SUB and XSUB, a SUB to PUB and XPUB (zmtp.md 4.2)', async
       const connection = connectionOf({ socketType })
       const expected = partners[socketType].includes(other) ? 'ready -' : 'closed zmtp.md 4.2'
       const ready = vector(`ready-${other}`)
-      t.same(feed(connection, concat(GREETING, ready)), [expected], `${socketType} and ${other}`)
+      t.strictSame(
+        feed(connection, concat(GREETING, ready)),
+        [expected],
+        `${socketType} and ${other}`,
+      )
     }
   }
 })
@@ -76,7 +80,7 @@ t.test(
           const connection = readyOf('PUB', greeting)
           return chunks.flatMap((chunk) => feed(connection, chunk))
         })
-        t.same(feeds, { whole: expected, byOctet: expected, withTail: expected }, name)
+        t.strictSame(feeds, { whole: expected, byOctet: expected, withTail: expected }, name)
       }
     }
   },
@@ -116,8 +120,12 @@ t.test('a PUB ignores other messages (zmtp.md 7.2)', async (t) => {
     fromHex('01020161 01020162 000163'),
   ]) {
     const connection = readyOf('PUB')
-    t.same(feed(connection, octets), [])
-    t.same(feed(connection, vector('subscribe-message')), ['subscribe aaa20101'], 'and goes on')
+    t.strictSame(feed(connection, octets), [])
+    t.strictSame(
+      feed(connection, vector('subscribe-message')),
+      ['subscribe aaa20101'],
+      'and goes on',
+    )
   }
   const busy = readyOf('PUB')
   busy.handleBytes(fromHex('000102'.repeat(9)), 0)
@@ -133,18 +141,22 @@ t.test('a topic has at most 255 bytes (zmtp.md 7.3)', async (t) => {
     [long, ['closed zmtp.md 7.3']],
   ] as const) {
     const message = concat(Uint8Array.of(1), topic)
-    t.same(feed(readyOf('PUB'), concat(Uint8Array.of(2), size(message), message)), told)
+    t.strictSame(feed(readyOf('PUB'), concat(Uint8Array.of(2), size(message), message)), told)
     const command = concat(Buffer.from('\x09SUBSCRIBE'), topic)
-    t.same(feed(readyOf('PUB'), concat(Uint8Array.of(6), size(command), command)), told)
+    t.strictSame(feed(readyOf('PUB'), concat(Uint8Array.of(6), size(command), command)), told)
   }
   t.throws(() => readyOf('SUB').subscribe(long), /a topic is too long/)
 })
 
 t.test('only a PUB takes subscriptions, and only a SUB subscribes (zmtp.md 7.4)', async (t) => {
   for (const name of ['subscribe-command', 'cancel-command']) {
-    t.same(feed(readyOf('SUB'), vector(name)), [], name)
+    t.strictSame(feed(readyOf('SUB'), vector(name)), [], name)
   }
-  t.same(feed(readyOf('SUB'), vector('subscribe-message')), ['message 01aaa20101'], 'a message')
+  t.strictSame(
+    feed(readyOf('SUB'), vector('subscribe-message')),
+    ['message 01aaa20101'],
+    'a message',
+  )
   const assertion = /only a SUB can subscribe/
   t.throws(() => readyOf('PUB').subscribe(TOPIC), assertion)
   t.throws(() => connectionOf({ socketType: 'SUB' }).cancel(TOPIC), assertion)
@@ -156,7 +168,7 @@ t.test('our PUB and our SUB understand each other', async (t) => {
   exchange([pub, sub])
   sub.subscribe(TOPIC)
   sub.cancel(TOPIC)
-  t.same(exchange([pub, sub]).left.map(plain), ['subscribe aaa20101', 'cancel aaa20101'])
+  t.strictSame(exchange([pub, sub]).left.map(plain), ['subscribe aaa20101', 'cancel aaa20101'])
   pub.send([pattern(300)])
   t.match(
     exchange([pub, sub]).right,
@@ -176,7 +188,7 @@ for (const greeting of [GREETING, OLD_GREETING]) {
       else sub.cancel(topic)
     }
     const told = feed(pub, outputOf(sub))
-    t.same(
+    t.strictSame(
       told,
       asked.map(([isMore, topic]) => `${isMore ? 'subscribe' : 'cancel'} ${toHex(topic) || '-'}`),
     )

@@ -72,13 +72,13 @@ t.test('both sides of a session between two libzmq are replayed', async (t) => {
   const tail = fromHex('0102')
   const router = feedThree(client, tail, (chunks) => replay(chunks))
   for (const [way, { events, output, timeout }] of Object.entries(router)) {
-    t.same(events, ['ready 636c69656e742d31', 'message 6862'], way)
+    t.strictSame(events, ['ready 636c69656e742d31', 'message 6862'], way)
     t.equal(toHex(output), withoutPadding(server), `${way}: our ROUTER answers as libzmq's did`)
     t.equal(timeout, 2_500, `${way}: the TTL of the last PING`)
   }
   const dealer = feedThree(server, tail, (chunks) => replay(chunks, { socketType: 'DEALER' }))
   for (const [way, { events }] of Object.entries(dealer)) {
-    t.same(events, ['ready -', 'pong -', 'pong -', 'pong -'], way)
+    t.strictSame(events, ['ready -', 'pong -', 'pong -', 'pong -'], way)
   }
 })
 
@@ -100,7 +100,7 @@ t.test('both sides of a session between two C Zyre nodes are replayed', async (t
     const [ready, ...rest] = events
     t.equal(ready?.type === 'ready' && decodeIdentity(ready.identity), uuid, way)
     const messages = rest.map((event) => event.type === 'message' && decodeZre(event.frames))
-    t.same(
+    t.strictSame(
       messages.map((message) => message && `${message.type} ${message.sequence}`),
       said,
       way,
@@ -108,7 +108,7 @@ t.test('both sides of a session between two C Zyre nodes are replayed', async (t
   }
 
   const bob = connectionOf({ socketType: 'DEALER', identity: encodeIdentity(uuid) })
-  t.same(feed(bob, answer), ['ready -'])
+  t.strictSame(feed(bob, answer), ['ready -'])
   for (const event of feeds.whole) {
     if (event.type !== 'message') continue
     const { sequence, ...command } = decodeZre(event.frames)
@@ -162,7 +162,11 @@ t.test('odd bytes that libzmq was seen to get have a defined result (zmtp.md 4.8
     for (const read of [feed, fill]) {
       const octets = concat(start, bytes)
       const feeds = feedThree(octets, EMPTY, (chunks) => replay(chunks, { read }).events)
-      t.same(feeds, { whole: answer, byOctet: answer, withTail: answer }, `${name}, ${read.name}`)
+      t.strictSame(
+        feeds,
+        { whole: answer, byOctet: answer, withTail: answer },
+        `${name}, ${read.name}`,
+      )
     }
   }
 })
@@ -174,7 +178,7 @@ t.test('a peer is closed if it breaks the TTL of its PING', async (t) => {
   feed(connection, findVector(VECTORS, 'PING ttl 5 (0.5 s) then silence').bytes)
   t.equal(toHex(outputOf(connection)), '040604504f4e4778')
   connection.handleTimeout(500)
-  t.same(eventsOf(connection).map(plain), ['closed zmtp.md 5.4'])
+  t.strictSame(eventsOf(connection).map(plain), ['closed zmtp.md 5.4'])
 })
 
 t.test('after a pause of ours, a peer gets its full time again (zmtp.md 5.4)', async (t) => {
@@ -189,14 +193,14 @@ t.test('after a pause of ours, a peer gets its full time again (zmtp.md 5.4)', a
   t.equal(connection.pollTimeout(), 62_500)
   eventsOf(connection)
   connection.handleTimeout(62_500)
-  t.same(eventsOf(connection).map(plain), ['closed zmtp.md 5.4'])
+  t.strictSame(eventsOf(connection).map(plain), ['closed zmtp.md 5.4'])
 })
 
 t.test('a DEALER and a ROUTER complete the handshake', async (t) => {
   const dealer = connectionOf({ socketType: 'DEALER', identity: fromHex('61') })
   const router = connectionOf({ socketType: 'ROUTER', identity: fromHex('62') })
   const { left, right } = exchange([dealer, router])
-  t.same([left.map(plain), right.map(plain)], [['ready 62'], ['ready 61']])
+  t.strictSame([left.map(plain), right.map(plain)], [['ready 62'], ['ready 61']])
   t.ok(dealer.ready && router.ready && dealer.heartbeats && router.heartbeats)
 })
 
@@ -208,10 +212,18 @@ t.test('messages of all sizes arrive, both ways', async (t) => {
     dealer.send([body])
     router.send([body, body])
     const { left, right } = exchange(pair)
-    t.same(right.map(plain), [plain({ type: 'message', frames: [body] })], `${size} to ROUTER`)
-    t.same(left.map(plain), [plain({ type: 'message', frames: [body, body] })], `${size} back`)
+    t.strictSame(
+      right.map(plain),
+      [plain({ type: 'message', frames: [body] })],
+      `${size} to ROUTER`,
+    )
+    t.strictSame(
+      left.map(plain),
+      [plain({ type: 'message', frames: [body, body] })],
+      `${size} back`,
+    )
   }
-  t.same([dealer.outputBytes, router.outputBytes], [0, 0])
+  t.strictSame([dealer.outputBytes, router.outputBytes], [0, 0])
 })
 
 t.test('messages of 1 to 64 frames arrive', async (t) => {
@@ -220,7 +232,7 @@ t.test('messages of 1 to 64 frames arrive', async (t) => {
     const frames = Array.from({ length: count }, (_, index) => pattern(index * 5))
     pair[0].send(frames)
     const { right } = exchange(pair)
-    t.same(right.map(plain), [plain({ type: 'message', frames })], `${count}`)
+    t.strictSame(right.map(plain), [plain({ type: 'message', frames })], `${count}`)
   }
 })
 
@@ -231,8 +243,8 @@ t.test('messages keep their order, with a PING between them', async (t) => {
   dealer.ping(fromHex('aa'))
   dealer.send([fromHex('02')])
   const { left, right } = exchange(pair)
-  t.same(right.map(plain), ['message 01', 'message 02'])
-  t.same(left.map(plain), ['pong aa'])
+  t.strictSame(right.map(plain), ['message 01', 'message 02'])
+  t.strictSame(left.map(plain), ['pong aa'])
 })
 
 t.test('a separate first frame is written like any other frame', async (t) => {
@@ -270,9 +282,9 @@ t.test('an idle connection keeps no memory (zmtp.md 3.9)', async (t) => {
   const allocate = (bytes: number) => new Uint8Array(bytes)
   const connection = connectionOf({ limits: { messageBytesMax: 2 }, allocate })
   feed(connection, concat(GREETING, READY))
-  t.same([connection.room(), connection.unreadBytes], [undefined, 0])
+  t.strictSame([connection.room(), connection.unreadBytes], [undefined, 0])
   connection.allowMessages(2 ** 22)
-  t.same(feed(connection, fromHex('02 0000000000400000')), [])
+  t.strictSame(feed(connection, fromHex('02 0000000000400000')), [])
   t.equal(connection.room()?.length, 2 ** 22, 'as much as of anybody who is known')
   outputOf(connection)
   connection.release(true)
@@ -280,9 +292,9 @@ t.test('an idle connection keeps no memory (zmtp.md 3.9)', async (t) => {
   t.equal(connection.outputBytes, 0)
   const busy = connectionOf({ allocate })
   feed(busy, concat(GREETING, READY))
-  t.same(feed(busy, fromHex('02 00000000')), [])
+  t.strictSame(feed(busy, fromHex('02 00000000')), [])
   busy.allowMessages(2 ** 22)
-  t.same(feed(busy, fromHex('00200000')), [])
+  t.strictSame(feed(busy, fromHex('00200000')), [])
   t.equal(busy.room()?.length, 2 ** 21, 'also in the middle of what it says')
 })
 
@@ -357,7 +369,7 @@ function knocking(socketType: 'DEALER' | 'ROUTER'): ZmtpConnection {
 t.test('a handshake with another mechanism may take several turns', async (t) => {
   const { left, right } = exchange([knocking('DEALER'), knocking('ROUTER')])
   for (const events of [left, right]) {
-    t.same(events.map(plain), ['ready -'])
+    t.strictSame(events.map(plain), ['ready -'])
     const [event] = events
     t.equal(event?.type === 'ready' && toHex(event.metadata.get('word')!), '32')
   }
@@ -385,7 +397,9 @@ t.test('a failed handshake sends its reason to the peer (zmtp.md 4.9)', async (t
   mechanism.handleCommand({ name: 'KNOCK', data: EMPTY })
   const greeting = concat(GREETING.subarray(0, 12), Buffer.from('KNOCK'), new Uint8Array(47))
   const connection = knocking('ROUTER')
-  t.same(feed(connection, concat(greeting, fromHex('0404 03 46 4f 4f'))), ['closed zmtp.md 4.3'])
+  t.strictSame(feed(connection, concat(greeting, fromHex('0404 03 46 4f 4f'))), [
+    'closed zmtp.md 4.3',
+  ])
   t.match(Buffer.from(outputOf(connection)).toString(), /ERROR.nobody knocked \(zmtp\.md 4\.3\)$/)
 })
 
@@ -402,7 +416,7 @@ t.test('an announced frame takes no memory before its data comes', async (t) => 
   for (const [index, connection] of connections.entries()) {
     const allowed = index % 2 === 0
     const events = feed(connection, fromHex(allowed ? '020000000004000000' : '020000000004000001'))
-    t.same(events, allowed ? [] : ['closed zmtp.md 3.3'])
+    t.strictSame(events, allowed ? [] : ['closed zmtp.md 3.3'])
   }
   t.ok(memory('arrayBuffers') - before < MIB, '64 MiB were announced 16 times')
 })

@@ -34,10 +34,10 @@ function waitingPair() {
 
 t.test('a handshake goes on without new bytes after a decision (zmtp.md 4.11)', async (t) => {
   const { mechanism, pair, first } = waitingPair()
-  t.same(first, { left: [], right: [] })
+  t.strictSame(first, { left: [], right: [] })
   mechanism.decision = 'accept'
   t.equal(pair[0].pollEvent(0)?.type, 'ready')
-  t.same(exchange(pair).right.map(plain), ['ready -'])
+  t.strictSame(exchange(pair).right.map(plain), ['ready -'])
 })
 
 t.test('a late refusal reaches the peer with only its reason (zmtp.md 4.11)', async (t) => {
@@ -46,7 +46,7 @@ t.test('a late refusal reaches the peer with only its reason (zmtp.md 4.11)', as
     mechanism.decision = new Refusal('zmtp.md 4.11', 'not allowed', reason)
     t.equal(pair[0].pollEvent(0)?.type, 'closed')
     const { right } = exchange(pair)
-    if (reason === undefined) t.same(right, [])
+    if (reason === undefined) t.strictSame(right, [])
     else t.match(right, wholeList([{ type: 'closed', error: { reason } }]))
   }
 })
@@ -75,7 +75,7 @@ t.test('an XPUB reports other messages beside subscriptions (zmtp.md 7.2)', asyn
   exchange(pair)
   pair[1].subscribe(utf8('a'))
   pair[1].send([utf8('b')])
-  t.same(exchange(pair).left.map(plain), ['subscribe 61', 'message 62'])
+  t.strictSame(exchange(pair).left.map(plain), ['subscribe 61', 'message 62'])
 })
 
 t.test('the PING of a socket promises its time to live (zmtp.md 5.1)', async (t) => {

@@ -83,7 +83,7 @@ t.test('greetings of libzmq and Zyre are read in three feeds (zmtp.md 2.2)', asy
       return [...chunks.flatMap((chunk) => feed(connection, chunk)), connection.heartbeats]
     })
     for (const [way, answer] of Object.entries(feeds)) {
-      t.same(answer, ['ready -', true], `${name}, ${way}`)
+      t.strictSame(answer, ['ready -', true], `${name}, ${way}`)
     }
   }
 })
@@ -91,11 +91,11 @@ t.test('greetings of libzmq and Zyre are read in three feeds (zmtp.md 2.2)', asy
 t.test('another protocol is refused at its first byte (zmtp.md 2.1 and 2.8)', async (t) => {
   for (const octets of [new TextEncoder().encode('GET / HTTP/1.1\r\n'), fromHex('01')]) {
     const connection = connectionOf()
-    t.same(feed(connection, octets), ['closed zmtp.md 2.1'])
+    t.strictSame(feed(connection, octets), ['closed zmtp.md 2.1'])
   }
   const connection = connectionOf()
-  t.same(feed(connection, GREETING.subarray(0, 9)), [])
-  t.same(feed(connection, fromHex('7e')), ['closed zmtp.md 2.1'])
+  t.strictSame(feed(connection, GREETING.subarray(0, 9)), [])
+  t.strictSame(feed(connection, fromHex('7e')), ['closed zmtp.md 2.1'])
 })
 
 t.test('a peer with an older ZMTP is refused, and its version named (zmtp.md 2.3)', async (t) => {
@@ -115,9 +115,9 @@ t.test('a peer with an older ZMTP is refused, and its version named (zmtp.md 2.3
 
 t.test('a libzmq that falls back to ZMTP 2.0 runs into the timeout', async (t) => {
   const connection = connectionOf()
-  t.same(feed(connection, vector('zmtp2-downgrade-reply')), [])
+  t.strictSame(feed(connection, vector('zmtp2-downgrade-reply')), [])
   connection.handleTimeout(ZMTP_LIMITS.handshakeTimeoutMs)
-  t.same(eventsOf(connection).map(plain), ['closed zmtp.md 4.5'])
+  t.strictSame(eventsOf(connection).map(plain), ['closed zmtp.md 4.5'])
 })
 
 t.test('peers with different mechanisms are refused (zmtp.md 2.4)', async (t) => {
@@ -137,8 +137,8 @@ t.test('peers with different mechanisms are refused (zmtp.md 2.4)', async (t) =>
     t.equal(outputOf(connection).length, 64, 'the greeting, no ERROR')
   }
   for (const octet of [0x20, 0x4c]) {
-    t.same(feed(connectionOf(), changed(GREETING, 16, octet)), ['closed zmtp.md 2.4'])
-    t.same(feed(connectionOf(), changed(GREETING, 31, octet)), ['closed zmtp.md 2.4'])
+    t.strictSame(feed(connectionOf(), changed(GREETING, 16, octet)), ['closed zmtp.md 2.4'])
+    t.strictSame(feed(connectionOf(), changed(GREETING, 31, octet)), ['closed zmtp.md 2.4'])
   }
 })
 
@@ -153,7 +153,7 @@ t.test('a reason contains no control characters', async (t) => {
 t.test('the last 32 bytes of a greeting are ignored (zmtp.md 2.5)', async (t) => {
   for (const place of [32, 33, 63]) {
     const greeting = changed(GREETING, place, 1)
-    t.same(feed(connectionOf(), concat(greeting, READY_DEALER)), ['ready -'])
+    t.strictSame(feed(connectionOf(), concat(greeting, READY_DEALER)), ['ready -'])
   }
 })
 
@@ -168,7 +168,7 @@ t.test('a version above 3.1 is treated as 3.1 (zmtp.md 2.7)', async (t) => {
     const connection = connectionOf()
     const greeting = changed(changed(GREETING, 10, major), 11, minor)
     t.notOk(connection.heartbeats)
-    t.same(feed(connection, concat(greeting, READY_DEALER)), ['ready -'])
+    t.strictSame(feed(connection, concat(greeting, READY_DEALER)), ['ready -'])
     t.equal(connection.heartbeats, heartbeats, `${major}.${minor}`)
   }
 })
@@ -197,7 +197,7 @@ t.test('READY of libzmq is read in three feeds (zmtp.md 4.3)', async (t) => {
     const octets = identity.startsWith('0x') ? identity.slice(2) : toHex(Buffer.from(identity))
     const welcome = type === 'DEALER' || type === 'ROUTER'
     const expected = welcome ? `ready ${octets || '-'}` : 'closed zmtp.md 4.2'
-    t.same(feeds, { whole: [expected], byOctet: [expected], withTail: [expected] }, name)
+    t.strictSame(feeds, { whole: [expected], byOctet: [expected], withTail: [expected] }, name)
   }
 })
 
@@ -208,7 +208,7 @@ t.test('other properties of READY are kept, in lower case (zmtp.md 4.8)', async 
   t.ok(event?.type === 'ready')
   if (event?.type !== 'ready') return
   t.equal(toHex(event.identity), toHex(Buffer.from('client-1')))
-  t.same([...event.metadata.keys()], ['socket-type', 'identity', 'x-app'])
+  t.strictSame([...event.metadata.keys()], ['socket-type', 'identity', 'x-app'])
   t.equal(toHex(event.metadata.get('x-app') ?? EMPTY), toHex(Buffer.from('wv')))
 })
 
@@ -220,24 +220,32 @@ t.test('only sockets of matching types connect (zmtp.md 4.2)', async (t) => {
       const connection = connectionOf({ socketType })
       const ready = readyOf(['Socket-Type', Buffer.from(type)])
       const expected = welcome[socketType].includes(type) ? 'ready -' : 'closed zmtp.md 4.2'
-      t.same(feed(connection, concat(GREETING, ready)), [expected], `${socketType} and ${type}`)
+      t.strictSame(
+        feed(connection, concat(GREETING, ready)),
+        [expected],
+        `${socketType} and ${type}`,
+      )
     }
-    t.same(feed(connectionOf({ socketType }), concat(GREETING, readyOf())), ['ready -'], 'unsaid')
+    t.strictSame(
+      feed(connectionOf({ socketType }), concat(GREETING, readyOf())),
+      ['ready -'],
+      'unsaid',
+    )
   }
 })
 
 t.test('an identity has at most 255 bytes (zmtp.md 4.4)', async (t) => {
   const answer = (size: number) =>
     feed(connectionOf(), concat(GREETING, readyOf(['Identity', pattern(size)])))
-  t.same(answer(255), [`ready ${toHex(pattern(255))}`])
-  t.same(answer(256), ['closed zmtp.md 4.4'])
+  t.strictSame(answer(255), [`ready ${toHex(pattern(255))}`])
+  t.strictSame(answer(256), ['closed zmtp.md 4.4'])
   t.doesNotThrow(() => connectionOf({ identity: pattern(255) }))
   t.throws(() => connectionOf({ identity: pattern(256) }), /our identity is too long/)
 })
 
 t.test('the handshake consists of named commands (zmtp.md 4.1)', async (t) => {
   for (const hex of ['00026869', '0400', '040100', '0402 00 61', '0405ff50494e47', '04025e52']) {
-    t.same(feed(connectionOf(), concat(GREETING, fromHex(hex))), ['closed zmtp.md 4.1'], hex)
+    t.strictSame(feed(connectionOf(), concat(GREETING, fromHex(hex))), ['closed zmtp.md 4.1'], hex)
   }
 })
 
@@ -248,7 +256,7 @@ t.test('NULL accepts only a complete READY (zmtp.md 4.3)', async (t) => {
     '040a055245414459014b0000',
     '040c055245414459014b00000001',
   ]) {
-    t.same(feed(connectionOf(), concat(GREETING, fromHex(hex))), ['closed zmtp.md 4.3'], hex)
+    t.strictSame(feed(connectionOf(), concat(GREETING, fromHex(hex))), ['closed zmtp.md 4.3'], hex)
   }
 })
 
@@ -259,7 +267,7 @@ t.test('a peer that breaks the handshake gets the reason (zmtp.md 4.9)', async (
   t.equal(toHex(error.subarray(2, 8)), toHex(Buffer.from('\x05ERROR')))
   const reason = Buffer.from(error.subarray(9)).toString()
   t.equal(reason, 'a "PUB" socket cannot talk to a ROUTER (zmtp.md 4.2)')
-  t.same([error[0], error[1], error[8]], [4, error.length - 2, reason.length])
+  t.strictSame([error[0], error[1], error[8]], [4, error.length - 2, reason.length])
 })
 
 t.test('an ERROR ends the connection with its reason (zmtp.md 4.6)', async (t) => {
@@ -271,7 +279,11 @@ t.test('an ERROR ends the connection with its reason (zmtp.md 4.6)', async (t) =
     t.match(event, { type: 'closed', error: { message } })
   }
   const without = fromHex('0406054552524f52')
-  t.same(feed(connectionOf(), concat(GREETING, without)), ['closed zmtp.md 4.6'], 'or without')
+  t.strictSame(
+    feed(connectionOf(), concat(GREETING, without)),
+    ['closed zmtp.md 4.6'],
+    'or without',
+  )
 })
 
 t.test('a misspelt ERROR of libzmq is understood (zmtp.md 6.2)', async (t) => {
@@ -298,7 +310,7 @@ t.test('a handshake ends after its timeout (zmtp.md 4.5)', async (t) => {
   feed(connection, GREETING, 200)
   t.equal(connection.pollTimeout(), 300, 'octets do not buy time')
   connection.handleTimeout(299)
-  t.same(eventsOf(connection), [], 'early')
+  t.strictSame(eventsOf(connection), [], 'early')
   connection.handleTimeout(1_000)
   const [event] = eventsOf(connection)
   t.match(event, { type: 'closed', error: { message: 'no handshake within 300 ms (zmtp.md 4.5)' } })
@@ -343,7 +355,7 @@ t.test('messages of libzmq are read and written byte for byte (zmtp.md 3.5)', as
         return chunks.flatMap((chunk) => read(connection, chunk))
       })
       const wanted = { whole: expected, byOctet: expected, withTail: expected }
-      t.same(feeds, wanted, `${name}, ${read.name}`)
+      t.strictSame(feeds, wanted, `${name}, ${read.name}`)
     }
 
     const connection = readyConnection()
@@ -364,35 +376,38 @@ t.test('frames of a message stay valid while the next one is read', async (t) =>
   t.ok(first?.type === 'message')
   if (first?.type !== 'message') return
   const { frames, rest } = first
-  t.same([toHex(first.octets.subarray(first.start, first.end)), rest.map(toHex)], ['6162', ['63']])
+  t.strictSame(
+    [toHex(first.octets.subarray(first.start, first.end)), rest.map(toHex)],
+    ['6162', ['63']],
+  )
   const second = connection.pollEvent(0)
   t.equal(second, first, 'one for all')
-  t.same(
+  t.strictSame(
     [second && plain(second), frames.map(toHex), rest.map(toHex)],
     ['message 64', ['6162', '63'], ['63']],
   )
   t.equal(connection.pollEvent(0), undefined)
-  t.same(first.frames.map(toHex), [''], 'and none when there is none')
+  t.strictSame(first.frames.map(toHex), [''], 'and none when there is none')
 })
 
 t.test('a message is delivered only when it is whole (zmtp.md 3.6)', async (t) => {
   const connection = readyConnection()
-  t.same(feed(connection, vector('half of a multipart message, then close')), [])
-  t.same(feed(connection, fromHex('0001')), [])
-  t.same(feed(connection, fromHex('78')), ['message 7031 78'])
+  t.strictSame(feed(connection, vector('half of a multipart message, then close')), [])
+  t.strictSame(feed(connection, fromHex('0001')), [])
+  t.strictSame(feed(connection, fromHex('78')), ['message 7031 78'])
 })
 
 t.test('a message with too many bytes is refused (zmtp.md 3.3)', async (t) => {
   const limits = { messageBytesMax: 10 }
   const whole = fromHex('000a 30313233343536373839')
-  t.same(feed(readyConnection({ limits }), whole), ['message 30313233343536373839'])
-  t.same(feed(readyConnection({ limits }), fromHex('000b')), ['closed zmtp.md 3.3'])
+  t.strictSame(feed(readyConnection({ limits }), whole), ['message 30313233343536373839'])
+  t.strictSame(feed(readyConnection({ limits }), fromHex('000b')), ['closed zmtp.md 3.3'])
   const second = concat(fromHex('0105 3031323334'), fromHex('0006'))
-  t.same(feed(readyConnection({ limits }), second), ['closed zmtp.md 3.3'], 'in all frames')
+  t.strictSame(feed(readyConnection({ limits }), second), ['closed zmtp.md 3.3'], 'in all frames')
   const twice = concat(whole, whole)
   t.equal(feed(readyConnection({ limits }), twice).length, 2, 'each message anew')
   const handshake = concat(GREETING, fromHex('060000000000004001'))
-  t.same(feed(connectionOf(), handshake), ['closed zmtp.md 3.3'], 'and a command, at once')
+  t.strictSame(feed(connectionOf(), handshake), ['closed zmtp.md 3.3'], 'and a command, at once')
 })
 
 t.test('READY has at most 64 properties (zmtp.md 4.3)', async (t) => {
@@ -419,17 +434,17 @@ t.test('READY contains the properties of the application (zmtp.md 4.3)', async (
   const told = new NullMechanism({ socketType: 'ROUTER', identity })
   const ready = mechanism.pollCommand() as Uint8Array
   told.handleCommand({ name: 'READY', data: ready.subarray(6) })
-  t.same([...(told.peer?.keys() ?? [])], ['socket-type', 'identity', 'x-colour'])
+  t.strictSame([...(told.peer?.keys() ?? [])], ['socket-type', 'identity', 'x-colour'])
   t.equal(toHex(told.peer?.get('x-colour') as Uint8Array), '626c7565')
 })
 
 t.test('the message limit can be raised for the next frame (zmtp.md 3.9)', async (t) => {
   const connection = readyConnection({ limits: { messageBytesMax: 2 } })
-  t.same(feed(connection, fromHex('0002 3031')), ['message 3031'])
+  t.strictSame(feed(connection, fromHex('0002 3031')), ['message 3031'])
   connection.allowMessages(600)
-  t.same(feed(connection, fromHex('0003 303132')), ['message 303132'])
+  t.strictSame(feed(connection, fromHex('0003 303132')), ['message 303132'])
   t.equal(connection.unreadBytes, 0)
-  t.same(feed(connection, fromHex('02 0000000000000258 0000')), [])
+  t.strictSame(feed(connection, fromHex('02 0000000000000258 0000')), [])
   t.equal(connection.unreadBytes, 600, 'the room for a body that is not here yet')
   connection.handleBytes(fromHex('01'), 0)
   t.equal(connection.unreadBytes, 601, 'and what was not read on')
@@ -445,28 +460,28 @@ t.test('after eight frames of one message, others may go first (zmtp.md 3.10)', 
   }
   const commands = readyConnection({})
   commands.handleBytes(fromHex('0400'.repeat(20)), 0)
-  t.same(types(commands), ['passed', 'passed'])
+  t.strictSame(types(commands), ['passed', 'passed'])
   const frames = readyConnection({})
   frames.handleBytes(fromHex(`${'0100'.repeat(8)}0000`), 0)
-  t.same(types(frames), ['passed', `message ${'- '.repeat(8)}-`])
+  t.strictSame(types(frames), ['passed', `message ${'- '.repeat(8)}-`])
 })
 
 t.test('the bytes of an unfinished message count as unread (harmony.md 7.9)', async (t) => {
   const connection = readyConnection({})
-  t.same(feed(connection, fromHex('0103 303132 0102 3334 0005 31')), [])
+  t.strictSame(feed(connection, fromHex('0103 303132 0102 3334 0005 31')), [])
   t.equal(connection.unreadBytes, 8 + 2 * 256, 'and each frame costs')
-  t.same(feed(connection, fromHex('32333435')), ['message 303132 3334 3132333435'])
+  t.strictSame(feed(connection, fromHex('32333435')), ['message 303132 3334 3132333435'])
   t.equal(connection.unreadBytes, 0)
-  t.same(feed(connection, fromHex('0101 30 0409')), [])
-  t.same(feed(connection, fromHex('03 4552524f52 000000')).length, 0)
+  t.strictSame(feed(connection, fromHex('0101 30 0409')), [])
+  t.strictSame(feed(connection, fromHex('03 4552524f52 000000')).length, 0)
 })
 
 t.test('a message with too many frames is refused (zmtp.md 3.4)', async (t) => {
   const limits = { messageFramesMax: 3 }
   const connection = readyConnection({ limits })
-  t.same(feed(connection, fromHex('0100 0100 0000')), ['message - - -'])
-  t.same(feed(connection, fromHex('0100 0100')), [])
-  t.same(feed(connection, fromHex('0100')), ['closed zmtp.md 3.4'])
+  t.strictSame(feed(connection, fromHex('0100 0100 0000')), ['message - - -'])
+  t.strictSame(feed(connection, fromHex('0100 0100')), [])
+  t.strictSame(feed(connection, fromHex('0100')), ['closed zmtp.md 3.4'])
 })
 
 t.test('a PING is answered with a PONG, as by libzmq (zmtp.md 5.2)', async (t) => {
@@ -478,13 +493,19 @@ t.test('a PING is answered with a PONG, as by libzmq (zmtp.md 5.2)', async (t) =
       return toHex(outputOf(connection))
     })
     const expected = toHex(bytes)
-    t.same(answers, { whole: expected, byOctet: expected, withTail: expected }, name)
+    t.strictSame(answers, { whole: expected, byOctet: expected, withTail: expected }, name)
   }
   const connection = readyConnection()
-  t.same(feed(connection, vector('pong-echoes-context')), [`pong ${toHex(Buffer.from('ctx1'))}`])
-  t.same(feed(connection, vector('pong-empty-context')), ['pong -'])
+  t.strictSame(feed(connection, vector('pong-echoes-context')), [
+    `pong ${toHex(Buffer.from('ctx1'))}`,
+  ])
+  t.strictSame(feed(connection, vector('pong-empty-context')), ['pong -'])
   t.equal(outputOf(connection).length, 0)
-  t.same(feed(connection, fromHex('0406 0450494e47 00')), ['closed zmtp.md 5.2'], 'half a TTL')
+  t.strictSame(
+    feed(connection, fromHex('0406 0450494e47 00')),
+    ['closed zmtp.md 5.2'],
+    'half a TTL',
+  )
 })
 
 t.test('our PING has a TTL of 0 (zmtp.md 5.1)', async (t) => {
@@ -516,7 +537,7 @@ t.test('at most 16 PONGs wait (zmtp.md 5.3)', async (t) => {
 t.test('progress is reported by a PONG without a context (zmtp.md 8.7)', async (t) => {
   const connection = readyConnection()
   connection.reportProgress()
-  t.same(outputOf(connection), vector('pong-empty-context'))
+  t.strictSame(outputOf(connection), vector('pong-empty-context'))
 })
 
 t.test('calls and rolls arrive as they were sent (zmtp.md 9.1)', async (t) => {
@@ -539,12 +560,15 @@ t.test('calls and rolls arrive as they were sent (zmtp.md 9.1)', async (t) => {
   )
   sender.sendRoll(rollOf(ROLL_IDS_MAX))
   receiver.handleBytes(concat(octets, outputOf(sender)), 0)
-  t.same(eventsOf(receiver), [call, rollOf(1), rollOf(ROLL_IDS_MAX)])
+  t.strictSame(eventsOf(receiver), [call, rollOf(1), rollOf(ROLL_IDS_MAX)])
 })
 
 t.test('a call or a roll that is too short is ignored (zmtp.md 9.2)', async (t) => {
   const connection = readyConnection()
-  t.same(feed(connection, fromHex('040c08524f4c4c43414c4c000000040c04524f4c4c00000000000000')), [])
+  t.strictSame(
+    feed(connection, fromHex('040c08524f4c4c43414c4c000000040c04524f4c4c00000000000000')),
+    [],
+  )
   t.ok(connection.ready)
 })
 
@@ -562,7 +586,7 @@ t.test('a peer that is quiet for longer than its TTL is closed (zmtp.md 5.4)', a
   connection.handleTimeout(7_499)
   t.ok(connection.ready)
   connection.handleTimeout(7_500)
-  t.same(eventsOf(connection).map(plain), ['closed zmtp.md 5.4'])
+  t.strictSame(eventsOf(connection).map(plain), ['closed zmtp.md 5.4'])
 })
 
 t.test('bytes that are read in place count as a sign of life (zmtp.md 5.4)', async (t) => {
@@ -574,11 +598,11 @@ t.test('bytes that are read in place count as a sign of life (zmtp.md 5.4)', asy
   connection.filled(1, 3_000)
   t.equal(connection.pollTimeout(), 5_500)
   connection.handleTimeout(5_500)
-  t.same(eventsOf(connection).map(plain), ['closed zmtp.md 5.4'])
+  t.strictSame(eventsOf(connection).map(plain), ['closed zmtp.md 5.4'])
   connection.filled(1, 6_000)
   connection.handleTimeout(9_000)
   t.equal(connection.room(), undefined, 'and then there is none')
-  t.same(eventsOf(connection), [])
+  t.strictSame(eventsOf(connection), [])
 })
 
 t.test('unknown commands are ignored (zmtp.md 5.5)', async (t) => {
@@ -590,9 +614,9 @@ t.test('unknown commands are ignored (zmtp.md 5.5)', async (t) => {
     'second READY after the handshake',
     'SUBSCRIBE command to a ROUTER',
   ]) {
-    t.same(feed(connection, vector(name)), [], name)
+    t.strictSame(feed(connection, vector(name)), [], name)
   }
-  t.same(feed(connection, fromHex('040100')), [], 'a name of no octets')
+  t.strictSame(feed(connection, fromHex('040100')), [], 'a name of no octets')
   t.equal(connection.outputBytes, 0)
   t.ok(connection.ready)
 })
@@ -600,20 +624,22 @@ t.test('unknown commands are ignored (zmtp.md 5.5)', async (t) => {
 t.test('a command between two frames does not change the message (zmtp.md 5.7)', async (t) => {
   const connection = readyConnection({ limits: { messageFramesMax: 2, messageBytesMax: 2 } })
   const ping = vector('ping-ttl-25')
-  t.same(feed(connection, concat(fromHex('010161'), ping, fromHex('000162'))), ['message 61 62'])
+  t.strictSame(feed(connection, concat(fromHex('010161'), ping, fromHex('000162'))), [
+    'message 61 62',
+  ])
 })
 
 t.test('reserved bits, and MORE on a command, are ignored (zmtp.md 3.1)', async (t) => {
-  t.same(feed(readyConnection(), vector('reserved flag bit 0x80')), ['message 6869'])
-  t.same(feed(readyConnection(), fromHex('f8026869')), ['message 6869'])
+  t.strictSame(feed(readyConnection(), vector('reserved flag bit 0x80')), ['message 6869'])
+  t.strictSame(feed(readyConnection(), fromHex('f8026869')), ['message 6869'])
   const connection = readyConnection()
-  t.same(feed(connection, changed(vector('pong-empty-context'), 0, 5)), ['pong -'])
-  t.same(feed(connection, vector('message-empty')), ['message -'])
+  t.strictSame(feed(connection, changed(vector('pong-empty-context'), 0, 5)), ['pong -'])
+  t.strictSame(feed(connection, vector('message-empty')), ['message -'])
 })
 
 t.test('a closed connection keeps, reads and returns nothing (zmtp.md 6.3)', async (t) => {
   const connection = readyConnection()
-  t.same(feed(connection, fromHex('0406 0450494e47 00')), ['closed zmtp.md 5.2'])
+  t.strictSame(feed(connection, fromHex('0406 0450494e47 00')), ['closed zmtp.md 5.2'])
   const before = memory('arrayBuffers')
   for (let count = 0; count < 64; count++) {
     connection.handleBytes(new Uint8Array(65_536), 0)

@@ -401,7 +401,7 @@ t.test('the last picture arrives after a stop, and a fast member gets them all',
     ada.shout('ALL', picture().fill(number))
   }
   await simulation.runUntil(ada.stop())
-  t.same([fast.length, slow.length < 25, slow.at(-1)], [100, true, 99])
+  t.strictSame([fast.length, slow.length < 25, slow.at(-1)], [100, true, 99])
 })
 
 t.test('a program that floods a link is warned once', async (t) => {

@@ -91,7 +91,7 @@ t.test('a node survives a system that refuses everything for a while', async (t)
   world.wallAheadMs += 3_600_000
   await world.advance(60_000)
 
-  t.same(world.surfaced, [])
+  t.strictSame(world.surfaced, [])
   const { interface: choice, beacon } = alice.diagnostics()
   t.match(choice?.unlisted, { error: /EMFILE/, code: 'files-exhausted' })
   t.match(beacon?.failures, wholeList([{ error: 'ENOBUFS', code: 'queue-full' }]))
@@ -104,7 +104,7 @@ t.test('a node survives a system that refuses everything for a while', async (t)
   refuses = true
   await Promise.all([alice.stop(), world.advance(2_000)])
   t.equal(alice.diagnostics().state, 'stopped')
-  t.same(world.surfaced, [])
+  t.strictSame(world.surfaced, [])
 })
 
 t.test('a node whose effect has thrown reports that, and goes on', async (t) => {
@@ -119,5 +119,5 @@ t.test('a node whose effect has thrown reports that, and goes on', async (t) => 
   for (const digit of '12')
     lyre.requirePeer({ uuid: digit.repeat(32), endpoint: `tcp://10.0.0.${digit}:9` })
   await world.advance(100)
-  t.same(world.surfaced.map(String), ['Error: a bug', 'Error: a bug'])
+  t.strictSame(world.surfaced.map(String), ['Error: a bug', 'Error: a bug'])
 })

@@ -38,7 +38,7 @@ t.test('only the large frames of the given message are freed', async (t) => {
   const { content } = await viewer.next('whisper')
 
   t.equal(freeContent(content), CAN_FREE)
-  t.same(content.map(isFreed), [false, CAN_FREE])
+  t.strictSame(content.map(isFreed), [false, CAN_FREE])
   t.notOk(freeContent(content))
   t.notOk(freeContent(PICTURE))
   t.ok(isPicture(kept))
@@ -66,7 +66,7 @@ for (const kind of ['open', 'sealed']) {
     const echoes: unknown[] = []
     for (const _ of frames) echoes.push((await camera.next('whisper')).content[0])
     t.ok(echoes.every(isPicture))
-    t.same((await camera.next('whisper')).content, [PICTURE.subarray(0, 9)])
+    t.strictSame((await camera.next('whisper')).content, [PICTURE.subarray(0, 9)])
     await viewer.lyre.stop()
     t.equal(frames.some(isFreed), CAN_FREE)
   })
@@ -156,7 +156,7 @@ t.test('the only handler of a channel can free its messages', async (t) => {
   t.equal(await freeNext(), CAN_FREE)
 
   from.shout(PICTURE)
-  t.same(await Promise.all([freeNext(), freeNext()]), [false, false])
+  t.strictSame(await Promise.all([freeNext(), freeNext()]), [false, false])
 })
 
 t.test('simulated nodes free nothing, because they share their content', async (t) => {
@@ -167,5 +167,5 @@ t.test('simulated nodes free nothing, because they share their content', async (
   viewer.on('whisper', ({ content }) => results.push(freeContent(content)))
   camera.whisper('viewer', PICTURE)
   await simulation.run(1_000)
-  t.same(results, [false])
+  t.strictSame(results, [false])
 })

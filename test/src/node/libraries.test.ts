@@ -15,7 +15,7 @@ t.test('a library gets a folder in the state folder, which survives a power cut'
     const folder = await simulation.runUntil(lyre.stateFolder('scores'))
     t.equal(folder, '/home/robot/scores')
     simulation.crash(lyre)
-    t.same(await simulation.runUntil(simulation.restart(lyre).disk.readdir(folder)), [])
+    t.strictSame(await simulation.runUntil(simulation.restart(lyre).disk.readdir(folder)), [])
   }
 })
 
@@ -34,11 +34,11 @@ t.test('randomness follows the seed, and differs after a restart', async (t) => 
     simulation.crash(lyre)
     return [lyre, simulation.restart(lyre)].map((node) => `${node.random()} ${node.randomBytes(4)}`)
   }
-  t.same(draw(1), draw(1))
+  t.strictSame(draw(1), draw(1))
   t.equal(new Set([...draw(1), ...draw(2)]).size, 4)
   const lyre = new Simulation({ seed: 1 }).createLyre()
   const tenths = Array.from({ length: 200 }, () => Math.floor(10 * lyre.random()))
-  t.same([...new Set(tenths)].sort(), [0, 1, 2, 3, 4, 5, 6, 7, 8, 9])
+  t.strictSame([...new Set(tenths)].sort(), [0, 1, 2, 3, 4, 5, 6, 7, 8, 9])
   t.throws(() => lyre.randomBytes(-1), /count has to be an integer/)
 })
 
@@ -51,7 +51,7 @@ t.test('the uptime counts sleep, whatever the wall clock does', async (t) => {
   simulation.setWallClock(lyre, -60_000)
   await simulation.run(60_000)
   simulation.resume(lyre)
-  t.same([lyre.clock.uptime(), lyre.clock.now()], [61_000, 1_500])
+  t.strictSame([lyre.clock.uptime(), lyre.clock.now()], [61_000, 1_500])
 })
 
 t.test('a power cut begins a new boot, and a kill does not', async (t) => {
@@ -65,7 +65,7 @@ t.test('a power cut begins a new boot, and a kill does not', async (t) => {
     lyre = simulation.restart(lyre)
     boots.push([lyre.clock.bootId() === first, lyre.clock.uptime()])
   }
-  t.same(boots, [
+  t.strictSame(boots, [
     [true, 1_000],
     [false, 0],
   ])
@@ -112,8 +112,8 @@ t.test('the warning of a library reaches handlers, events() and the log, once ea
   const read = []
   for await (const event of stream) if (event.type === 'warning') read.push(event.code)
   await stopped
-  t.same(heard, ['no-majority', 'stop-hook-failed'])
-  t.same(read, heard)
+  t.strictSame(heard, ['no-majority', 'stop-hook-failed'])
+  t.strictSame(read, heard)
   t.equal(recordsOf(events).filter(({ text }) => text === warning.text).length, 1)
   t.equal(lyre.off('warning').emit('warning', warning), false, 'says that no handler has heard it')
 })
@@ -128,14 +128,20 @@ t.test('a node says whether it runs, and only handlers get the event start', asy
   for (const step of ['start', 'start', 'stop', 'start', 'stop']) {
     await simulation.runUntil(lyre[step]())
   }
-  t.same(states, ['stopped', 'start started', 'stop stopped', 'start started', 'stop stopped'])
-  t.same((await stream.next()).value, { type: 'stop' })
+  t.strictSame(states, [
+    'stopped',
+    'start started',
+    'stop stopped',
+    'start started',
+    'stop stopped',
+  ])
+  t.strictSame((await stream.next()).value, { type: 'stop' })
 })
 
 t.test('a node says whether it is sealed, also before its start', async (t) => {
   const simulation = new Simulation({ seed: 1 })
   const options = [{}, { networkKey: await createNetworkKey() }]
-  t.same(
+  t.strictSame(
     options.map((given) => simulation.createLyre(given).isSealed),
     [false, true],
   )

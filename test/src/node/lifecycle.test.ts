@@ -62,7 +62,7 @@ for (const misdeed of ['throws in its handlers', 'removes all listeners']) {
     await world.advance(2_000)
     void ada.stop()
     await world.advance(2_000)
-    t.same([...new Set(heard)], types)
+    t.strictSame([...new Set(heard)], types)
   })
 }
 
@@ -74,7 +74,7 @@ t.test('a library that throws keeps no event from other libraries or the program
   scope.on(lyre, 'stop', fail)
   scope.on(lyre, 'stop', () => heard.push('library'))
   await lyre.stop()
-  t.same([heard, world.surfaced.length], [['library', 'program'], 1])
+  t.strictSame([heard, world.surfaced.length], [['library', 'program'], 1])
 })
 
 t.test('state follows the last call of start() or stop() at once', async (t) => {
@@ -87,7 +87,7 @@ t.test('state follows the last call of start() or stop() at once', async (t) => 
     await Promise.all(calls)
     states.push(lyre.state)
   }
-  t.same(states, [
+  t.strictSame(states, [
     ...['stopping', 'hook stopping', 'stopped'],
     ...['stopped', 'stopped'],
     ...['starting', 'started'],
@@ -125,7 +125,7 @@ t.test('stop() during the wait for an interface ends all that waits for the node
     waitForPeers: 'ERR_LYRE_TIMEOUT',
     start: 'ERR_LYRE_USAGE',
   })
-  t.same([stopCount, world.nextAt], [1, Number.POSITIVE_INFINITY])
+  t.strictSame([stopCount, world.nextAt], [1, Number.POSITIVE_INFINITY])
 })
 
 t.test('whileLeader() and every() after `stop(); start()` belong to the next run', async (t) => {
@@ -156,7 +156,7 @@ t.test('whileLeader() waits for work that has outlasted the last stop, and warns
   await lyre.start()
   void whileLeader(lyre, 'pump', work, ALONE)
   await world.advance(10_000)
-  t.same([ends.length, codes], [1, ['stop-hook-failed', 'work-failed']])
+  t.strictSame([ends.length, codes], [1, ['stop-hook-failed', 'work-failed']])
   ends[0]?.()
   await world.advance(10_000)
   t.equal(ends.length, 2)
@@ -167,7 +167,7 @@ t.test('openFeed() during stop() throws, and does not start the node again', asy
   void lyre.stop()
   const outcomes = follow({ openFeed: openFeed(lyre, 'farm', { memory: true }) })
   await world.advance(2_000)
-  t.same([outcomes, lyre.state], [{ openFeed: 'ERR_LYRE_USAGE' }, 'stopped'])
+  t.strictSame([outcomes, lyre.state], [{ openFeed: 'ERR_LYRE_USAGE' }, 'stopped'])
 })
 
 t.test('a feed opens again at once after a stop that did not wait for it', async (t) => {
@@ -187,7 +187,7 @@ t.test('all() that waits for a server fails at the stop, as use() does', async (
   const outcomes = follow({ use: use(lyre, lamp).off(), all: collect(all(lyre, lamp).off()) })
   void lyre.stop()
   await world.advance(1_000)
-  t.same([outcomes, world.nextAt], [{ use: 'stop', all: 'stop' }, Number.POSITIVE_INFINITY])
+  t.strictSame([outcomes, world.nextAt], [{ use: 'stop', all: 'stop' }, Number.POSITIVE_INFINITY])
 })
 
 t.test('a server that stops during a call leaves no timer', async (t) => {
@@ -206,5 +206,5 @@ t.test('a server that stops during a call leaves no timer', async (t) => {
   await world.settle()
   finish()
   await world.settle()
-  t.same([lyre.state, world.nextAt], ['stopped', Number.POSITIVE_INFINITY])
+  t.strictSame([lyre.state, world.nextAt], ['stopped', Number.POSITIVE_INFINITY])
 })

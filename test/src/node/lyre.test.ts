@@ -33,9 +33,9 @@ t.test('a node has its uuid, name and headers before start()', async (t) => {
   const lyre = new Lyre({ headers: { A: 'b' } }, new World().host())
   t.match(lyre.uuid, /^[0-9a-f]{32}$/)
   t.equal(lyre.name, lyre.uuid.slice(0, 6))
-  t.same(lyre.headers, { A: 'b' })
+  t.strictSame(lyre.headers, { A: 'b' })
   t.equal(lyre.endpoint, undefined)
-  t.same(
+  t.strictSame(
     [lyre.peers(), lyre.peerGroups(), lyre.ownGroups(), lyre.peersByName('x')],
     [[], [], [], []],
   )
@@ -52,8 +52,8 @@ t.test('two nodes enter and describe each other', async (t) => {
   )
   t.equal(alice.peer(bob.uuid)?.name, 'bob')
   t.equal(alice.peer(NOBODY), undefined)
-  t.same(alice.peersByName('bob').length, 1)
-  t.same(alice.peersByName('carol'), [])
+  t.strictSame(alice.peersByName('bob').length, 1)
+  t.strictSame(alice.peersByName('carol'), [])
 })
 
 const NO_PEER = /is not here|a node is a peer, its uuid or its name/
@@ -104,7 +104,7 @@ t.test('invalid arguments are a UsageError and change nothing', async (t) => {
   t.equal(alice.join('B'), true)
   t.equal(alice.join('A'), false, 'also when there is no room')
   throwsUsage(t, () => alice.join('C'), /^this node is in 2 groups/)
-  t.same(alice.ownGroups(), ['A', 'B'])
+  t.strictSame(alice.ownGroups(), ['A', 'B'])
   t.equal(alice.whisper(bob.uuid, 'y'.repeat(600)), 1)
 })
 
@@ -133,7 +133,7 @@ t.test('invalid peers and groups are errors, unknown ones get 0 messages', async
   }
   throwsUsage(t, () => alice.whisper(NOBODY, 7 as unknown as string), /^content has to be/)
   throwsUsage(t, () => alice.shout('NOBODY', 7 as unknown as string), /^content has to be/)
-  t.same([alice.whisper(NOBODY, 'x'), alice.shout('NOBODY', 'x')], [0, 0])
+  t.strictSame([alice.whisper(NOBODY, 'x'), alice.shout('NOBODY', 'x')], [0, 0])
   t.equal(alice.whisper({ ...(bob.peers()[0] as Peer), uuid: bob.uuid }, 'x'), 1)
   t.equal(alice.shout('CHAT', 'x'), 1)
   t.match(alice.diagnostics().messages, { sent: 2 }, 'and nothing was sent but what was right')
@@ -181,7 +181,7 @@ t.test('content up to the limit arrives, also with the longest group', async (t)
   await world.settle()
   t.equal(alice.shout(group, ['', 'x', 'x'.repeat(737)]), 1)
   await world.settle()
-  t.same(sizes, [738])
+  t.strictSame(sizes, [738])
   t.equal(bob.peers().length, 1)
 })
 
@@ -201,7 +201,7 @@ t.test('calls in a handler take effect after its event', async (t) => {
   alice.whisper(bob.uuid, 'one')
   alice.whisper(bob.uuid, 'two')
   await world.settle()
-  t.same(told, [
+  t.strictSame(told, [
     'bob hears one',
     'and is in CHAT',
     'bob hears two',
@@ -225,9 +225,9 @@ t.test('errors in handlers are reported, and the node continues', async (t) => {
   alice.whisper(bob.uuid, 'one')
   alice.whisper(bob.uuid, 'two')
   await world.settle()
-  t.same(heard, ['one', 'two'])
+  t.strictSame(heard, ['one', 'two'])
   const messages = world.surfaced.map((error) => (error as Error).message)
-  t.same(messages.filter((message) => message === 'of a handler').length, 2)
+  t.strictSame(messages.filter((message) => message === 'of a handler').length, 2)
   t.ok(messages.includes('of a trace'))
   t.match(await stream.next(), { value: { type: 'whisper' } })
   t.equal(bob.peers().length, 1)
@@ -272,7 +272,7 @@ for (const waitMs of [0, 250, 500, 750]) {
     for (const stream of streams) stream.resume()
     await world.advance(0)
 
-    t.same(exits, [])
+    t.strictSame(exits, [])
     t.match(alice.peers(), wholeList([{ name: 'bob' }]))
     await Promise.all([alice.stop(), bob.stop(), world.advance(2_000)])
   })
@@ -289,7 +289,7 @@ t.test('a handler can stop the node, which says goodbye', async (t) => {
   alice.whisper(bob.uuid, 'stop, please')
   await world.settle()
   await stopping
-  t.same(exits, ['goodbye'])
+  t.strictSame(exits, ['goodbye'])
   t.equal(bob.diagnostics().state, 'stopped')
 })
 
@@ -319,7 +319,7 @@ t.test('a stopped node leaves no timers and no peers', async (t) => {
   await Promise.all([alice.stop(), world.advance(2_000)])
   await Promise.all([bob.stop(), world.advance(2_000)])
   t.equal(world.nextAt, Number.POSITIVE_INFINITY, 'no timer')
-  t.same(alice.diagnostics().peers, [])
+  t.strictSame(alice.diagnostics().peers, [])
   const datagramCount = world.datagrams.length
   await world.advance(60_000)
   t.equal(world.datagrams.length, datagramCount)
@@ -333,7 +333,7 @@ t.test('two idle nodes stay connected for hours', async (t) => {
     bob.on(type, () => events.push(type))
   }
   await world.advance(2 * 3_600_000)
-  t.same(events, [])
+  t.strictSame(events, [])
   t.equal(alice.peers().length, 1)
 })
 
@@ -346,7 +346,7 @@ t.test('a peer that does not read exits, and its messages are dropped', async (t
   const content = new Uint8Array(2 ** 20)
   for (let index = 0; index < 20; index++) count += alice.whisper(bob.uuid, content)
   t.ok(count >= 11 && count <= 13, `${count} were queued`)
-  t.same(exits, ['limit'], 'told at once')
+  t.strictSame(exits, ['limit'], 'told at once')
 })
 
 t.test('a beacon of a stranger only causes a dial', async (t) => {
@@ -421,7 +421,7 @@ t.test('an invalid signal or time is refused and leaves nothing behind', async (
 t.test('waitForPeers() without start() fails with advice', async (t) => {
   const world = new World()
   const alice = new Lyre({ name: 'alice' }, world.host())
-  t.same(await alice.waitForPeers(0), [])
+  t.strictSame(await alice.waitForPeers(0), [])
   const waiting = alice.waitForPeers(1)
   const hasty = alice.waitForPeers(1, { timeoutMs: 500 })
   const ended = Promise.all([
@@ -488,7 +488,7 @@ t.test('a Uint8Array of a vm context is valid content', async (t) => {
   alice.whisper(bob.uuid, foreign)
   alice.whisper(bob.uuid, ['a', foreign])
   await world.settle()
-  t.same(heard, ['ho', 'a\nho'])
+  t.strictSame(heard, ['ho', 'a\nho'])
   const numbers = runInNewContext('new Int8Array(2)')
   throwsUsage(t, () => alice.whisper(bob.uuid, numbers), /^content has to be a string/)
 })
@@ -530,7 +530,7 @@ t.test('a slow handler does not make time go backwards', async (t) => {
   for (let count = 0; count < 3; count++) alice.whisper(bob.uuid, 'question')
   await world.settle()
   t.ok(times.length >= 9)
-  t.same(
+  t.strictSame(
     times,
     times.toSorted((a, b) => a - b),
   )

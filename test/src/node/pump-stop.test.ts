@@ -57,10 +57,10 @@ t.test(
     t.equal(lyre.whisper(uuidOf(1), 'last words'), 1)
     const stopping = lyre.stop()
     await world.settle()
-    t.same(heard(), ['hello', 'whisper', 'ping'])
+    t.strictSame(heard(), ['hello', 'whisper', 'ping'])
     t.notOk(isGone())
     await say({ type: 'ping-ok' })
-    t.same(heard(), ['hello', 'whisper', 'ping', 'goodbye'])
+    t.strictSame(heard(), ['hello', 'whisper', 'ping', 'goodbye'])
     t.ok(isGone())
     await stopping
     t.match(lyre.diagnostics().messages, { confirmed: 1, lost: 0 })
@@ -75,7 +75,7 @@ t.test('a foreign peer that does not answer gets the goodbye within lingerMs', a
   await world.advance(449)
   t.notOk(isGone())
   await world.advance(51)
-  t.same(heard().at(-1), 'goodbye')
+  t.strictSame(heard().at(-1), 'goodbye')
   t.ok(isGone())
   t.ok((await stopping) <= 500)
 })
@@ -89,7 +89,7 @@ t.test('an aborted signal ends the wait for a foreign peer', async (t) => {
   patience.abort()
   await world.settle()
   await stopping
-  t.same(heard().at(-1), 'goodbye')
+  t.strictSame(heard().at(-1), 'goodbye')
 })
 
 t.test('a stop without unread messages does not wait', async (t) => {

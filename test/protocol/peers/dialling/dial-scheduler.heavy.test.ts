@@ -82,7 +82,7 @@ for (const sources of [['gossip'], ['beacon'], ['mdns'], ['gossip', 'beacon', 'm
       for (let second = 0; second < 8; second++) {
         for (const source of sources) target.tell(source, INVENTED)
         if (second === 4) {
-          t.same(target.reachedAt, [])
+          t.strictSame(target.reachedAt, [])
           target.tellHonest(sources[0])
         }
         target.advance(1_000)
@@ -125,7 +125,7 @@ t.test('a peer is not forgotten while slow answers hold it back (harmony.md 7.12
   machine.at(35_000)
   t.ok(machine.diagnostics().peers.some(({ state }) => state === 'discovered'))
   machine.at(70_000)
-  t.same(machine.diagnostics().peers, [], 'without further answers, all are forgotten')
+  t.strictSame(machine.diagnostics().peers, [], 'without further answers, all are forgotten')
 })
 
 t.test(

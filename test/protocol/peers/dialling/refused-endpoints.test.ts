@@ -28,7 +28,7 @@ function dialsWithin(seconds: number, peerAt = (_second: number) => 1): number[]
 }
 
 t.test('an endpoint that refuses us is dialled less often (harmony.md 2.16)', async (t) => {
-  t.same(dialsWithin(240), [0, 1, 3, 7, 15, 31, 63, 123, 183])
+  t.strictSame(dialsWithin(240), [0, 1, 3, 7, 15, 31, 63, 123, 183])
 })
 
 t.test('peers at one endpoint share its refusals (harmony.md 2.16)', async (t) => {
@@ -58,7 +58,7 @@ t.test('a HELLO from a refusing endpoint allows one dial (harmony.md 2.16)', asy
   const lines = machine.say(-2, helloOf(2, { endpoint: endpointOf(1) }))
   t.match([...lines, ...machine.at(machine.now + 100)], wholeList(['hold -2', /^dial 6/]))
   refuse(machine, 6)
-  t.same(machine.at(machine.now + 9_000), [], 'and then not before a while')
+  t.strictSame(machine.at(machine.now + 9_000), [], 'and then not before a while')
 })
 
 t.test('after a long connection the waits begin again (harmony.md 2.16)', async (t) => {
@@ -76,13 +76,13 @@ t.test('after a long connection the waits begin again (harmony.md 2.16)', async 
   machine.lost(2)
   t.match(machine.at(12_100), wholeList([/^dial 3/]))
   refuse(machine, 3)
-  t.same([machine.at(13_099), machine.at(13_100)], [[], ['dial 4 tcp://10.0.0.1:49152']])
+  t.strictSame([machine.at(13_099), machine.at(13_100)], [[], ['dial 4 tcp://10.0.0.1:49152']])
 })
 
 t.test('the oldest refusals are forgotten first, and all at a stop', async (t) => {
   const refusals = new Refusals(2)
   for (const endpoint of ['a', 'b', 'a', 'c']) refusals.add(endpoint, '', 0)
-  t.same(
+  t.strictSame(
     ['a', 'b', 'c'].map((endpoint) => refusals.at(endpoint, 0)?.waitMs),
     [2_000, undefined, 1_000],
   )

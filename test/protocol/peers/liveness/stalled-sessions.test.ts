@@ -30,7 +30,7 @@ function renew(machine: Machine, at: number, connection: number) {
   machine.harmony.handleLink(connection - 1, { type: 'lost', reason: 'reset' }, at)
   machine.harmony.handleTimeout(at)
   const dial = machine.effects().find(({ type }) => type === 'dial')
-  t.same(machine.harmony.contactWith(uuidOf(1)).jam, dial.continues.jam)
+  t.strictSame(machine.harmony.contactWith(uuidOf(1)).jam, dial.continues.jam)
   machine.continue(connection, 1)
   return dial.continues.jam
 }
@@ -41,21 +41,21 @@ const jamsOf = ({ harmony }: Machine) =>
 t.test('a message that two links in a row do not deliver is a jam (harmony.md 5.18)', async (t) => {
   const machine = blocked()
   t.equal(renew(machine, 2_000, 2), undefined)
-  t.same(renew(machine, 9_000, 3), { count: 1, cause: 'breaks' })
+  t.strictSame(renew(machine, 9_000, 3), { count: 1, cause: 'breaks' })
   machine.at(11_000)
-  t.same(jamsOf(machine), [])
+  t.strictSame(jamsOf(machine), [])
   machine.at(13_000)
-  t.same(jamsOf(machine), ['out breaks'])
+  t.strictSame(jamsOf(machine), ['out breaks'])
   machine.pong(3)
   machine.at(15_000)
-  t.same(jamsOf(machine), [])
+  t.strictSame(jamsOf(machine), [])
 })
 
 t.test('a slow link is no jam, also after several quick attempts (harmony.md 5.18)', async (t) => {
   const machine = blocked()
   for (const connection of [2, 3, 4]) renew(machine, 1_000 * connection, connection)
   machine.at(50_000)
-  t.same(jamsOf(machine), [])
+  t.strictSame(jamsOf(machine), [])
 })
 
 t.test('the receiver believes a jam until a message arrives (harmony.md 5.18)', async (t) => {
@@ -66,11 +66,11 @@ t.test('the receiver believes a jam until a message arrives (harmony.md 5.18)', 
     machine.at(machine.now + 4_000)
     return jamsOf(machine)
   }
-  t.same(claim(-2, 0), [], 'that message has arrived meanwhile')
-  t.same(claim(-3, 1), ['in stalls'])
+  t.strictSame(claim(-2, 0), [], 'that message has arrived meanwhile')
+  t.strictSame(claim(-3, 1), ['in stalls'])
   machine.say(-3, { type: 'whisper', content: [] }, 2)
   machine.at(11_000)
-  t.same(jamsOf(machine), [])
+  t.strictSame(jamsOf(machine), [])
 })
 
 t.test('a node knows which peers are settled, and which tell their status', async (t) => {
@@ -79,8 +79,8 @@ t.test('a node knows which peers are settled, and which tell their status', asyn
   machine.at(2_000)
   machine.discover(2)
   machine.up(2, uuidOf(2), { contact: { continues: false, told: 0, read: 0, tellsStatus: true } })
-  t.same(machine.harmony.settledPeers(2_000, 2_000), [uuidOf(1)])
-  t.same(
+  t.strictSame(machine.harmony.settledPeers(2_000, 2_000), [uuidOf(1)])
+  t.strictSame(
     [1, 2, 3].map((peer) => machine.harmony.tellsStatus(uuidOf(peer))),
     [false, true, false],
   )

@@ -41,11 +41,12 @@ class Rounds {
 }
 
 t.test('a delay that stays the same slows nothing down (harmony.md 7.13)', async (t) => {
-  for (const ms of [130, 1_500]) t.same(new Rounds().of(ms, ms, ms, ms), [2, 3, 4, 5], `${ms} ms`)
+  for (const ms of [130, 1_500])
+    t.strictSame(new Rounds().of(ms, ms, ms, ms), [2, 3, 4, 5], `${ms} ms`)
 })
 
 t.test('quick answers need no more room (harmony.md 7.12)', async (t) => {
-  t.same(new Rounds().of(2, 60, 60), [2, 2, 2])
+  t.strictSame(new Rounds().of(2, 60, 60), [2, 2, 2])
 })
 
 t.test('the room does not grow while an older dial waits (harmony.md 7.12)', async (t) => {
@@ -61,11 +62,11 @@ t.test('the room does not grow while an older dial waits (harmony.md 7.12)', asy
 })
 
 t.test('a delay that grows shrinks the room, once in a round (harmony.md 7.12)', async (t) => {
-  t.same(new Rounds().of(300, 300, 300, 500, 300), [2, 3, 4, 5, 3])
+  t.strictSame(new Rounds().of(300, 300, 300, 500, 300), [2, 3, 4, 5, 3])
 })
 
 t.test('a short delay is harmless, however much it has grown (harmony.md 7.13)', async (t) => {
-  t.same(new Rounds().of(100, 240, 240), [2, 3, 4])
+  t.strictSame(new Rounds().of(100, 240, 240), [2, 3, 4])
 })
 
 t.test('with room for one dial, late answers cause a pause (harmony.md 7.12)', async (t) => {
@@ -74,13 +75,13 @@ t.test('with room for one dial, late answers cause a pause (harmony.md 7.12)', a
     rounds.of(ms)
     return Math.max(0, rounds.congestionControl.nextAt - rounds.now)
   }
-  t.same([100, 100, 1_100, 350, 9_000].map(pauseAfter), [0, 0, 0, 400, 3_400])
+  t.strictSame([100, 100, 1_100, 350, 9_000].map(pauseAfter), [0, 0, 0, 400, 3_400])
 })
 
 t.test(
   'answers that are more than a second late leave room for one (harmony.md 7.12)',
   async (t) => {
-    t.same(new Rounds().of(200, 200, 200, 200, 1_500, 200), [2, 3, 4, 5, 6, 1])
+    t.strictSame(new Rounds().of(200, 200, 200, 200, 1_500, 200), [2, 3, 4, 5, 6, 1])
   },
 )
 
@@ -88,27 +89,27 @@ t.test(
   'a delay that holding back does not shorten is that of the way (harmony.md 7.13)',
   async (t) => {
     const rooms = new Rounds().of(200, 200, ...Array(8).fill(500))
-    t.same(rooms, [2, 3, 4, 2, 1, 2, 3, 4, 5, 6])
+    t.strictSame(rooms, [2, 3, 4, 2, 1, 2, 3, 4, 5, 6])
   },
 )
 
 t.test('after a loss, a long delay is that of a full queue (harmony.md 7.13)', async (t) => {
-  t.same(new Rounds().of(700, 700, 700, 1_700, 700, 700).slice(-2), [1, 1])
+  t.strictSame(new Rounds().of(700, 700, 700, 1_700, 700, 700).slice(-2), [1, 1])
 })
 
 t.test('a round trip of more than a second is always late (harmony.md 7.13)', async (t) => {
-  t.same(new Rounds().of(3_000, 3_000, 3_000), [2, 1, 1])
+  t.strictSame(new Rounds().of(3_000, 3_000, 3_000), [2, 1, 1])
 })
 
 t.test('after a rest, the network may be another one (harmony.md 7.13)', async (t) => {
   const rounds = new Rounds()
   rounds.of(10, 10)
   rounds.now += 6_000
-  t.same(rounds.of(600, 600), [2, 3])
+  t.strictSame(rounds.of(600, 600), [2, 3])
 })
 
 t.test('a crowd shares the room (harmony.md 7.12)', async (t) => {
-  t.same(new Rounds({ crowdCount: 100 }).of(200, 200, 200), [2, 2, 2])
+  t.strictSame(new Rounds({ crowdCount: 100 }).of(200, 200, 200), [2, 2, 2])
 })
 
 t.test('a dead peer holds the next one back for a short time (harmony.md 7.12)', async (t) => {
@@ -151,7 +152,7 @@ t.test('the longest round trip counts for 5 s (harmony.md 7.12)', async (t) => {
     roundTrips.add(ms, at)
     return roundTrips.longestMs
   }
-  t.same(
+  t.strictSame(
     [
       [900, 0],
       [1, 5_000],

@@ -37,10 +37,10 @@ t.test('an election names its node by a uuid', async (t) => {
 t.test('ELECT and LEADER are answered only to their sender (elections.md 2.1)', async (t) => {
   const machine = membersOf(1, 2)
   const answered = machine.effects().filter(({ type }) => type === 'send')
-  t.same(answered, [], 'we say nothing about elections ourselves (elections.md 2.2)')
+  t.strictSame(answered, [], 'we say nothing about elections ourselves (elections.md 2.2)')
   machine.harmony.handleMessage(-1, { ...elect(2), sequence: 2 }, 0)
   machine.harmony.handleMessage(-2, { ...won(2), sequence: 2 }, 0)
-  t.same(
+  t.strictSame(
     machine.effects().filter(({ type }) => type === 'send'),
     [
       { type: 'send', connection: 1, command: { ...elect(2), bytes: 0, holders: 0 }, sequence: 2 },
@@ -51,9 +51,9 @@ t.test('ELECT and LEADER are answered only to their sender (elections.md 2.1)', 
 
 t.test('an election of no node, or in another group, is ignored (elections.md 2.3)', async (t) => {
   const machine = membersOf(1)
-  t.same(machine.say(-1, elect(1, 'OTHER')), [])
-  t.same(machine.say(-1, won(1, 'OTHER')), [])
-  t.same(machine.say(-1, { type: 'leader', group: 'CHAT', leader: '\ufffd'.repeat(255) }), [])
+  t.strictSame(machine.say(-1, elect(1, 'OTHER')), [])
+  t.strictSame(machine.say(-1, won(1, 'OTHER')), [])
+  t.strictSame(machine.say(-1, { type: 'leader', group: 'CHAT', leader: '\ufffd'.repeat(255) }), [])
   t.match(machine.diagnostics().counters, { 'ignored-elect': 1, 'ignored-leader': 2 })
   t.equal(machine.harmony.leader('CHAT'), undefined)
 })
@@ -69,15 +69,15 @@ t.test('at most 64 answers wait for a peer (elections.md 2.3)', async (t) => {
   const mailbox = machine.harmony.mailbox(1)
   while (mailbox?.poll());
   machine.stalled.clear()
-  t.same(machine.say(-1, elect(1)), ['send 1 elect CHAT 66'])
+  t.strictSame(machine.say(-1, elect(1)), ['send 1 elect CHAT 66'])
 })
 
 t.test('a leader is reported once, even if several peers name it (elections.md 2.4)', async (t) => {
   const machine = membersOf(1, 2)
-  t.same(machine.say(-1, won(1)), ['send 1 leader CHAT 2', 'leader p1 CHAT'])
-  t.same(machine.say(-2, won(1)), ['send 2 leader CHAT 2'])
+  t.strictSame(machine.say(-1, won(1)), ['send 1 leader CHAT 2', 'leader p1 CHAT'])
+  t.strictSame(machine.say(-2, won(1)), ['send 2 leader CHAT 2'])
   t.match(machine.harmony.leader('CHAT'), { uuid: uuidOf(1), name: 'p1' })
-  t.same(machine.say(-2, won(2)), ['send 2 leader CHAT 3', 'leader p2 CHAT'])
+  t.strictSame(machine.say(-2, won(2)), ['send 2 leader CHAT 3', 'leader p2 CHAT'])
   t.match(machine.harmony.leader('CHAT'), { name: 'p2' })
 })
 
@@ -93,7 +93,7 @@ t.test('a group has no leader after its leader left (elections.md 2.5)', async (
   const machine = membersOf(1, 2)
   const leader = () => machine.harmony.leader('CHAT')?.name
   machine.say(-1, won(1))
-  t.same(machine.say(-1, { type: 'leave', group: 'CHAT', status: 1 }), ['leave p1 CHAT'])
+  t.strictSame(machine.say(-1, { type: 'leave', group: 'CHAT', status: 1 }), ['leave p1 CHAT'])
   t.equal(leader(), undefined)
   machine.say(-2, won(2))
   machine.say(-1, { type: 'join', group: 'CHAT', status: 2 })

@@ -68,14 +68,14 @@ function create(limits = LIMITS): { readonly mailbox: Mailbox; readonly tally: M
 
 t.test('HELLO leaves first, content after open() (harmony.md 2.1 and 5.10)', async (t) => {
   const { mailbox } = create()
-  t.same(poll(mailbox), [])
+  t.strictSame(poll(mailbox), [])
   mailbox.begin(HELLO)
   mailbox.push(letter(PING))
   mailbox.push(whisper('a'))
   mailbox.push(letter(PING))
-  t.same(poll(mailbox), ['hello 1', 'ping 2'])
+  t.strictSame(poll(mailbox), ['hello 1', 'ping 2'])
   mailbox.open()
-  t.same(poll(mailbox), ['whisper a 3', 'ping 4'])
+  t.strictSame(poll(mailbox), ['whisper a 3', 'ping 4'])
   t.equal(mailbox.sequence, 4)
 })
 
@@ -89,7 +89,7 @@ t.test('logs are not counted, and end with their contact (channels.md 3.5)', asy
   t.equal(poll(mailbox).length, 2)
   mailbox.push(log())
   mailbox.begin(HELLO)
-  t.same([poll(mailbox), counts], [['hello 1'], createMessageCounts()])
+  t.strictSame([poll(mailbox), counts], [['hello 1'], createMessageCounts()])
 })
 
 t.test('the sequence continues with 0 after 65,535 (harmony.md 4.1)', async (t) => {
@@ -102,7 +102,7 @@ t.test('the sequence continues with 0 after 65,535 (harmony.md 4.1)', async (t) 
     mailbox.poll()
   }
   mailbox.push(letter(PING))
-  t.same(poll(mailbox), ['ping 0'])
+  t.strictSame(poll(mailbox), ['ping 0'])
 })
 
 t.test('an epoch begins with the messages that never left (harmony.md 5.9)', async (t) => {
@@ -126,9 +126,9 @@ t.test('an epoch begins with the messages that never left (harmony.md 5.9)', asy
 
   mailbox.begin(HELLO)
   t.match(tally, { sent: 4, waiting: 2, unconfirmed: 0, confirmed: 1, lost: 1 })
-  t.same(poll(mailbox), ['hello 1'])
+  t.strictSame(poll(mailbox), ['hello 1'])
   mailbox.open()
-  t.same(poll(mailbox), ['whisper c 2', 'whisper d 3'])
+  t.strictSame(poll(mailbox), ['whisper c 2', 'whisper d 3'])
 
   mailbox.confirm(mark)
   t.equal(mailbox.unconfirmed, 2, 'an old answer says nothing')
@@ -183,7 +183,7 @@ t.test('content is followed by one PING of ZRE (harmony.md 5.8)', async (t) => {
   mailbox.push(letter(PING))
   mailbox.ask()
   mailbox.ask()
-  t.same(poll(mailbox), ['hello 1', 'whisper a 2', 'ping 3', 'ping 4'])
+  t.strictSame(poll(mailbox), ['hello 1', 'whisper a 2', 'ping 3', 'ping 4'])
 
   mailbox.confirmPing()
   t.ok(mailbox.asked, 'the first answer is to the PING before')
@@ -196,7 +196,7 @@ t.test('content is followed by one PING of ZRE (harmony.md 5.8)', async (t) => {
   t.notOk(mailbox.asked, 'a new epoch owes no answer')
   mailbox.open()
   mailbox.ask()
-  t.same(poll(mailbox), ['hello 1', 'whisper b 2', 'ping 3'])
+  t.strictSame(poll(mailbox), ['hello 1', 'whisper b 2', 'ping 3'])
 
   mailbox.clear()
   mailbox.endSession()
@@ -231,7 +231,7 @@ t.test('a mailbox is full by bytes or messages, except the largest (harmony.md 7
   t.ok(mailbox.full(0.5))
   mailbox.push(whisper('', 1))
   t.ok(mailbox.full())
-  t.same(mailbox.waiting, { messages: 3, bytes: 51_001 })
+  t.strictSame(mailbox.waiting, { messages: 3, bytes: 51_001 })
   const many = create().mailbox
   for (let count = 0; count < 100; count++) {
     t.equal(many.full(), false)
@@ -281,7 +281,7 @@ t.test('the oldest message of a group can be dropped (harmony.md 7.8)', async (t
   t.ok(mailbox.dropOldest('A'))
   t.ok(mailbox.dropOldest('A'))
   t.match(tally, { sent: 5, waiting: 3, dropped: 2, waitingBytes: 3 })
-  t.same(poll(mailbox), ['hello 1', 'whisper 1 2', 'shout 4 3', 'shout 5 4'])
+  t.strictSame(poll(mailbox), ['hello 1', 'whisper 1 2', 'shout 4 3', 'shout 5 4'])
   t.notOk(mailbox.dropOldest('A'))
   mailbox.push(shout('A', '6'))
   t.ok(mailbox.dropOldest('A'), 'however often it was emptied')
@@ -308,15 +308,15 @@ t.test('a message goes directly to the wire if none waits', async (t) => {
   const wire = new TestWire()
   mailbox.begin(HELLO)
   mailbox.open()
-  t.same(poll(mailbox), ['hello 1'])
+  t.strictSame(poll(mailbox), ['hello 1'])
   mailbox.attach(wire)
   t.ok(mailbox.push(whisper('a')), 'somebody has to see to it that it leaves')
   t.notOk(mailbox.push(shout('A', 'b')), 'once')
   mailbox.push(letter(PING))
-  t.same(wire.take(), ['whisper a 2', 'shout b 3', 'ping 4'])
-  t.same(poll(mailbox), [], 'there is nothing left to ask for')
+  t.strictSame(wire.take(), ['whisper a 2', 'shout b 3', 'ping 4'])
+  t.strictSame(poll(mailbox), [], 'there is nothing left to ask for')
   t.match(tally, { sent: 2, waiting: 0, unconfirmed: 2, waitingBytes: 0 })
-  t.same(mailbox.waiting, { messages: 0, bytes: 0 })
+  t.strictSame(mailbox.waiting, { messages: 0, bytes: 0 })
   t.equal(mailbox.sequence, 4)
   t.equal(mailbox.readSequence, 0)
   mailbox.confirmPing()
@@ -331,10 +331,10 @@ t.test('HELLO leaves before any direct message (harmony.md 2.1)', async (t) => {
   mailbox.open()
   mailbox.attach(wire)
   mailbox.push(whisper('a'))
-  t.same(wire.take(), [])
-  t.same(poll(mailbox), ['hello 1', 'whisper a 2'])
+  t.strictSame(wire.take(), [])
+  t.strictSame(poll(mailbox), ['hello 1', 'whisper a 2'])
   mailbox.push(whisper('b'))
-  t.same(wire.take(), ['whisper b 3'])
+  t.strictSame(wire.take(), ['whisper b 3'])
 })
 
 t.test('waiting messages leave before later ones', async (t) => {
@@ -344,18 +344,18 @@ t.test('waiting messages leave before later ones', async (t) => {
   mailbox.push(whisper('a'))
   mailbox.attach(wire)
   mailbox.push(whisper('b'))
-  t.same(wire.take(), [])
+  t.strictSame(wire.take(), [])
   mailbox.poll()
   mailbox.push(whisper('c'))
-  t.same(poll(mailbox), ['whisper b 2', 'whisper c 3'])
+  t.strictSame(poll(mailbox), ['whisper b 2', 'whisper c 3'])
   mailbox.push(whisper('d'))
-  t.same(wire.take(), ['whisper d 4'])
+  t.strictSame(wire.take(), ['whisper d 4'])
   mailbox.detach()
   mailbox.push(whisper('e'))
   mailbox.attach(wire)
   mailbox.push(whisper('f'))
-  t.same(wire.take(), [])
-  t.same(poll(mailbox), ['whisper e 5', 'whisper f 6'])
+  t.strictSame(wire.take(), [])
+  t.strictSame(poll(mailbox), ['whisper e 5', 'whisper f 6'])
   t.match(tally, { sent: 6, waiting: 0, unconfirmed: 6 })
 })
 
@@ -366,13 +366,13 @@ t.test('a full wire takes no more, and the limits hold (harmony.md 7.6)', async 
   mailbox.attach(wire)
   wire.outputBytes = Math.floor(LIMITS.queueBytesMax / 16)
   mailbox.push(whisper('last'))
-  t.same(wire.lines, ['whisper last 1'])
+  t.strictSame(wire.lines, ['whisper last 1'])
   for (let count = 0; count <= 25; count++) {
     t.notOk(mailbox.congested)
     mailbox.push(whisper('more'))
   }
   t.ok(mailbox.congested)
-  t.same(wire.lines.length, 1)
+  t.strictSame(wire.lines.length, 1)
   t.match(tally, { sent: 27, waiting: 26, unconfirmed: 1, waitingBytes: 104 })
   for (let count = 0; count < 74; count++) mailbox.push(whisper(''))
   t.ok(mailbox.full())
@@ -388,19 +388,19 @@ t.test('a mailbox without an open connection has no wire', async (t) => {
   mailbox.attach(wire)
   mailbox.push(whisper('a'))
   mailbox.push(letter(PING))
-  t.same(wire.take(), [], 'nobody knows who reads')
+  t.strictSame(wire.take(), [], 'nobody knows who reads')
   mailbox.open()
   poll(mailbox)
   mailbox.push(whisper('b'))
-  t.same(wire.take(), ['whisper b 3'])
+  t.strictSame(wire.take(), ['whisper b 3'])
   t.equal(mailbox.forsake(), 2, 'also by its deprecated name')
   mailbox.open()
   mailbox.push(whisper('c'))
-  t.same(wire.take(), [])
+  t.strictSame(wire.take(), [])
   t.match(tally, { sent: 3, waiting: 1, lost: 2, unconfirmed: 0 })
   mailbox.begin(HELLO)
   mailbox.open()
-  t.same(poll(mailbox), ['hello 1', 'whisper c 2'])
+  t.strictSame(poll(mailbox), ['hello 1', 'whisper c 2'])
 })
 
 t.test('push() asks for a write again after many direct bytes', async (t) => {
@@ -411,10 +411,10 @@ t.test('push() asks for a write again after many direct bytes', async (t) => {
   t.ok(mailbox.push(whisper('a')))
   const told: number[] = []
   for (let count = 0; count < 100; count++) if (mailbox.push(whisper('', 1_000))) told.push(count)
-  t.same(told, [58], 'once for each 60,000 bytes')
+  t.strictSame(told, [58], 'once for each 60,000 bytes')
   told.length = 0
   for (let count = 0; count < 8; count++) if (mailbox.push(whisper('', 2 ** 20))) told.push(count)
-  t.same(told, [0, 2, 4, 6], 'large ones are not copied, and count for less')
+  t.strictSame(told, [0, 2, 4, 6], 'large ones are not copied, and count for less')
   poll(mailbox)
   t.ok(mailbox.push(whisper('b')))
 })
@@ -519,7 +519,7 @@ t.test('a queue that is never empty keeps only waiting messages', async (t) => {
   t.ok(tally.waiting < 110, `${tally.waiting} wait`)
   t.ok(mailbox.dropOldest('B'))
   const texts = poll(mailbox).map((text) => Number(text.split(' ')[1]))
-  t.same(
+  t.strictSame(
     texts,
     [...texts].sort((one, other) => one - other),
   )
@@ -537,7 +537,10 @@ t.test('dropped messages leave nothing behind, even without reads', async (t) =>
   mailbox.open()
   const lines = poll(mailbox)
   t.equal(lines.length, 102)
-  t.same([lines[1], lines[2], lines.at(-1)], ['whisper first 2', 'shout 4900 3', 'shout 4999 102'])
+  t.strictSame(
+    [lines[1], lines[2], lines.at(-1)],
+    ['whisper first 2', 'shout 4900 3', 'shout 4999 102'],
+  )
 })
 
 t.test('a new epoch has no written messages, also before its HELLO leaves', async (t) => {

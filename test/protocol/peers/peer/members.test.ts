@@ -139,7 +139,7 @@ t.test('the messages have the bytes of the grammar (members.md 1.2)', async (t) 
     ],
   ]) {
     t.equal(toHex(encodeMembers(message)), hex)
-    t.same(decodeMembers([fromHex(`${hex}ff`), fromHex('00')]), message)
+    t.strictSame(decodeMembers([fromHex(`${hex}ff`), fromHex('00')]), message)
     t.throws(() => decodeMembers([fromHex(hex.slice(0, -2))]), WireError)
   }
 
@@ -181,11 +181,11 @@ t.test('a witness lists what it knows of each node (members.md 1.1, 2.4 and 2.5)
   node.discover(8, endpointOf(8), 'gossip')
   node.seed(endpointOf(9))
   const { members } = node.ask({ group: 'G' })
-  t.same(
+  t.strictSame(
     members.map(({ uuid, standing }) => `${uuid[3]} ${standing}`),
     ['2 member', '3 outside', '4 evasive', '5 outside', '6 unreachable', '7 entering'],
   )
-  t.same(members[0], member(2))
+  t.strictSame(members[0], member(2))
   t.equal(node.diagnostics().messages.sent, 0)
 })
 
@@ -204,24 +204,24 @@ t.test('a witness says whether it has searched (members.md 2.1)', async (t) => {
   const node = new Node(1)
   t.has(node.ask(), { ways: wholeList([BEACON]), hasSearched: true })
   node.harmony.handleSearch({ ways: [BEACON], ms: 2_000 }, node.now)
-  t.same([node.ask().hasSearched, node.harmony.isSearching(node.now)], [false, true])
+  t.strictSame([node.ask().hasSearched, node.harmony.isSearching(node.now)], [false, true])
 })
 
 t.test('a witness is none for a node on its own machine (members.md 2.1)', async (t) => {
   const ask = (count) => new Node(count, { hosts: { 1: 0 } }).ask().hasSearched
-  t.same([ask(1), ask(2)], [true, false])
+  t.strictSame([ask(1), ask(2)], [true, false])
 })
 
 t.test('a member that only asks counts as outside (members.md 2.6)', async (t) => {
   const node = new Node(2, { hello: { 2: { groups: ['G', idleGroupOf('G')] } } })
   t.has(node.ask({ group: 'G' }).members, wholeList([{ standing: 'outside' }]))
-  t.same(node.begin({ group: 'G' }).missing, [])
+  t.strictSame(node.begin({ group: 'G' }).missing, [])
 })
 
 t.test('an observer counts as outside, except in a channel (members.md 2.6)', async (t) => {
   const groups = ['G', '~lyre/c']
   const node = new Node(2, { hello: { 2: { groups, headers: { 'lyre-observer': 'yes' } } } })
-  t.same(
+  t.strictSame(
     groups.map((group) => node.ask({ group }).members[0].standing),
     ['outside', 'member'],
   )
@@ -232,32 +232,32 @@ t.test('each network of a node needs a witness of its own (members.md 3.1 and 5.
   const homes = [0, 128].map((host) => ({ endpoint: endpointOf(host), bits: 25 }))
   node.harmony.move(endpointOf(0), homes, node.now)
   node.begin()
-  t.same(node.take('shout'), [1, 2, 3])
+  t.strictSame(node.take('shout'), [1, 2, 3])
   node.list(1)
   node.list(3, [], { hasSearched: false })
   t.notOk(node.answer(1, 2, 3).isFinal)
   node.begin()
   for (const peer of [1, 3]) node.list(peer)
-  t.same(node.answer(1, 2, 3), DONE)
+  t.strictSame(node.answer(1, 2, 3), DONE)
 })
 
 t.test('a wait for a name awaits only nodes that may have it (members.md 5.2)', async (t) => {
   const node = new Node(3)
   node.discover(4)
   node.begin({ name: 'p5' })
-  t.same(node.list(1, [member(5), member(6)]).missing, [endpointOf(4), 'p5'])
+  t.strictSame(node.list(1, [member(5), member(6)]).missing, [endpointOf(4), 'p5'])
 })
 
 t.test('a uuid can stand for the name of a wait (members.md 5.2)', async (t) => {
   const node = new Node(3)
   node.begin({ name: uuidOf(5) })
-  t.same(node.list(1, [member(5), member(6)]).missing, ['p5'])
+  t.strictSame(node.list(1, [member(5), member(6)]).missing, ['p5'])
 })
 
 t.test('two witnesses are on two machines (members.md 3.1)', async (t) => {
   const node = new Node(3, { hosts: { 2: 1 } })
   node.begin()
-  t.same(node.take('shout'), [1, 3])
+  t.strictSame(node.take('shout'), [1, 3])
 })
 
 t.test('the network of a seed is named, but not its clients (members.md 3.7)', async (t) => {
@@ -272,15 +272,15 @@ t.test('the network of a seed is named, but not its clients (members.md 3.7)', a
   node.begin()
   const silent = (peer) => ({ ...member(peer, 'member', far(peer)), isAnnounced: false })
   node.list(1, [silent(2), silent(3), member(4, 'member', far(4)), member(5, 'entering', far(5))])
-  t.same(node.answer(1), { isComplete: false, missing: ['p2', 'p4'], isFinal: true })
-  t.same(node.dials, [])
+  t.strictSame(node.answer(1), { isComplete: false, missing: ['p2', 'p4'], isFinal: true })
+  t.strictSame(node.dials, [])
 })
 
 t.test('a witness whose peers have just changed is not settled (members.md 2.2)', async (t) => {
   const node = new Node(1)
-  t.same([node.ask().isSettled, node.harmony.isMeeting], [true, false])
+  t.strictSame([node.ask().isSettled, node.harmony.isMeeting], [true, false])
   node.discover(2)
-  t.same([node.ask().isSettled, node.harmony.isMeeting], [false, true], 'one is entering')
+  t.strictSame([node.ask().isSettled, node.harmony.isMeeting], [false, true], 'one is entering')
   node.enterLyre(2)
   t.notOk(node.ask().isSettled, 'one has entered')
   node.pass(2_000)
@@ -312,8 +312,8 @@ t.test('a witness misses a machine until it is back, or for a day (members.md 2.
 t.test('two witnesses and all barriers end a wait (members.md 3.1, 4.1 and 5.1)', async (t) => {
   const node = new Node(3)
   node.enter(4)
-  t.same(node.begin(), { isComplete: false, missing: ['p1', 'p2', 'p3'], isFinal: false })
-  t.same(
+  t.strictSame(node.begin(), { isComplete: false, missing: ['p1', 'p2', 'p3'], isFinal: false })
+  t.strictSame(
     [node.take('shout'), node.take('ping')],
     [
       [1, 2],
@@ -322,8 +322,8 @@ t.test('two witnesses and all barriers end a wait (members.md 3.1, 4.1 and 5.1)'
   )
   node.list(1, [member(0), member(2), member(3)])
   node.list(2)
-  t.same(node.answer(1, 2).missing, ['p3'])
-  t.same(node.answer(3), DONE)
+  t.strictSame(node.answer(1, 2).missing, ['p3'])
+  t.strictSame(node.answer(3), DONE)
   node.sync.close()
 })
 
@@ -332,9 +332,9 @@ t.test('earlier versions and newcomers are no witnesses (members.md 3.1 and 5.1)
   node.begin()
   node.list(1, [], { hasSearched: false })
   for (let round = 0; round < 8; round++) node.answer(...node.take('ping'))
-  t.same(node.take('shout'), [1, 2, 3, 4, 5, 6, 7, 8])
+  t.strictSame(node.take('shout'), [1, 2, 3, 4, 5, 6, 7, 8])
   t.has(node.pass(1_900), { isComplete: false, isFinal: false })
-  t.same(node.pass(100), DONE)
+  t.strictSame(node.pass(100), DONE)
 })
 
 t.test(
@@ -351,7 +351,7 @@ t.test(
     t.notOk(isFinal({}, {}, [BEACON, 'scan:5670']))
     t.ok(isFinal({}, {}, []), 'a node without discovery has nothing to listen for')
     t.ok(isFinal({ isSettled: false }, { listens: 'start' }))
-    t.same(new Node(0).begin({ listens: 'never' }), DONE)
+    t.strictSame(new Node(0).begin({ listens: 'never' }), DONE)
     t.notOk(new Node(0).begin({ listens: 'start' }).isFinal)
   },
 )
@@ -359,8 +359,8 @@ t.test(
 t.test('only members of the group matter, and the witnesses (members.md 5.2)', async (t) => {
   const node = new Node(4, { hello: { 3: { groups: ['G'] } } })
   node.discover(5)
-  t.same(node.begin({ group: 'G' }).missing, ['p3', endpointOf(5)])
-  t.same(node.take('ping'), [1, 2, 3])
+  t.strictSame(node.begin({ group: 'G' }).missing, ['p3', endpointOf(5)])
+  t.strictSame(node.take('ping'), [1, 2, 3])
   node.list(1, [member(5, 'outside')], { group: 'G' })
   t.has(node.answer(1, 3), { missing: { length: 0 }, isFinal: false })
   node.list(2, [member(6)], { group: 'G' })
@@ -376,11 +376,11 @@ t.test('a list counts only if it was asked for and shares a way (members.md 3.2)
   node.list(3, [member(4)])
   node.list(1, [member(5)], { group: 'G' })
   node.list(1, [member(6)], { ways: ['beacon:5671'] })
-  t.same(node.dials, [])
+  t.strictSame(node.dials, [])
   node.list(1, [member(7, 'unreachable'), member(8)])
   node.list(2, [member(7), member(8, 'unreachable')])
   node.list(2, [member(9)])
-  t.same(node.answer(1, 2, 3).missing.sort(), ['p7', 'p8'])
+  t.strictSame(node.answer(1, 2, 3).missing.sort(), ['p7', 'p8'])
 })
 
 t.test('a list makes a node dial only its neighbours (members.md 3.3 and 3.4)', async (t) => {
@@ -389,7 +389,7 @@ t.test('a list makes a node dial only its neighbours (members.md 3.3 and 3.4)', 
   const far = ['tcp://10.1.0.2:1', 'tcp://127.0.0.1:22', 'tcp://example.org:1', 'nonsense']
   const near = Array.from({ length: 200 }, (_, index) => member(10 + index))
   node.list(1, [...far.map((endpoint, index) => member(2 + index, 'member', endpoint)), ...near])
-  t.same(
+  t.strictSame(
     node.dials.map(({ endpoint }) => endpoint),
     near.slice(0, 128).map(({ endpoint }) => endpoint),
   )
@@ -401,11 +401,11 @@ t.test('with gossip, listed nodes are awaited but not dialled (members.md 3.5)',
     const node = new Node(1, { ways: ['gossip'] })
     node.begin()
     node.list(1, [member(2), member(3, 'entering')], { ways })
-    t.same(node.dials, [])
+    t.strictSame(node.dials, [])
     return node.answer(1)
   }
   t.has(stateAfter(['gossip']), { missing: wholeList(['p2']), isFinal: false })
-  t.same(stateAfter(['gossip', BEACON]), { isComplete: false, missing: [], isFinal: false })
+  t.strictSame(stateAfter(['gossip', BEACON]), { isComplete: false, missing: [], isFinal: false })
 })
 
 t.test('a node that has left is not missing (members.md 3.6)', async (t) => {
@@ -413,19 +413,19 @@ t.test('a node that has left is not missing (members.md 3.6)', async (t) => {
   node.begin()
   node.list(1, [member(2), member(3), member(4, 'entering')])
   node.say(-2, { type: 'goodbye' })
-  t.same(node.answer(1).missing, ['p3', 'p4'])
+  t.strictSame(node.answer(1).missing, ['p3', 'p4'])
   node.take('shout')
   node.pass(1_000)
-  t.same(node.take('shout'), [1])
-  t.same(node.list(1, [member(2)]), DONE)
-  t.same(node.dials, [])
+  t.strictSame(node.take('shout'), [1])
+  t.strictSame(node.list(1, [member(2)]), DONE)
+  t.strictSame(node.dials, [])
 })
 
 t.test('a reaction needs another round, but at most three (members.md 4.2)', async (t) => {
   const node = new Node(1, { ways: [] })
   node.begin()
   const rounds = [1, 2, 3].map(() => node.whisper(1, 'more') && node.answer(1).isFinal)
-  t.same(rounds, [false, false, true])
+  t.strictSame(rounds, [false, false, true])
 })
 
 t.test(
@@ -434,17 +434,17 @@ t.test(
     const node = new Node(1, { ways: [] })
     node.begin()
     node.begin()
-    t.same(node.take('ping'), [])
+    t.strictSame(node.take('ping'), [])
     t.notOk(node.answer(1).isFinal)
-    t.same(node.take('ping'), [1])
-    t.same(node.answer(1), DONE)
+    t.strictSame(node.take('ping'), [1])
+    t.strictSame(node.answer(1), DONE)
   },
 )
 
 t.test('a peer that enters again has to pass again (members.md 4.4)', async (t) => {
   const node = new Node(1, { ways: [] })
   node.begin()
-  t.same(node.answer(1), DONE)
+  t.strictSame(node.answer(1), DONE)
   node.say(-1, { type: 'ping' }, 99)
   node.pass(200)
   const contact = { continues: false, told: 0, read: 0, token: 'again' }
@@ -502,7 +502,11 @@ t.test('a node that has failed is named without a wait (members.md 5.3)', async 
   node.pass(6_000)
   node.begin()
   node.list(1, [member(4), member(5, 'evasive')])
-  t.same(node.answer(1), { isComplete: false, missing: ['p2', 'p3', 'p4', 'p5'], isFinal: true })
+  t.strictSame(node.answer(1), {
+    isComplete: false,
+    missing: ['p2', 'p3', 'p4', 'p5'],
+    isFinal: true,
+  })
 })
 
 t.test('listening begins when the node can hear (members.md 5.4)', async (t) => {
@@ -514,9 +518,9 @@ t.test('listening begins when the node can hear (members.md 5.4)', async (t) => 
   t.notOk(node.pass(1_900).isFinal)
   node.now += 20_000
   t.notOk(node.step().isFinal, 'the process stood still')
-  t.same(node.pass(2_000), DONE)
+  t.strictSame(node.pass(2_000), DONE)
   node.contacts = 'failed'
-  t.same(node.step(), { isComplete: false, missing: [], isFinal: true })
+  t.strictSame(node.step(), { isComplete: false, missing: [], isFinal: true })
 })
 
 t.test('a wait ends without progress, and in any case (members.md 5.5)', async (t) => {
@@ -525,7 +529,7 @@ t.test('a wait ends without progress, and in any case (members.md 5.5)', async (
   stuck.list(1, [member(2)])
   stuck.answer(1)
   t.notOk(stuck.pass(9_900).isFinal)
-  t.same(stuck.pass(300), { isComplete: false, missing: ['p2'], isFinal: true })
+  t.strictSame(stuck.pass(300), { isComplete: false, missing: ['p2'], isFinal: true })
 
   stuck.pass(60_000)
   stuck.begin()
@@ -539,23 +543,23 @@ t.test('a wait ends without progress, and in any case (members.md 5.5)', async (
   const sending = new Node(1, { ways: [] })
   sending.begin()
   t.notOk(sending.pass(59_900).isFinal)
-  t.same(sending.pass(100), { isComplete: false, missing: ['p1'], isFinal: true })
+  t.strictSame(sending.pass(100), { isComplete: false, missing: ['p1'], isFinal: true })
 
   const busy = new Node(1, { ways: [] })
   busy.begin()
   busy.pass(13_000)
   busy.discover(2)
-  t.same(busy.answer(1), { isComplete: false, missing: [endpointOf(2)], isFinal: true })
+  t.strictSame(busy.answer(1), { isComplete: false, missing: [endpointOf(2)], isFinal: true })
 })
 
 t.test('a node whose HELLO lacks the group is not missing (members.md 5.6)', async (t) => {
   const node = new Node(0)
   const missing = () => ['G', 'H', ''].map((group) => node.begin({ group }).missing.length)
   node.greet(-1, 1, { groups: ['H'] })
-  t.same(missing(), [0, 1, 1])
+  t.strictSame(missing(), [0, 1, 1])
   node.pass(60_000)
   node.discover(1)
-  t.same(missing(), [0, 1, 1], 'also when it is discovered again')
+  t.strictSame(missing(), [0, 1, 1], 'also when it is discovered again')
 })
 
 t.test('a node whose port has closed is not missing (members.md 5.7)', async (t) => {
@@ -563,15 +567,15 @@ t.test('a node whose port has closed is not missing (members.md 5.7)', async (t)
   node.discover(2)
   node.link(2, { type: 'lost', reason: 'refused', nobodyListens: true })
   node.begin()
-  t.same(node.answer(1).missing, [endpointOf(2)], 'without a witness, it may be a firewall')
-  t.same(node.list(1), DONE)
+  t.strictSame(node.answer(1).missing, [endpointOf(2)], 'without a witness, it may be a firewall')
+  t.strictSame(node.list(1), DONE)
 })
 
 t.test('a witness marks a visitor as a guest for another visitor (members.md 2.7)', async (t) => {
   const visitor = { groups: ['G', '~lyre/c'], headers: { 'lyre-visitor': 'yes' } }
   const node = new Node(3, { hello: { 1: visitor, 2: visitor } })
-  t.same(node.ask().guests, [{ uuid: uuidOf(2), isOnlooker: true }])
-  t.same(node.ask({ group: '~lyre/c' }).guests, [{ uuid: uuidOf(2), isOnlooker: false }])
+  t.strictSame(node.ask().guests, [{ uuid: uuidOf(2), isOnlooker: true }])
+  t.strictSame(node.ask({ group: '~lyre/c' }).guests, [{ uuid: uuidOf(2), isOnlooker: false }])
   t.equal(node.ask({ group: 'G' }).guests, undefined)
   t.equal(new Node(2, { hello: { 2: visitor } }).ask().guests, undefined)
 })
@@ -598,7 +602,7 @@ t.test('a guest is awaited briefly, and an onlooker is not named (members.md 5.8
     node.list(1, [member(2), member(3)], { ways, guests })
     node.answer(1)
     t.has(node.pass(1_900), { missing: wholeList(['p2', 'p3']), isFinal: false })
-    t.same(node.pass(200), { isComplete: false, missing: ['p2'], isFinal: true })
+    t.strictSame(node.pass(200), { isComplete: false, missing: ['p2'], isFinal: true })
   }
 })
 
@@ -641,15 +645,15 @@ t.test('a search that has run out of time ends with discovery (members.md 6.5)',
   }
 
   for (const options of [{}, { known }]) {
-    t.same(askAfter(2_000, options).state, DONE)
+    t.strictSame(askAfter(2_000, options).state, DONE)
     t.notOk(askAfter(2_000, options, { contacts: 'pending' }).state.isFinal, 'it could not hear')
     const early = askAfter(1_500, options)
     t.notOk(early.pass(400).isFinal)
-    t.same(early.pass(100), DONE, 'an early wait listens for the rest of the time')
+    t.strictSame(early.pass(100), DONE, 'an early wait listens for the rest of the time')
   }
 
   const short = { known, timeoutMs: 300 }
-  t.same(askAfter(300, short).state, { ...DONE, isComplete: false }, 'members.md 6.6')
+  t.strictSame(askAfter(300, short).state, { ...DONE, isComplete: false }, 'members.md 6.6')
   t.notOk(askAfter(300, short, { hasSearched: false }).state.isFinal, 'the witness is new too')
 })
 
@@ -658,9 +662,9 @@ t.test('a later wait is content with the list of a member (members.md 6.2)', asy
   node.search('G')
   node.discover(4, endpointOf(4), 'gossip')
   node.begin({ group: 'G', listens: 'once' })
-  t.same(node.take('shout'), [3, 1])
+  t.strictSame(node.take('shout'), [3, 1])
   node.list(3, [], { group: 'G', isSettled: false })
-  t.same(node.answer(3), DONE)
+  t.strictSame(node.answer(3), DONE)
 })
 
 t.test('new dials to a failed node delay no later wait (members.md 5.3 and 6.3)', async (t) => {
@@ -676,7 +680,7 @@ t.test('new dials to a failed node delay no later wait (members.md 5.3 and 6.3)'
   node.sync = undefined
   node.pass(60_000)
   for (const peer of [2, 3]) node.discover(peer)
-  t.same(ask('entering'), { isComplete: false, missing: ['p3'], isFinal: true })
+  t.strictSame(ask('entering'), { isComplete: false, missing: ['p3'], isFinal: true })
 })
 
 t.test('a later wait awaits only nodes whose answers are unknown (members.md 6.4)', async (t) => {
@@ -684,10 +688,10 @@ t.test('a later wait awaits only nodes whose answers are unknown (members.md 6.4
   const known = { has: (uuid) => uuid !== uuidOf(3), witnesses: [uuidOf(2)] }
   node.search()
   node.contacts = 'failed'
-  t.same(node.begin({ listens: 'once', known }).missing, ['p3'])
-  t.same([node.take('shout'), node.take('ping')], [[2], [2, 3]])
+  t.strictSame(node.begin({ listens: 'once', known }).missing, ['p3'])
+  t.strictSame([node.take('shout'), node.take('ping')], [[2], [2, 3]])
   node.whisper(2, 'call')
-  t.same(node.answer(2, 3), DONE)
+  t.strictSame(node.answer(2, 3), DONE)
 })
 
 t.test('a node that was being dialled before the wait began is awaited', async (t) => {

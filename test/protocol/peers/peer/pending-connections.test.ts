@@ -18,22 +18,22 @@ t.test('without a free place, the busiest address loses its oldest connection', 
   t.equal(pending, arrivals.at(-3))
   t.equal(evicted, arrivals.at(-1))
   if (evicted !== undefined) arrivals.remove(evicted)
-  t.same(open(arrivals, -4, '10.0.0.2'), { pending: undefined, evicted: undefined })
+  t.strictSame(open(arrivals, -4, '10.0.0.2'), { pending: undefined, evicted: undefined })
   t.equal(arrivals.count, 2)
 })
 
 t.test('a HELLO has five seconds', async (t) => {
   const arrivals = new PendingConnections(2, 5_000)
   const { pending } = open(arrivals, -1)
-  t.same(arrivals.late(4_999), [])
-  t.same(arrivals.late(5_000), [pending])
+  t.strictSame(arrivals.late(4_999), [])
+  t.strictSame(arrivals.late(5_000), [pending])
 })
 
 t.test('a connection that waits for its peer to fail has no deadline', async (t) => {
   const arrivals = new PendingConnections(1, 5_000)
   const { pending } = open(arrivals, -1)
   if (pending !== undefined) pending.hello = helloOf(1)
-  t.same(arrivals.late(5_000), [])
+  t.strictSame(arrivals.late(5_000), [])
 })
 
 t.test('64 messages may come before the HELLO', async (t) => {

@@ -7,13 +7,13 @@ import { changeOf, contactDiagram } from '../../../../protocol/peers/peer/sessio
 t.test('a peer enters when both have greeted each other, in either order', async (t) => {
   const heard = changeOf('strange', 'hello').to
   const greeted = changeOf('strange', 'greet').to
-  t.same(changeOf(heard, 'greet'), { to: 'entered', emit: 'enter' })
-  t.same(changeOf(greeted, 'hello'), { to: 'entered', emit: 'enter' })
+  t.strictSame(changeOf(heard, 'greet'), { to: 'entered', emit: 'enter' })
+  t.strictSame(changeOf(greeted, 'hello'), { to: 'entered', emit: 'enter' })
 })
 
 t.test('an event that is impossible in a state changes nothing', async (t) => {
-  t.same(changeOf('strange', 'lose-ours'), { to: 'strange' })
-  t.same(changeOf('entered', 'greet'), { to: 'entered' })
+  t.strictSame(changeOf('strange', 'lose-ours'), { to: 'strange' })
+  t.strictSame(changeOf('entered', 'greet'), { to: 'entered' })
 })
 
 t.test('harmony.md has the transitions of the code (harmony.md 3.1)', async (t) => {

@@ -71,7 +71,7 @@ t.test(
       const { harmony } = machine
       machine.stalled.add(1)
       for (let count = 0; count < 11; count++) whisper(machine, 100_000, filler)
-      t.same([harmony.mustWait(PEER, filler), harmony.mustWait(PEER, other)], [true, false])
+      t.strictSame([harmony.mustWait(PEER, filler), harmony.mustWait(PEER, other)], [true, false])
 
       whisper(machine, 300_000, other)
       t.equal(harmony.mustWait(PEER, other), true, 'the other one waits once it has had its share')
@@ -85,10 +85,13 @@ t.test('all senders wait near the limit of a mailbox (links.md 5.4)', async (t) 
   const { harmony } = machine
   machine.stalled.add(1)
   for (let count = 0; count < 3; count++) whisper(machine, 1)
-  t.same([harmony.congested(PEER), harmony.mustWait(PEER, 'feed')], [true, false])
+  t.strictSame([harmony.congested(PEER), harmony.mustWait(PEER, 'feed')], [true, false])
   for (let count = 0; count < 3; count++) whisper(machine, 1)
-  t.same([harmony.mustWait(PEER, 'feed'), harmony.isNearLimit(PEER)], [true, true])
-  t.same([harmony.mustWait(uuidOf(9), 'feed'), harmony.isNearLimit(uuidOf(9))], [false, false])
+  t.strictSame([harmony.mustWait(PEER, 'feed'), harmony.isNearLimit(PEER)], [true, true])
+  t.strictSame(
+    [harmony.mustWait(uuidOf(9), 'feed'), harmony.isNearLimit(uuidOf(9))],
+    [false, false],
+  )
 })
 
 t.test('the first burst is bounded, although no message waits here (links.md 5.2)', async (t) => {
@@ -185,7 +188,7 @@ t.test('the link to a foreign peer has no bound and no warning (links.md 4.1)', 
   const machine = new Machine()
   machine.enter(1)
   overload(machine, 20_000)
-  t.same([machine.harmony.congested(PEER), machine.harmony.longQueue], [false, undefined])
+  t.strictSame([machine.harmony.congested(PEER), machine.harmony.longQueue], [false, undefined])
 })
 
 t.test(
@@ -217,16 +220,16 @@ t.test(
     for (const bytes of [100_001, 100_002, 100_003, 100_004]) {
       counts.push(shout(machine, bytes))
       const lines = sent(machine)
-      t.same(lines, bytes < 100_003 ? [`1:${bytes}`, `2:${bytes}`] : [`2:${bytes}`])
+      t.strictSame(lines, bytes < 100_003 ? [`1:${bytes}`, `2:${bytes}`] : [`2:${bytes}`])
       confirm(machine, 2)
     }
-    t.same(counts, [2, 2, 2, 2])
+    t.strictSame(counts, [2, 2, 2, 2])
     t.match(machine.harmony.messages(), { sent: 8, waiting: 1, waitingBytes: 100_004, dropped: 1 })
 
     whisper(machine, 5)
-    t.same(sent(machine), ['1:5'], 'another message overtakes it')
+    t.strictSame(sent(machine), ['1:5'], 'another message overtakes it')
     confirm(machine)
-    t.same(sent(machine), ['1:100004'])
+    t.strictSame(sent(machine), ['1:100004'])
     t.match(machine.harmony.messages(), { sent: 9, waiting: 0, waitingBytes: 0, dropped: 1 })
     t.equal(machine.count('keep-latest'), 1)
   },
@@ -238,15 +241,15 @@ t.test('a group gets its turn in a queue that others keep long (links.md 6.1, 6.
   whisper(machine, 500_000)
   for (const bytes of [1_001, 1_002]) shout(machine, bytes)
   for (const bytes of [11, 12]) shout(machine, bytes, 'POSITION')
-  t.same(sent(machine), ['1:500000', '1:1001', '1:11'])
+  t.strictSame(sent(machine), ['1:500000', '1:1001', '1:11'])
 
   const mark = machine.harmony.mailbox(1).mark()
   whisper(machine, 500_000)
   sent(machine)
   machine.harmony.handleLink(1, { type: 'measured', roundTripMs: 0, mark: { messages: 0 } }, 0)
-  t.same(sent(machine), [], 'not before its former shout is confirmed')
+  t.strictSame(sent(machine), [], 'not before its former shout is confirmed')
   machine.harmony.handleLink(1, { type: 'measured', roundTripMs: 0, mark }, 0)
-  t.same(sent(machine), ['1:12', '1:1002'])
+  t.strictSame(sent(machine), ['1:12', '1:1002'])
 })
 
 t.test('a large shout leaves just in time only under overload (links.md 6.1)', async (t) => {
@@ -272,16 +275,16 @@ t.test('a member that pauses or has no connection gets no old shouts (links.md 6
   machine.at(1_000)
   machine.lost(2)
   shout(machine, 1)
-  t.same(sent(machine), ['1:1'])
+  t.strictSame(sent(machine), ['1:1'])
   machine.at(1_200)
   for (const bytes of [2, 3]) shout(machine, bytes)
-  t.same(sent(machine), [])
+  t.strictSame(sent(machine), [])
   confirm(machine)
-  t.same(sent(machine), ['1:3'])
+  t.strictSame(sent(machine), ['1:3'])
 
   machine.continue(3, 2)
   machine.at(1_400)
-  t.same(machine.pong(3), ['send 3 shout CAMERA 2'])
+  t.strictSame(machine.pong(3), ['send 3 shout CAMERA 2'])
 })
 
 t.test('a peer that answers only PINGs of ZRE gets its shout too (links.md 6.3)', async (t) => {
@@ -290,8 +293,8 @@ t.test('a peer that answers only PINGs of ZRE gets its shout too (links.md 6.3)'
   machine.up(1, undefined, { answers: false })
   machine.greet(-1, 1, { groups: ['CAMERA'] })
   for (const bytes of [200_000, 1]) shout(machine, bytes)
-  t.same(machine.lines(), ['send 1 shout CAMERA 2', 'send 1 ping 3'])
-  t.same(machine.say(-1, { type: 'ping-ok' }), ['send 1 shout CAMERA 4', 'send 1 ping 5'])
+  t.strictSame(machine.lines(), ['send 1 shout CAMERA 2', 'send 1 ping 3'])
+  t.strictSame(machine.say(-1, { type: 'ping-ok' }), ['send 1 shout CAMERA 4', 'send 1 ping 5'])
 })
 
 t.test(
@@ -311,7 +314,7 @@ t.test(
       sent(machine)
       machine.say(-2, { type: 'leave', group: 'CAMERA', status: 4 })
       end(machine.harmony)
-      t.same(sent(machine), ['1:7'])
+      t.strictSame(sent(machine), ['1:7'])
     }
 
     const machine = withMembers()
@@ -349,7 +352,7 @@ t.test('a loop waits only if a shout waits for each member (links.md 6.5)', asyn
   const isCongested = () => machine.harmony.congested(undefined, 'CAMERA')
   for (const bytes of [200_000, 7]) shout(machine, bytes)
   sent(machine)
-  t.same([isCongested(), machine.harmony.congested(PEER)], [true, false])
+  t.strictSame([isCongested(), machine.harmony.congested(PEER)], [true, false])
   confirm(machine, 2)
   t.equal(isCongested(), false)
   t.equal(new Machine({ overflow: LATEST }).harmony.congested(undefined, 'CAMERA'), false)
@@ -362,7 +365,7 @@ t.test('waiting shouts count towards the limits, but end no contact (links.md 6.
       shout(machine, 200_000, group)
       sent(machine)
     }
-    t.same([shout(machine, 200_000), shout(machine, 200_000, 'POSITION')], [2, 0])
+    t.strictSame([shout(machine, 200_000), shout(machine, 200_000, 'POSITION')], [2, 0])
     t.match(machine.diagnostics().peers[0], { waiting: 1, waitingBytes: 200_000 })
     t.equal(whisper(machine, 10), 1)
   }

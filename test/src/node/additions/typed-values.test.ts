@@ -28,13 +28,13 @@ t.test('an invalid value is hidden, and is a problem until it is replaced', asyn
   }
   sensor.set('other', 1)
   const problem = 'a value of sensor is hidden, because the value of limit is invalid: no number'
-  t.same(await after(1), [[1], []])
-  t.same(await after('2'), [[], [problem]])
-  t.same(await after('3'), [[], [problem]])
-  t.same(await after(4), [[4], []])
+  t.strictSame(await after(1), [[1], []])
+  t.strictSame(await after('2'), [[], [problem]])
+  t.strictSame(await after('3'), [[], [problem]])
+  t.strictSame(await after(4), [[4], []])
   values.off('value', hear)
   await after(5)
-  t.same(heard, ['limit undefined -> 1', 'limit 1 -> undefined', 'limit undefined -> 4'])
+  t.strictSame(heard, ['limit undefined -> 1', 'limit 1 -> undefined', 'limit undefined -> 4'])
 })
 
 t.test('readers get the output of the validator with the longest pattern', async (t) => {
@@ -77,5 +77,5 @@ t.test('mistakes of the program are errors that name them', async (t) => {
   ]
 
   for (const [act, message] of mistakes) t.throws(act, { name: 'UsageError', message })
-  t.same(lyre.ownValues(), [])
+  t.strictSame(lyre.ownValues(), [])
 })

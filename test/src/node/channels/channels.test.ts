@@ -38,8 +38,8 @@ t.test(
     t.equal(ada.channel('acme/scores'), scores)
     const heard = [listen(scores), listen(bob.channel('acme/scores'))]
     await simulation.run(2_000)
-    t.same(heard, [['enter bob'], ['enter ada']])
-    t.same(
+    t.strictSame(heard, [['enter bob'], ['enter ada']])
+    t.strictSame(
       scores.peers().map(({ name }) => name),
       ['bob'],
     )
@@ -49,18 +49,18 @@ t.test(
     t.equal(bob.channel('acme/scores').shout('all'), 1)
     ada.whisper(bob.uuid, ['~lyre/acme/scores', 'mine'])
     await simulation.run(100)
-    t.same(heard, [
+    t.strictSame(heard, [
       ['enter bob', 'bob: all'],
       ['enter ada', 'ada: 3\n1'],
     ])
-    t.same(told, [
+    t.strictSame(told, [
       ['enter', 'enter'],
       ['enter', 'enter', 'whisper ~lyre/acme/scores\nmine'],
       ['enter', 'enter'],
     ])
     for (const node of nodes) {
-      t.same([node.ownGroups(), node.peerGroups()], [[], []])
-      for (const { groups } of node.peers()) t.same(groups, [])
+      t.strictSame([node.ownGroups(), node.peerGroups()], [[], []])
+      for (const { groups } of node.peers()) t.strictSame(groups, [])
     }
 
     await Promise.all([bob.stop(), simulation.run(2_000)])
@@ -108,7 +108,7 @@ t.test(
     const told = eventsOf(next)
     await next.start()
     await simulation.run(20_000)
-    t.same(told, ['enter'])
+    t.strictSame(told, ['enter'])
     t.match(ada.diagnostics().messages, { waiting: 0, waitingBytes: 0 })
   },
 )

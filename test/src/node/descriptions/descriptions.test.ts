@@ -30,7 +30,7 @@ t.test('a node converts once, and only when asked', async (t) => {
     const watch = watchDescriptions(asker)
     const answer = asker.synced().then(() => watch.get(lamp.uuid))
     await simulation.run(5_000)
-    t.same((await answer).values, [{ key: 'on', schema: { title: '1' } }], `the ${time} time`)
+    t.strictSame((await answer).values, [{ key: 'on', schema: { title: '1' } }], `the ${time} time`)
     watch.close()
   }
 })
@@ -56,7 +56,7 @@ t.test('a description follows what its node has open', async (t) => {
 
   serving.close()
   void (await opening).close()
-  t.same(await described(), { methods: [], values: [], settings: [], isPartial: false })
+  t.strictSame(await described(), { methods: [], values: [], settings: [], isPartial: false })
   void lamp.stop()
   t.equal(await described(), undefined)
 })
@@ -73,7 +73,7 @@ t.test('a validator that cannot be converted spoils no other', async (t) => {
   const watch = watchDescriptions(nodes[1])
   await simulation.run(1_000)
   const kinds = watch.get(nodes[0].uuid).values.map(({ schema }) => readField(schema).kind)
-  t.same(kinds, ['other', 'other', 'other', 'other', 'boolean'])
+  t.strictSame(kinds, ['other', 'other', 'other', 'other', 'boolean'])
 })
 
 t.test('the validator that writes a key wins over those that read it', async (t) => {

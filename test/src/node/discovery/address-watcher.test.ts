@@ -75,7 +75,7 @@ t.test('the interfaces are read every two seconds, and no change has no effect',
   t.equal(tested.watcher.pollTimeout(), 2_000)
   const quiet = { sleptMs: 0, mustFollow: false, told: [], endpoint: 'tcp://10.0.0.1:7000' }
   t.match(await tested.after(1_799, LO), { mustFollow: undefined }, 'at most a tenth early')
-  t.same(await tested.after(1, LO, ETH), quiet)
+  t.strictSame(await tested.after(1, LO, ETH), quiet)
   t.equal(tested.watcher.pollTimeout(), 3_800)
 })
 
@@ -146,7 +146,11 @@ t.test('an IPv6 interface has a global and a link-local address', async (t) => {
     { isBack: true, endpoint: 'tcp://[fe80::1]:7000' },
     'that of the link is back first',
   )
-  t.same(back.told, ['unlisten 127.0.0.1'], 'it replaces loopback, and not the global address')
+  t.strictSame(
+    back.told,
+    ['unlisten 127.0.0.1'],
+    'it replaces loopback, and not the global address',
+  )
   t.match(await tested.after(2_000, LO, link, global), {
     told: { length: 0 },
     isBack: true,
@@ -252,7 +256,7 @@ t.test('an unreadable list of interfaces is counted, without effect', async (t) 
   t.match(await tested.after(2_000), { mustFollow: false, told: { length: 0 } })
   const code = 'files-exhausted'
   const unlisted = { count: 2, error: 'EMFILE: too many open files', code, msAgo: 0 }
-  t.same(tested.watcher.diagnostics().unlisted, unlisted)
+  t.strictSame(tested.watcher.diagnostics().unlisted, unlisted)
   t.match(await tested.watcher.follow(), { isElsewhere: false, failure: '' })
   tested.world.interfacesError = undefined
   t.match(await tested.after(2_000, LO, ETH, WLAN), {
@@ -278,17 +282,17 @@ t.test('a node uses loopback only while a program is there', async (t) => {
   const used = () => alice.diagnostics().interface?.chosen.map(({ name }) => name)
   await alice.start()
   await world.advance(10_000)
-  t.same(used(), ['eth0'])
+  t.strictSame(used(), ['eth0'])
   const bob = new Lyre({ name: 'bob', interface: '127.0.0.1' }, world.host())
   await bob.start()
   await world.advance(1_500)
   t.match(alice.peers(), wholeList([{ name: 'bob' }]))
   t.match(bob.peers(), wholeList([{ name: 'alice' }]))
-  t.same(used(), ['eth0', 'lo'])
+  t.strictSame(used(), ['eth0', 'lo'])
   t.equal(alice.endpoint?.startsWith('tcp://10.0.0.1:'), true, 'others are told the same')
   await Promise.all([bob.stop(), world.advance(2_000)])
   await world.advance(40_000)
-  t.same(used(), ['eth0'])
+  t.strictSame(used(), ['eth0'])
 })
 
 t.test('a node finds a container on a network created later', async (t) => {
@@ -395,14 +399,14 @@ t.test('after a sleep a node reopens its sockets and beacons at once', async (t)
   const before = alice.diagnostics()
   world.wallAheadMs += 3_600_000
   await world.advance(2_000)
-  t.same(woke(), ['slept 3600000 ms'])
+  t.strictSame(woke(), ['slept 3600000 ms'])
   const after = alice.diagnostics()
   t.equal(after.mdns?.[0]?.opened, (before.mdns?.[0]?.opened ?? 0) + 1)
   t.ok((after.beacon?.sent ?? 0) - (before.beacon?.sent ?? 0) >= 3, 'one more than each second')
   t.equal(after.connections, before.connections)
   await world.advance(60_000)
-  t.same(told, [], 'which does no harm where it was the clock that was set')
-  t.same(woke().length, 1)
+  t.strictSame(told, [], 'which does no harm where it was the clock that was set')
+  t.strictSame(woke().length, 1)
 })
 
 t.test('a process that was suspended does not drop its peers', async (t) => {
@@ -411,7 +415,7 @@ t.test('a process that was suspended does not drop its peers', async (t) => {
   await world.advance(0)
   await world.advance(1_000)
   t.match(woke()[0], /^slept 359\d{4} ms$/)
-  t.same(told, [])
+  t.strictSame(told, [])
   t.match(alice.peers(), wholeList([{ name: 'bob', state: 'entered' }]))
 })
 
@@ -434,7 +438,7 @@ for (const [way, ours, theirs] of [
     await alice.start()
     await alice.stop()
     await alice.start()
-    t.same(warnings, ['no-interface', 'no-interface'])
+    t.strictSame(warnings, ['no-interface', 'no-interface'])
     alice.join('CHAT')
     await world.advance(60_000)
     t.match(alice.diagnostics(), { state: 'started', endpoint: 'tcp://0.0.0.0:0' })

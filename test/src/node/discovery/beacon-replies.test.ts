@@ -59,13 +59,13 @@ async function start(others: readonly string[] = []) {
 t.test('an unreached node gets a reply from the beacon port (beacon.md 3.1)', async (t) => {
   const node = await start()
   node.hear(PORT, LAPTOP)
-  t.same(node.replies(), [{ via: PORT, to: LAPTOP }])
+  t.strictSame(node.replies(), [{ via: PORT, to: LAPTOP }])
 })
 
 t.test('a machine with two addresses replies from that of the node (beacon.md 3.1)', async (t) => {
   const node = await start(['10.1.0.2'])
   node.hear(PORT, LAPTOP)
-  t.same(node.replies(), [{ via: SENDER, to: LAPTOP }])
+  t.strictSame(node.replies(), [{ via: SENDER, to: LAPTOP }])
 })
 
 t.test('the state of the dial decides when the reply is due (beacon.md 3.1)', async (t) => {
@@ -82,8 +82,8 @@ t.test('a reply from the subnet reports its node, and gets none (beacon.md 3.1)'
   const node = await start()
   node.hear(SENDER, LAPTOP)
   node.hear(SENDER, { ...LAPTOP, address: '10.2.0.9' })
-  t.same(node.heard, ['tcp://10.1.0.9:7'])
-  t.same(node.replies(), [])
+  t.strictSame(node.heard, ['tcp://10.1.0.9:7'])
+  t.strictSame(node.replies(), [])
 })
 
 t.test('replies go only to single nodes on other machines nearby (beacon.md 3.1)', async (t) => {
@@ -92,5 +92,5 @@ t.test('replies go only to single nodes on other machines nearby (beacon.md 3.1)
     node.hear(PORT, { ...LAPTOP, address })
   }
   for (const port of [0, PORT]) node.hear(PORT, { ...LAPTOP, port })
-  t.same(node.replies(), [])
+  t.strictSame(node.replies(), [])
 })

@@ -59,7 +59,7 @@ t.test('the cache of beacons forgets a node that is no longer heard', async (t) 
     beacon.receive(encodeBeacon({ uuid: BOB, port: 7_000 }), FROM)
     return decodings().length > 0
   }
-  t.same([0, 20_000, 20_000, 61_000].map(isDecodedAfter), [true, false, false, true])
+  t.strictSame([0, 20_000, 20_000, 61_000].map(isDecodedAfter), [true, false, false, true])
 })
 
 t.test('on a loopback without broadcast, beacons use multicast', async (t) => {
@@ -110,25 +110,25 @@ t.test('beacons leave by all interfaces, and follow their changes', async (t) =>
   await beacon.start({ endpoint, places: [first, { ...second, inboxPort: 49_153 }] })
   const sent = () =>
     world.datagrams.splice(0).map(({ to, bytes }) => `${to.address} ${decodeBeacon(bytes).port}`)
-  t.same(sent(), ['10.1.255.255 49152', '10.2.255.255 49153'])
+  t.strictSame(sent(), ['10.1.255.255 49152', '10.2.255.255 49153'])
 
   const hear = (address: string) =>
     world.broadcast(encodeBeacon({ uuid: BOB, port: 7 }), { port: PORT }, { address, port: 1 })
   hear('10.1.0.9')
   hear('10.2.0.9')
-  t.same(told, ['b at 10.1.0.9:7', 'b at 10.2.0.9:7'])
+  t.strictSame(told, ['b at 10.1.0.9:7', 'b at 10.2.0.9:7'])
   t.match(beacon.diagnostics(), {
     to: wholeList(['10.1.255.255', '10.2.255.255']),
     networks: { '10.1.0.0/16': { alive: 1 }, '10.2.0.0/16': { alive: 1 } },
   })
 
   await beacon.start({ endpoint, places: [{ ...second, inboxPort: 49_153 }] })
-  t.same(sent(), ['10.2.255.255 49153'])
+  t.strictSame(sent(), ['10.2.255.255 49153'])
   hear('10.1.0.9')
   t.match(beacon.diagnostics().last.foreign, { address: '10.1.0.9' })
 
   await beacon.stop()
-  t.same(sent(), ['10.2.255.255 0'])
+  t.strictSame(sent(), ['10.2.255.255 0'])
 })
 
 /** An interface with an IPv6 address. */
@@ -158,7 +158,7 @@ t.test(
     const { beacon, told } = tested(world)
     await beacon.start(whereabouts(world, 49_152))
     const sent = () => world.datagrams.splice(0).map(({ to }) => to.address)
-    t.same(sent(), ['10.1.255.255', 'ff02::1%eth0', 'ff02::1%wlan0'])
+    t.strictSame(sent(), ['10.1.255.255', 'ff02::1%eth0', 'ff02::1%wlan0'])
     await world.settle()
     t.match(beacon.diagnostics(), {
       to: wholeList(['10.1.255.255', 'ff02::1%eth0', 'ff02::1%wlan0']),
@@ -179,7 +179,7 @@ t.test(
     hear('eth0', 'fe80::9%eth0')
     hear('wlan0', 'fe80::9%wlan0')
     hear('tun0', 'fe80::9%tun0')
-    t.same(told, [
+    t.strictSame(told, [
       'b at [fd00:7::9]:7',
       'b at [2001:db8:9::9]:7',
       'b at [fe80::9%eth0]:7',
@@ -227,14 +227,14 @@ t.test('a new link-local neighbour gets a beacon at once', async (t) => {
     world.broadcast(encodeBeacon({ uuid, port: 7 }), to, { address, port: 1 })
     return sent()
   }
-  t.same(hear(BOB, 'fe80::b%eth1'), ['ff02::1%eth1'])
+  t.strictSame(hear(BOB, 'fe80::b%eth1'), ['ff02::1%eth1'])
   world.now += 1_000
-  t.same(hear(BOB, 'fe80::b%eth1'), [], 'it is not new any more')
-  t.same(hear('c'.repeat(32), 'fe80::c%eth0'), ['ff02::1%eth0'])
-  t.same(hear('d'.repeat(32), 'fe80::d%eth0'), [], 'however many there are')
+  t.strictSame(hear(BOB, 'fe80::b%eth1'), [], 'it is not new any more')
+  t.strictSame(hear('c'.repeat(32), 'fe80::c%eth0'), ['ff02::1%eth0'])
+  t.strictSame(hear('d'.repeat(32), 'fe80::d%eth0'), [], 'however many there are')
   world.now += 100
-  t.same(hear('e'.repeat(32), 'fd00:7::e'), [], 'and only where it matters')
-  t.same(hear('f'.repeat(32), 'fe80::f%eth0'), ['ff02::1%eth0'])
+  t.strictSame(hear('e'.repeat(32), 'fd00:7::e'), [], 'and only where it matters')
+  t.strictSame(hear('f'.repeat(32), 'fe80::f%eth0'), ['ff02::1%eth0'])
   await beacon.stop()
 })
 
@@ -297,9 +297,9 @@ t.test('beacons are reported or counted by kind and network', async (t) => {
   say(encodeBeacon({ uuid: BOB, port: 7 }), { address: 'fe80::1', port: 1 })
   say(secure?.bytes as Uint8Array)
 
-  t.same(told, ['b at 127.0.0.7:7', 'goodbye b'], 'all others lead nowhere')
+  t.strictSame(told, ['b at 127.0.0.7:7', 'goodbye b'], 'all others lead nowhere')
   const { heard: counts, networks } = beacon.diagnostics()
-  t.same(counts, {
+  t.strictSame(counts, {
     alive: 1,
     goodbye: 1,
     own: 1,
@@ -309,7 +309,7 @@ t.test('beacons are reported or counted by kind and network', async (t) => {
     otherVersion: 1,
     noise: 2,
   })
-  t.same(networks, {
+  t.strictSame(networks, {
     '127.0.0.0/8': { own: 1, alive: 1, goodbye: 1, impostor: 1, noise: 1, secure: 1 },
     '192.168.7.0/24': { foreign: 2, noise: 1, otherVersion: 1 },
     'fe80::/64': { foreign: 1 },
@@ -319,7 +319,7 @@ t.test('beacons are reported or counted by kind and network', async (t) => {
 t.test('diagnostics have the last beacon of each ignored kind', async (t) => {
   const world = new World()
   const { say, beacon } = await heard(world)
-  t.same(Object.keys(beacon.diagnostics().last), ['own'])
+  t.strictSame(Object.keys(beacon.diagnostics().last), ['own'])
 
   const { vectors } = loadVectors('beacon')
   const secure = vectors.find(({ bytes }) => bytes[3] === 3)
@@ -337,7 +337,7 @@ t.test('diagnostics have the last beacon of each ignored kind', async (t) => {
     return { address, port, msAgo: 1_500, uuid, reason }
   }
   const { uuid } = decodeBeacon(secure?.bytes as Uint8Array)
-  t.same(last, {
+  t.strictSame(last, {
     own: { ...last.own, uuid: ALICE, reason: null },
     alive: of('127.0.0.7', 1, BOB, null),
     impostor: of('127.0.0.7', 1, ALICE, 'it has our uuid, but our address is 127.0.0.1'),
@@ -348,12 +348,12 @@ t.test('diagnostics have the last beacon of each ignored kind', async (t) => {
   })
 
   const diagnostics = beacon.diagnostics()
-  t.same(JSON.parse(JSON.stringify(diagnostics)), diagnostics, 'it is plain JSON')
+  t.strictSame(JSON.parse(JSON.stringify(diagnostics)), diagnostics, 'it is plain JSON')
 })
 
 t.test('invented networks do not fill the memory or hide our own', async (t) => {
   const { say, beacon } = await heard(new World())
-  t.same(Object.keys(beacon.diagnostics().networks), ['127.0.0.0/8'])
+  t.strictSame(Object.keys(beacon.diagnostics().networks), ['127.0.0.0/8'])
   for (let index = 0; index < 200; index++) {
     say(new Uint8Array(0), { address: `10.0.${index}.1`, port: 1 })
   }
@@ -369,7 +369,7 @@ t.test('returned diagnostics do not change later', async (t) => {
   const before = beacon.diagnostics()
   const copy = structuredClone(before)
   for (let index = 0; index < 3; index++) say(encodeBeacon({ uuid: BOB, port: 7 }))
-  t.same(before, copy)
+  t.strictSame(before, copy)
 })
 
 t.test('a beacon of C Zyre is accepted', async (t) => {
@@ -415,11 +415,11 @@ t.test('after a sleep the sockets are replaced if that is possible', async (t) =
   isShort = false
   await beacon.start(whereabouts(world, 49_152))
   await beacon.renew()
-  t.same([openedCount, open.size, beacon.isPartial], [4, 2, false])
+  t.strictSame([openedCount, open.size, beacon.isPartial], [4, 2, false])
 
   isShort = true
   await beacon.renew()
-  t.same([open.size, beacon.isPartial], [2, false])
+  t.strictSame([open.size, beacon.isPartial], [2, false])
   t.match(beacon.diagnostics(), { sent: 3, sendErrors: 2, lastError: 'no socket is left' })
   await beacon.start(whereabouts(world, 49_153))
   t.equal(beacon.isPartial, true, 'it is to be started again')
@@ -450,13 +450,17 @@ t.test('a neighbour on an unused interface brings it into use', async (t) => {
     world.broadcast(encodeBeacon({ uuid, port }), { port: PORT }, { address, port: 1 })
   hear(ALICE, '127.0.0.1')
   hear(BOB, '127.0.0.1', 0)
-  t.same(beacon.heardAddresses(), [], 'our own beacon and a goodbye do not count')
+  t.strictSame(beacon.heardAddresses(), [], 'our own beacon and a goodbye do not count')
 
   hear(BOB, '10.1.20.1')
   hear(BOB, '127.0.0.1')
-  t.same(beacon.heardAddresses(), [], 'a neighbour that is also received elsewhere does not count')
+  t.strictSame(
+    beacon.heardAddresses(),
+    [],
+    'a neighbour that is also received elsewhere does not count',
+  )
   hear('c'.repeat(32), '127.0.0.1')
-  t.same(beacon.heardAddresses(), ['127.0.0.1'])
+  t.strictSame(beacon.heardAddresses(), ['127.0.0.1'])
   t.match(beacon.diagnostics(), {
     heard: { elsewhere: 3, own: 1, foreign: 0 },
     last: { elsewhere: { address: '127.0.0.1', interface: 'lo', reason: 'we do not use lo' } },
@@ -466,14 +470,14 @@ t.test('a neighbour on an unused interface brings it into use', async (t) => {
   await beacon.start({ endpoint, places: [place(eth0), place(lo, { heard: true })], unused: [] })
   world.now += 20_000
   hear('c'.repeat(32), '127.0.0.1')
-  t.same(told, ['b at 10.1.20.1:7', 'c at 127.0.0.1:7'])
+  t.strictSame(told, ['b at 10.1.20.1:7', 'c at 127.0.0.1:7'])
 
   world.now += 20_000
   hear(BOB, '10.1.20.1')
   hear(BOB, '127.0.0.1')
-  t.same(beacon.heardAddresses(), ['127.0.0.1'], 'as long as the neighbour beacons')
+  t.strictSame(beacon.heardAddresses(), ['127.0.0.1'], 'as long as the neighbour beacons')
   world.now += 11_000
-  t.same(beacon.heardAddresses(), [], 'nodes that came for the same neighbour do not count')
+  t.strictSame(beacon.heardAddresses(), [], 'nodes that came for the same neighbour do not count')
   await beacon.stop()
 })
 
@@ -496,7 +500,7 @@ t.test('a loopback without multicast does no harm if it is not used', async (t) 
   const chosen = { ...eth0, beaconsTo: '10.1.255.255', reason: '' }
   const unused = [{ ...lo, broadcasts: false }]
   await beacon.start({ endpoint: '', places: [{ chosen, inboxPort: 7 }], unused })
-  t.same(groups, ['239.255.22.38', null, null])
+  t.strictSame(groups, ['239.255.22.38', null, null])
   t.notOk(beacon.isPartial)
   await beacon.stop()
 })

@@ -98,9 +98,9 @@ t.test('a hub and its clients tell each other of all nodes', async (t) => {
   for (const [index, { gossip }] of clients.entries())
     await gossip.start({ endpoint: endpointOf(index + 2), places: [] })
   await world.settle()
-  t.same(hub.told, [`2 ${endpointOf(2)}`, `3 ${endpointOf(3)}`])
-  t.same(clients[0]?.told, [`1 ${endpointOf(1)}`, `3 ${endpointOf(3)}`])
-  t.same(clients[1]?.told.sort(), [`1 ${endpointOf(1)}`, `2 ${endpointOf(2)}`])
+  t.strictSame(hub.told, [`2 ${endpointOf(2)}`, `3 ${endpointOf(3)}`])
+  t.strictSame(clients[0]?.told, [`1 ${endpointOf(1)}`, `3 ${endpointOf(3)}`])
+  t.strictSame(clients[1]?.told.sort(), [`1 ${endpointOf(1)}`, `2 ${endpointOf(2)}`])
   t.match(hub.gossip.diagnostics(), { bind: AT_HUB, clients: 2, hubs: { length: 0 } })
   const hubs = [{ endpoint: AT_HUB, state: 'connected', leases: true, lastError: null }]
   t.match(clients[0]?.gossip.diagnostics(), { bind: null, clients: 0, hubs })
@@ -134,7 +134,7 @@ t.test('a hub that was connected for long is dialled again at once', async (t) =
   await Promise.all([world.settle(), hub.gossip.stop()])
   const again = await hubOf(world)
   await world.advance(200)
-  t.same(again.told, [`2 ${endpointOf(2)}`])
+  t.strictSame(again.told, [`2 ${endpointOf(2)}`])
 })
 
 t.test('a malformed frame ends only its own connection (W10)', async (t) => {
@@ -166,8 +166,8 @@ t.test('a malformed frame ends only its own connection (W10)', async (t) => {
   say(good, publish(5))
   await world.settle()
   t.equal(good.over, '')
-  t.same(hub.told, [`5 ${endpointOf(5)}`])
-  t.same(hub.gossip.diagnostics().counters, {
+  t.strictSame(hub.told, [`5 ${endpointOf(5)}`])
+  t.strictSame(hub.gossip.diagnostics().counters, {
     'refused: gossip.md 2.1': 3,
     'refused: zmtp.md 3.3': 1,
   })
@@ -185,7 +185,7 @@ t.test('a value of a thousand bytes is not passed on (W9)', async (t) => {
   say(one, publish(5, `tcp://${'a'.repeat(1_000)}:1`), publish(6, 'x'.repeat(60_000)))
   await world.settle()
   t.equal(other.events.length, before)
-  t.same(hub.tuples, [])
+  t.strictSame(hub.tuples, [])
   t.match(hub.gossip.diagnostics(), { told: { noise: 2 }, last: { noise: { uuid: uuidOf(6) } } })
   say(one, publish(7))
   await world.settle()
@@ -213,15 +213,15 @@ t.test('a node vouches for peers at their endpoints, also with host names', asyn
   hub.entered.set(uuidOf(8), 'tcp://10.0.0.88:8001')
   hub.told.length = 0
   await world.advance(TTL_MS + 1_000)
-  t.same(hub.tuples, ['5 leased', '6 leased', '7 gone', '8 gone'])
-  t.same(hub.told, [], 'nobody is told of who is there, wherever that is')
+  t.strictSame(hub.tuples, ['5 leased', '6 leased', '7 gone', '8 gone'])
+  t.strictSame(hub.told, [], 'nobody is told of who is there, wherever that is')
 
   hub.quiet.add(uuidOf(6))
   await world.advance(TTL_MS)
   t.equal(hub.tuples[1], '6 gone', 'not one that is quiet: it may be dead')
 
   hub.gossip.handleExit({ uuid: uuidOf(5), cause: 'goodbye' }, world.now)
-  t.same(hub.tuples[0], '5 gone')
+  t.strictSame(hub.tuples[0], '5 gone')
 })
 
 t.test('above clientsMax the address with most clients loses one', async (t) => {
@@ -251,7 +251,7 @@ t.test('a client that does not read, or stops in the handshake, is closed', asyn
   const reasons: string[] = []
   world.host().streams.connect(HUB, silent)
   await world.advance(5_000)
-  t.same(reasons, ['closed by the peer'])
+  t.strictSame(reasons, ['closed by the peer'])
   const { counters, clients } = hub.gossip.diagnostics()
   t.match(counters, { 'it does not read': 1, 'refused: zmtp.md 4.5': 1 })
   t.equal(clients, 0)
@@ -311,7 +311,7 @@ t.test('a hub in the same process is found by its name', async (t) => {
   await hub.gossip.start({ endpoint: endpointOf(1), places: [] })
   await world.advance(5_000)
   t.equal(hub.gossip.diagnostics().bind, 'inproc://a-hub')
-  t.same([hub.tuples, client.tuples], [['2 leased'], ['1 leased']])
+  t.strictSame([hub.tuples, client.tuples], [['2 leased'], ['1 leased']])
 
   const other = new Gossiper(world, 3, { bind: { name } }, host)
   await t.rejects(other.gossip.start({ endpoint: endpointOf(3), places: [] }), NetworkError)
@@ -369,7 +369,7 @@ t.test('after a sleep a missing hub is dialled at once, others stay', async (t) 
   await client.gossip.start({ endpoint: endpointOf(2), places: [] })
   await world.advance(20_000)
   const states = () => client.gossip.diagnostics().hubs.map(({ state }) => state)
-  t.same(states(), ['connected', 'waiting'])
+  t.strictSame(states(), ['connected', 'waiting'])
   const count = world.streams.length
   await client.gossip.renew()
   t.equal(world.streams.length, count + 1, 'the one that waited')
@@ -377,7 +377,7 @@ t.test('after a sleep a missing hub is dialled at once, others stay', async (t) 
   t.equal(client.gossip.diagnostics().hubs[0]?.lastError, null, 'who answers is left alone')
   world.now += 3_600_000
   await world.advance(0)
-  t.same(states()[0], 'connected', 'what came meanwhile is read before anybody is late')
+  t.strictSame(states()[0], 'connected', 'what came meanwhile is read before anybody is late')
   await Promise.all([hub, client].map(({ gossip }) => gossip.stop()).concat(world.settle()))
 })
 
@@ -389,7 +389,7 @@ t.test('a dial to a hub does not time out because of a sleep', async (t) => {
   world.now += 3_600_000
   client.gossip.handleTimeout(world.now)
   await world.settle()
-  for (const { gossip } of [hub, client]) t.same(gossip.diagnostics().counters, {})
+  for (const { gossip } of [hub, client]) t.strictSame(gossip.diagnostics().counters, {})
   t.match(client.gossip.diagnostics().hubs, wholeList([{ state: 'connected', lastError: null }]))
 })
 
@@ -409,7 +409,7 @@ t.test('several hubs under one name find each other (harmony.md 8.6)', async (t)
   world.names.set('mesh', ['10.0.0.3', '10.0.0.1', '10.0.0.2'])
   await world.advance(30_000)
 
-  t.same(
+  t.strictSame(
     hubs.map(({ tuples }) => tuples.sort()),
     [
       ['2 leased', '3 leased'],
@@ -451,7 +451,7 @@ t.test('a hub whose address left the name is not dialled any more', async (t) =>
   world.names.set('hub', ['10.0.0.9'])
   await world.advance(30_000)
   t.match(hubs(), wholeList([{ state: 'connected', lastError: null }]))
-  t.same(
+  t.strictSame(
     hubs()[0]?.addresses?.map(({ endpoint }) => endpoint),
     ['tcp://10.0.0.9:5671'],
   )

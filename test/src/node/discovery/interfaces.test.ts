@@ -45,7 +45,7 @@ t.test('interfaces that reach a network are chosen, others have a reason', async
       { ...WLAN0, reason: 'it reaches a network' },
     ]),
   )
-  t.same(skipped, [
+  t.strictSame(skipped, [
     {
       name: 'eth0',
       address: 'fe80::1%eth0',
@@ -84,7 +84,7 @@ t.test('the first of two addresses on one network is used', async (t) => {
   const { chosen, skipped } = chooseInterfaces([ETH0, alias], [])
   t.equal(chosen.length, 1)
   const reason = '192.168.7.9 is on the same network'
-  t.same(skipped, [{ name: 'eth0', address: '192.168.7.10', code: 'same-network', reason }])
+  t.strictSame(skipped, [{ name: 'eth0', address: '192.168.7.10', code: 'same-network', reason }])
 })
 
 t.test('interfaces are selected by name, address, network or pattern', async (t) => {
@@ -168,7 +168,7 @@ t.test('one IPv6 address of each interface sends beacons', async (t) => {
       { address: 'fe80::1%eth0', quiet: true, reason: 'beacons come from fd00:7::1' },
     ]),
   )
-  t.same(skipped, [
+  t.strictSame(skipped, [
     {
       name: 'eth0',
       address: 'fd00:8::1',
@@ -197,7 +197,7 @@ t.test('one IPv6 address of each interface sends beacons', async (t) => {
 t.test('a loopback without multicast is used only by its address', async (t) => {
   const why = 'loopback has no multicast of IPv6 on this system, so no beacon is heard there'
   const { skipped } = chooseInterfaces([LO, LO6], ['lo'], { ipv6: true })
-  t.same(skipped, [{ name: 'lo', address: '::1', code: 'no-multicast', reason: why }])
+  t.strictSame(skipped, [{ name: 'lo', address: '::1', code: 'no-multicast', reason: why }])
   t.match(
     chooseInterfaces([LO, LO6], ['::1']).chosen,
     wholeList([{ address: '::1', beaconsTo: 'ff02::1%lo', reason: `asked for as ::1; ${why}` }]),
@@ -280,7 +280,7 @@ t.test('an address is enough if the system lists no interfaces', async (t) => {
   ] as const) {
     const choice = chooseInterfaces(listInterfaces(host, ['eth0', wanted]), [wanted])
     const all = choice.chosen.map((one) => `${one.name} ${networkOf(one)} ${one.beaconsTo}`)
-    t.same(all, [chosen], wanted)
+    t.strictSame(all, [chosen], wanted)
   }
 
   const two = ['10.1.0.1', '10.2.0.1']
@@ -333,9 +333,9 @@ t.test('the name of an interface includes its addresses with a label', async (t)
   const avahi = ipv4('eth0:avahi', '169.254.7.1', '255.255.0.0')
   const all = [LO, IPV6, avahi, ipv4('eth0:0', '10.9.0.1'), ipv4('eth01', '10.8.0.1')]
   const names = (...wanted) => chooseInterfaces(all, wanted).chosen.map(({ name }) => name)
-  t.same(names('eth0'), ['eth0:0', 'eth0:avahi'], 'and its IPv6 is not needed')
-  t.same(names('eth?'), ['eth0:0', 'eth0:avahi'])
-  t.same(names('eth0:avahi'), ['eth0:avahi'])
-  t.same(names('eth0', '!eth0:0'), ['eth0:avahi'])
-  t.same(names('!eth0'), ['eth01'])
+  t.strictSame(names('eth0'), ['eth0:0', 'eth0:avahi'], 'and its IPv6 is not needed')
+  t.strictSame(names('eth?'), ['eth0:0', 'eth0:avahi'])
+  t.strictSame(names('eth0:avahi'), ['eth0:avahi'])
+  t.strictSame(names('eth0', '!eth0:0'), ['eth0:avahi'])
+  t.strictSame(names('!eth0'), ['eth01'])
 })

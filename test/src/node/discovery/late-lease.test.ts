@@ -34,7 +34,7 @@ t.test('a hub at the address of its lease opens when that comes', async (t) => {
   hub.on('warning', ({ code }) => warnings.push(code))
   await hub.start()
   await world.advance(5_000)
-  t.same([warnings, hub.diagnostics().gossip.bind], [['interface-awaited'], null])
+  t.strictSame([warnings, hub.diagnostics().gossip.bind], [['interface-awaited'], null])
   lease()
   await world.advance(3_000)
   t.equal(hub.diagnostics().gossip.bind, 'tcp://10.9.0.1:5671')

@@ -49,11 +49,11 @@ t.test('two nodes find each other, and the goodbye is reported', async (t) => {
 
   await alice.discovery.start(whereabouts(world, 1_001))
   await world.advance(60_000)
-  t.same(alice.told, [])
+  t.strictSame(alice.told, [])
 
   await bob.discovery.start(whereabouts(world, 1_002))
   await world.settle()
-  t.same(alice.told, ['b at tcp://127.0.0.1:1002'], 'at once')
+  t.strictSame(alice.told, ['b at tcp://127.0.0.1:1002'], 'at once')
   await world.advance(1_200)
   t.ok(bob.told.includes('a at tcp://127.0.0.1:1001'), 'when it may say it again')
   t.match(alice.state, {
@@ -67,7 +67,7 @@ t.test('two nodes find each other, and the goodbye is reported', async (t) => {
   await world.settle()
   t.equal(alice.told.at(-1), 'goodbye b')
   t.equal(bob.discovery.pollTimeout(), Number.POSITIVE_INFINITY)
-  t.same(bob.discovery.diagnostics(), [], 'it is on no interface any more')
+  t.strictSame(bob.discovery.diagnostics(), [], 'it is on no interface any more')
 
   await alice.discovery.stop()
   await alice.discovery.stop()
@@ -97,7 +97,7 @@ t.test('nodes with different beacon ports do not find each other', async (t) => 
     bob.discovery.start(whereabouts(world, 1_002)),
   ])
   await world.advance(300_000)
-  t.same([alice.told, bob.told], [[], []])
+  t.strictSame([alice.told, bob.told], [[], []])
   t.ok(alice.state.heard.otherNetwork > 0)
 })
 
@@ -113,7 +113,7 @@ t.test('a node that vanishes is asked for, and forgotten after its TTL', async (
   await world.advance(119_000)
   t.ok(alice.state.sent.questions > 8)
   await world.advance(2_000)
-  t.same(alice.state.instances, [])
+  t.strictSame(alice.state.instances, [])
   t.notOk(
     alice.told.some((told) => told.startsWith('goodbye')),
     'it is no event',
@@ -175,7 +175,7 @@ t.test('a neighbour on the same cable may have another subnet (mdns.md 7)', asyn
     const answers = packet.answers.map((one) => (one.type === 'A' ? { ...one, address } : one))
     world.multicast({ ...packet, answers }, { address, port: 5_353 })
   }
-  t.same(alice.told, ['b at tcp://192.168.7.1:1001'], 'but not the one of another interface')
+  t.strictSame(alice.told, ['b at tcp://192.168.7.1:1001'], 'but not the one of another interface')
   t.equal(alice.state.foreign, 1)
 })
 
@@ -201,7 +201,7 @@ t.test('a taken port does no harm, and is tried less and less often', async (t) 
     await world.settle()
     t.equal(alice.state.errors, ++errors)
   }
-  t.same(tries, [1_000, 2_000, 4_000, 8_000, 16_000, 32_000, 60_000, 60_000])
+  t.strictSame(tries, [1_000, 2_000, 4_000, 8_000, 16_000, 32_000, 60_000, 60_000])
 
   world.mdnsError = undefined
   await world.advance(60_000)
@@ -278,8 +278,8 @@ t.test('a stop while the socket opens closes it without a packet', async (t) => 
   for (const open of opening) open()
   await Promise.all([started, stopped])
   await world.advance(10_000)
-  t.same(world.packets, [])
-  t.same(alice.discovery.diagnostics(), [])
+  t.strictSame(world.packets, [])
+  t.strictSame(alice.discovery.diagnostics(), [])
 })
 
 t.test('IPv6 interfaces are not used', async (t) => {

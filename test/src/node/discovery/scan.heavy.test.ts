@@ -37,7 +37,7 @@ t.test('without the option, nothing is scanned, and a finding suggests it', asyn
   const wide = await start({}, { subnet: 'wide' })
   await start({})
   await simulation.run(20_000)
-  t.same([unicasts, ada.peers(), ada.diagnostics().scan], [[], [], null])
+  t.strictSame([unicasts, ada.peers(), ada.diagnostics().scan], [[], [], null])
   t.match(findingOf(ada, 'only-own-beacons').remedy, 'start the nodes with --scan')
   t.notMatch(findingOf(wide, 'only-own-beacons').remedy, 'scan')
 })
@@ -51,14 +51,14 @@ t.test('a scan finds a node that does not scan, and they stay peers', async (t) 
   await simulation.run(1_000)
   t.match(findingOf(ada, 'scan-unfinished').seen, /has reached 2\d of 253 addresses of 10.0.0.0.24/)
   await simulation.run(12_000)
-  t.same([namesOf(ada), namesOf(bob)], [['bob'], ['ada']])
+  t.strictSame([namesOf(ada), namesOf(bob)], [['bob'], ['ada']])
   t.match(
     ada.diagnostics().scan,
     wholeList([{ name: 'eth0', refusal: null, rounds: 1, sent: 261 }]),
   )
   t.ok(findingOf(ada, 'scan-done'))
   await simulation.run(120_000)
-  t.same([troubles, namesOf(ada)], [[], ['bob']])
+  t.strictSame([troubles, namesOf(ada)], [[], ['bob']])
 })
 
 t.test('a peer that restarts is found long before the next round', async (t) => {
@@ -69,7 +69,7 @@ t.test('a peer that restarts is found long before the next round', async (t) => 
   await simulation.runUntil(bob.stop())
   await simulation.restart(bob).start()
   await simulation.run(3_000)
-  t.same(namesOf(ada), ['bob'])
+  t.strictSame(namesOf(ada), ['bob'])
 })
 
 t.test('all nodes of two machines meet, whatever else runs there (scan.md 3.1, 3.2)', async (t) => {
@@ -85,7 +85,7 @@ t.test('all nodes of two machines meet, whatever else runs there (scan.md 3.1, 3
     await simulation.run(2_000)
   }
   for (const lyre of nodes) {
-    t.same(
+    t.strictSame(
       namesOf(lyre),
       ['a1', 'a2', 'b1', 'b2'].filter((name) => name !== lyre.name),
     )
@@ -106,7 +106,7 @@ t.test(
     await simulation.run(3_000)
     unicasts.length = 0
     await simulation.run(20_000)
-    t.same(unicasts, [])
+    t.strictSame(unicasts, [])
     t.equal(warnings.length, 1)
     t.match(
       warnings[0],
@@ -115,7 +115,7 @@ t.test(
     t.match(findingOf(ada, 'scan-refused'), { severity: 'warning' })
     simulation.moveTo(ada, '10.1.0.9')
     await simulation.run(4_000)
-    t.same(namesOf(ada), ['bob'])
+    t.strictSame(namesOf(ada), ['bob'])
     t.ok(unicasts.every(({ to }) => to.address.startsWith('10.1.0.')))
   },
 )

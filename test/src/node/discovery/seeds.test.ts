@@ -24,10 +24,10 @@ t.test('a node finds a seed by its endpoint alone', async (t) => {
   const world = new World()
   const bob = await target(world)
   const alice = node(world, { seeds: 'tcp://127.0.0.1:4000' })
-  t.same(alice.diagnostics().seeds, [])
+  t.strictSame(alice.diagnostics().seeds, [])
   await alice.start()
   await world.advance(1_000)
-  t.same([alice.peers().length, bob.peers().length], [1, 1])
+  t.strictSame([alice.peers().length, bob.peers().length], [1, 1])
   t.match(
     alice.diagnostics().seeds,
     wholeList([
@@ -35,7 +35,7 @@ t.test('a node finds a seed by its endpoint alone', async (t) => {
     ]),
   )
   await Promise.all([alice.stop(), bob.stop(), world.advance(10)])
-  t.same(alice.diagnostics().seeds, [])
+  t.strictSame(alice.diagnostics().seeds, [])
 })
 
 t.test('names are looked up at each attempt (harmony.md 8.6)', async (t) => {
@@ -51,7 +51,7 @@ t.test('names are looked up at each attempt (harmony.md 8.6)', async (t) => {
   t.match(alice.diagnostics().seeds[0], { lastReason: 'bob.example has no address' })
   world.names.set('bob.example', ['127.0.0.1'])
   await world.advance(60_000)
-  t.same(seedsOf(alice), [
+  t.strictSame(seedsOf(alice), [
     [seeds[0], 'entered'],
     [seeds[1], 'entered'],
   ])
@@ -76,7 +76,7 @@ t.test('names that get no answer are looked up one at a time', async (t) => {
     await world.advance(8_000)
     counts.push(open.size)
   }
-  t.same(counts, [3, 1, 1])
+  t.strictSame(counts, [3, 1, 1])
 })
 
 t.test('a lookup that ends after stop() is ignored', async (t) => {
@@ -91,7 +91,7 @@ t.test('a lookup that ends after stop() is ignored', async (t) => {
   await Promise.all([alice.stop(), world.advance(10)])
   answer(['127.0.0.1'])
   await world.advance(1_000)
-  t.same(alice.peers(), [])
+  t.strictSame(alice.peers(), [])
 })
 
 t.test('a seed that is this node is not dialled', async (t) => {
@@ -100,7 +100,7 @@ t.test('a seed that is this node is not dialled', async (t) => {
   await world.advance(1_000)
   t.match(alice.diagnostics().seeds, wholeList([{ state: 'self' }]))
   t.equal(alice.diagnostics().connections, 0)
-  t.same(alice.diagnostics().peers, [])
+  t.strictSame(alice.diagnostics().peers, [])
 })
 
 t.test('a seed is dialled again only after its peer left (harmony.md 8.5)', async (t) => {

@@ -44,8 +44,8 @@ t.test('each stop() waits for a hook before the goodbye, until the hook is remov
   remove()
   await start()
   await stop()
-  t.same(heard, ['last words', 'goodbye', 'last words', 'goodbye', 'goodbye'])
-  t.same(warnings, [])
+  t.strictSame(heard, ['last words', 'goodbye', 'last words', 'goodbye', 'goodbye'])
+  t.strictSame(warnings, [])
 })
 
 t.test('hooks that throw or hang cause warnings, and hold up no other hook', async (t) => {
@@ -58,7 +58,7 @@ t.test('hooks that throw or hang cause warnings, and hold up no other hook', asy
   ada.beforeStop(() => ada.stop())
   ada.beforeStop(() => ada.whisper(bob.uuid, 'last words'))
   t.ok((await stop({ lingerMs: 500 })) <= 500)
-  t.same(heard, ['last words', 'goodbye'])
+  t.strictSame(heard, ['last words', 'goodbye'])
   t.match(warnings, wholeList([/^stop-hook-failed: .*at once$/, /later$/, /longer lingerMs$/]))
 })
 
@@ -74,7 +74,7 @@ t.test('the signal of stop() ends the wait, and hooks learn that', async (t) => 
   t.ok((await stop({ lingerMs: 5_000, signal: patience.signal })) < 200)
   await t.rejects(waiting, /no more time/)
   t.equal(heard.length, 1, 'the peer sees the exit')
-  t.same(warnings, [])
+  t.strictSame(warnings, [])
 })
 
 t.test('a hook has to be a function', async (t) => {
@@ -88,5 +88,5 @@ t.test('harmony.md 6.7: a slow link can use lingerMs, which later messages do no
   ada.whisper(bob.uuid, ['picture', new Uint8Array(200_000)])
   bob.on('whisper', () => ada.whisper(bob.uuid, 'more'))
   t.ok((await stop({ lingerMs: 60_000 })) < 9_000)
-  t.same([heard[0], heard.at(-1)], ['picture', 'goodbye'])
+  t.strictSame([heard[0], heard.at(-1)], ['picture', 'goodbye'])
 })

@@ -148,7 +148,7 @@ for (const [name, { take, give, warning, isSaved }] of Object.entries(WORK)) {
 
           const code = warning ?? (waits ? 'none, because it has to arrive' : 'work-unsent')
           const isSafe = seen.hasArrived || (isSaved && !waits && age === 'young')
-          t.same(seen.codes, isSafe ? [] : [code], `${age}, log ${level}`)
+          t.strictSame(seen.codes, isSafe ? [] : [code], `${age}, log ${level}`)
           if (age === 'settled') t.equal(seen.causes[0] === 'goodbye', saysGoodbye)
         }
       }
@@ -188,7 +188,7 @@ t.test(
     WORK['a kept value'].give(lyre)
     WORK['a call'].give(lyre)
     exit(0)
-    t.same(seen.codes, [])
+    t.strictSame(seen.codes, [])
   },
 )
 
@@ -199,7 +199,7 @@ for (const name of ['a value', 'an edit of a document']) {
     lyre.logLevel = 'off'
     WORK[name].give(lyre)
     t.ok((await stop()) <= 1_000)
-    t.same(seen.codes, ['work-unsent'])
+    t.strictSame(seen.codes, ['work-unsent'])
   })
 
   t.test(`${name} is not named if its peer has got it and left`, async (t) => {
@@ -209,7 +209,7 @@ for (const name of ['a value', 'an edit of a document']) {
     await simulation.runUntil(() => seen.hasArrived)
     await simulation.runUntil(peer.stop())
     await stop()
-    t.same(seen.codes, [])
+    t.strictSame(seen.codes, [])
   })
 }
 
@@ -224,7 +224,7 @@ for (const name of ['a value', 'a shout', 'a shout in a channel', 'a whisper']) 
       if (isPaused) simulation.pause(peer)
       WORK[name].give(lyre, peer)
       const ms = await stop()
-      t.same([seen.codes, ms < 100], isPaused ? [['work-unsent'], false] : [[], true])
+      t.strictSame([seen.codes, ms < 100], isPaused ? [['work-unsent'], false] : [[], true])
       if (isPaused) simulation.resume(peer)
     })
   }
@@ -238,7 +238,7 @@ t.test('a peer that falls silent after it has confirmed the work is not named', 
   lyre.set('lyre/of-a-library', 1)
   await stop()
   simulation.resume(peer)
-  t.same(seen.codes, [])
+  t.strictSame(seen.codes, [])
 })
 
 for (const [how, name, end, codes] of [
@@ -257,7 +257,7 @@ for (const [how, name, end, codes] of [
     const run = await beginAlone(t)
     await run.simulation.runUntil(run.lyre.synced())
     WORK[name].give(run.lyre)
-    t.same([(await end(run)) ?? 0, run.seen.codes], [0, codes])
+    t.strictSame([(await end(run)) ?? 0, run.seen.codes], [0, codes])
   })
 }
 
@@ -266,7 +266,7 @@ t.test('a lone node that still searches is silent at a signal', async (t) => {
   WORK['a kept value'].give(lyre)
   WORK['an edit of a document'].give(lyre)
   await stopBySignal()
-  t.same(seen.codes, [])
+  t.strictSame(seen.codes, [])
 })
 
 for (const [first, codes] of [
@@ -282,7 +282,7 @@ for (const [first, codes] of [
     run.lyre.set('later', 2)
     await run.stopBySignal()
     run.simulation.resume(run.peer)
-    t.same(run.seen.codes, codes)
+    t.strictSame(run.seen.codes, codes)
   })
 }
 
@@ -307,7 +307,7 @@ t.test('a stop does not wait for the slow handler of a call to all', async (t) =
   const run = await begin(t, (peer) => serve(peer, lamp, { set: () => new Promise(() => {}) }))
   await settle(run)
   WORK['a call to all'].give(run.lyre)
-  t.same([(await run.stop()) < 100, run.seen.codes], [true, []])
+  t.strictSame([(await run.stop()) < 100, run.seen.codes], [true, []])
 })
 
 for (const isRead of [false, true]) {
@@ -331,7 +331,7 @@ t.test('an exit names a burst that the answer to an earlier PING can cut off', a
   await simulation.run(1)
   lyre.shout('ALL', new Uint8Array(40_000))
   exit(0)
-  t.same(seen.codes, ['work-unsent'])
+  t.strictSame(seen.codes, ['work-unsent'])
 })
 
 for (const [name, after, codes] of [
@@ -355,7 +355,7 @@ for (const [name, after, codes] of [
 
     after(lyre)
     run.exit(0)
-    t.same(seen.codes, codes)
+    t.strictSame(seen.codes, codes)
   })
 }
 
@@ -374,7 +374,7 @@ for (const [bytes, codes] of [
     await simulation.run(0)
     lyre.shout('ALL', new Uint8Array(bytes))
     run.exit(0)
-    t.same(seen.codes, codes)
+    t.strictSame(seen.codes, codes)
   })
 }
 

@@ -14,6 +14,6 @@ t.test('only a timer that is late lets waiting data go first', async (t) => {
     world.ring(world.now)
     world.defer(() => told.push('data'))
     await world.settle()
-    t.same(told, wanted)
+    t.strictSame(told, wanted)
   }
 })

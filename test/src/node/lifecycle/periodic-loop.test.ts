@@ -24,7 +24,7 @@ t.test('rounds begin at once, keep their pace, and neither overlap nor catch up'
     return simulation.sleep(durations.shift() ?? 0)
   })
   await simulation.run(5_000)
-  t.same(beginnings, [0, 1_000, 3_500, 4_500])
+  t.strictSame(beginnings, [0, 1_000, 3_500, 4_500])
 })
 
 t.test('a loop outlives its errors, and warns of them once a minute', async (t) => {
@@ -52,7 +52,7 @@ t.test('stop() aborts the signal of a round, waits for it, and ends the loop', a
   lyre.on('stop', () => story.push('stop'))
   await simulation.runUntil(Promise.all([lyre.stop(), loop]))
   await simulation.run(1_000)
-  t.same([story, warnings], [['round', 'stop'], []])
+  t.strictSame([story, warnings], [['round', 'stop'], []])
 })
 
 t.test('the last round can still use the libraries of a node that stops', async (t) => {
@@ -74,7 +74,7 @@ t.test('a round that hangs is named, and leaves libraries time to stop', async (
   lyre.beforeStop(() => simulation.sleep(500).then(() => story.push('hook')))
   lyre.on('stop', () => story.push('stop'))
   await simulation.runUntil(lyre.stop())
-  t.same(story, ['hook', 'stop'])
+  t.strictSame(story, ['hook', 'stop'])
   t.match(
     warnings,
     wholeList([{ code: 'stop-hook-failed', text: /before a round of every\(\) has ended/ }]),
@@ -91,7 +91,7 @@ t.test('a signal ends a loop, also before it begins, and leaves nothing', async 
   ending.abort()
   await loop
   await lyre.every(1, () => count++, ending)
-  t.same([count, LibraryListeners.of(lyre)?.count], [1, listeners])
+  t.strictSame([count, LibraryListeners.of(lyre)?.count], [1, listeners])
 })
 
 t.test('wrong arguments of every() are refused at once', async (t) => {
@@ -107,7 +107,7 @@ t.test('two loops with the same period and error have different causes', async (
   const { simulation, lyre } = await startNode()
   for (const ms of [500, 1_000, 1_000]) lyre.every(ms, () => Promise.reject(new TypeError('no')))
   await simulation.run(10_000)
-  t.same(
+  t.strictSame(
     lyre
       .problems()
       .map(({ subject, cause }) => `${subject} ${cause}`)

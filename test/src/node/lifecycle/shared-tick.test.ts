@@ -32,7 +32,7 @@ t.test('an idle node, its heartbeat and a loop wake together, each second or soo
   t.ok(wakeUps.size <= 150, `${wakeUps.size} wake-ups`)
   for (const times of [beats, rounds]) {
     const gaps = times.slice(1).map((at, index) => Math.round(at - times[index]))
-    t.same(
+    t.strictSame(
       gaps.filter((ms) => ms < 900 || ms > 1_000),
       [],
     )

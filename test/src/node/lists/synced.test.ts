@@ -41,7 +41,7 @@ t.test('each question of a new node gets the whole answer, without a fixed wait'
   await equip(simulation, doors)
   for (const [name, question] of Object.entries(QUESTIONS)) {
     const { tookMs, ...answer } = await ask(question)
-    t.same(answer, { count: 3, isComplete: true }, name)
+    t.strictSame(answer, { count: 3, isComplete: true }, name)
     t.ok(tookMs < 200, `${name} took ${tookMs} ms`)
   }
 })
@@ -52,7 +52,7 @@ t.test('each question of an established node gets the whole answer', async (t) =
   for (const [name, question] of Object.entries(QUESTIONS)) {
     const { lyre } = await startLaptop(simulation)
     await simulation.run(5_000)
-    t.same(await simulation.runUntil(question(lyre)), { count: 3, isComplete: true }, name)
+    t.strictSame(await simulation.runUntil(question(lyre)), { count: 3, isComplete: true }, name)
     await simulation.runUntil(lyre.stop())
   }
 })
@@ -77,7 +77,7 @@ t.test('a node that only the asker cannot reach is named', async (t) => {
   const lyre = simulation.createLyre({ name: 'laptop' })
   simulation.partition([[lyre], [doors[0]]])
   await simulation.runUntil(lyre.start())
-  t.same(await simulation.runUntil(repliesOf(lyre)), [
+  t.strictSame(await simulation.runUntil(repliesOf(lyre)), [
     'door-1 unreachable',
     'door-2 locked',
     'door-3 locked',
@@ -189,7 +189,7 @@ t.test('questions about members are no messages of the program', async (t) => {
   const counts = () => [lyre, ...doors].map((node) => node.diagnostics().messages.sent)
   const before = counts()
   await simulation.runUntil(lyre.synced())
-  t.same(counts(), before)
+  t.strictSame(counts(), before)
 })
 
 t.test('all() warns if its time ends before the search', async (t) => {
@@ -197,7 +197,7 @@ t.test('all() warns if its time ends before the search', async (t) => {
   simulation.crash(doors[0], { by: 'power' })
   await simulation.run(40_000)
   const { lyre, warnings } = await startLaptop(simulation)
-  t.same(await simulation.runUntil(repliesOf(lyre, { timeoutMs: 500 })), ['door-2 locked'])
+  t.strictSame(await simulation.runUntil(repliesOf(lyre, { timeoutMs: 500 })), ['door-2 locked'])
   t.match(warnings, wholeList([/^all\(\) may have missed servers of door/]))
   await simulation.runUntil(repliesOf(lyre))
   await simulation.run(10_000)
@@ -216,7 +216,7 @@ t.test('only the first short all() waits and warns after a machine has vanished'
     await ask()
     await simulation.run(pauseMs)
     const begunAt = simulation.now
-    t.same(await ask(), ['door-2 locked'])
+    t.strictSame(await ask(), ['door-2 locked'])
     t.ok(simulation.now - begunAt < 200)
     t.equal(warnings.length, 1)
 
@@ -253,9 +253,9 @@ t.test('all() does not miss a node that only calls, until that serves', async (t
     return replies
   }
   await simulation.runUntil(repliesOf(colleague))
-  t.same(await repliesWhileAsleep(), ['door-1 locked'])
+  t.strictSame(await repliesWhileAsleep(), ['door-1 locked'])
   serve(colleague, DOOR, { lock: () => 'locked' })
-  t.same(await repliesWhileAsleep(), ['colleague unreachable', 'door-1 locked'])
+  t.strictSame(await repliesWhileAsleep(), ['colleague unreachable', 'door-1 locked'])
 })
 
 t.test('all() waits for a slow first server, and names one that it cannot reach', async (t) => {
@@ -330,7 +330,7 @@ t.test(
       'misses nothing': async (lyre) => lyre.values('window'),
     }
     for (const [name, program] of Object.entries(silent))
-      t.same(await warningsOf(program), [], name)
+      t.strictSame(await warningsOf(program), [], name)
   },
 )
 
@@ -345,7 +345,7 @@ t.test('a later all() ignores a server of another service, but names a new door'
   for (const silentMs of [2_100, 60_000]) {
     await simulation.run(silentMs)
     const begunAt = simulation.now
-    t.same(await simulation.runUntil(repliesOf(lyre)), ['door-1 locked'])
+    t.strictSame(await simulation.runUntil(repliesOf(lyre)), ['door-1 locked'])
     t.ok(simulation.now - begunAt < 10, `after ${silentMs} ms of silence`)
   }
 
@@ -354,7 +354,7 @@ t.test('a later all() ignores a server of another service, but names a new door'
   simulation.partition([[lyre], [door]])
   await simulation.runUntil(door.start())
   await simulation.run(5_000)
-  t.same(await simulation.runUntil(repliesOf(lyre)), ['door-1 locked', 'door-2 unreachable'])
+  t.strictSame(await simulation.runUntil(repliesOf(lyre)), ['door-1 locked', 'door-2 unreachable'])
 })
 
 t.test('two nodes that no peer can dial name each other without a long wait', async (t) => {

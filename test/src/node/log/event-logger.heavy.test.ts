@@ -59,7 +59,7 @@ t.test('a collector gets the events of a node from start to stop', async (t) => 
   const { endpoint } = bob
   await stopped(world, bob)
   await world.advance(1_000)
-  t.same(linesOf(events, bob.uuid).sort(), [
+  t.strictSame(linesOf(events, bob.uuid).sort(), [
     'info enter alice',
     'info join CHAT',
     'info join CHAT',
@@ -73,13 +73,13 @@ t.test('a collector gets the events of a node from start to stop', async (t) => 
 
   const records = recordsOf(events)
   const about = (name: string) => records.filter(({ event }) => nameOfEvent(event) === name)
-  t.same(about('enter')[0]?.fields, { name: 'alice', endpoint: alice.endpoint })
-  t.same(about('text')[0]?.fields, { celsius: 31 })
-  t.same(
+  t.strictSame(about('enter')[0]?.fields, { name: 'alice', endpoint: alice.endpoint })
+  t.strictSame(about('text')[0]?.fields, { celsius: 31 })
+  t.strictSame(
     about('leave').map(({ peer }) => peer),
     [undefined, alice.uuid],
   )
-  t.same(new Set(records.map(({ node }) => node)), new Set([bob.uuid]), 'alice logs nothing')
+  t.strictSame(new Set(records.map(({ node }) => node)), new Set([bob.uuid]), 'alice logs nothing')
   await stopped(world, alice)
 })
 
@@ -104,7 +104,7 @@ t.test('a changed level applies to connected collectors at once', async (t) => {
   bob.logLevel = 'off'
   bob.log('error', 'unheard')
   await world.advance(1_000)
-  t.same(linesOf(events, bob.uuid), ['debug text a detail', 'error text heard'])
+  t.strictSame(linesOf(events, bob.uuid), ['debug text a detail', 'error text heard'])
 
   for (const level of ['loud', '', 'OFF', undefined]) {
     t.throws(() => {
@@ -130,8 +130,12 @@ t.test('records logged while a node is stopped are sent after its start', async 
   await restarted
   bob.log('error', 'after')
   await world.advance(1_000)
-  t.same(linesOf(events, bob.uuid), ['error text before', 'error text between', 'error text after'])
-  t.same(
+  t.strictSame(linesOf(events, bob.uuid), [
+    'error text before',
+    'error text between',
+    'error text after',
+  ])
+  t.strictSame(
     events.filter(({ type }) => type !== 'record'),
     [],
     'no gap, and no restart: it counts on',
@@ -310,7 +314,7 @@ for (const fidelity of FIDELITIES) {
     const told = recordsOf(runs[0] ?? [])
     t.ok(told.length > 10)
     t.ok(told.some(({ event }) => nameOfEvent(event) === 'status'))
-    t.same(runs[0], runs[1])
+    t.strictSame(runs[0], runs[1])
   })
 
   t.test(`a status covers 30 s, at fidelity ${fidelity}`, async (t) => {
@@ -421,7 +425,7 @@ t.test('the status has no timer if the level excludes it', async (t) => {
     handleTimeout(1_000)
     t.equal(logger.pollTimeout(), 31_000, 'somebody listens')
     handleTimeout(30_999)
-    t.same(said, [])
+    t.strictSame(said, [])
     handleTimeout(31_000)
     t.match(
       said,
@@ -433,7 +437,7 @@ t.test('the status has no timer if the level excludes it', async (t) => {
     t.equal(logger.pollTimeout(), Number.POSITIVE_INFINITY)
   }
 
-  t.same(calls, [1_000, 31_000, 1_000, 31_000, 1_000, 31_000])
+  t.strictSame(calls, [1_000, 31_000, 1_000, 31_000, 1_000, 31_000])
 })
 
 /** An observer without a node, with its own timer, and a peer that collects at AT. */
@@ -469,7 +473,7 @@ t.test('a collector that enters during start() is dialled at once', async (t) =>
   const { logger, enter } = observed(world)
   enter()
   await world.advance(1_000)
-  t.same(world.streams, [], 'not before we are there')
+  t.strictSame(world.streams, [], 'not before we are there')
   logger.start({ endpoint: 'tcp://127.0.0.1:1', places: [] })
   await world.settle()
   t.equal(receiver.diagnostics().connections, 1)
@@ -498,8 +502,8 @@ t.test('a collector of a start that failed is forgotten', async (t) => {
   logger.handleFailure(new Error('the port is taken'))
   logger.start({ endpoint: 'tcp://127.0.0.1:1', places: [] })
   await world.advance(1_000)
-  t.same(logger.diagnostics().log.collectors, [])
-  t.same(world.streams, [])
+  t.strictSame(logger.diagnostics().log.collectors, [])
+  t.strictSame(world.streams, [])
   enter()
   await world.settle()
   t.match(logger.diagnostics().log.collectors, wholeList([{ endpoint: AT, state: 'connected' }]))
@@ -555,7 +559,7 @@ t.test('a collector gets its own records, to the last (log.md 5.9)', async (t) =
     t.match(alice.diagnostics().log.collectors, wholeList([{ endpoint: AT, state: 'connected' }]))
     await stopped(world, alice)
     await world.advance(1_000)
-    t.same(linesOf(events, uuid), ['info text before', `info start ${endpoint}`, 'info stop'])
+    t.strictSame(linesOf(events, uuid), ['info text before', `info start ${endpoint}`, 'info stop'])
   }
   const world = new World()
   const headers = { 'X-ZRELOG': 'nowhere' }
@@ -593,7 +597,11 @@ t.test('level off closes the connections and keeps the records (log.md 5.8)', as
   bob.log('error', 'one')
   bob.logLevel = 'off'
   await world.advance(1_000)
-  t.same(linesOf(first.events, bob.uuid), ['error text one'], 'what was said just before left')
+  t.strictSame(
+    linesOf(first.events, bob.uuid),
+    ['error text one'],
+    'what was said just before left',
+  )
   t.match(bob.diagnostics().log, { kept: 1, collectors: { length: 0 } })
   t.equal(first.receiver.diagnostics().connections, 0)
 
@@ -602,12 +610,12 @@ t.test('level off closes the connections and keeps the records (log.md 5.8)', as
   const carl = new Lyre({ name: 'carl', ...COLLECTOR }, world.host())
   await carl.start()
   await world.advance(10_000)
-  t.same(second.events, [], 'nothing leaves')
+  t.strictSame(second.events, [], 'nothing leaves')
 
   bob.logLevel = 'error'
   bob.log('error', 'two')
   await world.advance(10_000)
-  t.same(linesOf(second.events, bob.uuid), ['error text one', 'error text two'])
+  t.strictSame(linesOf(second.events, bob.uuid), ['error text one', 'error text two'])
 
   const stopping = bob.stop()
   bob.logLevel = 'off'

@@ -120,7 +120,7 @@ t.test('a level in colours is understood', async (t) => {
   ]) {
     const levels: string[] = []
     logStream({ log: (level) => levels.push(level) }).write(`${line}\n`)
-    t.same(levels, ['error'], JSON.stringify(line))
+    t.strictSame(levels, ['error'], JSON.stringify(line))
   }
 })
 
@@ -145,5 +145,5 @@ t.test('the level in a line of text never lowers that of its stream', async (t) 
   logStream({ log: (level) => levels.push(level) }, { level: 'warning' }).write(
     'debug: a\nerror: b\n',
   )
-  t.same(levels, ['warning', 'error'])
+  t.strictSame(levels, ['warning', 'error'])
 })

@@ -50,7 +50,7 @@ t.test('logs follow a collector that gets a new address (log.md 7.2)', async (t)
   simulation.moveTo(collector.lyre, '10.0.0.99')
   pi.log('info', 'after the move')
   await simulation.run(8_000)
-  t.same(texts(), ['after the move'])
+  t.strictSame(texts(), ['after the move'])
   t.match(
     pi.diagnostics().log.collectors,
     wholeList([{ endpoint: '10.0.0.99', state: 'connected' }]),
@@ -83,7 +83,7 @@ t.test(
       await simulation.run(100)
     }
     await simulation.run(5_000)
-    t.same(texts().map(Number), logged.map(Number))
+    t.strictSame(texts().map(Number), logged.map(Number))
   },
 )
 
@@ -94,8 +94,8 @@ t.test('a job that stops at once delivers its records (log.md 7.8)', async (t) =
   job.log('error', 'the backup has failed')
   await simulation.runUntil(job.stop())
   await simulation.run(1_000)
-  t.same([texts(), warnings, isSaved()], [['the backup has failed'], [], false])
-  t.same(
+  t.strictSame([texts(), warnings, isSaved()], [['the backup has failed'], [], false])
+  t.strictSame(
     [lyre, job].map((node) => node.diagnostics().messages.lost),
     [0, 0],
   )
@@ -111,7 +111,7 @@ t.test('a job whose records reach nobody is warned, unless they are for debuggin
     const job = await start({ log: { level: 'debug' } })
     job.log(level, 'x')
     await simulation.runUntil(job.stop())
-    t.same(warnings, expected)
+    t.strictSame(warnings, expected)
   }
 })
 
@@ -121,7 +121,7 @@ t.test('a job is warned whose warnings the only collector does not want', async 
   const job = await start()
   job.log('warning', 'x')
   await simulation.runUntil(job.stop())
-  t.same(warnings, ['log-unsent'])
+  t.strictSame(warnings, ['log-unsent'])
 })
 
 t.test('two boots with one uuid and the same clock are two runs (log.md 4.2)', async (t) => {
@@ -135,7 +135,7 @@ t.test('two boots with one uuid and the same clock are two runs (log.md 4.2)', a
     pi.log('error', text)
     await simulation.run(3_000)
   }
-  t.same(texts(), ['first', 'restart', 'second'])
+  t.strictSame(texts(), ['first', 'restart', 'second'])
 })
 
 for (const [how, end] of [
@@ -154,7 +154,7 @@ for (const [how, end] of [
       const again = await start({ state: 'state' })
       simulation.setWallClock(again, -86_400_000)
       await collect()
-      t.same([texts(), warnings], [['the pump has stalled', 'restart'], []])
+      t.strictSame([texts(), warnings], [['the pump has stalled', 'restart'], []])
       const line = lines.find(({ record }) => record?.level === 'error')
       t.ok(Math.abs(line.time - time) < 100, `${line.time - time} ms off`)
     },
@@ -184,7 +184,7 @@ t.test(
       const own = ['text', 'start', 'stop']
       const arrived = ofJobs.filter(({ record }) => own.includes(record?.event)).length
       t.equal(arrived + lost, 43 * 22)
-      t.same(JSON.parse(world.simulation.disk('pi').readFile(FILE, 'utf8')).runs, [])
+      t.strictSame(JSON.parse(world.simulation.disk('pi').readFile(FILE, 'utf8')).runs, [])
     }
   },
 )
@@ -207,7 +207,7 @@ t.test(
     await world.collect({ keeps: false })
     await runJobs(world, 40, { keepUuid: true })
     const told = () => world.texts().filter((text) => text !== 'restart')
-    t.same(told(), Array(800).fill('reading'))
+    t.strictSame(told(), Array(800).fill('reading'))
     await world.collect()
     await runJobs(world, 1, { keepUuid: true })
     t.ok(told().includes('gap'))
@@ -232,7 +232,7 @@ for (const by of ['power', 'kill']) {
     simulation.crash(pi, { by })
     await start({ state: 'state' })
     await collect()
-    t.same(texts(), ['reading', 'restart'])
+    t.strictSame(texts(), ['reading', 'restart'])
   })
 }
 
@@ -252,7 +252,7 @@ for (const end of ['stop', 'kill']) {
     await start({ state: 'state' })
     await collect()
     const events = lines.map(({ record }) => record?.event)
-    t.same([events.includes('exit'), events.includes('stop')], [true, end === 'stop'])
+    t.strictSame([events.includes('exit'), events.includes('stop')], [true, end === 'stop'])
   })
 }
 
@@ -285,7 +285,7 @@ t.test('last words stay until a collector keeps them (log.md 7.5)', async (t) =>
     await simulation.runUntil((await collect({ keeps })).stop())
   }
   // The second and the third run have ended without a collector that keeps, so they come later too.
-  t.same(texts(), ['once', 'restart', 'once', 'restart', 'restart', 'restart'])
+  t.strictSame(texts(), ['once', 'restart', 'once', 'restart', 'restart', 'restart'])
 })
 
 t.test(
@@ -353,7 +353,7 @@ t.test('a collector of errors leaves the records around them for another (log.md
     pi = await start({ state: 'state' })
     await simulation.runUntil((await collect({ level })).stop())
   }
-  t.same(texts(), ['the pump has stalled', 'restart', 'the valve opens', 'restart'])
+  t.strictSame(texts(), ['the pump has stalled', 'restart', 'the valve opens', 'restart'])
 })
 
 t.test('an error leaves before the program blocks (log.md 7.3)', async (t) => {
@@ -363,7 +363,7 @@ t.test('an error leaves before the program blocks (log.md 7.3)', async (t) => {
   for (const text of ['one', 'two']) pi.log('error', text)
   simulation.pause(pi)
   await simulation.run(1_000)
-  t.same(texts(), ['one', 'two'])
+  t.strictSame(texts(), ['one', 'two'])
   simulation.resume(pi)
 })
 
@@ -427,10 +427,10 @@ t.test('a watch gets the logs of its own node and of peers, until it is closed',
   const watch = watchLogs(own, { level: 'warning' })
   watch.on('line', ({ record }) => texts.push(record.text))
   await simulation.run(1_000)
-  t.same([texts.sort(), watch.nodeCount], [['own', 'pi'], 2])
+  t.strictSame([texts.sort(), watch.nodeCount], [['own', 'pi'], 2])
   watch.close()
   await simulation.run(1_000)
-  t.same(pi.diagnostics().log.collectors, [])
+  t.strictSame(pi.diagnostics().log.collectors, [])
   t.throws(() => watchLogs({}), /takes a node/)
   t.throws(() => watchLogs(own, { level: 'all' }), /level has to be/)
 })

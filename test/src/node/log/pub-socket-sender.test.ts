@@ -93,7 +93,7 @@ t.test('the level can change, also to off', async (t) => {
   const sender = senderOf(world, { level: 'off' })
   announce(sender)
   await world.settle()
-  t.same(raws, [])
+  t.strictSame(raws, [])
   sender.setLevel('warning')
   const raw = await subscribe(world, raws)
   for (const level of ['warning', 'info', 'off'] as const) {
@@ -101,7 +101,7 @@ t.test('the level can change, also to off', async (t) => {
     sender.log(entryOf(level))
   }
   await world.settle()
-  t.same(textsOf(raw), ['info'], 'what was said at once before is not lost')
+  t.strictSame(textsOf(raw), ['info'], 'what was said at once before is not lost')
   t.equal(raw.over, 'closed by the peer')
   t.match(sender.diagnostics(), { kept: 1, collectors: { length: 0 } })
   sender.setLevel('debug')
@@ -119,7 +119,7 @@ t.test('a collector that does not read is closed 1 s after level off', async (t)
   const stream = world.streams[0] as WatchedStream
   stream.stall()
   sender.setLevel('off')
-  t.same(sender.diagnostics().collectors, [])
+  t.strictSame(sender.diagnostics().collectors, [])
   await world.advance(999)
   t.ok(stream.owner)
   await world.advance(1)
@@ -129,7 +129,7 @@ t.test('a collector that does not read is closed 1 s after level off', async (t)
   sender.setLevel('info')
   sender.setLevel('off')
   await world.settle()
-  t.same(sender.diagnostics().collectors, [], 'also one that was being dialled')
+  t.strictSame(sender.diagnostics().collectors, [], 'also one that was being dialled')
   await stopped(world, sender)
 })
 
@@ -139,7 +139,7 @@ t.test('an address that a peer may not name is not dialled', async (t) => {
   t.notOk(sender.announce('1', 'tcp://10.0.0.9:9000', ['127.0.0.1']))
   t.notOk(sender.announce('1', 'tcp://localhost:9000', ['127.0.0.1']))
   await world.settle()
-  t.same(world.streams, [])
+  t.strictSame(world.streams, [])
 })
 
 t.test('four collectors are served, and the next when one has left', async (t) => {
@@ -149,7 +149,7 @@ t.test('four collectors are served, and the next when one has left', async (t) =
   const sender = senderOf(world)
   for (const port of ports) announce(sender, `tcp://127.0.0.1:${port}`)
   await world.settle()
-  t.same(
+  t.strictSame(
     raws.map(({ length }) => length),
     [1, 1, 1, 1, 0],
   )
@@ -174,7 +174,7 @@ t.test('a missing collector is dialled less and less often', async (t) => {
   )
   const { lines } = await receiverOf(world)
   await world.advance(5_100)
-  t.same(lines(), ['before'])
+  t.strictSame(lines(), ['before'])
   sender.forget(AT)
   const count = dials.length
   await world.advance(60_000)
@@ -193,7 +193,7 @@ t.test('a sleep does not count as silence of a collector (zmtp.md 5.4)', async (
     world.now += wakes ? 3_000 : 3_600_000
     if (wakes) sender.handleWake(world.now)
     await world.advance(2_499)
-    t.same(sender.diagnostics().counters, {})
+    t.strictSame(sender.diagnostics().counters, {})
     await world.advance(1)
     t.match(sender.diagnostics().counters, { 'refused: zmtp.md 5.4': 1 })
     await stopped(world, sender)
@@ -238,7 +238,7 @@ t.test('a collector with too many topics is closed and dialled again', async (t)
   await world.settle()
   t.equal(raws[0]?.over, 'closed by the peer')
   const { counters, collectors } = sender.diagnostics()
-  t.same(counters, { 'refused: zmtp.md 7.6': 1 })
+  t.strictSame(counters, { 'refused: zmtp.md 7.6': 1 })
   t.match(
     collectors,
     wholeList([{ state: 'waiting', lastError: 'more than 64 topics (zmtp.md 7.6)' }]),
@@ -258,7 +258,7 @@ t.test('cancelled topics are not sent', async (t) => {
   await world.settle()
   sender.log(entryOf('unheard'))
   await world.settle()
-  t.same(textsOf(raw), [])
+  t.strictSame(textsOf(raw), [])
   await stopped(world, sender)
 })
 
@@ -271,7 +271,7 @@ t.test('stop() sends the last records first', async (t) => {
   sender.log(entryOf('last words'))
   await Promise.all([world.settle(), sender.stop(1_000)])
   await world.advance(100)
-  t.same(lines(), ['last words'])
+  t.strictSame(lines(), ['last words'])
 })
 
 /** More records than a stream takes at once, and fewer than the ring holds. */
@@ -307,7 +307,7 @@ t.test('after level off only records of the earlier topics leave (log.md 5.8)', 
   ours.flow()
   await world.settle()
   t.ok(raw.messages.length > 100)
-  t.same(new Set(textsOf(raw)), new Set([LONG]))
+  t.strictSame(new Set(textsOf(raw)), new Set([LONG]))
   t.equal(raw.over, 'closed by the peer')
   await stopped(world, sender)
 })

@@ -29,7 +29,7 @@ t.test('records of two nodes are put in one order', async (t) => {
 
   for (const sender of senders) announce(sender)
   await world.advance(60)
-  t.same(lines(), ['0 1', '0 2', '0 3', '1 1', '1 2', '1 3'])
+  t.strictSame(lines(), ['0 1', '0 2', '0 3', '1 1', '1 2', '1 3'])
   t.match(events[0], {
     type: 'record',
     node: { uuid: NODE, name: 'kitchen', address: '127.0.0.1' },
@@ -43,14 +43,14 @@ t.test('records of two nodes are put in one order', async (t) => {
   await world.advance(49)
   t.equal(lines().length, 6, 'they wait for others')
   await world.advance(2)
-  t.same(lines().slice(6), ['one', 'other'])
+  t.strictSame(lines().slice(6), ['one', 'other'])
 
   const { nodes, held, connections, endpoints } = receiver.diagnostics()
-  t.same(nodes.map(({ name, records, lost }) => `${name} ${records} ${lost}`).sort(), [
+  t.strictSame(nodes.map(({ name, records, lost }) => `${name} ${records} ${lost}`).sort(), [
     'hall 4 0',
     'kitchen 4 0',
   ])
-  t.same({ held, connections, endpoints }, { held: 0, connections: 2, endpoints: [AT] })
+  t.strictSame({ held, connections, endpoints }, { held: 0, connections: 2, endpoints: [AT] })
   await Promise.all([world.settle(), receiver.stop(), ...senders.map((sender) => sender.stop())])
 })
 
@@ -76,14 +76,14 @@ t.test('a changed level applies to connected nodes', async (t) => {
     await world.advance(60)
   }
   await say('first')
-  t.same(lines(), ['first 1', 'first 2'])
+  t.strictSame(lines(), ['first 1', 'first 2'])
   receiver.setLevel('info')
   await world.advance(60)
-  t.same(lines().slice(2), ['first 3'], 'what is in the ring comes as well')
+  t.strictSame(lines().slice(2), ['first 3'], 'what is in the ring comes as well')
   receiver.setLevel('error')
   await world.settle()
   await say('then')
-  t.same(lines().slice(3), ['then 1'])
+  t.strictSame(lines().slice(3), ['then 1'])
   await Promise.all([world.settle(), receiver.stop(), sender.stop()])
 })
 
@@ -92,14 +92,14 @@ t.test('a node with version 1 is read, and asked for both versions', async (t) =
   const { receiver, events, lines } = await receiverOf(world, { level: 'error' })
   const raw = nodeAt(world)
   await world.settle()
-  t.same(
+  t.strictSame(
     raw.events.map((event) => event.type === 'subscribe' && toHex(event.topic)),
     [false, 'aaa20101', 'aaa20201'],
   )
   raw.send(ENTER, Uint8Array.of(1, 2, 3), ENTER)
   await world.advance(60)
   t.match(events, wholeList([{ node: { hash: 42_535, uuid: undefined } }, { type: 'record' }]))
-  t.same(lines(), ['', ''])
+  t.strictSame(lines(), ['', ''])
   t.match(receiver.diagnostics().refused, { malformed: 1 })
   t.equal(raw.over, '')
   await Promise.all([world.settle(), receiver.stop()])
@@ -114,7 +114,7 @@ t.test('a restarted collector reports the records that it missed', async (t) => 
   await world.settle()
   for (const text of ['1', '2']) sender.log(entryOf(text))
   await Promise.all([world.settle(), first.receiver.stop()])
-  t.same(first.lines(), ['1', '2'], 'what was held is given at the end')
+  t.strictSame(first.lines(), ['1', '2'], 'what was held is given at the end')
   for (let count = 3; count <= 5_000; count++) sender.log(entryOf(String(count)))
   const second = await receiverOf(world)
   await world.advance(6_000)
@@ -150,7 +150,7 @@ t.test('only a connection that breaks the protocol is closed', async (t) => {
   const last = more.find(({ over }) => over === '')
   last?.send(ENTER)
   await world.advance(60)
-  t.same(lines(), [''])
+  t.strictSame(lines(), [''])
   t.match(receiver.diagnostics().counters, {
     'refused: zmtp.md 3.3': 1,
     'refused: zmtp.md 4.2': 1,
@@ -238,18 +238,22 @@ t.test('a node that vanished is asked, then closed (log.md 6.10)', async (t) => 
   const written = (raw: Raw) => (raw.stream as WatchedStream).writeCount
   const before = [written(quiet), written(old)]
   await world.advance(1_000)
-  t.same(lines(), [''], 'what was on its way when it died is lost')
+  t.strictSame(lines(), [''], 'what was on its way when it died is lost')
   t.equal(receiver.diagnostics().connections, 3)
 
   await world.advance(9_999)
   t.equal(receiver.diagnostics().connections, 3)
-  t.same([written(quiet), written(old)], [(before[0] ?? 0) + 1, before[1]], 'a PONG, and nothing')
+  t.strictSame(
+    [written(quiet), written(old)],
+    [(before[0] ?? 0) + 1, before[1]],
+    'a PONG, and nothing',
+  )
   await world.advance(1)
   t.equal(receiver.diagnostics().connections, 2)
   t.match(receiver.diagnostics().counters, { 'does not answer': 1 })
 
   await world.advance(100_000)
-  t.same([quiet.over, old.over], ['', ''])
+  t.strictSame([quiet.over, old.over], ['', ''])
   t.equal(receiver.diagnostics().connections, 2)
   await Promise.all([world.settle(), receiver.stop()])
 })
@@ -285,7 +289,7 @@ t.test('a collector that slept extends all deadlines (log.md 6.10)', async (t) =
   await world.advance(2_499)
   t.equal(receiver.diagnostics().connections, 2)
   await world.advance(1)
-  t.same(receiver.diagnostics().counters, { 'refused: zmtp.md 5.4': 1 })
+  t.strictSame(receiver.diagnostics().counters, { 'refused: zmtp.md 5.4': 1 })
   await world.advance(2_500)
   t.match(receiver.diagnostics(), { connections: 0, counters: { 'refused: zmtp.md 4.5': 1 } })
   await Promise.all([world.settle(), receiver.stop()])

@@ -83,7 +83,7 @@ t.test('lines may be split, be bytes, or be no JSON', (t) => {
   }
   stream.write('vel":"LOUD","msg":')
   stream.end()
-  t.same(log.said, [
+  t.strictSame(log.said, [
     ['error', 'grüß', undefined],
     ['info', 'plain text', undefined],
     ['info', '[1]', undefined],
@@ -109,7 +109,7 @@ t.test('a line that is nested too deeply becomes a text', async (t) => {
   const log = new Log()
   const line = `{"msg":${'['.repeat(50_000)}${']'.repeat(50_000)}}`
   logStream(log).write(`${line}\n`)
-  t.same(log.said, [['info', line, undefined]])
+  t.strictSame(log.said, [['info', line, undefined]])
 })
 
 /** What a node with this level is told for some lines. */
@@ -128,7 +128,7 @@ t.test('the levels of syslog, Python, Java and Go keep their severity', async (t
   ] as const) {
     for (const key of ['level', 'severity', 'levelname', 'log.level']) {
       const lines = levels.map((level) => ({ [key]: level, message: 'hot' }))
-      t.same(
+      t.strictSame(
         saidOf(lines),
         lines.map(() => [wanted, 'hot', undefined]),
       )
@@ -146,7 +146,7 @@ t.test('a field called level does not replace the level of pino', async (t) => {
   const logger = pino({ base: null }, logStream(log))
   logger.error({ level: 3.5, message: 'mine' }, 'the tank is low')
   logger.warn({ level: 'debug', severity: 'critical' }, 'two')
-  t.same(log.said, [
+  t.strictSame(log.said, [
     ['error', 'the tank is low', { level: 3.5, message: 'mine' }],
     ['warning', 'two', { level: 'debug', severity: 'critical' }],
   ])
@@ -154,8 +154,8 @@ t.test('a field called level does not replace the level of pino', async (t) => {
 
 t.test('an unknown level stays a field, and the node records the line', async (t) => {
   for (const level of ['LOUD', -1, null, { of: 3 }]) {
-    t.same(saidOf([{ level, msg: 'one' }]), [['info', 'one', { level }]])
-    t.same(saidOf([{ level, msg: 'one' }], 'error'), [['error', 'one', { level }]])
+    t.strictSame(saidOf([{ level, msg: 'one' }]), [['info', 'one', { level }]])
+    t.strictSame(saidOf([{ level, msg: 'one' }], 'error'), [['error', 'one', { level }]])
   }
 })
 
@@ -167,7 +167,7 @@ t.test('a line that is cut off keeps its level', async (t) => {
 
 t.test('the nested level of ECS counts, and its neighbours stay fields', async (t) => {
   const lines = [{ log: { level: 'error' } }, { log: { level: 'warn', logger: 'pump' } }]
-  t.same(saidOf(lines), [
+  t.strictSame(saidOf(lines), [
     ['error', '', undefined],
     ['warning', '', { log: { logger: 'pump' } }],
   ])
@@ -179,7 +179,7 @@ t.test('a field called time stays, unless it is the timestamp of the logger', as
   pino({ base: null }, logStream(log)).info({ time: date })
   pino({ base: null, timestamp: false }, logStream(log)).info({ time: 'noon' })
   const others = saidOf([{ time: 12 }, { time: date, timestamp: 1 }, { time: date }])
-  t.same(
+  t.strictSame(
     [...log.said, ...others].map(([, , fields]) => fields),
     [{ time: date }, { time: 'noon' }, { time: 12 }, { time: date, timestamp: 1 }, undefined],
   )
@@ -265,7 +265,7 @@ t.test('the fields of a very long line that find no room are counted', async (t)
   const [[level, text, kept = {}] = []] = saidOfText(
     JSON.stringify({ ...fields, levelname: 'ERROR', message: 'no' }),
   )
-  t.same([level, text], ['error', 'no'])
+  t.strictSame([level, text], ['error', 'no'])
   t.match(kept, { key0: 0, '…': `${50_001 - Object.keys(kept).length} more` })
 })
 
@@ -285,7 +285,7 @@ t.test('a line that is broken JSON stays whole, at the level that it names', asy
     '{"v": undefined, "level": "error"}',
     '{"msg":"one","level":"error"}{"msg":"two","level":"error"}',
   ]) {
-    t.same(saidOfText(line), [['error', line, undefined]])
+    t.strictSame(saidOfText(line), [['error', line, undefined]])
   }
 })
 
@@ -297,7 +297,7 @@ t.test('a field called severity does not replace the level', async (t) => {
     { severity: 'critical', level: 'info' },
     { severity: 'ERROR', level: 12 },
   ]
-  t.same(saidOf(lines), [
+  t.strictSame(saidOf(lines), [
     ['error', '', { severity: 7 }],
     ['error', '', { severity: 'info' }],
     ['error', '', { severity: 7 }],
@@ -309,8 +309,8 @@ t.test('a field called severity does not replace the level', async (t) => {
 t.test('lines without a level are recorded, unless the option level says otherwise', async (t) => {
   const text = 'Traceback:\n{"msg":"one"}\n{"level":"LOUD"}\n{"level":"debug"}'
   const levelsOf = (options = {}) => saidOfText(text, 'warning', options).map(([level]) => level)
-  t.same(levelsOf(), ['warning', 'warning', 'warning', 'debug'])
-  t.same(levelsOf({ level: 'info' }), ['info', 'info', 'info', 'debug'])
+  t.strictSame(levelsOf(), ['warning', 'warning', 'warning', 'debug'])
+  t.strictSame(levelsOf({ level: 'info' }), ['info', 'info', 'info', 'debug'])
   t.throws(() => levelsOf({ level: 'warn' }), { name: 'UsageError', message: /not warn/ })
 })
 
@@ -350,7 +350,7 @@ t.test('pipes wait for the collector, which gets each line of their bursts', asy
   for (const stream of streams) await pipeBurst(stream)
   await simulation.run(10_000)
   await Promise.all(finished)
-  t.same(counts, { texts: 2 * BURST_COUNT, lost: 0 })
+  t.strictSame(counts, { texts: 2 * BURST_COUNT, lost: 0 })
 })
 
 t.test('a collector that takes nothing holds up a pipe only briefly', async (t) => {
@@ -375,7 +375,7 @@ t.test('a collector that wants only some levels gets each of their lines', async
     `${`${'x'.repeat(200)}\n`.repeat(9)}{"level":20}\n`.repeat(4_000),
   )
   await simulation.run(4_000)
-  t.same(counts, { texts: 36_000, lost: 0 })
+  t.strictSame(counts, { texts: 36_000, lost: 0 })
 })
 
 t.test('a generator waits for the collector as a pipe does', async (t) => {
@@ -385,7 +385,7 @@ t.test('a generator waits for the collector as a pipe does', async (t) => {
   }, logStream(lyre))
   await simulation.runUntil(done)
   await simulation.run(1_000)
-  t.same(counts, { texts: BURST_COUNT, lost: 0 })
+  t.strictSame(counts, { texts: BURST_COUNT, lost: 0 })
 })
 
 t.test('lines that wait when the node stops arrive, or count as lost', async (t) => {
@@ -407,7 +407,7 @@ t.test('a source may go on after a pause, as the output of a child does at its e
   await pipeBurst(stream)
   t.notOk(stream.write(BURST))
   await simulation.run(10_000)
-  t.same(counts, { texts: 2 * BURST_COUNT, lost: 0 })
+  t.strictSame(counts, { texts: 2 * BURST_COUNT, lost: 0 })
   for (let count = 0; count < 10; count++) stream.write(BURST)
   t.ok(lyre.diagnostics().log.records > 3 * BURST_COUNT, 'only a limited number of lines wait')
 })

@@ -11,7 +11,7 @@ t.test('fifty traces of a type pass each second, others are counted', async (t) 
   traces.handleTrace({ type: 'dial' }, 1_009)
   t.equal(told.length, 51)
   traces.handleTrace({ type: 'dial' }, 1_010)
-  t.same(told.slice(51), [
+  t.strictSame(told.slice(51), [
     { type: 'traces-left-out', reason: '31 more of type dial' },
     { type: 'dial' },
   ])

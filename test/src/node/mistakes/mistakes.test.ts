@@ -42,11 +42,11 @@ for (const [name, send] of Object.entries(SENDERS)) {
       send(lyre, block.fill(number))
       await simulation.run(100)
     }
-    t.same(codes, [])
+    t.strictSame(codes, [])
 
     for (const number of [4, 5, 6]) send(lyre, block.fill(number))
     await simulation.run(100)
-    t.same(codes, ['buffer-changed'])
+    t.strictSame(codes, ['buffer-changed'])
   })
 }
 
@@ -58,7 +58,7 @@ t.test('a buffer that changes while the socket still has it causes the warning',
   await simulation.run(0.1)
   lyre.whisper('bell', block.fill(2))
   await simulation.run(100)
-  t.same(codes, ['buffer-changed'])
+  t.strictSame(codes, ['buffer-changed'])
 })
 
 t.test('a small buffer causes the warning only if it changes in a queue', async (t) => {
@@ -71,7 +71,7 @@ t.test('a small buffer causes the warning only if it changes in a queue', async 
   ]) {
     for (let index = 0; index < count; index++) lyre.whisper('bell', block.fill(index))
     await simulation.run(1_000)
-    t.same(codes, expected)
+    t.strictSame(codes, expected)
   }
 })
 
@@ -92,7 +92,7 @@ for (const [name, options, act, expected] of [
     act(lyre)
     void bell.every(250, () => bell.set('level', simulation.now))
     await simulation.run(40_000)
-    t.same(codes, expected)
+    t.strictSame(codes, expected)
   })
 }
 
@@ -122,7 +122,7 @@ for (const [name, eventsMax, handle, expected] of [
     })()
 
     await whisperBursts(simulation, bell, lyre)
-    t.same(codes, expected)
+    t.strictSame(codes, expected)
   })
 }
 
@@ -139,7 +139,7 @@ t.test('missed events are printed without a handler, and their count stays true'
     0: wholeList([/^lyre: a loop over events\(\).*eventsMax.*feed/]),
   })
   await events.next()
-  t.same((await events.next()).value, { type: 'overrun', count: 9 })
+  t.strictSame((await events.next()).value, { type: 'overrun', count: 9 })
 })
 
 const ring = (lyre, group = 'DOOR') => lyre.shout(group, 'ring')
@@ -156,7 +156,7 @@ for (const [name, act, expected] of [
     await simulation.run(5_000)
     bell.join('EMPTY')
     await simulation.run(15_000)
-    t.same(codes, expected)
+    t.strictSame(codes, expected)
   })
 }
 
@@ -189,7 +189,7 @@ t.test('only a program itself is warned that a node emits no error', async (t) =
   void once(lyre, 'stop')
   on(lyre, 'shout')
   await simulation.run(1)
-  t.same(codes, [])
+  t.strictSame(codes, [])
   lyre.on('error', () => {})
   await simulation.run(1)
   t.match(codes, wholeList([/never emits the event error/]))
@@ -219,7 +219,7 @@ for (const [code, wrong, right] of [
     ]) {
       act(lyre)
       await simulation.run(100)
-      t.same(codes, expected)
+      t.strictSame(codes, expected)
     }
   })
 }

@@ -34,7 +34,10 @@ t.test('the variable of each flag for the network means what it does in the comm
     withNetwork(withName(subcommand))
     subcommand.complete()
     const names = subcommand.options.map((flag) => subcommand.variableFor(flag))
-    t.same(names.sort(), [...Object.keys(ALL), 'LYRE_OPEN', 'LYRE_PROJECT', 'LYRE_DEV'].sort())
+    t.strictSame(
+      names.sort(),
+      [...Object.keys(ALL), 'LYRE_OPEN', 'LYRE_PROJECT', 'LYRE_DEV'].sort(),
+    )
     return nodeOptions(subcommand.opts())
   }
   for (const variables of [ALL, { ...ALL, LYRE_IPV6: '0', LYRE_MAILBOX_PORT: 'udp://a:53' }]) {
@@ -53,7 +56,7 @@ t.test('variables replace options, unless they are empty or describe a container
   const options = { name: 'a', beaconPort: 7, state: 'here', log: { publish: false } }
   const variables = { LYRE_STATE: 'there', LYRE_LOG_LEVEL: 'info', LYRE_INTERFACE: '' }
   const foreign = { LYRE_NAME: '/web/lyre', LYRE_PORT: 'tcp://10.43.7.9:5671' }
-  t.same(withVariables(options, { ...variables, ...foreign }, noKey), {
+  t.strictSame(withVariables(options, { ...variables, ...foreign }, noKey), {
     ...options,
     state: 'there',
     log: { publish: false, level: 'info' },
@@ -130,8 +133,8 @@ t.test('getters and methods of the options count beside variables', async (t) =>
     helper() {}
   }
   const options = withVariables(new Config(), { LYRE_NAME: 'a' }, noKey)
-  t.same(Object.keys(options).sort(), ['name', 'networkKey', 'trace'])
-  t.same([options.networkKey, options.trace()], ['network.key', 'network.key'])
+  t.strictSame(Object.keys(options).sort(), ['name', 'networkKey', 'trace'])
+  t.strictSame([options.networkKey, options.trace()], ['network.key', 'network.key'])
 })
 
 t.test('quotes and spaces around a variable are no part of its value', async (t) => {
@@ -142,7 +145,7 @@ t.test('quotes and spaces around a variable are no part of its value', async (t)
     t.strictSame(withVariables({}, wrapped, noKey), withVariables({}, ALL, noKey))
   }
   const nameOf = (LYRE_NAME) => withVariables({}, { LYRE_NAME }, noKey).name
-  t.same(['""', `"'a' "`, '"a" "b"'].map(nameOf), [undefined, "'a' ", '"a" "b"'])
+  t.strictSame(['""', `"'a' "`, '"a" "b"'].map(nameOf), [undefined, "'a' ", '"a" "b"'])
 })
 
 t.test('a key in a variable that Lyre does not read gives no open node', async (t) => {

@@ -15,9 +15,12 @@ function complaint(options: object): string {
 }
 
 t.test('each option has its documented default', async (t) => {
-  t.same(resolveOptions({}), {
+  t.strictSame(resolveOptions({}), {
     name: undefined,
-    headers: {},
+    headers: Object.create(null),
+    networkKey: undefined,
+    deviceKey: undefined,
+    wire: undefined,
     want: undefined,
     seeds: [],
     state: undefined,
@@ -86,14 +89,17 @@ t.test('given options are used', async (t) => {
   }
   t.match(resolveOptions(given), given)
 
-  t.same(resolveOptions({ interface: 'eth0' }).interfaces, ['eth0'])
-  t.same(resolveOptions({ interface: 'localhost' }).interfaces, ['127.0.0.1'])
-  t.same(resolveOptions({ interface: ['!LOCALHOST', 'lo*'] }).interfaces, ['!127.0.0.1', 'lo*'])
+  t.strictSame(resolveOptions({ interface: 'eth0' }).interfaces, ['eth0'])
+  t.strictSame(resolveOptions({ interface: 'localhost' }).interfaces, ['127.0.0.1'])
+  t.strictSame(resolveOptions({ interface: ['!LOCALHOST', 'lo*'] }).interfaces, [
+    '!127.0.0.1',
+    'lo*',
+  ])
   const wanted = ['eth*', '!eth1', '10.0.0.0/8', 'fd00::/128', '!fe80::1%eth0', '*:*']
-  t.same(resolveOptions({ interface: wanted }).interfaces, wanted)
+  t.strictSame(resolveOptions({ interface: wanted }).interfaces, wanted)
 
-  t.same(resolveOptions({ mailboxPort: 7 }).mailboxPorts, { from: 7, to: 7 })
-  t.same(resolveOptions({ mailboxPort: { from: 7, to: 65_535 } }).mailboxPorts, {
+  t.strictSame(resolveOptions({ mailboxPort: 7 }).mailboxPorts, { from: 7, to: 7 })
+  t.strictSame(resolveOptions({ mailboxPort: { from: 7, to: 65_535 } }).mailboxPorts, {
     from: 7,
     to: 65_535,
   })
@@ -186,8 +192,8 @@ t.test('undefined is the default of every option and limit', async (t) => {
     Object.fromEntries(Object.keys(names).map((name) => [name, undefined]))
   const { interfaces: _1, mailboxPorts: _2, ...settings } = options
   const given = { ...unset(settings), interface: undefined, mailboxPort: undefined }
-  t.same(resolveOptions({ ...given, limits: unset(limits) }), { limits, ...options })
-  t.same(resolveOptions({ log: { level: undefined, publish: undefined } }).log, options.log)
+  t.strictSame(resolveOptions({ ...given, limits: unset(limits) }), { limits, ...options })
+  t.strictSame(resolveOptions({ log: { level: undefined, publish: undefined } }).log, options.log)
 })
 
 t.test('a Map or a list in place of an object is refused', async (t) => {
@@ -244,7 +250,7 @@ t.test('endpoints of hubs need an address and a port', async (t) => {
     ['tcp://[fe80::1%eth0]:*', { address: 'fe80::1%eth0', port: 0 }],
     ['inproc://a-hub', { name: 'a-hub' }],
   ] as const) {
-    t.same(resolveOptions({ gossipBind }).gossipBind, address)
+    t.strictSame(resolveOptions({ gossipBind }).gossipBind, address)
   }
 
   for (const gossipBind of [
@@ -278,12 +284,12 @@ t.test('endpoints of hubs need an address and a port', async (t) => {
   t.equal(Object.keys(resolveOptions({ headers: full }).headers).length, 63)
   t.match(complaint({ headers: full, state: '/a' }), /headers has 63 entries, but at most 62 fit/)
 
-  t.same(resolveOptions({ seeds: 'tcp://a:1' }).seeds, ['tcp://a:1'])
-  t.same(resolveOptions({ seeds: ['tcp://a:1', 'tcp://a:1'] }).seeds, ['tcp://a:1'])
+  t.strictSame(resolveOptions({ seeds: 'tcp://a:1' }).seeds, ['tcp://a:1'])
+  t.strictSame(resolveOptions({ seeds: ['tcp://a:1', 'tcp://a:1'] }).seeds, ['tcp://a:1'])
   for (const seeds of ['', 'a:1', 'tcp://a', 'tcp://a:0', 'inproc://a', ['tcp://a:1', 7], 7]) {
     t.match(complaint({ seeds }), /seeds has to be /, String(seeds))
   }
-  t.same(
+  t.strictSame(
     resolveOptions({ seeds: ['tcp://[FD00:0::1]:1', 'tcp://fd00::1:1', 'tcp://[fe80::1%eth0]:1'] })
       .seeds,
     ['tcp://[fd00::1]:1', 'tcp://[fe80::1%eth0]:1'],
@@ -296,8 +302,10 @@ t.test('endpoints of hubs need an address and a port', async (t) => {
   const tooMany = Array.from({ length: 65 }, (_, index) => `tcp://a:${index + 1}`)
   t.match(complaint({ seeds: tooMany }), /one endpoint, or a list of up to 64/)
 
-  t.same(resolveOptions({ gossipConnect: 'tcp://a:1' }).gossipConnect, ['tcp://a:1'])
-  t.same(resolveOptions({ gossipConnect: ['tcp://a:1', 'tcp://a:1'] }).gossipConnect, ['tcp://a:1'])
+  t.strictSame(resolveOptions({ gossipConnect: 'tcp://a:1' }).gossipConnect, ['tcp://a:1'])
+  t.strictSame(resolveOptions({ gossipConnect: ['tcp://a:1', 'tcp://a:1'] }).gossipConnect, [
+    'tcp://a:1',
+  ])
   for (const gossipConnect of ['', 'tcp://a', 'inproc://', ['tcp://a:1', 7], 7]) {
     t.match(complaint({ gossipConnect }), /gossipConnect has to be /, String(gossipConnect))
   }
@@ -316,5 +324,5 @@ t.test('inherited limits count, and a method keeps its this', async (t) => {
     }
   }
   const { limits, trace } = resolveOptions(new Options())
-  t.same([limits.peersMax, trace()], [7, 'ada'])
+  t.strictSame([limits.peersMax, trace()], [7, 'ada'])
 })

@@ -49,7 +49,7 @@ t.test('events come in order, read before or after they happen', async (t) => {
   await Promise.resolve()
   stream.push(join('C'))
   stream.push(join('D'))
-  t.same(await reading, ['join A', 'join B', 'join C', 'join D'])
+  t.strictSame(await reading, ['join A', 'join B', 'join C', 'join D'])
 })
 
 t.test('several next() calls may wait, and each gets its own event', async (t) => {
@@ -58,7 +58,7 @@ t.test('several next() calls may wait, and each gets its own event', async (t) =
   for (const group of ['A', 'B']) stream.push(join(group))
   stream.end()
   const results = await Promise.all(waiting)
-  t.same(
+  t.strictSame(
     results.map(({ done, value }) => (done ? 'done' : plain(value))),
     ['join A', 'join B', 'done'],
   )
@@ -67,11 +67,11 @@ t.test('several next() calls may wait, and each gets its own event', async (t) =
 t.test('dropped events are counted by an overrun in their place', async (t) => {
   const stream = new EventStream(LIMITS, () => {})
   for (const group of ['A', 'B', 'C', 'D', 'E']) stream.push(join(group))
-  t.same(await read(stream, 2), ['join A', 'join B'])
+  t.strictSame(await read(stream, 2), ['join A', 'join B'])
   stream.push(join('F')) // There would be room, but this event would come before the gap.
-  t.same(await read(stream, 2), ['join C', 'overrun 3'])
+  t.strictSame(await read(stream, 2), ['join C', 'overrun 3'])
   stream.push(join('G'))
-  t.same(await read(stream, 1), ['join G'])
+  t.strictSame(await read(stream, 1), ['join G'])
 })
 
 t.test('the bytes of content count, but one message always fits', async (t) => {
@@ -79,12 +79,12 @@ t.test('the bytes of content count, but one message always fits', async (t) => {
   stream.push(whisper(0.6 * MIB))
   stream.push(whisper(0.5 * MIB))
   stream.push(whisper(1))
-  t.same(await read(stream, 2), ['whisper', 'overrun 2'])
+  t.strictSame(await read(stream, 2), ['whisper', 'overrun 2'])
   stream.push(whisper(10 * MIB))
-  t.same(await read(stream, 1), ['whisper'])
+  t.strictSame(await read(stream, 1), ['whisper'])
   stream.push(whisper(0.4 * MIB))
   stream.push(whisper(0.4 * MIB))
-  t.same(await read(stream, 2), ['whisper', 'whisper'], 'what was read no longer counts')
+  t.strictSame(await read(stream, 2), ['whisper', 'whisper'], 'what was read no longer counts')
 })
 
 t.test('the memory of live values counts', async (t) => {
@@ -94,7 +94,7 @@ t.test('the memory of live values counts', async (t) => {
   for (const value of [1, 2, 3, 4]) {
     stream.push({ type: 'value', peer: PEER, key: 'a', value, previous })
   }
-  t.same(await read(stream, 4), ['value', 'value', 'value', 'overrun 1'])
+  t.strictSame(await read(stream, 4), ['value', 'value', 'value', 'overrun 1'])
 })
 
 t.test('memory shared by several events is counted once', async (t) => {
@@ -105,12 +105,12 @@ t.test('memory shared by several events is counted once', async (t) => {
     return { type: 'whisper', peer: PEER, content }
   }
   for (const offset of [1, 3, 5]) stream.push(part(offset))
-  t.same(await read(stream, 2), ['whisper', 'whisper'])
+  t.strictSame(await read(stream, 2), ['whisper', 'whisper'])
   stream.push(whisper(0.5 * MIB))
-  t.same(await read(stream, 2), ['whisper', 'overrun 1'], 'the third part still held it')
+  t.strictSame(await read(stream, 2), ['whisper', 'overrun 1'], 'the third part still held it')
   stream.push(whisper(0.5 * MIB))
   stream.push(whisper(0.4 * MIB))
-  t.same(await read(stream, 2), ['whisper', 'whisper'])
+  t.strictSame(await read(stream, 2), ['whisper', 'whisper'])
 })
 
 t.test('transferred memory is not counted after it was read', async (t) => {
@@ -120,7 +120,7 @@ t.test('transferred memory is not counted after it was read', async (t) => {
     stream.push({ type: 'whisper', peer: PEER, content: [new Uint8Array(octets, 8, 8)] })
     stream.push(join('A'))
     structuredClone(octets, { transfer: [octets] })
-    t.same(await read(stream, 2), ['whisper', 'join A'])
+    t.strictSame(await read(stream, 2), ['whisper', 'join A'])
   }
 })
 
@@ -129,7 +129,7 @@ t.test('an event that a reader waits for is never dropped', async (t) => {
   for (let index = 0; index < 10; index++) {
     const reading = read(stream, 1)
     stream.push(whisper(1_000))
-    t.same(await reading, ['whisper'])
+    t.strictSame(await reading, ['whisper'])
   }
 })
 
@@ -140,7 +140,7 @@ t.test('queued events and the overrun can be read after the end', async (t) => {
   stream.end()
   stream.end()
   t.equal(endCount, 1)
-  t.same(await read(stream, 6), ['join A', 'join B', 'join C', 'overrun 1', 'done', 'done'])
+  t.strictSame(await read(stream, 6), ['join A', 'join B', 'join C', 'overrun 1', 'done', 'done'])
 })
 
 t.test('leaving the loop ends its stream', async (t) => {
@@ -153,7 +153,7 @@ t.test('leaving the loop ends its stream', async (t) => {
     break
   }
   t.equal(endCount, 1)
-  t.same(await read(stream, 1), ['done'])
+  t.strictSame(await read(stream, 1), ['done'])
   const waiting = new EventStream(LIMITS, () => {})
   const next = waiting.next()
   await waiting.return()
@@ -164,7 +164,7 @@ t.test('a long queue is read completely', async (t) => {
   const stream = new EventStream({ eventsMax: 10_000, eventBytesMax: 10 * MIB }, () => {})
   const groups = Array.from({ length: 5_000 }, (_, index) => `join ${index}`)
   for (let index = 0; index < 5_000; index++) stream.push(join(String(index)))
-  t.same(await read(stream, 5_000), groups)
+  t.strictSame(await read(stream, 5_000), groups)
 })
 
 t.test('text() decodes one frame or all frames as UTF-8', async (t) => {

@@ -15,14 +15,14 @@ function create() {
 t.test('a problem begins, changes and ends, and keeps its age meanwhile', async (t) => {
   const { time, problems, events } = create()
   problems.raise(t, 'probe', 'no answer', { subject: 'i2c' })
-  t.same(events(), ['no answer'])
+  t.strictSame(events(), ['no answer'])
 
   time.now = 700
   problems.raise(t, 'probe', 'no answer', { subject: 'i2c' })
-  t.same(events(), [])
+  t.strictSame(events(), [])
 
   const end = problems.raise(t, 'probe', 'unplugged', { subject: 'i2c' })
-  t.same(problems.list(), [
+  t.strictSame(problems.list(), [
     {
       code: 'probe',
       subject: 'i2c',
@@ -32,25 +32,25 @@ t.test('a problem begins, changes and ends, and keeps its age meanwhile', async 
       count: null,
     },
   ])
-  t.same(events(), ['unplugged'])
+  t.strictSame(events(), ['unplugged'])
 
   end()
-  t.same(events(), ['unplugged over'])
+  t.strictSame(events(), ['unplugged over'])
 
   problems.raise(t, 'probe', 'again', { subject: 'i2c' })
   end()
-  t.same(events(), ['again'], 'an old function ends no new problem')
+  t.strictSame(events(), ['again'], 'an old function ends no new problem')
 })
 
 t.test('a problem that ends by itself in time is never seen', async (t) => {
   const { time, problems, events, texts } = create()
   problems.raise(t, 'a', 'brief', { afterMs: 1_000 })()
   problems.raise(t, 'b', 'lasting', { afterMs: 1_000, lastsMs: 3_000 })
-  t.same([events(), texts(), problems.pollTimeout()], [[], [], 1_000])
+  t.strictSame([events(), texts(), problems.pollTimeout()], [[], [], 1_000])
   time.now = 1_000
-  t.same([events(), problems.pollTimeout()], [['lasting'], 3_000])
+  t.strictSame([events(), problems.pollTimeout()], [['lasting'], 3_000])
   time.now = 3_000
-  t.same(
+  t.strictSame(
     [texts(), events(), problems.pollTimeout()],
     [[], ['lasting over'], Number.POSITIVE_INFINITY],
   )
@@ -63,9 +63,9 @@ t.test('an owner clears only its own problems, and the worst come first', async 
   problems.raise(other, 'b', 'old')
   time.now = 1
   problems.raise(t, 'b', 'new')
-  t.same(texts(), ['old', 'new', 'mild'])
+  t.strictSame(texts(), ['old', 'new', 'mild'])
   problems.clear(other)
-  t.same(texts(), ['new'])
+  t.strictSame(texts(), ['new'])
 })
 
 t.test('a loss adds up, and lasts for a day after the last one', async (t) => {
@@ -77,9 +77,9 @@ t.test('a loss adds up, and lasts for a day after the last one', async (t) => {
   time.now = LOSS_MS
   t.has(problems.list(), wholeList([{ text: '147 lost', count: 147, ageMs: LOSS_MS - 5_000 }]))
   time.now = LOSS_MS + 5_000
-  t.same(texts(), [])
+  t.strictSame(texts(), [])
   lose(1)
-  t.same(texts(), ['1 lost'])
+  t.strictSame(texts(), ['1 lost'])
 })
 
 t.test(
@@ -92,7 +92,7 @@ t.test(
     problems.raise(t, 'b', 'other')
     t.equal(texts().indexOf('other'), 16)
     for (const end of ends.slice(0, 199)) end()
-    t.same(texts(), ['199', 'other'])
+    t.strictSame(texts(), ['199', 'other'])
   },
 )
 
@@ -110,12 +110,12 @@ t.test('problems that find no room are a problem for a day, as bad as the worst'
     ]),
   )
   time.now = LOSS_MS
-  t.same(problems.list(), [])
+  t.strictSame(problems.list(), [])
 })
 
 t.test('a second report can shorten the wait of the first', async (t) => {
   const { problems, texts } = create()
   problems.raise(t, 'door', 'open', { afterMs: 600_000 })
   problems.raise(t, 'door', 'open, and it freezes')
-  t.same(texts(), ['open, and it freezes'])
+  t.strictSame(texts(), ['open, and it freezes'])
 })

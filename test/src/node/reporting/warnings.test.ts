@@ -15,13 +15,13 @@ t.test('a warning comes in a later turn, and its topic then stays quiet for a ti
   const warn = (text, topic) => warnings.warn('feed-waiting', text, { topic, quietMs: 5_000 })
   warn('first', 'ada')
   warn('other topic', 'bob')
-  t.same(texts, [])
+  t.strictSame(texts, [])
   await simulation.run(4_999)
   warn('too soon', 'ada')
   await simulation.run(1)
   warn('again', 'ada')
   await simulation.run(1)
-  t.same(texts, ['first', 'other topic', 'again'])
+  t.strictSame(texts, ['first', 'other topic', 'again'])
 })
 
 t.test('a cause that was gone and returns is reported at once', async (t) => {
@@ -43,5 +43,5 @@ t.test('a flood of one code has a limit for each minute, and hides no other code
   await simulation.run(60_000)
   warn('d')
   await simulation.run(1)
-  t.same(texts, ['a', 'b', 'other', 'd'])
+  t.strictSame(texts, ['a', 'b', 'other', 'd'])
 })

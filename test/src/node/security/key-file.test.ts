@@ -154,7 +154,7 @@ t.test('a clock that goes back does not revive a former key', async (t) => {
     world.wallAheadMs = 0
     t.notOk(running.accepts(OLD.publicKey), 'in the running node')
     const next = await boot()
-    t.same([next.accepts(OLD.publicKey), next.accepts(key.publicKey)], [false, true], savedIn)
+    t.strictSame([next.accepts(OLD.publicKey), next.accepts(key.publicKey)], [false, true], savedIn)
   }
 })
 

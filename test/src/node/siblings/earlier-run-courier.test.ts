@@ -37,7 +37,7 @@ async function lookUp(options: LyreOptions): Promise<Record<string, boolean>> {
 
 t.test('neither a header nor the stable id of the program finds the visitor', async (t) => {
   const found = await lookUp(await optionsOfVisitor())
-  t.same(found, { byUuid: true, byHeader: false, byStableId: false })
+  t.strictSame(found, { byUuid: true, byHeader: false, byStableId: false })
 })
 
 t.test('a stable id finds other visitors, and a program of any name', async (t) => {

@@ -34,11 +34,11 @@ for (const fidelity of FIDELITIES) {
       const one = await startSibling(ada, 'one', { headers: { kind: 'tab' } })
       await startSibling(ada, 'two')
       await simulation.run(100)
-      t.same(namesAt(one), ['ada', 'bob', 'two'])
+      t.strictSame(namesAt(one), ['ada', 'bob', 'two'])
       const eve = simulation.createLyre({ name: 'eve', ...seeded })
       await eve.start()
       await simulation.run(300)
-      t.same(namesAt(eve), ['ada', 'one', 'two'], 'a later peer is met at once')
+      t.strictSame(namesAt(eve), ['ada', 'one', 'two'], 'a later peer is met at once')
       t.equal(eve.peer(one.uuid)?.headers.kind, 'tab')
     },
   )
@@ -53,8 +53,8 @@ t.test('lightweight siblings send no beacons and do not meet each other', async 
   one.set('door', 'open')
   bob.values()
   await simulation.run(40_000)
-  t.same(namesAt(one), ['ada', 'bob', 'tab'])
-  t.same(namesAt(bob), ['ada', 'one', 'tab', 'two'])
+  t.strictSame(namesAt(one), ['ada', 'bob', 'tab'])
+  t.strictSame(namesAt(bob), ['ada', 'one', 'tab', 'two'])
   t.match(bob.values(), wholeList([{ peer: { name: 'one' }, value: 'open' }]))
   t.equal(one.diagnostics().beacon, null)
   t.not(tab.diagnostics().beacon, null)
@@ -67,17 +67,21 @@ t.test('a sibling meets a peer again after a long partition', async (t) => {
   await simulation.run(1_000)
   simulation.partition([[bob]])
   await simulation.run(40_000)
-  t.same(namesAt(one), ['ada'])
+  t.strictSame(namesAt(one), ['ada'])
   simulation.heal()
   await simulation.run(10_000)
-  t.same(namesAt(one), ['ada', 'bob'])
+  t.strictSame(namesAt(one), ['ada', 'bob'])
 })
 
 t.test('a sibling has the timeouts and limits of its parent, and another port', async (t) => {
   const options = { expiredTimeoutMs: 9_000, limits: { peersMax: 7 }, mailboxPort: 50_000 }
   const [ada] = (await startNodes(t, options)).nodes as [Lyre]
   const one = await startSibling(ada, 'one')
-  t.same(one.timeouts, { evasiveTimeoutMs: 5_000, silentTimeoutMs: 6_000, expiredTimeoutMs: 9_000 })
+  t.strictSame(one.timeouts, {
+    evasiveTimeoutMs: 5_000,
+    silentTimeoutMs: 6_000,
+    expiredTimeoutMs: 9_000,
+  })
   t.equal(one.limits.peersMax, 7)
   t.not(one.endpoint, ada.endpoint)
   t.throws(
@@ -100,16 +104,16 @@ t.test('a sibling runs only while its parent does', async (t) => {
   await t.rejects(ada.createSibling().start(), /start the parent first/)
   await simulation.runUntil(stopped)
   t.equal(one.endpoint, undefined)
-  t.same(simulation.node(ada).holds, { sockets: 0, servers: 0, connections: 0, timers: 0 })
+  t.strictSame(simulation.node(ada).holds, { sockets: 0, servers: 0, connections: 0, timers: 0 })
   await simulation.run(100)
-  t.same(exits.sort(), ['ada goodbye', 'one goodbye'])
+  t.strictSame(exits.sort(), ['ada goodbye', 'one goodbye'])
   await t.rejects(one.start(), /start the parent first/)
   await ada.start()
   await one.start()
   await simulation.run(3_000)
   simulation.crash(ada)
   await simulation.run(40_000)
-  t.same(namesAt(bob), [], 'it crashes with the process of its parent')
+  t.strictSame(namesAt(bob), [], 'it crashes with the process of its parent')
 })
 
 t.test('a sibling with the identity of a dead one replaces it and its kept values', async (t) => {
@@ -131,8 +135,8 @@ t.test('a sibling with the identity of a dead one replaces it and its kept value
   const second = await startSibling(bob, 'plug', options)
   second.set('watts', 2, { keepMs: 60_000 })
   await simulation.run(10_000)
-  t.same(eve.peersByName('plug'), [eve.peerByStableId(second.stableId ?? '')])
-  t.same(
+  t.strictSame(eve.peersByName('plug'), [eve.peerByStableId(second.stableId ?? '')])
+  t.strictSame(
     eve.values().map(({ value }) => value),
     [2],
   )

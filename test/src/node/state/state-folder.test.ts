@@ -28,7 +28,7 @@ t.test('a restarted node keeps its id, and counts its starts (harmony.md 9.1)', 
   t.match(first.stableId, /^[0-9a-f]{32}$/)
   t.equal(first.headers['X-LYRE-INCARNATION'], '0')
   await first.start()
-  t.same(first.headers, { 'X-LYRE-ID': first.stableId, 'X-LYRE-INCARNATION': '1' })
+  t.strictSame(first.headers, { 'X-LYRE-ID': first.stableId, 'X-LYRE-INCARNATION': '1' })
 
   await stopped(world, first)
   await first.start()
@@ -39,7 +39,11 @@ t.test('a restarted node keeps its id, and counts its starts (harmony.md 9.1)', 
   t.equal(second.stableId, first.stableId)
   t.not(second.uuid, first.uuid)
   await second.start()
-  t.same(second.headers, { KIND: 'arm', 'X-LYRE-ID': first.stableId, 'X-LYRE-INCARNATION': '3' })
+  t.strictSame(second.headers, {
+    KIND: 'arm',
+    'X-LYRE-ID': first.stableId,
+    'X-LYRE-INCARNATION': '3',
+  })
   t.match(second.diagnostics().identity, {
     folder: PATH,
     id: first.stableId,
@@ -51,7 +55,7 @@ t.test('a restarted node keeps its id, and counts its starts (harmony.md 9.1)', 
   const other = new Lyre({ state: '/else' }, world.host())
   t.not(other.stableId, first.stableId)
   const none = new Lyre({}, world.host())
-  t.same([none.stableId, none.headers, none.diagnostics().identity], [undefined, {}, null])
+  t.strictSame([none.stableId, none.headers, none.diagnostics().identity], [undefined, {}, null])
 })
 
 t.test('keepUuid keeps the uuid, too', async (t) => {
@@ -74,7 +78,7 @@ t.test('a state folder belongs to one node from start to stop', async (t) => {
   t.equal(second.headers['X-LYRE-INCARNATION'], '2')
   await t.rejects(first.start())
   await stopped(world, second)
-  t.same(locksOf(world), [])
+  t.strictSame(locksOf(world), [])
 })
 
 t.test('the start event has the stable id', async (t) => {
@@ -96,12 +100,12 @@ t.test('a failed start releases the folder', async (t) => {
   const alice = node(world)
   world.storageError = new UsageError('not a directory', { cause: { code: 'ENOTDIR' } })
   t.throws(() => node(world, { state: '/new' }), /not a directory/)
-  t.same(locksOf(world), [])
+  t.strictSame(locksOf(world), [])
   world.storageError = undefined
   await world.take(4_000)
   const bob = node(world, { mailboxPort: 4_000 })
   await t.rejects(bob.start(), /cannot listen/)
-  t.same(locksOf(world), [])
+  t.strictSame(locksOf(world), [])
   await alice.start()
 })
 
@@ -123,7 +127,7 @@ t.test('a node whose folder cannot be written keeps its identity, and warns once
   for (const count of [1, 2]) {
     await lyre.start()
     await world.advance(2_000)
-    t.same(lyre.headers, { 'X-LYRE-ID': first.stableId, 'X-LYRE-INCARNATION': '2' })
+    t.strictSame(lyre.headers, { 'X-LYRE-ID': first.stableId, 'X-LYRE-INCARNATION': '2' })
     t.equal(warnings.length, count)
     await stopped(world, lyre)
   }
@@ -142,7 +146,7 @@ t.test('a node on a full disk starts even without an identity, and says so', asy
   lyre.on('warning', ({ text }) => warnings.push(text))
   await lyre.start()
   await world.advance(1_000)
-  t.same(warnings, ['no space left; the node continues with an identity that is not saved'])
+  t.strictSame(warnings, ['no space left; the node continues with an identity that is not saved'])
 })
 
 t.test('a damaged file is reported and replaced', async (t) => {
@@ -173,7 +177,7 @@ t.test('a damaged file is reported and replaced', async (t) => {
     await stopped(world, lyre)
     const again = node(world)
     t.equal(again.stableId, lyre.stableId)
-    t.same(again.diagnostics().identity?.problems, [])
+    t.strictSame(again.diagnostics().identity?.problems, [])
   }
 
   const peers = [
@@ -187,7 +191,7 @@ t.test('a damaged file is reported and replaced', async (t) => {
       `${PATH}/lyre-peers.json`,
       JSON.stringify({ lyre: 'peers', peers: [peer] }),
     )
-    t.same(node(world, { remember: true }).diagnostics().identity?.remembered, [])
+    t.strictSame(node(world, { remember: true }).diagnostics().identity?.remembered, [])
   }
 })
 
@@ -250,7 +254,7 @@ t.test('the 64 peers seen last are remembered', async (t) => {
   await Promise.all([alice.start(), bob.start()])
   await world.advance(2_000)
   const names = alice.diagnostics().identity?.remembered?.map(({ name }) => name)
-  t.same([names?.length, names?.[0], names?.at(-1)], [64, 'bob', 'p1'])
+  t.strictSame([names?.length, names?.[0], names?.at(-1)], [64, 'bob', 'p1'])
 })
 
 t.test('a full disk is reported, and the node continues', async (t) => {
@@ -260,7 +264,7 @@ t.test('a full disk is reported, and the node continues', async (t) => {
   await Promise.all([alice.start(), bob.start()])
   world.storageError = new Error('no space left')
   await world.advance(10_000)
-  t.same(alice.diagnostics().identity?.problems, ['no space left'])
+  t.strictSame(alice.diagnostics().identity?.problems, ['no space left'])
   await stopped(world, alice, bob)
 })
 
@@ -270,12 +274,12 @@ t.test('peers are found by their headers', async (t) => {
   const bob = node(world, { headers: { KIND: 'leg', LEFT: '' } })
   await Promise.all([alice.start(), bob.start()])
   await world.advance(2_000)
-  t.same(alice.peersByHeader('KIND').length, 1)
-  t.same(alice.peersByHeader('KIND', 'leg').length, 1)
-  t.same(alice.peersByHeader('KIND', 'arm'), [])
-  t.same(alice.peersByHeader('LEFT', '').length, 1)
-  t.same(alice.peersByHeader('toString'), [])
-  t.same(alice.peerByStableId('x'), undefined)
+  t.strictSame(alice.peersByHeader('KIND').length, 1)
+  t.strictSame(alice.peersByHeader('KIND', 'leg').length, 1)
+  t.strictSame(alice.peersByHeader('KIND', 'arm'), [])
+  t.strictSame(alice.peersByHeader('LEFT', '').length, 1)
+  t.strictSame(alice.peersByHeader('toString'), [])
+  t.strictSame(alice.peerByStableId('x'), undefined)
 })
 
 t.test('the latest start is found if two peers have the same id', async (t) => {
@@ -315,7 +319,7 @@ t.test(
     t.match(lyre.problems(), wholeList([{ code: 'state-unwritten', text: /moved or emptied/ }]))
     await simulation.runUntil(lyre.disk.rename('/old', '/state'))
     await simulation.run(35_000)
-    t.same(lyre.problems(), [])
+    t.strictSame(lyre.problems(), [])
   },
 )
 
@@ -351,7 +355,7 @@ t.test('a running node does not stand still while it saves its peers', async (t)
   await Promise.all([lyre.start(), other.start()])
   blocking.length = 0
   await world.advance(20_000)
-  t.same(blocking, [])
+  t.strictSame(blocking, [])
   t.ok(world.disk.paths().includes(`${PATH}/lyre-expected.json`))
   await stopped(world, lyre, other)
 })
@@ -368,7 +372,7 @@ t.test('a running node renews its lock, and reports a doubt about it', async (t)
   await lyre.start()
   await world.advance(35_000)
   t.ok(texts().includes('the lock is weak'))
-  t.same(warnings, ['the lock is weak'])
+  t.strictSame(warnings, ['the lock is weak'])
   doubt = undefined
   await world.advance(35_000)
   t.notOk(texts().includes('the lock is weak'))

@@ -121,13 +121,13 @@ t.test('old beacons are no longer named as a cause', async (t) => {
 
 t.test('a node with peers has no problems', async (t) => {
   const well = node({ beacon: beacons({ alive: 20 }), peers: [peer({ state: 'entered' })] })
-  t.same(summary(well), [
+  t.strictSame(summary(well), [
     'ok interface-used',
     'ok interface-skipped',
     'ok peers-there',
     'ok beacons-heard',
   ])
-  t.same(causesOf(well), [])
+  t.strictSame(causesOf(well), [])
   for (const { severity, seen, why, remedy } of findingsOf(well)) {
     t.equal(severity === 'ok', why === '' && remedy === '', seen)
   }
@@ -268,7 +268,7 @@ t.test('each broken set-up has its finding and remedy', async (t) => {
     const sorted = ['problem', 'warning', 'note', 'ok'].flatMap((each) =>
       order.filter((severity) => severity === each),
     )
-    t.same(order, sorted, `${title}: the worst first`)
+    t.strictSame(order, sorted, `${title}: the worst first`)
   }
 })
 
@@ -291,7 +291,9 @@ t.test('an interface without a network is a warning, unless requested', async (t
   const failed = [{ name: 'wlan0', address: '10.2.0.1', code: 'cannot-listen', reason } as const]
   const found = findingsOf(node({ interface: { ...choice, skipped: failed } }))
   t.match(found, [{ code: 'inbox-failed', seen: /EADDRINUSE/, remedy: /mailbox-port/ }])
-  t.same(summary(node({ interface: null, beacon: null, gossip: gossip({}) })), ['note beacons-off'])
+  t.strictSame(summary(node({ interface: null, beacon: null, gossip: gossip({}) })), [
+    'note beacons-off',
+  ])
 })
 
 t.test('each interface is judged separately', async (t) => {
@@ -323,10 +325,10 @@ t.test('problems of gossip and its hubs are found', async (t) => {
   const early = of({ hubs: [{ ...hub, state: 'dialling', lastError: null }] })
   t.match(findingsOf(early)[0]?.seen, /it has not answered yet$/)
   const own = of({ hubs: [{ ...hub, state: 'self', lastError: 'it is this node itself' }] })
-  t.same(summary(own), ['warning hub-alone', 'note beacons-off', 'ok hub-connected'])
+  t.strictSame(summary(own), ['warning hub-alone', 'note beacons-off', 'ok hub-connected'])
 
   const connected = [{ ...hub, state: 'connected', leases: true, lastError: null } as const]
-  t.same(summary(of({ hubs: connected })), [
+  t.strictSame(summary(of({ hubs: connected })), [
     'warning hub-alone',
     'note beacons-off',
     'ok hub-connected',
@@ -339,7 +341,7 @@ t.test('problems of gossip and its hubs are found', async (t) => {
     last: { secure: { reason: 'it talks CURVE' } },
   } as unknown as GossipDiagnostics
   t.match(findingsOf(of(curve))[0], { code: 'gossip-leads-nowhere', seen: /it talks CURVE/ })
-  t.same(summary(of({ hubs: connected, told: { ...told, told: 1 } })), [
+  t.strictSame(summary(of({ hubs: connected, told: { ...told, told: 1 } })), [
     'note beacons-off',
     'ok hub-connected',
   ])
@@ -432,7 +434,7 @@ t.test('a lonely node warns once, and again after it had a peer', async (t) => {
   t.equal(ada.peers().length, 0)
   await world.advance(60_000)
   t.equal(warnings.length, 2)
-  t.same(
+  t.strictSame(
     warnings.map(({ afterGoodbye }) => afterGoodbye),
     [undefined, true],
   )
@@ -605,7 +607,7 @@ t.test('on a network of one address, seeds are recommended', async (t) => {
   )
   t.equal(causesOf(alone).length, 1)
   t.match(causesOf(alone)[0]?.remedy, '--connect tcp://')
-  t.same(causesOf(node({ beacon, peers: [peer({ state: 'entered' })] }, [cloud])), [])
+  t.strictSame(causesOf(node({ beacon, peers: [peer({ state: 'entered' })] }, [cloud])), [])
   const robot = at('eth0', '10.0.0.1', '255.255.255.254')
   t.notMatch(summary(node({}, [robot])).join(), 'no-neighbours')
 })
@@ -654,7 +656,7 @@ t.test('advice names the firewall of the operating system', async (t) => {
     for (const evidence of blocked) {
       const [{ remedy }] = causesOf({ ...evidence, platform })
       const named = Object.values(firewalls).filter((name) => remedy.includes(name))
-      t.same(named, [firewall])
+      t.strictSame(named, [firewall])
     }
   }
 })

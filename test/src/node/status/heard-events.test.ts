@@ -23,12 +23,12 @@ t.test('a silent peer that comes back is heard once, before its messages', async
 
   await pause(8_000)
   await simulation.run(2_000)
-  t.same(told.splice(0), [...silence, 'heard entered'], 'without a message')
+  t.strictSame(told.splice(0), [...silence, 'heard entered'], 'without a message')
 
   await pause(8_000)
   bob.whisper(ada.uuid, 'here')
   await simulation.run(2_000)
-  t.same(told.splice(0), [...silence, 'heard entered', 'whisper entered'])
+  t.strictSame(told.splice(0), [...silence, 'heard entered', 'whisper entered'])
 
   await pause(35_000)
   await simulation.run(10_000)

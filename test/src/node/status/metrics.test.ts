@@ -90,8 +90,8 @@ for (const fidelity of ['wire', 'message'] as const) {
 t.test('a node that was never started has all metrics, as plain JSON', async (t) => {
   const simulation = new Simulation({ seed: 1 })
   const metrics = simulation.createLyre({ name: 'ada' }).metrics()
-  t.same(Object.keys(metrics), Object.keys(METRICS))
-  t.same(JSON.parse(JSON.stringify(metrics)), metrics)
+  t.strictSame(Object.keys(metrics), Object.keys(METRICS))
+  t.strictSame(JSON.parse(JSON.stringify(metrics)), metrics)
   t.equal(value(metrics.lyre_started), 0)
   t.equal(value(metrics.lyre_node_info, { name: 'ada' }), 1)
 })
@@ -122,7 +122,7 @@ t.test('each sample has the labels of its metric, and no duplicate', async (t) =
   for (const [name, metric] of Object.entries(ada.metrics())) {
     const told = metric.samples.map(({ labels }) => labels)
     t.ok(told.length > 0 || name === 'lyre_refusals_total', `${name} has samples`)
-    for (const labels of told) t.same(Object.keys(labels), metric.labels, name)
+    for (const labels of told) t.strictSame(Object.keys(labels), metric.labels, name)
     t.equal(new Set(told.map((labels) => JSON.stringify(labels))).size, told.length, name)
   }
 })
@@ -153,8 +153,8 @@ t.test('an exit is counted by cause, and removes the labels of the peer', async 
   const metrics = ada.metrics()
   t.equal(value(metrics.lyre_exits_total, { cause: 'goodbye' }), 1)
   t.equal(value(metrics.lyre_exits_total, { cause: 'expired' }), 0)
-  t.same(metrics.lyre_peer_queue_messages.samples, [])
-  t.same(metrics.lyre_peer_round_trip_seconds.samples, [])
+  t.strictSame(metrics.lyre_peer_queue_messages.samples, [])
+  t.strictSame(metrics.lyre_peer_round_trip_seconds.samples, [])
 })
 
 t.test('the loss of beacons is estimated', async (t) => {
@@ -247,5 +247,5 @@ t.test('the same seed gives the same metrics', async (t) => {
     }
     runs.push(ada.metrics())
   }
-  t.same(runs[0], runs[1])
+  t.strictSame(runs[0], runs[1])
 })

@@ -44,22 +44,22 @@ t.test('a goodbye is no problem, and neither is the end of a node without a name
   await simulation.runUntil(nodes[1].stop())
   simulation.crash(nodes[2])
   await simulation.run(60_000)
-  t.same(codesOf(nodes[0]), [])
+  t.strictSame(codesOf(nodes[0]), [])
 })
 
 t.test('peers report a program that crashes again and again', async (t) => {
   const { simulation, ada, bob } = await pair(t, { state: '/state' })
   let current = bob
   for (const _ of [1, 2, 3]) {
-    t.same(codesOf(ada), [])
+    t.strictSame(codesOf(ada), [])
     simulation.crash(current, { by: 'kill' })
     current = simulation.restart(current)
     await current.start()
     await simulation.run(20_000)
   }
-  t.same(codesOf(ada), ['peer-restarting bob'])
+  t.strictSame(codesOf(ada), ['peer-restarting bob'])
   await simulation.run(60_000)
-  t.same(codesOf(ada), [])
+  t.strictSame(codesOf(ada), [])
 })
 
 t.test('a program that is back at once after a power cut is not missing', async (t) => {
@@ -70,7 +70,7 @@ t.test('a program that is back at once after a power cut is not missing', async 
   await simulation.run(10)
   simulation.crash(bob)
   await start(simulation.createLyre({ name: 'bob' }))
-  t.same(nodes.filter((lyre) => lyre !== bob).flatMap(codesOf), [])
+  t.strictSame(nodes.filter((lyre) => lyre !== bob).flatMap(codesOf), [])
 })
 
 t.test('runs of a program that overlap leave none of them missing', async (t) => {
@@ -84,7 +84,7 @@ t.test('runs of a program that overlap leave none of them missing', async (t) =>
     await simulation.run(1_000)
   }
   await simulation.run(20_000)
-  t.same(codesOf(ada), [])
+  t.strictSame(codesOf(ada), [])
 })
 
 t.test('a run that is missed before the one that it replaced is missed alone', async (t) => {
@@ -98,7 +98,7 @@ t.test('a run that is missed before the one that it replaced is missed alone', a
   await simulation.run(15_000)
   await simulation.createLyre({ name: 'bob' }).start()
   await simulation.run(20_000)
-  t.same(codesOf(ada), [])
+  t.strictSame(codesOf(ada), [])
 })
 
 t.test('a witness that computes for seconds still knows that a program is back', async (t) => {
@@ -111,19 +111,19 @@ t.test('a witness that computes for seconds still knows that a program is back',
   await simulation.run(8_000)
   simulation.resume(ada)
   await simulation.run(20_000)
-  t.same(codesOf(ada), [])
+  t.strictSame(codesOf(ada), [])
 })
 
 t.test('a node without power is missing after 10 s, and a pause ends with it', async (t) => {
   const { simulation, ada, bob } = await pair(t, INSTALLED)
   simulation.pause(bob)
   await simulation.run(8_000)
-  t.same(codesOf(ada), [])
+  t.strictSame(codesOf(ada), [])
   await simulation.run(4_000)
-  t.same(codesOf(ada), ['peer-missing bob'])
+  t.strictSame(codesOf(ada), ['peer-missing bob'])
   simulation.resume(bob)
   await simulation.run(3_000)
-  t.same(codesOf(ada), [])
+  t.strictSame(codesOf(ada), [])
 })
 
 for (const [what, options, isBack] of [
@@ -139,7 +139,7 @@ for (const [what, options, isBack] of [
       simulation.crash(bob)
       await simulation.run(60_000)
       await start(simulation.createLyre({ name: 'bob', ...options }))
-      t.same(codesOf(ada), isBack ? [] : ['peer-missing bob'])
+      t.strictSame(codesOf(ada), isBack ? [] : ['peer-missing bob'])
     },
   )
 }
@@ -151,7 +151,7 @@ t.test('a node is known by its state folder, whatever its name is', async (t) =>
   await simulation.run(20_000)
   t.match(ada.problems(), wholeList([{ code: 'peer-missing', severity: 'problem' }]))
   await start(create('new-name'))
-  t.same(codesOf(ada), [])
+  t.strictSame(codesOf(ada), [])
 })
 
 t.test('one of several nodes with the same name is missed, until it is back itself', async (t) => {
@@ -160,9 +160,9 @@ t.test('one of several nodes with the same name is missed, until it is back itse
   simulation.crash(bob)
   await simulation.runUntil(nodes[2].stop())
   await start(simulation.restart(nodes[2]))
-  t.same(codesOf(ada), [`peer-missing bob (${bob.stableId.slice(0, 6)})`])
+  t.strictSame(codesOf(ada), [`peer-missing bob (${bob.stableId.slice(0, 6)})`])
   await start(simulation.restart(bob))
-  t.same(codesOf(ada), [])
+  t.strictSame(codesOf(ada), [])
 })
 
 t.test('a restart of its witness does not hide a missing node, and a day does', async (t) => {
@@ -171,12 +171,12 @@ t.test('a restart of its witness does not hide a missing node, and a day does', 
   await simulation.run(60_000)
   await simulation.runUntil(ada.stop())
   const again = await start(simulation.restart(ada))
-  t.same(codesOf(again), ['peer-missing bob'])
+  t.strictSame(codesOf(again), ['peer-missing bob'])
   await simulation.runUntil(again.stop())
   const last = simulation.restart(again)
   await simulation.stop()
   await simulation.run(86_400_000)
-  t.same(codesOf(await start(last)), [])
+  t.strictSame(codesOf(await start(last)), [])
 })
 
 t.test('after a power cut, a node that does not come up is missed', async (t) => {
@@ -187,10 +187,10 @@ t.test('after a power cut, a node that does not come up is missed', async (t) =>
   for (const lyre of [ada, bob, nodes[2]]) simulation.crash(lyre)
   const again = await start(simulation.restart(ada))
   await simulation.run(60_000)
-  t.same(codesOf(again), [], 'machines boot within a minute')
+  t.strictSame(codesOf(again), [], 'machines boot within a minute')
   await start(simulation.restart(nodes[2]))
   await simulation.run(60_000)
-  t.same(codesOf(again), ['peer-missing bob'])
+  t.strictSame(codesOf(again), ['peer-missing bob'])
 })
 
 t.test('a node that dies while its witness restarts is missed', async (t) => {
@@ -200,9 +200,9 @@ t.test('a node that dies while its witness restarts is missed', async (t) => {
   const brief = await start(simulation.restart(ada))
   await simulation.runUntil(brief.stop())
   const again = await start(simulation.restart(brief))
-  t.same(codesOf(again), [], 'it may still boot')
+  t.strictSame(codesOf(again), [], 'it may still boot')
   await simulation.run(120_000)
-  t.same(codesOf(again), ['peer-missing bob'])
+  t.strictSame(codesOf(again), ['peer-missing bob'])
 })
 
 t.test('a container that loses its state at each crash is a loop, and not missing', async (t) => {
@@ -212,14 +212,14 @@ t.test('a container that loses its state at each crash is a loop, and not missin
     simulation.crash(current, { by: 'kill' })
     current = await start(simulation.createLyre({ name: 'bob', ...INSTALLED }))
   }
-  t.same(codesOf(ada), ['peer-restarting bob'])
+  t.strictSame(codesOf(ada), ['peer-restarting bob'])
 })
 
 t.test('a node does not blame itself for a twin that is missing', async (t) => {
   const { simulation, ada, bob } = await pair(t, { ...INSTALLED, name: 'ada' })
   simulation.crash(bob)
   await simulation.run(15_000)
-  t.same(codesOf(ada), [`peer-missing ada (${bob.stableId.slice(0, 6)})`])
+  t.strictSame(codesOf(ada), [`peer-missing ada (${bob.stableId.slice(0, 6)})`])
 })
 
 t.test('a node that dies while its queue overflows is missed', async (t) => {
@@ -228,7 +228,7 @@ t.test('a node that dies while its queue overflows is missed', async (t) => {
   const bytes = new Uint8Array(1_000_000)
   while (ada.whisper(bob.uuid, bytes) > 0);
   await simulation.run(15_000)
-  t.same(codesOf(ada).sort(), ['peer-missing bob', 'peer-too-slow bob'])
+  t.strictSame(codesOf(ada).sort(), ['peer-missing bob', 'peer-too-slow bob'])
 })
 
 t.test('a node that was installed a moment before a power cut is expected', async (t) => {
@@ -239,5 +239,5 @@ t.test('a node that was installed a moment before a power cut is expected', asyn
   for (const lyre of [await install('second'), ada]) simulation.crash(lyre)
   const again = await start(simulation.restart(ada))
   await simulation.run(120_000)
-  t.same(codesOf(again), ['peer-missing second'])
+  t.strictSame(codesOf(again), ['peer-missing second'])
 })

@@ -21,10 +21,10 @@ t.test('a program reports a problem, which handlers and metrics show', async (t)
   const end = ada.report('probe-unplugged', 'check the cable', { subject: 'i2c', afterMs: 5_000 })
   await simulation.run(6_000)
   const labels = { code: 'probe-unplugged', subject: 'i2c', severity: 'problem' }
-  t.same(ada.metrics().lyre_problems.samples, [{ labels, value: 1 }])
+  t.strictSame(ada.metrics().lyre_problems.samples, [{ labels, value: 1 }])
   end()
   await simulation.run(1)
-  t.same(events, [
+  t.strictSame(events, [
     ['probe-unplugged', false],
     ['probe-unplugged', true],
   ])
@@ -63,13 +63,13 @@ t.test('a peer tells its status and each change, but only while it is asked', as
     await simulation.run(20)
   }
   await simulation.run(60_000)
-  t.same([watch.list()[0].problems[1].text, whispers() - before], ['99', 3])
+  t.strictSame([watch.list()[0].problems[1].text, whispers() - before], ['99', 3])
 
   watch.close()
   await simulation.run(1_000)
   bob.report('third', 'unasked')
   await simulation.run(5_000)
-  t.same([whispers() - before, seen, watch.list()], [3, [], []])
+  t.strictSame([whispers() - before, seen, watch.list()], [3, [], []])
 })
 
 t.test('two nodes can ask each other, and end that apart', async (t) => {
@@ -94,7 +94,7 @@ t.test('a node that has started on a full disk saves its state when there is roo
   t.match(ada.problems(), wholeList([{ code: 'state-unwritten' }]))
   simulation.disk('pi').isFull = false
   await simulation.run(30_000)
-  t.same(ada.problems(), [])
+  t.strictSame(ada.problems(), [])
   await simulation.runUntil(ada.stop())
   const next = simulation.createLyre({ state: 'state' }, { machine: 'pi' })
   t.match(next.diagnostics().identity, { id: ada.stableId, incarnation: 1 })
@@ -109,7 +109,7 @@ t.test('a round that runs until its signal is aborted is neither stuck nor faile
     return new Promise((resolve) => signal.addEventListener('abort', resolve))
   })
   await simulation.run(60_000)
-  t.same(ada.problems(), [])
+  t.strictSame(ada.problems(), [])
 })
 
 t.test(
@@ -146,7 +146,7 @@ for (const fidelity of FIDELITIES) {
       t.match(bob.problems(), wholeList([{ code: 'contact-stuck', subject: 'ada', text: cause }]))
       simulation.setLinks({ packetBytesMax: Infinity, connectionBytesMax: Infinity })
       await simulation.run(40_000)
-      t.same(
+      t.strictSame(
         [ada.problems(), bob.problems(), told],
         [[], [], ['contact-stuck', 'contact-stuck', 'whisper']],
       )
@@ -163,7 +163,7 @@ t.test('a slow link that makes progress is left alone', async (t) => {
   await simulation.runUntil(new Promise((done) => bob.once('whisper', done)), {
     timeoutMs: 200_000,
   })
-  t.same(codes, [])
+  t.strictSame(codes, [])
 })
 
 t.test('a peer that is dropped for reading too slowly is a loss', async (t) => {
@@ -190,7 +190,7 @@ t.test('a finding of the doctor is a problem once it has lasted', async (t) => {
   const client = simulation.createLyre({ gossipConnect: 'tcp://10.0.0.3:5671' })
   await client.start()
   await simulation.run(20_000)
-  t.same(codesOf(client), [])
+  t.strictSame(codesOf(client), [])
   await simulation.run(10_000)
   t.match(
     client.problems(),
@@ -198,7 +198,7 @@ t.test('a finding of the doctor is a problem once it has lasted', async (t) => {
   )
   await hub.start()
   await simulation.run(20_000)
-  t.same(codesOf(client), [])
+  t.strictSame(codesOf(client), [])
 })
 
 t.test('a loss outlasts a power cut, and no clock ends it early', async (t) => {
@@ -217,7 +217,7 @@ t.test('a loss outlasts a power cut, and no clock ends it early', async (t) => {
   await simulation.run(86_400_000)
   const last = simulation.restart(again)
   await last.start()
-  t.same(codesOf(last), [])
+  t.strictSame(codesOf(last), [])
 })
 
 t.test('a state folder that cannot be written is a problem', async (t) => {
@@ -226,7 +226,7 @@ t.test('a state folder that cannot be written is a problem', async (t) => {
   simulation.disk(lyre).isReadOnly = true
   await lyre.start()
   await simulation.run(1_000)
-  t.same(codesOf(lyre), ['state-unwritten'])
+  t.strictSame(codesOf(lyre), ['state-unwritten'])
 })
 
 t.test('a round that hangs or keeps failing is a problem, and a slow one is none', async (t) => {
@@ -235,14 +235,14 @@ t.test('a round that hangs or keeps failing is a problem, and a slow one is none
   let round = () => simulation.sleep(25_000)
   const codesAfter = (ms) => simulation.run(ms).then(() => codesOf(ada))
   void ada.every(100, () => round(), { signal: ending.signal })
-  t.same(await codesAfter(100_000), [])
+  t.strictSame(await codesAfter(100_000), [])
   round = () => Promise.reject(new Error('no sensor'))
-  t.same(await codesAfter(35_000), ['round-failed every(100)'])
+  t.strictSame(await codesAfter(35_000), ['round-failed every(100)'])
   round = () => {}
-  t.same(await codesAfter(200), [])
+  t.strictSame(await codesAfter(200), [])
   round = () => new Promise(() => {})
-  t.same(await codesAfter(70_000), [])
-  t.same(await codesAfter(10_000), ['round-stuck every(100)'])
+  t.strictSame(await codesAfter(70_000), [])
+  t.strictSame(await codesAfter(10_000), ['round-stuck every(100)'])
   ending.abort()
-  t.same(codesOf(ada), [])
+  t.strictSame(codesOf(ada), [])
 })

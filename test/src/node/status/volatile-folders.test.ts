@@ -33,29 +33,29 @@ function setUp(options: LyreOptions, members: Partial<Disk> = {}) {
 t.test('a state folder in memory is one problem and one warning for each start', async (t) => {
   const { lyre, warnings, settle } = setUp({ state: '/ram' })
   await settle(lyre.start())
-  t.same(await settle(lyre.stateFolder('feeds')), ['disk-volatile /ram'])
+  t.strictSame(await settle(lyre.stateFolder('feeds')), ['disk-volatile /ram'])
   t.match(
     lyre.problems(),
     wholeList([{ severity: 'problem', text: /^\/ram is in memory: .*allowVolatile/ }]),
   )
-  t.same(await settle(lyre.stop()), [])
-  t.same(await settle(lyre.start()), ['disk-volatile /ram'])
+  t.strictSame(await settle(lyre.stop()), [])
+  t.strictSame(await settle(lyre.start()), ['disk-volatile /ram'])
   t.equal(warnings.length, 2)
 })
 
 t.test('the folder of a library can be in memory while the state folder is not', async (t) => {
   const { lyre, asked, settle } = setUp({ state: '/card' })
-  t.same(await settle(lyre.start()), [])
+  t.strictSame(await settle(lyre.start()), [])
   await settle(lyre.stateFolder('ram'))
-  t.same(await settle(lyre.stateFolder('ram')), ['disk-volatile /card/ram'])
-  t.same(asked, ['/card', '/card/ram'], 'each folder is checked once')
+  t.strictSame(await settle(lyre.stateFolder('ram')), ['disk-volatile /card/ram'])
+  t.strictSame(asked, ['/card', '/card/ram'], 'each folder is checked once')
 })
 
 t.test('updates in memory are a problem until they end', async (t) => {
   const { lyre, settle } = setUp({})
   const running = updates(lyre, 'G', { to: '/ram/opt' })
-  t.same(await settle(lyre.start()), ['disk-volatile /ram/opt'])
-  t.same(await settle(running.close()), [])
+  t.strictSame(await settle(lyre.start()), ['disk-volatile /ram/opt'])
+  t.strictSame(await settle(running.close()), [])
 })
 
 t.test('a node that saves nothing, or has allowVolatile, does not look', async (t) => {
@@ -64,8 +64,8 @@ t.test('a node that saves nothing, or has allowVolatile, does not look', async (
   const { lyre, asked, settle } = setUp({ state: '/ram', allowVolatile: true })
   lyre.reportVolatile('/ram/logs')
   await settle(lyre.start())
-  t.same(await settle(lyre.stateFolder('feeds')), [])
-  t.same([...plain.asked, ...asked], [])
+  t.strictSame(await settle(lyre.stateFolder('feeds')), [])
+  t.strictSame([...plain.asked, ...asked], [])
 })
 
 t.test('a disk that cannot tell, or fails, is no problem', async (t) => {
@@ -73,7 +73,7 @@ t.test('a disk that cannot tell, or fails, is no problem', async (t) => {
     const { lyre, settle } = setUp({ state: '/ram' }, { whyVolatile } as Partial<Disk>)
     lyre.reportVolatile('/ram/logs')
     await settle(lyre.start())
-    t.same(await settle(lyre.stateFolder('feeds')), [])
+    t.strictSame(await settle(lyre.stateFolder('feeds')), [])
     t.throws(() => lyre.reportVolatile(7 as never), /takes a path/)
   }
 })

@@ -43,20 +43,25 @@ for (const fidelity of FIDELITIES) {
       bob.whisper(ada.uuid, 'hello ada')
       await simulation.run(1_000)
       const talk = told.splice(0)
-      t.same(talk.map(tell).sort(), ['confirmed 2', 'in join 2', 'in whisper 3', 'out whisper 2'])
+      t.strictSame(talk.map(tell).sort(), [
+        'confirmed 2',
+        'in join 2',
+        'in whisper 3',
+        'out whisper 2',
+      ])
 
       const out = talk.find((event) => tell(event) === 'out whisper 2')
       t.match(out, { type: 'message', message: { type: 'whisper' }, connection: 1 })
       if (out?.type === 'message' && out.message.type === 'whisper') {
-        t.same(Object.keys(out.message).sort(), ['content', 'sequence', 'type'])
-        t.same(
+        t.strictSame(Object.keys(out.message).sort(), ['content', 'sequence', 'type'])
+        t.strictSame(
           out.message.content.map((frame) => new TextDecoder().decode(frame)),
           ['hello', 'bob'],
         )
         if (fidelity === 'wire') t.equal(out.bytes, 6 + 5 + 3)
       }
       const times = talk.map(({ time }) => time)
-      t.same(times, [...times].sort())
+      t.strictSame(times, [...times].sort())
 
       await Promise.all([ada.stop(), simulation.run(3_000)])
       const goodbye = told.find((event) => tell(event) === 'out goodbye 3')

@@ -17,7 +17,7 @@ t.test('a port that the system reserves, as for Hyper-V, is skipped', async (t) 
   }
   const ports = new InboxPorts()
   t.equal((await ports.listen(ADDRESS, { from: 7_000, to: 7_005 }, open)).port, 7_002)
-  t.same(asked, [7_000, 7_001, 7_002])
+  t.strictSame(asked, [7_000, 7_001, 7_002])
   const only = ports.listen('10.0.0.9', { from: 7_001, to: 7_001 }, open)
   await t.rejects(only, { cause: { code: 'EACCES' } }, 'the last one says why')
 })

@@ -175,8 +175,8 @@ async function pair(
 
 inAllWays('both sides learn the uuid of the other', async (t, world) => {
   const { alice, bob } = await pair({}, world)
-  t.same(alice.told, ['-1 up b'])
-  t.same(bob.told, ['1 up a'])
+  t.strictSame(alice.told, ['-1 up b'])
+  t.strictSame(bob.told, ['1 up a'])
 })
 
 t.test('a connection knows its local address (harmony.md 2.11)', async (t) => {
@@ -223,7 +223,7 @@ t.test('messages arrive in order, and those of one turn leave in few writes', as
   t.equal(mailbox.writeCount, before, 'nothing leaves within the turn')
   await world.settle()
   t.ok(mailbox.writeCount - before < 10, `${mailbox.writeCount - before} writes`)
-  t.same(
+  t.strictSame(
     alice.told.slice(1),
     Array.from({ length: 100 }, (_, index) => `-1 whisper ${index + 1}`),
   )
@@ -240,16 +240,16 @@ inAllWays(
     await world.settle()
     bob.send(1)
     await world.settle()
-    t.same(alice.told.slice(1), ['-1 whisper 1', '-1 whisper 2'])
+    t.strictSame(alice.told.slice(1), ['-1 whisper 1', '-1 whisper 2'])
     alice.mesh.resume(-1)
-    t.same(alice.told.length, 3, 'not from within resume()')
+    t.strictSame(alice.told.length, 3, 'not from within resume()')
     await world.settle()
-    t.same(alice.told.slice(3), ['-1 whisper 3', '-1 whisper 4', '-1 whisper 5'])
+    t.strictSame(alice.told.slice(3), ['-1 whisper 3', '-1 whisper 4', '-1 whisper 5'])
     alice.mesh.hold(-1)
     alice.mesh.resume(-1)
     alice.mesh.close(-1)
     await world.settle()
-    t.same(alice.told.length, 6, 'closed between resume() and its turn')
+    t.strictSame(alice.told.length, 6, 'closed between resume() and its turn')
   },
 )
 
@@ -292,7 +292,7 @@ inAllWays('a busy connection lets others go first', async (t, world) => {
   const place = alice.told.indexOf('-2 whisper 1')
   t.ok(place > 0 && place < 10_000, `${place} of 20,000 messages came before`)
   const numbers = alice.told.filter((line) => line.startsWith('-1')).map((line) => line.split(' '))
-  t.same(
+  t.strictSame(
     numbers.map(([, , sequence]) => Number(sequence)),
     Array.from({ length: 20_000 }, (_, index) => index + 1),
     'and nothing is lost, or out of order',
@@ -450,7 +450,7 @@ t.test('messages to many peers leave unchanged, however slow those are', async (
   for (const { other } of world.streams) other?.resume()
   await world.settle()
   const hex = (list: typeof hashes) => list.map((hash) => hash.digest('hex'))
-  t.same(hex(hashes), hex(wanted))
+  t.strictSame(hex(hashes), hex(wanted))
 })
 
 t.test('a connection that is held again at once stays held', async (t) => {
@@ -461,11 +461,11 @@ t.test('a connection that is held again at once stays held', async (t) => {
   alice.mesh.resume(-1)
   alice.mesh.hold(-1)
   await world.settle()
-  t.same(alice.told, ['-1 up b'])
+  t.strictSame(alice.told, ['-1 up b'])
   alice.mesh.resume(-1)
   alice.mesh.resume(-1)
   await world.settle()
-  t.same(alice.told.slice(1), ['-1 whisper 1'])
+  t.strictSame(alice.told.slice(1), ['-1 whisper 1'])
 })
 
 inAllWays('an accepted connection may send large messages without HELLO', async (t, world) => {
@@ -475,7 +475,7 @@ inAllWays('an accepted connection may send large messages without HELLO', async 
   await world.settle()
   bob.send(1, [pattern(2 ** 17)])
   await world.settle()
-  t.same(alice.told.slice(1), ['-1 whisper 1'])
+  t.strictSame(alice.told.slice(1), ['-1 whisper 1'])
 })
 
 inAllWays('a large message that arrives quickly is not dropped', async (t, world) => {
@@ -544,7 +544,7 @@ inAllWays(
 
     bob.mesh.write(2)
     await world.settle()
-    t.same(
+    t.strictSame(
       alice.told.slice(-6),
       [5, 6, 7, 8, 9, 10].map((sequence) => `-2 whisper ${sequence}`),
     )
@@ -636,7 +636,7 @@ for (const [handlerMs, bytes] of [
 
     // A step can read twice: when bytes arrive, and at its end.
     t.ok(runTurns(1_000) <= 2 * 25 + 3 * handlerMs)
-    t.same(
+    t.strictSame(
       whispersOf(alice),
       Array.from({ length: 100 }, (_, index) => `-1 whisper ${index + 2}`),
     )
@@ -656,7 +656,7 @@ t.test('the senders to a slow handler take turns', async (t) => {
   const senders = whispersOf(alice)
     .slice(before)
     .map((line) => line[1])
-  t.same(senders.sort(), [...'111122223333'])
+  t.strictSame(senders.sort(), [...'111122223333'])
 })
 
 for (const [whose, uuid, isAtOnce] of [
@@ -762,7 +762,7 @@ t.test('malformed data closes the connection and names the rule', async (t) => {
   mailbox.write(Uint8Array.of(0, 3, 1, 2, 3))
   await world.settle()
   t.match(alice.told.slice(1), wholeList([/^-1 refused: .*zre\.md 2\.2/]))
-  t.same(alice.mesh.diagnostics(), {
+  t.strictSame(alice.mesh.diagnostics(), {
     connections: 0,
     keyMismatchCount: 0,
     counters: { 'refused: zre.md 2.2': 1 },
@@ -773,7 +773,7 @@ t.test('a closed connection reports nothing more', async (t) => {
   const { world, alice, bob } = await pair()
   alice.mesh.close(-1)
   await world.settle()
-  t.same(alice.told, ['-1 up b'])
+  t.strictSame(alice.told, ['-1 up b'])
   t.match(bob.told, wholeList(['1 up a', '1 lost: closed by the peer']))
   bob.send(1)
   bob.mesh.hold(1)
@@ -791,16 +791,16 @@ t.test('a round trip is measured', async (t) => {
   t.ok(mailbox.writeCount > 0)
   world.now += 7
   await world.settle()
-  t.same(bob.told.slice(1), ['1 measured 7'])
+  t.strictSame(bob.told.slice(1), ['1 measured 7'])
 })
 
 t.test('an invalid endpoint is refused, an unanswered one is lost', async (t) => {
   const { world, bob } = await pair()
   bob.mesh.dial(2, 'ipc://somewhere')
   bob.mesh.dial(3, `tcp://${ADDRESS}:1`)
-  t.same(bob.told.length, 1, 'not from within dial()')
+  t.strictSame(bob.told.length, 1, 'not from within dial()')
   await world.settle()
-  t.same(bob.told.slice(1), [
+  t.strictSame(bob.told.slice(1), [
     `3 lost: ECONNREFUSED: nobody listens at ${ADDRESS}:1`,
     '2 refused: ipc://somewhere is not an endpoint like tcp://192.168.1.7:49152',
   ])
@@ -816,7 +816,7 @@ t.test('a handshake must end within 5 s', async (t) => {
   await world.settle()
   t.equal(mesh.pollTimeout(), 5_000)
   mesh.handleTimeout(4_999)
-  t.same(told, [])
+  t.strictSame(told, [])
   mesh.handleTimeout(5_000)
   t.match(told, wholeList([/^-1 refused: no handshake within 5000 ms/]))
   t.equal(mesh.pollTimeout(), Number.POSITIVE_INFINITY)
@@ -832,7 +832,7 @@ t.test('a dial ends after 5 s if the machine does not answer', async (t) => {
   mesh.dial(1, `tcp://${ADDRESS}:1`)
   t.equal(mesh.pollTimeout(), 5_000)
   mesh.handleTimeout(4_999)
-  t.same(told, [])
+  t.strictSame(told, [])
   mesh.handleTimeout(5_000)
   t.match(told, wholeList([/^1 lost: its machine does not answer/]))
   t.equal(mesh.pollTimeout(), Number.POSITIVE_INFINITY)
@@ -865,12 +865,12 @@ t.test('at most handshakesMax handshakes run at a time', async (t) => {
   await world.settle()
   dial(2)
   await world.settle()
-  t.same(closed, [2])
+  t.strictSame(closed, [2])
   first.destroy()
   await world.settle()
   dial(3)
   await world.settle()
-  t.same(closed, [2, 1])
+  t.strictSame(closed, [2, 1])
   t.match(alice.mesh.diagnostics(), { connections: 2, counters: { 'handshakes-limit': 1 } })
 })
 
@@ -892,7 +892,7 @@ t.test('a mesh that slept extends the deadlines of handshakes', async (t) => {
   await world.settle()
   world.now += 3_600_000
   mesh.handleTimeout(world.now)
-  t.same(told, [])
+  t.strictSame(told, [])
   t.equal(mesh.pollTimeout(), world.now + 5_000)
   world.now += 5_000
   mesh.handleTimeout(world.now)
@@ -958,5 +958,5 @@ t.test('stop() does not wait for a dial', async (t) => {
   await world.settle()
   await stopping
   t.equal(world.now, 0)
-  t.same(bob.told, [])
+  t.strictSame(bob.told, [])
 })

@@ -98,9 +98,9 @@ t.test('all messages for a connection leave before it is closed', async (t) => {
     t.equal(raw.messages.length, 20)
     t.equal(raw.over, 'closed by the peer')
     t.equal(world.now, 0)
-    t.same(owner.told, ['1 closed'])
+    t.strictSame(owner.told, ['1 closed'])
     t.equal(world.nextAt, Number.POSITIVE_INFINITY, 'no timer is left')
-    t.same(lines.targets, [])
+    t.strictSame(lines.targets, [])
   }
 })
 
@@ -112,7 +112,7 @@ t.test('messages wait for room in the stream, also during stop()', async (t) => 
   const stop = stopping({ world, lines }, 1_000)
   await world.advance(500)
   t.equal(owner.left, 3)
-  t.same(owner.told, [])
+  t.strictSame(owner.told, [])
   stream.flow()
   await world.settle()
   await stop.done
@@ -127,12 +127,12 @@ t.test('a connection that takes nothing is closed after its time', async (t) => 
   stream.write(PING)
   const stop = stopping({ world, lines }, 1_000)
   await world.advance(999)
-  t.same(owner.told, [])
+  t.strictSame(owner.told, [])
   await world.advance(1)
   await stop.done
   t.equal(stop.at, 1_000)
   t.equal(owner.left, 3)
-  t.same(owner.told, ['1 closed'])
+  t.strictSame(owner.told, ['1 closed'])
   t.equal(raw.over, 'closed by the peer')
 })
 
@@ -172,7 +172,7 @@ t.test('connections can be kept again after a drop or a stop', async (t) => {
   await world.settle()
   t.match(lines.targets, wholeList([{ endpoint: AT, state: 'connected' }]))
   await world.advance(1_000)
-  t.same(owner.told, ['1 closed'])
+  t.strictSame(owner.told, ['1 closed'])
   t.match(lines.targets, wholeList([{ endpoint: AT, state: 'connected' }]), 'that of the new line')
   await Promise.all([lines.stop(), world.settle()])
   t.equal(raws.length, 2)
@@ -210,8 +210,8 @@ t.test('above the limit one connection is closed, and the reason counted', async
   const raws = [1, 2, 3].map(() => Raw.connect(world, { socketType: 'DEALER', port: PORT }))
   await world.settle()
   t.equal(lines.acceptedCount, 2)
-  t.same(lines.counters, { 'no place': 1 })
-  t.same(
+  t.strictSame(lines.counters, { 'no place': 1 })
+  t.strictSame(
     raws.map(({ over }) => over).filter((over) => over !== ''),
     ['closed by the peer'],
   )
@@ -234,7 +234,7 @@ t.test('a sealed service refuses an address whose handshakes fail too often', as
   }
   await host.streams.listen({ address: '127.0.0.1', port: PORT }, (stream) => lines.accept(stream))
   await connect(100)
-  t.same(lines.counters, { 'refused: zmtp.md 2.4': 100 }, 'they do not encrypt')
+  t.strictSame(lines.counters, { 'refused: zmtp.md 2.4': 100 }, 'they do not encrypt')
   await connect(1)
   t.match(lines.counters, { 'refused: zmtp.md 2.4': 100, 'handshakes-flood': 1 })
   await world.advance(1_000)
@@ -290,7 +290,7 @@ t.test('each deadline is handled on time', async (t) => {
   t.equal(lines.acceptedCount, 3)
   t.equal(lines.pollTimeout(), 900)
   lines.handleTimeout(900, 900)
-  t.same([lines.acceptedCount, lines.pollTimeout()], [2, 2_500])
+  t.strictSame([lines.acceptedCount, lines.pollTimeout()], [2, 2_500])
   await Promise.all([lines.stop(), world.settle()])
 })
 

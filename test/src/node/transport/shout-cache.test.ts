@@ -36,7 +36,7 @@ t.test('a shared shout gets the sequence of each member', (t: Test) => {
   for (const shout of [shoutTo('ONE', 100), shoutTo('TWO'), shoutTo('THREE', 300, 0, 1_000)]) {
     for (const sequence of [1, 2, 0xffff]) {
       const encoded = encodeShout(shout, sequence)
-      t.same([...(encoded?.octets ?? [])], framed(shout, sequence))
+      t.strictSame([...(encoded?.octets ?? [])], framed(shout, sequence))
       const bytes = encodeZre(shout, sequence).reduce((sum, { length }) => sum + length, 0)
       t.equal(encoded?.bytes, bytes)
     }
@@ -54,10 +54,10 @@ t.test('shouts to different groups are not mixed up', (t: Test) => {
   for (const group of ['ONE', 'ONE', 'TWO', 'ONE', '', '', 'G'.repeat(255)]) {
     for (const sequence of [7, 0x1234]) {
       const shout = shoutTo(group, 3, 4)
-      t.same(decodeWithGroup(received(shout, sequence)), { ...shout, sequence })
+      t.strictSame(decodeWithGroup(received(shout, sequence)), { ...shout, sequence })
     }
   }
   const empty = shoutTo('ONE')
-  t.same(decodeWithGroup(received(empty, 1)), { ...empty, sequence: 1 })
+  t.strictSame(decodeWithGroup(received(empty, 1)), { ...empty, sequence: 1 })
   t.end()
 })

@@ -42,12 +42,12 @@ t.test(
     for (const sensor of others) sensor.set('level', 1)
     await simulation.run(500)
     t.equal(sent() - before, 20)
-    t.same(taps.flat(), [])
-    t.same(
+    t.strictSame(taps.flat(), [])
+    t.strictSame(
       display.values().map(({ value }) => value),
       Array(20).fill(1),
     )
-    t.same([display.ownGroups(), display.peerGroups()], [[], []])
+    t.strictSame([display.ownGroups(), display.peerGroups()], [[], []])
   },
 )
 
@@ -61,28 +61,28 @@ t.test('subscriptions add up, and a key is wanted until the last one is withdraw
   // The owner takes part only after it has met the reader.
   for (const key of ['door', 'room/1', 'room/2', 'light']) ada.set(key, 0)
   await simulation.run(500)
-  t.same(heard.splice(0), ['door undefined -> 0'])
+  t.strictSame(heard.splice(0), ['door undefined -> 0'])
 
   const first = bob.want(['room/*', 'door'])
   const second = bob.want('room/*')
   await simulation.run(500)
-  t.same(heard.splice(0), ['room/1 undefined -> 0', 'room/2 undefined -> 0'])
+  t.strictSame(heard.splice(0), ['room/1 undefined -> 0', 'room/2 undefined -> 0'])
 
   first()
   first()
   await simulation.run(500)
-  t.same(keysOf(bob), ['door', 'room/1', 'room/2'])
+  t.strictSame(keysOf(bob), ['door', 'room/1', 'room/2'])
 
   second()
   await simulation.run(500)
-  t.same(heard.splice(0), ['room/1 0 -> undefined', 'room/2 0 -> undefined'])
+  t.strictSame(heard.splice(0), ['room/1 0 -> undefined', 'room/2 0 -> undefined'])
   for (const value of [1, 2, 3]) ada.set('room/1', value)
   await simulation.run(500)
-  t.same(messages, [['door'], ['room/1', 'room/2'], ['room/1']], 'the last one takes it back')
+  t.strictSame(messages, [['door'], ['room/1', 'room/2'], ['room/1']], 'the last one takes it back')
 
   bob.want('room/*')
   await simulation.run(500)
-  t.same(heard, ['room/2 undefined -> 0', 'room/1 undefined -> 3'])
+  t.strictSame(heard, ['room/2 undefined -> 0', 'room/1 undefined -> 3'])
 })
 
 t.test('a subscription takes nothing from a node that wants everything', async (t) => {
@@ -91,7 +91,7 @@ t.test('a subscription takes nothing from a node that wants everything', async (
   for (const key of ['door', 'light']) ada.set(key, 0)
   bob.want('door')()
   await simulation.run(2_000)
-  t.same(keysOf(bob), ['door', 'light'])
+  t.strictSame(keysOf(bob), ['door', 'light'])
 })
 
 t.test(
@@ -106,9 +106,9 @@ t.test(
     channel.send(bob.uuid, encodeValues({ isAll: true, entries }))
     await simulation.run(500)
     bob.want('door')
-    t.same([heard, keysOf(bob)], [[], []])
+    t.strictSame([heard, keysOf(bob)], [[], []])
     await simulation.run(1)
-    t.same(heard, ['door undefined -> 1'])
+    t.strictSame(heard, ['door undefined -> 1'])
   },
 )
 
@@ -143,7 +143,7 @@ t.test('a reader ends with the values that it wants, in any order of events', as
     const isWanted = ({ key }) =>
       subscriptions.has(key) || (subscriptions.has('a/*') && key.startsWith('a/'))
     const wanted = ada.ownValues().filter(isWanted)
-    t.same(
+    t.strictSame(
       Object.fromEntries(told),
       Object.fromEntries(wanted.map(({ key, value }) => [key, value])),
     )
@@ -164,7 +164,7 @@ t.test('wrong subscriptions are refused with the reason, and change nothing', as
   const messages = tap(bob)
   for (const key of ['a', 'door']) ada.set(key, 0)
   await simulation.run(2_000)
-  t.same(messages, [['door']])
+  t.strictSame(messages, [['door']])
 })
 
 t.test('a program that reads a key which its node does not want gets one warning', async (t) => {
@@ -175,7 +175,7 @@ t.test('a program that reads a key which its node does not want gets one warning
   lyre.want('door')
   for (const key of [undefined, 'room/1', 'door', 'lyre/x', 'level', 'level']) lyre.values(key)
   await simulation.run(10)
-  t.same(warnings, [
+  t.strictSame(warnings, [
     "values('level') is always empty, because this node does not want that key: add it to the option want, or call want()",
   ])
 })

@@ -34,12 +34,15 @@ t.test(
 
     const heard = listen(bob)
     await simulation.run(1_000)
-    t.same(heard, ['ada temperature undefined -> 21.5', 'ada door undefined -> {"open":true}'])
+    t.strictSame(heard, [
+      'ada temperature undefined -> 21.5',
+      'ada door undefined -> {"open":true}',
+    ])
 
     ada.set('temperature', 22)
     ada.set('door', undefined)
     await simulation.run(1_000)
-    t.same(heard.splice(0).slice(2), [
+    t.strictSame(heard.splice(0).slice(2), [
       'ada temperature 21.5 -> 22',
       'ada door {"open":true} -> undefined',
     ])
@@ -50,10 +53,10 @@ t.test(
     t.ok((bob.values()[0]?.ageMs ?? 0) >= 900)
 
     await Promise.all([ada.stop(), simulation.run(2_000)])
-    t.same(heard, ['ada temperature 22 -> undefined'])
+    t.strictSame(heard, ['ada temperature 22 -> undefined'])
 
     await Promise.all([ada.start(), simulation.run(3_000)])
-    t.same(known(bob), [['ada', 'temperature', 22]])
+    t.strictSame(known(bob), [['ada', 'temperature', 22]])
   },
 )
 
@@ -63,15 +66,15 @@ t.test('a node hears nothing of values until it uses them, then all of them', as
   ada.set('a', 1)
   const stream = bob.events()
   await simulation.run(2_000)
-  t.same(bob.values(), [])
+  t.strictSame(bob.values(), [])
   await simulation.run(1_000)
-  t.same(known(bob), [['ada', 'a', 1]])
+  t.strictSame(known(bob), [['ada', 'a', 1]])
   const types: string[] = []
   const read = (async () => {
     for await (const { type } of stream) types.push(type)
   })()
   await Promise.all([bob.stop(), simulation.run(2_000), read])
-  t.same(types, ['enter', 'value', 'value', 'exit', 'stop'])
+  t.strictSame(types, ['enter', 'value', 'value', 'exit', 'stop'])
 })
 
 t.test(
@@ -87,11 +90,11 @@ t.test(
     for (const node of nodes) node.values()
     ada.set('door', 'open', { group: 'HOUSE' })
     await simulation.run(2_000)
-    t.same([known(bob), known(eve)], [[['ada', 'door', 'open']], []])
+    t.strictSame([known(bob), known(eve)], [[['ada', 'door', 'open']], []])
     bob.leave('HOUSE')
     eve.join('HOUSE')
     await simulation.run(1_000)
-    t.same([known(bob), known(eve)], [[], [['ada', 'door', 'open']]])
+    t.strictSame([known(bob), known(eve)], [[], [['ada', 'door', 'open']]])
     t.match(ada.ownValues(), wholeList([{ key: 'door', value: 'open', group: 'HOUSE', keepMs: 0 }]))
   },
 )
@@ -104,16 +107,16 @@ t.test('a value with keepMs outlives its owner until it is back', async (t) => {
   ada.set('load', 1)
   await simulation.run(2_000)
   await Promise.all([ada.stop(), simulation.run(2_000)])
-  t.same(known(bob), [['ada', 'battery', 80, 'old']])
+  t.strictSame(known(bob), [['ada', 'battery', 80, 'old']])
   const again = simulation.restart(ada)
   again.set('battery', 79, { keepMs: 10_000 })
   await again.start()
   await simulation.run(2_000)
-  t.same(known(bob), [['ada', 'battery', 79]])
+  t.strictSame(known(bob), [['ada', 'battery', 79]])
   heard.length = 0
   await Promise.all([again.stop(), simulation.run(12_000)])
-  t.same(heard, ['ada battery 79 -> undefined'])
-  t.same(known(bob), [])
+  t.strictSame(heard, ['ada battery 79 -> undefined'])
+  t.strictSame(known(bob), [])
 })
 
 t.test('wrong values are refused with the reason, and change nothing', async (t) => {
@@ -199,9 +202,9 @@ for (const fidelity of FIDELITIES) {
 
     await simulation.run(10_000)
     t.ok(heard.length > 10 && heard.length < 300, `${heard.length} of 1,002 changes`)
-    t.same(heard.slice(-1), [['large', 1_000]])
-    t.same(bob.values('other')[0]?.value, [1])
-    t.same(exits, [])
+    t.strictSame(heard.slice(-1), [['large', 1_000]])
+    t.strictSame(bob.values('other')[0]?.value, [1])
+    t.strictSame(exits, [])
   })
 }
 
@@ -210,7 +213,7 @@ t.test('a value is what its toJSON() shows, or is refused by name', async (t) =>
   const [ada] = nodes
   ada.on('warning', () => {})
   ada.set('user', { salt: Buffer.of(1), toJSON: () => ({ since: new Date(0) }) })
-  t.same(ada.ownValues()[0].value, { since: '1970-01-01T00:00:00.000Z' })
+  t.strictSame(ada.ownValues()[0].value, { since: '1970-01-01T00:00:00.000Z' })
   t.throws(() => ada.set('sound', { samples: new Int16Array(2) }), {
     name: 'UsageError',
     message: /an instance of Int16Array at samples is no JSON data/,
@@ -226,7 +229,7 @@ t.test('values have metrics', async (t) => {
   ada.set('light', 'on')
   bob.set('fan', 'off')
   await simulation.run(2_000)
-  t.same(
+  t.strictSame(
     [numbers('lyre_values'), numbers('lyre_value_changes_total')],
     [
       [1, 2, 0],
@@ -235,7 +238,7 @@ t.test('values have metrics', async (t) => {
   )
   await simulation.runUntil(ada.stop())
   await simulation.run(1_000)
-  t.same(numbers('lyre_values'), [1, 0, 1])
+  t.strictSame(numbers('lyre_values'), [1, 0, 1])
 })
 
 t.test('a kept value reaches the first peer, also if its node stops at once', async (t) => {
@@ -245,7 +248,7 @@ t.test('a kept value reaches the first peer, also if its node stops at once', as
   await sensor.start()
   await simulation.runUntil(sensor.waitForPeers(1).then(() => sensor.stop()))
   await simulation.run(1_000)
-  t.same(known(nodes[0] as Lyre), [['sensor', 'moisture', 31, 'old']])
+  t.strictSame(known(nodes[0] as Lyre), [['sensor', 'moisture', 31, 'old']])
 })
 
 t.test('a value that waits behind a long queue is sent when the node stops', async (t) => {
@@ -258,7 +261,7 @@ t.test('a value that waits behind a long queue is sent when the node stops', asy
   ada.set('state', 'off', { keepMs: 60_000 })
   await simulation.runUntil(ada.stop({ lingerMs: 30_000 }))
   await simulation.run(1_000)
-  t.same(known(bob), [['ada', 'state', 'off', 'old']])
+  t.strictSame(known(bob), [['ada', 'state', 'off', 'old']])
 })
 
 t.test('a value arrives with its group, its keepMs and the age that its owner gave', async (t) => {

@@ -42,9 +42,9 @@ t.test('nodes find a collector and send their records to it', async (t) => {
     t.equal(line.event, 'record')
     if (line.event === 'record') texts.add(line.record.text)
   }
-  t.same(texts, new Set(['kitchen 1', 'cellar 1']), 'also what was said before')
+  t.strictSame(texts, new Set(['kitchen 1', 'cellar 1']), 'also what was said before')
   const nodes = collector.diagnostics()?.nodes.map(({ name }) => name)
-  t.same(nodes?.sort(), ['cellar', 'kitchen'])
+  t.strictSame(nodes?.sort(), ['cellar', 'kitchen'])
   await collector.stop()
   t.equal(collector.diagnostics(), null)
   t.equal(collector.lyre, undefined)

@@ -37,7 +37,7 @@ t.test(
     for (const path of [laptop, pi]) {
       const list = `${path}.device-list`
       const paths = [`${path}.device`, list, `${list}/${readdirSync(list)[0]}`]
-      t.same(paths.map(modeOf), [0o640, 0o755, 0o644], path)
+      t.strictSame(paths.map(modeOf), [0o640, 0o755, 0o644], path)
     }
   },
 )

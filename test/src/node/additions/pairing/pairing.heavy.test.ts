@@ -57,9 +57,9 @@ t.test('a machine gets the key with the code, however it is typed', async (t) =>
   const typed = `${pairing.code.slice(0, 3)} ${pairing.code.slice(3)}`
   const key = await pairWith(typed, { ...network, name: 'ada' })
   t.equal(key.format(), KEY.format())
-  t.same(await pairing.done, { name: 'ada' })
+  t.strictSame(await pairing.done, { name: 'ada' })
   await pairing.close()
-  t.same(await pairing.done, { name: 'ada' }, 'closing changes nothing')
+  t.strictSame(await pairing.done, { name: 'ada' }, 'closing changes nothing')
 })
 
 t.test('a wrong code is reported on both machines, and the new one works', async (t) => {
@@ -69,7 +69,7 @@ t.test('a wrong code is reported on both machines, and the new one works', async
   pairing.on('code', (code) => void codes.push(code))
   const refused = await failureOf(pairWith(wrong(pairing), network))
   t.match(refused, { reason: 'wrong-code', message: /wrong; the other machine now shows a new/ })
-  t.same(codes, [pairing.code])
+  t.strictSame(codes, [pairing.code])
   t.equal((await pairWith(pairing.code, network)).publicKey, KEY.publicKey)
 })
 
@@ -102,7 +102,7 @@ t.test('where several machines are pairing, one has to be named', async (t) => {
   const names = [one.name, other.name].sort()
   const several = await failureOf(pairWith(one.code, network))
   t.match(several, { reason: 'several', message: 'choose one with the option from' })
-  t.same([...several.names].sort(), names)
+  t.strictSame([...several.names].sort(), names)
   const key = await pairWith(other.code, { ...network, from: other.name })
   t.equal(key.publicKey, KEY.publicKey)
   t.ok(await other.done)
@@ -181,7 +181,7 @@ t.test('machines that get no beacons of each other pair by a seed', async (t) =>
 
 t.test('wrong arguments are refused without repeating the code', async (t) => {
   const error = await pairWith('12345x').catch((error) => error)
-  t.same(error, new UsageError('a code has six digits, such as 482 913'))
+  t.strictSame(error, new UsageError('a code has six digits, such as 482 913'))
   await t.rejects(
     pairWith('123456', { name: 'x'.repeat(256) }),
     /name has to be a string of at most/,

@@ -51,7 +51,7 @@ t.test('a parser reads the same values from a registry as metrics() has', async 
 
   const families = parsePrometheusTextFormat(await registry.metrics())
   const metrics = ada.metrics()
-  t.same(families.map(({ name }) => name).sort(), Object.keys(METRICS).sort())
+  t.strictSame(families.map(({ name }) => name).sort(), Object.keys(METRICS).sort())
 
   for (const family of families) {
     const metric = metrics[family.name as keyof typeof METRICS]
@@ -66,10 +66,10 @@ t.test('a parser reads the same values from a registry as metrics() has', async 
         ),
         ...(Object.keys(labels).length === 0 && { count: String(count), sum: String(sum) }),
       }))
-      t.same(read, told, family.name)
+      t.strictSame(read, told, family.name)
     } else {
       const told = metric.samples.map(({ labels, value }) => ({ labels, value: String(value) }))
-      t.same(read, told, family.name)
+      t.strictSame(read, told, family.name)
     }
   }
 
@@ -118,7 +118,7 @@ t.test('nodes share a registry by their labels, and can be removed', async (t) =
   endAda()
   t.notMatch(await registry.metrics(), /node="ada"/)
   endBob()
-  t.same(registry.getMetricsAsArray(), [])
+  t.strictSame(registry.getMetricsAsArray(), [])
   registerMetrics(bob, registry)
   t.match(await registry.metrics(), /^lyre_started 1$/m)
   registry.resetMetrics()
@@ -134,8 +134,8 @@ t.test('nodes can be added again after the registry was cleared', async (t) => {
   registerMetrics(bob, registry, { labels: { node: 'one' } })
   registerMetrics(ada, registry, { labels: { node: 'two' } })
   removeOld()
-  t.same(await nodesIn(), ['node="one"', 'node="two"'])
+  t.strictSame(await nodesIn(), ['node="one"', 'node="two"'])
   registry.clear()
   registerMetrics(ada, registry, { labels: { node: 'three' } })
-  t.same(await nodesIn(), ['node="three"'])
+  t.strictSame(await nodesIn(), ['node="three"'])
 })

@@ -57,14 +57,14 @@ async function evidenceOf(): Promise<Evidence> {
 }
 
 t.test('missing codes are derived from the texts of older diagnostics', async (t) => {
-  const evidence = await evidenceOf()
+  const evidence: Evidence = JSON.parse(JSON.stringify(await evidenceOf()))
   const older: Evidence = JSON.parse(
     JSON.stringify(evidence, (key, value) => (/^(code|named)$/.test(key) ? undefined : value)),
   )
-  t.notSame(older, evidence)
-  t.same(withCodes(older), withCodes(evidence))
-  t.same(findingsOf(older), findingsOf(evidence))
-  t.same(older.peers.map(unreachableCodeOf), ['other', 'refused', 'handshake-lost'])
+  t.strictNotSame(older, evidence)
+  t.strictSame(withCodes(older), withCodes(evidence))
+  t.strictSame(findingsOf(older), findingsOf(evidence))
+  t.strictSame(older.peers.map(unreachableCodeOf), ['other', 'refused', 'handshake-lost'])
 })
 
 t.test('the code of an unreachable peer counts over its text', async (t) => {
@@ -75,5 +75,5 @@ t.test('the code of an unreachable peer counts over its text', async (t) => {
 
 t.test('counters of malformed messages are recognised', async (t) => {
   const counters = ['refused: zre.md 2.3', 'hello-refused', 'refused: zmtp.md 1.1', 'dial-failed']
-  t.same(counters.filter(isMalformed), ['refused: zre.md 2.3', 'hello-refused'])
+  t.strictSame(counters.filter(isMalformed), ['refused: zre.md 2.3', 'hello-refused'])
 })

@@ -30,7 +30,7 @@ function complaintsOf(lyre: Lyre): string[] {
 t.test('a peer on the same machine does not hide that no other machine is heard', async (t) => {
   await using simulation = new Simulation({ seed: 1 })
   const ada = await startPi(simulation, { mdns: true })
-  t.same(complaintsOf(ada), [
+  t.strictSame(complaintsOf(ada), [
     'warning only-own-beacons',
     'note only-local-peers',
     'note mdns-alone',
@@ -41,7 +41,7 @@ t.test('a peer on the same machine does not hide that no other machine is heard'
   )
   await simulation.createLyre({ mdns: true }).start()
   await simulation.run(5_000)
-  t.same(complaintsOf(ada), [], 'until another machine is there')
+  t.strictSame(complaintsOf(ada), [], 'until another machine is there')
 })
 
 t.test('a peer on the same machine does not hide that the others fell silent', async (t) => {
@@ -51,7 +51,7 @@ t.test('a peer on the same machine does not hide that the others fell silent', a
   const ada = await startPi(simulation)
   simulation.crash(bob)
   await simulation.run(120_000)
-  t.same(complaintsOf(ada), ['warning fell-silent', 'note only-local-peers'])
+  t.strictSame(complaintsOf(ada), ['warning fell-silent', 'note only-local-peers'])
 })
 
 t.test('a node at an access point that isolates its clients names that cause', async (t) => {
@@ -69,14 +69,18 @@ t.test('a hub that only its own machine uses is alone', async (t) => {
   await using simulation = new Simulation({ seed: 1 })
   const hub = { gossipBind: 'tcp://*:5671', gossipConnect: 'tcp://127.0.0.1:5671' }
   const ada = await startPi(simulation, { beacon: false, ...hub })
-  t.same(complaintsOf(ada), ['warning hub-alone', 'note only-local-peers', 'note beacons-off'])
+  t.strictSame(complaintsOf(ada), [
+    'warning hub-alone',
+    'note only-local-peers',
+    'note beacons-off',
+  ])
 })
 
 t.test('other machines with another key are a warning, and no problem of the node', async (t) => {
   await using simulation = new Simulation({ seed: 1 })
   await simulation.createLyre({ networkKey: KEY, lonelyAfterMs: 0 }).start()
   const ada = await startPi(simulation)
-  t.same(complaintsOf(ada), ['warning curve-neighbours', 'note only-local-peers'])
+  t.strictSame(complaintsOf(ada), ['warning curve-neighbours', 'note only-local-peers'])
   await simulation.run(60_000)
   t.notMatch(
     ada
@@ -90,7 +94,7 @@ t.test('other machines with another key are a warning, and no problem of the nod
 t.test('a program of the same machine with another key is no sign of a network', async (t) => {
   await using simulation = new Simulation({ seed: 1 })
   await simulation.createLyre({ networkKey: KEY, lonelyAfterMs: 0 }, { machine: 'pi' }).start()
-  t.same(complaintsOf(await startPi(simulation)), [
+  t.strictSame(complaintsOf(await startPi(simulation)), [
     'warning only-own-beacons',
     'note only-local-peers',
     'note curve-neighbours',
@@ -103,12 +107,12 @@ t.test('two nodes on one machine have no problems and emit no warnings', async (
   const warnings: string[] = []
   ada.on('warning', ({ code }) => warnings.push(code))
   await simulation.run(120_000)
-  t.same([...ada.problems(), ...warnings], [])
+  t.strictSame([...ada.problems(), ...warnings], [])
 })
 
 t.test('on loopback, a peer on the same machine is all that a node can have', async (t) => {
   await using simulation = new Simulation({ seed: 1 })
-  t.same(complaintsOf(await startPi(simulation, { interface: '127.0.0.1' })), [
+  t.strictSame(complaintsOf(await startPi(simulation, { interface: '127.0.0.1' })), [
     'note interface-skipped',
   ])
 })
