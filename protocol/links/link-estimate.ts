@@ -36,6 +36,8 @@ export class LinkEstimate {
   #hasBeenQueued = false
   /** When a PING last waited in a queue. */
   #queuedAt: number
+  /** The most bytes that were on their way during the present drain. 0 without a drain. */
+  #drainPeakBytes = 0
 
   /** @param idleRoundTripMs a round trip with little in front of it, if there was one. */
   constructor(idleRoundTripMs: number | undefined, now: number) {
@@ -74,17 +76,19 @@ export class LinkEstimate {
    */
   boundBytes(linkCount = 1): number {
     const rate = this.#rate.cautiousBytesPerMs(linkCount)
-    const windowBytes = this.#windowBytesAt(rate, QUEUE_MS + this.#pauses.ms)
+    const fullBytes = this.#windowBytesAt(rate, QUEUE_MS + this.#pauses.ms)
+    // Senders that stay below the bound gain nothing from a drain, and would skip messages for it.
+    const windowBytes = this.#drainPeakBytes > fullBytes ? LITTLE_BYTES : fullBytes
     return Math.max(windowBytes, INCOMING_SHARE * (this.#last?.incomingBytes ?? 0))
   }
 
   /** How many bytes on their way fill the link, and a queue of this length in front of it. */
   windowBytes(queueMs: number): number {
+    if (this.#ownRoundTrip.isDraining) return LITTLE_BYTES
     return this.#windowBytesAt(this.bytesPerMs, queueMs)
   }
 
   #windowBytesAt(bytesPerMs: number, queueMs: number): number {
-    if (this.#ownRoundTrip.isDraining) return LITTLE_BYTES
     return Math.max(LITTLE_BYTES, bytesPerMs * (this.roundTripMs + queueMs))
   }
 
@@ -113,6 +117,10 @@ export class LinkEstimate {
     this.#pauses.handleAnswer(waitedMs - bytes / this.bytesPerMs, now)
     if (round.isResumed) this.#rate.restartSample(now)
     else this.#rate.handleDelivery({ bytes, idleUntil, wasQueued: this.#isQueued }, now)
-    return this.#ownRoundTrip.handleRound(round, now)
+
+    const needsPing = this.#ownRoundTrip.handleRound(round, now)
+    const peakBytes = Math.max(this.#drainPeakBytes, bytes + round.behindBytes)
+    this.#drainPeakBytes = this.#ownRoundTrip.isDraining ? peakBytes : 0
+    return needsPing
   }
 }

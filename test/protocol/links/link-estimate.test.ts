@@ -222,6 +222,25 @@ t.test('a drain that a sender ignores is given up (links.md 3.4)', async (t) => 
   near(t, path.bound, 125_000, 'the bound')
 })
 
+t.test('a drain does not stop a sender that stays below the bound (links.md 3.5)', async (t) => {
+  const path = new Path(250, 2, null)
+  let skippedCount = 0
+  path.run(30_000, () => {
+    if (path.now % 20 !== 0) return
+    if (path.bytes > path.bound) skippedCount++
+    else path.send(path.now % 2_000 === 0 ? 60_000 : 2_000)
+  })
+  t.equal(skippedCount, 0)
+})
+
+t.test('a loop with a share of the assumed rate drains its link (links.md 3.5)', async (t) => {
+  const path = new Path(250, 200, null)
+  path.run(5_000, () => {
+    while (path.bytes <= path.estimate.boundBytes(3)) path.send(10_000)
+  })
+  t.equal(path.estimate.roundTripMs, 200)
+})
+
 t.test('a sender may send nearly as much as the peer sends back (links.md 4.1)', async (t) => {
   const path = new Path(250, 2)
   path.run(20_000, loop)
