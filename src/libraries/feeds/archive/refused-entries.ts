@@ -8,7 +8,7 @@ import {
 import { type Disk, type Lyre, saveFile } from '../../kit.ts'
 import type { RefusedEntry } from '../bulk-handler.ts'
 import { type ArchiveIds, savedNameOf } from './archive-ids.ts'
-import { linesOfNote, unlessMissing } from './folder.ts'
+import { addressingIn, linesOfNote, unlessMissing } from './folder.ts'
 
 const REFUSED_FILE = '.refused'
 
@@ -52,17 +52,24 @@ export class RefusedEntries {
       runs = withRun(runs, run, parent)
     }
 
-    runs = runs.filter((run) => !epochs.has(run.epoch) || this.#isNeeded(run))
+    const { disk } = this.#lyre
+    if (runs.some(({ epoch }) => epochs.has(epoch))) {
+      const addressing = await addressingIn(disk, this.#folder)
+      runs = runs.filter((run) => !epochs.has(run.epoch) || this.#isNeeded(run, addressing))
+    }
     if (lacking.length === 0 && runs.length === this.#runs.length) return
     this.#runs = runs
     const text = runs.map((run) => `${JSON.stringify(run)}\n`).join('')
-    const { disk } = this.#lyre
     await unlessMissing(saveFile(disk, disk.path.join(this.#folder, REFUSED_FILE), text))
   }
 
-  /** False if the run was saved after all, or if the entries around it show the gap. */
-  #isNeeded({ writer, epoch, first, last }: RefusedRun): boolean {
+  /**
+   * False if the run was saved after all, or if the entries around it show the gap.
+   * @param addressing the writers whose missing numbers show no gap.
+   */
+  #isNeeded({ writer, epoch, first, last }: RefusedRun, addressing: readonly string[]): boolean {
     const has = (number: number): boolean => this.#ids.has({ writer, epoch, number })
-    return !has(last) && !(has(first - 1) && has(last + 1))
+    const isShown = has(first - 1) && has(last + 1) && !addressing.includes(writer)
+    return !has(last) && !isShown
   }
 }

@@ -333,3 +333,11 @@ t.test("a writer's refused first entries are a gap until the logger has saved th
   await farm.until(saveFeed(logger.lyre, lenient, { to: '/log', idleMs: 1_000, from: 'start' }))
   t.same(await gapsIn(), [])
 })
+
+t.test('refused entries stay a gap if their writer also addresses other readers', async (t) => {
+  const { farm, bed, save, gapsIn } = await beginStrict()
+  await farm.until(bed.feed.append('open', { to: 'valve' }))
+  await bed.appendEach([1, 'dead', 'dead', 2])
+  await save()
+  t.match(await gapsIn(), wholeList([{ writer: 'bed', count: 2, isRefused: true }]))
+})
