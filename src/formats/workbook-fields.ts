@@ -65,6 +65,10 @@ function decimalsOf(figure: number, summary: FieldSummary): number {
   for (let decimals = 0; decimals <= DECIMALS_MAX; decimals++)
     if (Number(measured.toFixed(decimals)) === measured) return decimals
 
+  // Such as 0.1 + 0.2 - 0.3 beside readings of 20. Its digits are only noise.
+  const size = Math.max(Math.abs(summary.min), Math.abs(summary.max))
+  if (Math.abs(measured) < size / 10 ** EXACT_DIGITS) return leastDecimalsFor(summary)
+
   const rounded = ROUNDED_DIGITS - 1 - Math.floor(Math.log10(Math.abs(measured)))
   return Math.min(DIGITS_MAX, Math.max(rounded, leastDecimalsFor(summary)))
 }

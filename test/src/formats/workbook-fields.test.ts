@@ -39,6 +39,12 @@ t.test('a longer figure is shown with seven digits, and its cell is exact', asyn
   t.strictSame(shown(-4.2e-7, 0), ['-0.0000004200000', '-0.0000002100000', '0', '-0.0000004200000'])
 })
 
+t.test('the rest of a subtraction is shown as zero, and does not lengthen the mean', async (t) => {
+  t.strictSame(shown(0.1 + 0.2 - 0.3, 20), ['0.00', '10.00', '20', '20'])
+  t.strictSame(shown(-0.3, 0.1 + 0.2), ['-0.3', '0.000', '0.3', '0.000'])
+  t.equal(shown(4.2e-7, 20)[0], '0.0000004200000')
+})
+
 t.test('a mean has at least two decimals, and three digits below 1', async (t) => {
   t.strictSame([shown(1, 2)[1], shown(0.01, 0.02)[1]], ['1.50', '0.0150'])
 })
