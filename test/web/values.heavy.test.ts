@@ -460,6 +460,13 @@ t.test('a hint gives a unit to a value or a field, and has no row itself', async
   t.same(shown(), ['dry', '21.44', '3m'])
 })
 
+t.test('a value without a reading shows a dash, and the string null does not', async (t) => {
+  const { start, look, table } = await watch(t)
+  await start('ada', { driver: 'null', level: null })
+  const shown = table.list(look().now, false).map((row) => formatted(row.text, row).join(''))
+  t.same(shown, ['null', '–'])
+})
+
 t.test('a zoomed plot shows a past time in finer steps, and stays there', async (t) => {
   const { simulation, view, start, look, plots, lines } = await watch(t)
   const ada = await start('ada', { level: 0 })

@@ -7,6 +7,7 @@ import type { ViewNode } from '../shared/view-model.ts'
 /** How to show a value, with what its text does not say. */
 export interface ShownFormat extends Format {
   readonly isNumber?: boolean | undefined
+  readonly isNull?: boolean | undefined
 }
 
 export const CONDITIONS: Readonly<Record<NodeCondition, string>> = {
@@ -86,9 +87,9 @@ export function titleOf(option: { readonly value: unknown; readonly title: strin
  */
 export function formatted(
   text: string,
-  { unit = '', decimals, isNumber }: ShownFormat,
+  { unit = '', decimals, isNumber, isNull }: ShownFormat,
 ): [value: string, unit: string] {
-  if (text === 'null') return [NO_READING, '']
+  if (isNull && text === 'null') return [NO_READING, '']
   if (!isDecimal(text)) return [plain(text), '']
   const isFixed = decimals !== undefined && Math.abs(Number(text)) <= Number.MAX_SAFE_INTEGER
   const digits = isFixed ? Number(text).toFixed(decimals) : rounded(text.trim())

@@ -37,6 +37,8 @@ export interface ValueRow extends Format {
   readonly text: string
   /** Whether the value is a number, and not a string or a boolean that stands for one. */
   readonly isNumber?: true | undefined
+  /** Whether the value is `null`, and not that string. */
+  readonly isNull?: true | undefined
   /** What staff call the value, such as `Off` or the title of its option. */
   readonly wording?: string | undefined
   /** Missing if the present value is no number. */

@@ -220,7 +220,7 @@ function wordsOf(value: unknown, field: Field): string {
     field.kind === 'choice' ? field.choices : field.kind === 'other' ? field.options : []
   const title = choices?.find((choice) => choice.value === value)?.title
   const text = title ?? (typeof value === 'boolean' ? (value ? 'On' : 'Off') : String(value))
-  const format = { ...field, isNumber: typeof value === 'number' }
+  const format = { ...field, isNumber: typeof value === 'number', isNull: value === null }
   return text === '' ? 'empty' : formatted(label(text), format).join(' ').trim()
 }
 

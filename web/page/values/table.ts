@@ -31,6 +31,7 @@ const OPTIONAL_FIELDS = {
   place: undefined,
   step: undefined,
   isNumber: undefined,
+  isNull: undefined,
   wording: undefined,
 }
 

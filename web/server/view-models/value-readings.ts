@@ -23,6 +23,8 @@ export interface Reading {
   readonly number: number | undefined
   /** See `ValueRow.isNumber`. */
   readonly isNumber: boolean
+  /** See `ValueRow.isNull`. */
+  readonly isNull: boolean
   /**
    * The suffix that is appended to the value's key to find this field's display hint, such as
    * `/humidity`.
@@ -106,6 +108,7 @@ function readingOf(value: unknown, hintPath: string): Reading {
     text,
     hintPath,
     isNumber,
+    isNull: text === 'null' && typeof value !== 'string',
     number: isNumber || fits ? Number(text) : SWITCHES.get(text.trim().toLowerCase()),
   }
 }

@@ -481,6 +481,7 @@ function rowOf(entry: Entry): ValueRow {
     text,
     ...(wording && { wording }),
     ...(reading.isNumber && { isNumber: true }),
+    ...(reading.isNull && { isNull: true }),
     ...(place !== undefined && { place }),
     ...(field?.kind === 'number' && field.step && { step: field.step }),
     number,
