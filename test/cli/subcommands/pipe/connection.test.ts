@@ -63,7 +63,8 @@ t.test(
   "the commands of a short script count as a program's, so a stop delivers them",
   async (t) => {
     const { simulation, nodes } = await startNodes(t, { name: 'display', group: 'NEWS' })
-    const [values, codes] = [[], []]
+    const values = []
+    const codes = []
     nodes[0].on('value', ({ value }) => values.push(value))
     await simulation.run(3_000)
 

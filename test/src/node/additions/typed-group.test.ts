@@ -16,7 +16,8 @@ async function start(t, { schema = ORDER, ...options } = {}) {
     { name: 'kitchen', limits: { jsonBytesMax: 65_536 } },
   )
   const [till, kitchen] = nodes
-  const [orders, warnings] = [[], []]
+  const orders = []
+  const warnings = []
   for (const node of nodes)
     node.on('warning', ({ code, text }) => warnings.push(`${code}: ${text}`))
   const subscription = typedGroup(kitchen, 'orders', schema).subscribe(({ peer, value }) =>
