@@ -178,6 +178,7 @@ export type {
   Trace,
 } from './peers/effects.ts'
 export { Harmony, type QueueWatch, type RunningSync } from './peers/harmony.ts'
+export type { LastDeliveries, UnconfirmedSend } from './peers/last-deliveries.ts'
 export type { Jam } from './peers/liveness/stalled-sessions.ts'
 export {
   HARMONY_LIMITS,
@@ -197,6 +198,7 @@ export type {
 } from './peers/peer/peer-record.ts'
 export type { MessageCounts, QueuedMessage, Withdrawal } from './peers/peer/queued-message.ts'
 export type { ContactOffer } from './peers/peer/session-resumption.ts'
+export type { SendTag } from './peers/peer/tracked-sends.ts'
 export type { Mark } from './peers/peer/written-messages.ts'
 export type {
   KnownAnswers,

@@ -5,11 +5,9 @@
 // Spec: harmony.md, after 36/ZRE and the Harmony pattern of the ZeroMQ guide, chapter 8.
 
 import { isAddress } from '../base/addresses.ts'
-import { NO_BYTES, type Uuid } from '../base/bytes.ts'
+import type { Uuid } from '../base/bytes.ts'
 import { type OwnEndpoint, parseEndpoint } from '../base/endpoints.ts'
-import type { QueuePosition } from '../base/queue-position.ts'
 import { isAlmostDue, NEVER } from '../base/time.ts'
-import { EXIT_GROUP } from '../channels/channels.ts'
 import type { Claim } from '../devices/device.ts'
 import type { Sender } from '../links/link-load.ts'
 import { LITTLE_BYTES } from '../links/links.ts'
@@ -20,6 +18,7 @@ import type { LongQueue } from './delivery/long-queues.ts'
 import { isNearLimit } from './delivery/mailbox-limits.ts'
 import { isAccepted } from './dialling/connection-table.ts'
 import type { Effect, LinkChange } from './effects.ts'
+import { LastDeliveries } from './last-deliveries.ts'
 import type { Jam } from './liveness/stalled-sessions.ts'
 import type { HarmonyOptions } from './options.ts'
 import type { ConnectionId } from './peer/link-state.ts'
@@ -33,6 +32,7 @@ import {
   type Source,
 } from './peer/peer-record.ts'
 import type { MessageCounts, Withdrawal } from './peer/queued-message.ts'
+import type { SendTag } from './peer/tracked-sends.ts'
 import { PeerMachineState } from './peer-machine-state.ts'
 import {
   mustWait,
@@ -112,11 +112,13 @@ export interface RunningSync {
  *
  * Each `now` is in milliseconds, from one clock that never goes back.
  *
- * To leave, call askForeign(), and stop() once `awaited` is false or you cannot wait longer. Write
- * what is left in the mailboxes, close all connections, and call finish().
+ * To leave, call `lastDeliveries.askForeignPeers()`, and wait for `isReadyForGoodbye` as long as
+ * you can. Then call stop(), write what is left in the mailboxes, close all connections, and call
+ * finish().
  */
 export class Harmony {
   readonly #state: PeerMachineState
+  #lastDeliveries: LastDeliveries | undefined
 
   constructor(options: HarmonyOptions) {
     this.#state = new PeerMachineState(options)
@@ -473,6 +475,9 @@ export class Harmony {
   }
 
   /**
+   * @param signal withdraws the message while it waits in the queue.
+   * @param tag makes it a tracked send, which a stop waits for (see `lastDeliveries`).
+   * @param sender names a library, which takes turns with the program on a busy link.
    * @returns how many peers get the message: 1, or 0 if there is no such peer or its queue is full.
    */
   whisper(
@@ -480,23 +485,41 @@ export class Harmony {
     content: Frames,
     now: number,
     signal?: Withdrawal,
+    tag?: SendTag,
+    sender?: string,
+  ): number
+  /** @deprecated Pass a `SendTag`. */
+  whisper(
+    uuid: Uuid,
+    content: Frames,
+    now: number,
+    signal?: Withdrawal,
     work?: object,
+    sender?: string,
+  ): number
+  whisper(
+    uuid: Uuid,
+    content: Frames,
+    now: number,
+    signal?: Withdrawal,
+    tag?: SendTag,
     sender?: string,
   ): number {
     const state = this.#begin(now)
-    const count = whisper(state, state.peers.get(uuid), content, signal, work, sender)
+    const count = whisper(state, state.peers.get(uuid), content, signal, tag, sender)
     if (state.endings.size > 0) this.#applyExitsAndEntries()
     return count
   }
 
   /**
-   * @param work see watchWork(). whisper() takes it too.
-   * @param sender names a library, which takes turns with the program on a busy link. whisper()
-   *   takes it too.
+   * `tag` and `sender` are those of whisper().
    * @returns how many peers get the message. The node need not be in the group.
    */
-  shout(group: string, content: Frames, now: number, work?: object, sender?: string): number {
-    const count = shout(this.#begin(now), group, content, work, sender)
+  shout(group: string, content: Frames, now: number, tag?: SendTag, sender?: string): number
+  /** @deprecated Pass a `SendTag`. */
+  shout(group: string, content: Frames, now: number, work?: object, sender?: string): number
+  shout(group: string, content: Frames, now: number, tag?: SendTag, sender?: string): number {
+    const count = shout(this.#begin(now), group, content, tag, sender)
     if (this.#state.endings.size > 0) this.#applyExitsAndEntries()
     return count
   }
@@ -808,118 +831,12 @@ export class Harmony {
     return this.#state.mailboxLimiter.liveCounts
   }
 
-  // Stopping, and what has to be delivered first.
+  // Stopping.
 
-  /**
-   * Call this before stop(), and call stop() when `awaited` is false. Nodes other than Lyre discard
-   * unread messages when they get our GOODBYE, so this asks them whether they have read everything
-   * (harmony.md 6.6).
-   */
-  askForeign(): void {
-    for (const peer of this.#state.peers.values()) if (isForeign(peer)) askRead(this.#state, peer)
-  }
-
-  /**
-   * Lets the shouts leave that wait for their turn, because the node ends (links.md 6.4). stop()
-   * and sayGoodbye() do that too.
-   * @internal
-   */
-  sendLatest(): void {
-    sendAllLatest(this.#state)
-  }
-
-  /** @returns a function that says whether Lyre peers have all messages so far (harmony.md 6.7). */
-  watchDelivery(): () => boolean {
-    const watches = [...this.#state.peers.values()]
-      .filter((peer) => peer.resumable)
-      .map((peer) => ({ peer, isDelivered: peer.mailbox.watchDelivery() }))
-    return () => watches.every(({ peer, isDelivered }) => !peer.present || isDelivered())
-  }
-
-  /**
-   * Labels the last message to a peer as one that a stop has to deliver. The label `work` is any
-   * object of the caller. whisper() and shout() take one too.
-   */
-  markWork(uuid: Uuid, work: object): void {
-    this.#state.peers.get(uuid)?.mailbox.markWork(work)
-  }
-
-  /**
-   * Asks peers to confirm the messages that were sent with a `work` (harmony.md 6.8).
-   * @param ignored a `work` whose messages are skipped.
-   * @returns a function that lists the present peers that have not, each with its last `work`.
-   */
-  watchWork(ignored?: object): () => { readonly name: string; readonly work: object }[] {
-    const watches = [...this.#state.peers.values()]
-      .map((peer) => ({ peer, workLeft: peer.mailbox.watchWork(ignored) }))
-      .filter(({ peer, workLeft }) => peer.present && workLeft())
-    for (const { peer } of watches) askRead(this.#state, peer)
-    return () =>
-      watches.flatMap(({ peer, workLeft }) => {
-        const work = workLeft()
-        return work && peer.present ? { name: peer.name, work } : []
-      })
-  }
-
-  /**
-   * The end of the last message to a peer.
-   * @internal
-   */
-  positionOf(uuid: Uuid): QueuePosition | undefined {
-    const mailbox = this.#state.peers.get(uuid)?.mailbox
-    return mailbox && { uuid, contents: mailbox.contentCount, bytes: mailbox.load.endPosition }
-  }
-
-  /**
-   * A peer has answered the message that ends here, so an exit loses nothing before it
-   * (harmony.md 6.11).
-   * @internal
-   */
-  handleRead(position: QueuePosition): void {
-    this.#state.peers.get(position.uuid)?.mailbox.handleRead(position)
-  }
-
-  /**
-   * Like watchWork(), for a process that exits: lists the work that has not left it.
-   * @param isFlushed whether all that was written to a connection can arrive without the process,
-   *   if the peer has read all but the last `unreadBytes`.
-   */
-  unsentWork(
-    isFlushed: (connection: ConnectionId, unreadBytes: number) => boolean,
-    ignored?: object,
-  ): { readonly name: string; readonly work: object }[] {
-    return [...this.#state.peers.values()].flatMap(({ name, present, outbound, mailbox }) => {
-      const hasLeft = outbound !== undefined && isFlushed(outbound, mailbox.unreadBytes)
-      const work = hasLeft ? mailbox.waitingWork(ignored) : mailbox.unreadWork(ignored)
-      return work && present ? { name, work } : []
-    })
-  }
-
-  /**
-   * Queues a GOODBYE for each Lyre peer, because the process exits without stop() (harmony.md 6.9).
-   * The caller writes all mailboxes at once.
-   * @param callees peers that would drop an unread call at a GOODBYE (harmony.md 6.10).
-   */
-  sayGoodbye(callees: ReadonlySet<Uuid>): void {
-    sendAllLatest(this.#state)
-    for (const { uuid, isUp, hasNamedInbox, mailbox } of this.#state.peers.values()) {
-      if (!isUp || !hasNamedInbox) continue
-      if (callees.has(uuid) && mailbox.unconfirmed > 0) {
-        const content = [NO_BYTES]
-        mailbox.push({ type: 'shout', group: EXIT_GROUP, content, bytes: 0, holders: 0 })
-      } else mailbox.push({ type: 'goodbye', bytes: 0, holders: 0 })
-    }
-  }
-
-  /**
-   * Whether stop() has to wait: an answer to askForeign() is outstanding, or messages are queued
-   * for a disconnected Lyre node.
-   */
-  get awaited(): boolean {
-    for (const peer of this.#state.peers.values()) {
-      if (isForeign(peer) ? peer.mailbox.asked : isInterrupted(peer)) return true
-    }
-    return false
+  /** What has to be delivered before stop(), or before the process exits. */
+  get lastDeliveries(): LastDeliveries {
+    this.#lastDeliveries ??= new LastDeliveries(this.#state)
+    return this.#lastDeliveries
   }
 
   /**
@@ -983,14 +900,47 @@ export class Harmony {
   pollTimeout(): number {
     return this.#state.clock.toCaller(this.#state.wakeAt)
   }
-}
 
-/** Whether messages wait until this node is connected to a peer again. */
-function isInterrupted({ present, resumable, isUp, mailbox }: PeerRecord): boolean {
-  return present && resumable && !isUp && mailbox.waiting.messages + mailbox.unconfirmed > 0
-}
+  // Earlier names, kept so that existing programs continue to work.
 
-/** Whether a peer is not a Lyre node. Only inboxes of Lyre identify themselves. */
-function isForeign({ present, isUp, hasNamedInbox }: PeerRecord): boolean {
-  return present && isUp && !hasNamedInbox
+  /** @deprecated Use `lastDeliveries.askForeignPeers()`. */
+  askForeign(): void {
+    this.lastDeliveries.askForeignPeers()
+  }
+
+  /** @deprecated Use `lastDeliveries.isReadyForGoodbye`, which is the opposite. */
+  get awaited(): boolean {
+    return !this.lastDeliveries.isReadyForGoodbye
+  }
+
+  /** @deprecated Use `lastDeliveries.watchDelivery()`. */
+  watchDelivery(): () => boolean {
+    return this.lastDeliveries.watchDelivery()
+  }
+
+  /** @deprecated Use `lastDeliveries.trackLastSend()`. */
+  markWork(uuid: Uuid, work: object): void {
+    this.lastDeliveries.trackLastSend(uuid, work as SendTag)
+  }
+
+  /** @deprecated Use `requestConfirmations()` and `watchUnconfirmed()` of `lastDeliveries`. */
+  watchWork(ignored?: object): () => { readonly name: string; readonly work: object }[] {
+    this.lastDeliveries.requestConfirmations(ignored as SendTag | undefined)
+    const unconfirmed = this.lastDeliveries.watchUnconfirmed(ignored as SendTag | undefined)
+    return () => unconfirmed().map(({ name, tag }) => ({ name, work: tag }))
+  }
+
+  /** @deprecated Use `lastDeliveries.listUnsent()`. */
+  unsentWork(
+    isFlushed: (connection: ConnectionId, unreadBytes: number) => boolean,
+    ignored?: object,
+  ): { readonly name: string; readonly work: object }[] {
+    const unsent = this.lastDeliveries.listUnsent(isFlushed, ignored as SendTag | undefined)
+    return unsent.map(({ name, tag }) => ({ name, work: tag }))
+  }
+
+  /** @deprecated Use `lastDeliveries.sayGoodbye()`. */
+  sayGoodbye(callees: ReadonlySet<Uuid>): void {
+    this.lastDeliveries.sayGoodbye(callees)
+  }
 }

@@ -6,6 +6,12 @@ export interface CallSite {
   readonly stack?: string | undefined
 }
 
+/**
+ * A public method that a program has called, such as `Lyre.prototype.shout`. The frame below it on
+ * the stack is the program's own line, which a warning shows.
+ */
+export type CalledMethod = (...args: never[]) => unknown
+
 /** Not every browser has this function. */
 const { captureStackTrace } = Error as {
   readonly captureStackTrace?: (target: object, above?: unknown) => void

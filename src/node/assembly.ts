@@ -31,7 +31,7 @@ import { Rights } from './devices/rights.ts'
 import { Dispatcher, type EventObserver } from './dispatcher.ts'
 import { Driver } from './driver.ts'
 import type { Shutdown } from './ending/shutdown.ts'
-import { UnconfirmedWork } from './ending/unconfirmed-work.ts'
+import { UnconfirmedSends } from './ending/unconfirmed-sends.ts'
 import { ValueDelivery } from './ending/value-delivery.ts'
 import { repeat } from './lifecycle/periodic-loop.ts'
 import { SharedTick } from './lifecycle/shared-tick.ts'
@@ -120,7 +120,7 @@ export class NodeAssembly
   readonly mistakes: Mistakes
   readonly changedBuffers: ChangedBuffers
   readonly earlyShouts: EarlyShouts
-  readonly unconfirmedWork: UnconfirmedWork
+  readonly unconfirmedSends: UnconfirmedSends
   readonly valueDelivery: ValueDelivery
   /** Undefined for a node without a state folder. */
   deliverEarlierRun: ((signal: AbortSignal) => Promise<void>) | undefined
@@ -233,8 +233,8 @@ export class NodeAssembly
     this.shutdown.join(this.earlyShouts)
     this.valueDelivery = new ValueDelivery(lyre, this)
     this.shutdown.join(this.valueDelivery)
-    this.unconfirmedWork = new UnconfirmedWork(this)
-    this.shutdown.join(this.unconfirmedWork)
+    this.unconfirmedSends = new UnconfirmedSends(this)
+    this.shutdown.join(this.unconfirmedSends)
     this.commands = new Commands(this)
     this.sender = new Sender(lyre, this)
     this.metricSources.add(this.driver.status.samples)
@@ -299,7 +299,7 @@ export class NodeAssembly
       rights: this.rights,
       self: this.#lyre,
       channel: (name) => this.#lyre.channel(name),
-      markWork: (uuid, isKept) => this.valueDelivery.handleSent(uuid, isKept),
+      trackSend: (uuid, isKept) => this.valueDelivery.handleSent(uuid, isKept),
       join: (group) => this.commands.join(group),
       leave: (group) => this.commands.leave(group),
       peerGroups: () => this.harmony.peerGroups(),

@@ -4,10 +4,11 @@ import type { Harmony } from '../../protocol/peers/harmony.ts'
 import type { MessageCounts } from '../../protocol/peers/peer/queued-message.ts'
 import { COPY_BYTES_MAX } from '../../protocol/zmtp/frame-writer.ts'
 import { type Frames, fits, HELLO_BYTES_MAX, TEXT_BYTES_MAX } from '../../protocol/zre/zre.ts'
+import type { CalledMethod } from '../base/call-site.ts'
 import { UsageError } from '../errors.ts'
 import type { Withdrawal } from './channels/channel.ts'
 import type { Driver } from './driver.ts'
-import type { UnconfirmedWork } from './ending/unconfirmed-work.ts'
+import type { UnconfirmedSends } from './ending/unconfirmed-sends.ts'
 import type { ChangedBuffers } from './mistakes/changed-buffers.ts'
 import type { Settings } from './options/settings.ts'
 import type { SimulationHooks } from './transport/simulation-hooks.ts'
@@ -19,7 +20,7 @@ interface CommandsNode {
   readonly settings: Settings
   readonly hooks: SimulationHooks | undefined
   readonly changedBuffers: ChangedBuffers
-  readonly unconfirmedWork: UnconfirmedWork
+  readonly unconfirmedSends: UnconfirmedSends
 }
 
 /**
@@ -32,13 +33,20 @@ export class Commands {
   readonly #settings: Settings
   readonly #hooks: SimulationHooks | undefined
   readonly #changedBuffers: ChangedBuffers
-  readonly #work: UnconfirmedWork
+  readonly #sends: UnconfirmedSends
   readonly #messages: Readonly<MessageCounts>
   /** How many bytes our group names take up in a HELLO. */
   #groupBytes = 0
 
-  constructor({ harmony, driver, settings, hooks, changedBuffers, unconfirmedWork }: CommandsNode) {
-    this.#work = unconfirmedWork
+  constructor({
+    harmony,
+    driver,
+    settings,
+    hooks,
+    changedBuffers,
+    unconfirmedSends,
+  }: CommandsNode) {
+    this.#sends = unconfirmedSends
     this.#harmony = harmony
     this.#driver = driver
     this.#settings = settings
@@ -82,12 +90,12 @@ export class Commands {
     uuid: Uuid,
     content: Frames,
     signal?: Withdrawal,
-    method?: unknown,
+    method?: CalledMethod,
     sender?: string,
   ): number {
     const now = this.#driver.commandTime()
-    const work = method === undefined ? undefined : this.#work.workOf(method)
-    const count = this.#harmony.whisper(uuid, content, now, signal, work, sender)
+    const tag = method === undefined ? undefined : this.#sends.tagOf(method)
+    const count = this.#harmony.whisper(uuid, content, now, signal, tag, sender)
     // A small frame is copied at once, unless it has to wait. The test is inlined for speed.
     const isSmall = content.length === 1 && (content[0] as Uint8Array).length <= COPY_BYTES_MAX
     if (method !== undefined && count > 0 && (!isSmall || this.#messages.waiting > 0))
@@ -99,10 +107,10 @@ export class Commands {
   }
 
   /** `method` and `sender` are those of whisper(). */
-  shout(group: string, content: Frames, method?: unknown, sender?: string): number {
+  shout(group: string, content: Frames, method?: CalledMethod, sender?: string): number {
     const now = this.#driver.commandTime()
-    const work = method === undefined ? undefined : this.#work.workOf(method)
-    const count = this.#harmony.shout(group, content, now, work, sender)
+    const tag = method === undefined ? undefined : this.#sends.tagOf(method)
+    const count = this.#harmony.shout(group, content, now, tag, sender)
     const isSmall = content.length === 1 && (content[0] as Uint8Array).length <= COPY_BYTES_MAX
     if (method !== undefined && count > 0 && (!isSmall || this.#messages.waiting > 0))
       this.#watch(content, method, now, { group })
@@ -112,7 +120,12 @@ export class Commands {
     return count
   }
 
-  #watch(content: Frames, method: unknown, now: number, to: { uuid?: Uuid; group?: string }): void {
+  #watch(
+    content: Frames,
+    method: CalledMethod,
+    now: number,
+    to: { uuid?: Uuid; group?: string },
+  ): void {
     if (now < this.#changedBuffers.pausedUntil) return
     this.#changedBuffers.watch(content, this.#harmony.watchQueues(to.uuid, to.group), method, now)
   }

@@ -19,7 +19,8 @@ import { UsageError } from '../errors.ts'
 import type { ProcessEnd } from '../host/host.ts'
 import { type AddressState, AddressWatcher } from './discovery/address-watcher.ts'
 import { endAtExit } from './ending/process-exit.ts'
-import { type Linger, type RunningHandlers, Shutdown } from './ending/shutdown.ts'
+import { type RunningHandlers, Shutdown } from './ending/shutdown.ts'
+import type { Linger } from './ending/stop-deadlines.ts'
 import type { ConnectionChange, PeerChange } from './lifecycle/node-part.ts'
 import { NodeTimer } from './lifecycle/node-timer.ts'
 import type { EventLogger } from './log/event-logger.ts'
@@ -278,7 +279,7 @@ export class Driver {
    * Says goodbye and closes everything, after earlier calls are done. An aborted `signal` ends
    * `lingerMs` at once.
    */
-  stop(linger: Linger, work: RunningHandlers): Promise<void> {
+  stop(linger: Linger, handlers: RunningHandlers): Promise<void> {
     if (this.#lastStart !== undefined) this.#endings.add(linger)
     this.#lastStart = undefined
     this.#stopCount++
@@ -286,7 +287,7 @@ export class Driver {
     return this.#jobs.take(async () => {
       this.#stopCount--
       try {
-        if (this.#session !== undefined) await this.#close(this.#session, linger, work)
+        if (this.#session !== undefined) await this.#close(this.#session, linger, handlers)
         else if (this.#endings.has(linger)) await this.#closeUnstarted(linger)
       } finally {
         this.#endings.delete(linger)
@@ -358,8 +359,8 @@ export class Driver {
     if (homes.length > 0) this.#node.harmony.start(endpoint, homes, this.headers)
   }
 
-  #close({ mesh, timer }: Session, linger: Linger, work: RunningHandlers): Promise<void> {
-    return this.shutdown.run(linger, work, {
+  #close({ mesh, timer }: Session, linger: Linger, handlers: RunningHandlers): Promise<void> {
+    return this.shutdown.run(linger, handlers, {
       mesh,
       leave: () => {
         this.#phase = 'stopping'

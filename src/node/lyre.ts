@@ -32,7 +32,7 @@ import { checkGroup } from './commands.ts'
 import { awaitDrained, isCongested } from './congestion.ts'
 import type { Dispatcher } from './dispatcher.ts'
 import type { Driver } from './driver.ts'
-import { LINGER_MS } from './ending/shutdown.ts'
+import { LINGER_MS } from './ending/stop-deadlines.ts'
 import { type Round, repeat } from './lifecycle/periodic-loop.ts'
 import type { StopHook, StopParticipant } from './lifecycle/stop-participant.ts'
 import type { FindOptions, Found, List } from './lists/list-queries.ts'
@@ -284,8 +284,8 @@ export class Lyre extends EventEmitter<LyreEvents> {
     if (!(lingerMs >= 0))
       throw new UsageError(`lingerMs has to be a number from 0, not ${lingerMs}`)
     const startCount = this.#driver.startCount
-    const work = this.#driver.shutdown.finishWork(options.lingerMs)
-    const stopped = this.#driver.stop({ lingerMs, signal }, work)
+    const handlers = this.#driver.shutdown.begin(options.lingerMs)
+    const stopped = this.#driver.stop({ lingerMs, signal }, handlers)
     await (this.#node.siblings?.stopWith(stopped, { lingerMs, signal }) ?? stopped)
     this.#leaveFamily(startCount)
   }

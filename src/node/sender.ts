@@ -9,6 +9,7 @@ import { channelOfGroup } from '../../protocol/channels/channels.ts'
 import type { Peer } from '../../protocol/peers/peer/peer-record.ts'
 import { TEXT_BYTES_MAX } from '../../protocol/zre/zre.ts'
 import { checkObject } from '../base/argument-checks.ts'
+import type { CalledMethod } from '../base/call-site.ts'
 import { type Content, framesOf } from '../base/message-content.ts'
 import { peerNamed } from '../base/peer-names.ts'
 import { warnOfUnknownOptions } from '../base/unknown-options.ts'
@@ -29,11 +30,8 @@ import { LATE_WORK, type LibraryListeners } from './reporting/library-listeners.
 import type { SimulationHooks } from './transport/simulation-hooks.ts'
 import { isOfProgram, type ValueOptions, type Values } from './values/values.ts'
 
-/**
- * The public method that the program has called, which says where its line is on the stack.
- * Undefined if Lyre itself sends.
- */
-export type ProgramMethod = ((...args: never[]) => unknown) | undefined
+/** The public method that the program has called, or undefined if Lyre itself sends. */
+export type ProgramMethod = CalledMethod | undefined
 
 /** What a sender needs of its node. */
 interface SendingNode {

@@ -13,7 +13,7 @@ import type { ZreCommand } from '../../zre/zre.ts'
 import { LatestShouts } from './latest-shouts.ts'
 import { CONGESTED_BYTES_MAX, type MailboxLimits, MessageQueue } from './message-queue.ts'
 import { isContent, type MessageCounts, type QueuedMessage } from './queued-message.ts'
-import { WorkMarks } from './work-marks.ts'
+import { type SendTag, TrackedSends } from './tracked-sends.ts'
 import { type Mark, WrittenMessages } from './written-messages.ts'
 
 /** Encodes messages and writes them to a connection. */
@@ -104,7 +104,7 @@ export class Mailbox {
   readonly #counts: MessageCounts
   readonly #queue: MessageQueue
   readonly #written: WrittenMessages
-  readonly #marks = new WorkMarks()
+  readonly #trackedSends = new TrackedSends()
   /** The HELLO that begins an epoch, until it leaves. */
   #hello: ZreCommand | undefined
   /** Whether the peer has entered, so that messages of the application may leave. */
@@ -168,15 +168,18 @@ export class Mailbox {
   // Sending.
 
   /**
-   * @param work marks the message as markWork() does, without the cost of a call.
+   * @param tag tracks the message as trackLastSend() does, without the cost of a call.
    * @returns whether the caller has to start a write.
    */
-  push(message: QueuedMessage, work?: object): boolean {
+  push(message: QueuedMessage, tag?: SendTag): boolean
+  /** @deprecated Pass a `SendTag`. */
+  push(message: QueuedMessage, work?: object): boolean
+  push(message: QueuedMessage, tag?: SendTag): boolean {
     const queue = this.#queue
     const written = this.#written
-    if (work !== undefined) {
-      this.#marks.work = work
-      this.#marks.contents = written.contentCount + queue.contentCount + 1
+    if (tag !== undefined) {
+      this.#trackedSends.tag = tag
+      this.#trackedSends.contents = written.contentCount + queue.contentCount + 1
     }
 
     // Only application messages have `bytes` above 0, so most skip the check of their content.
@@ -461,33 +464,57 @@ export class Mailbox {
 
   // What a stop or an exit has to deliver.
 
-  /** Labels the last message as one that a stop has to deliver. */
-  markWork(work: object): void {
-    this.#marks.add(work, this.contentCount)
-  }
-
   /**
-   * @param ignored a label whose messages are skipped.
-   * @returns a function that gives the last label so far, until the peer has confirmed its message.
-   */
-  watchWork(ignored?: object): () => object | undefined {
-    const { work, contents } = this.#marks.last(ignored)
-    return () => (this.#isSettled(contents) ? undefined : work)
-  }
-
-  /** The last label, if its message still waits here. */
-  waitingWork(ignored?: object): object | undefined {
-    const { work, contents } = this.#marks.last(ignored)
-    return this.#written.contentCount < Math.min(contents, this.contentCount) ? work : undefined
-  }
-
-  /**
-   * The last label, unless the peer has confirmed its message, or has answered a later one.
+   * Tracks the last message, so that a stop waits for it (tracked-sends.ts).
    * @internal
    */
-  unreadWork(ignored?: object): object | undefined {
-    const mark = this.#marks.last(ignored)
-    return this.#marks.isAnswered(mark) || this.#isSettled(mark.contents) ? undefined : mark.work
+  trackLastSend(tag: SendTag): void {
+    this.#trackedSends.add(tag, this.contentCount)
+  }
+
+  /**
+   * Follows the last send that is tracked now. Later sends do not change the result.
+   * @param ignored a tag whose sends do not count.
+   * @returns a function that gives its tag, or undefined once the peer has confirmed it.
+   * @internal
+   */
+  watchTrackedSend(ignored?: SendTag): () => SendTag | undefined {
+    const { tag, contents } = this.#trackedSends.last(ignored)
+    return () => (this.#isSettled(contents) ? undefined : tag)
+  }
+
+  /**
+   * The tag of the last tracked send, if that still waits in the queue.
+   * @internal
+   */
+  queuedTag(ignored?: SendTag): SendTag | undefined {
+    const { tag, contents } = this.#trackedSends.last(ignored)
+    return this.#written.contentCount < Math.min(contents, this.contentCount) ? tag : undefined
+  }
+
+  /**
+   * The tag of the last tracked send, unless the peer has confirmed it or has answered a later one.
+   * @internal
+   */
+  unreadTag(ignored?: SendTag): SendTag | undefined {
+    const send = this.#trackedSends.last(ignored)
+    const isRead = this.#trackedSends.isAnswered(send) || this.#isSettled(send.contents)
+    return isRead ? undefined : send.tag
+  }
+
+  /** @deprecated Pass a tag to `push()`. */
+  markWork(work: object): void {
+    this.trackLastSend(work as SendTag)
+  }
+
+  /** @deprecated Use `lastDeliveries.watchUnconfirmed()` of `Harmony`. */
+  watchWork(ignored?: object): () => object | undefined {
+    return this.watchTrackedSend(ignored as SendTag | undefined)
+  }
+
+  /** @deprecated Use `lastDeliveries.listUnsent()` of `Harmony`. */
+  waitingWork(ignored?: object): object | undefined {
+    return this.queuedTag(ignored as SendTag | undefined)
   }
 
   /**
@@ -496,7 +523,7 @@ export class Mailbox {
    */
   handleRead(position: QueuePosition): void {
     // A position is too far if messages before it were dropped since.
-    if (position.contents <= this.#written.contentCount) this.#marks.handleAnswer(position)
+    if (position.contents <= this.#written.contentCount) this.#trackedSends.handleAnswer(position)
   }
 
   /**
@@ -504,7 +531,7 @@ export class Mailbox {
    * @internal
    */
   get unreadBytes(): number {
-    const { contents = -1, bytes = 0 } = this.#marks.answered ?? {}
+    const { contents = -1, bytes = 0 } = this.#trackedSends.answered ?? {}
     return contents >= this.#written.settled.contents
       ? this.load.position - bytes
       : Number.POSITIVE_INFINITY

@@ -3,6 +3,7 @@
 
 import { isOfLog, MEMBERS_GROUP } from '../../channels/channels.ts'
 import type { ZreCommand, ZreMessage } from '../../zre/zre.ts'
+import type { SendTag } from './tracked-sends.ts'
 
 /**
  * A waiting message, shared by the mailboxes of all members of a group. It extends the command
@@ -18,10 +19,10 @@ export type QueuedMessage = ZreCommand & {
   /** Takes turns with the other senders on a busy link. Missing for the program. */
   sender?: string
   /**
-   * Marks a shout with the policy `keep-latest` once it leaves.
+   * The tag of a shout with the policy `keep-latest`, which is tracked only once it leaves.
    * @internal
    */
-  work?: object
+  tag?: SendTag
 }
 
 /** Cancels a message while it is still queued. A subset of AbortSignal. */

@@ -8,6 +8,7 @@ import { LARGE_BYTES } from '../delivery/long-queues.ts'
 import { CROWDED_SHARE, type OverflowPolicy, sizeOf } from '../delivery/mailbox-limits.ts'
 import type { PeerRecord } from '../peer/peer-record.ts'
 import type { QueuedMessage, Withdrawal } from '../peer/queued-message.ts'
+import type { SendTag } from '../peer/tracked-sends.ts'
 import type { Mark } from '../peer/written-messages.ts'
 import type { PeerMachineState } from '../peer-machine-state.ts'
 import { mustKeep, senderOf } from './backpressure.ts'
@@ -20,7 +21,7 @@ export function whisper(
   peer: PeerRecord | undefined,
   content: Frames,
   signal?: Withdrawal,
-  work?: object,
+  tag?: SendTag,
   sender?: string,
 ): number {
   if (peer === undefined || !peer.present) return 0
@@ -29,7 +30,7 @@ export function whisper(
   if (signal !== undefined) message.signal = signal
   if (sender !== undefined) message.sender = sender
   if (bytes > LARGE_BYTES) state.longQueues.handleLarge(peer, bytes)
-  return post(state, peer, message, work)
+  return post(state, peer, message, tag)
 }
 
 /** @returns how many peers get the message. */
@@ -37,7 +38,7 @@ export function shout(
   state: PeerMachineState,
   group: string,
   content: Frames,
-  work?: object,
+  tag?: SendTag,
   sender?: string,
 ): number {
   const peers = state.groups.members(group)
@@ -50,7 +51,7 @@ export function shout(
     holders: 0,
   }
   const policy = state.mailboxLimiter.policyOf(group)
-  if (policy === 'keep-latest') return shoutLatest(state, group, message, work)
+  if (policy === 'keep-latest') return shoutLatest(state, group, message, tag)
   if (sender !== undefined) message.sender = sender
 
   let count = 0
@@ -58,7 +59,7 @@ export function shout(
     if (message.bytes > LARGE_BYTES) state.longQueues.handleLarge(peer, message.bytes)
     if (policy !== undefined && !applyOverflowPolicy(state, peer, { group, policy })) continue
     // A group with a policy expects losses.
-    count += post(state, peer, message, policy === undefined ? work : undefined)
+    count += post(state, peer, message, policy === undefined ? tag : undefined)
   }
   return count
 }
@@ -68,17 +69,17 @@ function shoutLatest(
   state: PeerMachineState,
   group: string,
   message: QueuedMessage,
-  work: object | undefined,
+  tag: SendTag | undefined,
 ): number {
   message.sender = senderOf(group)
-  if (work !== undefined) message.work = work
+  if (tag !== undefined) message.tag = tag
   let count = 0
   for (const peer of state.groups.members(group) ?? []) {
     const { mailbox } = peer
     mailbox.latest?.handleOffer(group)
     dropLatest(state, peer, group)
     if (!mustKeep(state, peer, group, message.bytes) && !mailbox.full(CROWDED_SHARE)) {
-      count += post(state, peer, message, work)
+      count += post(state, peer, message, tag)
       continue
     }
 
@@ -98,7 +99,7 @@ export function sendLatest(state: PeerMachineState, peer: PeerRecord): void {
     const bytes = mailbox.latest.bytesOf(group)
     if (mustKeep(state, peer, group, bytes) || mailbox.full(CROWDED_SHARE)) continue
     const message = mailbox.latest.take(group) as QueuedMessage
-    post(state, peer, message, message.work)
+    post(state, peer, message, message.tag)
   }
   confirmSoon(state, peer)
 }
@@ -109,7 +110,7 @@ export function sendAllLatest(state: PeerMachineState): void {
     const { latest } = peer.mailbox
     for (const group of latest?.groups() ?? []) {
       const message = latest?.take(group) as QueuedMessage
-      if (peer.mailbox.push(message, message.work)) write(state, peer)
+      if (peer.mailbox.push(message, message.tag)) write(state, peer)
     }
   }
 }
@@ -149,14 +150,14 @@ export function post(
   state: PeerMachineState,
   peer: PeerRecord,
   message: QueuedMessage,
-  work?: object,
+  tag?: SendTag,
 ): number {
   // A peer that has our HELLO but no connection gets the message over its next connection.
   if (!peer.isUp && peer.mailbox.kept === undefined && !peer.present) return 0
   const slowest = state.mailboxLimiter.slowest(peer, message, state.peers)
   if (slowest !== undefined) endSlowest(state, slowest)
   if (slowest === peer) return 0
-  if (peer.mailbox.push(message, work)) {
+  if (peer.mailbox.push(message, tag)) {
     write(state, peer)
     if (state.confirmations.isOccasional(peer, state.now)) measure(state, peer)
   }

@@ -109,7 +109,7 @@ export class OpenFeed extends ClosableEmitter<FeedEvents> implements Feed {
     base.reports.isPinned = () => base.store.isPinned
     base.reports.describeFull = () => this.#backlogWatch.describeFull()
     scope.joinStop({
-      finishWork: () => this.#finishReading(),
+      finishHandlers: () => this.#finishReading(),
       exit: ({ mistakes }) => mistakes.push(...this.#unfetched()),
     })
     // Ignore a failure here, because close() or the node's stop hook reports it.

@@ -166,7 +166,7 @@ export class Hub {
 
     this.lastCalls = new LastCalls(lyre, this.#caller)
     scope.joinStop({
-      finishWork: () => this.#finishing.handleStopCall(this.runner.currentCall()),
+      finishHandlers: () => this.#finishing.handleStopCall(this.runner.currentCall()),
       finishRequests: () => {
         const peers = this.#channel.peers().map(({ uuid }) => uuid)
         return this.#finishing.wait(this.#callee.beginStop(peers))

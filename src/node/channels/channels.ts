@@ -7,6 +7,7 @@ import { ChannelBook, type ChannelEvent } from '../../../protocol/channels/chann
 import { encodeMark, groupOfChannel, isChannelName } from '../../../protocol/channels/channels.ts'
 import type { Peer } from '../../../protocol/peers/peer/peer-record.ts'
 import type { Frames } from '../../../protocol/zre/zre.ts'
+import type { CalledMethod } from '../../base/call-site.ts'
 import type { Content } from '../../base/message-content.ts'
 import { UsageError } from '../../errors.ts'
 import type { EarlyShouts } from '../mistakes/early-shouts.ts'
@@ -26,10 +27,10 @@ export interface ChannelsNode {
     uuid: Uuid,
     frames: Frames,
     signal?: Withdrawal,
-    method?: unknown,
+    method?: CalledMethod,
     sender?: string,
   ): number
-  shout(group: string, frames: Frames, method?: unknown, sender?: string): number
+  shout(group: string, frames: Frames, method?: CalledMethod, sender?: string): number
   sendQueuesOf(sender: string): SendQueues
   readonly earlyShouts: Pick<EarlyShouts, 'handleHeard' | 'handleUnheard'>
   join(group: string): void

@@ -15,8 +15,8 @@ export function createSendQueues({ harmony, waiters }: QueueingNode, sender: str
   return {
     mustWait: (uuid) => harmony.mustWait(uuid, sender),
     isNearLimit: (uuid) => harmony.isNearLimit(uuid),
-    positionOf: (uuid) => harmony.positionOf(uuid),
-    handleRead: (position) => harmony.handleRead(position),
+    positionOf: (uuid) => harmony.lastDeliveries.positionOf(uuid),
+    handleRead: (position) => harmony.lastDeliveries.handleRead(position),
     turn: async (uuid, signal) => {
       const poll = (): true | undefined => (harmony.mustWait(uuid, sender) ? undefined : true)
       try {

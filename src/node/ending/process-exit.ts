@@ -7,7 +7,8 @@ import type { ProcessEnd } from '../../host/host.ts'
 import type { Exit } from '../lifecycle/stop-participant.ts'
 import type { Mistakes } from '../mistakes/mistakes.ts'
 import type { Links } from '../transport/simulation-hooks.ts'
-import type { Linger, Shutdown } from './shutdown.ts'
+import type { Shutdown } from './shutdown.ts'
+import type { Linger } from './stop-deadlines.ts'
 
 /** What an exit needs of its node. */
 interface ExitingNode {
@@ -20,7 +21,11 @@ interface ExitingNode {
   readonly stops: ReadonlySet<Linger>
 }
 
-/** The goodbye follows the program's own handlers, which may still send, log or change the code. */
+/**
+ * Runs in Lyre's listener of `exit`, which comes before the program's own listeners. Those may
+ * still send, log or change the exit code, so the node sends a second time after them. It says
+ * goodbye only after the code 0, because peers should not take a crash for an orderly stop.
+ */
 export function endAtExit(
   node: ExitingNode,
   { code, print, afterHandlers = (step) => step(code) }: ProcessEnd & { readonly type: 'exit' },
@@ -31,7 +36,7 @@ export function endAtExit(
   afterHandlers((finalCode) => {
     const exit = sendLastWork(node, finalCode)
     if (finalCode !== 0) return
-    node.harmony.sayGoodbye(exit.callees)
+    node.harmony.lastDeliveries.sayGoodbye(exit.callees)
     exit.write()
   })
 }
@@ -44,7 +49,7 @@ function sendLastWork({ harmony, shutdown, mesh, stops }: ExitingNode, code: num
     write: () => mesh?.flush(),
     isFlushed: (connection, unreadBytes) => mesh?.isFlushed(connection, unreadBytes) === true,
   }
-  harmony.sendLatest()
+  harmony.lastDeliveries.sendWaitingShouts()
   // Write first, because a handler of a warning may end the process at once.
   exit.write()
   shutdown.exit(exit)

@@ -1,25 +1,24 @@
-// Stops a node: the order of the steps, and how they share `lingerMs`.
+// Stops a node. Shutdown.run() lists the steps in their order, and stop-deadlines.ts says how long
+// each of them may take. The parts of the node, libraries and loops take part in the steps as
+// participants (lifecycle/stop-participant.ts).
 
 import type { Harmony } from '../../../protocol/peers/harmony.ts'
 import { withoutOwnSecrets } from '../../base/secret-redaction.ts'
-import type { Waiters, WaitLimits } from '../../base/waiters.ts'
+import type { Waiters } from '../../base/waiters.ts'
 import type {
+  DeliveryLimits,
   Exit,
   ReportUnsent,
   StopHook,
   StopParticipant,
 } from '../lifecycle/stop-participant.ts'
 import type { Mistakes } from '../mistakes/mistakes.ts'
+import { handlersTimeoutMs, type Linger, StopDeadlines } from './stop-deadlines.ts'
 import { UnsentWarning } from './unsent-warning.ts'
 
-/** How long stop() waits for peers that read slowly. */
-export interface Linger {
-  readonly lingerMs: number
-  readonly signal: AbortSignal | undefined
-}
-
-/** Running work of the program, for which stop() waits first. */
+/** The handlers of the program that were running when it called stop(). */
 export interface RunningHandlers {
+  /** Undefined if there were none. */
   readonly ended: Promise<unknown> | undefined
   readonly timeoutMs: number
 }
@@ -40,49 +39,22 @@ interface StoppingNode {
   warn(text: string): void
 }
 
-/** The actions that a stop performs on the objects of the current run. */
+/** What a stop needs of the objects that exist only between start() and stop(). */
 interface Ending {
   readonly mesh: { stop(lingerMs: number): Promise<void>; abort(): void }
-  /** The goodbye begins. */
+  /** Called before the node says goodbye. */
   leave(): void
   closeTimer(): void
-  /** Everything is closed. */
+  /** Called when everything is closed. */
   end(): void
 }
 
-/** The default of `lingerMs`. */
-export const LINGER_MS = 1_000
-
-/**
- * How long stop() waits by default for running work of the program. After this time, a handler
- * counts as stuck.
- */
-const WORK_MS = 30_000
-
-/**
- * The fraction of the flush time that running rounds of every() get to finish, before the libraries
- * that they may use close.
- */
-const ROUNDS_SHARE = 1 / 3
-
-/** The same for running requests of peers, as a fraction of the time that the rounds have left. */
-const REQUESTS_SHARE = 2 / 3
-
-/**
- * The fraction of `lingerMs` for hooks to send and for peers to read. The rest is reserved for the
- * goodbye.
- */
-const READ_SHARE = 0.9
-
-/** How long a collector that does not read may delay stop(), whatever `lingerMs` is. */
-const LOG_LINGER_MS = 5_000
-
-/** How long a part may delay stop(). */
-const PART_LINGER_MS = 1_000
-
 /** The stops of one node. */
 export class Shutdown {
-  /** False for a node that stands for something else, and stops when that can no longer answer. */
+  /**
+   * Whether a stop lets running requests of peers finish. False for a sibling that stands for a
+   * browser tab or an MQTT device: it stops because that is gone, so no answer will come.
+   */
   awaitsRequests = true
   readonly unsentWarning: UnsentWarning
   readonly #node: StoppingNode
@@ -113,86 +85,44 @@ export class Shutdown {
   }
 
   /**
-   * Step one of a stop, not queued behind start() or stop(): lets handlers finish.
+   * Tells the participants that stop() was called. This happens in that call itself, while run()
+   * may have to wait for an earlier start() or stop().
    * @param lingerMs undefined if the program gave none.
    */
-  finishWork(lingerMs: number | undefined): RunningHandlers {
-    const ends = [...this.#participants].flatMap((participant) => participant.finishWork?.() ?? [])
+  begin(lingerMs: number | undefined): RunningHandlers {
+    const ends = [...this.#participants].flatMap((one) => one.finishHandlers?.() ?? [])
     return {
       ended: ends.length === 0 ? undefined : Promise.allSettled(ends),
-      timeoutMs: lingerMs === undefined ? WORK_MS : Math.max(0, lingerMs - LINGER_MS),
+      timeoutMs: handlersTimeoutMs(lingerMs),
     }
   }
 
-  /** Runs the steps that follow finishWork(), for a node that has started. */
-  async run(linger: Linger, work: RunningHandlers, ending: Ending): Promise<void> {
-    const { harmony, now, run } = this.#node
-    const { signal } = linger
-    let { lingerMs } = linger
-    if (work.ended !== undefined && work.timeoutMs > 0) {
-      const spentMs = await this.#awaitWork(work.ended, { signal, timeoutMs: work.timeoutMs })
-      lingerMs = Math.max(LINGER_MS, lingerMs - spentMs)
-    }
-
-    const beganAt = now()
-    const leftMs = (): number => lingerMs - (now() - beganAt)
-    const partMs = (ms: number): number => Math.max(ms, Math.min(lingerMs / 10, PART_LINGER_MS))
-
-    const readMs = (): number => Math.max(0, leftMs() - lingerMs * (1 - READ_SHARE))
-    for (const step of [this.#flush, this.#deliver]) {
-      const waiting = step.call(this, { signal, timeoutMs: readMs() })
-      if (waiting === undefined) continue
-      // Ask non-Lyre peers for their confirmations now, because this step may use up all the time.
-      harmony.askForeign()
-      run()
-      await waiting
-    }
-
-    await this.#letRead({ signal, timeoutMs: readMs() })
-    if (leftMs() > LINGER_MS) await this.#letConfirm({ signal, timeoutMs: leftMs() - LINGER_MS })
-    // Collectors get the last records even if a peer used up all the time.
-    const logging = this.#letLog({
-      signal,
-      timeoutMs: partMs(leftMs() - lingerMs * (1 - READ_SHARE)),
-    })
-    if (logging !== undefined) await logging
-
-    ending.leave()
-    const goodbyes = [...this.#participants].map((participant) => participant.leave?.())
-    harmony.stop()
-    run()
-    ending.closeTimer()
-
-    const { mesh } = ending
-    const abort = (): void => {
-      mesh.abort()
-      for (const participant of this.#participants) participant.abort?.()
-    }
-    signal?.addEventListener('abort', abort)
-    await Promise.all([...goodbyes, mesh.stop(signal?.aborted ? 0 : Math.max(0, leftMs()))])
-
-    harmony.finish()
-    run()
-    const restMs = Math.min(partMs(leftMs()), PART_LINGER_MS)
-    await this.stopAll(signal?.aborted ? 0 : restMs)
-    signal?.removeEventListener('abort', abort)
-    ending.end()
+  /** Stops a node that has started. A step that runs out of time ends, and the next one begins. */
+  async run(linger: Linger, handlers: RunningHandlers, ending: Ending): Promise<void> {
+    const deadlines = new StopDeadlines(linger, this.#node.now)
+    await this.#letHandlersFinish(handlers, deadlines)
+    await this.#askForeignPeersDuring(this.#flushLibraries(deadlines))
+    await this.#askForeignPeersDuring(this.#deliverTrackedSends(deadlines.forSending()))
+    await this.#letForeignPeersRead(deadlines.forSending())
+    await this.#letLyrePeersConfirm(deadlines.forConfirming())
+    await this.#deliverLog(deadlines.forLog())
+    await this.#sayGoodbyeAndClose(ending, deadlines)
   }
 
   /**
-   * Ends the loops and flushes the libraries of a node whose start has not succeeded. Such a node
-   * has no connections to close.
+   * Stops a node whose start has not succeeded. It has no connections, so it only ends its loops
+   * and flushes its libraries.
    */
-  flushUnstarted({ lingerMs, signal }: Linger): Promise<void> | undefined {
-    return this.#flush({ signal, timeoutMs: lingerMs * READ_SHARE })
+  flushUnstarted(linger: Linger): Promise<void> | undefined {
+    return this.#flushLibraries(new StopDeadlines(linger, this.#node.now))
   }
 
-  /** Takes the place of all steps, because the process exits. */
+  /** Replaces all steps when the process exits, because nothing can wait then. */
   exit(exit: Exit): void {
     for (const participant of [...this.#participants]) participant.exit?.(exit)
   }
 
-  /** The last step: stops all participants in reverse order. Also needed after a failed start. */
+  /** Stops all participants in reverse order, at the end of a stop or after a failed start. */
   async stopAll(lingerMs: number): Promise<void> {
     for (const participant of [...this.#participants].reverse()) {
       if (participant.stop !== undefined) await participant.stop(lingerMs)
@@ -200,129 +130,177 @@ export class Shutdown {
     this.unsentWarning.isSignalled = false
   }
 
-  /**
-   * Waits for the program's running work, within `limits`. Never rejects.
-   * @returns how long it waited.
-   */
-  async #awaitWork(ended: Promise<unknown>, limits: WaitLimits): Promise<number> {
-    const beganAt = this.#node.now()
-    const hasEnded = this.#follow([ended])
-    try {
-      await this.#node.waiters.wait(limits, {
-        poll: () => hasEnded() || undefined,
-        late: () => LATE,
-      })
-    } catch {
-      // On a timeout, the library itself reports the work that it has to cut off.
-    }
-    return this.#node.now() - beganAt
+  // The steps.
+
+  /** After a timeout, the library that runs a handler reports that it has to cut it off. */
+  async #letHandlersFinish(
+    { ended, timeoutMs }: RunningHandlers,
+    deadlines: StopDeadlines,
+  ): Promise<void> {
+    if (ended === undefined || timeoutMs === 0) return
+    await this.#waitUntil(this.#watchAll([ended]), { signal: deadlines.signal, timeoutMs })
+    deadlines.restartAfterHandlers()
   }
 
   /**
-   * Non-Lyre nodes discard unread messages when we say goodbye, so they get time to read them
-   * (harmony.md 6.6).
+   * A step that has to wait may use up all the time for sending. So peers that are not Lyre nodes
+   * are asked now, and have answered when #letForeignPeersRead() needs it.
+   * @param step undefined if it has nothing to wait for.
    */
-  async #letRead(limits: WaitLimits): Promise<void> {
-    const { harmony, run } = this.#node
-    harmony.sendLatest()
-    harmony.askForeign()
-    run()
-    if (!harmony.awaited || limits.signal?.aborted) return
-    const poll = () => (harmony.awaited ? undefined : true)
-    const late = () => 'a peer did not confirm that it has read everything'
-    // The goodbye follows in any case.
-    await this.#node.waiters.wait(limits, { poll, late }).catch(() => {})
-  }
-
-  /** Peers soon close the connections of a node that has said goodbye (harmony.md 6.7). */
-  async #letConfirm(limits: WaitLimits): Promise<void> {
-    const isDelivered = this.#node.harmony.watchDelivery()
-    if (isDelivered() || limits.signal?.aborted) return
-    const poll = () => isDelivered() || undefined
-    const late = () => 'a peer did not confirm the last messages'
-    await this.#node.waiters.wait(limits, { poll, late }).catch(() => {})
-  }
-
-  #letLog(limits: WaitLimits): Promise<unknown> | undefined {
-    const isFlushed = this.#node.finishLog()
-    if (isFlushed === undefined || limits.signal?.aborted) return undefined
-    const late = () => 'a collector did not confirm the last records'
-    const timeoutMs = Math.min(limits.timeoutMs, LOG_LINGER_MS)
-    const poll = () => isFlushed() || undefined
-    return this.#node.waiters.wait({ ...limits, timeoutMs }, { poll, late }).catch(() => {})
+  #askForeignPeersDuring(step: Promise<unknown> | undefined): Promise<unknown> | undefined {
+    if (step === undefined) return undefined
+    this.#node.harmony.lastDeliveries.askForeignPeers()
+    this.#node.run()
+    return step
   }
 
   /**
-   * Ends all loops, then runs all flush hooks concurrently.
-   * @returns a promise that never rejects; undefined if nothing is pending.
+   * Ends all loops, and then lets all libraries send what they have queued.
+   * @returns a promise that never rejects; undefined if there is neither a loop nor a library.
    */
-  #flush(limits: WaitLimits): Promise<void> | undefined {
+  #flushLibraries(deadlines: StopDeadlines): Promise<void> | undefined {
     const rounds = [...this.#participants].flatMap((participant) => participant.endLoop?.() ?? [])
     const hasHooks = [...this.#participants].some(
       ({ flush, finishRequests }) => flush ?? finishRequests,
     )
-    return hasHooks || rounds.length > 0 ? this.#awaitFlush(limits, rounds) : undefined
+    return hasHooks || rounds.length > 0 ? this.#runFlushHooks(rounds, deadlines) : undefined
   }
 
-  async #awaitFlush(
-    { signal, timeoutMs }: WaitLimits,
-    rounds: readonly Promise<void>[],
-  ): Promise<void> {
-    const patience = new AbortController()
-    const haveRoundsEnded = this.#follow(rounds)
-    const wait = (ms: number, isDone: () => boolean) =>
-      this.#node.waiters.wait(
-        { signal, timeoutMs: ms },
-        { poll: () => isDone() || undefined, late: () => LATE },
-      )
+  /** @param rounds the running rounds of the loops that have just been ended. */
+  async #runFlushHooks(rounds: readonly Promise<void>[], deadlines: StopDeadlines): Promise<void> {
+    const hadTime = deadlines.forSending().timeoutMs > 0
 
-    let leftMs = timeoutMs
-    if (rounds.length > 0) {
-      const beganAt = this.#node.now()
-      try {
-        await wait(timeoutMs * ROUNDS_SHARE, haveRoundsEnded)
-      } catch {
-        // Go on after the timeout: a round may not end until its library closes.
-      }
-      leftMs = Math.max(0, timeoutMs - (this.#node.now() - beganAt))
-    }
+    // A round may still use a library, so it comes first. But it only gets a share of the time,
+    // because it may be waiting for something that only ends when its library closes.
+    const haveRoundsEnded = this.#watchAll(rounds)
+    if (rounds.length > 0) await this.#waitUntil(haveRoundsEnded, deadlines.forRounds())
 
     const requests = [...this.#participants].flatMap((one) => one.finishRequests?.() ?? [])
-    const haveRequestsEnded = this.#follow(this.awaitsRequests ? requests : [])
+    const haveRequestsEnded = this.#watchAll(this.awaitsRequests ? requests : [])
     const answered = haveRequestsEnded()
       ? undefined
-      : wait(leftMs * REQUESTS_SHARE, haveRequestsEnded).catch(() => {})
+      : this.#waitUntil(haveRequestsEnded, deadlines.forRequests())
+
+    // All hooks run at the same time.
+    const limits = deadlines.forSending()
+    const timeout = new AbortController()
     const { isSignalled } = this.unsentWarning
-    const context = { signal: patience.signal, timeoutMs: leftMs, isSignalled }
+    const context = { signal: timeout.signal, timeoutMs: limits.timeoutMs, isSignalled }
     const calls = [...this.#participants]
       .filter(({ flush }) => flush !== undefined)
-      .map((participant) => this.#call(participant, context, answered))
-    const haveHooksEnded = this.#follow(calls)
+      .map((participant) => this.#callFlushHook(participant, context, answered))
+    const haveHooksEnded = this.#watchAll(calls)
     const isFlushed = (): boolean => haveHooksEnded() && haveRoundsEnded()
 
     try {
-      await wait(leftMs, () => isFlushed() && haveRequestsEnded())
+      const poll = (): true | undefined => (isFlushed() && haveRequestsEnded()) || undefined
+      await this.#node.waiters.wait(limits, { poll, late: () => LATE })
     } catch (reason) {
       if (isFlushed()) return
-      // No warning if the caller allowed no time or aborted, because it expects losses then.
-      if (timeoutMs > 0 && !signal?.aborted) this.#node.warn(haveHooksEnded() ? LATE_ROUND : LATE)
-      patience.abort(reason)
+      // A program that passes `lingerMs: 0` or aborts the stop expects losses, and gets no warning.
+      if (hadTime && !limits.signal?.aborted) this.#node.warn(haveHooksEnded() ? LATE_ROUND : LATE)
+      timeout.abort(reason)
     }
   }
 
-  /** A caller that allows no time expects losses. */
-  #deliver({ signal, timeoutMs }: WaitLimits): Promise<unknown> | undefined {
-    if (timeoutMs === 0 || signal?.aborted) return undefined
-    this.#node.harmony.sendLatest()
-    const limits = { signal, timeoutMs }
+  /** @param answered resolves when the running requests of peers have ended, or had their time. */
+  async #callFlushHook(
+    participant: StopParticipant,
+    context: Parameters<StopHook>[0],
+    answered: Promise<unknown> | undefined,
+  ): Promise<void> {
+    const { flush, servesRequests } = participant
+    if (servesRequests && answered !== undefined) await answered
+    try {
+      // An earlier hook may have removed this participant.
+      if (this.#participants.has(participant)) await flush?.(context, this.#report)
+    } catch (error) {
+      if (context.signal.aborted) return
+      const why = error instanceof Error ? `: ${withoutOwnSecrets(error.message)}` : ''
+      this.#node.warn(`a hook of beforeStop() failed${why}`)
+    }
+  }
+
+  /**
+   * Waits until peers have the program's messages, values and calls, and warns of those that they
+   * may lack. Without any time the step is skipped, and so is its warning: a program that passes
+   * `lingerMs: 0` or aborts the stop expects losses.
+   * @returns undefined if there is nothing to wait for.
+   */
+  #deliverTrackedSends(limits: DeliveryLimits): Promise<unknown> | undefined {
+    if (limits.timeoutMs === 0 || limits.signal?.aborted) return undefined
+    this.#node.harmony.lastDeliveries.sendWaitingShouts()
     const waits = [...this.#participants].flatMap(
       (one) => one.deliver?.(limits, this.#report) ?? [],
     )
     return waits.length === 0 ? undefined : Promise.all(waits)
   }
 
+  /**
+   * Nodes other than Lyre discard unread messages when we say goodbye, so they get time to read
+   * them (harmony.md 6.6).
+   */
+  async #letForeignPeersRead(limits: DeliveryLimits): Promise<void> {
+    const { lastDeliveries } = this.#node.harmony
+    lastDeliveries.sendWaitingShouts()
+    lastDeliveries.askForeignPeers()
+    this.#node.run()
+    if (lastDeliveries.isReadyForGoodbye || limits.signal?.aborted) return
+    await this.#waitUntil(() => lastDeliveries.isReadyForGoodbye, limits)
+  }
+
+  /**
+   * A peer closes its connections soon after it has heard that a node stops, which would cut off
+   * messages that are still in flight on a slow link. So these are confirmed first
+   * (harmony.md 6.7).
+   */
+  async #letLyrePeersConfirm(limits: DeliveryLimits): Promise<void> {
+    if (limits.timeoutMs === 0 || limits.signal?.aborted) return
+    const isDelivered = this.#node.harmony.lastDeliveries.watchDelivery()
+    if (!isDelivered()) await this.#waitUntil(isDelivered, limits)
+  }
+
+  async #deliverLog(limits: DeliveryLimits): Promise<void> {
+    const isDelivered = this.#node.finishLog()
+    if (isDelivered === undefined || limits.signal?.aborted) return
+    await this.#waitUntil(isDelivered, limits)
+  }
+
+  async #sayGoodbyeAndClose(ending: Ending, deadlines: StopDeadlines): Promise<void> {
+    const { harmony, run } = this.#node
+    const { mesh } = ending
+    const { signal } = deadlines
+
+    ending.leave()
+    const goodbyes = [...this.#participants].map((participant) => participant.leave?.())
+    harmony.stop()
+    run()
+    ending.closeTimer()
+
+    const abort = (): void => {
+      mesh.abort()
+      for (const participant of this.#participants) participant.abort?.()
+    }
+    signal?.addEventListener('abort', abort)
+    await Promise.all([...goodbyes, mesh.stop(deadlines.goodbyeMs())])
+
+    harmony.finish()
+    run()
+    await this.stopAll(deadlines.closingMs())
+    signal?.removeEventListener('abort', abort)
+    ending.end()
+  }
+
+  // Waiting.
+
+  /** Resolves as soon as the condition holds, the time is up or the signal is aborted. */
+  async #waitUntil(isDone: () => boolean, limits: DeliveryLimits): Promise<void> {
+    const poll = (): true | undefined => isDone() || undefined
+    await this.#node.waiters.wait(limits, { poll, late: () => '' }).catch(() => {})
+  }
+
   /** @returns a function that says whether all promises have resolved. */
-  #follow(promises: readonly Promise<unknown>[]): () => boolean {
+  #watchAll(promises: readonly Promise<unknown>[]): () => boolean {
     let count = promises.length
     for (const promise of promises) {
       void promise.then(() => {
@@ -331,23 +309,6 @@ export class Shutdown {
       })
     }
     return () => count === 0
-  }
-
-  async #call(
-    participant: StopParticipant,
-    context: Parameters<StopHook>[0],
-    answered: Promise<unknown> | undefined,
-  ): Promise<void> {
-    const { flush, servesRequests } = participant
-    if (servesRequests && answered !== undefined) await answered
-    try {
-      // An earlier hook may have removed it.
-      if (this.#participants.has(participant)) await flush?.(context, this.#report)
-    } catch (error) {
-      if (context.signal.aborted) return
-      const why = error instanceof Error ? `: ${withoutOwnSecrets(error.message)}` : ''
-      this.#node.warn(`a hook of beforeStop() failed${why}`)
-    }
   }
 }
 

@@ -1,11 +1,14 @@
-// The program's values at the end of their node: peers that have not got them yet do so, or a
-// warning names them. unconfirmed-work.ts watches the values that are on their way.
+// A program may set a value and end at once, before its node has met the peers that subscribe to
+// it. A stop then first lets the node meet them, and reports the values that some peer still lacks.
+// Values that were sent are tracked sends, and unconfirmed-sends.ts waits for those.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { groupOfChannel } from '../../../protocol/channels/channels.ts'
 import type { Harmony } from '../../../protocol/peers/harmony.ts'
+import type { SendTag } from '../../../protocol/peers/peer/tracked-sends.ts'
 import type { Synced } from '../../../protocol/peers/sync/member-sync.ts'
 import type { OwnValueRecord } from '../../../protocol/values/own-values.ts'
+import type { CalledMethod } from '../../base/call-site.ts'
 import { captureSite } from '../../base/call-site.ts'
 import type { Channels } from '../channels/channels.ts'
 import type {
@@ -16,7 +19,6 @@ import type {
   Unsent,
 } from '../lifecycle/stop-participant.ts'
 import { isOfProgram, VALUES_CHANNEL, type Values } from '../values/values.ts'
-import type { SendCall } from './unconfirmed-work.ts'
 import { type DeliveringNode, meetChannel } from './young-node-delivery.ts'
 
 const GROUP = groupOfChannel(VALUES_CHANNEL)
@@ -27,47 +29,49 @@ interface SettingNode {
   readonly values: Values | undefined
 }
 
-/** The marks of messages with values. Both have the line of the program's first set(). */
-interface ValueWorks {
-  readonly kept: SendCall
+/** The tags of messages with values. Both point at the program's first call of set(). */
+interface ValueTags {
+  /** For values with `keepMs`, which peers keep after their node has gone. */
+  readonly kept: SendTag
   /** For values without `keepMs`, which end with their node. */
-  readonly live: SendCall
+  readonly live: SendTag
 }
 
 export class ValueDelivery implements StopParticipant {
   readonly #lyre: DeliveringNode
   readonly #node: SettingNode
   /** Undefined until the program has set a value. */
-  #works: ValueWorks | undefined
+  #tags: ValueTags | undefined
 
   constructor(lyre: DeliveringNode, node: SettingNode) {
     this.#lyre = lyre
     this.#node = node
   }
 
-  /** @param method the function that the program has called. */
-  handleSet(method: unknown): void {
-    if (this.#works !== undefined) return
-    const work = { what: 'its last value', site: captureSite(method) }
-    this.#works = { kept: work, live: { ...work } }
+  /** The program has called set(). */
+  handleSet(method: CalledMethod): void {
+    if (this.#tags !== undefined) return
+    const tag = { what: 'its last value', site: captureSite(method) }
+    this.#tags = { kept: tag, live: { ...tag } }
   }
 
-  /** The last message to this peer has a value of the program. */
+  /** Tracks the last message to this peer, because it carries a value of the program. */
   handleSent(uuid: Uuid, isKept: boolean): void {
-    const works = this.#works
-    if (works !== undefined) this.#node.harmony.markWork(uuid, isKept ? works.kept : works.live)
+    const tag = isKept ? this.#tags?.kept : this.#tags?.live
+    if (tag !== undefined) this.#node.harmony.lastDeliveries.trackLastSend(uuid, tag)
   }
 
-  /** Marks the messages whose values end with their node. */
-  get liveWork(): SendCall | undefined {
-    return this.#works?.live
+  /** The tag of the messages whose values end with their node. */
+  get liveTag(): SendTag | undefined {
+    return this.#tags?.live
   }
 
   deliver(limits: DeliveryLimits, report: ReportUnsent): Promise<void> | undefined {
     const { harmony, channels } = this.#node
-    if (this.#works === undefined || this.#ownValues().length === 0) return undefined
+    if (this.#tags === undefined || this.#ownValues().length === 0) return undefined
 
-    // A young node does not know its peers yet, and a new peer opens the channel a moment later.
+    // A node that has just started does not know its peers yet. And a peer that has just entered
+    // needs a moment to open the channel of values.
     if (harmony.isSearching(this.#lyre.clock.now()) || channels?.awaitsOpening(VALUES_CHANNEL)) {
       const meeting = meetChannel(this.#lyre, VALUES_CHANNEL, limits)
       return meeting.then((met) => met && report(this.#undelivered(met)))
@@ -94,18 +98,24 @@ export class ValueDelivery implements StopParticipant {
     return this.#node.values?.outgoing.list().filter(({ key }) => isOfProgram(key)) ?? []
   }
 
+  /** A value with `keepMs` should outlive its node, which it cannot if no peer ever came. */
   #isKeptByNobody({ keepMs }: OwnValueRecord): boolean {
     return keepMs > 0 && !this.#node.harmony.hasMetPeer
   }
 
-  /** The values that some peer lacks, or may lack, after the node has met these peers. */
-  #undelivered({ isComplete, missing }: Synced): Unsent[] {
+  /**
+   * The values that some peer lacks, or may lack.
+   * @param synced the result of the wait for peers. `missing` has those that did not answer.
+   */
+  #undelivered(synced: Synced): Unsent[] {
+    const { isComplete, missing } = synced
     const { harmony, values } = this.#node
     if (values === undefined) return []
 
     const { outgoing } = values
-    const unconfirmed = harmony.watchWork()()
-    // The subscriptions of a node that was never met are unknown, so it may want nothing.
+    const unconfirmed = harmony.lastDeliveries.watchUnconfirmed()()
+    // The subscriptions of a node that never entered are unknown, and it may want nothing. So it
+    // only counts as lacking a value that no other peer has received either.
     const lacks = ({ uuid, name }: Synced['missing'][number], { key }: OwnValueRecord): boolean =>
       harmony.peer(uuid) === undefined
         ? !outgoing.isShared(key)
@@ -122,7 +132,7 @@ export class ValueDelivery implements StopParticipant {
 
   /** @returns nothing if only Lyre itself has set values. */
   #describe({ key, keepMs }: OwnValueRecord, why: Pick<Unsent, 'peers' | 'reason'> = {}): Unsent[] {
-    const site = this.#works?.kept.site
+    const site = this.#tags?.kept.site
     const endsWithNode = keepMs === 0 || !this.#node.harmony.hasMetPeer
     if (site === undefined) return []
     return [{ what: 'the value of', key, endsWithNode, site, isOfProgram: true, ...why }]

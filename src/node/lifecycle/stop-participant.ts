@@ -81,7 +81,7 @@ export interface StopParticipant {
    * stop() was called. Lets a running handler of the program finish, while everything is still
    * open.
    */
-  finishWork?(): Promise<unknown> | undefined
+  finishHandlers?(): Promise<unknown> | undefined
   /**
    * Ends a loop. Called before `flush`, because the loop's running round may still use libraries.
    */

@@ -6,6 +6,7 @@ import type { QueueWatch } from '../../../protocol/peers/harmony.ts'
 import type { ConnectionId } from '../../../protocol/peers/peer/link-state.ts'
 import { COPY_BYTES_MAX } from '../../../protocol/zmtp/frame-writer.ts'
 import type { Frames } from '../../../protocol/zre/zre.ts'
+import type { CalledMethod } from '../../base/call-site.ts'
 import { type CallSite, captureSite } from '../../base/call-site.ts'
 import type { Mistakes } from './mistakes.ts'
 
@@ -48,7 +49,7 @@ export class ChangedBuffers {
    * Watches the frames of a new message that Lyre has not copied.
    * @param method the function that the program has called.
    */
-  watch(content: Frames, queues: QueueWatch, method: unknown, now: number): void {
+  watch(content: Frames, queues: QueueWatch, method: CalledMethod, now: number): void {
     const unsent = this.#unsent
     if (unsent?.streams.backlogBytes(unsent.connection)) this.#compare(unsent.watch)
 

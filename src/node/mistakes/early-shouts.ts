@@ -3,6 +3,7 @@
 
 import { isUuid } from '../../../protocol/base/bytes.ts'
 import { channelOfGroup } from '../../../protocol/channels/channels.ts'
+import type { CalledMethod } from '../../base/call-site.ts'
 import { type CallSite, captureSite } from '../../base/call-site.ts'
 import type { Exit, StopParticipant } from '../lifecycle/stop-participant.ts'
 import type { LyreEvent } from '../reporting/events.ts'
@@ -43,7 +44,7 @@ export class EarlyShouts implements StopParticipant {
    * A shout has reached nobody.
    * @param method the function that the program has called.
    */
-  handleUnheard(group: string, method: unknown): void {
+  handleUnheard(group: string, method: CalledMethod): void {
     if (this.#isSearched(group) || this.#unheard.has(group)) return
     if (this.#unheard.size >= GROUPS_MAX || !this.#node.isSearching()) return
     this.#unheard.set(group, { site: captureSite(method), at: this.#node.now(), hasMissed: false })

@@ -1,5 +1,6 @@
 // Notices a group whose name has a wildcard of MQTT, NATS or zenoh, which is ordinary text here.
 
+import type { CalledMethod } from '../../base/call-site.ts'
 import { captureSite } from '../../base/call-site.ts'
 import type { Mistakes } from './mistakes.ts'
 
@@ -8,7 +9,7 @@ const MQTT_WILDCARD = /(?:^|\/)[#+](?:\/|$)/
 const OTHER_WILDCARD = /(?!^\*$)(?:^|[./])(?:\*\*?(?:[./]|$)|>$)/
 
 /** @param method the function that the program has called. */
-export function warnOfWildcard(mistakes: Mistakes, group: string, method: unknown): void {
+export function warnOfWildcard(mistakes: Mistakes, group: string, method: CalledMethod): void {
   const isOfMqtt = MQTT_WILDCARD.test(group)
   if (!(isOfMqtt || OTHER_WILDCARD.test(group)) || mistakes.hasWarned('group-wildcard')) return
 

@@ -9,15 +9,15 @@ import type { Mistakes } from './mistakes.ts'
 interface SendingNode {
   readonly harmony: Harmony
   readonly mistakes: Mistakes
-  readonly unconfirmedWork: { readonly hasProgramSent: boolean }
+  readonly unconfirmedSends: { readonly hasProgramSent: boolean }
 }
 
 /**
  * Call it after each check of the peers. Advice about code is of no use to the user of a command.
  */
-export function warnOfLongQueue({ harmony, mistakes, unconfirmedWork }: SendingNode): void {
+export function warnOfLongQueue({ harmony, mistakes, unconfirmedSends }: SendingNode): void {
   const queue = harmony.longQueue
-  if (queue === undefined || !unconfirmedWork.hasProgramSent) return
+  if (queue === undefined || !unconfirmedSends.hasProgramSent) return
 
   // No single line of the program is to blame.
   mistakes.warn('queue-long', adviceOn(queue), { stack: '' })

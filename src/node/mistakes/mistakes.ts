@@ -1,5 +1,6 @@
 // Warns a program of a trap that it has run into: once, with its line, and also without a listener.
 
+import type { CalledMethod } from '../../base/call-site.ts'
 import { type CallSite, captureSite } from '../../base/call-site.ts'
 import { internalsOf } from '../../base/internals.ts'
 import { framesOf, isOfLyre, userPlaceOf } from '../../base/stack-frames.ts'
@@ -103,7 +104,7 @@ export class Mistakes {
    * Warns in a later turn of the call that runs now, unless Lyre itself has made it.
    * @param method the function that the program has called.
    */
-  warnOfCall(code: MistakeCode, advice: string, method: unknown): void {
+  warnOfCall(code: MistakeCode, advice: string, method: CalledMethod): void {
     if (this.hasWarned(code)) return
     const site = captureSite(method)
     if (!isOwnCall(site)) this.warnSoon(code, advice, site)

@@ -5,6 +5,7 @@
 import { NEVER } from '../../../protocol/base/time.ts'
 import type { Harmony } from '../../../protocol/peers/harmony.ts'
 import { isVisitor } from '../../../protocol/zre/zre.ts'
+import type { CalledMethod } from '../../base/call-site.ts'
 import { type CallSite, captureSite } from '../../base/call-site.ts'
 import type { Clock } from '../../host/host.ts'
 import type { Exit, StopParticipant } from '../lifecycle/stop-participant.ts'
@@ -51,7 +52,7 @@ export class VisitorShouts implements StopParticipant {
    * A shout of the program has reached a member.
    * @param method the function that the program has called.
    */
-  handleShout(group: string, method: unknown): void {
+  handleShout(group: string, method: CalledMethod): void {
     const followsWait = this.#waits.delete(group) || this.#waits.delete(undefined)
     const earlier = this.#byGroup.get(group)
     if (earlier !== undefined) {

@@ -93,7 +93,7 @@ export interface ValuesNode extends SubscriptionsNode {
   readonly self: Actor
   channel(name: string): Channel
   /** The last message to this peer has a value of the program. */
-  markWork(uuid: Uuid, isKept: boolean): void
+  trackSend(uuid: Uuid, isKept: boolean): void
   /** All groups that peers are in, also those that the application does not see. */
   peerGroups(): string[]
   members(group: string): Peer[]
@@ -414,7 +414,7 @@ export class Values {
     for (const message of this.#own.take(uuid, this.#node.clock.now(), { withScopes: true })) {
       this.#channel.send(uuid, message)
     }
-    if (isWork) this.#node.markWork(uuid, isKept)
+    if (isWork) this.#node.trackSend(uuid, isKept)
   }
 
   /**

@@ -657,13 +657,13 @@ t.test(
   'stop() has to wait for the next connection if messages wait (harmony.md 6.6)',
   async (t) => {
     const machine = met()
-    t.equal(machine.harmony.awaited, false)
+    t.equal(machine.harmony.lastDeliveries.isReadyForGoodbye, true)
     machine.lost(1)
-    t.equal(machine.harmony.awaited, false)
+    t.equal(machine.harmony.lastDeliveries.isReadyForGoodbye, true)
     machine.whisper(1, 'hi')
-    t.equal(machine.harmony.awaited, true)
+    t.equal(machine.harmony.lastDeliveries.isReadyForGoodbye, false)
     machine.continue(2, 1)
-    t.equal(machine.harmony.awaited, false)
+    t.equal(machine.harmony.lastDeliveries.isReadyForGoodbye, true)
   },
 )
 

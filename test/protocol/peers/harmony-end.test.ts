@@ -229,27 +229,27 @@ t.test('a node that stops asks foreign peers what they have read (harmony.md 6.6
   machine.greet(-2, 2)
 
   const ask = () => {
-    machine.harmony.askForeign()
+    machine.harmony.lastDeliveries.askForeignPeers()
     return machine.lines()
   }
 
   t.strictSame(ask(), [], 'nothing was said')
-  t.notOk(machine.harmony.awaited)
+  t.ok(machine.harmony.lastDeliveries.isReadyForGoodbye)
 
   machine.whisper(1, 'a')
   machine.whisper(2, 'a')
   machine.settle()
   t.strictSame(ask(), ['send 1 ping 3'], 'peer 2 is a Lyre: it reads everything before our GOODBYE')
-  t.ok(machine.harmony.awaited)
+  t.notOk(machine.harmony.lastDeliveries.isReadyForGoodbye)
   t.strictSame(ask(), [], 'once')
 
   machine.whisper(1, 'too late')
   machine.say(-1, { type: 'ping-ok' })
-  t.notOk(machine.harmony.awaited, 'what is said later is not waited for')
+  t.ok(machine.harmony.lastDeliveries.isReadyForGoodbye, 'what is said later is not waited for')
   t.strictSame(ask(), ['send 1 ping 5'])
 
   machine.lost(-1)
-  t.notOk(machine.harmony.awaited, 'nor is a peer that is gone')
+  t.ok(machine.harmony.lastDeliveries.isReadyForGoodbye, 'nor is a peer that is gone')
 })
 
 t.test('a node that stops reads no more messages (harmony.md 6.5)', async (t) => {
@@ -311,7 +311,7 @@ t.test('a stop waits for earlier messages to present Lyre peers (harmony.md 6.7)
     machine.whisper(peer, 'last')
   }
   machine.settle()
-  const isDelivered = machine.harmony.watchDelivery()
+  const isDelivered = machine.harmony.lastDeliveries.watchDelivery()
   const mailbox = machine.harmony.mailbox(1)
   mailbox.confirm(mailbox.mark())
   machine.whisper(1, 'later')
@@ -320,7 +320,7 @@ t.test('a stop waits for earlier messages to present Lyre peers (harmony.md 6.7)
   t.ok(isDelivered())
 })
 
-t.test('a stop names the peers that lack work of the program (harmony.md 6.8)', async (t) => {
+t.test('a stop names the peers that lack a tracked send (harmony.md 6.8)', async (t) => {
   const machine = new Machine()
   const { harmony } = machine
   for (const peer of [1, 2, 3, 4]) {
@@ -328,18 +328,19 @@ t.test('a stop names the peers that lack work of the program (harmony.md 6.8)', 
     machine.whisper(peer, 'last')
   }
   machine.settle()
-  const work = {}
-  for (const { uuid, name } of harmony.peers()) if (name !== 'p4') harmony.markWork(uuid, work)
-  const unconfirmed = harmony.watchWork()
+  const tag = {}
+  for (const { uuid, name } of harmony.peers())
+    if (name !== 'p4') harmony.lastDeliveries.trackLastSend(uuid, tag)
+  const unconfirmed = harmony.lastDeliveries.watchUnconfirmed()
   t.strictSame(
     unconfirmed(),
-    ['p1', 'p2', 'p3'].map((name) => ({ name, work })),
+    ['p1', 'p2', 'p3'].map((name) => ({ name, tag })),
   )
 
   const mailbox = harmony.mailbox(1)
   mailbox.confirm(mailbox.mark())
   machine.say(-2, { type: 'goodbye' })
-  t.strictSame(unconfirmed(), [{ name: 'p3', work }])
+  t.strictSame(unconfirmed(), [{ name: 'p3', tag }])
 })
 
 t.test('an exit says goodbye only to peers that drop nothing then (harmony.md 6.9)', async (t) => {
@@ -351,7 +352,7 @@ t.test('an exit says goodbye only to peers that drop nothing then (harmony.md 6.
   machine.settle()
 
   const callees = harmony.peers().filter(({ name }) => name === 'p2' || name === 'p3')
-  harmony.sayGoodbye(new Set(callees.map(({ uuid }) => uuid)))
+  harmony.lastDeliveries.sayGoodbye(new Set(callees.map(({ uuid }) => uuid)))
   const next = [1, 2, 3, 4].map((connection) => harmony.mailbox(connection).poll()?.type)
   t.strictSame(next, ['goodbye', 'shout', 'goodbye', undefined])
 })
@@ -370,25 +371,54 @@ t.test('an exit loses no work before an answered message (harmony.md 6.11)', asy
   const uuid = uuidOf(1)
   const send = (text) => {
     machine.whisper(1, text)
-    return harmony.positionOf(uuid)
+    return harmony.lastDeliveries.positionOf(uuid)
   }
   const seen = () => {
     const bytes = []
-    const left = harmony.unsentWork((_, unreadBytes) => bytes.push(unreadBytes) < 0)
+    const left = harmony.lastDeliveries.listUnsent((_, unreadBytes) => bytes.push(unreadBytes) < 0)
     return [left.length, ...bytes]
   }
   machine.enterLyre(1)
   const before = send('a call')
   send('work')
-  harmony.markWork(uuid, {})
+  harmony.lastDeliveries.trackLastSend(uuid, {})
   const after = send('a call')
   machine.settle()
 
   t.strictSame(seen(), [1, Infinity])
-  harmony.handleRead({ ...after, contents: 4 })
+  harmony.lastDeliveries.handleRead({ ...after, contents: 4 })
   t.strictSame(seen(), [1, Infinity], 'a position beyond all that was written proves nothing')
-  harmony.handleRead(before)
+  harmony.lastDeliveries.handleRead(before)
   t.strictSame(seen(), [1, after.bytes - before.bytes])
-  for (const position of [after, before]) harmony.handleRead(position)
+  for (const position of [after, before]) harmony.lastDeliveries.handleRead(position)
   t.strictSame(seen(), [0, 0])
+})
+
+t.test('the earlier methods for the last deliveries still work', async (t) => {
+  const machine = new Machine()
+  const { harmony } = machine
+  const work = {}
+  machine.enter(1)
+  machine.enterLyre(2)
+  for (const peer of [1, 2]) machine.whisper(peer, 'last')
+  machine.settle()
+
+  harmony.askForeign()
+  t.equal(harmony.awaited, true)
+  t.equal(harmony.watchDelivery()(), false)
+
+  harmony.markWork(uuidOf(2), work)
+  t.strictSame(harmony.watchWork()(), [{ name: 'p2', work }])
+  t.strictSame(
+    harmony.unsentWork(() => false),
+    [{ name: 'p2', work }],
+  )
+  harmony.sayGoodbye(new Set())
+  const mailbox = harmony.mailbox(2)
+  t.strictSame([mailbox.poll().type, mailbox.poll().type], ['ping', 'goodbye'])
+
+  machine.whisper(2, 'more')
+  mailbox.markWork(work)
+  t.equal(mailbox.watchWork()(), work)
+  t.equal(mailbox.waitingWork(), work)
 })

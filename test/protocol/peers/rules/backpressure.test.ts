@@ -301,10 +301,10 @@ t.test(
   'a waiting shout leaves at the end, unless its member has left (links.md 6.4)',
   async (t) => {
     const ends = [
-      (harmony) => harmony.sendLatest(),
+      (harmony) => harmony.lastDeliveries.sendWaitingShouts(),
       (harmony) => harmony.stop(),
       (harmony) => {
-        harmony.sayGoodbye(new Set())
+        harmony.lastDeliveries.sayGoodbye(new Set())
         harmony.handleWake(0)
       },
     ]
@@ -326,14 +326,14 @@ t.test(
 )
 
 t.test('a shout that has waited is a last message like any other (links.md 6.4)', async (t) => {
-  for (const leave of [confirm, ({ harmony }) => harmony.sendLatest()]) {
+  for (const leave of [confirm, ({ harmony }) => harmony.lastDeliveries.sendWaitingShouts()]) {
     const machine = withMembers()
-    const work = {}
+    const tag = {}
     shout(machine, 200_000)
-    machine.harmony.shout('CAMERA', [new Uint8Array(7)], machine.now, work)
+    machine.harmony.shout('CAMERA', [new Uint8Array(7)], machine.now, tag)
     sent(machine)
     leave(machine)
-    t.equal(machine.harmony.watchWork()()[0].work, work)
+    t.equal(machine.harmony.lastDeliveries.watchUnconfirmed()()[0].tag, tag)
   }
 })
 

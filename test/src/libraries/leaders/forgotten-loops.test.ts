@@ -8,7 +8,11 @@ import { startNodes } from '../../../support/simulation.ts'
 const nothing = () => {}
 
 async function warningsOf(t, work) {
-  const { simulation, nodes } = await startNodes(t, { name: 'ada', state: '/state' }, { name: 'bob' })
+  const { simulation, nodes } = await startNodes(
+    t,
+    { name: 'ada', state: '/state' },
+    { name: 'bob' },
+  )
   const [lyre] = nodes
   const warnings = []
   lyre.on('warning', ({ code, text }) => warnings.push(`${code}: ${text}`))
