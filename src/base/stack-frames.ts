@@ -1,6 +1,8 @@
 // Reads a stack, and tells the frames of a program from those of Lyre and Node.js.
 
 const OWN_NAMES = ['protocol', 'src', 'sim', 'web', 'cli', 'dist']
+/** The code of Node.js and Bun, and the package that runs the subcommands of `lyre`. */
+const OF_PLATFORM = /^(?:node|native):|[/\\]node_modules[/\\]commander[/\\]/
 let ownFolders: readonly string[] | undefined
 
 export function framesOf(stack: unknown): string[] {
@@ -24,7 +26,7 @@ export function isOfLyre(frame: string): boolean {
 /** Whether a frame is code of the program, or of one of its other packages. */
 export function isOfUser(frame: string): boolean {
   const place = placeOf(frame)
-  return /:\d+:\d+$/.test(place) && !place.startsWith('node:') && !isOfLyre(frame)
+  return /:\d+:\d+$/.test(place) && !OF_PLATFORM.test(place) && !isOfLyre(frame)
 }
 
 /** The innermost place in the program's own files, or else in its packages. */
