@@ -22,6 +22,10 @@ const UNREAD_BYTES_MAX = 4_194_304
 /** At the end of input, slow peers have this long to read what is queued for them. */
 const LINGER_MS = 10_000
 const LOST = 'the last messages may not have arrived, because a peer has left or does not answer'
+/** The advice of these warnings is worded for JavaScript. */
+const CODES_OF_WAITS: readonly unknown[] = ['shout-early', 'work-unsent']
+const WAITS =
+  'in lyre pipe, write {"synced":true} for lyre.synced(), and {"waitForPeers":1,"visitors":false} for lyre.waitForPeers()'
 
 /** The lines of a program, in batches. */
 export type Lines = AsyncGenerator<(Uint8Array | BadBytes)[], void>
@@ -64,6 +68,8 @@ export class PipeConnection {
     this.#output.writeLine(start)
     const write: ProgramOutput['write'] = (line, limit) => {
       this.#recipients.handleLine(line)
+      const { event, code } = line
+      if (event === 'warning' && CODES_OF_WAITS.includes(code)) errors.write(`lyre: ${WAITS}\n`)
       if (this.#droppedCount !== undefined && limit === this.#replies) {
         this.#droppedCount++
         onLine?.(line, true)

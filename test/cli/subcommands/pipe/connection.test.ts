@@ -86,5 +86,6 @@ t.test(
     await simulation.runUntil(connection.execute(lines()))
     await simulation.runUntil(connection.close())
     t.strictSame([values[0], codes], [21, ['shout-early']])
+    t.match(String(io.errors.read()), '{"synced":true}', 'the advice is translated into commands')
   },
 )
