@@ -4,14 +4,16 @@ import { utf8 } from '../../../protocol/base/bytes.ts'
 import { jsonExcess, measureJson } from '../../../protocol/base/json-size.ts'
 import { type Path, placeOf, toPlainData } from '../../../protocol/base/plain-data.ts'
 import type { Peer } from '../../../protocol/peers/peer/peer-record.ts'
+import { checkNodeOfAnyCopy } from '../../base/argument-checks.ts'
 import { type Subscription, subscription } from '../../base/closable.ts'
 import type { SchemaInput, SchemaOutput, StandardSchema } from '../../base/standard-schema.ts'
+import { sanitize } from '../../base/wording.ts'
 import { UsageError } from '../../errors.ts'
 import { checkGroup } from '../commands.ts'
 import type { Lyre } from '../lyre.ts'
 import { warnOfDates } from '../mistakes/dates.ts'
 import type { LyreEvents } from '../reporting/events.ts'
-import { Warnings } from '../reporting/warnings.ts'
+import { type WarningNode, Warnings } from '../reporting/warnings.ts'
 import { type Validated, validatorsOf } from '../values/key-schemas.ts'
 
 /** A shout that has passed its validator. */
@@ -38,6 +40,9 @@ export interface TypedGroup<Input, Output = Input> {
 /** It drops a byte order mark, which tools on Windows put before their JSON. */
 const decoder = /* @__PURE__ */ new TextDecoder('utf-8', { fatal: true })
 
+const DATE_REMEDY =
+  '; JSON turns a Date into a string, so restore it with a validator such as z.coerce.date()'
+
 /** All groups of a node share one rate limit. */
 const warningsOfNodes = new WeakMap<Lyre, Warnings>()
 
@@ -53,7 +58,8 @@ export function typedGroup<Schema extends StandardSchema>(
   group: string,
   schema: Schema,
 ): TypedGroup<SchemaInput<Schema>, SchemaOutput<Schema>> {
-  const validators = typeof lyre?.shout === 'function' ? validatorsOf(schema) : undefined
+  checkNodeOfAnyCopy(lyre, 'typedGroup()')
+  const validators = validatorsOf(schema)
   if (validators === undefined)
     throw new UsageError('typedGroup() takes the node, the name of a group and a validator')
   checkGroup(group)
@@ -69,8 +75,11 @@ export function typedGroup<Schema extends StandardSchema>(
       const dates: Path[] = []
       const frame = encode(value, group, dates)
       const received = read([frame])
-      if (received.failure !== undefined)
-        throw new UsageError(`the shout to ${group} is not sent, because ${received.failure}`)
+      if (received.failure !== undefined) {
+        const isOfDate = dates.length > 0 && validators.validate(group, value).failure === undefined
+        const reason = `${received.failure}${isOfDate ? DATE_REMEDY : ''}`
+        throw new UsageError(`the shout to ${group} is not sent, because ${reason}`)
+      }
       if (dates.length > 0) warnOfDates(lyre, `a shout to ${group}`, dates, received.value)
       return lyre.shout(group, frame)
     },
@@ -123,8 +132,21 @@ function parse([frame, ...others]: readonly Uint8Array[], bytesMax: number): Val
 
 /** Raises no problem, because a shout is over once it is ignored. */
 function warnOfInvalid(lyre: Lyre, { name, uuid }: Peer, group: string, failure: string): void {
-  const warnings = warningsOfNodes.get(lyre) ?? new Warnings(lyre)
+  const warnings = warningsOfNodes.get(lyre) ?? new Warnings(printingUnheard(lyre))
   warningsOfNodes.set(lyre, warnings)
   const text = `a shout of ${name} to ${group} is ignored, because ${failure}`
   warnings.emit('shout-invalid', text, { topic: `${group} ${name}`, peerUuid: uuid })
+}
+
+/** Without a problem and without a handler, the loss of a shout would leave no trace. */
+function printingUnheard(lyre: Lyre): WarningNode {
+  return {
+    clock: lyre.clock,
+    emit(type, warning) {
+      const isHeard = lyre.emit(type, warning)
+      // biome-ignore lint/style/noRestrictedGlobals: a program may listen to no warning.
+      if (!isHeard) console.warn(`lyre: ${sanitize(warning.text)}`)
+      return isHeard
+    },
+  }
 }

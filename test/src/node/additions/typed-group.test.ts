@@ -77,6 +77,31 @@ for (const [content, reason, schema] of [
   })
 }
 
+t.test('an invalid shout is printed once if no handler receives the warning', async (t) => {
+  const printed = t.capture(console, 'warn', () => {})
+  const { simulation, till, kitchen } = await start(t, { name: 'till\u001b' })
+  typedGroup(kitchen, 'bills', ORDER).subscribe(() => {})
+  till.shout('orders', 'heard')
+  await simulation.run(100)
+  kitchen.removeAllListeners('warning')
+  for (let count = 0; count < 100; count++) till.shout('bills', 'unheard')
+  await simulation.run(100)
+  const line = /^lyre: a shout of till to bills is ignored, because it is not JSON$/
+  t.match(printed.args().flat(), wholeList([line]))
+})
+
+t.test('a Date that only fails as a string gets the remedy', async (t) => {
+  const { till, shout } = await start(t)
+  const times = typedGroup(till, 'times', z.object({ at: z.date() }))
+  t.throws(() => times.shout({ at: new Date(0) }), /such as z\.coerce\.date\(\)$/)
+  t.throws(() => shout({ id: '1', at: new Date(0) }), /received string$/)
+})
+
+t.test('a node that was not awaited is named as the mistake', async (t) => {
+  const { till } = await start(t)
+  t.throws(() => typedGroup(Promise.resolve(till), 'orders', ORDER), /not a Promise$/)
+})
+
 t.test('the sender refuses a value that its receivers would ignore', async (t) => {
   const { till, shout } = await start(t)
   const anything = typedGroup(till, 'orders', z.unknown())
