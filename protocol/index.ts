@@ -30,7 +30,7 @@ export {
   parseEndpoint,
   publicEndpoint,
 } from './base/endpoints.ts'
-export { TamperError, WireError } from './base/errors.ts'
+export { TamperError, WireError, type WireErrorCode } from './base/errors.ts'
 export { FairSlots } from './base/fair-slots.ts'
 export type { JsonSize } from './base/json-size.ts'
 export {

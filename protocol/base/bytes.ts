@@ -2,7 +2,7 @@
 // protocols of Lyre. Reader checks all lengths: a read past the end is a WireError and never a
 // short result.
 
-import { WireError } from './errors.ts'
+import { WireError, type WireErrorCode } from './errors.ts'
 
 /** The uuid of a node as text: 32 lower-case hexadecimal digits without dashes. */
 export type Uuid = string
@@ -184,25 +184,24 @@ export function isEqual(one: Uint8Array, other: Uint8Array): boolean {
 export class Reader {
   readonly #bytes: Uint8Array
   readonly #rule: string
+  readonly #code: WireErrorCode | undefined
   #offset: number
   readonly #end: number
 
   /**
    * @param rule the rule that a WireError cites.
-   * @param range the bytes to read; default: all.
+   * @param options the range of bytes to read, by default all, and the `code` of a WireError.
    */
   constructor(
     bytes: Uint8Array,
     rule: string,
-    { start, end }: { readonly start: number; readonly end: number } = {
-      start: 0,
-      end: bytes.length,
-    },
+    options?: { readonly start?: number; readonly end?: number; readonly code?: WireErrorCode },
   ) {
     this.#bytes = bytes
     this.#rule = rule
-    this.#offset = start
-    this.#end = end
+    this.#code = options?.code
+    this.#offset = options?.start ?? 0
+    this.#end = options?.end ?? bytes.length
   }
 
   get left(): number {
@@ -231,7 +230,8 @@ export class Reader {
   /** @throws WireError also above 2^53 - 1, because no valid count is that large. */
   u64(): number {
     const value = this.u32() * 0x100000000 + this.u32()
-    if (!Number.isSafeInteger(value)) throw new WireError(this.#rule, 'a number above 2^53 - 1')
+    if (!Number.isSafeInteger(value))
+      throw new WireError(this.#rule, 'a number above 2^53 - 1', this.#code)
     return value
   }
 
@@ -265,7 +265,7 @@ export class Reader {
 
   /** @throws WireError if bytes are left, because the sender then uses another protocol. */
   end(): void {
-    if (this.left > 0) throw new WireError(this.#rule, `${this.left} bytes too many`)
+    if (this.left > 0) throw new WireError(this.#rule, `${this.left} bytes too many`, this.#code)
   }
 
   #take(count: number): number {
@@ -274,6 +274,7 @@ export class Reader {
       throw new WireError(
         this.#rule,
         `${count} bytes were announced, but only ${this.left} arrived`,
+        this.#code,
       )
     }
     this.#offset = start + count

@@ -124,8 +124,8 @@ export class BeaconClassifier {
     this.#cache.clear()
   }
 
-  #classifyUnreadable({ rule, message: reason }: WireError, address: string): Verdict {
-    const kind = rule === 'beacon.md 2.1' ? 'noise' : 'otherVersion'
+  #classifyUnreadable({ code, message: reason }: WireError, address: string): Verdict {
+    const kind = code === 'not-a-beacon' ? 'noise' : 'otherVersion'
     return {
       kind,
       uuid: null,

@@ -52,7 +52,7 @@ export type Beacon =
 export function decodeBeacon(datagram: Uint8Array): Beacon {
   // Compare single bytes, because this runs for every datagram that anyone broadcasts to the port.
   if (datagram[0] !== 0x5a || datagram[1] !== 0x52 || datagram[2] !== 0x45) {
-    throw new WireError('beacon.md 2.1', 'not a ZRE beacon')
+    throw new WireError('beacon.md 2.1', 'not a ZRE beacon', 'not-a-beacon')
   }
   const version = datagram[3]
   if (version === 1 && datagram.length === BEACON_BYTES) {

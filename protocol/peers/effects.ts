@@ -1,6 +1,7 @@
 // The inputs of the peer machine about connections, and its outputs.
 
 import type { Uuid } from '../base/bytes.ts'
+import type { WireErrorCode } from '../base/errors.ts'
 import type { Claim } from '../devices/device.ts'
 import type { Roll, RollCall } from '../zmtp/indirect-heartbeat-commands.ts'
 import type { JamClaim } from '../zmtp/stall-report.ts'
@@ -44,6 +45,8 @@ export type LinkChange =
       readonly reason: string
       /** The rule that the other side broke. */
       readonly rule?: string
+      /** The `code` of the WireError, if it has one. */
+      readonly errorCode?: WireErrorCode | undefined
       /** The `unreachableCode` that a peer gets if its dial ends this way. */
       readonly code?: 'list-refused' | 'handshake-lost' | undefined
       /** Whether the two sides have different keys. */

@@ -210,7 +210,7 @@ export class Harmony {
     const isOurs = [state.endpoint, ...state.ownEndpoints.map((own) => own.endpoint)].includes(
       endpoint,
     )
-    if (!isOurs) handleReport(state, { uuid: endpoint, endpoint, source: 'seed' })
+    if (!isOurs) handleReport(state, { uuid: endpoint, endpoint, source: 'seed', isSeed: true })
     if (!state.peers.has(endpoint)) {
       const uuid = isOurs ? state.options.uuid : undefined
       const reason = isOurs ? '' : 'we know too many peers'

@@ -129,7 +129,7 @@ export class CurveMessages implements Seal {
     try {
       return this.#input.next(bytesMax)
     } catch (error) {
-      if (!(error instanceof WireError) || error.rule !== 'zmtp.md 3.3') throw error
+      if (!(error instanceof WireError) || error.code !== 'frame-too-large') throw error
       const header = this.#input.unread
       const size = (header[0] as number) & LONG ? longSize(header, 1) : (header[1] as number)
       if (size < IMPOSSIBLE_BYTES && !this.#doubtSize?.(size)) throw error

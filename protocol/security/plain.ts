@@ -53,7 +53,7 @@ export class PlainClient extends PlainMechanism {
       this.inner.handleCommand({ name: 'READY', data: dataOf(command, 'READY') })
       return
     }
-    new Reader(dataOf(command, 'WELCOME'), RULE).end()
+    new Reader(dataOf(command, 'WELCOME'), RULE, { code: 'unexpected-command' }).end()
     this.#isWelcome = true
     const properties = (this.inner.pollCommand() as Uint8Array).subarray(READY.length)
     this.next = concatenate([commandName('INITIATE'), properties])
@@ -71,7 +71,7 @@ export class PlainServer extends PlainMechanism {
       this.next = this.inner.pollCommand()
       return
     }
-    const reader = new Reader(dataOf(command, 'HELLO'), 'zap.md 1.2')
+    const reader = new Reader(dataOf(command, 'HELLO'), 'zap.md 1.2', { code: 'malformed-hello' })
     const credentials = [reader.bytes(reader.u8()), reader.bytes(reader.u8())]
     reader.end()
     this.credentials = credentials
@@ -81,5 +81,9 @@ export class PlainServer extends PlainMechanism {
 
 function dataOf({ name, data }: Command, expected: string): Uint8Array {
   if (name === expected) return data
-  throw new WireError(RULE, `the peer sent ${printable(name)} instead of ${expected}`)
+  throw new WireError(
+    RULE,
+    `the peer sent ${printable(name)} instead of ${expected}`,
+    'unexpected-command',
+  )
 }

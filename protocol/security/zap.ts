@@ -108,7 +108,11 @@ export class ZapMechanism implements Mechanism {
     // With NULL, the peer sends its READY without waiting for ours.
     const isExpected = this.name === 'NULL' && this.#inner.peer === undefined
     if (this.#state !== 'reading' && this.#state !== '200' && !isExpected) {
-      throw new WireError('zap.md 2.3', 'the peer went on before it was authenticated')
+      throw new WireError(
+        'zap.md 2.3',
+        'the peer went on before it was authenticated',
+        'unexpected-command',
+      )
     }
     this.#inner.handleCommand(command)
   }

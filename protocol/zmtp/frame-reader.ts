@@ -312,7 +312,11 @@ export class FrameReader {
 
     const sizeMax = (flags & COMMAND) !== 0 ? COMMAND_BYTES_MAX : bytesMax
     if (size > sizeMax) {
-      throw new WireError('zmtp.md 3.3', `a frame of ${size} bytes, limit ${sizeMax}`)
+      throw new WireError(
+        'zmtp.md 3.3',
+        `a frame of ${size} bytes, limit ${sizeMax}`,
+        'frame-too-large',
+      )
     }
     if (size >= this.#largeBytes && !this.#reusesWindow) this.#windowBytes = WINDOW_BYTES_MIN
 

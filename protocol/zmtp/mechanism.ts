@@ -4,7 +4,7 @@
 
 import { assert } from '../base/assert.ts'
 import { fromUtf8, NO_BYTES, Reader, utf8, Writer } from '../base/bytes.ts'
-import { WireError } from '../base/errors.ts'
+import { WireError, type WireErrorCode } from '../base/errors.ts'
 
 /** The types of the sockets of nodes. */
 export type SocketType = 'ROUTER' | 'DEALER' | 'PUB' | 'SUB'
@@ -20,8 +20,8 @@ export class Refusal extends WireError {
   /** The text of the ERROR. If it is undefined, the connection closes without one. */
   readonly reason: string | undefined
 
-  constructor(rule: string, message: string, reason: string | undefined) {
-    super(rule, message)
+  constructor(rule: string, message: string, reason: string | undefined, code?: WireErrorCode) {
+    super(rule, message, code)
     this.reason = reason
   }
 }
@@ -131,6 +131,7 @@ export class NullMechanism implements Mechanism {
       throw new WireError(
         'zmtp.md 4.3',
         `the peer sent ${printable(command.name)} instead of READY`,
+        'invalid-metadata',
       )
     }
     this.#peer = decodeMetadata(command.data)
@@ -148,10 +149,11 @@ export class NullMechanism implements Mechanism {
  * @throws WireError if the bytes are anything but whole properties.
  */
 export function decodeMetadata(data: Uint8Array): Metadata {
-  const reader = new Reader(data, 'zmtp.md 4.3')
+  const reader = new Reader(data, 'zmtp.md 4.3', { code: 'invalid-metadata' })
   const metadata = new Map<string, Uint8Array>()
   while (reader.left > 0) {
-    if (metadata.size >= PROPERTIES_MAX) throw new WireError('zmtp.md 4.3', 'too many properties')
+    if (metadata.size >= PROPERTIES_MAX)
+      throw new WireError('zmtp.md 4.3', 'too many properties', 'invalid-metadata')
     const name = reader.text1().toLowerCase()
     metadata.set(name, reader.bytes(reader.u32()))
   }

@@ -117,11 +117,6 @@ const FRAMES_AT_ONCE = 8
 const PONGS_MAX = 16
 /** Approximate memory of a frame without its bytes. */
 const FRAME_COST_BYTES = 256
-/**
- * The rule that closes a connection after an ERROR of the other side. We do not answer it with an
- * ERROR.
- */
-export const REFUSED = 'zmtp.md 4.6'
 /** All messages with only one frame share this list, which never changes. */
 const NO_FRAMES: Uint8Array[] = []
 // Encoded once, because large networks send PING and PONG more often than anything else.
@@ -331,7 +326,11 @@ export class ZmtpConnection {
     this.#fail(
       this.ready
         ? new WireError('zmtp.md 5.4', 'the peer sent nothing within the time that it promised')
-        : new WireError('zmtp.md 4.5', `no handshake within ${this.#limits.handshakeTimeoutMs} ms`),
+        : new WireError(
+            'zmtp.md 4.5',
+            `no handshake within ${this.#limits.handshakeTimeoutMs} ms`,
+            'handshake-timeout',
+          ),
     )
   }
 
@@ -367,7 +366,8 @@ export class ZmtpConnection {
       }
     } catch (error) {
       if (!(error instanceof WireError)) throw error
-      if (this.#state.type === 'handshake' && error.rule !== REFUSED) {
+      // An ERROR of the other side is not answered with an ERROR.
+      if (this.#state.type === 'handshake' && error.code !== 'peer-refused') {
         this.#sendError(error, this.#state.mechanism)
       }
       this.#fail(error)
@@ -582,7 +582,11 @@ export class ZmtpConnection {
 
     if (!input.next(COMMAND_BYTES_MAX)) return 'starved'
     if ((input.flags & COMMAND) === 0) {
-      throw new WireError('zmtp.md 4.1', 'the peer sent a message before the end of the handshake')
+      throw new WireError(
+        'zmtp.md 4.1',
+        'the peer sent a message before the end of the handshake',
+        'unexpected-command',
+      )
     }
     const command = decodeHandshakeCommand(input.body())
     if (command.name === 'ERROR') throw refusal(command.data)
@@ -605,13 +609,18 @@ export class ZmtpConnection {
     }
     const major = bytes[10] ?? 3
     if (major < 3) {
-      throw new WireError('zmtp.md 2.3', `the peer speaks ZMTP ${major === 0 ? 1 : 2}, we need 3.0`)
+      throw new WireError(
+        'zmtp.md 2.3',
+        `the peer speaks ZMTP ${major === 0 ? 1 : 2}, we need 3.0`,
+        'old-zmtp',
+      )
     }
     if (bytes.length >= 32 && !isMechanism(bytes, name)) {
       const mechanism = fromUtf8(bytes.subarray(12, 32)).replace(/\0+$/, '')
       throw new WireError(
         'zmtp.md 2.4',
         `the peer wants the security mechanism ${printable(mechanism)}, and we use ${name}`,
+        'other-mechanism',
       )
     }
     if (bytes.length < GREETING_BYTES) return false
@@ -627,11 +636,16 @@ export class ZmtpConnection {
       throw new WireError(
         'zmtp.md 4.2',
         `a ${printable(fromUtf8(type))} socket cannot talk to a ${this.#socketType}`,
+        'invalid-metadata',
       )
     }
     const identity = metadata.get('identity') ?? NO_BYTES
     if (identity.length > IDENTITY_BYTES_MAX) {
-      throw new WireError('zmtp.md 4.4', `the identity is too long: ${identity.length} bytes`)
+      throw new WireError(
+        'zmtp.md 4.4',
+        `the identity is too long: ${identity.length} bytes`,
+        'invalid-metadata',
+      )
     }
     this.#state = READY_STATE
     this.#isReady = true
@@ -765,13 +779,19 @@ function decodeHandshakeCommand(body: Uint8Array): Command {
   }
   const command = decodeCommand(body)
   if (command === undefined || command.name === '') {
-    throw new WireError('zmtp.md 4.1', 'the peer sent a handshake command without a name')
+    throw new WireError(
+      'zmtp.md 4.1',
+      'the peer sent a handshake command without a name',
+      'unexpected-command',
+    )
   }
   return command
 }
 
 /** Creates the error that closes the connection after an ERROR of the peer. */
 function refusal(data: Uint8Array): WireError {
-  const reason = new Reader(data, REFUSED).text1()
-  return new Refusal(REFUSED, `the peer refused the connection: ${printable(reason)}`, reason)
+  const rule = 'zmtp.md 4.6'
+  const code = 'peer-refused'
+  const reason = new Reader(data, rule, { code }).text1()
+  return new Refusal(rule, `the peer refused the connection: ${printable(reason)}`, reason, code)
 }

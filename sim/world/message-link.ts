@@ -16,6 +16,7 @@ import type { Membership } from '../../src/node/security/membership.ts'
 import {
   type ContactWith,
   type CreateLink,
+  type Dial,
   dialTimeoutMs,
   Link,
   type LinkEvent,
@@ -73,8 +74,8 @@ export function messageLinks(
   contactWith: ContactWith,
 ): CreateLink {
   return (owner, connection, dial) => {
-    const link = new MessageLink(owner, connection, { ...options, contactWith })
-    if (connection > 0) link.greet(greetingOf(options, dial?.continues, random))
+    const link = new MessageLink(owner, connection, dial, { ...options, contactWith })
+    if (dial !== undefined) link.greet(greetingOf(options, dial.continues, random))
     link.restartDeadline(clock.now())
     return link
   }
@@ -120,8 +121,13 @@ class MessageLink extends Link {
   unreadBytes = 0
   keptBytes = 0
 
-  constructor(owner: LinkOwner, connection: number, options: MessageLinkOptions) {
-    super(owner, connection)
+  constructor(
+    owner: LinkOwner,
+    connection: number,
+    dial: Dial | undefined,
+    options: MessageLinkOptions,
+  ) {
+    super(owner, connection, dial)
     this.#options = options
   }
 
@@ -153,11 +159,11 @@ class MessageLink extends Link {
     this.#isReady = true
     this.#deadline = undefined
     const { uuid } = theirs
-    if (this.connection < 0) this.#answer(theirs)
+    if (this.direction === 'accepted') this.#answer(theirs)
     const ours = this.#greeting as Greeting
     const continues = ours.continues && theirs.continues
     const [told, read] = continues ? [ours.received, theirs.received] : [0, 0]
-    const dialled = this.connection > 0 ? ours : theirs
+    const dialled = this.direction === 'dialled' ? ours : theirs
     const token = continues ? dialled.token : dialled.newToken
     const agreement =
       token === undefined
@@ -310,7 +316,8 @@ class MessageLink extends Link {
   restartDeadline(now: number): void {
     if (this.#isReady) return
     const { zmtp } = this.#options
-    this.#deadline = now + (this.connection > 0 ? dialTimeoutMs(zmtp) : zmtp.handshakeTimeoutMs)
+    const timeoutMs = this.direction === 'dialled' ? dialTimeoutMs(zmtp) : zmtp.handshakeTimeoutMs
+    this.#deadline = now + timeoutMs
   }
 }
 

@@ -19,3 +19,10 @@ export function setInternals(node: { readonly clock: object }, internals: object
 export function internalsOf<Part extends object>(node: unknown): Part | undefined {
   return internalsByClock.get(Object(node).clock) as Part | undefined
 }
+
+/** Like internalsOf(), for a node that a public function has already checked. */
+export function requireInternals<Part extends object>(node: object): Part {
+  const internals = internalsOf<Part>(node)
+  if (internals === undefined) throw new TypeError('this is not a node of this copy of Lyre')
+  return internals
+}

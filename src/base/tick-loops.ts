@@ -1,6 +1,6 @@
 // Loops for Lyre's own programs that add no wake-up to an idle machine.
 
-import { internalsOf } from './internals.ts'
+import { requireInternals } from './internals.ts'
 
 /** What a node offers for such loops. */
 export interface WithTick {
@@ -10,5 +10,5 @@ export interface WithTick {
 
 /** @param node a node of this copy of Lyre. */
 export function tickOf(node: object): WithTick {
-  return internalsOf<WithTick>(node) as WithTick
+  return requireInternals<WithTick>(node)
 }

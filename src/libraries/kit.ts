@@ -2,7 +2,7 @@
 // docs/internals.md says how to use them. The package does not export it.
 
 import type { PeerValue } from '../../protocol/values/peer-values.ts'
-import { internalsOf } from '../base/internals.ts'
+import { internalsOf, requireInternals } from '../base/internals.ts'
 import type { Lyre } from '../node/lyre.ts'
 import type { WithValues } from '../node/values/hidden-subscriptions.ts'
 
@@ -138,5 +138,5 @@ export function perNode<State>(create: (lyre: Lyre) => State): (lyre: Lyre) => S
  * later changes itself. It does not count as a read of the program either.
  */
 export function knownValues(lyre: Lyre, key?: string): PeerValue[] {
-  return (internalsOf(lyre) as WithValues).openValues().list(key)
+  return requireInternals<WithValues>(lyre).openValues().list(key)
 }

@@ -85,6 +85,15 @@ export type ExitCause =
   | 'refused'
   | 'stop'
 
+/** A node, as discovery or its own HELLO reports it. */
+export interface ReportedNode {
+  readonly uuid: Uuid
+  readonly endpoint: string
+  readonly source: Source
+  /** Set if only the endpoint is known. That then stands in for the uuid. */
+  readonly isSeed?: true
+}
+
 const NO_MEMBERSHIPS: ReadonlySet<string> = new Set()
 const NO_GROUPS: readonly string[] = Object.freeze([])
 
@@ -93,8 +102,10 @@ const NO_GROUPS: readonly string[] = Object.freeze([])
  * `link`, `inbound` and `hasNamedInbox`.
  */
 export class PeerRecord {
-  /** The endpoint instead of a uuid while a seed has not identified itself (harmony.md 8.1). */
+  /** The key of the record in the table of peers. While `isSeed`, it is the endpoint. */
   uuid: Uuid
+  /** Whether this is a seed address whose node has not said who it is (harmony.md 8.1). */
+  isSeed: boolean
   readonly source: Source
   readonly addressBook: AddressBook
   readonly backoff = new DialBackoff()
@@ -157,13 +168,10 @@ export class PeerRecord {
   #isExtended = false
   #view: Peer | undefined = undefined
 
-  constructor(
-    identity: { readonly uuid: Uuid; readonly endpoint: string; readonly source: Source },
-    mailbox: Mailbox,
-    now: number,
-  ) {
+  constructor(identity: ReportedNode, mailbox: Mailbox, now: number) {
     this.mailbox = mailbox
     this.uuid = identity.uuid
+    this.isSeed = identity.isSeed === true
     this.addressBook = new AddressBook(identity.endpoint, now)
     this.source = identity.source
     this.sinceAt = now
@@ -175,11 +183,6 @@ export class PeerRecord {
   /** The endpoint that this node dials. */
   get endpoint(): string {
     return this.addressBook.endpoint
-  }
-
-  /** Whether only its endpoint is known. */
-  get isSeed(): boolean {
-    return this.uuid === this.endpoint
   }
 
   /** Whether the application sees the peer: from `enter` until `exit`. */
@@ -255,6 +258,7 @@ export class PeerRecord {
   /** A seed has said who it is. */
   identify(uuid: Uuid): void {
     this.uuid = uuid
+    this.isSeed = false
     this.#view = undefined
   }
 

@@ -7,25 +7,10 @@ import type { Uuid } from '../../base/bytes.ts'
 import { parseEndpoint } from '../../base/endpoints.ts'
 import { FairSlots } from '../../base/fair-slots.ts'
 import { RecentMap } from '../../base/recent-map.ts'
-import type { Claim } from '../../devices/device.ts'
 import type { ContactToken } from '../../zmtp/session-mechanism.ts'
 import type { Hello, ZreMessage } from '../../zre/zre.ts'
 import type { ConnectionId } from './link-state.ts'
-
-/** An accepted connection and the identity that it claims. */
-export interface InboundIdentity {
-  readonly uuid: Uuid
-  readonly address: string
-  /**
-   * Proves later that another connection comes from the same node. Only nodes that can continue a
-   * session have one.
-   */
-  readonly token: ContactToken | undefined
-  readonly reportsProgress: boolean
-  readonly keepsRoll: boolean
-  readonly tellsStatus: boolean
-  readonly claim?: Claim | undefined
-}
+import type { InboundIdentity } from './session-resumption.ts'
 
 /**
  * An accepted connection without a HELLO, or one that is held while the existing peer with its uuid

@@ -2,10 +2,26 @@
 // ("contact") can continue over another connection without lost or duplicate messages.
 // Spec: harmony.md 5.7, zmtp.md 8.
 
+import type { Uuid } from '../../base/bytes.ts'
+import type { Claim } from '../../devices/device.ts'
 import type { ContactToken } from '../../zmtp/session-mechanism.ts'
 import type { JamClaim } from '../../zmtp/stall-report.ts'
 import type { Mailbox } from './mailbox.ts'
-import type { InboundIdentity } from './pending-connections.ts'
+
+/** An accepted connection and the identity that it claims. */
+export interface InboundIdentity {
+  readonly uuid: Uuid
+  readonly address: string
+  /**
+   * Proves later that another connection comes from the same node. Only nodes that can continue a
+   * session have one.
+   */
+  readonly token: ContactToken | undefined
+  readonly reportsProgress: boolean
+  readonly keepsRoll: boolean
+  readonly tellsStatus: boolean
+  readonly claim?: Claim | undefined
+}
 
 /**
  * What the handshake of a connection negotiated about the session. Only nodes that can resume a

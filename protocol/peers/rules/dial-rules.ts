@@ -1,14 +1,13 @@
 // Decides which peers to connect to, at which endpoint, and what to do when a dial fails.
 // Spec: harmony.md 2.6 to 2.16, 5.7 and 7.1.
 
-import type { Uuid } from '../../base/bytes.ts'
 import { parseEndpoint } from '../../base/endpoints.ts'
 import { NEVER } from '../../base/time.ts'
 import { isDeviceUuid } from '../../devices/device.ts'
 import { DIAL, jitterOf } from '../dialling/dial-scheduler.ts'
 import type { Outcome } from '../peer/address-book.ts'
 import { isQuiet, sweepIntervalMs } from '../peer/liveness.ts'
-import type { UnreachableCode } from '../peer/peer-record.ts'
+import type { ReportedNode, UnreachableCode } from '../peer/peer-record.ts'
 import { PeerRecord, type Source } from '../peer/peer-record.ts'
 import type { PeerMachineState } from '../peer-machine-state.ts'
 import { forget } from './peer-cleanup.ts'
@@ -51,10 +50,7 @@ const UNREPORTED_MS = 3_000
  * Adds a node.
  * @returns undefined if there are too many.
  */
-export function addPeer(
-  state: PeerMachineState,
-  node: { readonly uuid: Uuid; readonly endpoint: string; readonly source: Source },
-): PeerRecord | undefined {
+export function addPeer(state: PeerMachineState, node: ReportedNode): PeerRecord | undefined {
   const { peers, dials, now } = state
   const { uuid, endpoint, source } = node
   if (peers.size >= state.options.limits.peersMax && !evictStranger(state, source, endpoint)) {

@@ -1,10 +1,9 @@
 // Failure detection for peers: handles beacons, silence, and unanswered probes.
 // Spec: harmony.md 4.4 to 4.6, 4.11, 4.12, 5.3 to 5.6, 5.16 and 6.3.
 
-import type { Uuid } from '../../base/bytes.ts'
 import { NEVER } from '../../base/time.ts'
 import { classifySilence, graceMs, handshakeMs, sweepIntervalMs } from '../peer/liveness.ts'
-import type { PeerRecord, Source } from '../peer/peer-record.ts'
+import type { PeerRecord, ReportedNode } from '../peer/peer-record.ts'
 import type { Mark } from '../peer/written-messages.ts'
 import type { PeerMachineState } from '../peer-machine-state.ts'
 import { checkQueue } from './backpressure.ts'
@@ -34,14 +33,8 @@ const ACTIVE_MS = 1_000
 const NO_HELLO =
   'we are connected to it, but its HELLO never came: check that it can reach our inbox'
 
-interface Report {
-  readonly uuid: Uuid
-  readonly endpoint: string
-  readonly source: Source
-}
-
 /** A node was reported at an endpoint. A beacon is also a sign of life. */
-export function handleReport(state: PeerMachineState, report: Report): void {
+export function handleReport(state: PeerMachineState, report: ReportedNode): void {
   const peer = state.peers.get(report.uuid)
   if (peer === undefined) {
     addPeer(state, report)
@@ -55,7 +48,7 @@ export function handleReport(state: PeerMachineState, report: Report): void {
 function handleKnownEndpoint(
   state: PeerMachineState,
   peer: PeerRecord,
-  { endpoint, source }: Report,
+  { endpoint, source }: ReportedNode,
 ): void {
   // A gossip hub may not have heard from the peer for a long time (gossip.md 5.2).
   if (source === 'gossip') return

@@ -77,8 +77,8 @@ export class Hub {
   readonly #callee: Callee
   readonly #pacer: AnswerPacer
   readonly #announcements: Announcements
-  /** The peers whose send queues are congested. Calls to them are held back. */
   readonly #queues: SendQueues
+  /** The peers whose send queues are congested. Calls to them are held back. */
   readonly #slowPeers: SlowPeers
   readonly #timer: ResettableTimer
   readonly #finishing = new FinishingCalls()

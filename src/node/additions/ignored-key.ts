@@ -4,7 +4,7 @@
 import { isLoopback } from '../../../protocol/base/addresses.ts'
 import { hostOf } from '../../../protocol/peers/dialling/discovery-progress.ts'
 import type { CallSite } from '../../base/call-site.ts'
-import { internalsOf } from '../../base/internals.ts'
+import { requireInternals } from '../../base/internals.ts'
 import type { NodeAssembly } from '../assembly.ts'
 import type { Lyre } from '../lyre.ts'
 import { isOwnCall } from '../mistakes/mistakes.ts'
@@ -21,7 +21,7 @@ export function hasKey(variables: Environment, hasUserKey: () => boolean): boole
 
 /** Warns at the start of an open node, unless only its own computer can reach it. */
 export function warnOfIgnoredKey(lyre: Lyre, site: CallSite, isKeyThere: () => boolean): void {
-  const node = internalsOf(lyre) as NodeAssembly
+  const node = requireInternals<NodeAssembly>(lyre)
   node.checkStart = () => {
     const hosts = node.driver.homes?.map(({ endpoint }) => hostOf(endpoint)) ?? []
     // A node without an interface joins the first network that comes up.

@@ -11,7 +11,7 @@ import { decodeDescription } from '../../../protocol/descriptions/reading.ts'
 import type { Peer } from '../../../protocol/peers/peer/peer-record.ts'
 import { checkNode } from '../../base/argument-checks.ts'
 import { type Closable, closable } from '../../base/closable.ts'
-import { internalsOf } from '../../base/internals.ts'
+import { requireInternals } from '../../base/internals.ts'
 import { UsageError } from '../../errors.ts'
 import type { Channel, ChannelMessage } from '../channels/channel.ts'
 
@@ -41,7 +41,7 @@ export function watchDescriptions(
   if (typeof onChange !== 'function') {
     throw new UsageError('watchDescriptions() takes the node and a function')
   }
-  const node = internalsOf(lyre) as WithDescriptions
+  const node = requireInternals<WithDescriptions>(lyre)
   node.descriptions ??= new PeerDescriptions(node, lyre.channel(DESCRIPTIONS_CHANNEL))
   return node.descriptions.watch(onChange)
 }

@@ -3,7 +3,7 @@
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import type { CallSite } from '../../base/call-site.ts'
-import { internalsOf } from '../../base/internals.ts'
+import { requireInternals } from '../../base/internals.ts'
 
 /**
  * Sends what a library has queued. If it returns a promise, stop() waits for that.
@@ -124,5 +124,5 @@ export interface WithShutdown {
  * @returns a function that removes it.
  */
 export function joinStop(node: object, participant: StopParticipant): () => void {
-  return (internalsOf(node) as WithShutdown).shutdown.join(participant)
+  return requireInternals<WithShutdown>(node).shutdown.join(participant)
 }

@@ -6,7 +6,7 @@ import { groupOfChannel, idleGroupOf } from '../../../protocol/channels/channels
 import type { Synced, SyncOptions } from '../../../protocol/peers/sync/member-sync.ts'
 import { checkObject } from '../../base/argument-checks.ts'
 import { type CallSite, captureSite } from '../../base/call-site.ts'
-import { internalsOf } from '../../base/internals.ts'
+import { requireInternals } from '../../base/internals.ts'
 import type { Clock } from '../../host/host.ts'
 import type { WarningEvent } from '../reporting/warning-event.ts'
 
@@ -74,7 +74,7 @@ export interface WithLists {
 
 /** The lists of a node, for libraries. */
 export function listsOf(node: { readonly clock: object }): Lists {
-  return (internalsOf(node) as WithLists).openLists()
+  return requireInternals<WithLists>(node).openLists()
 }
 
 /** The lists of one node. */

@@ -2,7 +2,7 @@
 
 import type { CalledMethod } from '../../base/call-site.ts'
 import { type CallSite, captureSite } from '../../base/call-site.ts'
-import { internalsOf } from '../../base/internals.ts'
+import { requireInternals } from '../../base/internals.ts'
 import { framesOf, isOfLyre, userPlaceOf } from '../../base/stack-frames.ts'
 import { sanitize } from '../../base/wording.ts'
 import type { WarningEvent } from '../reporting/warning-event.ts'
@@ -35,7 +35,7 @@ export interface WithMistakes {
 }
 
 export function mistakesOf(node: object): Mistakes {
-  return (internalsOf(node) as WithMistakes).mistakes
+  return requireInternals<WithMistakes>(node).mistakes
 }
 
 /** Whether a warning is one of these. */

@@ -2,7 +2,7 @@
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { canonicalEndpoint } from '../../../protocol/base/endpoints.ts'
-import { internalsOf } from '../../base/internals.ts'
+import { requireInternals } from '../../base/internals.ts'
 import type { Host } from '../../host/host.ts'
 import type { Shutdown } from '../ending/shutdown.ts'
 import type { Linger } from '../ending/stop-deadlines.ts'
@@ -53,14 +53,14 @@ export function createSibling<Node extends Relative>(
     stableId?: string,
   ) => Node,
 ): Node {
-  const ofParent = internalsOf(parent) as WithFamily
+  const ofParent = requireInternals<WithFamily>(parent)
   const sibling = new NodeClass(
     optionsOfSibling(options, ofParent.settings, ofParent.membership.lendKey(options.via)),
     options.host ?? ofParent.host,
     ofParent.hooks && hooksOfSibling(ofParent.hooks),
     stableIdOf(options),
   )
-  const ofSibling = internalsOf(sibling) as WithFamily
+  const ofSibling = requireInternals<WithFamily>(sibling)
 
   ofParent.siblings ??= new Siblings({
     isStarted: () => ofParent.driver.phase === 'started',

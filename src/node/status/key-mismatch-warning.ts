@@ -63,10 +63,10 @@ export class OutsiderWarning implements NodePart {
 
   handleLink(_: ConnectionId, change: ConnectionChange): void {
     if (change.type !== 'refused' || change.address === undefined) return
-    const { rule, reason, isKeyMismatch, address } = change
+    const { errorCode, reason, isKeyMismatch, address } = change
     if (isRefusalOfList(reason) && this.#membership.gate === undefined) this.#handleKeyOnly()
     if (isKeyMismatch || quotesKeyMismatch(reason)) this.handleOutsider('other-key', address)
-    else if (rule === 'zmtp.md 2.4') {
+    else if (errorCode === 'other-mechanism') {
       this.handleOutsider(this.#membership.isSealed ? 'open' : 'sealed', address)
     }
   }

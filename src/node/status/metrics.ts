@@ -3,6 +3,7 @@
 // metrics.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
+import { isAccepted } from '../../../protocol/peers/dialling/connection-table.ts'
 import type { ConnectionId } from '../../../protocol/peers/peer/link-state.ts'
 import type { ExitCause, PeerState } from '../../../protocol/peers/peer/peer-record.ts'
 import type { MessageCounts } from '../../../protocol/peers/peer/queued-message.ts'
@@ -339,7 +340,7 @@ export class Meter implements NodePart {
 
   handleLink(connection: ConnectionId, change: ConnectionChange, uuid: Uuid | undefined): void {
     if (change.type !== 'measured') {
-      const key = `${connection < 0 ? 'in' : 'out'} ${change.type}`
+      const key = `${isAccepted(connection) ? 'in' : 'out'} ${change.type}`
       this.#links.set(key, (this.#links.get(key) ?? 0) + 1)
       return
     }

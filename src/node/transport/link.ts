@@ -141,40 +141,52 @@ const PROGRESS_MS = 1_000
 /** A read of at least this size may have been in transit for a long time. */
 const LARGE_PIECE_BYTES = 32_768
 
+/** The four states of a connection, which are independent of each other. */
+interface States {
+  /** `connecting`: TCP is not connected yet. An accepted connection begins with `handshaking`. */
+  setup: 'connecting' | 'handshaking' | 'ready'
+  /**
+   * `held`: the peer machine takes no messages from it for now. `resuming`: it takes them again,
+   * from the next turn of the event loop on.
+   */
+  input: 'reading' | 'held' | 'resuming'
+  /**
+   * `scheduled`: it is written at the end of this turn. `requested`: the same, and the peer machine
+   * has asked for that write, because the mailbox has messages.
+   */
+  flush: 'idle' | 'scheduled' | 'requested'
+  /**
+   * `draining`: the mesh stops, so the stream ends as soon as the mailbox is empty. `ended`: nothing
+   * can be written any more.
+   */
+  output: 'open' | 'draining' | 'ended'
+}
+
 /**
  * One connection, accepted or dialled. If its contact can be continued, it keeps unconfirmed
  * messages, even after it is lost.
  */
 export abstract class Link implements StreamHandlers, Wire, KeptMessages, NetworkPath {
   readonly connection: ConnectionId
+  readonly direction: 'dialled' | 'accepted'
   /** Set before the link gets any event. */
   stream!: Stream
   /** Whether the link belongs to the mesh: false after it was closed, refused or lost. */
   live = false
-  /** Whether TCP is connected. */
-  isOpen: boolean
-  /** Whether the handshake is done. */
-  up = false
   /** The node that the handshake has named. The inbox of a foreign peer may name none. */
   uuid: Uuid | undefined = undefined
   /** Whether its peer is known, by its HELLO or because it continues an earlier contact. */
   known = false
 
-  /** Whether harmony.ts has stopped reading from it. */
-  held = false
-  /** Whether Mesh.resume() was called, and delivery has not begun yet. */
-  resuming = false
+  // Only the methods of this class change the states. They are read-only fields and not getters,
+  // because the mesh reads them for each message.
+  readonly setup: States['setup']
+  readonly input: States['input'] = 'reading'
+  readonly flush: States['flush'] = 'idle'
+  readonly output: States['output'] = 'open'
 
-  /** Whether it waits for the next flush. */
-  dirty = false
-  /** Whether Mesh.write() was called since the last flush. */
-  isWriteRequested = false
   /** Whether a PING has to follow the messages of the next flush. */
   asks = false
-  /** Whether the stream has to end once the mailbox is empty, because the mesh stops. */
-  ending = false
-  /** Whether the stream has ended, so that nothing can be written. */
-  ended = false
 
   /**
    * Whether this node sends messages over it. It does so over dialled connections, and over
@@ -218,12 +230,60 @@ export abstract class Link implements StreamHandlers, Wire, KeptMessages, Networ
 
   protected readonly owner: LinkOwner
 
-  constructor(owner: LinkOwner, connection: ConnectionId) {
+  constructor(owner: LinkOwner, connection: ConnectionId, dial: Dial | undefined) {
     this.owner = owner
     this.connection = connection
-    this.isOpen = connection < 0
-    this.writes = connection > 0
+    this.direction = dial === undefined ? 'accepted' : 'dialled'
+    this.setup = dial === undefined ? 'handshaking' : 'connecting'
+    this.writes = dial !== undefined
   }
+
+  // Changes of state.
+
+  /** TCP is connected. */
+  handleConnected(this: States): void {
+    if (this.setup === 'connecting') this.setup = 'handshaking'
+  }
+
+  /** The handshake is done. */
+  handleReady(this: States): void {
+    this.setup = 'ready'
+  }
+
+  hold(this: States): void {
+    this.input = 'held'
+  }
+
+  beginResuming(this: States): void {
+    this.input = 'resuming'
+  }
+
+  finishResuming(this: States): void {
+    this.input = 'reading'
+  }
+
+  /** @returns whether the mesh has to add the connection to its next flush. */
+  scheduleFlush(this: States, state: 'scheduled' | 'requested'): boolean {
+    const wasIdle = this.flush === 'idle'
+    if (this.flush !== 'requested') this.flush = state
+    return wasIdle
+  }
+
+  handleFlush(this: States): void {
+    this.flush = 'idle'
+  }
+
+  beginDraining(this: States): void {
+    if (this.output === 'open') this.output = 'draining'
+  }
+
+  /** Ends the stream, after all that was written to it. */
+  end(this: States & Pick<Link, 'stream'>): void {
+    this.output = 'ended'
+    this.stream.end()
+  }
+
+  // What a subclass implements.
 
   /** Whether messages can be written. */
   abstract get ready(): boolean
@@ -270,6 +330,8 @@ export abstract class Link implements StreamHandlers, Wire, KeptMessages, Networ
   abstract handleTimeout(now: number): void
   /** Restarts the deadline, because the silence came from this node not reading. */
   abstract restartDeadline(now: number): void
+
+  // Confirmations.
 
   /**
    * Asks the other side to confirm everything that was written so far.
@@ -344,7 +406,8 @@ export abstract class Link implements StreamHandlers, Wire, KeptMessages, Networ
   /** Bytes have arrived. */
   handleBytes(bytes: number, now: number): void {
     this.receivedBytes += bytes
-    if (this.up) this.readingSince ??= bytes < LARGE_PIECE_BYTES ? now : this.#reportedAt
+    if (this.setup === 'ready')
+      this.readingSince ??= bytes < LARGE_PIECE_BYTES ? now : this.#reportedAt
   }
 
   /**

@@ -93,10 +93,7 @@ const LOCAL_WINDOW_BYTES = 65_000
 /** All meshes with nothing to write share this list, which never changes. */
 const NO_LINKS: Link[] = []
 
-/**
- * All connections of one node. Accepted connections have numbers below 0, and dialled ones have
- * numbers above 0.
- */
+/** All connections of one node, by their `ConnectionId`. */
 export class Mesh {
   readonly #host: Host
   readonly #options: MeshOptions
@@ -205,12 +202,8 @@ export class Mesh {
     if (link === undefined) return
     // A second request within one event loop turn means that the mailbox has many bytes, so flush
     // at once.
-    if (link.isWriteRequested) {
-      this.#flush(link)
-    } else {
-      link.isWriteRequested = true
-      this.#schedule(link)
-    }
+    if (link.flush === 'requested') this.#flush(link)
+    else this.#schedule(link, 'requested')
   }
 
   /** Writes all mailboxes now, because the process ends. */
@@ -256,24 +249,20 @@ export class Mesh {
    * Delivers no more messages of a connection until resume(), so that its peer soon has to wait.
    */
   hold(connection: ConnectionId): void {
-    const link = this.#links.get(connection)
-    if (link === undefined) return
-    link.held = true
-    link.resuming = false
+    this.#links.get(connection)?.hold()
   }
 
   /** Delivers messages again, but not before the caller has returned. */
   resume(connection: ConnectionId): void {
     const link = this.#links.get(connection)
-    if (!link?.held) return
+    if (link === undefined || link.input === 'reading') return
     // A peer that continues an earlier contact is known without a HELLO (harmony.md 5.7).
     link.trust()
-    link.resuming = true
+    link.beginResuming()
     this.#host.clock.defer(() => {
       // It may have been closed or held again meanwhile.
-      if (!link.live || !link.resuming) return
-      link.resuming = false
-      link.held = false
+      if (!link.live || link.input !== 'resuming') return
+      link.finishResuming()
       const now = this.#host.clock.now()
       link.restartDeadline(now)
       this.#readOn(link, now)
@@ -319,13 +308,13 @@ export class Mesh {
     this.#servers.clear()
     for (const link of this.#links.values()) {
       if (!link.writes) continue
-      if (!link.up) {
+      if (link.setup !== 'ready') {
         this.close(link.connection)
         continue
       }
       // Messages that do not fit into the stream yet stay in the mailbox until there is room, so
       // that they use no extra memory.
-      link.ending = true
+      link.beginDraining()
       this.#flush(link)
     }
     await this.#mailboxesClosed(lingerMs)
@@ -384,7 +373,7 @@ export class Mesh {
       open: (link) => {
         if (!link.live) return
 
-        link.isOpen = true
+        link.handleConnected()
         this.#pendingDials.remove(link)
         link.restartDeadline(this.#host.clock.now())
         this.#flush(link)
@@ -397,7 +386,7 @@ export class Mesh {
       read: (link, bytes, now) => {
         link.handleBytes(bytes, now)
         this.#readFairness.spend(link, bytes, 0)
-        if (link.held && link.unreadBytes > HELD_BYTES_MAX) this.#pause(link)
+        if (link.input !== 'reading' && link.unreadBytes > HELD_BYTES_MAX) this.#pause(link)
         this.#read(link, now)
         this.#account(link, now)
         this.#handlers.heard()
@@ -444,7 +433,8 @@ export class Mesh {
     this.#timed.delete(link)
     this.#pendingDials.remove(link)
     this.#handshakes.free(link.connection)
-    if (link.connection < 0 && !link.up && this.#options.membership.isSealed) {
+    const isFailedHandshake = link.direction === 'accepted' && link.setup !== 'ready'
+    if (isFailedHandshake && this.#options.membership.isSealed) {
       this.#failures.add(link.stream.remoteAddress, this.#host.clock.now())
     }
     this.#unread.remove(link)
@@ -454,11 +444,12 @@ export class Mesh {
 
   #lose(link: Link, reason: string, nobodyListens: boolean): void {
     if (--this.#streamCount === 0) this.#allClosed?.()
-    if (link.live && link.up && link.connection > 0) this.#readLastMessages(link)
+    if (link.live && link.setup === 'ready' && link.direction === 'dialled')
+      this.#readLastMessages(link)
     if (!link.live) return
 
     this.#remove(link)
-    const isEarly = link.isOpen && !link.up
+    const isEarly = link.setup === 'handshaking'
     if (isEarly) this.#count('handshake-lost')
     const loss = { type: 'lost', reason: isEarly ? explain(reason) : reason } as const
     this.#handlers.link(link.connection, { ...loss, nobodyListens, isEarly })
@@ -485,18 +476,18 @@ export class Mesh {
     if (isKeyMismatch) this.#keyMismatchCount++
     this.#count(`refused: ${error.rule}`)
     this.#remove(link)
-    const { message: reason, rule } = error
+    const { message: reason, rule, code: errorCode } = error
     const { remoteAddress: address } = link.stream
     link.writeOutput()
     link.stream.end()
     this.#host.clock.defer(() => link.stream.destroy())
 
-    const earlyCode = link.up ? undefined : 'handshake-lost'
+    const earlyCode = link.setup === 'ready' ? undefined : 'handshake-lost'
     const code = isRefusalOfList(reason) ? 'list-refused' : earlyCode
     const change =
       error instanceof TamperError
         ? ({ type: 'lost', reason } as const)
-        : ({ type: 'refused', reason, rule, code, isKeyMismatch, address } as const)
+        : ({ type: 'refused', reason, rule, errorCode, code, isKeyMismatch, address } as const)
     this.#handlers.link(link.connection, change)
   }
 
@@ -509,7 +500,8 @@ export class Mesh {
   }
 
   #hasMailboxes(): boolean {
-    for (const { writes, up } of this.#links.values()) if (writes && up) return true
+    for (const { writes, setup } of this.#links.values())
+      if (writes && setup === 'ready') return true
     return false
   }
 
@@ -545,7 +537,7 @@ export class Mesh {
     let batchEndCost = firstBatchCount * MESSAGE_COST
     let batchAt = now
 
-    while (!link.held && !link.resting && link.live) {
+    while (link.input === 'reading' && !link.resting && link.live) {
       if (cost === batchEndCost) {
         const endedAt = clock.now()
         fairness.spend(link, 0, endedAt - batchAt)
@@ -584,7 +576,7 @@ export class Mesh {
     // Its next messages take time too, and the answers must not wait for them.
     if (link.resting && link.spentMs > 0) this.#flushAll()
 
-    if (link.held) return
+    if (link.input !== 'reading') return
     if (link.pollTimeout() !== Number.POSITIVE_INFINITY) this.#time(link)
     else this.#timed.delete(link)
   }
@@ -617,7 +609,7 @@ export class Mesh {
     if (link.outputBytes > 0 && !this.#readFairness.isUntimed(link, now)) this.#flush(link)
 
     link.handleBytes(0, now)
-    if (link.up) link.restartDeadline(now)
+    if (link.setup === 'ready') link.restartDeadline(now)
     this.#readOn(link, now)
   }
 
@@ -626,7 +618,7 @@ export class Mesh {
     this.#read(link, now, 1)
     this.#account(link, now)
     this.#handlers.heard()
-    const isFull = link.held && link.unreadBytes > HELD_BYTES_MAX
+    const isFull = link.input !== 'reading' && link.unreadBytes > HELD_BYTES_MAX
     if (!isFull && !link.resting && link.live) link.stream.resume()
   }
 
@@ -643,7 +635,7 @@ export class Mesh {
     const { connection, stream } = link
     switch (event.type) {
       case 'ready': {
-        link.up = true
+        link.handleReady()
         this.#handshakes.free(connection)
         const { uuid, sequence, agreement: contact, claim } = event
         link.uuid = uuid
@@ -652,7 +644,7 @@ export class Mesh {
         const { remoteAddress: address } = stream
         // Read the local address only for dialled connections, which need it. Node.js caches each
         // address that is read, which costs memory.
-        const localAddress = connection > 0 ? stream.localAddress : ''
+        const localAddress = link.direction === 'dialled' ? stream.localAddress : ''
         const answers = link.heartbeats
         const up = { type: 'up', uuid, address, answers, sequence, localAddress, contact } as const
         this.#handlers.link(connection, claim === undefined ? up : { claim, ...up })
@@ -716,9 +708,8 @@ export class Mesh {
    * Schedules one flush for all that a link queues in this turn. This batching is the largest
    * single speedup (docs/adr/0003).
    */
-  #schedule(link: Link): void {
-    if (link.dirty) return
-    link.dirty = true
+  #schedule(link: Link, state: 'scheduled' | 'requested' = 'scheduled'): void {
+    if (!link.scheduleFlush(state)) return
     if (this.#dirty.length > 0) {
       this.#dirty.push(link)
       return
@@ -742,10 +733,9 @@ export class Mesh {
 
   /** Writes the queue of the link, and then its mailbox, as long as the stream has room. */
   #flush(link: Link): void {
-    link.dirty = false
-    link.isWriteRequested = false
-    if (!link.live || link.ended) return
-    const { connection, stream } = link
+    link.handleFlush()
+    if (!link.live || link.output === 'ended') return
+    const { connection } = link
     const mailbox = this.#mailboxOf(link)
     let more = true
     this.#write(link, mailbox)
@@ -759,10 +749,7 @@ export class Mesh {
     // While there is room, the mailbox gives its messages to the link directly.
     if (capacityBytes <= 0) mailbox?.detach()
     else mailbox?.attach(link)
-    if (link.ending && !more) {
-      link.ended = true
-      stream.end()
-    }
+    if (link.output === 'draining' && !more) link.end()
     this.#handlers.written(connection)
   }
 

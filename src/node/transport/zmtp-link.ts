@@ -75,7 +75,7 @@ export function zmtpLinks(
     const { contact, options } = begin(dial, terms)
     const connected = new ZmtpConnection({ ...options, allocate }, clock.now())
     const parts = { zmtp: connected, contact, terms }
-    return new ZmtpLink(owner, connection, parts, zmtp.messageBytesMax)
+    return new ZmtpLink(owner, connection, dial, parts, zmtp.messageBytesMax)
   }
 }
 
@@ -110,10 +110,11 @@ class ZmtpLink extends Link {
   constructor(
     owner: LinkOwner,
     connection: ConnectionId,
+    dial: Dial | undefined,
     { zmtp, contact, terms }: LinkParts,
     messageBytesMax: number,
   ) {
-    super(owner, connection)
+    super(owner, connection, dial)
     this.zmtp = zmtp
     this.#contact = contact
     this.#terms = terms

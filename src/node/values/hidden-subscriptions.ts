@@ -2,7 +2,7 @@
 // that each `value` event is for one of its own keys.
 
 import type { ValueChange } from '../../../protocol/values/peer-values.ts'
-import { internalsOf } from '../../base/internals.ts'
+import { requireInternals } from '../../base/internals.ts'
 import type { Values } from './values.ts'
 
 /** The node internals that wantUnseen() needs. */
@@ -20,5 +20,5 @@ export function wantUnseen(
   subscriptions: readonly string[],
   listener: (change: ValueChange) => void,
 ): () => void {
-  return (internalsOf(node) as WithValues).openValues().wantUnseen(subscriptions, listener)
+  return requireInternals<WithValues>(node).openValues().wantUnseen(subscriptions, listener)
 }

@@ -1,24 +1,19 @@
 // Turns failures of handshakes and of the system into the events and errors that programs for
 // ZeroMQ know.
 
-import type { WireError } from '../../../../protocol/base/errors.ts'
+import type { WireError, WireErrorCode } from '../../../../protocol/base/errors.ts'
 import { ZapRefusal } from '../../../../protocol/security/zap.ts'
 import { isSocketErrorCode, SocketError } from '../../../../protocol/sockets/errors.ts'
 import { Refusal } from '../../../../protocol/zmtp/mechanism.ts'
 import type { AuthError, Event, ProtoError } from './events.ts'
 
-/** Maps a violated rule of the spec to the suffix of its `ERR_ZMTP_` error code. */
-const PROTOCOL_CODES = new Map([
-  ['zmtp.md 2.4', 'MECHANISM_MISMATCH'],
-  ['zmtp.md 4.1', 'UNEXPECTED_COMMAND'],
-  ['zmtp.md 4.2', 'INVALID_METADATA'],
-  ['zmtp.md 4.3', 'INVALID_METADATA'],
-  ['zmtp.md 4.4', 'INVALID_METADATA'],
-  ['zap.md 1.1', 'UNEXPECTED_COMMAND'],
-  ['zap.md 1.2', 'MALFORMED_COMMAND_HELLO'],
-  ['zap.md 2.3', 'UNEXPECTED_COMMAND'],
+/** The suffix of the `ERR_ZMTP_` error code for each kind of WireError that has its own. */
+const PROTOCOL_CODES = new Map<WireErrorCode | undefined, string>([
+  ['other-mechanism', 'MECHANISM_MISMATCH'],
+  ['unexpected-command', 'UNEXPECTED_COMMAND'],
+  ['invalid-metadata', 'INVALID_METADATA'],
+  ['malformed-hello', 'MALFORMED_COMMAND_HELLO'],
 ])
-const TIMED_OUT = 'zmtp.md 4.5'
 
 export function failedHandshake(cause: WireError, address: string): Event {
   const verdict = cause instanceof ZapRefusal ? cause.verdict : undefined
@@ -28,7 +23,7 @@ export function failedHandshake(cause: WireError, address: string): Event {
     error.status = Number(status) as AuthError['status']
     return { type: 'handshake:error:auth', address, error }
   }
-  if (verdict === 'NO_HANDLER' || cause.rule === TIMED_OUT) {
+  if (verdict === 'NO_HANDLER' || cause.code === 'handshake-timeout') {
     const error = new SocketError(verdict === undefined ? 'ETIMEDOUT' : 'EFAULT')
     return { type: 'handshake:error:other', address, error: Object.assign(error, { cause }) }
   }
@@ -36,7 +31,7 @@ export function failedHandshake(cause: WireError, address: string): Event {
   const otherCode = cause.rule.startsWith('curve') ? 'CRYPTOGRAPHIC' : 'UNSPECIFIED'
   error.code = verdict
     ? `ERR_ZAP_${verdict}`
-    : `ERR_ZMTP_${PROTOCOL_CODES.get(cause.rule) ?? otherCode}`
+    : `ERR_ZMTP_${PROTOCOL_CODES.get(cause.code) ?? otherCode}`
   return { type: 'handshake:error:protocol', address, error }
 }
 

@@ -258,7 +258,7 @@ export class MessageConnection extends StreamConnection {
       this.abort()
       return
     }
-    if (error.rule === 'zmtp.md 2.3') this.owner.warn(OLD_PEER)
+    if (error.code === 'old-zmtp') this.owner.warn(OLD_PEER)
     const event = failedHandshake(error, this.address)
     if (event.type !== 'handshake:error:other') this.outcome = 'refused'
     this.owner.report(event)
