@@ -4,7 +4,7 @@
 // Spec: harmony.md 4.3, 4.9 and 7.2; elections.md.
 
 import type { Uuid } from '../base/bytes.ts'
-import { ElectedLeaders } from './peer/elections.ts'
+import { ElectedLeaders } from './elections.ts'
 import type { PeerRecord } from './peer/peer-record.ts'
 
 /** Limits for the groups of peers. */

@@ -6,14 +6,14 @@ import { isLoopback } from '../../base/addresses.ts'
 import type { Uuid } from '../../base/bytes.ts'
 import { Heap, type Heaped } from '../../base/heap.ts'
 import { NEVER } from '../../base/time.ts'
-import type { AwakeClock } from '../peer/awake-clock.ts'
+import type { AwakeClock } from '../liveness/awake-clock.ts'
 import {
   type Attempt,
   CongestionControl,
   FEW_PEERS,
   type Surroundings,
   TIMED_OUT_MS,
-} from '../peer/congestion-control.ts'
+} from '../liveness/congestion-control.ts'
 import type { PeerRecord, Source } from '../peer/peer-record.ts'
 
 /** The first dials are spread over this time when a hundred or more nodes appear at once. */

@@ -5,7 +5,7 @@
 
 import { NEVER } from '../../base/time.ts'
 import type { ExitCause, PeerRecord } from '../peer/peer-record.ts'
-import type { PendingConnection } from '../peer/pending-connections.ts'
+import type { PendingConnection } from '../pending-connections.ts'
 
 /** How long a peer may take to answer. */
 export const ANSWER_TIMEOUT_MS = 1_500

@@ -4,8 +4,8 @@
 // Spec: harmony.md 4.14 to 4.16 and 5.17.
 
 import { NEVER } from '../../base/time.ts'
-import { CongestionControl, FEW_PEERS, type Surroundings } from '../peer/congestion-control.ts'
 import type { PeerRecord } from '../peer/peer-record.ts'
+import { CongestionControl, FEW_PEERS, type Surroundings } from './congestion-control.ts'
 
 /** Why the connection to a peer is to be replaced. */
 export interface Renewal {

@@ -20,10 +20,10 @@ import type { Up } from '../effects.ts'
 import { ANSWER_TIMEOUT_MS } from '../liveness/probe-table.ts'
 import type { ConnectionId } from '../peer/link-state.ts'
 import type { PeerRecord } from '../peer/peer-record.ts'
-import { type PendingConnection, refusalOf } from '../peer/pending-connections.ts'
 import type { ContactOffer } from '../peer/session-resumption.ts'
 import { canHaveRead } from '../peer/session-resumption.ts'
 import type { PeerMachineState } from '../peer-machine-state.ts'
+import { type PendingConnection, refusalOf } from '../pending-connections.ts'
 import { shareIfCrowded, shareResumed } from './connection-sharing.ts'
 import {
   abortOutbound,

@@ -3,7 +3,7 @@
 
 import { EXIT_GROUP, MEMBERS_GROUP } from '../../channels/channels.ts'
 import type { ZreMessage } from '../../zre/zre.ts'
-import { answerTo, candidateOf, type ElectionMessage } from '../peer/elections.ts'
+import { answerTo, candidateOf, type ElectionMessage } from '../elections.ts'
 import type { PeerRecord } from '../peer/peer-record.ts'
 import type { PeerMachineState } from '../peer-machine-state.ts'
 import { handleMembers } from './member-list-responder.ts'

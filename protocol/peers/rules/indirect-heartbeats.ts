@@ -3,8 +3,8 @@
 // Spec: harmony.md 10.
 
 import type { Roll, RollCall } from '../../zmtp/indirect-heartbeat-commands.ts'
+import { FEW_PEERS } from '../liveness/congestion-control.ts'
 import { idOf } from '../liveness/indirect-heartbeat-lists.ts'
-import { FEW_PEERS } from '../peer/congestion-control.ts'
 import type { ConnectionId } from '../peer/link-state.ts'
 import { quietMs, sweepIntervalMs } from '../peer/liveness.ts'
 import type { PeerRecord } from '../peer/peer-record.ts'

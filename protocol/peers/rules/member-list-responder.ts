@@ -16,7 +16,7 @@ import {
   type MemberList,
   type MemberQuestion,
   type Standing,
-} from '../peer/members.ts'
+} from '../members.ts'
 import type { PeerRecord, Source } from '../peer/peer-record.ts'
 import type { PeerMachineState } from '../peer-machine-state.ts'
 import { post } from './outgoing-messages.ts'

@@ -3,8 +3,8 @@
 
 import type { Uuid } from '../../base/bytes.ts'
 import type { PeerRecord } from '../peer/peer-record.ts'
-import type { PendingConnection } from '../peer/pending-connections.ts'
 import type { PeerMachineState } from '../peer-machine-state.ts'
+import type { PendingConnection } from '../pending-connections.ts'
 
 /** Closes an accepted connection that belongs to no peer yet. */
 export function closePending(

@@ -1,8 +1,8 @@
 // Pings quiet peers and replaces dead connections, no faster than the network answers.
 // Spec: harmony.md 4.14, 4.15 and 5.17.
 
+import { FEW_PEERS } from '../liveness/congestion-control.ts'
 import type { Renewal } from '../liveness/quiet-peer-queue.ts'
-import { FEW_PEERS } from '../peer/congestion-control.ts'
 import { graceMs, isQuiet, quietMs, sweepIntervalMs } from '../peer/liveness.ts'
 import type { PeerRecord } from '../peer/peer-record.ts'
 import type { PeerMachineState } from '../peer-machine-state.ts'

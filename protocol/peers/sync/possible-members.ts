@@ -1,7 +1,7 @@
 // Decides whether a node may be a member, if it is no peer and no witness lists it as one.
 // Spec: members.md 5.2, 5.6, 5.7, 6.2 and 6.3.
 
-import type { Standing } from '../peer/members.ts'
+import type { Standing } from '../members.ts'
 import type { PeerRecord } from '../peer/peer-record.ts'
 import type { PeerMachineState } from '../peer-machine-state.ts'
 import { answersIn, isSecondHand } from '../rules/member-list-responder.ts'

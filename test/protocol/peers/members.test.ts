@@ -1,12 +1,12 @@
 /** Member lists, barriers and the end of a wait, at one peer machine whose peers the test plays. */
 
 import t from 'tap'
-import { fromHex, toHex } from '../../../../protocol/base/bytes.ts'
-import { WireError } from '../../../../protocol/base/errors.ts'
-import { idleGroupOf, MEMBERS_GROUP } from '../../../../protocol/channels/channels.ts'
-import { decodeMembers, encodeMembers } from '../../../../protocol/peers/peer/members.ts'
-import { endpointOf, helloOf, Machine, uuidOf } from '../../../support/harmony.ts'
-import { wholeList } from '../../../support/list-patterns.ts'
+import { fromHex, toHex } from '../../../protocol/base/bytes.ts'
+import { WireError } from '../../../protocol/base/errors.ts'
+import { idleGroupOf, MEMBERS_GROUP } from '../../../protocol/channels/channels.ts'
+import { decodeMembers, encodeMembers } from '../../../protocol/peers/members.ts'
+import { endpointOf, helloOf, Machine, uuidOf } from '../../support/harmony.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 
 const BEACON = 'beacon:5670'
 

@@ -1,10 +1,10 @@
 // Elections of C Zyre nodes in our groups. zre.test.ts tests the messages.
 
 import t from 'tap'
-import { isUuid } from '../../../../protocol/base/bytes.ts'
-import { candidateOf } from '../../../../protocol/peers/peer/elections.ts'
-import { Machine, uuidOf } from '../../../support/harmony.ts'
-import { wholeList } from '../../../support/list-patterns.ts'
+import { isUuid } from '../../../protocol/base/bytes.ts'
+import { candidateOf } from '../../../protocol/peers/elections.ts'
+import { Machine, uuidOf } from '../../support/harmony.ts'
+import { wholeList } from '../../support/list-patterns.ts'
 
 /** As C Zyre writes it. */
 function nameOf(peer: number): string {

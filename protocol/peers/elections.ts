@@ -2,8 +2,8 @@
 // when every member of the group has answered. Lyre nodes answer, but never stand for election.
 // Spec: elections.md, after `zyre_election.c` of C Zyre.
 
-import { isUuid, type Uuid } from '../../base/bytes.ts'
-import type { ZreCommand } from '../../zre/zre.ts'
+import { isUuid, type Uuid } from '../base/bytes.ts'
+import type { ZreCommand } from '../zre/zre.ts'
 
 /** ELECT names a node that stands for election, LEADER one that has won. */
 export type ElectionMessage = ZreCommand & { readonly type: 'elect' | 'leader' }

@@ -1,8 +1,8 @@
 /** How many attempts a node lets begin, by the delay of their answers. */
 
 import t from 'tap'
-import { CongestionControl } from '../../../../protocol/peers/peer/congestion-control.ts'
-import { RoundTripTimes } from '../../../../protocol/peers/peer/round-trip-times.ts'
+import { CongestionControl } from '../../../../protocol/peers/liveness/congestion-control.ts'
+import { RoundTripTimes } from '../../../../protocol/peers/liveness/round-trip-times.ts'
 
 /** Begins as many dials as the pace allows, and answers them together. */
 class Rounds {

@@ -2,10 +2,10 @@
 // and gets that list.
 // Spec: members.md 1.
 
-import { bytesToUuid, cut, Reader, type Uuid, uuidToBytes, Writer } from '../../base/bytes.ts'
-import { canonicalEndpoint } from '../../base/endpoints.ts'
-import { WireError } from '../../base/errors.ts'
-import type { Frames } from '../../zre/zre.ts'
+import { bytesToUuid, cut, Reader, type Uuid, uuidToBytes, Writer } from '../base/bytes.ts'
+import { canonicalEndpoint } from '../base/endpoints.ts'
+import { WireError } from '../base/errors.ts'
+import type { Frames } from '../zre/zre.ts'
 
 /**
  * How the node that answers a member query (the witness) sees another node. `member`: a peer in the

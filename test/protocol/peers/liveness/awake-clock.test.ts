@@ -1,7 +1,7 @@
 /** The clock that stops while a node sleeps. */
 
 import t from 'tap'
-import { AwakeClock } from '../../../../protocol/peers/peer/awake-clock.ts'
+import { AwakeClock } from '../../../../protocol/peers/liveness/awake-clock.ts'
 
 t.test('a node that is more than a second late has slept (harmony.md 4.7)', async (t) => {
   const clock = new AwakeClock()

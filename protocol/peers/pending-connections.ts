@@ -3,14 +3,14 @@
 // closes them.
 // Spec: harmony.md 2.2, 5.14 and 7.4.
 
-import type { Uuid } from '../../base/bytes.ts'
-import { parseEndpoint } from '../../base/endpoints.ts'
-import { FairSlots } from '../../base/fair-slots.ts'
-import { RecentMap } from '../../base/recent-map.ts'
-import type { ContactToken } from '../../zmtp/session-mechanism.ts'
-import type { Hello, ZreMessage } from '../../zre/zre.ts'
-import type { ConnectionId } from './link-state.ts'
-import type { InboundIdentity } from './session-resumption.ts'
+import type { Uuid } from '../base/bytes.ts'
+import { parseEndpoint } from '../base/endpoints.ts'
+import { FairSlots } from '../base/fair-slots.ts'
+import { RecentMap } from '../base/recent-map.ts'
+import type { ContactToken } from '../zmtp/session-mechanism.ts'
+import type { Hello, ZreMessage } from '../zre/zre.ts'
+import type { ConnectionId } from './peer/link-state.ts'
+import type { InboundIdentity } from './peer/session-resumption.ts'
 
 /**
  * An accepted connection without a HELLO, or one that is held while the existing peer with its uuid

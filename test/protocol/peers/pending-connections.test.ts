@@ -1,11 +1,8 @@
 /** Accepted connections that have not said HELLO. */
 
 import t from 'tap'
-import {
-  PendingConnections,
-  refusalOf,
-} from '../../../../protocol/peers/peer/pending-connections.ts'
-import { helloOf, uuidOf } from '../../../support/harmony.ts'
+import { PendingConnections, refusalOf } from '../../../protocol/peers/pending-connections.ts'
+import { helloOf, uuidOf } from '../../support/harmony.ts'
 
 function open(arrivals: PendingConnections, connection: number, address = '10.0.0.1') {
   return arrivals.add(connection, { uuid: uuidOf(-connection), address }, 0)
