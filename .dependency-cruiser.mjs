@@ -15,7 +15,7 @@ const ORDER = {
   'src/fleet/': 'common < plan < survey < verdict < systemd < installer < laptop, updater < deploy',
   'src/host/': 'host.ts + socket-host.ts < saving < disk < system',
   'src/node/':
-    'reporting < lifecycle < mistakes, security < transport < discovery < channels < descriptions, lists, log, values < status < options, public-node.ts, state < devices, ending < parts, siblings < driver.ts < commands.ts, congestion.ts, dispatcher.ts < sender.ts < assembly.ts < lyre.ts < own-sender.ts < additions',
+    'reporting < lifecycle < usage-warnings, security < transport < discovery < channels < descriptions, lists, log, values < status < options, public-node.ts, state < devices, ending < parts, siblings < driver.ts < commands.ts, congestion.ts, dispatcher.ts < sender.ts < node-assembly.ts < lyre.ts < own-sender.ts < additions',
   'sim/':
     'world < assertions.ts + devices.ts + simulation-loop.ts + node-creator.ts + options.ts + simulation.ts < checker < runs < scenarios < sweeps < former-names.ts < index.ts',
   'web/': 'shared < client, server < page',

@@ -123,7 +123,23 @@ export {
   type SeedEffect,
   Seeds,
 } from './discovery/seeds.ts'
-export { type Home, type Letter, Places, type Tally } from './former-names.ts'
+export {
+  type ContactOffer,
+  type ContactToken,
+  type Home,
+  type Jam,
+  type JamCause,
+  type JamClaim,
+  type KeptMessages,
+  type KnownContact,
+  type Letter,
+  type LinkChange,
+  type LinkState,
+  Places,
+  type Roll,
+  type RollCall,
+  type Tally,
+} from './former-names.ts'
 export {
   collectorOf,
   decodeLog,
@@ -170,34 +186,38 @@ export {
   TOPICS_MAX,
 } from './log/log-publisher.ts'
 export type {
+  ConnectionChange,
   Continuation,
   Effect,
-  LinkChange,
   PeerEvent,
   SeedOutcome,
   Trace,
 } from './peers/effects.ts'
 export { Harmony, type QueueWatch, type RunningSync } from './peers/harmony.ts'
 export type { LastDeliveries, UnconfirmedSend } from './peers/last-deliveries.ts'
-export type { Jam } from './peers/liveness/stalled-sessions.ts'
+export type { StalledSession } from './peers/liveness/stalled-sessions.ts'
 export {
   HARMONY_LIMITS,
   type HarmonyLimits,
   type HarmonyOptions,
   type OverflowPolicy,
 } from './peers/options.ts'
-export type { ConnectionId } from './peers/peer/link-state.ts'
-export { type KeptMessages, Mailbox, type Wire } from './peers/peer/mailbox.ts'
+export type { ConnectionId } from './peers/peer/connection-states.ts'
+export {
+  Mailbox,
+  type ResendableMessages,
+  type Wire,
+} from './peers/peer/mailbox.ts'
 export type {
   ExitCause,
-  LinkState,
+  OutboundState,
   Peer,
   PeerDiagnostics,
   PeerState,
   Source,
 } from './peers/peer/peer-record.ts'
 export type { MessageCounts, QueuedMessage, Withdrawal } from './peers/peer/queued-message.ts'
-export type { ContactOffer } from './peers/peer/session-resumption.ts'
+export type { SessionOffer } from './peers/peer/session-resumption.ts'
 export type { SendTag } from './peers/peer/tracked-sends.ts'
 export type { Mark } from './peers/peer/written-messages.ts'
 export type {
@@ -282,20 +302,23 @@ export {
   type ValuesMessage,
 } from './values/values.ts'
 export type { Allocate } from './zmtp/frame-reader.ts'
-export type { Roll, RollCall } from './zmtp/indirect-heartbeat-commands.ts'
+export type {
+  HeartbeatList,
+  HeartbeatListRequest,
+} from './zmtp/indirect-heartbeat-commands.ts'
 export {
   AcceptingMechanism,
   type AcceptingOptions,
   type Agreement,
-  type ContactToken,
   DiallingMechanism,
   type DiallingOptions,
-  type KnownContact,
+  type KnownSession,
   type Prove,
+  type SessionToken,
   TOKEN_BYTES,
   tokenOf,
 } from './zmtp/session-mechanism.ts'
-export type { JamCause, JamClaim } from './zmtp/stall-report.ts'
+export type { StallCause, StallReport } from './zmtp/stall-report.ts'
 export {
   type AnySocketType,
   type Command,

@@ -15,9 +15,9 @@ import type { SimulationLoop } from './simulation-loop.ts'
 import { withApplication } from './world/application-callbacks.ts'
 import type { SimulatedNode } from './world/history.ts'
 import { createHost } from './world/host.ts'
-import { messageLinks } from './world/message-link.ts'
 import { Process, type SimulatedMachine, type SimulatedNetwork } from './world/network.ts'
 import type { Random } from './world/random.ts'
+import { simulatedConnections } from './world/simulated-mesh-connection.ts'
 import { SimulatedNodeRecord } from './world/simulated-node.ts'
 
 /** A function that gets each event of any node. */
@@ -141,7 +141,7 @@ export class NodeCreator {
     const lyre = new Lyre(options, host, {
       createMesh: (meshOptions, handlers) => {
         if (this.#fidelity === 'wire') return undefined
-        const links = messageLinks(host, meshOptions, handlers.contactWith)
+        const links = simulatedConnections(host, meshOptions, handlers.sessionWith)
         return new Mesh(host, meshOptions, handlers, links)
       },
       handleAction: (action) => {

@@ -9,13 +9,13 @@ import { startAsProgram } from './host/system/signal-handling.ts'
 import { hasUserKey, userKeyFile, userVariables } from './host/system/user-key-path.ts'
 import { hasKey, warnOfIgnoredKey } from './node/additions/ignored-key.ts'
 import { Lyre } from './node/lyre.ts'
-import { mistakesOf } from './node/mistakes/mistakes.ts'
 import { withDevNetwork } from './node/options/dev-network.ts'
 import { withVariables } from './node/options/environment-options.ts'
 import type { LyreOptions } from './node/options/options.ts'
 import { listenerOf } from './node/reporting/library-listeners.ts'
 import { readKeyFile } from './node/security/key-file.ts'
 import type { NetworkKey } from './node/security/network-key.ts'
+import { usageWarningsOf } from './node/usage-warnings/usage-warnings.ts'
 
 /**
  * Creates a node. It does nothing on the network until you call start().
@@ -52,7 +52,7 @@ export async function startLyre(options: LyreOptions = {}): Promise<Lyre> {
   }
   const lyre = createLyre(withVariables(options, userVariables, userKey))
 
-  const mistakes = mistakesOf(lyre)
+  const mistakes = usageWarningsOf(lyre)
   mistakes.label = lyre.name
   const isPrinted = (warning: object): boolean => warning === mistakes.lastPrinted
   await startAsProgram(lyre, { listen: listenerOf(lyre), noteSignal, isPrinted }, options)

@@ -28,7 +28,7 @@ import {
 import { type LogStream, logSink } from './node/log/stream.ts'
 import { Lyre } from './node/lyre.ts'
 import { readVariable } from './node/options/flag-options.ts'
-import { findKey, placeOf, writeKeyFile } from './node/security/key-file.ts'
+import { findKey, locationOf, writeKeyFile } from './node/security/key-file.ts'
 import {
   copyOfKey,
   drawNetworkKey,
@@ -142,17 +142,17 @@ export type {
   GossipDiagnostics,
   HubAddressDiagnostics,
   HubDiagnostics,
-} from './node/discovery/gossip.ts'
+} from './node/discovery/gossip-discovery.ts'
 export type { InterfaceChoice, SkipCode, SkippedInterface } from './node/discovery/interfaces.ts'
-export type { MdnsDiagnostics } from './node/discovery/mdns.ts'
-export type { ScanDiagnostics } from './node/discovery/scan.ts'
+export type { MdnsDiagnostics } from './node/discovery/mdns-discovery.ts'
+export type { ScanDiagnostics } from './node/discovery/scan-discovery.ts'
 export type { ChosenInterface } from './node/lifecycle/node-addresses.ts'
 export type { Round } from './node/lifecycle/periodic-loop.ts'
 export type { StopHook } from './node/lifecycle/stop-participant.ts'
 export type { LogDiagnostics } from './node/log/event-logger.ts'
 export type { LogLine, LogLineNode, LogLineRecord } from './node/log/lines.ts'
+export type { LogReceiverDiagnostics } from './node/log/log-receiver.ts'
 export type { LogSenderDiagnostics, LogTargetDiagnostics } from './node/log/pub-socket-sender.ts'
-export type { LogReceiverDiagnostics } from './node/log/receiver.ts'
 export type { Observation } from './node/log/recorder.ts'
 export type { LogStream } from './node/log/stream.ts'
 export type { LogOptions, LyreLimits, LyreOptions } from './node/options/options.ts'
@@ -212,7 +212,7 @@ export type {
   KeysMatching,
   OutputAt,
   PatternOf,
-} from './node/values/key-schemas.ts'
+} from './node/values/key-validators.ts'
 export type { OwnValue, ValueOptions } from './node/values/values.ts'
 export { Collector, Lyre }
 
@@ -316,7 +316,7 @@ export function saveNetworkKey(path: string, key: NetworkKey): void {
  * @throws UsageError if the file cannot be written. The file then keeps its old text.
  */
 export function savePrivateFile(path: string, text: string): void {
-  const { folder, name } = placeOf(systemHost.storage, path)
+  const { folder, name } = locationOf(systemHost.storage, path)
   folder.write(name, text, { isSecret: true })
 }
 

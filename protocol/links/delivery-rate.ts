@@ -7,11 +7,11 @@ import { FRESH_MS, QUEUE_MS, SHARED_WINDOW_BYTES_MIN } from './links.ts'
 /** An unknown link is taken to deliver 128 KiB in 100 ms, which is about 10 Mbit/s. */
 export const ASSUMED_RATE = 131_072 / FRESH_MS
 /**
- * A sample counts as at least this long, because a PING can leave that long after its messages, and
- * because a shaper lets a short burst pass at any speed.
+ * A rate sample counts as at least this long, because a PING can leave that long after its
+ * messages, and because a shaper lets a short burst pass at any speed.
  */
 const SAMPLE_MS_MIN = 100
-/** A sample ends with the first answer after this time. */
+/** A rate sample ends with the first answer after this time. */
 const SAMPLE_MS = 250
 
 /** The assumed rate of each of several links that are used together, and may share one radio. */
@@ -29,17 +29,18 @@ export interface Delivery {
 }
 
 /**
- * A link that is not full shows only a lower bound of its rate. On a full one, it takes two samples
- * in a row to change the rate, because a pause makes one sample too low and the next one too high.
+ * A link that is not full shows only a lower bound of its rate. On a full one, it takes two rate
+ * samples in a row to change the rate, because a pause makes one rate sample too low and the next
+ * one too high.
  */
 export class DeliveryRate {
-  /** The rate that the samples have shown. */
+  /** The rate that the rate samples have shown. */
   #sampledRate = 0
-  /** Whether the link may be as fast as assumed, because no samples of a full link deny it. */
+  /** Whether the link may be as fast as assumed, because no rate samples of a full link deny it. */
   #isAssumed = true
-  /** The result of the former sample, if the link was full during that sample. */
-  #formerRate: number | undefined = undefined
-  /** The result of the last sample of a full link, however long ago. */
+  /** The result of the previous rate sample, if the link was full during that rate sample. */
+  #previousRate: number | undefined = undefined
+  /** The result of the last rate sample of a full link, however long ago. */
   #lastFullRate = NEVER
   #beganAt = -NEVER
   #bytes = 0
@@ -50,7 +51,7 @@ export class DeliveryRate {
   }
 
   /**
-   * The rate for senders that fill the link. One sample of a full link already replaces the
+   * The rate for senders that fill the link. One rate sample of a full link already replaces the
    * assumption here, because a second window of the assumed size could take many seconds.
    * @param linkCount how many links share the assumed rate.
    */
@@ -61,11 +62,12 @@ export class DeliveryRate {
 
   handleDelivery({ bytes, idleUntil, wasQueued }: Delivery, now: number): void {
     if (idleUntil !== undefined && idleUntil - this.#beganAt >= SAMPLE_MS_MIN) {
-      if (!this.#isFull) this.#formerRate = undefined
+      if (!this.#isFull) this.#previousRate = undefined
       this.#begin(idleUntil)
     }
 
-    // Queued answers can arrive in a batch, so they count only in a whole sample of their kind.
+    // Queued answers can arrive in a batch, so they count only in a whole rate sample of their
+    // kind.
     if (this.#isFull && !wasQueued) this.#bytes = 0
     this.#bytes += bytes
     this.#isFull &&= wasQueued
@@ -75,27 +77,29 @@ export class DeliveryRate {
     if (wasQueued && ms < SAMPLE_MS) return
     if (!this.#isFull) {
       this.#sampledRate = Math.max(this.#sampledRate, rate)
-    } else if (this.#formerRate !== undefined) {
-      this.#sampledRate = median(this.bytesPerMs, this.#formerRate, rate)
+    } else if (this.#previousRate !== undefined) {
+      this.#sampledRate = median(this.bytesPerMs, this.#previousRate, rate)
       this.#isAssumed = false
     }
     if (ms < SAMPLE_MS) return
 
-    this.#formerRate = this.#isFull ? rate : undefined
+    this.#previousRate = this.#isFull ? rate : undefined
     if (this.#isFull) this.#lastFullRate = rate
     this.#begin(now)
   }
 
-  /** Drops the present sample, because the time in which its bytes were delivered is unknown. */
+  /**
+   * Drops the present rate sample, because the time in which its bytes were delivered is unknown.
+   */
   restartSample(now: number): void {
-    this.#formerRate = undefined
+    this.#previousRate = undefined
     this.#begin(now)
   }
 
   /** Forgets that the link was slow. */
   recover(): void {
     this.#isAssumed = true
-    this.#formerRate = undefined
+    this.#previousRate = undefined
     this.#lastFullRate = NEVER
   }
 

@@ -4,8 +4,8 @@
 // Spec: links.md.
 
 import { ASSUMED_RATE, assumedRateOf, DeliveryRate } from './delivery-rate.ts'
-import { FRESH_MS, LITTLE_BYTES, type PingRound, QUEUE_MS } from './links.ts'
-import { OwnRoundTrip } from './own-round-trip.ts'
+import { FRESH_MS, LITTLE_BYTES, QUEUE_MS, type RttSample } from './links.ts'
+import { MinimumRtt } from './minimum-rtt.ts'
 import { Pauses } from './pauses.ts'
 
 /** A link that has had no queue for this long may be a faster one by now. */
@@ -15,7 +15,7 @@ const MEMORY_MS = 10_000
  * for its own queue would give up the link, so it may send this share of what the peer sends.
  */
 const INCOMING_SHARE = 0.9
-/** While there is a queue, this many PINGs are on their way with it. */
+/** While there is a queue, this many PINGs are in flight with it. */
 export const PINGS_PER_WINDOW = 4
 /** The `pingBytes` of a link without an estimate. */
 export const PING_BYTES_ASSUMED = ASSUMED_RATE * FRESH_MS
@@ -28,26 +28,26 @@ export function assumedBoundBytes(linkCount: number): number {
 /** The estimate for the link to one peer. It needs no timer, because only answers change it. */
 export class LinkEstimate {
   readonly #rate = new DeliveryRate()
-  readonly #ownRoundTrip: OwnRoundTrip
+  readonly #minimumRtt: MinimumRtt
   readonly #pauses = new Pauses()
-  #last: PingRound | undefined = undefined
+  #last: RttSample | undefined = undefined
   #lastAt = 0
   #isQueued = false
   #hasBeenQueued = false
   /** When a PING last waited in a queue. */
   #queuedAt: number
-  /** The most bytes that were on their way during the present drain. 0 without a drain. */
+  /** The most bytes that were in flight during the present drain. 0 without a drain. */
   #drainPeakBytes = 0
 
   /** @param idleRoundTripMs a round trip with little in front of it, if there was one. */
   constructor(idleRoundTripMs: number | undefined, now: number) {
-    this.#ownRoundTrip = new OwnRoundTrip(idleRoundTripMs, now)
+    this.#minimumRtt = new MinimumRtt(idleRoundTripMs, now)
     this.#queuedAt = now
   }
 
   /** The round trip of the link without a queue. */
   get roundTripMs(): number {
-    return this.#ownRoundTrip.ms
+    return this.#minimumRtt.ms
   }
 
   /** Whether the last answered PING has waited in a queue. */
@@ -71,7 +71,7 @@ export class LinkEstimate {
   }
 
   /**
-   * The most bytes that should be on their way.
+   * The most bytes that should be in flight.
    * @param linkCount how many links share the assumed rate.
    */
   boundBytes(linkCount = 1): number {
@@ -82,9 +82,9 @@ export class LinkEstimate {
     return Math.max(windowBytes, INCOMING_SHARE * (this.#last?.incomingBytes ?? 0))
   }
 
-  /** How many bytes on their way fill the link, and a queue of this length in front of it. */
+  /** How many bytes in flight fill the link, and a queue of this length in front of it. */
   windowBytes(queueMs: number): number {
-    if (this.#ownRoundTrip.isDraining) return LITTLE_BYTES
+    if (this.#minimumRtt.isDraining) return LITTLE_BYTES
     return this.#windowBytesAt(this.bytesPerMs, queueMs)
   }
 
@@ -92,17 +92,17 @@ export class LinkEstimate {
     return Math.max(LITTLE_BYTES, bytesPerMs * (this.roundTripMs + queueMs))
   }
 
-  /** How long a message waits behind this many bytes, beyond the link's own round trip. */
+  /** How long a message waits behind this many bytes, beyond the link's minimum RTT. */
   queueMs(bytes: number): number {
     return bytes / this.bytesPerMs - this.roundTripMs
   }
 
   /** @returns whether a PING has to leave now, in front of all further messages. */
-  handleRound(round: PingRound, now: number): boolean {
-    const { roundTripMs, position, aheadBytes } = round
+  handleSample(sample: RttSample, now: number): boolean {
+    const { roundTripMs, position, aheadBytes } = sample
     const last = this.#last
     const queueMs = roundTripMs - this.roundTripMs
-    this.#last = round
+    this.#last = sample
     this.#isQueued = queueMs > FRESH_MS && aheadBytes > LITTLE_BYTES
 
     if (now - this.#queuedAt > MEMORY_MS && !this.#isQueued) this.#rate.recover()
@@ -115,12 +115,12 @@ export class LinkEstimate {
     const waitedMs = Math.min(now - this.#lastAt, queueMs)
     this.#lastAt = now
     this.#pauses.handleAnswer(waitedMs - bytes / this.bytesPerMs, now)
-    if (round.isResumed) this.#rate.restartSample(now)
+    if (sample.isResumed) this.#rate.restartSample(now)
     else this.#rate.handleDelivery({ bytes, idleUntil, wasQueued: this.#isQueued }, now)
 
-    const needsPing = this.#ownRoundTrip.handleRound(round, now)
-    const peakBytes = Math.max(this.#drainPeakBytes, bytes + round.behindBytes)
-    this.#drainPeakBytes = this.#ownRoundTrip.isDraining ? peakBytes : 0
+    const needsPing = this.#minimumRtt.handleSample(sample, now)
+    const peakBytes = Math.max(this.#drainPeakBytes, bytes + sample.behindBytes)
+    this.#drainPeakBytes = this.#minimumRtt.isDraining ? peakBytes : 0
     return needsPing
   }
 }

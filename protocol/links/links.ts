@@ -2,15 +2,15 @@
 // Spec: links.md 1.
 
 /** One PING and its answer. Positions count the bytes of all messages to the peer. */
-export interface PingRound {
+export interface RttSample {
   readonly roundTripMs: number
   /** The position of the PING. */
   readonly position: number
-  /** The bytes that were on their way in front of the PING when it left. */
+  /** The bytes that were in flight in front of the PING when it left. */
   readonly aheadBytes: number
-  /** The bytes that are still on their way behind it. */
+  /** The bytes that are still in flight behind it. */
   readonly behindBytes: number
-  /** The bytes that the peer has sent over the same connection during the round. */
+  /** The bytes that the peer has sent over the same connection during the RTT sample. */
   readonly incomingBytes: number
   /** Whether it confirms bytes that an earlier connection may have delivered long before. */
   readonly isResumed?: boolean

@@ -106,7 +106,7 @@ const READERS_MAX = 8
 const FORMER_MAX = 16
 
 /** Sends the log of one node to collectors over its sessions with peers. */
-export class LogCourier {
+export class LogBatchSender {
   readonly #own: OwnRun
   #earlier: readonly LogRun[] = []
   readonly #readers = new Map<string, Reader>()

@@ -3,17 +3,17 @@
 import type { Uuid } from '../base/bytes.ts'
 import type { WireErrorCode } from '../base/errors.ts'
 import type { Claim } from '../devices/device.ts'
-import type { Roll, RollCall } from '../zmtp/indirect-heartbeat-commands.ts'
-import type { JamClaim } from '../zmtp/stall-report.ts'
+import type { HeartbeatList, HeartbeatListRequest } from '../zmtp/indirect-heartbeat-commands.ts'
+import type { StallReport } from '../zmtp/stall-report.ts'
 import type { Frames } from '../zre/zre.ts'
-import type { ConnectionId } from './peer/link-state.ts'
-import type { KeptMessages } from './peer/mailbox.ts'
+import type { ConnectionId } from './peer/connection-states.ts'
+import type { ResendableMessages } from './peer/mailbox.ts'
 import type { ExitCause, Peer } from './peer/peer-record.ts'
-import type { ContactOffer } from './peer/session-resumption.ts'
+import type { SessionOffer } from './peer/session-resumption.ts'
 import type { Mark } from './peer/written-messages.ts'
 
 /** Something that happened to a connection. */
-export type LinkChange =
+export type ConnectionChange =
   | {
       readonly type: 'up'
       /** The uuid that the other side sent in its handshake, if any. */
@@ -28,7 +28,7 @@ export type LinkChange =
       readonly sequence: number | undefined
       /** This node's own address on the connection, if known. */
       readonly localAddress?: string
-      readonly contact?: ContactOffer | undefined
+      readonly contact?: SessionOffer | undefined
       /** The device key that the other side has proved. */
       readonly claim?: Claim | undefined
     }
@@ -67,7 +67,7 @@ export type LinkChange =
     }
 
 /** A connection is ready. */
-export type Up = LinkChange & { readonly type: 'up' }
+export type Up = ConnectionChange & { readonly type: 'up' }
 
 /** An event about a peer. */
 export type PeerEvent =
@@ -128,11 +128,11 @@ export interface Trace {
 /** The data that a new connection needs to resume the session of an earlier one. */
 export interface Continuation {
   /** Messages that were written and may not have been read. */
-  readonly kept: KeptMessages
+  readonly kept: ResendableMessages
   /** How many messages this node has received from the peer. */
   readonly received: number
   /** Set if the messages in `kept` did not get through over earlier connections. */
-  readonly jam?: JamClaim | undefined
+  readonly jam?: StallReport | undefined
 }
 
 /** A task for the caller, or an event for the application. Handle all effects in order. */
@@ -156,7 +156,11 @@ export type Effect =
     }
   | { readonly type: 'close'; readonly connection: ConnectionId; readonly reason: string }
   /** Send this ZMTP command for indirect heartbeats. Emitted only for peers with `keepsRoll`. */
-  | { readonly type: 'roll'; readonly connection: ConnectionId; readonly command: RollCall | Roll }
+  | {
+      readonly type: 'roll'
+      readonly connection: ConnectionId
+      readonly command: HeartbeatListRequest | HeartbeatList
+    }
   | PeerEvent
   | ({ readonly type: 'seed' } & SeedOutcome)
   | { readonly type: 'trace'; readonly trace: Trace }

@@ -27,7 +27,7 @@ export function answerTo(message: ElectionMessage): ElectionMessage {
 }
 
 /** The leaders of our groups, at most one for each group. */
-export class ElectedLeaders {
+export class Elections {
   readonly #leaders = new Map<string, Uuid>()
 
   /** The leader of a group. */

@@ -4,7 +4,7 @@
 // Spec: harmony.md 4.3, 4.9 and 7.2; elections.md.
 
 import type { Uuid } from '../base/bytes.ts'
-import { ElectedLeaders } from './elections.ts'
+import { Elections } from './elections.ts'
 import type { PeerRecord } from './peer/peer-record.ts'
 
 /** Limits for the groups of peers. */
@@ -22,7 +22,7 @@ export class Groups {
   readonly #limits: GroupLimits
   readonly #own = new Set<string>()
   #ownStatus = 0
-  readonly #leaders = new ElectedLeaders()
+  readonly #leaders = new Elections()
   /** Entered peers by group. A group without peers has no entry. */
   readonly #members = new Map<string, Set<PeerRecord>>()
   #membershipCount = 0

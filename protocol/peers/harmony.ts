@@ -9,19 +9,19 @@ import type { Uuid } from '../base/bytes.ts'
 import { type OwnEndpoint, parseEndpoint } from '../base/endpoints.ts'
 import { isAlmostDue, NEVER } from '../base/time.ts'
 import type { Claim } from '../devices/device.ts'
-import type { Sender } from '../links/link-load.ts'
+import type { Sender } from '../links/bytes-in-flight.ts'
 import { LITTLE_BYTES } from '../links/links.ts'
-import type { Roll, RollCall } from '../zmtp/indirect-heartbeat-commands.ts'
-import type { KnownContact } from '../zmtp/session-mechanism.ts'
+import type { HeartbeatList, HeartbeatListRequest } from '../zmtp/indirect-heartbeat-commands.ts'
+import type { KnownSession } from '../zmtp/session-mechanism.ts'
 import type { Frames, ZreMessage } from '../zre/zre.ts'
 import type { LongQueue } from './delivery/long-queues.ts'
-import { isNearLimit } from './delivery/mailbox-limits.ts'
+import { isNearLimit } from './delivery/mailbox-limiter.ts'
 import { isAccepted } from './dialling/connection-table.ts'
-import type { Effect, LinkChange } from './effects.ts'
+import type { ConnectionChange, Effect } from './effects.ts'
 import { LastDeliveries } from './last-deliveries.ts'
-import type { Jam } from './liveness/stalled-sessions.ts'
+import type { StalledSession } from './liveness/stalled-sessions.ts'
 import type { HarmonyOptions } from './options.ts'
-import type { ConnectionId } from './peer/link-state.ts'
+import type { ConnectionId } from './peer/connection-states.ts'
 import { sweepIntervalMs } from './peer/liveness.ts'
 import type { Mailbox } from './peer/mailbox.ts'
 import {
@@ -39,7 +39,7 @@ import {
   mustWaitForAnyMember,
   mustWaitForAnyPeer,
   mustWaitForGroup,
-  noteLoad,
+  noteInFlight,
 } from './rules/backpressure.ts'
 import {
   accept,
@@ -61,16 +61,16 @@ import {
 } from './rules/failure-detection.ts'
 import { advertisedEndpoint } from './rules/hello-exchange.ts'
 import { handleCommand } from './rules/incoming-messages.ts'
-import { handleRollCommand } from './rules/indirect-heartbeats.ts'
+import { handleHeartbeatCommand } from './rules/indirect-heartbeats.ts'
 import { isEntering } from './rules/member-list-responder.ts'
 import {
-  askRead,
   estimateLink,
-  measure,
-  ping,
+  requestZreConfirmation,
   sendAllLatest,
   sendGroupChange,
   sendLatest,
+  sendZmtpPing,
+  sendZrePing,
   shout,
   whisper,
   write,
@@ -78,7 +78,12 @@ import {
 import { discardMessages, forget } from './rules/peer-cleanup.ts'
 import { handleAnswer, startProbe } from './rules/probe-rules.ts'
 import { pingSuspects } from './rules/quiet-peer-pings.ts'
-import { Sync, type SyncContacts, type SyncOptions, type SyncState } from './sync/member-sync.ts'
+import {
+  MemberSync,
+  type SyncContacts,
+  type SyncOptions,
+  type SyncState,
+} from './sync/member-sync.ts'
 
 /** Where a message is on its way out. */
 export interface QueueWatch {
@@ -105,8 +110,8 @@ export interface RunningSync {
  *
  * 1. Call pollEffect() until it returns undefined, and handle the effects in order. The state is
  *    settled by then, so a handler may give further commands.
- * 2. Report the outcome of each `dial` with handleLink(). For `write`, send the messages of
- *    mailbox(), and then call handleWritten().
+ * 2. Report the outcome of each `dial` with handleConnection(). For `write`, send the messages
+ *    of mailbox(), and then call handleWritten().
  * 3. Set one timer to pollTimeout(), and call handleTimeout() when it fires. It may fire early or
  *    late.
  *
@@ -126,26 +131,30 @@ export class Harmony {
 
   /**
    * Starts the node, which others can dial now.
-   * @param homes all endpoints of the node, if it has several.
+   * @param ownEndpoints all endpoints of the node, if it has several.
    * @param headers replaces those of the options.
    */
-  start(endpoint: string, homes: readonly OwnEndpoint[] = [], headers = this.#state.headers): void {
+  start(
+    endpoint: string,
+    ownEndpoints: readonly OwnEndpoint[] = [],
+    headers = this.#state.headers,
+  ): void {
     const state = this.#state
     state.headers = headers
     state.connections.finish()
-    state.handleEndpoints(endpoint, homes)
+    state.handleEndpoints(endpoint, ownEndpoints)
   }
 
   /**
    * The node has new endpoints. A peer that got our HELLO and has not entered may dial the old one,
-   * so it is greeted again (harmony.md 2.11). Other peers learn the new endpoint from our beacons.
+   * so it gets a new HELLO (harmony.md 2.11). Other peers learn the new endpoint from our beacons.
    */
-  move(endpoint: string, homes: readonly OwnEndpoint[], now: number): void {
+  move(endpoint: string, ownEndpoints: readonly OwnEndpoint[], now: number): void {
     const state = this.#state
-    const greeted = [...state.peers.values()].filter(({ contact }) => contact === 'greeted')
+    const greeted = [...state.peers.values()].filter(({ session }) => session === 'hello-sent')
     const before = greeted.map((peer) => advertisedEndpoint(state, peer))
     this.#begin(now)
-    state.handleEndpoints(endpoint, homes)
+    state.handleEndpoints(endpoint, ownEndpoints)
     for (const [index, peer] of greeted.entries()) {
       if (advertisedEndpoint(state, peer) === before[index]) continue
       abortOutbound(state, peer, 'it knows only an old endpoint of this node')
@@ -163,9 +172,9 @@ export class Harmony {
     const state = this.#begin(now)
     state.probes.renew(state.now)
     for (const peer of state.peers.values()) {
-      if (peer.isUp && !peer.canAnswerPing) ping(state, peer)
-      else if (peer.isUp) measure(state, peer)
-      else if (peer.link.state === 'dialling') {
+      if (peer.isUp && !peer.canAnswerPing) sendZrePing(state, peer)
+      else if (peer.isUp) sendZmtpPing(state, peer)
+      else if (peer.outbound.state === 'dialling') {
         abortOutbound(state, peer, 'this node slept, and a new dial is faster than the old one')
         state.dials.retrySoon(peer)
       } else {
@@ -223,11 +232,11 @@ export class Harmony {
    * A present peer's endpoint or, if we share its connection and that comes from another host, the
    * remote address of that connection.
    */
-  placeOf(uuid: Uuid): string | undefined {
+  locationOf(uuid: Uuid): string | undefined {
     const peer = this.#state.peers.get(uuid)
     if (!peer?.present) return undefined
-    const { link, endpoint, addressBook } = peer
-    const isAway = link.state === 'shared' && !addressBook.isOnReporterHost(endpoint)
+    const { outbound, endpoint, addressBook } = peer
+    const isAway = outbound.state === 'shared' && !addressBook.isOnReporterHost(endpoint)
     return isAway ? addressBook.reportedBy : endpoint
   }
 
@@ -238,8 +247,10 @@ export class Harmony {
   reachability(uuid: Uuid): 'connected' | 'unreached' | 'untried' {
     const peer = this.#state.peers.get(uuid)
     if (peer === undefined) return 'untried'
-    if (peer.isUp || peer.inbound !== undefined) return 'connected'
-    return peer.link.state === 'dialling' || peer.backoff.failureCount > 0 ? 'unreached' : 'untried'
+    if (peer.isUp || peer.inboundId !== undefined) return 'connected'
+    return peer.outbound.state === 'dialling' || peer.backoff.failureCount > 0
+      ? 'unreached'
+      : 'untried'
   }
 
   /**
@@ -263,7 +274,7 @@ export class Harmony {
   }
 
   /** Something happened to a connection. */
-  handleLink(connection: ConnectionId, change: LinkChange, now: number): void {
+  handleConnection(connection: ConnectionId, change: ConnectionChange, now: number): void {
     const state = this.#begin(now)
     if (state.endpoint === undefined) {
       if (change.type === 'up' && isAccepted(connection))
@@ -271,7 +282,7 @@ export class Harmony {
       return
     }
     const peer = state.connections.peerAt(connection)
-    if (peer !== undefined) this.#handlePeerLink(peer, connection, change)
+    if (peer !== undefined) this.#handlePeerConnection(peer, connection, change)
     else if (change.type === 'up' && isAccepted(connection))
       handleInbound(state, connection, change)
     else if (change.type !== 'up' && change.type !== 'measured')
@@ -279,12 +290,17 @@ export class Harmony {
     this.#applyExitsAndEntries()
   }
 
-  #handlePeerLink(peer: PeerRecord, connection: ConnectionId, change: LinkChange): void {
+  #handlePeerConnection(
+    peer: PeerRecord,
+    connection: ConnectionId,
+    change: ConnectionChange,
+  ): void {
     const state = this.#state
     if (change.type === 'up') {
-      if (peer.link.state === 'dialling') handleReached(state, peer, peer.link.connection, change)
+      if (peer.outbound.state === 'dialling')
+        handleReached(state, peer, peer.outbound.connection, change)
     } else if (change.type === 'measured') {
-      if (connection === peer.outbound) this.#handleMeasured(peer, change)
+      if (connection === peer.outboundId) this.#handleMeasured(peer, change)
     } else {
       handleLoss(state, peer, connection, change)
     }
@@ -292,7 +308,7 @@ export class Harmony {
 
   #handlePendingLoss(
     connection: ConnectionId,
-    change: LinkChange & { readonly type: 'lost' | 'refused' },
+    change: ConnectionChange & { readonly type: 'lost' | 'refused' },
   ): void {
     const state = this.#state
     const pending = state.pendingConnections.at(connection)
@@ -313,19 +329,19 @@ export class Harmony {
       roundTripMs: measuredMs,
       mark,
       incomingBytes = 0,
-    }: LinkChange & { readonly type: 'measured' },
+    }: ConnectionChange & { readonly type: 'measured' },
   ): void {
     const state = this.#state
     const roundTripMs = Math.min(measuredMs, state.clock.awakeMs)
     const asked = mark ?? state.confirmations.requestTo(peer)
-    const isLoaded = peer.mailbox.load.bytes > LITTLE_BYTES
-    if (isLoaded) noteLoad(state, peer)
+    const isBusy = peer.mailbox.inFlight.bytes > LITTLE_BYTES
+    if (isBusy) noteInFlight(state, peer)
     state.confirmations.handleAnswer(peer, asked)
     if (asked !== undefined) {
       estimateLink(state, peer, { mark: asked, roundTripMs, incomingBytes })
       if (!peer.resumable) handleForeignConfirmation(state, peer, asked)
     }
-    if (isLoaded) noteLoad(state, peer)
+    if (isBusy) noteInFlight(state, peer)
 
     peer.liveness.handleAnswer(roundTripMs, state.now)
     state.roundTrips.add(roundTripMs, state.now)
@@ -340,18 +356,23 @@ export class Harmony {
     const state = this.#begin(now)
     const peer = state.connections.peerAt(connection)
     if (peer === undefined) return
-    if (connection === peer.link.connection) state.confirmations.handleProgress(peer, state.now)
-    if (connection === peer.inbound || peer.detectsDeadLinks) peer.liveness.handleData(state.now)
+    if (connection === peer.outbound.connection) state.confirmations.handleProgress(peer, state.now)
+    if (connection === peer.inboundId || peer.detectsDeadConnections)
+      peer.liveness.handleData(state.now)
   }
 
   /**
-   * A request for our roll (the list of nodes that we recently heard) arrived over a connection, or
-   * the roll of a peer.
+   * A request for our heartbeat list (the list of nodes that we recently heard) arrived over a
+   * connection, or the heartbeat list of a peer.
    */
-  handleRoll(connection: ConnectionId, command: RollCall | Roll, now: number): void {
+  handleHeartbeatList(
+    connection: ConnectionId,
+    command: HeartbeatListRequest | HeartbeatList,
+    now: number,
+  ): void {
     const state = this.#begin(now)
     const peer = state.connections.peerAt(connection)
-    if (peer !== undefined) handleRollCommand(state, peer, connection, command)
+    if (peer !== undefined) handleHeartbeatCommand(state, peer, connection, command)
   }
 
   /** A whole message arrived over a connection. */
@@ -362,7 +383,7 @@ export class Harmony {
       const pending = state.pendingConnections.at(connection)
       if (pending !== undefined) handlePendingMessage(state, pending, message)
     } else if (
-      connection === peer.inbound ||
+      connection === peer.inboundId ||
       receiveOverOutbound(state, peer, connection, message)
     ) {
       this.#handlePeer(peer, connection, message)
@@ -396,7 +417,7 @@ export class Harmony {
     const state = this.#begin(now)
     const peer = state.connections.peerAt(connection)
     if (peer === undefined || state.endpoint === undefined) return
-    if (connection !== peer.outbound) return
+    if (connection !== peer.outboundId) return
     // A waiting shout needs an answer, also if a new connection has confirmed all the rest.
     if (!peer.mailbox.settled || peer.mailbox.latest?.count)
       state.confirmations.add(peer, state.now)
@@ -423,8 +444,8 @@ export class Harmony {
     }
     pingSuspects(state)
     for (const peer of state.confirmations.take(state.now)) {
-      if (peer.canAnswerPing) measure(state, peer)
-      else askRead(state, peer)
+      if (peer.canAnswerPing) sendZmtpPing(state, peer)
+      else requestZreConfirmation(state, peer)
     }
   }
 
@@ -530,7 +551,7 @@ export class Harmony {
    */
   sync(options: SyncOptions, now: number): RunningSync {
     const state = this.#begin(now)
-    const sync = new Sync(state, options, now)
+    const sync = new MemberSync(state, options, now)
     state.syncs.add(sync)
     return {
       step: (contacts, at) => {
@@ -674,7 +695,7 @@ export class Harmony {
   }
 
   /** The stalled sessions, whose messages do not get through (harmony.md 5.18). */
-  jams(): Jam[] {
+  stalledSessions(): StalledSession[] {
     return this.#state.stalledSessions.list(this.#state.now)
   }
 
@@ -796,14 +817,14 @@ export class Harmony {
     connection: ConnectionId,
   ): { readonly connection: ConnectionId; readonly sequence: number } | undefined {
     const peer = this.#state.connections.peerAt(connection)
-    if (peer?.outbound === undefined) return undefined
-    return { connection: peer.outbound, sequence: peer.mailbox.readSequence }
+    if (peer?.outboundId === undefined) return undefined
+    return { connection: peer.outboundId, sequence: peer.mailbox.readSequence }
   }
 
   /**
    * The token that a node needs to resume its session, and how many of its messages arrived here.
    */
-  contactWith(uuid: Uuid): KnownContact | undefined {
+  sessionWith(uuid: Uuid): KnownSession | undefined {
     const { peers, pendingConnections, stalledSessions, now } = this.#state
     const peer = peers.get(uuid)
     // A peer that never dialled us has no token of its own, so use the token of the connection that
@@ -811,8 +832,8 @@ export class Harmony {
     const token =
       peer?.resumption.token ?? (peer?.hasValidHello ? peer.mailbox.kept?.token : undefined)
     if (peer !== undefined && token !== undefined) {
-      const jam = stalledSessions.claimFor(peer, now)
-      return { token, received: peer.resumption.received, ...(jam && { jam }) }
+      const stall = stalledSessions.claimFor(peer, now)
+      return { token, received: peer.resumption.received, ...(stall && { jam: stall }) }
     }
     const unheard = pendingConnections.tokenOf(uuid)
     return unheard === undefined ? undefined : { token: unheard, received: 0 }
@@ -822,7 +843,7 @@ export class Harmony {
   watchQueues(uuid: Uuid | undefined, group: string | undefined): QueueWatch {
     const peers = uuid === undefined ? [...this.#members(group)] : [this.#state.peers.get(uuid)]
     const watches = peers.flatMap((peer) => peer?.mailbox.watchQueue() ?? [])
-    const connections = peers.flatMap((peer) => peer?.outbound ?? [])
+    const connections = peers.flatMap((peer) => peer?.outboundId ?? [])
     return { connections, isQueued: () => watches.some((isQueued) => isQueued()) }
   }
 
@@ -850,7 +871,7 @@ export class Harmony {
 
     // Stop reading first: an answer to a PING would say that messages were read, but the
     // application no longer gets them (harmony.md 6.5).
-    for (const { inbound: connection } of state.peers.values()) {
+    for (const { inboundId: connection } of state.peers.values()) {
       if (connection !== undefined) state.effects.push({ type: 'hold', connection })
     }
     for (const connection of state.pendingConnections.connections)
@@ -893,7 +914,7 @@ export class Harmony {
   /** The mailbox to write to a connection. Undefined if nothing may be written. */
   mailbox(connection: ConnectionId): Mailbox | undefined {
     const peer = this.#state.connections.peerAt(connection)
-    return connection === peer?.outbound ? peer.mailbox : undefined
+    return connection === peer?.outboundId ? peer.mailbox : undefined
   }
 
   /** When to call handleTimeout(); Infinity if nothing waits. */
@@ -902,6 +923,35 @@ export class Harmony {
   }
 
   // Earlier names, kept so that existing programs continue to work.
+
+  /** @deprecated Use `handleConnection()`. */
+  handleLink(connection: ConnectionId, change: ConnectionChange, now: number): void {
+    this.handleConnection(connection, change, now)
+  }
+
+  /** @deprecated Use `handleHeartbeatList()`. */
+  handleRoll(
+    connection: ConnectionId,
+    command: HeartbeatListRequest | HeartbeatList,
+    now: number,
+  ): void {
+    this.handleHeartbeatList(connection, command, now)
+  }
+
+  /** @deprecated Use `sessionWith()`. */
+  contactWith(uuid: Uuid): KnownSession | undefined {
+    return this.sessionWith(uuid)
+  }
+
+  /** @deprecated Use `stalledSessions()`. */
+  jams(): StalledSession[] {
+    return this.stalledSessions()
+  }
+
+  /** @deprecated Use `locationOf()`. */
+  placeOf(uuid: Uuid): string | undefined {
+    return this.locationOf(uuid)
+  }
 
   /** @deprecated Use `lastDeliveries.askForeignPeers()`. */
   askForeign(): void {

@@ -5,11 +5,11 @@
 import { NO_BYTES, type Uuid } from '../base/bytes.ts'
 import type { QueuePosition } from '../base/queue-position.ts'
 import { EXIT_GROUP } from '../channels/channels.ts'
-import type { ConnectionId } from './peer/link-state.ts'
+import type { ConnectionId } from './peer/connection-states.ts'
 import type { PeerRecord } from './peer/peer-record.ts'
 import type { SendTag } from './peer/tracked-sends.ts'
 import type { PeerMachineState } from './peer-machine-state.ts'
-import { askRead, sendAllLatest } from './rules/outgoing-messages.ts'
+import { requestZreConfirmation, sendAllLatest } from './rules/outgoing-messages.ts'
 
 /** A tracked send that a peer may not have received. */
 export interface UnconfirmedSend {
@@ -46,7 +46,7 @@ export class LastDeliveries {
    */
   positionOf(uuid: Uuid): QueuePosition | undefined {
     const mailbox = this.#state.peers.get(uuid)?.mailbox
-    return mailbox && { uuid, contents: mailbox.contentCount, bytes: mailbox.load.endPosition }
+    return mailbox && { uuid, contents: mailbox.contentCount, bytes: mailbox.inFlight.endPosition }
   }
 
   /**
@@ -71,7 +71,8 @@ export class LastDeliveries {
 
   /** Asks each peer with an unconfirmed tracked send to confirm it (harmony.md 6.8). */
   requestConfirmations(ignored?: SendTag): void {
-    for (const { peer } of this.#watchTrackedSends(ignored)) askRead(this.#state, peer)
+    for (const { peer } of this.#watchTrackedSends(ignored))
+      requestZreConfirmation(this.#state, peer)
   }
 
   /**
@@ -101,7 +102,8 @@ export class LastDeliveries {
    * unread messages when they get our GOODBYE (harmony.md 6.6). Then wait for `isReadyForGoodbye`.
    */
   askForeignPeers(): void {
-    for (const peer of this.#state.peers.values()) if (isForeign(peer)) askRead(this.#state, peer)
+    for (const peer of this.#state.peers.values())
+      if (isForeign(peer)) requestZreConfirmation(this.#state, peer)
   }
 
   /**
@@ -110,7 +112,7 @@ export class LastDeliveries {
    */
   get isReadyForGoodbye(): boolean {
     for (const peer of this.#state.peers.values()) {
-      if (isForeign(peer) ? peer.mailbox.asked : isInterrupted(peer)) return false
+      if (isForeign(peer) ? peer.mailbox.awaitsConfirmingPing : isInterrupted(peer)) return false
     }
     return true
   }
@@ -138,8 +140,8 @@ export class LastDeliveries {
     isFlushed: (connection: ConnectionId, unreadBytes: number) => boolean,
     ignored?: SendTag,
   ): UnconfirmedSend[] {
-    return [...this.#state.peers.values()].flatMap(({ name, present, outbound, mailbox }) => {
-      const hasLeft = outbound !== undefined && isFlushed(outbound, mailbox.unreadBytes)
+    return [...this.#state.peers.values()].flatMap(({ name, present, outboundId, mailbox }) => {
+      const hasLeft = outboundId !== undefined && isFlushed(outboundId, mailbox.unreadBytes)
       const tag = hasLeft ? mailbox.queuedTag(ignored) : mailbox.unreadTag(ignored)
       return tag && present ? { name, tag } : []
     })

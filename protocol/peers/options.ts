@@ -3,9 +3,9 @@
 import type { Uuid } from '../base/bytes.ts'
 import type { Claim, Identity } from '../devices/device.ts'
 import type { Headers } from '../zre/zre.ts'
-import type { OutboxLimits, OverflowPolicy } from './delivery/mailbox-limits.ts'
+import type { OutboxLimits, OverflowPolicy } from './delivery/mailbox-limiter.ts'
 
-export type { OverflowPolicy } from './delivery/mailbox-limits.ts'
+export type { OverflowPolicy } from './delivery/mailbox-limiter.ts'
 
 /** Limits for everything that a stranger or a slow peer could make grow (harmony.md 7). */
 export interface HarmonyLimits extends OutboxLimits {

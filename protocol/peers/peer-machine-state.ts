@@ -8,21 +8,21 @@ import { type OwnEndpoint, parseEndpoint } from '../base/endpoints.ts'
 import { Queue } from '../base/queue.ts'
 import { NEVER } from '../base/time.ts'
 import type { Headers } from '../zre/zre.ts'
-import { Confirmations } from './delivery/delivery-confirmations.ts'
+import { DeliveryConfirmations } from './delivery/delivery-confirmations.ts'
 import { LongQueues } from './delivery/long-queues.ts'
-import { MailboxLimiter } from './delivery/mailbox-limits.ts'
+import { MailboxLimiter } from './delivery/mailbox-limiter.ts'
 import { ConnectionTable } from './dialling/connection-table.ts'
-import { Dials } from './dialling/dial-scheduler.ts'
+import { DialScheduler } from './dialling/dial-scheduler.ts'
 import { DiscoveryProgress } from './dialling/discovery-progress.ts'
-import { Greeted } from './dialling/greeted-nodes.ts'
-import { EvictionCandidates } from './dialling/peer-eviction.ts'
-import { Refusals } from './dialling/refused-endpoints.ts'
+import { EvictionCandidates } from './dialling/eviction-candidates.ts'
+import { GreetedNodes } from './dialling/greeted-nodes.ts'
+import { RefusedEndpoints } from './dialling/refused-endpoints.ts'
 import type { Effect, Trace } from './effects.ts'
 import { Groups } from './groups.ts'
 import { AwakeClock } from './liveness/awake-clock.ts'
 import { FEW_PEERS } from './liveness/congestion-control.ts'
 import { IndirectHeartbeatLists } from './liveness/indirect-heartbeat-lists.ts'
-import { Probes } from './liveness/probe-table.ts'
+import { ProbeTable } from './liveness/probe-table.ts'
 import { QuietPeerQueue } from './liveness/quiet-peer-queue.ts'
 import { RoundTripTimes } from './liveness/round-trip-times.ts'
 import { StalledSessions } from './liveness/stalled-sessions.ts'
@@ -30,7 +30,7 @@ import type { MemberList } from './members.ts'
 import type { HarmonyOptions } from './options.ts'
 import { handshakeMs } from './peer/liveness.ts'
 import type { ExitCause, PeerRecord } from './peer/peer-record.ts'
-import type { ContactEvent } from './peer/session-states.ts'
+import type { SessionEvent } from './peer/session-states.ts'
 import { PendingConnections } from './pending-connections.ts'
 
 /** Why a session ends. */
@@ -61,15 +61,15 @@ export class PeerMachineState {
   readonly peers = new Map<Uuid, PeerRecord>()
   readonly connections: ConnectionTable
   readonly pendingConnections: PendingConnections
-  readonly confirmations = new Confirmations()
-  readonly dials: Dials
-  readonly greeted = new Greeted()
+  readonly confirmations = new DeliveryConfirmations()
+  readonly dials: DialScheduler
+  readonly greeted = new GreetedNodes()
   readonly groups: Groups
   readonly stalledSessions = new StalledSessions()
   readonly longQueues = new LongQueues(this.confirmations)
   readonly mailboxLimiter: MailboxLimiter
-  readonly probes = new Probes()
-  readonly refusals: Refusals
+  readonly probes = new ProbeTable()
+  readonly refusals: RefusedEndpoints
   readonly heartbeatLists = new IndirectHeartbeatLists()
   readonly roundTrips = new RoundTripTimes()
   readonly discoveryProgress = new DiscoveryProgress()
@@ -104,12 +104,12 @@ export class PeerMachineState {
     this.options = options
     this.headers = options.headers
     this.pendingConnections = new PendingConnections(limits.arrivalsMax, handshakeMs(options))
-    this.dials = new Dials(this.clock, { uuid, dialsMax: limits.dialsMax }, this)
+    this.dials = new DialScheduler(this.clock, { uuid, dialsMax: limits.dialsMax }, this)
     this.quietPeers = new QuietPeerQueue(this)
     this.connections = new ConnectionTable(this)
     this.groups = new Groups(limits)
     this.mailboxLimiter = new MailboxLimiter(limits, overflow)
-    this.refusals = new Refusals(limits.peersMax)
+    this.refusals = new RefusedEndpoints(limits.peersMax)
   }
 
   /** The time of the current input. */
@@ -159,7 +159,7 @@ export class PeerMachineState {
    * @returns whether the caller has to emit `exit`. An `enter` is emitted later, through
    *   `entering`.
    */
-  change(peer: PeerRecord, event: ContactEvent): boolean {
+  change(peer: PeerRecord, event: SessionEvent): boolean {
     const emit = peer.change(event)
     if (emit === 'enter') this.entering.add(peer)
     return emit === 'exit' && !this.entering.delete(peer)

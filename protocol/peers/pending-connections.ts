@@ -7,9 +7,9 @@ import type { Uuid } from '../base/bytes.ts'
 import { parseEndpoint } from '../base/endpoints.ts'
 import { FairSlots } from '../base/fair-slots.ts'
 import { RecentMap } from '../base/recent-map.ts'
-import type { ContactToken } from '../zmtp/session-mechanism.ts'
+import type { SessionToken } from '../zmtp/session-mechanism.ts'
 import type { Hello, ZreMessage } from '../zre/zre.ts'
-import type { ConnectionId } from './peer/link-state.ts'
+import type { ConnectionId } from './peer/connection-states.ts'
 import type { InboundIdentity } from './peer/session-resumption.ts'
 
 /**
@@ -30,7 +30,7 @@ export interface PendingConnection extends InboundIdentity {
  * resume that session.
  */
 interface PendingSession {
-  readonly token: ContactToken
+  readonly token: SessionToken
   /** When the token expires. Infinity while the connection is open. */
   readonly until: number
 }
@@ -110,7 +110,7 @@ export class PendingConnections {
   }
 
   /** The token of a node whose last connection has not sent its HELLO. */
-  tokenOf(uuid: Uuid): ContactToken | undefined {
+  tokenOf(uuid: Uuid): SessionToken | undefined {
     return this.#pendingSessions.get(uuid)?.token
   }
 
@@ -118,7 +118,7 @@ export class PendingConnections {
    * The pending connection with this token. Used to find the connection that a node has abandoned
    * when it resumes over a new one.
    */
-  withToken(token: ContactToken | undefined): PendingConnection | undefined {
+  withToken(token: SessionToken | undefined): PendingConnection | undefined {
     if (token === undefined) return undefined
     for (const pending of this.#byConnection.values()) if (pending.token === token) return pending
     return undefined

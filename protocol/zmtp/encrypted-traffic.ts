@@ -12,7 +12,7 @@ const joined = new Uint8Array(65_536)
 const LENT_PARTS_MAX = 48
 
 /** Applies a seal to everything that follows the handshake. */
-export class SealedTraffic {
+export class EncryptedTraffic {
   readonly #seal: Seal
   #isHandshake = true
   /** Bytes of the handshake that were not sent yet. */

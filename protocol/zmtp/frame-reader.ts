@@ -26,7 +26,7 @@ export const SHORT_HEADER_BYTES = 2
 /** Size of the header if the length of the body takes eight bytes. */
 export const LONG_HEADER_BYTES = 9
 /**
- * Size limits of the read window, the buffer that a stream is read into. A quiet link has no
+ * Size limits of the read window, the buffer that a stream is read into. A quiet connection has no
  * window; the size doubles when a read fills it. With half of this maximum, messages of 100 KiB
  * took a fifth longer.
  */
@@ -39,7 +39,7 @@ const WINDOW_BYTES_MAX = 131_072
  */
 const LARGE_BYTES = CAN_FREE ? OWNED_BYTES_MIN : WINDOW_BYTES_MAX
 const LARGE_COPIED_BYTES = 32_768
-/** After a read of at most this size, the link counts as quiet and frees its buffer. */
+/** After a read of at most this size, the connection counts as quiet and frees its buffer. */
 const QUIET_BYTES_MAX = 512
 /**
  * An incomplete body of at least this size gets memory of its own. A smaller one stays in the input
@@ -174,7 +174,8 @@ export class FrameReader {
       this.#isWindow = true
       this.#from = 0
       this.#to = left
-      // Halve the next window, down to none, so that a link that becomes quiet frees its memory.
+      // Halve the next window, down to none, so that a connection that becomes quiet frees its
+      // memory.
       this.#windowBytes = this.#windowBytes > WINDOW_BYTES_MIN ? this.#windowBytes / 2 : 0
     }
 
@@ -212,7 +213,7 @@ export class FrameReader {
     this.#isQuiet = count <= QUIET_BYTES_MAX
     if (this.#target !== undefined) {
       this.#target.have += count
-      // The last few bytes of a record or a large frame do not make a link quiet, or it would
+      // The last few bytes of a record or a large frame do not make a connection quiet, or it would
       // never get a window.
       if (this.#reusesWindow || this.#target.size >= this.#largeBytes) this.#isQuiet = false
       return
@@ -405,7 +406,7 @@ export class FrameReader {
     this.#offset = memory.byteOffset
   }
 
-  /** Called when more bytes are needed. Frees the buffer of a quiet link. */
+  /** Called when more bytes are needed. Frees the buffer of a quiet connection. */
   #rest(): boolean {
     this.octets = NO_BYTES
     if (this.#from === this.#to && !this.#isLent && (this.#isQuiet || !this.#isWindow)) {

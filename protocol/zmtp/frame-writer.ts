@@ -14,8 +14,8 @@ import { ResendBuffer } from './resend-buffer.ts'
 export const COPY_BYTES_MAX = 4_096
 /**
  * Sizes of the chunks of memory into which frames are written. The first chunk is small, because
- * most links write little, and many of them may write in the same turn. Each further chunk is twice
- * as large, up to the size of a few hundred small messages.
+ * most connections write little, and many of them may write in the same turn. Each further chunk is
+ * twice as large, up to the size of a few hundred small messages.
  */
 const CHUNK_BYTES_MIN = 256
 const CHUNK_BYTES_MAX = 65_536
@@ -29,8 +29,8 @@ const SPARES_MAX = 128
 const smallSpares: Uint8Array[] = []
 const SMALL_SPARES_MAX = 1_024
 /**
- * Written parts are removed from the list in steps of this size, because the list of a busy link
- * never becomes empty.
+ * Written parts are removed from the list in steps of this size, because the list of a busy
+ * connection never becomes empty.
  */
 const WRITTEN_PARTS_MAX = 1_024
 /** All idle writers share this list, which never changes. */
@@ -88,17 +88,17 @@ export class FrameWriter {
   }
 
   /** From now on, everything that is written is kept until confirm(). */
-  keep(): void {
+  startResendBuffer(): void {
     this.#resendBuffer ??= new ResendBuffer()
   }
 
-  /** How many bytes were queued since keep(). */
+  /** How many bytes were queued since startResendBuffer(). */
   get position(): number {
     return (this.#resendBuffer?.position ?? 0) + this.#size
   }
 
   /** Bytes that poll() returned and that are still kept. */
-  get keptBytes(): number {
+  get resendBytes(): number {
     return this.#resendBuffer?.bytes ?? 0
   }
 
@@ -112,7 +112,7 @@ export class FrameWriter {
   }
 
   /** The unconfirmed messages, each as its frames. Nothing can be written afterwards. */
-  keptMessages(): Iterable<Uint8Array[]> {
+  messagesToResend(): Iterable<Uint8Array[]> {
     // Messages that are still queued are not confirmed either.
     while (this.poll() !== undefined);
     return this.#resendBuffer?.messages() ?? []
@@ -235,8 +235,8 @@ export class FrameWriter {
 
   /**
    * Everything that poll() returned was passed to the stream. The writer gives up its chunks, so
-   * that quiet links keep no memory. Messages of 1 KiB would take a fifth longer if chunks were not
-   * used again.
+   * that quiet connections keep no memory. Messages of 1 KiB would take a fifth longer if chunks
+   * were not used again.
    * @param isTaken whether the stream no longer needs that memory. Otherwise, call drained() later.
    */
   release(isTaken: boolean): void {
@@ -300,7 +300,7 @@ export class FrameWriter {
 
   /**
    * Marks the current chunk for later reuse. Only chunks of the minimum or maximum size are pooled,
-   * because most links use those sizes.
+   * because most connections use those sizes.
    */
   #lend(): void {
     const { length } = this.#chunk

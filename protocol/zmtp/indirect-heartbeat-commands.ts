@@ -1,23 +1,23 @@
-// The ZMTP commands of indirect heartbeats: a node asks another one for its "roll", the list of
-// nodes that it knows to be alive.
+// The ZMTP commands of indirect heartbeats: a node asks another one for its heartbeat list (ROLL on
+// the wire), the nodes that it knows to be alive.
 // Spec: zmtp.md 9.
 
 import { Reader, Writer } from '../base/bytes.ts'
 
 /**
- * Requests the receiver's roll (the nodes that it knows to be alive), and adds the sender to that
- * roll.
+ * Requests the receiver's heartbeat list (the nodes that it knows to be alive), and adds the sender
+ * to that heartbeat list.
  */
-export interface RollCall {
+export interface HeartbeatListRequest {
   readonly type: 'roll-call'
-  /** The digest of the last roll that the receiver sent, or 0. */
+  /** The digest of the last heartbeat list that the receiver sent, or 0. */
   readonly digest: number
 }
 
-/** The nodes that have lately asked the sender for its roll. */
-export interface Roll {
+/** The nodes that have lately asked the sender for its heartbeat list. */
+export interface HeartbeatList {
   readonly type: 'roll'
-  /** Every listed node has asked for the roll within this time. */
+  /** Every listed node has asked for the heartbeat list within this time. */
   readonly freshMs: number
   /** The sum of all ids, modulo 2^32. */
   readonly digest: number
@@ -29,10 +29,10 @@ export interface Roll {
 }
 
 /** The most ids that fit into a command (zmtp.md 3.3). */
-export const ROLL_IDS_MAX = 4_000
+export const HEARTBEAT_IDS_MAX = 4_000
 
 /** The data of the command, without its name. */
-export function encodeRollCommand(command: RollCall | Roll): Uint8Array {
+export function encodeHeartbeatCommand(command: HeartbeatListRequest | HeartbeatList): Uint8Array {
   const writer = new Writer().u32(command.digest)
   if (command.type === 'roll-call') return writer.finish()
   writer.u32(command.freshMs)
@@ -41,10 +41,10 @@ export function encodeRollCommand(command: RollCall | Roll): Uint8Array {
 }
 
 /** @returns undefined if the data is too short. */
-export function decodeRollCommand(
+export function decodeHeartbeatCommand(
   type: 'roll-call' | 'roll',
   data: Uint8Array,
-): RollCall | Roll | undefined {
+): HeartbeatListRequest | HeartbeatList | undefined {
   if (data.length < (type === 'roll' ? 8 : 4)) return undefined
   const reader = new Reader(data, 'zmtp.md 9.2')
   const digest = reader.u32()

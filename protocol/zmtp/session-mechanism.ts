@@ -1,5 +1,5 @@
 // The NULL mechanism, extended for Lyre: both sides agree whether a connection resumes their
-// session ("contact"). They prove that they know its token, which was sent only on the first
+// session ("session"). They prove that they know its token, which was sent only on the first
 // connection. Other nodes see plain NULL.
 // Spec: zmtp.md 8.
 
@@ -14,15 +14,14 @@ import {
   type Metadata,
   NullMechanism,
 } from './mechanism.ts'
-import { decodeJamClaim, encodeJamClaim, type JamClaim } from './stall-report.ts'
+import { decodeStallReport, encodeStallReport, type StallReport } from './stall-report.ts'
 
 /** The property of READY that a session uses (zmtp.md 8.1). */
-export const CONTACT_PROPERTY = 'X-Lyre-Contact'
+export const SESSION_PROPERTY = 'X-Lyre-Contact'
 /** The property by which a side promises to report progress (zmtp.md 8.7). */
 const PROGRESS_PROPERTY = 'X-Lyre-Progress'
 /**
- * The property by which a side offers to answer indirect-heartbeat polls ("roll calls",
- * zmtp.md 9.1).
+ * The property by which a side offers to answer requests for its heartbeat list (zmtp.md 9.1).
  */
 const ROLL_PROPERTY = 'X-Lyre-Roll'
 /**
@@ -41,22 +40,22 @@ export type Prove = (key: Uint8Array, data: Uint8Array) => Uint8Array
  * A session token, one character per byte. A short string takes a fifth of the memory of an array,
  * and each peer has two tokens.
  */
-export type ContactToken = string
+export type SessionToken = string
 
 /** One side's state of a session. */
-export interface KnownContact {
-  readonly token: ContactToken
+export interface KnownSession {
+  readonly token: SessionToken
   /** How many messages of the other side arrived. */
   readonly received: number
   /** Set if the messages of this side do not get through. */
-  readonly jam?: JamClaim | undefined
+  readonly jam?: StallReport | undefined
 }
 
 /** The result of the handshake. */
 export interface Agreement {
   /** Whether the session continues. Otherwise a new one begins, with this token. */
   readonly continues: boolean
-  readonly token: ContactToken
+  readonly token: SessionToken
   /** How many messages we reported as received in our handshake. */
   readonly told: number
   /** How many of our messages the other side reported as received. */
@@ -83,19 +82,19 @@ export class DiallingMechanism implements Mechanism {
   readonly #prove: Prove
   /** The token of a new session. */
   readonly #token: Uint8Array
-  readonly #contact: KnownContact | undefined
+  readonly #session: KnownSession | undefined
   /** Our request to continue a session. */
   readonly #offer: Uint8Array | undefined
   #last: Uint8Array | undefined
   agreement: Agreement | undefined
 
-  /** @param contact the session to resume, or undefined to begin a new one. */
-  constructor({ identity, prove, random }: DiallingOptions, contact: KnownContact | undefined) {
+  /** @param session the session to resume, or undefined to begin a new one. */
+  constructor({ identity, prove, random }: DiallingOptions, session: KnownSession | undefined) {
     this.#prove = prove
-    this.#contact = contact
+    this.#session = session
     this.#token = random(TOKEN_BYTES)
-    this.#offer = contact && offerOf(random(NONCE_BYTES), contact.received)
-    const others = propertiesOf(this.#offer ?? this.#token, contact?.jam)
+    this.#offer = session && offerOf(random(NONCE_BYTES), session.received)
+    const others = propertiesOf(this.#offer ?? this.#token, session?.jam)
     this.#null = new NullMechanism({ socketType: 'DEALER', identity, others })
   }
 
@@ -105,7 +104,7 @@ export class DiallingMechanism implements Mechanism {
 
   handleCommand(command: Command): void {
     this.#null.handleCommand(command)
-    const answer = this.peer?.get(CONTACT_PROPERTY.toLowerCase())
+    const answer = this.peer?.get(SESSION_PROPERTY.toLowerCase())
     if (answer === undefined) return
     if (this.#offer !== undefined) this.#last = this.#proofFor(this.#offer, answer)
     this.agreement ??= { continues: false, token: tokenOf(this.#token), told: 0, read: 0 }
@@ -116,7 +115,7 @@ export class DiallingMechanism implements Mechanism {
    * otherwise the token of a new session.
    */
   #proofFor(offer: Uint8Array, answer: Uint8Array): Uint8Array {
-    const { token, received } = this.#contact as KnownContact
+    const { token, received } = this.#session as KnownSession
     const theirs = answer.subarray(0, OFFER_BYTES)
     const key = octetsOf(token)
     const isKnown =
@@ -137,7 +136,7 @@ export class DiallingMechanism implements Mechanism {
 
 /** The options for connections that others dial. */
 export interface AcceptingOptions extends DiallingOptions {
-  readonly contactWith: (uuid: Uuid) => KnownContact | undefined
+  readonly contactWith: (uuid: Uuid) => KnownSession | undefined
 }
 
 /**
@@ -153,7 +152,7 @@ export class AcceptingMechanism implements Mechanism {
    */
   #isWaiting = false
   #expected: Uint8Array | undefined
-  #jam: JamClaim | undefined
+  #stall: StallReport | undefined
   agreement: Agreement | undefined
 
   constructor(options: AcceptingOptions) {
@@ -174,7 +173,7 @@ export class AcceptingMechanism implements Mechanism {
     const theirs = new NullMechanism({ socketType: 'ROUTER', identity })
     theirs.handleCommand(command)
     const answer = this.#answer(theirs.peer as Metadata)
-    const others = answer && propertiesOf(answer, this.#jam)
+    const others = answer && propertiesOf(answer, this.#stall)
     this.#null = new NullMechanism({ socketType: 'ROUTER', identity, ...(others && { others }) })
     this.#null.handleCommand(command)
   }
@@ -193,7 +192,7 @@ export class AcceptingMechanism implements Mechanism {
   }
 
   #answer(peer: Metadata): Uint8Array | undefined {
-    const offer = peer.get(CONTACT_PROPERTY.toLowerCase())
+    const offer = peer.get(SESSION_PROPERTY.toLowerCase())
     if (offer === undefined) return undefined
     if (offer.length === TOKEN_BYTES) {
       this.agreement = { continues: false, token: tokenOf(offer), told: 0, read: 0 }
@@ -201,12 +200,12 @@ export class AcceptingMechanism implements Mechanism {
     }
     if (offer.length !== OFFER_BYTES) return undefined
     this.#isWaiting = true
-    const { prove, random, contactWith } = this.#options
+    const { prove, random, contactWith: sessionWith } = this.#options
     const uuid = decodeIdentity(peer.get('identity') ?? NO_BYTES)
-    const contact = uuid === undefined ? undefined : contactWith(uuid)
-    if (contact === undefined) return NO_BYTES
-    const { token, received } = contact
-    this.#jam = contact.jam
+    const session = uuid === undefined ? undefined : sessionWith(uuid)
+    if (session === undefined) return NO_BYTES
+    const { token, received } = session
+    this.#stall = session.jam
     const ours = offerOf(random(NONCE_BYTES), received)
     const key = octetsOf(token)
     this.#expected = prove(key, proofText('mailbox', offer, ours))
@@ -223,33 +222,36 @@ export function promisesOf(metadata: Metadata): {
   readonly reportsProgress: boolean
   readonly keepsRoll: boolean
   readonly tellsStatus: boolean
-  readonly jam: JamClaim | undefined
+  readonly jam: StallReport | undefined
 } {
   const status = metadata.get(STATUS_PROPERTY.toLowerCase())
   return {
     reportsProgress: metadata.has(PROGRESS_PROPERTY.toLowerCase()),
     keepsRoll: metadata.has(ROLL_PROPERTY.toLowerCase()),
     tellsStatus: status !== undefined,
-    jam: status && decodeJamClaim(status),
+    jam: status && decodeStallReport(status),
   }
 }
 
-function propertiesOf(contact: Uint8Array, jam: JamClaim | undefined): Map<string, Uint8Array> {
+function propertiesOf(
+  session: Uint8Array,
+  stall: StallReport | undefined,
+): Map<string, Uint8Array> {
   return new Map([
-    [CONTACT_PROPERTY, contact],
+    [SESSION_PROPERTY, session],
     [PROGRESS_PROPERTY, NO_BYTES],
     [ROLL_PROPERTY, NO_BYTES],
-    [STATUS_PROPERTY, encodeJamClaim(jam)],
+    [STATUS_PROPERTY, encodeStallReport(stall)],
   ])
 }
 
 /** Converts bytes to a token. */
-export function tokenOf(octets: Uint8Array): ContactToken {
+export function tokenOf(octets: Uint8Array): SessionToken {
   // A spread would make an iterator result for each byte.
   return Reflect.apply(String.fromCharCode, undefined, octets)
 }
 
-function octetsOf(token: ContactToken): Uint8Array {
+function octetsOf(token: SessionToken): Uint8Array {
   return Uint8Array.from(token, (character) => character.charCodeAt(0))
 }
 

@@ -1,22 +1,22 @@
-// ZMTP 3.1, the transport under every link: a greeting, the handshake of a security mechanism, then
-// messages of frames and a few commands. A ZmtpConnection is one end of one byte stream. It reads
-// only in pollEvent(), so its owner can stop between two messages. It also talks to peers with ZMTP
-// 3.0.
+// ZMTP 3.1, the transport under every connection: a greeting, the handshake of a security
+// mechanism, then messages of frames and a few commands. A ZmtpConnection is one end of one byte
+// stream. It reads only in pollEvent(), so its owner can stop between two messages. It also talks
+// to peers with ZMTP 3.0.
 // Spec: zmtp.md, after 37/ZMTP and 23/ZMTP.
 
 import { assert } from '../base/assert.ts'
 import { fromUtf8, NO_BYTES, Reader, utf8, Writer } from '../base/bytes.ts'
 import { WireError } from '../base/errors.ts'
 import { CAN_FREE } from '../base/free-buffer.ts'
-import { SealedTraffic } from './encrypted-traffic.ts'
+import { EncryptedTraffic } from './encrypted-traffic.ts'
 import { type Allocate, COMMAND, COMMAND_BYTES_MAX, FrameReader, MORE } from './frame-reader.ts'
 import { encodeMessage, FrameWriter } from './frame-writer.ts'
 import { GREETING_BYTES, greetingOf, isMechanism } from './greeting.ts'
 import {
-  decodeRollCommand,
-  encodeRollCommand,
-  type Roll,
-  type RollCall,
+  decodeHeartbeatCommand,
+  encodeHeartbeatCommand,
+  type HeartbeatList,
+  type HeartbeatListRequest,
 } from './indirect-heartbeat-commands.ts'
 import {
   type AnySocketType,
@@ -96,8 +96,8 @@ export type ZmtpEvent =
   | ZmtpMessage
   | { readonly type: 'pong'; readonly context: Uint8Array }
   | Subscription
-  | RollCall
-  | Roll
+  | HeartbeatListRequest
+  | HeartbeatList
   /**
    * Several frames were read without an event. There may be more to read, but let other connections
    * read first.
@@ -206,7 +206,7 @@ export class ZmtpConnection {
   #input: FrameReader | undefined
   #output: FrameWriter | undefined
   /** Undefined unless the mechanism changes the traffic, for instance by encryption. */
-  readonly #sealed: SealedTraffic | undefined
+  readonly #sealed: EncryptedTraffic | undefined
   #state: State
   #isReady = false
   #minor = 0
@@ -218,7 +218,7 @@ export class ZmtpConnection {
   #pongs = 0
   #hasPinged = false
   /** Whether messages are kept until they are confirmed. */
-  #keeps = false
+  #hasResendBuffer = false
   /** The value of `position` when the current FrameWriter was created. */
   #writerStart = 0
   /**
@@ -250,7 +250,7 @@ export class ZmtpConnection {
     this.#publishes = options.socketType.endsWith('PUB')
     this.#state = { type: 'greeting', mechanism: options.mechanism }
     const { seal } = options.mechanism
-    this.#sealed = seal && new SealedTraffic(seal)
+    this.#sealed = seal && new EncryptedTraffic(seal)
     this.#limits = options.limits
     this.#messageBytesMax = options.limits.messageBytesMax
     this.#allocate = options.allocate
@@ -437,33 +437,36 @@ export class ZmtpConnection {
   }
 
   /**
-   * Queues a call for the roll of the other side, or our roll (zmtp.md 9). The connection has to be
-   * ready.
+   * Queues a call for the heartbeat list of the other side, or our heartbeat list (zmtp.md 9). The
+   * connection has to be ready.
    */
-  sendRoll(command: RollCall | Roll): void {
-    this.#writer().command(command.type === 'roll' ? ROLL : ROLL_CALL, encodeRollCommand(command))
+  sendHeartbeatCommand(command: HeartbeatListRequest | HeartbeatList): void {
+    this.#writer().command(
+      command.type === 'roll' ? ROLL : ROLL_CALL,
+      encodeHeartbeatCommand(command),
+    )
   }
 
   /**
    * Keeps everything that is written from now on until confirm(), so that it can be written again
    * over another connection.
    */
-  keep(): void {
-    this.#keeps = true
-    this.#output?.keep()
+  startResendBuffer(): void {
+    this.#hasResendBuffer = true
+    this.#output?.startResendBuffer()
   }
 
   /**
-   * How many bytes were queued since keep(). Pass it to confirm() once the other side has answered
-   * a PING sent at this position.
+   * How many bytes were queued since startResendBuffer(). Pass it to confirm() once the other side
+   * has answered a PING sent at this position.
    */
   get position(): number {
     return this.#writerStart + (this.#output?.position ?? 0)
   }
 
   /** Bytes that were written and are still kept. */
-  get keptBytes(): number {
-    return this.#output?.keptBytes ?? 0
+  get resendBytes(): number {
+    return this.#output?.resendBytes ?? 0
   }
 
   /** The other side has everything up to a position. */
@@ -473,8 +476,28 @@ export class ZmtpConnection {
   }
 
   /** The unconfirmed messages, each as its frames. */
+  messagesToResend(): Iterable<readonly Uint8Array[]> {
+    return this.#output?.messagesToResend() ?? []
+  }
+
+  /** @deprecated Use `sendHeartbeatCommand()`. */
+  sendRoll(command: HeartbeatListRequest | HeartbeatList): void {
+    this.sendHeartbeatCommand(command)
+  }
+
+  /** @deprecated Use `startResendBuffer()`. */
+  keep(): void {
+    this.startResendBuffer()
+  }
+
+  /** @deprecated Use `resendBytes`. */
+  get keptBytes(): number {
+    return this.resendBytes
+  }
+
+  /** @deprecated Use `messagesToResend()`. */
   keptMessages(): Iterable<readonly Uint8Array[]> {
-    return this.#output?.keptMessages() ?? []
+    return this.messagesToResend()
   }
 
   /**
@@ -554,7 +577,7 @@ export class ZmtpConnection {
   }
 
   #writer(): FrameWriter {
-    this.#output ??= new FrameWriter(this.#keeps)
+    this.#output ??= new FrameWriter(this.#hasResendBuffer)
     return this.#output
   }
 
@@ -728,9 +751,9 @@ export class ZmtpConnection {
     } else if (this.#publishes) {
       return subscriptionInCommand(body, this.#limits.topicBytesMax)
     } else if (this.#socketType === 'ROUTER' || this.#socketType === 'DEALER') {
-      if (begins(body, ROLL)) return decodeRollCommand('roll', body.subarray(ROLL.length))
+      if (begins(body, ROLL)) return decodeHeartbeatCommand('roll', body.subarray(ROLL.length))
       if (begins(body, ROLL_CALL))
-        return decodeRollCommand('roll-call', body.subarray(ROLL_CALL.length))
+        return decodeHeartbeatCommand('roll-call', body.subarray(ROLL_CALL.length))
     }
     return undefined
   }

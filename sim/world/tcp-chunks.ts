@@ -2,7 +2,7 @@
 
 import type { DataInFlight } from './retransmission.ts'
 
-/** Bytes, or a message of message-link.ts. */
+/** Bytes, or a message of simulated-mesh-connection.ts. */
 export type Payload = Uint8Array | object
 
 /**

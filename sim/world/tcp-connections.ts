@@ -1,6 +1,6 @@
 // TCP between machines, as programs see it. Data arrives in order, and the window is limited. The
 // OS keeps working while its process is paused. A side may learn late or never that the other one
-// is gone. Connections carry bytes or, for message-link.ts, whole messages.
+// is gone. Connections carry bytes or, for simulated-mesh-connection.ts, whole messages.
 
 import type { Address, Stream } from '../../src/host/host.ts'
 import { Bottleneck } from './bottleneck.ts'

@@ -1,5 +1,5 @@
-// The only access to a node's internals (see src/node/assembly.ts), which the node's public class
-// hides from programs.
+// The only access to a node's internals (see src/node/node-assembly.ts), which the node's public
+// class hides from programs.
 
 /**
  * Keyed by the node's clock, because a wrapper or proxy of the node exposes the same clock object.

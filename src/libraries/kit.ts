@@ -78,19 +78,17 @@ export type { Channel, ChannelMessage } from '../node/channels/channel.ts'
 export { peerChannelsOf } from '../node/channels/peer-channels.ts'
 export type { SendQueues, SlowPeers } from '../node/channels/slow-peers.ts'
 export { describerOf } from '../node/descriptions/describer.ts'
-export { type DescriptionWatch, watchDescriptions } from '../node/descriptions/description-watch.ts'
+export { type DescriptionWatch, watchDescriptions } from '../node/descriptions/peer-descriptions.ts'
 export { type Actor, quoted, Rights, type Signed } from '../node/devices/rights.ts'
 export { meetChannel } from '../node/ending/young-node-delivery.ts'
 export type {
   DeliveryLimits,
-  EndMistake,
+  EndWarning,
   Exit,
   ReportUnsent,
   Unsent,
 } from '../node/lifecycle/stop-participant.ts'
 export { type FindOptions, type Found, type List, listsOf } from '../node/lists/list-queries.ts'
-export { warnOfDates } from '../node/mistakes/dates.ts'
-export { isOwnCall, mistakesOf } from '../node/mistakes/mistakes.ts'
 export { ownSenderOf } from '../node/own-sender.ts'
 export { text, type ValueEvent } from '../node/reporting/events.ts'
 export { listen, type StartedLoop, watchLoops } from '../node/reporting/library-listeners.ts'
@@ -98,6 +96,8 @@ export type { WarningEvent } from '../node/reporting/warning-event.ts'
 export type { WarningCode, WarningOptions } from '../node/reporting/warnings.ts'
 export type { MetricSource } from '../node/status/library-metrics.ts'
 export { Histogram, type MetricSample, type Metrics } from '../node/status/metrics.ts'
+export { warnOfDates } from '../node/usage-warnings/dates.ts'
+export { isOwnCall, usageWarningsOf } from '../node/usage-warnings/usage-warnings.ts'
 export { wantUnseen } from '../node/values/hidden-subscriptions.ts'
 export {
   type InputAt,
@@ -110,7 +110,7 @@ export {
   type PatternOf,
   type PatternsAt,
   validatorsOf,
-} from '../node/values/key-schemas.ts'
+} from '../node/values/key-validators.ts'
 export { VALUES_CHANNEL } from '../node/values/values.ts'
 export { awaitAnswers, doubtOf } from './await-answers.ts'
 export { ClosableEmitter } from './closable-emitter.ts'

@@ -9,9 +9,9 @@ import { UsageError } from '../errors.ts'
 import type { Withdrawal } from './channels/channel.ts'
 import type { Driver } from './driver.ts'
 import type { UnconfirmedSends } from './ending/unconfirmed-sends.ts'
-import type { ChangedBuffers } from './mistakes/changed-buffers.ts'
 import type { Settings } from './options/settings.ts'
 import type { SimulationHooks } from './transport/simulation-hooks.ts'
+import type { ChangedBuffers } from './usage-warnings/changed-buffers.ts'
 
 /** What the commands need of their node. */
 interface CommandsNode {

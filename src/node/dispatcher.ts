@@ -11,7 +11,6 @@ import type { Host } from '../host/host.ts'
 import type { Channels } from './channels/channels.ts'
 import type { Rights } from './devices/rights.ts'
 import type { Driver } from './driver.ts'
-import type { Mistakes } from './mistakes/mistakes.ts'
 import type { Settings } from './options/settings.ts'
 import type { PublicNode } from './public-node.ts'
 import {
@@ -24,6 +23,7 @@ import type { LibraryListeners } from './reporting/library-listeners.ts'
 import type { WarningEvent } from './reporting/warning-event.ts'
 import type { HeardEvents } from './status/heard-events.ts'
 import type { SimulationHooks } from './transport/simulation-hooks.ts'
+import type { UsageWarnings } from './usage-warnings/usage-warnings.ts'
 
 /** A feature that follows the events of its node. */
 export interface EventObserver {
@@ -39,7 +39,7 @@ interface DispatchingNode {
   readonly waiters: Waiters
   readonly driver: Driver
   readonly listeners: LibraryListeners
-  readonly mistakes: Mistakes
+  readonly usageWarnings: UsageWarnings
   readonly observers: readonly (EventObserver | undefined)[]
 
   // The features on the path of a message.
@@ -85,7 +85,7 @@ export class Dispatcher {
       signal?.removeEventListener('abort', end)
     }
     const overran = (): void => {
-      if (site !== undefined) this.#node.mistakes.warnSoon('events-missed', SLOW_LOOP, site)
+      if (site !== undefined) this.#node.usageWarnings.warnSoon('events-missed', SLOW_LOOP, site)
     }
 
     const stream = new EventStream(this.#node.settings.limits, ended, overran)

@@ -6,7 +6,7 @@
 import { NEVER } from '../../protocol/base/time.ts'
 import { channelOfGroup } from '../../protocol/channels/channels.ts'
 import type { Effect, PeerEvent, Trace } from '../../protocol/peers/effects.ts'
-import type { ConnectionId } from '../../protocol/peers/peer/link-state.ts'
+import type { ConnectionId } from '../../protocol/peers/peer/connection-states.ts'
 import { handshakeMs } from '../../protocol/peers/peer/liveness.ts'
 import type { SyncContacts } from '../../protocol/peers/sync/member-sync.ts'
 import { ZMTP_LIMITS } from '../../protocol/zmtp/zmtp.ts'
@@ -21,12 +21,10 @@ import { type AddressState, AddressWatcher } from './discovery/address-watcher.t
 import { endAtExit } from './ending/process-exit.ts'
 import { type RunningHandlers, Shutdown } from './ending/shutdown.ts'
 import type { Linger } from './ending/stop-deadlines.ts'
-import type { ConnectionChange, PeerChange } from './lifecycle/node-part.ts'
+import type { ConnectionNotice, PeerChange } from './lifecycle/node-part.ts'
 import { NodeTimer } from './lifecycle/node-timer.ts'
 import type { EventLogger } from './log/event-logger.ts'
-import type { LogExchange } from './log/log-channel.ts'
-import type { ChangedBuffers } from './mistakes/changed-buffers.ts'
-import type { Mistakes } from './mistakes/mistakes.ts'
+import type { LogChannel } from './log/log-channel.ts'
 import type { NodeContext } from './parts/context.ts'
 import { NodeParts } from './parts/node-parts.ts'
 import type { LyreEvent } from './reporting/events.ts'
@@ -36,11 +34,13 @@ import type { Metrics } from './status/metrics.ts'
 import type { Status, StatusHandlers } from './status/status.ts'
 import type { MeshHandlers, MeshOptions } from './transport/mesh.ts'
 import { Mesh } from './transport/mesh.ts'
-import type { Links, SimulationHooks } from './transport/simulation-hooks.ts'
+import type { MeshApi, SimulationHooks } from './transport/simulation-hooks.ts'
+import type { ChangedBuffers } from './usage-warnings/changed-buffers.ts'
+import type { UsageWarnings } from './usage-warnings/usage-warnings.ts'
 
 /** The objects that exist between start() and stop(). */
-interface Session {
-  readonly mesh: Links
+interface Running {
+  readonly mesh: MeshApi
   readonly watcher: AddressWatcher
   readonly timer: NodeTimer
 }
@@ -58,12 +58,12 @@ export interface DriverHandlers {
   readonly emit: (event: LyreEvent) => void
   readonly started: () => void
   readonly clock: NodeClock
-  readonly logExchange: LogExchange
+  readonly logExchange: LogChannel
   readonly problemsChanged: StatusHandlers['changed']
   /** The node has checked its timeouts. It does so at least once a second while it has peers. */
   readonly checked: () => void
   readonly changedBuffers: ChangedBuffers
-  readonly mistakes: Mistakes
+  readonly usageWarnings: UsageWarnings
   /** Lets collectors get the records of the last run. It never rejects. */
   readonly deliverEarlierRun: (signal: AbortSignal) => Promise<void>
 }
@@ -89,7 +89,7 @@ export class Driver {
   readonly #endHandler: (end: ProcessEnd) => void
   /** Whether the process exits, so that no later turn can write a message. */
   #isExiting = false
-  #session: Session | undefined
+  #running: Running | undefined
   #phase: Diagnostics['state'] = 'stopped'
   /** The last call of start(). Undefined if it has failed, or if stop() was called after it. */
   #lastStart: StartCall | undefined
@@ -129,9 +129,9 @@ export class Driver {
     this.#parts = new NodeParts(node, {
       now: () => this.now(),
       run: () => this.run(),
-      sooner: () => this.#armParts(),
+      rearmTimer: () => this.#armParts(),
       heardElsewhere: () => {
-        this.#session?.watcher.checkSoon()
+        this.#running?.watcher.checkSoon()
         this.#arm()
       },
       diagnostics: () => this.diagnostics(),
@@ -140,20 +140,20 @@ export class Driver {
       changed: handlers.problemsChanged,
       exchange: handlers.logExchange,
       settle: () => waiters.settle(),
-      write: () => this.#session?.mesh.flush(),
+      write: () => this.#running?.mesh.flush(),
     })
 
     this.shutdown = new Shutdown(this.#parts.list, {
       harmony: node.harmony,
       waiters,
-      mistakes: handlers.mistakes,
+      usageWarnings: handlers.usageWarnings,
       now: () => this.now(),
       run: () => this.run(),
       finishLog: () => this.#parts.log.finish(),
       warn: (text) => this.#warn({ type: 'warning', code: 'stop-hook-failed', text, causes: [] }),
     })
 
-    this.#endHandler = (end) => this.#handleEnd(end, handlers.mistakes)
+    this.#endHandler = (end) => this.#handleEnd(end, handlers.usageWarnings)
     node.host.watchEnd?.(this.#endHandler)
   }
 
@@ -194,12 +194,12 @@ export class Driver {
 
   /** The endpoint of our inbox. Undefined unless started. */
   get endpoint(): string | undefined {
-    return this.#session?.watcher.addressState.endpoint
+    return this.#running?.watcher.addressState.endpoint
   }
 
   /** The endpoints of all inboxes. Undefined unless started. */
-  get homes(): AddressState['homes'] | undefined {
-    return this.phase === 'started' ? this.#session?.watcher.addressState.homes : undefined
+  get ownEndpoints(): AddressState['ownEndpoints'] | undefined {
+    return this.phase === 'started' ? this.#running?.watcher.addressState.ownEndpoints : undefined
   }
 
   /** Whether the hubs and seeds of the options have answered. */
@@ -226,7 +226,7 @@ export class Driver {
   /** All that this node knows now. */
   diagnostics(): Diagnostics {
     const { uuid, name, harmony, host } = this.#node
-    const { mesh, watcher } = this.#session ?? {}
+    const { mesh, watcher } = this.#running ?? {}
     const { peers, messages, dials, arrivals, counters } = harmony.diagnostics(this.now())
     const {
       connections = 0,
@@ -287,7 +287,7 @@ export class Driver {
     return this.#jobs.take(async () => {
       this.#stopCount--
       try {
-        if (this.#session !== undefined) await this.#close(this.#session, linger, handlers)
+        if (this.#running !== undefined) await this.#close(this.#running, linger, handlers)
         else if (this.#endings.has(linger)) await this.#closeUnstarted(linger)
       } finally {
         this.#endings.delete(linger)
@@ -296,12 +296,12 @@ export class Driver {
   }
 
   async #open(call: StartCall): Promise<void> {
-    if (this.#session !== undefined) return
+    if (this.#running !== undefined) return
 
     this.#phase = 'starting'
     const { host, harmony, settings } = this.#node
     const { list } = this.#parts
-    let mesh: Links | undefined
+    let mesh: MeshApi | undefined
 
     try {
       if (this.#parts.log.takeEarlyEnd()) await this.#deliverEarlierLog(call)
@@ -315,7 +315,7 @@ export class Driver {
 
       const timer = new NodeTimer(host.clock, (lateMs) => this.#handleTimeout(lateMs))
       this.#startHarmony(addressState)
-      this.#session = { mesh, watcher, timer }
+      this.#running = { mesh, watcher, timer }
       for (const part of list) await part.start?.(addressState)
 
       this.#phase = 'started'
@@ -323,8 +323,8 @@ export class Driver {
       this.#partsAt = this.#parts.pollTimeout()
       this.run()
     } catch (error) {
-      this.#session?.timer.close()
-      this.#session = undefined
+      this.#running?.timer.close()
+      this.#running = undefined
       harmony.stop()
       this.run()
       this.#phase = 'stopped'
@@ -355,11 +355,11 @@ export class Driver {
   }
 
   /** Harmony starts only once the node has an address to announce to peers. */
-  #startHarmony({ endpoint, homes }: AddressState): void {
-    if (homes.length > 0) this.#node.harmony.start(endpoint, homes, this.headers)
+  #startHarmony({ endpoint, ownEndpoints }: AddressState): void {
+    if (ownEndpoints.length > 0) this.#node.harmony.start(endpoint, ownEndpoints, this.headers)
   }
 
-  #close({ mesh, timer }: Session, linger: Linger, handlers: RunningHandlers): Promise<void> {
+  #close({ mesh, timer }: Running, linger: Linger, handlers: RunningHandlers): Promise<void> {
     return this.shutdown.run(linger, handlers, {
       mesh,
       leave: () => {
@@ -368,7 +368,7 @@ export class Driver {
       },
       closeTimer: () => timer.close(),
       end: () => {
-        this.#session = undefined
+        this.#running = undefined
         this.#phase = 'stopped'
         this.#emitStop(linger)
       },
@@ -391,14 +391,14 @@ export class Driver {
   }
 
   /** The log also hears of the end of a node that does not run, so that it can save its records. */
-  #handleEnd(end: ProcessEnd, mistakes: Mistakes): void {
+  #handleEnd(end: ProcessEnd, usageWarnings: UsageWarnings): void {
     this.#parts.log.handleEnd(end)
     if (this.state === 'stopped' || end.type !== 'exit') return
 
     this.#isExiting = true
     const { harmony } = this.#node
-    const mesh = this.#session?.mesh
-    endAtExit({ harmony, shutdown: this.shutdown, mistakes, mesh, stops: this.#endings }, end)
+    const mesh = this.#running?.mesh
+    endAtExit({ harmony, shutdown: this.shutdown, usageWarnings, mesh, stops: this.#endings }, end)
   }
 
   // Carrying out what Harmony decides.
@@ -431,7 +431,7 @@ export class Driver {
 
   /** Keep this short. Each message passes here, and V8 inlines only small functions. */
   #execute(effect: Effect): void {
-    const mesh = this.#session?.mesh
+    const mesh = this.#running?.mesh
     switch (effect.type) {
       case 'whisper':
       case 'shout':
@@ -442,6 +442,8 @@ export class Driver {
         else mesh?.write(effect.connection)
         break
       case 'measure':
+        mesh?.requestZmtpPing(effect.connection)
+        break
       case 'hold':
       case 'resume':
       case 'share':
@@ -454,7 +456,7 @@ export class Driver {
         this.#dial(mesh, effect)
         break
       case 'close':
-        this.#dispatchLink(effect.connection, { type: 'closed', reason: effect.reason })
+        this.#dispatchConnection(effect.connection, { type: 'closed', reason: effect.reason })
         mesh?.close(effect.connection)
         break
       case 'seed':
@@ -468,9 +470,9 @@ export class Driver {
     }
   }
 
-  #dial(mesh: Links | undefined, effect: Extract<Effect, { readonly type: 'dial' }>): void {
+  #dial(mesh: MeshApi | undefined, effect: Extract<Effect, { readonly type: 'dial' }>): void {
     const { connection, endpoint, continues } = effect
-    this.#dispatchLink(connection, { type: 'dial', endpoint })
+    this.#dispatchConnection(connection, { type: 'dial', endpoint })
     mesh?.dial(connection, endpoint, continues)
   }
 
@@ -487,11 +489,11 @@ export class Driver {
     this.#emit(event)
   }
 
-  #dispatchLink(connection: ConnectionId, change: ConnectionChange): void {
+  #dispatchConnection(connection: ConnectionId, change: ConnectionNotice): void {
     // Name the peer only while it is entered, because parts forget a peer when it exits.
     const uuid = this.#node.harmony.uuidAt(connection)
     const peer = uuid === undefined ? undefined : this.#node.harmony.peer(uuid)?.uuid
-    for (const part of this.#parts.list) part.handleLink?.(connection, change, peer)
+    for (const part of this.#parts.list) part.handleConnection?.(connection, change, peer)
   }
 
   #trace(trace: Trace): void {
@@ -511,7 +513,7 @@ export class Driver {
 
   // Events of the mesh.
 
-  #createMesh(): Links {
+  #createMesh(): MeshApi {
     const options = meshOptionsOf(this.#node, this.#parts)
     const handlers = this.#createMeshHandlers()
     return (
@@ -523,10 +525,10 @@ export class Driver {
     const { harmony } = this.#node
     const { wire } = this.#parts
     return {
-      link: (connection, change) => {
+      changed: (connection, change) => {
         // Parts come first, because Harmony may forget the connection.
-        this.#dispatchLink(connection, change)
-        harmony.handleLink(connection, change, this.now())
+        this.#dispatchConnection(connection, change)
+        harmony.handleConnection(connection, change, this.now())
         if (change.type === 'measured') wire?.handleAnswer(connection)
         this.run()
       },
@@ -540,20 +542,20 @@ export class Driver {
         this.#drain()
       },
       roll: (connection, command, readAt) => {
-        harmony.handleRoll(connection, command, this.#since(readAt))
+        harmony.handleHeartbeatList(connection, command, this.#since(readAt))
         this.#drain()
       },
       heard: () => this.#arm(),
       mailbox: (connection) => harmony.mailbox(connection),
-      contactWith: (uuid) => harmony.contactWith(uuid),
+      sessionWith: (uuid) => harmony.sessionWith(uuid),
       written: (connection) => {
         this.#commandCount = 0
-        this.#changedBuffers.handleWritten(connection, this.#session?.mesh)
+        this.#changedBuffers.handleWritten(connection, this.#running?.mesh)
         harmony.handleWritten(connection, this.now())
         this.#waiters.settle()
         this.#arm()
       },
-      sooner: () => this.#arm(),
+      rearmTimer: () => this.#arm(),
     }
   }
 
@@ -569,9 +571,9 @@ export class Driver {
   // Time.
 
   #arm(): void {
-    const session = this.#session
-    if (session === undefined || this.#phase === 'stopping') return
-    const { mesh, watcher, timer } = session
+    const running = this.#running
+    if (running === undefined || this.#phase === 'stopping') return
+    const { mesh, watcher, timer } = running
     const machinesAt = Math.min(this.#node.harmony.pollTimeout(), mesh.pollTimeout())
     const at = Math.min(machinesAt, watcher.pollTimeout(), this.#partsAt)
     timer.set(at, this.#lastNow)
@@ -583,15 +585,15 @@ export class Driver {
   }
 
   #handleTimeout(lateMs: number): void {
-    const session = this.#session
-    if (session === undefined) return
+    const running = this.#running
+    if (running === undefined) return
     const { harmony } = this.#node
     const { list } = this.#parts
     const now = this.now()
-    const sleptMs = this.#checkAddresses(session, now)
+    const sleptMs = this.#checkAddresses(running, now)
     for (const part of list) part.handleDelay?.({ lateMs, sleptMs })
     for (const part of list) part.handleTimeout?.(now)
-    session.mesh.handleTimeout(now)
+    running.mesh.handleTimeout(now)
     harmony.handleTick(now)
     harmony.handleTimeout(now)
     if (sleptMs > 0) {
@@ -612,15 +614,15 @@ export class Driver {
    * Checks the addresses of the machine, if it is time to.
    * @returns how long the machine slept.
    */
-  #checkAddresses(session: Session, now: number): number {
+  #checkAddresses(running: Running, now: number): number {
     const { discoveries, list } = this.#parts
-    const checkResult = session.watcher.check(now, discoveries.heardAddresses())
+    const checkResult = running.watcher.check(now, discoveries.heardAddresses())
     if (checkResult === undefined) return 0
     const { sleptMs, mustFollow } = checkResult
     if (sleptMs > 0) this.#trace({ type: 'woke', reason: `slept ${Math.round(sleptMs)} ms` })
     if (sleptMs === 0 && !mustFollow && !list.some((part) => part.isPartial)) return 0
     this.#jobs
-      .take(() => this.#follow(session, sleptMs))
+      .take(() => this.#follow(running, sleptMs))
       .catch((error: unknown) => {
         this.#node.host.surface(error)
       })
@@ -629,15 +631,15 @@ export class Driver {
   }
 
   /** Moves the node to the current addresses of the machine. */
-  async #follow(session: Session, sleptMs: number): Promise<void> {
-    if (this.#session !== session || this.#phase !== 'started') return
-    const { watcher } = session
-    const wasOffline = watcher.addressState.homes.length === 0
+  async #follow(running: Running, sleptMs: number): Promise<void> {
+    if (this.#running !== running || this.#phase !== 'started') return
+    const { watcher } = running
+    const wasOffline = watcher.addressState.ownEndpoints.length === 0
     const { isElsewhere, isBack, failure } = await watcher.follow()
     const { addressState } = watcher
-    const { endpoint, homes } = addressState
+    const { endpoint, ownEndpoints } = addressState
     if (wasOffline) this.#startHarmony(addressState)
-    else if (isElsewhere) this.#node.harmony.move(endpoint, homes, this.now())
+    else if (isElsewhere) this.#node.harmony.move(endpoint, ownEndpoints, this.now())
     const change = { isElsewhere, isBack: isBack || sleptMs > 0 }
     const followed = this.#parts.list.map((part) => part.follow?.(addressState, change))
     if (isElsewhere) {
@@ -683,7 +685,7 @@ function meshOptionsOf({ uuid, settings, membership }: NodeContext, parts: NodeP
     handshakesMax: arrivalsMax,
     backlogBytesMax: Math.min(BACKLOG_BYTES_MAX, queueBytesMax / 4),
     unreadBytesMax,
-    keptBytesMax: queueBytesMax / 4,
+    resendBytesMax: queueBytesMax / 4,
     progressMs: settings.evasiveTimeoutMs / 5,
     traffic: parts.meter.traffic,
     tap: parts.wire?.tap,

@@ -1,5 +1,5 @@
 // The public class of a node. It checks the arguments of a program, and passes them to the parts
-// that assembly.ts has put together.
+// that node-assembly.ts has put together.
 
 import { EventEmitter } from 'eventemitter3'
 import { isUuid, type Uuid } from '../../protocol/base/bytes.ts'
@@ -26,7 +26,6 @@ import {
 import { noteStandby } from '../base/work-observer.ts'
 import { UsageError } from '../errors.ts'
 import type { Disk, Host } from '../host/host.ts'
-import { NodeAssembly } from './assembly.ts'
 import type { Channel } from './channels/channel.ts'
 import { checkGroup } from './commands.ts'
 import { awaitDrained, isCongested } from './congestion.ts'
@@ -39,6 +38,7 @@ import type { FindOptions, Found, List } from './lists/list-queries.ts'
 import { awaitStart } from './lists/sync-waits.ts'
 import { recordedLevelOf } from './log/foreign-levels.ts'
 import { readLogArguments } from './log/log-arguments.ts'
+import { NodeAssembly } from './node-assembly.ts'
 import type { LyreLimits, LyreOptions } from './options/options.ts'
 import { checkLogLevel, copyNodeOptions, resolveOptions } from './options/settings.ts'
 import type { LyreEvents } from './reporting/events.ts'
@@ -46,7 +46,7 @@ import { EVENT_NAMES, type LyreEvent, type OverrunEvent } from './reporting/even
 import { LOOP_STARTED } from './reporting/library-listeners.ts'
 import type { WarningEvent } from './reporting/warning-event.ts'
 import type { Sender } from './sender.ts'
-import { deliverEarlierRun, isCourier } from './siblings/earlier-run-courier.ts'
+import { deliverEarlierRun, isDeliveryVisitor } from './siblings/earlier-run-delivery.ts'
 import { createSibling } from './siblings/sibling-creation.ts'
 import { hooksOfSibling, type SiblingOptions } from './siblings/sibling-nodes.ts'
 import { createSubfolder } from './state/subfolders.ts'
@@ -573,7 +573,9 @@ export class Lyre extends EventEmitter<LyreEvents> {
     const peers = this.peersByHeader(ID_HEADER, id)
     if (!this.#node.rights.trustsId(id, peers)) return undefined
     // On a tie the later peer wins, because a node on a read-only SD card cannot count its starts.
-    return peers.sort((a, b) => startsOf(a) - startsOf(b)).findLast((peer) => !isCourier(peer))
+    return peers
+      .sort((a, b) => startsOf(a) - startsOf(b))
+      .findLast((peer) => !isDeliveryVisitor(peer))
   }
 
   /** All peers in this group. The node itself need not be in it. */
@@ -781,7 +783,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
     const level = known ?? recordedLevelOf(this)
     if (known === undefined) {
       const advice = `log() got no known level, and logs the record as ${level}: pass error, warning, info or debug first`
-      this.#node.mistakes.warnOfCall('level-unknown', advice, this.log)
+      this.#node.usageWarnings.warnOfCall('level-unknown', advice, this.log)
     }
     this.#driver.log.logText(level, text, fields)
     if (level === 'error' || level === 'warning') noteLogged(text, fields)

@@ -2,8 +2,8 @@
 // messages delay no stop, and they get no advice that is meant for a program (sender.ts).
 
 import { internalsOf } from '../base/internals.ts'
-import type { NodeAssembly } from './assembly.ts'
 import type { Lyre } from './lyre.ts'
+import type { NodeAssembly } from './node-assembly.ts'
 
 /** The methods of a node that tell the program from Lyre. */
 export type NodeSender = Pick<Lyre, 'join' | 'whisper' | 'shout' | 'set' | 'events'>

@@ -19,15 +19,15 @@ import { type Commands, checkGroup } from './commands.ts'
 import type { Rights } from './devices/rights.ts'
 import type { Driver } from './driver.ts'
 import type { ValueDelivery } from './ending/value-delivery.ts'
-import { warnOfDates } from './mistakes/dates.ts'
-import type { EarlyShouts } from './mistakes/early-shouts.ts'
-import { warnOfWildcard } from './mistakes/group-wildcards.ts'
-import type { Mistakes } from './mistakes/mistakes.ts'
-import type { VisitorShouts } from './mistakes/visitor-shouts.ts'
 import type { Settings } from './options/settings.ts'
 import type { PublicNode } from './public-node.ts'
 import { LATE_WORK, type LibraryListeners } from './reporting/library-listeners.ts'
 import type { SimulationHooks } from './transport/simulation-hooks.ts'
+import { warnOfDates } from './usage-warnings/dates.ts'
+import type { EarlyShouts } from './usage-warnings/early-shouts.ts'
+import { warnOfWildcard } from './usage-warnings/group-wildcards.ts'
+import type { UsageWarnings } from './usage-warnings/usage-warnings.ts'
+import type { VisitorShouts } from './usage-warnings/visitor-shouts.ts'
 import { isOfProgram, type ValueOptions, type Values } from './values/values.ts'
 
 /** The public method that the program has called, or undefined if Lyre itself sends. */
@@ -42,7 +42,7 @@ interface SendingNode {
   readonly channels: Channels | undefined
   readonly rights: Rights
   readonly listeners: LibraryListeners
-  readonly mistakes: Mistakes
+  readonly usageWarnings: UsageWarnings
   readonly earlyShouts: EarlyShouts
   readonly visitorShouts: VisitorShouts | undefined
   readonly valueDelivery: ValueDelivery
@@ -69,7 +69,7 @@ export class Sender {
     checkGroup(group)
     const name = channelOfGroup(group)
     if (name !== undefined) throw new UsageError(`${group} is a channel: use channel('${name}')`)
-    if (method !== undefined) warnOfWildcard(this.#node.mistakes, group, method)
+    if (method !== undefined) warnOfWildcard(this.#node.usageWarnings, group, method)
     return this.#node.commands.join(group)
   }
 
@@ -123,7 +123,7 @@ export class Sender {
     checkGroup(group)
     this.#noteIfLate()
     if (method === undefined) return 0
-    warnOfWildcard(node.mistakes, group, method)
+    warnOfWildcard(node.usageWarnings, group, method)
     earlyShouts.handleUnheard(group, method)
     return 0
   }

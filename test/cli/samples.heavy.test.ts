@@ -17,7 +17,7 @@ import { createLyre, type LogLine, NetworkKey } from '../../src/index.ts'
 import { openMap } from '../../src/libraries/maps/index.ts'
 import { LogArchive, ROTATION } from '../../src/log-store/archive.ts'
 import { readHistory } from '../../src/log-store/history-reader.ts'
-import { State } from '../../src/node/state/state-folder.ts'
+import { StateFolder } from '../../src/node/state/state-folder.ts'
 import { lyre, run } from '../support/command.ts'
 import { wholeList } from '../support/list-patterns.ts'
 import { freePort } from '../support/nodes.ts'
@@ -153,7 +153,7 @@ t.test('a state folder is read', async (t) => {
   const path = t.testdir({})
   cpSync(join(SAMPLES, 'state'), path, { recursive: true })
   const fresh = { id: '1'.repeat(32), uuid: '2'.repeat(32) }
-  const state = new State(systemStorage, { path, remember: true, fresh })
+  const state = new StateFolder(systemStorage, { path, remember: true, fresh })
   const { id, incarnation, remembered, problems } = state.diagnostics().identity
   t.same([id, state.uuid], ['d35eee5aed364a0c914875df98921bc8', 'a735237fbd7f47b89d220ec0e1bca5f5'])
   t.equal(incarnation, 1)

@@ -4,8 +4,8 @@ import type { Socket } from 'node:net'
 import t, { type Test } from 'tap'
 import { decodeLog, topicOf } from '../../protocol/index.ts'
 import { systemHost } from '../../src/host/system/index.ts'
-import { LogSender } from '../../src/node/log/pub-socket-sender.ts'
-import { LogReceiver } from '../../src/node/log/receiver.ts'
+import { LogReceiver } from '../../src/node/log/log-receiver.ts'
+import { PubSocketSender } from '../../src/node/log/pub-socket-sender.ts'
 import { eventually, Heard } from '../support/heard.ts'
 import { Link } from '../support/link.ts'
 import { entryOf, NODE, plain, RING } from '../support/log.ts'
@@ -15,12 +15,12 @@ import { serve } from '../support/stranger.ts'
 const ADDRESSES = ['127.0.0.1']
 const { clock } = systemHost
 
-function senderOf(t: Test, endpoint: string): LogSender {
+function senderOf(t: Test, endpoint: string): PubSocketSender {
   const timer = clock.timer(() => sender.handleTimeout(clock.now()))
-  const sender: LogSender = new LogSender(
+  const sender: PubSocketSender = new PubSocketSender(
     systemHost,
     { uuid: NODE, name: 'kitchen', level: 'info', ...RING },
-    { sooner: () => timer.set(sender.pollTimeout()) },
+    { rearmTimer: () => timer.set(sender.pollTimeout()) },
   )
   t.teardown(() => timer.set(Number.POSITIVE_INFINITY))
   t.teardown(() => sender.stop())
@@ -30,7 +30,7 @@ function senderOf(t: Test, endpoint: string): LogSender {
 }
 
 /** Logs this number of records over several turns. */
-async function burst(sender: LogSender, count: number): Promise<void> {
+async function burst(sender: PubSocketSender, count: number): Promise<void> {
   const text = 'x'.repeat(500)
   for (let index = 0; index < count; index++) {
     sender.log(entryOf(text))
@@ -108,7 +108,7 @@ t.test('a collector gets the records of other nodes', async (t) => {
     { level: 'info', holdMs: 10, connectionsMax: 10, ...OPEN },
     {
       event: (event) => events.add(plain(event)),
-      sooner: () => timer.set(receiver.pollTimeout()),
+      rearmTimer: () => timer.set(receiver.pollTimeout()),
     },
   )
   t.teardown(() => receiver.stop())

@@ -8,7 +8,7 @@ import t, { type Test } from 'tap'
 import { type CollectedEvent, topicOf } from '../../protocol/index.ts'
 import type { Stream } from '../../src/host/host.ts'
 import { systemHost } from '../../src/host/system/index.ts'
-import { LogReceiver } from '../../src/node/log/receiver.ts'
+import { LogReceiver } from '../../src/node/log/log-receiver.ts'
 import { type Child, startChild } from '../support/child.ts'
 import { eventually } from '../support/heard.ts'
 import { Link } from '../support/link.ts'
@@ -42,7 +42,7 @@ class Collector {
       { level: 'debug', holdMs: 20, connectionsMax: 10, ...OPEN },
       {
         event: (event) => this.#add(event),
-        sooner: () => this.#timer.set(this.receiver.pollTimeout()),
+        rearmTimer: () => this.#timer.set(this.receiver.pollTimeout()),
       },
     )
     t.teardown(() => this.stop())

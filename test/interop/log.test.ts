@@ -24,8 +24,8 @@ import {
 } from '../../protocol/index.ts'
 import { systemHost } from '../../src/host/system/index.ts'
 import { createLyre } from '../../src/index.ts'
-import { LogSender } from '../../src/node/log/pub-socket-sender.ts'
-import { LogReceiver } from '../../src/node/log/receiver.ts'
+import { LogReceiver } from '../../src/node/log/log-receiver.ts'
+import { PubSocketSender } from '../../src/node/log/pub-socket-sender.ts'
 import { Membership } from '../../src/node/security/membership.ts'
 import { type Child, startProgram } from '../support/child.ts'
 import { eventually, Heard } from '../support/heard.ts'
@@ -120,12 +120,12 @@ async function compiled(t: Test, type: 'sub' | 'xpub', endpoint?: string): Promi
 
 // Our side.
 
-function senderOf(t: Test, endpoint: string): LogSender {
+function senderOf(t: Test, endpoint: string): PubSocketSender {
   const timer = systemHost.clock.timer(() => sender.handleTimeout(systemHost.clock.now()))
-  const sender: LogSender = new LogSender(
+  const sender: PubSocketSender = new PubSocketSender(
     systemHost,
     { uuid: NODE, name: 'kitchen', level: 'debug', ...RING, ...OPEN },
-    { sooner: () => timer.set(sender.pollTimeout()) },
+    { rearmTimer: () => timer.set(sender.pollTimeout()) },
   )
   t.teardown(() => sender.stop())
   sender.start('tcp://127.0.0.1:1')
@@ -141,7 +141,7 @@ async function receiverOf(t: Test, level: LogLevel) {
     { level, holdMs: 5, connectionsMax: 10, ...OPEN },
     {
       event: (event) => heard.add(plain(event)),
-      sooner: () => timer.set(receiver.pollTimeout()),
+      rearmTimer: () => timer.set(receiver.pollTimeout()),
     },
   )
   t.teardown(() => receiver.stop())
@@ -149,7 +149,7 @@ async function receiverOf(t: Test, level: LogLevel) {
   return { receiver, heard, endpoint }
 }
 
-function say(sender: LogSender, text: string): void {
+function say(sender: PubSocketSender, text: string): void {
   for (const level of Object.values(LEVELS)) sender.log(entryOf(text, { level }))
 }
 

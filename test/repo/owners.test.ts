@@ -29,7 +29,7 @@ t.test('only ConnectionTable assigns to the record of a peer from outside', asyn
     )
   t.same([...new Set(found)].sort(), [
     'connection-table.ts hasNamedInbox',
-    'connection-table.ts inbound',
-    'connection-table.ts link',
+    'connection-table.ts inboundId',
+    'connection-table.ts outbound',
   ])
 })

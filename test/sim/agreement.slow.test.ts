@@ -7,7 +7,7 @@ import { Simulation, type SimulationOptions } from '../../sim/index.ts'
 import { Lyre } from '../../src/node/lyre.ts'
 import { text } from '../../src/node/reporting/events.ts'
 import { Mesh } from '../../src/node/transport/mesh.ts'
-import { zmtpLinks } from '../../src/node/transport/zmtp-link.ts'
+import { zmtpConnections } from '../../src/node/transport/zmtp-mesh-connection.ts'
 import { FaultyHost } from '../support/faulty-host.ts'
 import { holdsLater } from '../support/holds.ts'
 
@@ -42,7 +42,7 @@ class Network {
     const lyre: Lyre = new Lyre({ mailboxPort: PORT, ...options }, faulty.host, {
       ...HOOKS,
       createMesh: (meshOptions, handlers) => {
-        const create = zmtpLinks(faulty.host, meshOptions, handlers.contactWith)
+        const create = zmtpConnections(faulty.host, meshOptions, handlers.sessionWith)
         return new Mesh(faulty.host, meshOptions, handlers, (...given) =>
           this.#withoutResuming(create(...given), lyre),
         )

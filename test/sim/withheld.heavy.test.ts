@@ -7,7 +7,7 @@ import { NullMechanism, ZMTP_LIMITS, ZmtpConnection } from '../../protocol/zmtp/
 import { Simulation } from '../../sim/index.ts'
 import type { MulticastDnsSocket } from '../../src/host/host.ts'
 import type { Lyre } from '../../src/index.ts'
-import { writeOutput } from '../../src/node/transport/zmtp-link.ts'
+import { writeOutput } from '../../src/node/transport/zmtp-mesh-connection.ts'
 import { NOTHING, nodeOf, recordsFrom } from '../support/mdns.ts'
 import { meet } from './outages.ts'
 

@@ -12,9 +12,9 @@ import {
   type PeerEvent,
   type Trace,
 } from '../../protocol/index.ts'
-import type { ConnectionId } from '../../protocol/peers/peer/link-state.ts'
+import type { ConnectionId } from '../../protocol/peers/peer/connection-states.ts'
 import type { Source } from '../../protocol/peers/peer/peer-record.ts'
-import type { ContactToken } from '../../protocol/zmtp/session-mechanism.ts'
+import type { SessionToken } from '../../protocol/zmtp/session-mechanism.ts'
 import type { Frames, Headers, Hello, ZreCommand, ZreMessage } from '../../protocol/zre/zre.ts'
 
 /** Peers have numbers: number 1 is `p1`, at 10.0.0.1. This node is number 0. */
@@ -105,7 +105,7 @@ export function deedsOf(
     /**
      * Connections whose messages are kept, as a mesh does for peers that can continue a contact.
      */
-    readonly tokens?: ReadonlyMap<ConnectionId, ContactToken>
+    readonly tokens?: ReadonlyMap<ConnectionId, SessionToken>
   },
 ): Deed[] {
   const deeds: Deed[] = []
@@ -178,7 +178,7 @@ export class Machine {
   readonly traces: Trace[] = []
   /** Connections whose other side does not read. */
   readonly stalled = new Set<ConnectionId>()
-  readonly tokens = new Map<ConnectionId, ContactToken>()
+  readonly tokens = new Map<ConnectionId, SessionToken>()
   /** The sequence of the last message over each accepted connection. */
   readonly #sequences = new Map<ConnectionId, number>()
 
@@ -232,7 +232,7 @@ export class Machine {
   }
 
   link(connection: ConnectionId, change: LinkChange): string[] {
-    this.harmony.handleLink(connection, change, this.now)
+    this.harmony.handleConnection(connection, change, this.now)
     return this.settle()
   }
 

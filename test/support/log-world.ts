@@ -5,8 +5,8 @@
 
 import type { CollectedEvent } from '../../protocol/index.ts'
 import type { Host } from '../../src/host/host.ts'
-import { LogSender, type LogSenderOptions } from '../../src/node/log/pub-socket-sender.ts'
-import { LogReceiver, type LogReceiverOptions } from '../../src/node/log/receiver.ts'
+import { LogReceiver, type LogReceiverOptions } from '../../src/node/log/log-receiver.ts'
+import { type LogSenderOptions, PubSocketSender } from '../../src/node/log/pub-socket-sender.ts'
 import { NODE, plain, RING } from './log.ts'
 import { OPEN } from './open.ts'
 import { Raw } from './raw.ts'
@@ -20,19 +20,19 @@ export function senderOf(
   world: World,
   options: Partial<LogSenderOptions> = {},
   host: Host = world.host(),
-): LogSender {
+): PubSocketSender {
   const timer = host.clock.timer(() => sender.handleTimeout(world.now))
-  const sender: LogSender = new LogSender(
+  const sender: PubSocketSender = new PubSocketSender(
     host,
     { uuid: NODE, name: 'kitchen', level: 'debug', ...RING, ...options },
-    { sooner: () => timer.set(sender.pollTimeout()) },
+    { rearmTimer: () => timer.set(sender.pollTimeout()) },
   )
   sender.start('tcp://127.0.0.1:1')
   return sender
 }
 
 /** Announces a collector by the uuid of its node. */
-export function announce(sender: LogSender, endpoint = AT, uuid = endpoint): boolean {
+export function announce(sender: PubSocketSender, endpoint = AT, uuid = endpoint): boolean {
   return sender.announce(uuid, endpoint, ADDRESSES)
 }
 
@@ -49,7 +49,7 @@ export async function receiverOf(
     { level: 'debug', holdMs: 50, connectionsMax: 10, ...OPEN, ...options },
     {
       event: (event) => events.push(event),
-      sooner: () => timer.set(receiver.pollTimeout()),
+      rearmTimer: () => timer.set(receiver.pollTimeout()),
     },
   )
   await receiver.listen({ address: '127.0.0.1', port: PORT })

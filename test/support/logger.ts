@@ -4,14 +4,14 @@ import type { Test } from 'tap'
 import type { Timer } from '../../src/host/host.ts'
 import { systemHost } from '../../src/host/system/index.ts'
 import type { Lyre, LyreOptions } from '../../src/index.ts'
-import { LogSender } from '../../src/node/log/pub-socket-sender.ts'
+import { PubSocketSender } from '../../src/node/log/pub-socket-sender.ts'
 import { entryOf, RING } from './log.ts'
 import { createNode } from './nodes.ts'
 
 /** A node and its log. */
 export class Logger {
   readonly lyre: Lyre
-  readonly sender: LogSender
+  readonly sender: PubSocketSender
   readonly #timer: Timer
   #told = 0
 
@@ -19,10 +19,10 @@ export class Logger {
     const { clock } = systemHost
     this.#timer = clock.timer(() => this.sender.handleTimeout(clock.now()))
     this.lyre = lyre
-    this.sender = new LogSender(
+    this.sender = new PubSocketSender(
       systemHost,
       { uuid: lyre.uuid, name: lyre.name, level: 'debug', ...RING },
-      { sooner: () => this.#timer.set(this.sender.pollTimeout()) },
+      { rearmTimer: () => this.#timer.set(this.sender.pollTimeout()) },
     )
     this.sender.start(String(lyre.endpoint))
     lyre.on('enter', ({ peer }) => {

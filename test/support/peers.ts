@@ -14,6 +14,6 @@ export function peerOf(
 ): PeerRecord {
   const identity = { uuid: uuidOf(number), endpoint: endpointOf(number), source }
   const peer = new PeerRecord(identity, mailbox, 0)
-  peer.contact = 'entered'
+  peer.session = 'entered'
   return peer
 }

@@ -1,6 +1,6 @@
 /** One Harmony among Lyre nodes that answer by themselves. */
 
-import type { Roll } from '../../protocol/zmtp/indirect-heartbeat-commands.ts'
+import type { HeartbeatList } from '../../protocol/zmtp/indirect-heartbeat-commands.ts'
 import { endpointOf, helloOf, line, Machine, uuidOf } from './harmony.ts'
 
 export const NEW = { reportsProgress: true }
@@ -15,7 +15,7 @@ export class Village {
   /** The peers that send beacons. */
   readonly running = new Set<number>()
   /** What a watcher answers to a call. */
-  roll: (watcher: number) => Roll | undefined = () => undefined
+  roll: (watcher: number) => HeartbeatList | undefined = () => undefined
 
   constructor(count: number, options = NEW) {
     for (let peer = 1; peer <= count; peer++) {
@@ -48,10 +48,10 @@ export class Village {
       for (const deed of machine.effects()) {
         if (deed.type !== 'trace') lines.push(`${machine.now} ${line(deed)}`)
         const roll = deed.type === 'roll' ? this.roll(deed.connection) : undefined
-        if (roll !== undefined) harmony.handleRoll(deed.connection, roll, machine.now)
+        if (roll !== undefined) harmony.handleHeartbeatList(deed.connection, roll, machine.now)
         if (deed.type !== 'measure' || this.dead.has(deed.connection)) continue
         harmony.handleActivity(deed.connection, machine.now)
-        harmony.handleLink(deed.connection, { type: 'measured', roundTripMs: 0 }, machine.now)
+        harmony.handleConnection(deed.connection, { type: 'measured', roundTripMs: 0 }, machine.now)
       }
     }
     return lines

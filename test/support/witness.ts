@@ -1,7 +1,7 @@
 /** Checks all effects of one Harmony, and throws if one breaks a rule that always holds. */
 
 import type { PeerEvent } from '../../protocol/index.ts'
-import type { ConnectionId } from '../../protocol/peers/peer/link-state.ts'
+import type { ConnectionId } from '../../protocol/peers/peer/connection-states.ts'
 import { orderBrokenBy } from '../../sim/checker/event-order.ts'
 import { type Deed, isEvent } from './harmony.ts'
 

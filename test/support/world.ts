@@ -27,7 +27,7 @@ import type {
   Timer,
 } from '../../src/host/host.ts'
 import { chooseInterfaces } from '../../src/node/discovery/interfaces.ts'
-import type { Whereabouts } from '../../src/node/lifecycle/node-addresses.ts'
+import type { NodeAddresses } from '../../src/node/lifecycle/node-addresses.ts'
 import { testCiphers } from './ciphers.ts'
 import { WatchedStream } from './watched-stream.ts'
 
@@ -343,7 +343,7 @@ export function whereabouts(
   { interfaces }: Pick<World, 'interfaces'>,
   inboxPort: number,
   endpoint = `tcp://127.0.0.1:${inboxPort}`,
-): Whereabouts {
+): NodeAddresses {
   const { chosen } = chooseInterfaces(interfaces, [], { ipv6: true })
-  return { endpoint, places: chosen.map((chosen) => ({ chosen, inboxPort })) }
+  return { endpoint, inboxAddresses: chosen.map((chosen) => ({ chosen, inboxPort })) }
 }

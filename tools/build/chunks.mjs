@@ -25,10 +25,10 @@ const WITHOUT_NODE = {
 const ON_DEMAND = {
   state: ['src/node/state/state-folder.ts'],
   discovery: [
-    'src/node/discovery/gossip.ts',
-    'src/node/discovery/mdns.ts',
-    'src/node/discovery/scan.ts',
-    'src/node/discovery/seeds.ts',
+    'src/node/discovery/gossip-discovery.ts',
+    'src/node/discovery/mdns-discovery.ts',
+    'src/node/discovery/scan-discovery.ts',
+    'src/node/discovery/seed-discovery.ts',
   ],
   devices: [
     'src/node/devices/own-device.ts',

@@ -5,7 +5,7 @@
  */
 
 import { HARMONY_LIMITS, type PeerEvent } from '../../protocol/index.ts'
-import type { ConnectionId } from '../../protocol/peers/peer/link-state.ts'
+import type { ConnectionId } from '../../protocol/peers/peer/connection-states.ts'
 import type { Mailbox, Wire } from '../../protocol/peers/peer/mailbox.ts'
 import type { Frames, ZreCommand, ZreMessage } from '../../protocol/zre/zre.ts'
 import { endpointOf, harmonyOf, uuidOf } from '../../test/support/harmony.ts'
@@ -61,7 +61,7 @@ type Machine = {
   handleSeed(endpoint: string, now: number): void
   handleDiscovered(node: Peer & { readonly source: 'beacon' }, now: number): void
   handleGoodbyeHint(uuid: string, now: number): void
-  handleLink(connection: ConnectionId, change: { readonly type: string }, now: number): void
+  handleConnection(connection: ConnectionId, change: { readonly type: string }, now: number): void
   handleActivity(connection: ConnectionId, now: number): void
   handleMessage(connection: ConnectionId, message: ZreMessage, now: number): void
   handleTimeout(now: number): void
@@ -291,7 +291,7 @@ class HarmonyTrial implements Trial {
     this.#input(undefined, `up ${connection.id} ${peer?.uuid}`)
     const answers = peer !== PEERS[3]
     const change = { type: 'up', uuid: peer?.uuid, address, answers, sequence }
-    this.#harmony.handleLink(connection.id, change, this.#now)
+    this.#harmony.handleConnection(connection.id, change, this.#now)
     this.#wait(0)
   }
 
@@ -320,7 +320,11 @@ class HarmonyTrial implements Trial {
   #lose(connection: Connection, type: string): void {
     this.#connections.delete(connection.id)
     this.#input(undefined, `${type} ${connection.id}`)
-    this.#harmony.handleLink(connection.id, { type, reason: type } as { type: string }, this.#now)
+    this.#harmony.handleConnection(
+      connection.id,
+      { type, reason: type } as { type: string },
+      this.#now,
+    )
     this.#wait(0)
   }
 
@@ -335,7 +339,7 @@ class HarmonyTrial implements Trial {
   #measured({ id }: Connection): void {
     this.#input(undefined, `measured ${id}`)
     const change = { type: 'measured', roundTripMs: 1 }
-    this.#harmony.handleLink(id, change, this.#now)
+    this.#harmony.handleConnection(id, change, this.#now)
     this.#wait(0)
   }
 

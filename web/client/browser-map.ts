@@ -19,7 +19,7 @@ import type {
   MapWaitOptions,
   SharedMap,
 } from '../../src/libraries/maps/types.ts'
-import { type KeySchemas, KeyValidators } from '../../src/node/values/key-schemas.ts'
+import { type KeySchemas, KeyValidators } from '../../src/node/values/key-validators.ts'
 import { READ_ONLY, type TabLine } from '../shared/tab-protocol.ts'
 import { type JoinedTab, requestsOf, valueToJson } from './browser-lyre.ts'
 import { HAS_LEFT } from './connection.ts'

@@ -7,7 +7,7 @@ import {
   type KeyOf,
   type KeySchemas,
   KeyValidators,
-} from '../../src/node/values/key-schemas.ts'
+} from '../../src/node/values/key-validators.ts'
 import {
   type InvalidHandler,
   topicOf,

@@ -15,12 +15,15 @@ const PAUSE_MS = 1_500
 /** An unanswered ZMTP PING, and the mailbox position at which it was sent. */
 export interface Request extends Mark {
   readonly at: number
-  /** When data last arrived over the link. Initially the time at which the PING was sent. */
+  /**
+   * When data last arrived over the outbound connection. Initially the time at which the PING was
+   * sent.
+   */
   progressAt: number
 }
 
 /** The peers that have to be asked soon, and those that have not answered. */
-export class Confirmations {
+export class DeliveryConfirmations {
   readonly #peers = new Set<PeerRecord>()
   readonly #requests = new Map<PeerRecord, Request>()
   #at = NEVER
@@ -67,7 +70,7 @@ export class Confirmations {
     return now - liveness.answeredAt >= INTERVAL_MS
   }
 
-  /** Data has come back over the link of a peer. */
+  /** Data has come back over the outbound connection of a peer. */
   handleProgress(peer: PeerRecord, now: number): void {
     const request = this.#requests.get(peer)
     if (request !== undefined) request.progressAt = now
@@ -81,13 +84,13 @@ export class Confirmations {
     if (mark !== undefined) peer.mailbox.confirm(mark)
   }
 
-  /** A link moves from one peer to another, so its pending request moves too. */
+  /** An outbound connection moves from one peer to another, so its pending request moves too. */
   handOver(from: PeerRecord, to: PeerRecord): void {
     const request = this.#requests.get(from)
     if (request !== undefined) this.#requests.set(to, request)
   }
 
-  /** The link of a peer is gone. */
+  /** The outbound connection of a peer is gone. */
   remove(peer: PeerRecord): void {
     this.#peers.delete(peer)
     this.#requests.delete(peer)

@@ -3,8 +3,8 @@
 // Spec: links.md 7.
 
 import type { PeerRecord } from '../peer/peer-record.ts'
-import type { Confirmations } from './delivery-confirmations.ts'
-import { isNearLimit } from './mailbox-limits.ts'
+import type { DeliveryConfirmations } from './delivery-confirmations.ts'
+import { isNearLimit } from './mailbox-limiter.ts'
 
 /** A smaller message does not block a link for seconds. */
 export const LARGE_BYTES = 65_536
@@ -18,13 +18,13 @@ const CHECK_MS = 1_000
 /** A long queue to which the program adds. */
 interface Watch {
   readonly beganAt: number
-  /** The bytes that were on their way then. */
+  /** The bytes that were in flight then. */
   readonly bytes: number
   addedAt: number
   programBytes: number
 }
 
-/** A time in which more than the bound has been on its way without a break. */
+/** A time in which more than the bound has been in flight without a break. */
 interface Overrun {
   readonly beganAt: number
   /** The `programBytes` at which the program's messages had filled the bound. */
@@ -33,7 +33,7 @@ interface Overrun {
 
 interface LargeMessage {
   readonly bytes: number
-  /** The position of its end in the load of the link. */
+  /** The position of its end in BytesInFlight. */
   readonly endPosition: number
 }
 
@@ -50,26 +50,26 @@ export interface LongQueue {
 export class LongQueues {
   /** The first queue that was long for long enough, and that the program has caused. */
   first: LongQueue | undefined = undefined
-  readonly #confirmations: Confirmations
+  readonly #confirmations: DeliveryConfirmations
   readonly #watches = new WeakMap<PeerRecord, Watch>()
   readonly #overruns = new WeakMap<PeerRecord, Overrun>()
   readonly #largest = new WeakMap<PeerRecord, LargeMessage>()
 
-  constructor(confirmations: Confirmations) {
+  constructor(confirmations: DeliveryConfirmations) {
     this.#confirmations = confirmations
   }
 
   /**
    * Notes whether the program should be waiting. Only an answer changes the bound or shortens the
    * queue, so call this before and after each answer.
-   * @param boundBytes the most bytes that should be on their way to the peer.
+   * @param boundBytes the most bytes that should be in flight to the peer.
    */
-  handleLoad(peer: PeerRecord, boundBytes: number, now: number): void {
-    const { load } = peer.mailbox
-    if (load.bytes <= boundBytes) {
+  handleInFlight(peer: PeerRecord, boundBytes: number, now: number): void {
+    const { inFlight } = peer.mailbox
+    if (inFlight.bytes <= boundBytes) {
       this.#overruns.delete(peer)
     } else if (!this.#overruns.has(peer)) {
-      const programBytes = load.programBytes - load.bytesOf(undefined) + boundBytes
+      const programBytes = inFlight.programBytes - inFlight.bytesOf(undefined) + boundBytes
       this.#overruns.set(peer, { beganAt: now - CHECK_MS, programBytes })
     }
   }
@@ -77,13 +77,13 @@ export class LongQueues {
   /** A message of more than LARGE_BYTES is about to be queued. */
   handleLarge(peer: PeerRecord, bytes: number): void {
     if (bytes < this.#largestBytesOf(peer)) return
-    this.#largest.set(peer, { bytes, endPosition: peer.mailbox.load.endPosition + bytes })
+    this.#largest.set(peer, { bytes, endPosition: peer.mailbox.inFlight.endPosition + bytes })
   }
 
-  /** Call it about once a second for each peer that has messages on their way. */
+  /** Call it about once a second for each peer that has messages in flight. */
   check(peer: PeerRecord, boundBytes: number, now: number): void {
-    const { bytes, programBytes } = peer.mailbox.load
-    this.handleLoad(peer, boundBytes, now)
+    const { bytes, programBytes } = peer.mailbox.inFlight
+    this.handleInFlight(peer, boundBytes, now)
     const queueMs = this.#queueMsOf(peer)
     if (queueMs <= LONG_MS) return
 
@@ -106,9 +106,9 @@ export class LongQueues {
 
   /** How long messages wait for a Lyre peer that is reading. 0 for other peers. */
   #queueMsOf(peer: PeerRecord): number {
-    const { load, estimate } = peer.mailbox
+    const { inFlight, estimate } = peer.mailbox
     if (!peer.resumable || peer.state !== 'entered') return 0
-    const estimatedMs = estimate?.isQueued ? estimate.queueMs(load.bytes) : 0
+    const estimatedMs = estimate?.isQueued ? estimate.queueMs(inFlight.bytes) : 0
 
     // No answer arrives while one message fills the link, but the peer reports its progress.
     const request = this.#confirmations.requestTo(peer)
@@ -121,18 +121,18 @@ export class LongQueues {
    */
   #surplusBytesOf(peer: PeerRecord, now: number): number {
     const overrun = this.#overruns.get(peer)
-    const { load, estimate } = peer.mailbox
+    const { inFlight, estimate } = peer.mailbox
     if (overrun === undefined || estimate === undefined) return 0
 
     // A program that waits still exceeds the bound by one message.
-    const addedBytes = load.programBytes - overrun.programBytes - this.#largestBytesOf(peer)
+    const addedBytes = inFlight.programBytes - overrun.programBytes - this.#largestBytesOf(peer)
     return addedBytes - estimate.bytesPerMs * (now - overrun.beganAt)
   }
 
-  /** The size of the largest message that is on its way, or 0 if none is large. */
+  /** The size of the largest message that is in flight, or 0 if none is large. */
   #largestBytesOf(peer: PeerRecord): number {
-    const { load } = peer.mailbox
+    const { inFlight } = peer.mailbox
     const { bytes = 0, endPosition = 0 } = this.#largest.get(peer) ?? {}
-    return endPosition > load.position - load.unconfirmedBytes ? bytes : 0
+    return endPosition > inFlight.position - inFlight.unconfirmedBytes ? bytes : 0
   }
 }

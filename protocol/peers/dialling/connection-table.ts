@@ -1,22 +1,22 @@
 // Knows which connections belong to which peer, and is the only place that changes that. A peer has
-// a link, over which this node sends, and an inbound connection, over which the peer sends. One
-// connection may be both (harmony.md 5.11).
+// an outbound connection, over which this node sends, and an inbound connection, over which the
+// peer sends. One connection may be both (harmony.md 5.11).
 // Spec: harmony.md 2.10.
 
 import type { Queue } from '../../base/queue.ts'
-import type { Confirmations } from '../delivery/delivery-confirmations.ts'
+import type { DeliveryConfirmations } from '../delivery/delivery-confirmations.ts'
 import type { Effect, Up } from '../effects.ts'
 import type { AwakeClock } from '../liveness/awake-clock.ts'
 import type { QuietPeerQueue } from '../liveness/quiet-peer-queue.ts'
-import type { ConnectionId, Link } from '../peer/link-state.ts'
+import type { ConnectionId, Outbound } from '../peer/connection-states.ts'
 import type { PeerRecord } from '../peer/peer-record.ts'
-import type { Dials } from './dial-scheduler.ts'
+import type { DialScheduler } from './dial-scheduler.ts'
 
-/** The components of the peer machine that are notified when a link changes. */
+/** The components of the peer machine that are notified when an outbound connection changes. */
 interface Listeners {
   readonly clock: AwakeClock
-  readonly confirmations: Confirmations
-  readonly dials: Dials
+  readonly confirmations: DeliveryConfirmations
+  readonly dials: DialScheduler
   readonly effects: Queue<Effect>
   readonly quietPeers: QuietPeerQueue
 }
@@ -56,7 +56,7 @@ export class ConnectionTable {
     return this.#owners.get(endpoint)
   }
 
-  // Outbound connections (links).
+  // Outbound connections.
 
   /**
    * Begins a dial to the endpoint of a peer.
@@ -64,8 +64,8 @@ export class ConnectionTable {
    */
   dial(peer: PeerRecord): ConnectionId {
     const connection = ++this.#dialCount
-    const { link } = peer
-    const downAt = 'downAt' in link ? link.downAt : this.#listeners.clock.now
+    const { outbound } = peer
+    const downAt = 'downAt' in outbound ? outbound.downAt : this.#listeners.clock.now
     this.#occupy(peer, { state: 'dialling', connection, downAt })
     return connection
   }
@@ -77,14 +77,14 @@ export class ConnectionTable {
     { uuid, answers, localAddress }: Up,
   ): void {
     this.#listeners.dials.end(peer, { isAnswered: true })
-    peer.link = { state: 'own', connection, answers, localAddress }
+    peer.outbound = { state: 'own', connection, answers, localAddress }
     peer.hasNamedInbox = uuid !== undefined
   }
 
-  /** The connection that came from a peer becomes its link. */
+  /** The connection that came from a peer becomes its outbound connection. */
   share(peer: PeerRecord, connection: ConnectionId): void {
     this.#listeners.dials.remove(peer)
-    peer.link = { state: 'shared', connection }
+    peer.outbound = { state: 'shared', connection }
     peer.hasNamedInbox = true
     this.#listeners.effects.push({ type: 'share', connection })
   }
@@ -94,51 +94,51 @@ export class ConnectionTable {
    * `to`.
    */
   handOver(from: PeerRecord, to: PeerRecord): void {
-    const { link } = from
-    if (link.state !== 'own') return
+    const { outbound } = from
+    if (outbound.state !== 'own') return
     this.#listeners.confirmations.handOver(from, to)
     this.#detach(from)
     this.#listeners.dials.remove(to)
-    this.#occupy(to, link)
+    this.#occupy(to, outbound)
     to.hasNamedInbox = false
   }
 
-  #occupy(peer: PeerRecord, link: Link & { readonly state: 'dialling' | 'own' }): void {
-    peer.link = link
-    this.#peers.set(link.connection, peer)
+  #occupy(peer: PeerRecord, outbound: Outbound & { readonly state: 'dialling' | 'own' }): void {
+    peer.outbound = outbound
+    this.#peers.set(outbound.connection, peer)
     this.#owners.set(peer.endpoint, peer)
   }
 
   // Inbound connections.
 
   /**
-   * A peer has sent its HELLO over a connection. If our link is not up, its downtime counts from
-   * now.
+   * A peer has sent its HELLO over a connection. If our outbound connection is not up, its downtime
+   * counts from now.
    */
   accept(peer: PeerRecord, connection: ConnectionId): void {
-    const { link } = peer
-    if ('downAt' in link) peer.link = { ...link, downAt: this.#listeners.clock.now }
+    const { outbound } = peer
+    if ('downAt' in outbound) peer.outbound = { ...outbound, downAt: this.#listeners.clock.now }
     this.#peers.set(connection, peer)
-    peer.inbound = connection
+    peer.inboundId = connection
   }
 
   /** A peer sends over another connection from now on. */
   replaceInbound(peer: PeerRecord, connection: ConnectionId, reason: string): void {
     this.closeInbound(peer, reason)
     this.#peers.set(connection, peer)
-    peer.inbound = connection
+    peer.inboundId = connection
   }
 
   // Closing.
 
-  /** Closes the link of a peer, or ends its dial. */
+  /** Closes the outbound connection of a peer, or ends its dial. */
   closeOutbound(peer: PeerRecord, reason: string): void {
-    if (peer.link.state !== 'down') this.close(peer.link.connection, reason)
+    if (peer.outbound.state !== 'down') this.close(peer.outbound.connection, reason)
   }
 
   /** Closes the connection over which a peer sends. */
   closeInbound(peer: PeerRecord, reason: string): void {
-    if (peer.inbound !== undefined) this.close(peer.inbound, reason)
+    if (peer.inboundId !== undefined) this.close(peer.inboundId, reason)
   }
 
   /** Closes any connection. */
@@ -152,26 +152,26 @@ export class ConnectionTable {
     const peer = this.#peers.get(connection)
     if (peer === undefined) return
     this.#peers.delete(connection)
-    if (connection === peer.inbound) peer.inbound = undefined
-    if (connection === peer.link.connection) this.#detach(peer)
+    if (connection === peer.inboundId) peer.inboundId = undefined
+    if (connection === peer.outbound.connection) this.#detach(peer)
   }
 
   #detach(peer: PeerRecord): void {
     const { clock, confirmations, dials, quietPeers } = this.#listeners
-    const { link, endpoint } = peer
-    if (link.state === 'dialling') dials.end(peer, { isAnswered: false })
+    const { outbound, endpoint } = peer
+    if (outbound.state === 'dialling') dials.end(peer, { isAnswered: false })
     if (this.#owners.get(endpoint) === peer) this.#owners.delete(endpoint)
     confirmations.remove(peer)
     quietPeers.remove(peer, this.#listeners.clock.now)
-    peer.link = { state: 'down', downAt: 'downAt' in link ? link.downAt : clock.now }
+    peer.outbound = { state: 'down', downAt: 'downAt' in outbound ? outbound.downAt : clock.now }
     peer.mailbox.detach()
   }
 
   /** The node stops. Only the connections that can carry a GOODBYE are remembered. */
   stop(): void {
     this.#owners.clear()
-    for (const [connection, { outbound }] of this.#peers) {
-      if (connection !== outbound) this.#peers.delete(connection)
+    for (const [connection, { outboundId }] of this.#peers) {
+      if (connection !== outboundId) this.#peers.delete(connection)
     }
   }
 

@@ -19,7 +19,7 @@ import type { PeerRecord, Source } from '../peer/peer-record.ts'
 /** The first dials are spread over this time when a hundred or more nodes appear at once. */
 const CROWD_SPREAD_MS = 200
 /** How long a dial may take before it is aborted for a waiting peer. */
-const PATIENCE_MS = 5_000
+const DIAL_TIMEOUT_MS = 5_000
 /**
  * Peers that wait for their first dial do not expire for this long after another peer has answered
  * a dial.
@@ -41,7 +41,7 @@ const UNANSWERED_DIAL_MS = 50
  */
 const UNANSWERED_BURST_FACTOR = 4
 /** TCP and ZMTP take one round trip each. */
-export const DIAL = { roundTripCount: 2, patienceMs: 50 }
+export const DIAL = { roundTripCount: 2, timeoutMs: 50 }
 /** Offset that moves a waiting peer ahead of or behind all peers of normal priority. */
 const PRIORITY_OFFSET = 2 ** 40
 /** The order of waiting peers, by what is known about them and their source. */
@@ -103,7 +103,7 @@ interface VacantEndpoint {
 }
 
 /** The dials of one node. */
-export class Dials {
+export class DialScheduler {
   readonly #clock: AwakeClock
   readonly #surroundings: Surroundings
   readonly #uuid: Uuid
@@ -225,7 +225,7 @@ export class Dials {
   vacantUntil(peer: PeerRecord): number {
     const vacant = this.#vacant.get(peer.endpoint)
     if (vacant === undefined || vacant.peer === peer) return -NEVER
-    const isHeard = peer.inbound !== undefined || peer.liveness.beaconAt >= vacant.at
+    const isHeard = peer.inboundId !== undefined || peer.liveness.beaconAt >= vacant.at
     return isHeard ? -NEVER : (this.#waiting.get(vacant.peer)?.dialAt ?? -NEVER)
   }
 
@@ -380,7 +380,7 @@ export class Dials {
   #slotAt({ dials, congestionControl }: DialQueue): number {
     if (dials.size < this.#dialsMax) return congestionControl.nextAt
     const [oldest] = dials.values()
-    return (oldest as Dial).beganAt + PATIENCE_MS
+    return (oldest as Dial).beganAt + DIAL_TIMEOUT_MS
   }
 
   #isBefore(one: QueuedDial, other: QueuedDial): boolean {

@@ -12,7 +12,7 @@ import type { PeerRecord } from '../peer/peer-record.ts'
 const UUIDS_MAX = 256
 
 /** The forgotten nodes that may have a HELLO of this node. */
-export class Greeted {
+export class GreetedNodes {
   readonly #uuids = new Set<Uuid>()
 
   has(uuid: Uuid): boolean {

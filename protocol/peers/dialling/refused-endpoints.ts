@@ -3,12 +3,12 @@
 // Spec: harmony.md 2.16, after 37/ZMTP "Error Handling".
 
 import { RecentMap } from '../../base/recent-map.ts'
-import type { LinkChange } from '../effects.ts'
+import type { ConnectionChange } from '../effects.ts'
 
 const WAIT_MIN_MS = 1_000
 const WAIT_MAX_MS = 60_000
 
-type RefusalCode = (LinkChange & { readonly type: 'refused' })['code']
+type RefusalCode = (ConnectionChange & { readonly type: 'refused' })['code']
 
 interface Refusal {
   readonly reason: string
@@ -18,7 +18,7 @@ interface Refusal {
 }
 
 /** The latest refusals of a node, at most `endpointsMax`. */
-export class Refusals {
+export class RefusedEndpoints {
   /** By endpoint, the oldest first. */
   readonly #refusals: RecentMap<string, Refusal>
 

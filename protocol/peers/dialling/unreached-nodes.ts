@@ -36,8 +36,8 @@ export class UnreachedNodes {
   }
 
   /** Call it before a HELLO is discarded, because a foreign node reconnects without a new one. */
-  keepHello({ uuid, contact, resumable, groups }: PeerRecord): void {
-    if (contact !== 'heard' || resumable) return
+  keepHello({ uuid, session, resumable, groups }: PeerRecord): void {
+    if (session !== 'hello-received' || resumable) return
     this.note(uuid, { groups: groups.size <= GROUPS_MAX ? groups : undefined })
   }
 

@@ -70,7 +70,7 @@ export interface Attempt {
    * The minimum time for which an unanswered attempt occupies the window. It is short, so that dead
    * peers cost little.
    */
-  readonly patienceMs: number
+  readonly timeoutMs: number
 }
 
 /** The network conditions that pacing depends on. */
@@ -117,7 +117,7 @@ export class CongestionControl {
   /** When the next attempt may begin. */
   get nextAt(): number {
     const beganAt = this.#beganAts.at(-this.#effectiveWindow)
-    return Math.max(this.#pausedUntil, beganAt === undefined ? -NEVER : beganAt + this.#patienceMs)
+    return Math.max(this.#pausedUntil, beganAt === undefined ? -NEVER : beganAt + this.#timeoutMs)
   }
 
   handleBegin(now: number): void {
@@ -146,7 +146,7 @@ export class CongestionControl {
     const ms = now - beganAt
     const windowSize = this.#effectiveWindow
     const wasFull = this.#beganAts.length >= windowSize
-    const isOldest = !this.#beganAts.some((at) => at < beganAt && now - at < this.#patienceMs)
+    const isOldest = !this.#beganAts.some((at) => at < beganAt && now - at < this.#timeoutMs)
     this.#remove(beganAt, now)
     this.#answeredAt = now
     this.#isMeasured = true
@@ -187,14 +187,14 @@ export class CongestionControl {
     )
   }
 
-  get #patienceMs(): number {
-    const { kind, roundTripCount, patienceMs } = this.#attempt
+  get #timeoutMs(): number {
+    const { kind, roundTripCount, timeoutMs } = this.#attempt
     if (kind === 'retry') return NEVER
     const { crowdCount, roundTrips } = this.#surroundings
     const slowMs = roundTripCount * Math.min(PAUSE_MS_MAX, 2 * roundTrips.longestMs)
     const isGuessed = kind === 'first' && !this.#isMeasured
     const guessMs = isGuessed ? Math.min(GUESS_MS_MAX, GUESS_MS_PER_NODE * crowdCount) : 0
-    return Math.max(patienceMs, slowMs, guessMs)
+    return Math.max(timeoutMs, slowMs, guessMs)
   }
 
   /**

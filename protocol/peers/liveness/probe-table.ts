@@ -23,7 +23,7 @@ export interface Probe {
 }
 
 /** The open probes of a node. Few peers have one, so records of peers have no fields for them. */
-export class Probes {
+export class ProbeTable {
   readonly #probes = new Map<PeerRecord, Probe>()
 
   /** The open probe of a peer. */

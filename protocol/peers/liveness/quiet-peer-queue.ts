@@ -38,7 +38,7 @@ export class QuietPeerQueue {
 
   constructor(surroundings: Surroundings) {
     this.#congestionControl = new CongestionControl(
-      { kind: 'usual', roundTripCount: 1, patienceMs: 50 },
+      { kind: 'usual', roundTripCount: 1, timeoutMs: 50 },
       surroundings,
     )
   }
@@ -66,19 +66,19 @@ export class QuietPeerQueue {
   /**
    * The result of a check of all peers.
    * @param waiting the peers to ping, the most urgent one last.
-   * @param link `deaf`: none of many peers was heard lately. `cut`: that has lasted so long that
-   *   they are evasive.
+   * @param outbound `deaf`: none of many peers was heard lately. `cut`: that has lasted so long
+   *   that they are evasive.
    * @param holdMs how long beacons and indirect heartbeats take to arrive again once the link is
    *   back.
    */
   handleSweep(
     waiting: PeerRecord[],
-    link: 'works' | 'deaf' | 'cut',
+    outbound: 'works' | 'deaf' | 'cut',
     { now, holdMs }: { readonly now: number; readonly holdMs: number },
   ): void {
-    if (this.#isCutOff && link === 'works') this.#holdUntil = now + holdMs
-    this.#isCutOff = link === 'cut'
-    this.#suspectsOwnLink = link !== 'works'
+    if (this.#isCutOff && outbound === 'works') this.#holdUntil = now + holdMs
+    this.#isCutOff = outbound === 'cut'
+    this.#suspectsOwnLink = outbound !== 'works'
     this.#waiting = waiting
     this.#allowance = this.#suspectsOwnLink || now < this.#holdUntil ? 1 : NEVER
   }
@@ -141,7 +141,7 @@ export class QuietPeerQueue {
     this.#renewals.delete(peer)
   }
 
-  /** The link of a peer is gone. */
+  /** The outbound connection to a peer is gone. */
   remove(peer: PeerRecord, now: number): void {
     const pingedAt = this.#pinged.get(peer)
     if (pingedAt !== undefined) this.#congestionControl.handleEnd(pingedAt, now)

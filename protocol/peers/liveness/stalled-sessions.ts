@@ -1,18 +1,18 @@
-// Detects stalled sessions ("jams"). Each new connection succeeds, so the peer looks healthy, but
+// Detects stalled sessions. Each new connection succeeds, so the peer looks healthy, but
 // the same message never arrives.
 // Spec: harmony.md 5.18, zmtp.md 10.
 
 import { NEVER } from '../../base/time.ts'
-import type { JamCause, JamClaim } from '../../zmtp/stall-report.ts'
+import type { StallCause, StallReport } from '../../zmtp/stall-report.ts'
 import type { Peer, PeerRecord } from '../peer/peer-record.ts'
-import type { ContactOffer } from '../peer/session-resumption.ts'
+import type { SessionOffer } from '../peer/session-resumption.ts'
 
 /** A stalled session: its messages do not get through in one direction. */
-export interface Jam {
+export interface StalledSession {
   readonly peer: Peer
   /** `out`: our messages. */
   readonly direction: 'in' | 'out'
-  readonly cause: JamCause
+  readonly cause: StallCause
 }
 
 /**
@@ -27,11 +27,11 @@ const GRACE_MS = 3_000
 interface Blockage {
   readonly count: number
   readonly since: number
-  cause: JamCause
+  cause: StallCause
   /** Whether a second connection has begun by resending the blocked message. */
   isRepeated?: boolean
-  /** When it starts to be reported as a jam. */
-  jamAt: number
+  /** When it starts to be reported as stalled. */
+  stallAt: number
 }
 
 /** The stalled sessions of one node. They are rare, so PeerRecord has no fields for them. */
@@ -40,27 +40,30 @@ export class StalledSessions {
   readonly #in = new Map<PeerRecord, Blockage>()
 
   /** The stall to report in the next handshake with a peer, if any. */
-  claimFor(peer: PeerRecord, now: number): JamClaim | undefined {
+  claimFor(peer: PeerRecord, now: number): StallReport | undefined {
     const blockage = this.#out.get(peer)
-    if (blockage === undefined || peer.link.state === 'own') return undefined
+    if (blockage === undefined || peer.outbound.state === 'own') return undefined
     const { count, cause, since } = blockage
     return now - since >= ATTEMPTS_APART_MS ? { count, cause } : undefined
   }
 
-  /** A connection resumes a session. Call this before the connection becomes the peer's link. */
-  handleContinued(peer: PeerRecord, { read, jam }: ContactOffer, now: number): void {
-    if (jam?.count === peer.resumption.received && this.#in.get(peer)?.count !== jam.count) {
-      this.#in.set(peer, { ...jam, since: now, jamAt: now + GRACE_MS })
+  /**
+   * A connection resumes a session. Call this before the connection becomes the peer's outbound
+   * connection.
+   */
+  handleContinued(peer: PeerRecord, { read, jam: stall }: SessionOffer, now: number): void {
+    if (stall?.count === peer.resumption.received && this.#in.get(peer)?.count !== stall.count) {
+      this.#in.set(peer, { ...stall, since: now, stallAt: now + GRACE_MS })
     }
-    if (peer.link.state === 'own' || read >= peer.mailbox.writtenCount) return
+    if (peer.outbound.state === 'own' || read >= peer.mailbox.writtenCount) return
     const blockage = this.#out.get(peer)
     if (blockage?.count !== read) {
-      this.#out.set(peer, { count: read, since: now, cause: 'breaks', jamAt: NEVER })
+      this.#out.set(peer, { count: read, since: now, cause: 'breaks', stallAt: NEVER })
       return
     }
     blockage.isRepeated = true
     if (this.claimFor(peer, now) !== undefined) {
-      blockage.jamAt = Math.min(blockage.jamAt, now + GRACE_MS)
+      blockage.stallAt = Math.min(blockage.stallAt, now + GRACE_MS)
     }
   }
 
@@ -95,11 +98,14 @@ export class StalledSessions {
     }
   }
 
-  list(now: number): Jam[] {
+  list(now: number): StalledSession[] {
     if (this.#out.size + this.#in.size === 0) return []
-    const of = (blockages: Map<PeerRecord, Blockage>, direction: Jam['direction']): Jam[] =>
+    const of = (
+      blockages: Map<PeerRecord, Blockage>,
+      direction: StalledSession['direction'],
+    ): StalledSession[] =>
       [...blockages]
-        .filter(([peer, { jamAt }]) => peer.present && now >= jamAt)
+        .filter(([peer, { stallAt }]) => peer.present && now >= stallAt)
         .map(([peer, { cause }]) => ({ peer: peer.view(), direction, cause }))
     return [...of(this.#out, 'out'), ...of(this.#in, 'in')]
   }

@@ -17,7 +17,7 @@ const OTHER_ENDPOINTS_MAX = 7
  */
 const ELSEWHERE_MS = 2_500
 /** Minimum time between two probes that are caused by beacons from another endpoint. */
-const ELSEWHERE_REST_MS = 30_000
+const ELSEWHERE_PAUSE_MS = 30_000
 /** A peer is missing after this many dials that did not find it. */
 const ABSENT_MAX = 2
 
@@ -39,7 +39,7 @@ export class AddressBook {
   /** When the last beacon arrived from the endpoint that we dial. */
   #hereAt: number
   /** When beacons from another endpoint last caused a probe of the peer. */
-  #doubtedAt = -NEVER
+  #probedAt = -NEVER
   /**
    * The endpoint at which our last successful dial reached the peer. The empty string if the peer
    * has moved since.
@@ -64,7 +64,7 @@ export class AddressBook {
   #guessed: string | undefined = undefined
   /**
    * The endpoint at which a node with this peer's uuid did not recognize our session. Cleared when
-   * we have a link again.
+   * we have a connection to it again.
    */
   #denied: string | undefined = undefined
 
@@ -161,9 +161,9 @@ export class AddressBook {
    */
   handleElsewhere(heardAt: number, now: number): boolean {
     const isQuiet = now - Math.max(heardAt, this.#hereAt) >= ELSEWHERE_MS
-    const isRested = this.#doubtedAt < this.#hereAt || now - this.#doubtedAt >= ELSEWHERE_REST_MS
-    if (isQuiet && isRested) this.#doubtedAt = now
-    return isQuiet && isRested
+    const hasPaused = this.#probedAt < this.#hereAt || now - this.#probedAt >= ELSEWHERE_PAUSE_MS
+    if (isQuiet && hasPaused) this.#probedAt = now
+    return isQuiet && hasPaused
   }
 
   /**
@@ -171,11 +171,11 @@ export class AddressBook {
    * @param isResumed whether the connection resumes a session.
    */
   handleAccepted(address: string, { isResumed = false } = {}): void {
-    const former = this.#reached || this.#endpoint
-    if (isResumed && address !== this.#reportedBy && this.isOnReporterHost(former)) {
+    const previous = this.#reached || this.#endpoint
+    if (isResumed && address !== this.#reportedBy && this.isOnReporterHost(previous)) {
       // The peer has moved, so guess its new address with the old port. Another machine may get the
       // old address, and refuse our dials.
-      this.#guessed = formatEndpoint(address, parseEndpoint(former)?.port ?? 0)
+      this.#guessed = formatEndpoint(address, parseEndpoint(previous)?.port ?? 0)
       this.handleReport(this.#guessed)
       this.#reached = ''
     }

@@ -2,7 +2,7 @@
 // wait beside its mailbox, so other messages overtake them.
 // Spec: links.md 6.
 
-import type { CountedMessage } from '../../links/link-load.ts'
+import type { CountedMessage } from '../../links/bytes-in-flight.ts'
 
 /** What this file needs of a waiting message. */
 export interface HeldMessage extends CountedMessage {

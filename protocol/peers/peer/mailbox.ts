@@ -5,10 +5,10 @@
 // Spec: harmony.md 4.1, 5.7 to 5.10, 7.6 to 7.8.
 
 import type { QueuePosition } from '../../base/queue-position.ts'
+import { BytesInFlight, OVERHEAD_BYTES } from '../../links/bytes-in-flight.ts'
 import { LinkEstimate, PING_BYTES_ASSUMED, PINGS_PER_WINDOW } from '../../links/link-estimate.ts'
-import { LinkLoad, OVERHEAD_BYTES } from '../../links/link-load.ts'
 import { COPY_BYTES_MAX } from '../../zmtp/frame-writer.ts'
-import type { ContactToken } from '../../zmtp/session-mechanism.ts'
+import type { SessionToken } from '../../zmtp/session-mechanism.ts'
 import type { ZreCommand } from '../../zre/zre.ts'
 import { LatestShouts } from './latest-shouts.ts'
 import { CONGESTED_BYTES_MAX, type MailboxLimits, MessageQueue } from './message-queue.ts'
@@ -31,9 +31,9 @@ export interface Wire {
  * The transport fills this object. The mailbox only holds it, because it belongs to the session,
  * not to a connection.
  */
-export interface KeptMessages {
+export interface ResendableMessages {
   /** Proves to the peer that another connection comes from this node. */
-  readonly token: ContactToken
+  readonly token: SessionToken
   /** How many messages of this session the peer is known to have. */
   readonly confirmed: number
 }
@@ -74,24 +74,24 @@ export class Mailbox {
    * The messages of this epoch that may have to be written again. Undefined if the peer cannot
    * continue its session.
    */
-  kept: KeptMessages | undefined = undefined
+  kept: ResendableMessages | undefined = undefined
   /**
    * The path of the last connection over which the mailbox was written in this epoch.
    * @internal
    */
   path: NetworkPath | undefined = undefined
   /**
-   * The bytes that are on their way.
+   * The bytes that are in flight.
    * @internal
    */
-  readonly load = new LinkLoad()
+  readonly inFlight = new BytesInFlight()
   /**
    * Undefined until the link has had something to carry in this epoch.
    * @internal
    */
   estimate: LinkEstimate | undefined = undefined
   /**
-   * The position in `load` at which a new connection has last resumed the session.
+   * The position in `inFlight` at which a new connection has last resumed the session.
    * @internal
    */
   resumedPosition = 0
@@ -114,15 +114,15 @@ export class Mailbox {
   #wireBytesMax = 0
   /** Bytes since push() last asked for a write. It starts full, so that the first message asks. */
   #newBytes = NEW_BYTES_MAX
-  /** Whether the application has sent a message since the last ask(). */
-  #isUnasked = false
-  /** The number of the PING that ask() has queued last. */
-  #askedPingCount = 0
+  /** Whether the application has sent a message since the last confirming PING was queued. */
+  #hasContentSincePing = false
+  /** The number of the PING that queueConfirmingPing() has queued last. */
+  #confirmingPingNumber = 0
 
   constructor(counts: MessageCounts, limits: MailboxLimits) {
     this.#counts = counts
-    this.#queue = new MessageQueue(counts, limits, this.load)
-    this.#written = new WrittenMessages(counts, this.load)
+    this.#queue = new MessageQueue(counts, limits, this.inFlight)
+    this.#written = new WrittenMessages(counts, this.inFlight)
   }
 
   // Sessions.
@@ -155,8 +155,8 @@ export class Mailbox {
     this.#isOpen = false
     this.#wire = undefined
     this.#newBytes = NEW_BYTES_MAX
-    this.#isUnasked = this.#queue.contentCount > 0
-    this.#askedPingCount = 0
+    this.#hasContentSincePing = this.#queue.contentCount > 0
+    this.#confirmingPingNumber = 0
     return this.#written.endSession()
   }
 
@@ -184,14 +184,15 @@ export class Mailbox {
 
     // Only application messages have `bytes` above 0, so most skip the check of their content.
     const isCounted = message.bytes > 0 || isContent(message)
-    if (isCounted) this.#isUnasked = true
+    if (isCounted) this.#hasContentSincePing = true
 
     const wire = this.#wire
     const isNext = queue.count === 0 && this.#isOpen && this.#hello === undefined
     if (isNext && wire !== undefined && wire.outputBytes < this.#wireBytesMax) {
       if (isCounted) {
         this.#counts.sent++
-        if (message.sender === undefined) this.load.programBytes += message.bytes + OVERHEAD_BYTES
+        if (message.sender === undefined)
+          this.inFlight.programBytes += message.bytes + OVERHEAD_BYTES
       }
       written.add(message, isCounted)
       wire.send(message, written.sequence)
@@ -336,7 +337,7 @@ export class Mailbox {
   refuse(): void {
     this.#counts.sent++
     this.#counts.dropped++
-    this.load.programBytes += OVERHEAD_BYTES
+    this.inFlight.programBytes += OVERHEAD_BYTES
   }
 
   /**
@@ -366,7 +367,7 @@ export class Mailbox {
   confirmCount(count: number, contents: number): void {
     const written = this.#written
     const messages = written.epochStart + count
-    this.resumedPosition = this.load.position
+    this.resumedPosition = this.inFlight.position
     written.confirm({ messages, contents: written.contentCount - contents })
   }
 
@@ -402,17 +403,27 @@ export class Mailbox {
    * Queues a PING behind all content, unless one is there already.
    * @returns whether the caller has to start a write.
    */
-  ask(): boolean {
-    if (!this.#isUnasked) return false
-    this.#isUnasked = false
+  queueConfirmingPing(): boolean {
+    if (!this.#hasContentSincePing) return false
+    this.#hasContentSincePing = false
     const mustWrite = this.push({ type: 'ping', bytes: 0, holders: 0 })
-    this.#askedPingCount = this.pingCount
+    this.#confirmingPingNumber = this.pingCount
     return mustWrite
   }
 
-  /** Whether the PING that ask() queued is still unanswered. */
+  /** Whether the PING of queueConfirmingPing() is still unanswered. */
+  get awaitsConfirmingPing(): boolean {
+    return this.#written.answerCount < this.#confirmingPingNumber
+  }
+
+  /** @deprecated Use `queueConfirmingPing()`. */
+  ask(): boolean {
+    return this.queueConfirmingPing()
+  }
+
+  /** @deprecated Use `awaitsConfirmingPing`. */
   get asked(): boolean {
-    return this.#written.answerCount < this.#askedPingCount
+    return this.awaitsConfirmingPing
   }
 
   /** The peer answered the oldest open ZRE PING, so it has read everything before that PING. */
@@ -445,11 +456,11 @@ export class Mailbox {
    * @internal
    */
   get isPingDue(): boolean {
-    const { position, unconfirmedBytes } = this.load
-    const unaskedBytes = position - this.#written.markedBytes
-    if (unaskedBytes < unconfirmedBytes / PINGS_PER_WINDOW) return false
+    const { position, unconfirmedBytes } = this.inFlight
+    const bytesSincePing = position - this.#written.markedBytes
+    if (bytesSincePing < unconfirmedBytes / PINGS_PER_WINDOW) return false
     if (unconfirmedBytes <= CONGESTED_BYTES_MAX && !this.estimate?.isQueued) return false
-    return unaskedBytes >= (this.estimate?.pingBytes ?? PING_BYTES_ASSUMED)
+    return bytesSincePing >= (this.estimate?.pingBytes ?? PING_BYTES_ASSUMED)
   }
 
   /**
@@ -533,7 +544,7 @@ export class Mailbox {
   get unreadBytes(): number {
     const { contents = -1, bytes = 0 } = this.#trackedSends.answered ?? {}
     return contents >= this.#written.settled.contents
-      ? this.load.position - bytes
+      ? this.inFlight.position - bytes
       : Number.POSITIVE_INFINITY
   }
 

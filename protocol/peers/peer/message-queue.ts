@@ -2,7 +2,7 @@
 // Spec: harmony.md 4.8, 7.6 to 7.8.
 
 import { channelOfGroup, MEMBERS_GROUP } from '../../channels/channels.ts'
-import type { LinkLoad } from '../../links/link-load.ts'
+import type { BytesInFlight } from '../../links/bytes-in-flight.ts'
 import type { ZreCommand } from '../../zre/zre.ts'
 import { isContent, type MessageCounts, type QueuedMessage } from './queued-message.ts'
 
@@ -48,7 +48,7 @@ export class MessageQueue {
   isCongested = false
   readonly limits: MailboxLimits
   readonly #counts: MessageCounts
-  readonly #load: LinkLoad
+  readonly #inFlight: BytesInFlight
   /** A message that has left or was dropped leaves a gap, which is undefined. */
   #messages = NO_MESSAGES
   /** The index of the first waiting message. */
@@ -57,10 +57,10 @@ export class MessageQueue {
   /** By group, the index at which the search for its oldest message continues. */
   #oldest: Map<string, number> | undefined
 
-  constructor(counts: MessageCounts, limits: MailboxLimits, load: LinkLoad) {
+  constructor(counts: MessageCounts, limits: MailboxLimits, inFlight: BytesInFlight) {
     this.#counts = counts
     this.limits = limits
-    this.#load = load
+    this.#inFlight = inFlight
   }
 
   /** How many messages came from the application itself. Channels repair their own losses. */
@@ -77,7 +77,7 @@ export class MessageQueue {
     if (!isContent(message)) return
 
     this.contentCount++
-    this.#load.add(message)
+    this.#inFlight.add(message)
     this.bytes += message.bytes
     this.largestBytes = Math.max(this.largestBytes, message.bytes)
     this.#counts.sent++
@@ -180,7 +180,7 @@ export class MessageQueue {
     if (!isContent(message)) return
 
     this.contentCount--
-    this.#load.remove(message)
+    this.#inFlight.remove(message)
     this.bytes -= message.bytes
     this.#counts.waiting--
     if (--message.holders === 0) this.#counts.waitingBytes -= message.bytes

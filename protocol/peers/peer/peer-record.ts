@@ -8,16 +8,16 @@ import { publicGroups } from '../../channels/channels.ts'
 import type { Claim, Device } from '../../devices/device.ts'
 import { type Headers, type Hello, NO_HEADERS, type ZreMessage } from '../../zre/zre.ts'
 import { AddressBook } from './address-book.ts'
+import type { ConnectionId, Outbound } from './connection-states.ts'
 import { DialBackoff } from './dial-backoff.ts'
-import type { ConnectionId, Link } from './link-state.ts'
 import { Liveness } from './liveness.ts'
 import type { Mailbox } from './mailbox.ts'
-import { Resumption } from './session-resumption.ts'
+import { SessionResumption } from './session-resumption.ts'
 import {
-  type ContactChange,
-  type ContactEvent,
-  type ContactState,
   changeOf,
+  type SessionChange,
+  type SessionEvent,
+  type SessionState,
 } from './session-states.ts'
 
 /**
@@ -45,7 +45,7 @@ export type PeerState =
  * The state of the connection over which this node sends to a peer. Only earlier versions use
  * `asking`.
  */
-export type LinkState = 'down' | 'dialling' | 'asking' | 'up'
+export type OutboundState = 'down' | 'dialling' | 'asking' | 'up'
 
 /** A snapshot of another node. It does not change: get a new one by `lyre.peer(uuid)`. */
 export interface Peer {
@@ -99,7 +99,7 @@ const NO_GROUPS: readonly string[] = Object.freeze([])
 
 /**
  * The record of one peer. Only its own methods change it, except that ConnectionTable writes
- * `link`, `inbound` and `hasNamedInbox`.
+ * `outbound`, `inboundId` and `hasNamedInbox`.
  */
 export class PeerRecord {
   /** The key of the record in the table of peers. While `isSeed`, it is the endpoint. */
@@ -110,24 +110,24 @@ export class PeerRecord {
   readonly addressBook: AddressBook
   readonly backoff = new DialBackoff()
   readonly liveness: Liveness
-  readonly resumption = new Resumption()
+  readonly resumption = new SessionResumption()
   /** The messages that wait for it. */
   mailbox: Mailbox
 
-  link: Link
-  /** The connection over which the peer sends. It may be that of the link. */
-  inbound: ConnectionId | undefined = undefined
+  outbound: Outbound
+  /** The connection over which the peer sends. It may be the same as the outbound one. */
+  inboundId: ConnectionId | undefined = undefined
   /**
    * Whether the peer's inbox identifies itself by its uuid in the handshake, as Lyre's inboxes do.
    */
   hasNamedInbox = false
 
   /** The session state: which of the two HELLOs are valid. */
-  contact: ContactState = 'strange'
+  session: SessionState = 'none'
   /** How many HELLO messages this node has sent to it. */
   epoch = 0
   /** When our last HELLO was sent. */
-  greetedAt = -NEVER
+  helloSentAt = -NEVER
   /**
    * When this node began to wait for the peer to enter. While the peer is present: when it entered.
    */
@@ -177,7 +177,7 @@ export class PeerRecord {
     this.sinceAt = now
     this.reportedAt = now
     this.liveness = new Liveness(now)
-    this.link = { state: 'down', downAt: now }
+    this.outbound = { state: 'down', downAt: now }
   }
 
   /** The endpoint that this node dials. */
@@ -187,24 +187,24 @@ export class PeerRecord {
 
   /** Whether the application sees the peer: from `enter` until `exit`. */
   get present(): boolean {
-    return this.contact === 'entered'
+    return this.session === 'entered'
   }
 
   /** The connection over which this node can send now. */
-  get outbound(): ConnectionId | undefined {
-    const { link } = this
-    return link.state === 'dialling' ? undefined : link.connection
+  get outboundId(): ConnectionId | undefined {
+    const { outbound } = this
+    return outbound.state === 'dialling' ? undefined : outbound.connection
   }
 
   /** Whether this node can send now. */
   get isUp(): boolean {
-    return this.outbound !== undefined
+    return this.outboundId !== undefined
   }
 
   /** Whether a ZMTP PING can be sent now, and will be answered. */
   get canAnswerPing(): boolean {
-    const { link } = this
-    return link.state === 'shared' || (link.state === 'own' && link.answers)
+    const { outbound } = this
+    return outbound.state === 'shared' || (outbound.state === 'own' && outbound.answers)
   }
 
   /** Whether the session can be resumed over another connection. True for Lyre nodes. */
@@ -213,18 +213,18 @@ export class PeerRecord {
   }
 
   /** Whether the peer notices by itself if its connection is dead (harmony.md 4.12). */
-  get detectsDeadLinks(): boolean {
+  get detectsDeadConnections(): boolean {
     return this.resumption.reportsProgress && this.hasBothDirections
   }
 
   /** Whether its HELLO is valid. */
   get hasValidHello(): boolean {
-    return this.contact === 'entered' || this.contact === 'heard'
+    return this.session === 'entered' || this.session === 'hello-received'
   }
 
   /** Whether both sides can send now. */
   get hasBothDirections(): boolean {
-    return this.isUp && this.inbound !== undefined
+    return this.isUp && this.inboundId !== undefined
   }
 
   get groups(): ReadonlySet<string> {
@@ -232,9 +232,9 @@ export class PeerRecord {
   }
 
   get state(): PeerState {
-    if (this.contact === 'entered') return this.liveness.state
-    if (this.contact === 'greeted' && this.isUp) return 'greeted'
-    return this.link.state === 'dialling' ? 'dialling' : 'discovered'
+    if (this.session === 'entered') return this.liveness.state
+    if (this.session === 'hello-sent' && this.isUp) return 'greeted'
+    return this.outbound.state === 'dialling' ? 'dialling' : 'discovered'
   }
 
   /** The snapshot that the application gets. */
@@ -263,15 +263,15 @@ export class PeerRecord {
   }
 
   /** @returns the event to emit to the application, if any. */
-  change(event: ContactEvent): ContactChange['emit'] {
-    const { to, emit } = changeOf(this.contact, event)
-    this.contact = to
+  change(event: SessionEvent): SessionChange['emit'] {
+    const { to, emit } = changeOf(this.session, event)
+    this.session = to
     return emit
   }
 
   /** Our HELLO is sent. */
-  handleGreeted(now: number): void {
-    this.greetedAt = now
+  handleHelloSent(now: number): void {
+    this.helloSentAt = now
     this.epoch++
     // It may enter now, so it gets the full time again before it is forgotten.
     if (this.resumable) this.sinceAt = now
@@ -281,11 +281,11 @@ export class PeerRecord {
    * Takes over the mailbox of `other`, because the HELLO that we sent to `other` reached this peer
    * instead (harmony.md 2.15).
    */
-  inheritGreeting(other: PeerRecord): void {
+  inheritHello(other: PeerRecord): void {
     const { mailbox } = other
     other.mailbox = this.mailbox
     this.mailbox = mailbox
-    this.greetedAt = other.greetedAt
+    this.helloSentAt = other.helloSentAt
     this.epoch++
   }
 
@@ -401,7 +401,7 @@ export interface PeerDiagnostics extends Peer {
   readonly unreachableCode?: 'list-refused' | 'endpoint-taken' | 'handshake-lost' | 'other'
   /** How many HELLO messages this node has sent to the peer. */
   readonly epoch: number
-  readonly link: LinkState
+  readonly link: OutboundState
   /** Messages that wait in the queue for this peer. */
   readonly waiting: number
   /** Bytes of content in this queue. */
@@ -427,7 +427,7 @@ export interface PeerDiagnostics extends Peer {
 
 /** A snapshot of a peer for diagnostics(). */
 export function diagnose(peer: PeerRecord, now: number): PeerDiagnostics {
-  const { state, connection: outbound = 0 } = peer.link
+  const { state, connection: outbound = 0 } = peer.outbound
   return {
     ...peer.view(),
     source: peer.source,
@@ -445,6 +445,6 @@ export function diagnose(peer: PeerRecord, now: number): PeerDiagnostics {
     beaconMsAgo: now - peer.liveness.beaconAt,
     roundTripMs: peer.liveness.roundTripMs ?? null,
     failureCount: peer.backoff.failureCount,
-    connections: { inbound: peer.inbound ?? 0, outbound },
+    connections: { inbound: peer.inboundId ?? 0, outbound },
   }
 }

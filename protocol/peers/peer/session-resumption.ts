@@ -1,11 +1,11 @@
 // Session resumption: counts the messages between this node and a Lyre node, so that their session
-// ("contact") can continue over another connection without lost or duplicate messages.
+// ("session") can continue over another connection without lost or duplicate messages.
 // Spec: harmony.md 5.7, zmtp.md 8.
 
 import type { Uuid } from '../../base/bytes.ts'
 import type { Claim } from '../../devices/device.ts'
-import type { ContactToken } from '../../zmtp/session-mechanism.ts'
-import type { JamClaim } from '../../zmtp/stall-report.ts'
+import type { SessionToken } from '../../zmtp/session-mechanism.ts'
+import type { StallReport } from '../../zmtp/stall-report.ts'
 import type { Mailbox } from './mailbox.ts'
 
 /** An accepted connection and the identity that it claims. */
@@ -16,7 +16,7 @@ export interface InboundIdentity {
    * Proves later that another connection comes from the same node. Only nodes that can continue a
    * session have one.
    */
-  readonly token: ContactToken | undefined
+  readonly token: SessionToken | undefined
   readonly reportsProgress: boolean
   readonly keepsRoll: boolean
   readonly tellsStatus: boolean
@@ -27,7 +27,7 @@ export interface InboundIdentity {
  * What the handshake of a connection negotiated about the session. Only nodes that can resume a
  * session have this.
  */
-export interface ContactOffer {
+export interface SessionOffer {
   /** Whether this connection continues a session. Otherwise a new one begins. */
   readonly continues: boolean
   /**
@@ -44,21 +44,21 @@ export interface ContactOffer {
   /** Whether the peer answers status requests (zmtp.md 10.1). */
   readonly tellsStatus?: boolean
   /** Set if the messages of the peer do not get through (zmtp.md 10.2). */
-  readonly jam?: JamClaim | undefined
+  readonly jam?: StallReport | undefined
   /**
    * For a connection that the peer dialled: proves later that another connection comes from the
    * same peer.
    */
-  readonly token?: ContactToken | undefined
+  readonly token?: SessionToken | undefined
 }
 
 /** What the handshakes with one peer have agreed, and how many of its messages have arrived. */
-export class Resumption {
+export class SessionResumption {
   #isAgreed = false
   #reportsProgress = false
   #keepsRoll = false
   #tellsStatus = false
-  #token: ContactToken | undefined = undefined
+  #token: SessionToken | undefined = undefined
   #received = 0
   /** How many of the next messages are duplicates to skip. */
   #repeated = 0
@@ -97,7 +97,7 @@ export class Resumption {
    * Proves that a connection comes from the peer. Undefined unless its HELLO came over a connection
    * that it dialled.
    */
-  get token(): ContactToken | undefined {
+  get token(): SessionToken | undefined {
     return this.#token
   }
 
@@ -107,7 +107,7 @@ export class Resumption {
   }
 
   /** The handshake of our connection is done. */
-  handleReached(offer: ContactOffer | undefined): void {
+  handleReached(offer: SessionOffer | undefined): void {
     this.#isAgreed = offer !== undefined
     this.#reportsProgress = offer?.reportsProgress === true
     this.#keepsRoll = offer?.keepsRoll === true
@@ -129,7 +129,7 @@ export class Resumption {
    * A connection of the peer resumes the session. Messages that arrived after we sent our handshake
    * will come again.
    */
-  handleResumed({ told, read }: ContactOffer): void {
+  handleResumed({ told, read }: SessionOffer): void {
     this.#repeated = this.#received - told
     this.#read = read
   }

@@ -1,65 +1,66 @@
-// A contact is the session between this node and a peer. Each side greets the other with a HELLO.
-// While both greetings are valid, the application sees the peer. This table has all states and
-// transitions, and the diagram in harmony.md is generated from it.
+// A session is this node's relation with one peer, and it outlives their TCP connections. Each side
+// begins it with a HELLO. While both HELLOs are valid, the application sees the peer. This table
+// has all states and transitions, and the diagram in harmony.md is generated from it.
 // Spec: harmony.md 3.
 
 /**
- * Which greetings are valid. `strange`: none. `greeted`: ours; we wait for the peer's. `heard`: the
- * peer's; ours is sent as soon as this node is connected to the peer. `entered`: both.
+ * Which HELLOs are valid. `hello-sent`: ours, and we wait for the peer's. `hello-received`: the
+ * peer's, and ours is sent as soon as this node is connected to the peer. `entered`: both.
  */
-export type ContactState = 'strange' | 'greeted' | 'heard' | 'entered'
+export type SessionState = 'none' | 'hello-sent' | 'hello-received' | 'entered'
 
 /**
- * An event that changes a contact. `greet`: this node sent its HELLO. `hello`: the HELLO of the
- * peer arrived. `lose-ours`, `lose-theirs`: a greeting is no longer valid, because its connection
- * ended. `end`: the contact ended.
+ * An event that changes a session. `lose-ours`, `lose-theirs`: a HELLO is no longer valid, because
+ * its connection has ended.
  */
-export type ContactEvent = 'greet' | 'hello' | 'lose-ours' | 'lose-theirs' | 'end'
+export type SessionEvent = 'send-hello' | 'receive-hello' | 'lose-ours' | 'lose-theirs' | 'end'
 
 /** The next state, and the event for the application. */
-export interface ContactChange {
-  readonly to: ContactState
+export interface SessionChange {
+  readonly to: SessionState
   readonly emit?: 'enter' | 'exit'
 }
 
-const STRANGE: ContactChange = { to: 'strange' }
+const NONE: SessionChange = { to: 'none' }
 
-/** All state transitions of a contact. An event without an entry changes nothing. */
-export const CONTACT_CHANGES: Readonly<
-  Record<ContactState, Partial<Record<ContactEvent, ContactChange>>>
+/** All state transitions of a session. An event without an entry changes nothing. */
+export const SESSION_CHANGES: Readonly<
+  Record<SessionState, Partial<Record<SessionEvent, SessionChange>>>
 > = {
-  strange: {
-    greet: { to: 'greeted' },
-    hello: { to: 'heard' },
+  none: {
+    'send-hello': { to: 'hello-sent' },
+    'receive-hello': { to: 'hello-received' },
   },
-  greeted: {
-    hello: { to: 'entered', emit: 'enter' },
-    'lose-ours': STRANGE,
-    end: STRANGE,
+  'hello-sent': {
+    'receive-hello': { to: 'entered', emit: 'enter' },
+    'lose-ours': NONE,
+    end: NONE,
   },
-  heard: {
-    greet: { to: 'entered', emit: 'enter' },
-    'lose-theirs': STRANGE,
-    end: STRANGE,
+  'hello-received': {
+    'send-hello': { to: 'entered', emit: 'enter' },
+    'lose-theirs': NONE,
+    end: NONE,
   },
   entered: {
-    'lose-ours': { to: 'heard', emit: 'exit' },
-    'lose-theirs': { to: 'greeted', emit: 'exit' },
-    end: { to: 'strange', emit: 'exit' },
+    'lose-ours': { to: 'hello-received', emit: 'exit' },
+    'lose-theirs': { to: 'hello-sent', emit: 'exit' },
+    end: { to: 'none', emit: 'exit' },
   },
 }
 
 /** The result of an event. */
-export function changeOf(state: ContactState, event: ContactEvent): ContactChange {
-  return CONTACT_CHANGES[state][event] ?? { to: state }
+export function changeOf(state: SessionState, event: SessionEvent): SessionChange {
+  return SESSION_CHANGES[state][event] ?? { to: state }
 }
 
 /** The table as a Mermaid diagram, for harmony.md. */
-export function contactDiagram(): string {
-  const lines = ['stateDiagram-v2', '  [*] --> strange']
-  for (const [from, changes] of Object.entries(CONTACT_CHANGES)) {
+export function sessionDiagram(): string {
+  const lines = ['stateDiagram-v2', '  [*] --> none']
+  for (const [from, changes] of Object.entries(SESSION_CHANGES)) {
     for (const [event, { to, emit }] of Object.entries(changes)) {
-      lines.push(`  ${from} --> ${to}: ${event}${emit === undefined ? '' : ` / ${emit}`}`)
+      // Mermaid allows no hyphen in the name of a state.
+      const arrow = `${from.replace('-', '_')} --> ${to.replace('-', '_')}`
+      lines.push(`  ${arrow}: ${event}${emit === undefined ? '' : ` / ${emit}`}`)
     }
   }
   return lines.join('\n')

@@ -2,7 +2,7 @@
 // has no acknowledgements, but a peer answers a PING only after it has read all that came before.
 // Spec: harmony.md 4.1, 5.7 to 5.10.
 
-import type { LinkLoad } from '../../links/link-load.ts'
+import type { BytesInFlight } from '../../links/bytes-in-flight.ts'
 import type { ZreCommand } from '../../zre/zre.ts'
 import type { MessageCounts, QueuedMessage } from './queued-message.ts'
 
@@ -39,23 +39,23 @@ export class WrittenMessages {
   epochStart = 0
   /** The position up to which messages are known to be confirmed or lost. */
   settled = START
-  /** The position in the link's load of the last mark(), which goes with a PING. */
+  /** The position in BytesInFlight of the last mark(), which goes with a PING. */
   markedBytes = 0
   /** How many ZRE PINGs were written in this epoch. */
   pingCount = 0
   /** How many of them were answered. */
   answerCount = 0
   readonly #counts: MessageCounts
-  readonly #load: LinkLoad
+  readonly #inFlight: BytesInFlight
   /**
    * Only the oldest and the newest open PING are remembered, so that their number needs no limit.
    */
   #oldestPing: WrittenPing | undefined
   #newestPing: WrittenPing | undefined
 
-  constructor(counts: MessageCounts, load: LinkLoad) {
+  constructor(counts: MessageCounts, inFlight: BytesInFlight) {
     this.#counts = counts
-    this.#load = load
+    this.#inFlight = inFlight
   }
 
   /**
@@ -68,7 +68,7 @@ export class WrittenMessages {
     if (isContent) {
       this.contentCount++
       this.#counts.unconfirmed++
-      this.#load.write(command as QueuedMessage)
+      this.#inFlight.write(command as QueuedMessage)
     } else if (command.type === 'ping') {
       this.#newestPing = { number: ++this.pingCount, mark: this.mark() }
       this.#oldestPing ??= this.#newestPing
@@ -82,7 +82,7 @@ export class WrittenMessages {
   }
 
   mark(): Mark {
-    const { position: bytes, unconfirmedBytes: aheadBytes } = this.#load
+    const { position: bytes, unconfirmedBytes: aheadBytes } = this.#inFlight
     this.markedBytes = bytes
     return { messages: this.count, contents: this.contentCount, bytes, aheadBytes }
   }
@@ -96,7 +96,7 @@ export class WrittenMessages {
     this.settled = mark
 
     const isAll = mark.contents === this.contentCount
-    this.#load.confirm(isAll ? this.#load.position : (mark.bytes ?? 0))
+    this.#inFlight.confirm(isAll ? this.#inFlight.position : (mark.bytes ?? 0))
   }
 
   /** The position of the oldest ZRE PING that is known to be unanswered. */
@@ -125,7 +125,7 @@ export class WrittenMessages {
     this.#counts.unconfirmed -= lostCount
     this.#counts.lost += lostCount
     this.settled = this.mark()
-    this.#load.confirm(this.#load.position)
+    this.#inFlight.confirm(this.#inFlight.position)
 
     this.pingCount = 0
     this.answerCount = 0

@@ -3,10 +3,10 @@
 // share of that queue. So its turn comes when the peer has confirmed its earlier messages.
 // Spec: links.md 4 to 6.
 
+import type { Sender } from '../../links/bytes-in-flight.ts'
 import { assumedBoundBytes } from '../../links/link-estimate.ts'
-import type { Sender } from '../../links/link-load.ts'
 import { FRESH_MS, LITTLE_BYTES, SHARED_WINDOW_BYTES_MIN } from '../../links/links.ts'
-import { isNearLimit } from '../delivery/mailbox-limits.ts'
+import { isNearLimit } from '../delivery/mailbox-limiter.ts'
 import { CONGESTED_BYTES_MAX } from '../peer/message-queue.ts'
 import type { PeerRecord } from '../peer/peer-record.ts'
 import type { PeerMachineState } from '../peer-machine-state.ts'
@@ -26,11 +26,11 @@ const LARGE_ROUND_TRIPS = 4
 
 /**
  * Whether a sender should wait before it sends more to a peer.
- * @param linkCount how many links share the assumed rate.
+ * @param connectionCount how many links share the assumed rate.
  */
 export function mustWait(peer: PeerRecord, sender: Sender, linkCount = 1): boolean {
   const { mailbox } = peer
-  const { bytes } = mailbox.load
+  const { bytes } = mailbox.inFlight
   // No bound is below LITTLE_BYTES, so an idle link needs no calculation.
   const boundBytes = bytes > LITTLE_BYTES ? boundOf(peer, linkCount) : undefined
   if (!mailbox.congested && (boundBytes === undefined || bytes <= boundBytes)) return false
@@ -38,7 +38,7 @@ export function mustWait(peer: PeerRecord, sender: Sender, linkCount = 1): boole
 
   // Half of the queue is a share too, because small limits are reached with few bytes.
   const shareBytes = Math.max(LITTLE_BYTES, SENDER_SHARE * (boundBytes ?? CONGESTED_BYTES_MAX))
-  return mailbox.load.bytesOf(sender) > Math.min(shareBytes, bytes / 2)
+  return mailbox.inFlight.bytesOf(sender) > Math.min(shareBytes, bytes / 2)
 }
 
 /**
@@ -49,7 +49,7 @@ export function mustWait(peer: PeerRecord, sender: Sender, linkCount = 1): boole
 export function mustWaitForAnyPeer({ peers }: PeerMachineState, everyMember: boolean): boolean {
   let linkCount = 0
   for (const peer of peers.values()) {
-    if (peer.mailbox.load.bytes > SHARED_WINDOW_BYTES_MIN && hasBound(peer)) linkCount++
+    if (peer.mailbox.inFlight.bytes > SHARED_WINDOW_BYTES_MIN && hasBound(peer)) linkCount++
   }
 
   for (const peer of peers.values()) {
@@ -111,7 +111,7 @@ export function mustKeep(
 ): boolean {
   const { mailbox } = peer
   if (!peer.isUp) return true
-  if (mailbox.load.bytesOf(senderOf(group)) === 0) return false
+  if (mailbox.inFlight.bytesOf(senderOf(group)) === 0) return false
 
   // A peer that pauses has a queue too, however few bytes are in it.
   const estimate = mailbox.estimateLink(peer.liveness.roundTripMs, state.now)
@@ -123,7 +123,7 @@ export function mustKeep(
   const largeMs = LARGE_MS + LARGE_ROUND_TRIPS * estimate.roundTripMs
   const isLarge = bytes > estimate.bytesPerMs * largeMs
   const isJustInTime = isLarge && mailbox.latest?.isOverloaded(group) === true
-  return mailbox.load.bytes > estimate.windowBytes(isJustInTime ? JUST_IN_TIME_MS : FRESH_MS)
+  return mailbox.inFlight.bytes > estimate.windowBytes(isJustInTime ? JUST_IN_TIME_MS : FRESH_MS)
 }
 
 /** The name of a library begins with that of its channel, which has no line feed. */
@@ -132,16 +132,16 @@ export function senderOf(group: string): string {
 }
 
 /** Call it before and after each answer of a peer (links.md 7). */
-export function noteLoad(state: PeerMachineState, peer: PeerRecord): void {
-  state.longQueues.handleLoad(peer, boundOf(peer) ?? CONGESTED_BYTES_MAX, state.now)
+export function noteInFlight(state: PeerMachineState, peer: PeerRecord): void {
+  state.longQueues.handleInFlight(peer, boundOf(peer) ?? CONGESTED_BYTES_MAX, state.now)
 }
 
-/** Call it in each check of a peer that has messages on their way (links.md 7). */
+/** Call it in each check of a peer that has messages in flight (links.md 7). */
 export function checkQueue(state: PeerMachineState, peer: PeerRecord): void {
   state.longQueues.check(peer, boundOf(peer) ?? CONGESTED_BYTES_MAX, state.now)
 }
 
-/** The most bytes that should be on their way. Undefined if only the fixed limits apply. */
+/** The most bytes that should be in flight. Undefined if only the fixed limits apply. */
 function boundOf(peer: PeerRecord, linkCount = 1): number | undefined {
   if (!hasBound(peer)) return undefined
   return peer.mailbox.estimate?.boundBytes(linkCount) ?? assumedBoundBytes(linkCount)

@@ -18,9 +18,9 @@ import {
 import { isAccepted } from '../dialling/connection-table.ts'
 import type { Up } from '../effects.ts'
 import { ANSWER_TIMEOUT_MS } from '../liveness/probe-table.ts'
-import type { ConnectionId } from '../peer/link-state.ts'
+import type { ConnectionId } from '../peer/connection-states.ts'
 import type { PeerRecord } from '../peer/peer-record.ts'
-import type { ContactOffer } from '../peer/session-resumption.ts'
+import type { SessionOffer } from '../peer/session-resumption.ts'
 import { canHaveRead } from '../peer/session-resumption.ts'
 import type { PeerMachineState } from '../peer-machine-state.ts'
 import { type PendingConnection, refusalOf } from '../pending-connections.ts'
@@ -38,9 +38,9 @@ import {
   sweepLater,
 } from './dial-rules.ts'
 import { leave } from './exit-rules.ts'
-import { applyHello, greet } from './hello-exchange.ts'
+import { applyHello, sendHello } from './hello-exchange.ts'
 import { limitGroups } from './incoming-messages.ts'
-import { measure, write } from './outgoing-messages.ts'
+import { sendZmtpPing, write } from './outgoing-messages.ts'
 import { closePending, forget } from './peer-cleanup.ts'
 import { expectAnswer, startProbe } from './probe-rules.ts'
 import { isLate, reconnectSilent } from './quiet-peer-pings.ts'
@@ -48,9 +48,9 @@ import { isLate, reconnectSilent } from './quiet-peer-pings.ts'
 type HelloMessage = ZreMessage & { readonly type: 'hello' }
 
 /** How long a peer whose HELLO arrived waits for our dial. */
-const GREETED_WAIT_MS = 100
+const HELLO_WAIT_MS = 100
 /**
- * Multiplies GREETED_WAIT_MS if both nodes dialled at once and the peer will probably redial first.
+ * Multiplies HELLO_WAIT_MS if both nodes dialled at once and the peer will probably redial first.
  */
 const CROSSED_WAITS = 4
 
@@ -66,7 +66,7 @@ export function handleReached(
   connection: ConnectionId,
   up: Up,
 ): void {
-  const { uuid, contact } = up
+  const { uuid, contact: session } = up
   if (peer.isSeed && uuid !== undefined && !identify(state, peer, uuid)) return
   if (uuid !== peer.uuid && (uuid !== undefined || peer.hasNamedInbox || isDeviceUuid(peer.uuid))) {
     state.count('wrong-owner')
@@ -76,21 +76,21 @@ export function handleReached(
 
   const { kept } = peer.mailbox
   const isContinued =
-    kept !== undefined && contact?.continues && canHaveRead(peer.mailbox, contact.read)
+    kept !== undefined && session?.continues && canHaveRead(peer.mailbox, session.read)
   if (peer.present && kept !== undefined && !isContinued) {
     // Another node may be pretending to be this peer.
     leaveEndpoint(state, peer, { reason: 'it does not know this contact', isForgotten: true })
     return
   }
 
-  if (isContinued) state.stalledSessions.handleContinued(peer, contact, state.now)
+  if (isContinued) state.stalledSessions.handleContinued(peer, session, state.now)
   peer.handleClaim(up.claim)
   state.connections.handleReached(peer, connection, up)
-  peer.resumption.handleReached(contact)
+  peer.resumption.handleReached(session)
   peer.addressBook.handleReached()
 
   if (!isContinued && !peer.present) {
-    greet(state, peer)
+    sendHello(state, peer)
     return
   }
 
@@ -102,10 +102,10 @@ export function handleReached(
 
   state.count('continued')
   state.trace({ type: 'returned', uuid: peer.uuid, endpoint: peer.endpoint })
-  // A peer that has not entered may refuse each such connection, because it still has our former
+  // A peer that has not entered may refuse each such connection, because it still has our previous
   // session.
   if (peer.present && !state.stalledSessions.repeats(peer)) peer.backoff.handleResumed()
-  state.change(peer, 'greet')
+  state.change(peer, 'send-hello')
   write(state, peer)
 }
 
@@ -121,7 +121,7 @@ function leaveEndpoint(state: PeerMachineState, peer: PeerRecord, failure: DialF
 
 /** A connection was accepted. */
 export function handleInbound(state: PeerMachineState, connection: ConnectionId, up: Up): void {
-  const { uuid, address, contact, claim } = up
+  const { uuid, address, contact: session, claim } = up
   if (uuid === undefined || uuid === state.options.uuid) {
     state.count('arrival-identity')
     state.connections.close(connection, 'it did not identify itself as another ZRE node')
@@ -136,21 +136,22 @@ export function handleInbound(state: PeerMachineState, connection: ConnectionId,
   }
 
   const peer = state.peers.get(uuid)
-  if (contact?.continues && peer?.hasValidHello) {
-    handleContinued(state, peer, connection, { ...contact, address })
+  if (session?.continues && peer?.hasValidHello) {
+    handleContinued(state, peer, connection, { ...session, address })
     return
   }
   // Our handshake has reported messages of a session that has ended since.
-  if (contact !== undefined && contact.told > 0) {
+  if (session !== undefined && session.told > 0) {
     state.connections.close(connection, 'its contact has just ended')
     return
   }
 
-  const token = contact?.token
-  const former = contact?.continues ? state.pendingConnections.withToken(token) : undefined
-  if (former !== undefined) closePending(state, former, 'its node continues over a new connection')
+  const token = session?.token
+  const previous = session?.continues ? state.pendingConnections.withToken(token) : undefined
+  if (previous !== undefined)
+    closePending(state, previous, 'its node continues over a new connection')
 
-  const { reportsProgress = false, keepsRoll = false, tellsStatus = false } = contact ?? {}
+  const { reportsProgress = false, keepsRoll = false, tellsStatus = false } = session ?? {}
   const identity = { uuid, address, token, reportsProgress, keepsRoll, tellsStatus, claim }
   const { pending, evicted } = state.pendingConnections.add(connection, identity, state.now)
   if (pending === undefined || evicted !== undefined) {
@@ -167,16 +168,16 @@ function handleContinued(
   state: PeerMachineState,
   peer: PeerRecord,
   connection: ConnectionId,
-  offer: ContactOffer & { readonly address: string },
+  offer: SessionOffer & { readonly address: string },
 ): void {
   const { read, address } = offer
-  const { inbound } = peer
-  const wasShared = inbound !== undefined && inbound === peer.outbound
+  const { inboundId } = peer
+  const wasShared = inboundId !== undefined && inboundId === peer.outboundId
   const isShareable = wasShared || !peer.isUp
 
   // Close a connection whose handshake is stale: a newer one was accepted (ids count down: -1, -2,
   // ...), or the peer has confirmed more messages since it dialled.
-  const isDelayed = inbound !== undefined && connection > inbound
+  const isDelayed = inboundId !== undefined && connection > inboundId
   if (isDelayed || (isShareable && read < (peer.mailbox.kept?.confirmed ?? 0))) {
     state.connections.close(connection, 'its handshake was delayed')
     return
@@ -193,12 +194,12 @@ function handleContinued(
 
   state.effects.push({ type: 'hold', connection })
   shareResumed(state, peer, { wasShared })
-  if (peer.present && peer.inbound === connection)
+  if (peer.present && peer.inboundId === connection)
     state.effects.push({ type: 'resume', connection })
 
-  if (inbound !== undefined && !wasShared && peer.detectsDeadLinks) {
+  if (inboundId !== undefined && !wasShared && peer.detectsDeadConnections) {
     peer.liveness.suspectStall()
-    measure(state, peer)
+    sendZmtpPing(state, peer)
   }
 }
 
@@ -217,8 +218,8 @@ export function handlePendingMessage(
   if (message.type !== 'hello') {
     state.count('before-hello')
     // libzmq reconnects without sending a new HELLO. So set a deadline, after which we send another
-    // HELLO to make the peer greet again.
-    if (peer?.contact === 'greeted' && !state.probes.isProbed(peer)) {
+    // HELLO to make the peer send a new one of its own.
+    if (peer?.session === 'hello-sent' && !state.probes.isProbed(peer)) {
       expectAnswer(state, peer, { cause: 'link', ms: ANSWER_TIMEOUT_MS })
     }
     if (state.pendingConnections.ignore(pending))
@@ -265,7 +266,7 @@ function handleDuplicateHello(
     peer.addressBook.handleReport(reachable(hello.endpoint, pending.address))
   }
 
-  if (!peer.present && peer.inbound === undefined) {
+  if (!peer.present && peer.inboundId === undefined) {
     // The old session has no connection left that we could probe, so it ends at once.
     state.end(peer, { cause: 'restart', reason: 'it greets this node again' })
   } else if (isSuccessor(hello.headers, peer.headers) && isLost(peer)) {
@@ -300,12 +301,12 @@ export function accept(state: PeerMachineState, pending: PendingConnection, hell
   peer.resumption.handleAccepted(pending)
   endPreviousIncarnation(state, peer)
   // If our HELLO is sent, this queues the peer for enter(), which follows at the end of the input.
-  state.change(peer, 'hello')
+  state.change(peer, 'receive-hello')
 
-  if (peer.present || (peer.link.state === 'down' && inheritConnection(state, peer))) return
+  if (peer.present || (peer.outbound.state === 'down' && inheritConnection(state, peer))) return
   if (connectsFromItsEndpoint(peer)) state.refusals.allowDial(peer.endpoint)
   state.effects.push({ type: 'hold', connection })
-  if (peer.link.state !== 'down') return
+  if (peer.outbound.state !== 'down') return
 
   // The peer is running, so dial it soon. Keep a minimum pause, so that a peer cannot make us dial
   // in a tight loop.
@@ -323,13 +324,13 @@ function adoptHelloEndpoint(
   { endpoint, address }: { readonly endpoint: string; readonly address: string },
 ): number {
   const isNew = endpoint !== peer.endpoint
-  let waitMs = GREETED_WAIT_MS
+  let waitMs = HELLO_WAIT_MS
 
   peer.addressBook.handleHello(endpoint)
   if (isNew) {
     const isElsewhere = !leadsTo(state, address, peer)
-    const isDoubtful = isElsewhere || (!peer.hasNamedInbox && peer.mailbox.waiting.messages > 0)
-    if (peer.link.state !== 'down' && isDoubtful) {
+    const mayBeStale = isElsewhere || (!peer.hasNamedInbox && peer.mailbox.waiting.messages > 0)
+    if (peer.outbound.state !== 'down' && mayBeStale) {
       // Abort our dial or connection: only discovery says that the node there has this uuid, and
       // anybody can claim any uuid.
       state.count('greeted-elsewhere')
@@ -345,7 +346,7 @@ function adoptHelloEndpoint(
     // backoff, so a new dial is faster.
     abortOutbound(state, peer, 'its HELLO arrived, but the dial had no answer')
   }
-  if (isNew && peer.link.state === 'down') peer.addressBook.handleOutcome('moved', state.now)
+  if (isNew && peer.outbound.state === 'down') peer.addressBook.handleOutcome('moved', state.now)
   return waitMs
 }
 
@@ -365,7 +366,7 @@ export function enter(state: PeerMachineState, peer: PeerRecord): void {
 
   peer.mailbox.open()
   write(state, peer)
-  const { inbound: connection } = peer
+  const { inboundId: connection } = peer
   if (connection !== undefined && isAccepted(connection))
     state.effects.push({ type: 'resume', connection })
 
@@ -375,7 +376,7 @@ export function enter(state: PeerMachineState, peer: PeerRecord): void {
   if (
     peer.resumable &&
     isAccepted(connection ?? -1) &&
-    state.now - peer.greetedAt >= ANSWER_TIMEOUT_MS
+    state.now - peer.helloSentAt >= ANSWER_TIMEOUT_MS
   )
     startProbe(state, peer, 'link')
 
@@ -488,10 +489,10 @@ function endPreviousIncarnation(state: PeerMachineState, successor: PeerRecord):
     if (peer === successor || !peer.present) continue
     // Anybody can copy a stable id, but not a device key (device.md 4.6).
     if (peer.claim !== undefined && peer.claim.id !== successor.claim?.id) continue
-    const isFormer = isSuccessor(successor.headers, peer.headers)
-    if (!isFormer && !isSameStart(successor.headers, peer.headers)) continue
+    const isPrevious = isSuccessor(successor.headers, peer.headers)
+    if (!isPrevious && !isSameStart(successor.headers, peer.headers)) continue
     state.count('superseded')
-    if (isFormer && isLost(peer)) endReplaced(state, peer, true)
+    if (isPrevious && isLost(peer)) endReplaced(state, peer, true)
     else startProbe(state, peer, 'restart', true)
   }
 }
@@ -502,10 +503,10 @@ function endReplaced(state: PeerMachineState, peer: PeerRecord, isReplaced: bool
 }
 
 /** Whether these headers belong to the same node after a later start (harmony.md 9.1). */
-function isSuccessor(later: Headers, former: Headers): boolean {
+function isSuccessor(later: Headers, previous: Headers): boolean {
   const id = later[ID_HEADER]
   return (
-    id !== undefined && id === former[ID_HEADER] && incarnationOf(later) > incarnationOf(former)
+    id !== undefined && id === previous[ID_HEADER] && incarnationOf(later) > incarnationOf(previous)
   )
 }
 

@@ -2,15 +2,15 @@
 // Spec: harmony.md 5.11, 5.13, 5.19 and 7.14.
 
 import type { ZreMessage } from '../../zre/zre.ts'
-import type { ConnectionId } from '../peer/link-state.ts'
+import type { ConnectionId } from '../peer/connection-states.ts'
 import { isQuiet } from '../peer/liveness.ts'
 import type { PeerRecord } from '../peer/peer-record.ts'
 import type { PeerMachineState } from '../peer-machine-state.ts'
 import { refusalOf } from '../pending-connections.ts'
 import { abortOutbound } from './dial-rules.ts'
 import { leave } from './exit-rules.ts'
-import { applyHello, greet } from './hello-exchange.ts'
-import { ping, write } from './outgoing-messages.ts'
+import { applyHello, sendHello } from './hello-exchange.ts'
+import { sendZrePing, write } from './outgoing-messages.ts'
 
 /**
  * If this node cannot connect to a peer for this long, the peer's own connection is used in both
@@ -54,8 +54,8 @@ export function shareResumed(
     share(state, peer, { isNew: true })
 }
 
-function isOneWay({ link }: PeerRecord, now: number): boolean {
-  return 'downAt' in link && now - link.downAt >= SHARE_AFTER_MS
+function isOneWay({ outbound }: PeerRecord, now: number): boolean {
+  return 'downAt' in outbound && now - outbound.downAt >= SHARE_AFTER_MS
 }
 
 /**
@@ -67,8 +67,8 @@ function share(
   peer: PeerRecord,
   { isNew }: { readonly isNew: boolean },
 ): void {
-  const { inbound } = peer
-  if (inbound === undefined || !mayShare(peer)) return
+  const { inboundId } = peer
+  if (inboundId === undefined || !mayShare(peer)) return
 
   state.connections.closeOutbound(peer, 'its own connection is used in both directions')
   const { kept } = peer.mailbox
@@ -85,13 +85,13 @@ function share(
   }
 
   peer.addressBook.handleShared(state.now, { isNew })
-  state.connections.share(peer, inbound)
+  state.connections.share(peer, inboundId)
   if (kept === undefined && !peer.present) {
-    greet(state, peer)
+    sendHello(state, peer)
     return
   }
 
-  state.change(peer, 'greet')
+  state.change(peer, 'send-hello')
   write(state, peer)
 }
 
@@ -137,7 +137,7 @@ export function receiveOverOutbound(
   }
 
   applyHello(state, peer, message)
-  state.change(peer, 'hello')
+  state.change(peer, 'receive-hello')
   return false
 }
 
@@ -150,10 +150,10 @@ export function checkGreeted(state: PeerMachineState, peer: PeerRecord): void {
   if (!mayShare(peer)) return
   const { now, options } = state
   const request = state.confirmations.requestTo(peer)
-  if (!isQuiet(now - Math.max(peer.greetedAt, peer.liveness.wholeAt), options)) return
+  if (!isQuiet(now - Math.max(peer.helloSentAt, peer.liveness.wholeAt), options)) return
   if (request === undefined) {
     // If the peer sends over a dead connection, this PING makes it open another one.
-    ping(state, peer)
+    sendZrePing(state, peer)
   } else if (isQuiet(now - request.at - state.roundTrips.longestMs, options)) {
     abortOutbound(state, peer, 'it does not answer')
     state.dials.retrySoon(peer)

@@ -116,8 +116,8 @@ function begin(state: PeerMachineState, peer: PeerRecord): void {
   const connection = state.connections.dial(peer)
   const { endpoint, uuid, resumption, mailbox } = peer
   const { kept } = mailbox
-  const jam = state.stalledSessions.claimFor(peer, state.now)
-  const continues = kept && { kept, received: resumption.received, ...(jam && { jam }) }
+  const stall = state.stalledSessions.claimFor(peer, state.now)
+  const continues = kept && { kept, received: resumption.received, ...(stall && { jam: stall }) }
   state.effects.push({ type: 'dial', connection, endpoint, sequence: undefined, continues })
   state.trace({ type: 'dial', uuid, endpoint })
 }
@@ -188,9 +188,9 @@ function outcomeOf(
  */
 function mayLackHello(
   { now, options }: PeerMachineState,
-  { addressBook, mailbox, link }: PeerRecord,
+  { addressBook, mailbox, outbound }: PeerRecord,
 ): boolean {
-  const isRecent = 'downAt' in link && now - link.downAt < options.expiredTimeoutMs / 2
+  const isRecent = 'downAt' in outbound && now - outbound.downAt < options.expiredTimeoutMs / 2
   return isRecent && addressBook.hasShared && mailbox.kept?.confirmed === 0
 }
 
@@ -205,7 +205,7 @@ function handleAbsence(state: PeerMachineState, peer: PeerRecord, failure: DialF
   // A handshake that was closed early (no `nobodyListens`) is evidence too, because it gets here
   // only if the peer is already evasive.
   const isExpected = cause === 'goodbye' || cause === 'restart' || !nobodyListens
-  if (isMissing && (isForgotten || (isExpected && peer.inbound === undefined))) {
+  if (isMissing && (isForgotten || (isExpected && peer.inboundId === undefined))) {
     state.end(peer, { cause, reason })
   } else if (!endIfGone(state, peer)) {
     if (isMissing) state.missing.add(peer)
@@ -220,7 +220,7 @@ function handleAbsence(state: PeerMachineState, peer: PeerRecord, failure: DialF
  */
 export function endIfGone(state: PeerMachineState, peer: PeerRecord): boolean {
   const { missingSince } = peer.addressBook
-  if (missingSince === undefined || peer.inbound !== undefined) return false
+  if (missingSince === undefined || peer.inboundId !== undefined) return false
   const ms = state.now - Math.max(missingSince, peer.liveness.lastAt)
   if (ms < MISSING_MS_MAX && !isQuiet(ms, state.options) && !hasSuccessor(state, peer)) return false
   state.end(peer, { cause: 'link', reason: 'it no longer listens at its endpoint' })
@@ -233,9 +233,9 @@ export function endIfGone(state: PeerMachineState, peer: PeerRecord): boolean {
  */
 function hasSuccessor(
   { peers }: PeerMachineState,
-  { link, liveness, addressBook }: PeerRecord,
+  { outbound, liveness, addressBook }: PeerRecord,
 ): boolean {
-  const lostAt = Math.max('downAt' in link ? link.downAt : NEVER, liveness.lastAt)
+  const lostAt = Math.max('downAt' in outbound ? outbound.downAt : NEVER, liveness.lastAt)
   for (const other of peers.values()) {
     const isNew = other.present && other.sinceAt > lostAt
     if (isNew && other.addressBook.reportedBy === addressBook.reportedBy) return true
@@ -261,15 +261,15 @@ export function abortOutbound(state: PeerMachineState, peer: PeerRecord, reason:
 /** Whether a dial has had no answer for so long that the peer is probably not there. */
 export function isUnanswered(
   { now, roundTrips }: PeerMachineState,
-  { link, backoff }: PeerRecord,
+  { outbound, backoff }: PeerRecord,
 ): boolean {
   const travelMs = DIAL.roundTripCount * roundTrips.longestMs
-  return link.state === 'dialling' && now - backoff.dialledAt >= UNANSWERED_MS + travelMs
+  return outbound.state === 'dialling' && now - backoff.dialledAt >= UNANSWERED_MS + travelMs
 }
 
 /** Whether a peer's inbound connection comes from the host in its endpoint. */
-export function connectsFromItsEndpoint({ inbound, addressBook, endpoint }: PeerRecord): boolean {
-  return inbound !== undefined && addressBook.isOnReporterHost(endpoint)
+export function connectsFromItsEndpoint({ inboundId, addressBook, endpoint }: PeerRecord): boolean {
+  return inboundId !== undefined && addressBook.isOnReporterHost(endpoint)
 }
 
 /** Records why a peer cannot enter. */
@@ -297,17 +297,17 @@ export function inheritConnection(state: PeerMachineState, peer: PeerRecord): bo
   if (isDeviceUuid(peer.uuid)) return false
   if (owner.mailbox.waiting.messages + peer.mailbox.waiting.messages > 0) return false
   state.connections.handOver(owner, peer)
-  peer.inheritGreeting(owner)
+  peer.inheritHello(owner)
   handleDialFailure(state, owner, { reason: 'another peer sent a HELLO from its endpoint' })
-  state.change(peer, 'greet')
+  state.change(peer, 'send-hello')
   return true
 }
 
 /**
  * Whether we sent our HELLO to this peer's endpoint, but the inbox there never identified itself.
  */
-function isUnclaimed({ contact, link, hasNamedInbox, isSeed }: PeerRecord): boolean {
-  return contact === 'greeted' && link.state === 'own' && !hasNamedInbox && !isSeed
+function isUnclaimed({ session, outbound, hasNamedInbox, isSeed }: PeerRecord): boolean {
+  return session === 'hello-sent' && outbound.state === 'own' && !hasNamedInbox && !isSeed
 }
 
 /**
@@ -317,10 +317,10 @@ function isUnclaimed({ contact, link, hasNamedInbox, isSeed }: PeerRecord): bool
  * beacon (harmony.md 2.10).
  */
 function yieldsEndpoint(state: PeerMachineState, owner: PeerRecord, peer: PeerRecord): boolean {
-  const isAbsent = owner.inbound === undefined || isUnanswered(state, owner)
-  const isAtItsPlace =
+  const isAbsent = owner.inboundId === undefined || isUnanswered(state, owner)
+  const isAtItsEndpoint =
     connectsFromItsEndpoint(peer) || (peer.present && !owner.hasEverSentHello && !owner.isUp)
-  if (!isAtItsPlace || owner.present || !isAbsent) return false
+  if (!isAtItsEndpoint || owner.present || !isAbsent) return false
   const reason = 'another peer sent a HELLO from its endpoint'
   state.connections.closeOutbound(owner, reason)
   handleDialFailure(state, owner, { reason })
@@ -343,7 +343,7 @@ function waitForEndpoint(state: PeerMachineState, peer: PeerRecord, owner: PeerR
   peer.addressBook.handleOutcome('taken', state.now)
   // Probe a present owner only if this peer was heard after the owner got the endpoint.
   const isNews =
-    peer.inbound !== undefined ||
+    peer.inboundId !== undefined ||
     peer.liveness.beaconAt >= Math.max(owner.sinceAt, owner.liveness.heardAt)
   if (isNews || !owner.present) startProbe(state, owner, 'expired')
   if (state.probes.isProbed(owner)) {

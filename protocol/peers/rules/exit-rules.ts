@@ -1,14 +1,14 @@
-// Handles connections that break, and sessions ("contacts") that end.
+// Handles connections that break, and sessions ("sessions") that end.
 // Spec: harmony.md 5.2, 5.7, 5.9 and 6.
 
-import type { LinkChange } from '../effects.ts'
+import type { ConnectionChange } from '../effects.ts'
 import { ANSWER_TIMEOUT_MS } from '../liveness/probe-table.ts'
-import type { ConnectionId, Link } from '../peer/link-state.ts'
+import type { ConnectionId, Outbound } from '../peer/connection-states.ts'
 import type { ExitCause, PeerRecord } from '../peer/peer-record.ts'
 import type { Ending, PeerMachineState } from '../peer-machine-state.ts'
 import type { PendingConnection } from '../pending-connections.ts'
 import { handleDialFailure } from './dial-rules.ts'
-import { dropLatest, measure } from './outgoing-messages.ts'
+import { dropLatest, sendZmtpPing } from './outgoing-messages.ts'
 import { discardMessages, forget } from './peer-cleanup.ts'
 import { expectAnswer } from './probe-rules.ts'
 
@@ -18,13 +18,13 @@ const LAST_MESSAGES_MS = 250
  * How long to allow for nodes that react to our HELLO by closing their connection and sending a new
  * HELLO.
  */
-const GREET_AGAIN_MS = 1_500
+const HELLO_AGAIN_MS = 1_500
 /** A connection that breaks this soon after its dial counts as a failed dial. */
 const SHORT_LIVED_MS = 50
 /** The exit causes after which unsent messages stay queued, in case the peer comes back. */
 const KEEPING: ReadonlySet<ExitCause> = new Set(['link', 'restart', 'sequence', 'stop'])
 
-type Loss = LinkChange & { readonly type: 'lost' | 'refused' }
+type Loss = ConnectionChange & { readonly type: 'lost' | 'refused' }
 
 /** A connection of a peer is lost. */
 export function handleLoss(
@@ -33,9 +33,9 @@ export function handleLoss(
   connection: ConnectionId,
   loss: Loss,
 ): void {
-  const { link } = peer
+  const { outbound } = peer
   state.connections.handleLoss(connection)
-  if (connection === link.connection) handleOutboundLoss(state, peer, link, loss)
+  if (connection === outbound.connection) handleOutboundLoss(state, peer, outbound, loss)
   else handleInboundLoss(state, peer, loss)
 }
 
@@ -43,24 +43,24 @@ export function handleLoss(
 function handleOutboundLoss(
   state: PeerMachineState,
   peer: PeerRecord,
-  { state: linkState }: Link,
+  { state: outboundState }: Outbound,
   loss: Loss,
 ): void {
   const { endpoint } = peer
-  if (linkState !== 'dialling' && peer.present && loss.type === 'refused') {
+  if (outboundState !== 'dialling' && peer.present && loss.type === 'refused') {
     state.end(peer, { cause: 'refused', reason: loss.reason })
-  } else if (linkState === 'dialling' || !peer.present) {
+  } else if (outboundState === 'dialling' || !peer.present) {
     if (loss.type === 'refused' && !peer.present) {
       state.refusals.add(endpoint, loss.reason, state.now, loss.code)
     }
     handleDialFailure(state, peer, loss)
-    if (linkState === 'dialling') state.dials.markVacant(endpoint, peer)
+    if (outboundState === 'dialling') state.dials.markVacant(endpoint, peer)
   } else if (peer.resumable) {
     state.trace({ type: 'link-lost', uuid: peer.uuid, reason: loss.reason })
     // A peer that closes each connection at once must not keep us busy.
     if (state.now - peer.backoff.dialledAt < SHORT_LIVED_MS) state.dials.retry(peer)
     else state.dials.retrySoon(peer)
-  } else if (peer.inbound === undefined) {
+  } else if (peer.inboundId === undefined) {
     state.end(peer, { cause: causeOf(state, peer), reason: loss.reason })
   } else {
     expectAnswer(state, peer, { cause: causeOf(state, peer), ms: LAST_MESSAGES_MS })
@@ -76,10 +76,10 @@ function handleInboundLoss(state: PeerMachineState, peer: PeerRecord, loss: Loss
   } else if (peer.resumable && peer.hasValidHello) {
     // The peer will connect again and report then which messages it has.
     state.trace({ type: 'link-lost', uuid: peer.uuid, reason })
-    measure(state, peer)
+    sendZmtpPing(state, peer)
   } else {
     const cause = causeOf(state, peer)
-    const isAnswer = peer.isUp && state.now - peer.greetedAt < GREET_AGAIN_MS
+    const isAnswer = peer.isUp && state.now - peer.helloSentAt < HELLO_AGAIN_MS
     const keepsOutbound = !peer.present || (isAnswer && (cause === 'link' || cause === 'restart'))
     state.end(peer, { cause, reason, keepsOutbound })
   }

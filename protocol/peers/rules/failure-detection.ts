@@ -18,8 +18,8 @@ import {
   redialElsewhere,
 } from './dial-rules.ts'
 import { pingIdlePeers } from './idle-pings.ts'
-import { callRolls } from './indirect-heartbeats.ts'
-import { askRead, ping } from './outgoing-messages.ts'
+import { requestHeartbeatLists } from './indirect-heartbeats.ts'
+import { requestZreConfirmation, sendZrePing } from './outgoing-messages.ts'
 import { closePending, forget } from './peer-cleanup.ts'
 import { handleAnswer, startProbe } from './probe-rules.ts'
 import { isLate, planPings, reconnectSilent, renew, renewStalled } from './quiet-peer-pings.ts'
@@ -59,7 +59,7 @@ function handleKnownEndpoint(
   } else if (peer.present) {
     // While the peer has to answer a probe, a beacon from another endpoint is no sign of life.
     if (state.probes.isProbed(peer)) return
-    if (peer.link.state === 'shared') {
+    if (peer.outbound.state === 'shared') {
       peer.addressBook.handleReport(endpoint)
       peer.addressBook.follow(now)
     } else if (peer.addressBook.handleElsewhere(peer.liveness.heardAt, now)) {
@@ -88,7 +88,7 @@ function handleNewEndpoint(state: PeerMachineState, peer: PeerRecord, endpoint: 
   state.count('endpoint-changed')
   if (peer.present) {
     peer.addressBook.handleReport(endpoint)
-    if (peer.link.state === 'shared') peer.addressBook.follow(state.now)
+    if (peer.outbound.state === 'shared') peer.addressBook.follow(state.now)
     if (peer.isUp || !peer.resumable) startProbe(state, peer, 'link')
     else follow(state, peer)
     return
@@ -106,7 +106,7 @@ function handleNewEndpoint(state: PeerMachineState, peer: PeerRecord, endpoint: 
  * unless the present dial may still succeed.
  */
 function follow(state: PeerMachineState, peer: PeerRecord): void {
-  if (peer.link.state === 'dialling' && !isUnanswered(state, peer)) return
+  if (peer.outbound.state === 'dialling' && !isUnanswered(state, peer)) return
   state.connections.closeOutbound(peer, 'it was reported at another endpoint')
   redialElsewhere(state, peer)
 }
@@ -135,7 +135,7 @@ export function handleForeignConfirmation(
 ): void {
   const { mailbox, liveness } = peer
   // A PING that was only sent after seconds of silence would be too late on such a link.
-  if (mailbox.estimate?.isQueued) askRead(state, peer)
+  if (mailbox.estimate?.isQueued) requestZreConfirmation(state, peer)
   if (mark.aheadBytes && mailbox.isPingBehind(mark)) liveness.handleData(state.now)
 }
 
@@ -154,8 +154,8 @@ export function sweep(state: PeerMachineState): void {
   const quiet: PeerRecord[] = []
   const stalled: PeerRecord[] = []
   for (const peer of peers.values()) {
-    if (peer.mailbox.load.bytes > 0) checkQueue(state, peer)
-    if (peer.present && peer.isUp && watchLink(state, peer) === 'stalled') stalled.push(peer)
+    if (peer.mailbox.inFlight.bytes > 0) checkQueue(state, peer)
+    if (peer.present && peer.isUp && watchConnection(state, peer) === 'stalled') stalled.push(peer)
     if (!peer.present) watchAbsent(state, peer)
     else if (watch(state, peer) === 'quiet') quiet.push(peer)
     shareIfOneWay(state, peer)
@@ -164,7 +164,7 @@ export function sweep(state: PeerMachineState): void {
   renewStalled(state, stalled)
   planPings(state, quiet)
   if (quiet.some((peer) => isLate(state, peer))) reconnectSilent(state)
-  callRolls(state)
+  requestHeartbeatLists(state)
   if (!state.quietPeers.suspectsOwnLink) pingIdlePeers(state)
 
   state.sweepAt =
@@ -175,14 +175,14 @@ export function sweep(state: PeerMachineState): void {
  * Checks whether our connection to a peer has stalled. Beacons only show that the peer is running
  * (harmony.md 4.12 and 5.16).
  */
-function watchLink(state: PeerMachineState, peer: PeerRecord): 'stalled' | undefined {
+function watchConnection(state: PeerMachineState, peer: PeerRecord): 'stalled' | undefined {
   const { now, options } = state
   const { liveness, mailbox } = peer
   if (peer.backoff.handleConnected(now)) state.refusals.forget(peer.endpoint)
   if (!peer.resumption.reportsProgress) return undefined
   const request = state.confirmations.requestTo(peer)
   if (request === undefined) {
-    if (peer.detectsDeadLinks) liveness.trustBeacons(options, now)
+    if (peer.detectsDeadConnections) liveness.trustBeacons(options, now)
     return undefined
   }
   const isIdle = mailbox.waiting.messages + mailbox.unconfirmed === 0
@@ -198,14 +198,14 @@ function watch(state: PeerMachineState, peer: PeerRecord): 'quiet' | undefined {
   const ms = peer.liveness.silenceMs(options, now)
   const silence = classifySilence(ms, options)
   if (silence === 'none') {
-    if (!peer.detectsDeadLinks) sendKeepalive(state, peer)
+    if (!peer.detectsDeadConnections) sendKeepalive(state, peer)
     return undefined
   }
   if (silence === 'expired' && !hasOutageGrace(state, ms)) {
     state.end(peer, { cause: 'expired', reason: `nothing came for ${Math.round(ms)} ms` })
     return undefined
   }
-  if (!peer.detectsDeadLinks) ping(state, peer)
+  if (!peer.detectsDeadConnections) sendZrePing(state, peer)
   if (isUnasked(state, peer)) return 'quiet'
   for (
     let type = peer.liveness.advanceState(silence);
@@ -235,7 +235,7 @@ function hasOutageGrace(
  */
 function isUnasked(state: PeerMachineState, peer: PeerRecord): boolean {
   const { confirmations, quietPeers, roundTrips, options, now } = state
-  if (!peer.detectsDeadLinks || quietPeers.isCutOff) return false
+  if (!peer.detectsDeadConnections || quietPeers.isCutOff) return false
   // The last round trip to the peer may have included an outage.
   const travelMs = Math.min(peer.liveness.travelMs, roundTrips.longestMs)
   return now - (confirmations.requestTo(peer)?.at ?? now) < sweepIntervalMs(options) / 2 + travelMs
@@ -248,7 +248,7 @@ function isUnasked(state: PeerMachineState, peer: PeerRecord): boolean {
  */
 function sendKeepalive(state: PeerMachineState, peer: PeerRecord): void {
   if (!peer.liveness.takeKeepalive(state.options, state.now)) return
-  const { outbound: connection, canAnswerPing } = peer
+  const { outboundId: connection, canAnswerPing } = peer
   if (connection !== undefined && canAnswerPing) state.effects.push({ type: 'measure', connection })
 }
 
@@ -258,14 +258,14 @@ function watchAbsent(state: PeerMachineState, peer: PeerRecord): void {
   const { evasiveTimeoutMs, expiredTimeoutMs } = state.options
   const ageMs = state.now - peer.sinceAt
   if (ageMs >= evasiveTimeoutMs && peer.unreachable === undefined) {
-    const reason = peer.contact === 'greeted' ? NO_HELLO : 'no answer from its inbox'
+    const reason = peer.session === 'hello-sent' ? NO_HELLO : 'no answer from its inbox'
     markUnreachable(state, peer, { reason })
   }
-  if (peer.contact === 'greeted') checkGreeted(state, peer)
+  if (peer.session === 'hello-sent') checkGreeted(state, peer)
   // Keep the peer while a dial is within its timeout, because the dial may still succeed, and the
   // peer may then see us enter.
   const isDialled =
-    peer.link.state === 'dialling' && state.now - peer.backoff.dialledAt < DIAL_TIMEOUT_MS
+    peer.outbound.state === 'dialling' && state.now - peer.backoff.dialledAt < DIAL_TIMEOUT_MS
   if (ageMs >= expiredTimeoutMs && !isDialled) forget(state, peer, peer.unreachable ?? '')
 }
 
@@ -276,7 +276,7 @@ export function handleNoAnswer(state: PeerMachineState, peer: PeerRecord): void 
 
   const { cause, newcomer, isReplaced } = probe
   const isActive = peer.hasBothDirections && state.now - peer.liveness.heardAt < ACTIVE_MS
-  if (peer.contact === 'greeted') {
+  if (peer.session === 'hello-sent') {
     state.probes.withdraw(peer)
     state.connections.closeOutbound(peer, NO_HELLO)
     handleDialFailure(state, peer, { reason: NO_HELLO })
@@ -295,7 +295,7 @@ export function handleNoAnswer(state: PeerMachineState, peer: PeerRecord): void 
 
     // Keep our connection if a resumable peer sent a new HELLO but answered over that unshared
     // connection, because it still knows us.
-    const isOurs = peer.link.state === 'own' && peer.outbound !== peer.inbound
+    const isOurs = peer.outbound.state === 'own' && peer.outboundId !== peer.inboundId
     const isAnswered = isOurs && state.confirmations.requestTo(peer) === undefined
     const keepsOutbound = peer.resumable && newcomer !== undefined && isAnswered
     state.end(peer, { cause, reason, isElsewhere, keepsOutbound })

@@ -7,12 +7,12 @@ import { handshakeMs } from '../peer/liveness.ts'
 import type { PeerRecord } from '../peer/peer-record.ts'
 import type { PeerMachineState } from '../peer-machine-state.ts'
 import { identifyPeer } from './device-identity.ts'
-import { measure, write } from './outgoing-messages.ts'
+import { sendZmtpPing, write } from './outgoing-messages.ts'
 import { expectAnswer } from './probe-rules.ts'
 
 /** Sends our HELLO, always as the first message (harmony.md 2.1). */
-export function greet(state: PeerMachineState, peer: PeerRecord): void {
-  peer.handleGreeted(state.now)
+export function sendHello(state: PeerMachineState, peer: PeerRecord): void {
+  peer.handleHelloSent(state.now)
   peer.mailbox.begin({
     type: 'hello',
     endpoint: advertisedEndpoint(state, peer),
@@ -22,17 +22,17 @@ export function greet(state: PeerMachineState, peer: PeerRecord): void {
     headers: state.headers,
   })
   write(state, peer)
-  if (peer.resumable && state.isCrowded) measure(state, peer)
-  state.change(peer, 'greet')
+  if (peer.resumable && state.isCrowded) sendZmtpPing(state, peer)
+  state.change(peer, 'send-hello')
   if (peer.isSeed) expectAnswer(state, peer, { cause: 'link', ms: handshakeMs(state.options) })
 }
 
 /** The endpoint of this node that a peer gets in our HELLO (harmony.md 2.11 and 2.12). */
 export function advertisedEndpoint(
   state: PeerMachineState,
-  { endpoint, link }: PeerRecord,
+  { endpoint, outbound }: PeerRecord,
 ): string {
-  const localAddress = link.state === 'own' ? link.localAddress : undefined
+  const localAddress = outbound.state === 'own' ? outbound.localAddress : undefined
   const { host } = parseEndpoint(endpoint) as { readonly host: string }
   return helloEndpoint(
     ownEndpointFor(host, state.ownEndpoints, localAddress) ?? (state.endpoint as string),

@@ -6,11 +6,11 @@ import { isAccepted } from '../dialling/connection-table.ts'
 import { sweepIntervalMs } from '../peer/liveness.ts'
 import type { PeerRecord } from '../peer/peer-record.ts'
 import type { PeerMachineState } from '../peer-machine-state.ts'
-import { measure } from './outgoing-messages.ts'
+import { sendZmtpPing } from './outgoing-messages.ts'
 
 /**
- * Pings idle peers that have `detectsDeadLinks`: one per call, round-robin, or all remote ones at
- * once if this node seems firewalled.
+ * Pings idle peers that have `detectsDeadConnections`: one per call, round-robin, or all remote
+ * ones at once if this node seems firewalled.
  */
 export function pingIdlePeers(state: PeerMachineState): void {
   const { now, options } = state
@@ -23,17 +23,18 @@ export function pingIdlePeers(state: PeerMachineState): void {
   let next: PeerRecord | undefined
   let longestMs = 0
   for (const peer of state.peers.values()) {
-    if (!peer.liveness.isUntested(options, now) || !peer.present || !peer.detectsDeadLinks) continue
+    if (!peer.liveness.isUntested(options, now) || !peer.present || !peer.detectsDeadConnections)
+      continue
     if (state.confirmations.requestTo(peer) !== undefined) continue
     const waitedMs = now - peer.liveness.answeredAt + (hasDialled(peer) ? 0 : roundMs)
     if (isFirewalled && state.isRemote(peer)) {
-      measure(state, peer)
+      sendZmtpPing(state, peer)
     } else if (waitedMs > longestMs) {
       next = peer
       longestMs = waitedMs
     }
   }
-  if (next !== undefined) measure(state, next)
+  if (next !== undefined) sendZmtpPing(state, next)
 }
 
 function isDialledFromOutside(state: PeerMachineState): boolean {
@@ -44,6 +45,6 @@ function isDialledFromOutside(state: PeerMachineState): boolean {
 }
 
 /** Whether a peer sends over a connection that it has dialled. */
-function hasDialled({ inbound }: PeerRecord): boolean {
-  return inbound !== undefined && isAccepted(inbound)
+function hasDialled({ inboundId }: PeerRecord): boolean {
+  return inboundId !== undefined && isAccepted(inboundId)
 }

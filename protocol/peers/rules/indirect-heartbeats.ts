@@ -1,26 +1,26 @@
 // Indirect heartbeats: chooses the monitors ("watchers") of this node, and asks them which peers
-// they recently heard (their "rolls").
+// they recently heard (their heartbeat lists).
 // Spec: harmony.md 10.
 
-import type { Roll, RollCall } from '../../zmtp/indirect-heartbeat-commands.ts'
+import type { HeartbeatList, HeartbeatListRequest } from '../../zmtp/indirect-heartbeat-commands.ts'
 import { FEW_PEERS } from '../liveness/congestion-control.ts'
 import { idOf } from '../liveness/indirect-heartbeat-lists.ts'
-import type { ConnectionId } from '../peer/link-state.ts'
+import type { ConnectionId } from '../peer/connection-states.ts'
 import { quietMs, sweepIntervalMs } from '../peer/liveness.ts'
 import type { PeerRecord } from '../peer/peer-record.ts'
 import type { PeerMachineState } from '../peer-machine-state.ts'
-import { measure } from './outgoing-messages.ts'
+import { sendZmtpPing } from './outgoing-messages.ts'
 
 /** Two, so that heartbeats continue if one watcher fails. */
 const WATCHER_COUNT = 2
 /**
  * The polling interval, as a fraction of the time for which a watcher lists a caller. Also the
- * assumed age of a roll's entries.
+ * assumed age of a heartbeat list's entries.
  */
 const INTERVAL_SHARE = 2 / 3
 
 /** Polls the watchers that are due, if the beacons of many peers do not arrive. */
-export function callRolls(state: PeerMachineState): void {
+export function requestHeartbeatLists(state: PeerMachineState): void {
   const { now, options, heartbeatLists, quietPeers } = state
   heartbeatLists.sweep(now - options.expiredTimeoutMs)
   if (state.presentCount <= FEW_PEERS || quietPeers.isCutOff) return
@@ -39,9 +39,9 @@ export function callRolls(state: PeerMachineState): void {
   // If the interval allows it, stagger the requests to the watchers, so that one late answer leaves
   // no gap.
   for (const peer of due.slice(0, Math.ceil((WATCHER_COUNT * stepMs) / intervalMs))) {
-    const connection = peer.outbound as ConnectionId
+    const connection = peer.outboundId as ConnectionId
     state.effects.push({ type: 'roll', connection, command: heartbeatLists.call(peer, now) })
-    measure(state, peer)
+    sendZmtpPing(state, peer)
   }
 }
 
@@ -65,7 +65,7 @@ function watchersAmong(state: PeerMachineState, peers: readonly PeerRecord[]): P
     )
   const watchers: PeerRecord[] = []
   for (const peer of peers) {
-    if (!peer.detectsDeadLinks || isLate(peer)) continue
+    if (!peer.detectsDeadConnections || isLate(peer)) continue
     watchers.push(peer)
     watchers.sort((one, other) => isNew(one) - isNew(other) || (one.uuid < other.uuid ? -1 : 1))
     if (watchers.length > WATCHER_COUNT) watchers.pop()
@@ -73,45 +73,49 @@ function watchersAmong(state: PeerMachineState, peers: readonly PeerRecord[]): P
   return watchers
 }
 
-/** A peer asks for our roll, or has sent its own. */
-export function handleRollCommand(
+/** A peer asks for our heartbeat list, or has sent its own. */
+export function handleHeartbeatCommand(
   state: PeerMachineState,
   peer: PeerRecord,
   connection: ConnectionId,
-  command: RollCall | Roll,
+  command: HeartbeatListRequest | HeartbeatList,
 ): void {
   if (!peer.present) return
   if (command.type === 'roll') {
-    handleRoll(state, peer, command)
+    handleHeartbeatList(state, peer, command)
     return
   }
-  const roll = state.heartbeatLists.handleCall(
+  const list = state.heartbeatLists.handleCall(
     peer.uuid,
     command,
     Math.ceil(quietMs(state.options)),
     state.now,
   )
-  state.effects.push({ type: 'roll', connection, command: roll })
+  state.effects.push({ type: 'roll', connection, command: list })
 }
 
-function handleRoll(state: PeerMachineState, watcher: PeerRecord, roll: Roll): void {
+function handleHeartbeatList(
+  state: PeerMachineState,
+  watcher: PeerRecord,
+  list: HeartbeatList,
+): void {
   const { options, heartbeatLists, now } = state
   // A watcher with longer timeouts lists dead nodes for too long.
-  if (roll.freshMs > Math.ceil(quietMs(options))) return
-  const { ids, before } = heartbeatLists.handleRoll(watcher, roll) ?? {}
+  if (list.freshMs > Math.ceil(quietMs(options))) return
+  const { ids, before } = heartbeatLists.handleHeartbeatList(watcher, list) ?? {}
   if (ids === undefined) return
-  const heardAt = heartbeatLists.askedAt(watcher) - roll.freshMs * INTERVAL_SHARE
+  const heardAt = heartbeatLists.askedAt(watcher) - list.freshMs * INTERVAL_SHARE
   for (const peer of state.peers.values()) {
     if (!peer.present) continue
     const id = idOf(peer.uuid)
     if (ids.has(id)) peer.liveness.handleReport(heardAt, options, now)
-    // The peer has dropped off the roll. Ping it at once, so that it can answer before it becomes
-    // evasive.
+    // The peer has dropped off the heartbeat list. Ping it at once, so that it can answer before it
+    // becomes evasive.
     else if (before?.has(id)) state.quietPeers.add(peer)
   }
 }
 
-/** Whether a recent roll still lists a peer, so that it needs no PING. */
+/** Whether a recent heartbeat list still lists a peer, so that it needs no PING. */
 export function isListed(
   { heartbeatLists, roundTrips, options, now }: PeerMachineState,
   peer: PeerRecord,

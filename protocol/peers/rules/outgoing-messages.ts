@@ -5,7 +5,7 @@ import { isOfLog } from '../../channels/channels.ts'
 import { LITTLE_BYTES } from '../../links/links.ts'
 import type { Frames } from '../../zre/zre.ts'
 import { LARGE_BYTES } from '../delivery/long-queues.ts'
-import { CROWDED_SHARE, type OverflowPolicy, sizeOf } from '../delivery/mailbox-limits.ts'
+import { CROWDED_SHARE, type OverflowPolicy, sizeOf } from '../delivery/mailbox-limiter.ts'
 import type { PeerRecord } from '../peer/peer-record.ts'
 import type { QueuedMessage, Withdrawal } from '../peer/queued-message.ts'
 import type { SendTag } from '../peer/tracked-sends.ts'
@@ -86,7 +86,7 @@ function shoutLatest(
     mailbox.keepLatest(group, message)
     if (state.mailboxLimiter.isCrowded(mailbox)) dropLatest(state, peer, group)
     else count++
-    confirmSoon(state, peer)
+    requestConfirmation(state, peer)
   }
   return count
 }
@@ -101,7 +101,7 @@ export function sendLatest(state: PeerMachineState, peer: PeerRecord): void {
     const message = mailbox.latest.take(group) as QueuedMessage
     post(state, peer, message, message.tag)
   }
-  confirmSoon(state, peer)
+  requestConfirmation(state, peer)
 }
 
 /** Sends all waiting shouts with the policy `keep-latest`, because no later turn will come. */
@@ -121,9 +121,9 @@ export function dropLatest(state: PeerMachineState, { mailbox }: PeerRecord, gro
 }
 
 /** The next turn of a shout comes with an answer, so its PING does not wait for the other peers. */
-function confirmSoon(state: PeerMachineState, peer: PeerRecord): void {
-  if (peer.canAnswerPing) measure(state, peer)
-  else if (peer.isUp) askRead(state, peer)
+function requestConfirmation(state: PeerMachineState, peer: PeerRecord): void {
+  if (peer.canAnswerPing) sendZmtpPing(state, peer)
+  else if (peer.isUp) requestZreConfirmation(state, peer)
 }
 
 /** Sends JOIN or LEAVE to all peers that have our HELLO. */
@@ -159,13 +159,13 @@ export function post(
   if (slowest === peer) return 0
   if (peer.mailbox.push(message, tag)) {
     write(state, peer)
-    if (state.confirmations.isOccasional(peer, state.now)) measure(state, peer)
+    if (state.confirmations.isOccasional(peer, state.now)) sendZmtpPing(state, peer)
   }
   return 1
 }
 
 /** Asks the caller to write the mailbox of a peer, if there is a connection for it. */
-export function write(state: PeerMachineState, { outbound: connection }: PeerRecord): void {
+export function write(state: PeerMachineState, { outboundId: connection }: PeerRecord): void {
   if (connection !== undefined) state.effects.push({ type: 'write', connection })
 }
 
@@ -173,13 +173,13 @@ export function write(state: PeerMachineState, { outbound: connection }: PeerRec
  * Sends a ZRE PING.
  * @returns false if there is no connection to the peer.
  */
-export function ping(state: PeerMachineState, peer: PeerRecord): boolean {
+export function sendZrePing(state: PeerMachineState, peer: PeerRecord): boolean {
   return peer.isUp && post(state, peer, { type: 'ping', bytes: 0, holders: 0 }) > 0
 }
 
 /** Asks a peer by a ZMTP PING what it has read, if it can answer one. */
-export function measure(state: PeerMachineState, peer: PeerRecord): void {
-  const { outbound: connection, canAnswerPing } = peer
+export function sendZmtpPing(state: PeerMachineState, peer: PeerRecord): void {
+  const { outboundId: connection, canAnswerPing } = peer
   if (connection === undefined || !canAnswerPing) return
   if (state.confirmations.request(peer, state.now))
     state.effects.push({ type: 'measure', connection })
@@ -199,19 +199,19 @@ export function estimateLink(state: PeerMachineState, peer: PeerRecord, answer: 
   const { bytes: position = 0, aheadBytes = 0 } = mark
   if (mailbox.estimate === undefined && aheadBytes <= LITTLE_BYTES) return
 
-  const behindBytes = mailbox.load.bytes
+  const behindBytes = mailbox.inFlight.bytes
   const isResumed = position - aheadBytes < mailbox.resumedPosition
-  const round = { roundTripMs, position, aheadBytes, behindBytes, incomingBytes, isResumed }
-  if (!mailbox.estimateLink(liveness.roundTripMs, state.now).handleRound(round, state.now)) return
+  const sample = { roundTripMs, position, aheadBytes, behindBytes, incomingBytes, isResumed }
+  if (!mailbox.estimateLink(liveness.roundTripMs, state.now).handleSample(sample, state.now)) return
 
   // New messages wait in the mailbox until the next write, so that the PING leaves before them.
   mailbox.detach()
-  measure(state, peer)
+  sendZmtpPing(state, peer)
 }
 
 /** Asks a peer by a ZRE PING what it has read, unless a PING already follows our last content. */
-export function askRead(state: PeerMachineState, peer: PeerRecord): void {
-  if (peer.mailbox.ask()) write(state, peer)
+export function requestZreConfirmation(state: PeerMachineState, peer: PeerRecord): void {
+  if (peer.mailbox.queueConfirmingPing()) write(state, peer)
 }
 
 function endSlowest(state: PeerMachineState, peer: PeerRecord): void {

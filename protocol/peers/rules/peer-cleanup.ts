@@ -38,7 +38,7 @@ export function forget(
   reason: string,
   uuid?: Uuid,
 ): void {
-  const { endpoint, isSeed, contact } = peer
+  const { endpoint, isSeed, session } = peer
   state.discoveryProgress.unreached.keepHello(peer)
   state.discoveryProgress.unreached.keepFailure(peer)
   state.connections.closeOutbound(peer, reason)
@@ -52,6 +52,6 @@ export function forget(
   discardMessages(state, peer)
   if (state.peers.delete(peer.uuid) && peer.source === 'seed') state.seedCount--
   state.trace({ type: 'forgotten', uuid: peer.uuid, endpoint, reason })
-  const greeted = contact === 'greeted'
+  const greeted = session === 'hello-sent'
   if (isSeed) state.effects.push({ type: 'seed', endpoint, uuid, greeted, reason })
 }

@@ -4,7 +4,7 @@
 import { ANSWER_TIMEOUT_MS } from '../liveness/probe-table.ts'
 import type { ExitCause, PeerRecord } from '../peer/peer-record.ts'
 import type { PeerMachineState } from '../peer-machine-state.ts'
-import { measure, ping } from './outgoing-messages.ts'
+import { sendZmtpPing, sendZrePing } from './outgoing-messages.ts'
 import { closePending } from './peer-cleanup.ts'
 
 /**
@@ -21,8 +21,8 @@ export function startProbe(
   if (probes.isProbed(peer)) return
   if (peer.canAnswerPing && (peer.resumable || (cause === 'link' && peer.hasNamedInbox))) {
     // Use a ZMTP PING, which takes no sequence number, unlike a ZRE PING.
-    measure(state, peer)
-  } else if (!ping(state, peer) && !(peer.present && peer.resumable)) {
+    sendZmtpPing(state, peer)
+  } else if (!sendZrePing(state, peer) && !(peer.present && peer.resumable)) {
     return
   }
   state.trace({ type: 'probe', uuid: peer.uuid, reason: cause })

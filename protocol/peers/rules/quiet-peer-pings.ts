@@ -7,7 +7,7 @@ import { graceMs, isQuiet, quietMs, sweepIntervalMs } from '../peer/liveness.ts'
 import type { PeerRecord } from '../peer/peer-record.ts'
 import type { PeerMachineState } from '../peer-machine-state.ts'
 import { isListed } from './indirect-heartbeats.ts'
-import { measure } from './outgoing-messages.ts'
+import { sendZmtpPing } from './outgoing-messages.ts'
 
 /** If more than FEW_PEERS peers are silent, only this many of them are dialled at a time. */
 const TRIAL_DIALS_MAX = 2
@@ -34,18 +34,18 @@ export function planPings(state: PeerMachineState, quiet: readonly PeerRecord[])
   }
   const isRemote = (peer: PeerRecord) => state.isRemote(peer)
   const waiting = quiet.filter((peer) => needsPing(state, peer))
-  for (const peer of waiting) if (!isRemote(peer)) measure(state, peer)
+  for (const peer of waiting) if (!isRemote(peer)) sendZmtpPing(state, peer)
   const remote = [...state.peers.values()].filter((peer) => peer.present && isRemote(peer))
   const lastAt = Math.max(...remote.map(({ liveness }) => liveness.lastAt))
   // Once we hear no peer, keep suspecting our own link even if expiry leaves only a few peers.
   const isCrowd = remote.length > (quietPeers.suspectsOwnLink ? 0 : FEW_PEERS)
   const deafMs = isCrowd ? now - lastAt : 0
-  const link =
+  const outbound =
     deafMs >= options.evasiveTimeoutMs ? 'cut' : deafMs >= quietMs(options) / 2 ? 'deaf' : 'works'
   // Sort the shortest silence last, so that it is pinged first: that peer may still answer before
   // it becomes evasive.
   const queue = waiting.filter(isRemote).sort((one, other) => silenceMs(other) - silenceMs(one))
-  quietPeers.handleSweep(queue, link, { now, holdMs })
+  quietPeers.handleSweep(queue, outbound, { now, holdMs })
 }
 
 /** Pings the quiet peers whose time has come. */
@@ -54,13 +54,13 @@ export function pingSuspects(state: PeerMachineState): void {
   for (let peer = quietPeers.due(now); peer !== undefined; peer = quietPeers.due(now)) {
     if (!needsPing(state, peer)) continue
     quietPeers.handlePing(peer, now)
-    measure(state, peer)
+    sendZmtpPing(state, peer)
   }
 }
 
 function needsPing(state: PeerMachineState, peer: PeerRecord): boolean {
   const { options, now, confirmations } = state
-  if (!peer.present || !peer.detectsDeadLinks || confirmations.requestTo(peer) !== undefined)
+  if (!peer.present || !peer.detectsDeadConnections || confirmations.requestTo(peer) !== undefined)
     return false
   return isQuiet(peer.liveness.silenceMs(options, now), options) && !isListed(state, peer)
 }
@@ -75,7 +75,7 @@ export function reconnectSilent(state: PeerMachineState): void {
   const isBusy = (peer: PeerRecord) => !peer.isUp || quietPeers.renewalOf(peer) !== undefined
   let count = isMany ? TRIAL_DIALS_MAX - silent.filter(isBusy).length : silent.length
   const hasWaited = (peer: PeerRecord) =>
-    !peer.detectsDeadLinks ||
+    !peer.detectsDeadConnections ||
     now - (confirmations.requestTo(peer)?.at ?? now) >= sweepIntervalMs(options) / 2
   const candidates = silent.filter(
     (peer) => !isBusy(peer) && hasWaited(peer) && !hasGrace(state, peer),

@@ -13,7 +13,7 @@ import type { PeerMachineState } from '../peer-machine-state.ts'
 import { answersIn, standingOf } from '../rules/member-list-responder.ts'
 import { MemberListCollector } from './member-list-collector.ts'
 import { mayBeMember } from './possible-members.ts'
-import { Barriers } from './sync-barriers.ts'
+import { SyncBarriers } from './sync-barriers.ts'
 
 /** The result of `lyre.synced()`. */
 export interface Synced {
@@ -75,10 +75,10 @@ const STANDSTILL_MS = 1_000
  * Waits until this node has met all nodes. Its owner calls step() several times a second, and
  * whenever a peer has answered.
  */
-export class Sync {
+export class MemberSync {
   readonly #state: PeerMachineState
   readonly #options: SyncOptions
-  readonly #barriers: Barriers
+  readonly #barriers: SyncBarriers
   readonly #listCollector: MemberListCollector
   /** Nodes that had failed before this wait. They are reported as missing, but not awaited. */
   readonly #failed = new Set<Uuid>()
@@ -103,7 +103,7 @@ export class Sync {
   constructor(state: PeerMachineState, options: SyncOptions, now: number) {
     this.#state = state
     this.#options = options
-    this.#barriers = new Barriers(state, (peer) => this.#isKnown(peer))
+    this.#barriers = new SyncBarriers(state, (peer) => this.#isKnown(peer))
     this.#listCollector = new MemberListCollector(state, options.group)
     this.#begunAt = now
     this.#steppedAt = now
@@ -160,9 +160,9 @@ export class Sync {
     const needsNoSearch = isVouched || this.#known !== undefined
     const hasListened = now >= this.#listensUntil && this.#state.now >= discoveryProgress.endAt
     const hasSearched = needsNoSearch || hasListened || listens === 'never'
-    // Listening counts as progress too, because a scan takes longer than #patienceMs.
+    // Listening counts as progress too, because a scan takes longer than #timeoutMs.
     if (!hasSearched && !cannotListenYet) this.#progressAt = now
-    const isStuck = now - this.#progressAt >= this.#patienceMs
+    const isStuck = now - this.#progressAt >= this.#timeoutMs
     if (isStuck)
       for (const { uuid } of awaited) discoveryProgress.unreached.note(uuid, { isGivenUp: true })
     const longestMs = Math.min(timeoutMs, 2 * Math.max(options.expiredTimeoutMs, 30_000))
@@ -193,7 +193,7 @@ export class Sync {
   }
 
   /** How long the wait goes on without progress. */
-  get #patienceMs(): number {
+  get #timeoutMs(): number {
     return 2 * Math.max(this.#state.options.evasiveTimeoutMs, LISTEN_MS)
   }
 
@@ -317,7 +317,7 @@ export class Sync {
 
   #isLate(now: number): boolean {
     return (
-      now - this.#listensUntil > this.#patienceMs &&
+      now - this.#listensUntil > this.#timeoutMs &&
       this.#state.now > this.#state.discoveryProgress.endAt
     )
   }

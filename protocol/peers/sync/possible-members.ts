@@ -31,9 +31,9 @@ export function mayBeMember(
   if (refusals.at(peer.endpoint, now) !== undefined) return false
 
   const isRequired = peer.source === 'manual' && !peer.hasEverEntered
-  const hasEnded = peer.addressBook.isAbsent && peer.inbound === undefined
+  const hasEnded = peer.addressBook.isAbsent && peer.inboundId === undefined
   if (hasEnded && !isRequired && (peer.hasValidHello || hasList)) return false
-  if (peer.hasValidHello || (peer.contact === 'greeted' && peer.hasNamedInbox)) return true
+  if (peer.hasValidHello || (peer.session === 'hello-sent' && peer.hasNamedInbox)) return true
 
   if (standing === 'unreachable') return false
   if (isRepeat && discoveryProgress.unreached.about(peer.uuid).isIsolated) return false
@@ -55,6 +55,6 @@ function hasSaidNo(
     return discoveryProgress.unreached.about(peer.uuid).groups?.has(group) === false
 
   // A connected Lyre node is about to enter, and a JOIN may wait behind its HELLO.
-  const isEntering = peer.resumable && peer.inbound !== undefined
+  const isEntering = peer.resumable && peer.inboundId !== undefined
   return !answersIn(peer, group) && (isRepeat || !isEntering)
 }

@@ -25,7 +25,7 @@ interface Barrier {
 const ROUNDS_MAX = 3
 
 /** The barriers of one Sync. */
-export class Barriers {
+export class SyncBarriers {
   readonly #state: PeerMachineState
   readonly #isKnown: (peer: PeerRecord) => boolean
   readonly #open = new Map<PeerRecord, Barrier>()

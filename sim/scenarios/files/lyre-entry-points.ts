@@ -10,7 +10,12 @@ import type * as Files from '../../../src/libraries/files/index.ts'
 import { withVariables } from '../../../src/node/options/environment-options.ts'
 import { readVariable } from '../../../src/node/options/flag-options.ts'
 import { listenerOf } from '../../../src/node/reporting/library-listeners.ts'
-import { findKey, placeOf, readKeyFile, writeKeyFile } from '../../../src/node/security/key-file.ts'
+import {
+  findKey,
+  locationOf,
+  readKeyFile,
+  writeKeyFile,
+} from '../../../src/node/security/key-file.ts'
 import { drawNetworkKey } from '../../../src/node/security/network-key.ts'
 import { type Machine, refusing, refusingMembers, withMembers } from './process-interface.ts'
 
@@ -106,7 +111,7 @@ function onMachine(real: typeof Main, machine: Machine, parts: EntryParts): Part
     readNetworkKey: (path) => readKeyFile(host, path),
     saveNetworkKey: (path, key) => writeKeyFile(host.storage, path, key),
     savePrivateFile(path, text) {
-      const { folder, name } = placeOf(host.storage, path)
+      const { folder, name } = locationOf(host.storage, path)
       folder.write(name, text, { isSecret: true })
     },
   }

@@ -1,8 +1,8 @@
 // What a run notices about its programs that fails nothing: warnings, a hint, and real randomness.
 
 import { isOptionWarning } from '../../../src/base/unknown-options.ts'
-import { isMistake } from '../../../src/node/mistakes/mistakes.ts'
 import type { WarningEvent } from '../../../src/node/reporting/warning-event.ts'
+import { isUsageWarning } from '../../../src/node/usage-warnings/usage-warnings.ts'
 import type { ScenarioOutput } from '../plan-and-result-types.ts'
 import { describeRealIo } from '../real-io-detector.ts'
 import { userSite } from '../stack-traces.ts'
@@ -13,7 +13,7 @@ export function describeMistake({ code, text }: WarningEvent): string | undefine
   if (code === 'option-unknown') return `lyre: ${text}`
   // The error of a feed's handler is named by its line, and unsent work is the result of a fault.
   if (code === 'entry-failed' || code === 'work-unsent') return undefined
-  return isMistake({ code }) || code === 'value-unwanted' ? text : undefined
+  return isUsageWarning({ code }) || code === 'value-unwanted' ? text : undefined
 }
 
 export class RunNotes {

@@ -10,7 +10,7 @@ import type { Host } from '../../host/host.ts'
 import { AdmissionOwner, type OwnerKeys } from '../../node/additions/pairing/admission-owner.ts'
 import { fieldsOfJson } from '../../node/devices/device-key.ts'
 import { checkDeviceName, checkNodes, checkRoles } from '../../node/devices/list-editor.ts'
-import { placeOf } from '../../node/security/key-file.ts'
+import { locationOf } from '../../node/security/key-file.ts'
 
 /**
  * The terms of an invitation: how many machines it admits, and the names and roles that they get.
@@ -57,7 +57,7 @@ export async function createInvitationAt(
   const terms = checkTerms(options)
 
   const { network } = await AdmissionOwner.open(host, options)
-  const { folder, name } = placeOf(host.storage, path)
+  const { folder, name } = locationOf(host.storage, path)
   if (folder.read(name) !== undefined) {
     throw new UsageError(
       `${path} exists, and machines may wait with it: choose another name, or delete it`,
@@ -79,7 +79,7 @@ export async function createInvitationAt(
  * @throws UsageError if it is no invitation.
  */
 export function readInvitation(host: Host, path: string): Invitation | undefined {
-  const { folder, name } = placeOf(host.storage, path)
+  const { folder, name } = locationOf(host.storage, path)
   const text = folder.read(name)
   if (text === undefined) return undefined
   const { lyre, network, code, ...terms } = fieldsOfJson(text)

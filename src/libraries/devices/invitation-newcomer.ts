@@ -21,7 +21,7 @@ import {
 } from '../../node/additions/pairing/pairing.ts'
 import { findDevicePath, readDeviceKey } from '../../node/devices/device-key.ts'
 import { OwnDevice } from '../../node/devices/own-device.ts'
-import { placeOf, readKeyFile } from '../../node/security/key-file.ts'
+import { locationOf, readKeyFile } from '../../node/security/key-file.ts'
 import { type NetworkKey, secretsOf } from '../../node/security/network-key.ts'
 import { Scope } from '../kit.ts'
 import type { KeyFiles } from './init-devices.ts'
@@ -70,7 +70,7 @@ export async function acceptInvitationAt(
     throw new UsageError(`there is no file ${path}: an owner makes it with lyre devices invite`)
   if (invitation === undefined) return device
 
-  const { folder, name } = placeOf(host.storage, path)
+  const { folder, name } = locationOf(host.storage, path)
   await host.disk?.unlink(`${folder.path}/${name}`).catch((error: Error) => {
     options.onFailure?.(
       new UsageError(

@@ -66,7 +66,7 @@ export function awaitSpread(
     scope.own(() => {
       if (signal?.aborted) reject(signal.reason)
       else resolve(spread)
-      node.woke()
+      node.notify()
     })
     if (scope.isClosed) return
 

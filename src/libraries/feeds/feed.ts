@@ -10,9 +10,8 @@ import {
   ClosableEmitter,
   captureSite,
   checkObject,
-  type EndMistake,
+  type EndWarning,
   isOwnCall,
-  mistakesOf,
   noteDone,
   noteHandlerFailure,
   noteOffer,
@@ -23,6 +22,7 @@ import {
   ResettableTimer,
   type StandardSchema,
   UsageError,
+  usageWarningsOf,
   Waiters,
   warnOfDates,
   warnOfUnknownOptions,
@@ -110,7 +110,7 @@ export class OpenFeed extends ClosableEmitter<FeedEvents> implements Feed {
     base.reports.describeFull = () => this.#backlogWatch.describeFull()
     scope.joinStop({
       finishHandlers: () => this.#finishReading(),
-      exit: ({ mistakes }) => mistakes.push(...this.#unfetched()),
+      exit: ({ usageWarnings: mistakes }) => mistakes.push(...this.#unfetched()),
     })
     // Ignore a failure here, because close() or the node's stop hook reports it.
     scope.own(() => this.#end().catch(() => {}))
@@ -364,7 +364,7 @@ export class OpenFeed extends ClosableEmitter<FeedEvents> implements Feed {
     return this.#ending
   }
 
-  #unfetched(): EndMistake[] {
+  #unfetched(): EndWarning[] {
     const site = this.#firstAppendSite
     if (site === undefined || isOwnCall(site) || !this.#confirmations.isUnfetched()) return []
     const advice = `the feed ${this.name} closes, and no reader or keeper has fetched an entry of this run. They can do so only while it is open: await feed.fetched() before you stop`
@@ -376,7 +376,7 @@ export class OpenFeed extends ClosableEmitter<FeedEvents> implements Feed {
     try {
       await this.#file.close()
       for (const { code, advice, site } of this.#unfetched())
-        mistakesOf(scope.lyre).warn(code, advice, site)
+        usageWarningsOf(scope.lyre).warn(code, advice, site)
       this.#router.logServer.announce(undefined, true)
       scope.close()
       await peerStates.save()

@@ -5,13 +5,13 @@ import {
   jsonSchemaOf,
   type KeyValidators,
   type MetricSource,
-  mistakesOf,
   quoted,
   type ResettableTimer,
   type Scope,
   type StallDetector,
   sanitize,
   UsageError,
+  usageWarningsOf,
 } from '../kit.ts'
 import { FeedFullError } from './errors.ts'
 import { RemovedFields } from './removed-fields.ts'
@@ -169,7 +169,7 @@ export class FeedReports {
     // `lyre feed read` ends its reading with a symbol.
     if (typeof error === 'symbol') return
     const text = `the handler of the feed ${this.feed} has failed at the entry ${id} of ${writer}, which the next read() passes again. To skip it, begin the handler with: if (entry.id === ${JSON.stringify(id)}) return`
-    mistakesOf(this.#scope.lyre).warn('entry-failed', text, isObject(error) ? error : {}, id)
+    usageWarningsOf(this.#scope.lyre).warn('entry-failed', text, isObject(error) ? error : {}, id)
   }
 
   handleDamage(text: string, topic: string): void {

@@ -1,7 +1,7 @@
 // Notices the work of a leader that starts lyre.every() and does not return it. Such work ends at
 // once, so the node resigns while its loop runs on, and soon each node runs that loop.
 
-import { type Lyre, mistakesOf, type StartedLoop, watchLoops } from '../kit.ts'
+import { type Lyre, type StartedLoop, usageWarningsOf, watchLoops } from '../kit.ts'
 
 /** The loops that begin while the work of one term runs. */
 export class ForgottenLoops {
@@ -24,7 +24,7 @@ export class ForgottenLoops {
     if (loop === undefined) return
 
     const advice = `the work of ${role} has started a loop and then ended, so this node resigns and the next leader does the same: return lyre.every(ms, round, { signal }) from the work, with the signal of its term`
-    mistakesOf(this.#lyre).warnSoon('loop-unawaited', advice, loop.site)
+    usageWarningsOf(this.#lyre).warnSoon('loop-unawaited', advice, loop.site)
   }
 
   close(): void {

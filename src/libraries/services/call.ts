@@ -17,9 +17,9 @@ import {
   type CallSite,
   isPromise,
   listen,
-  mistakesOf,
   onAbort,
   UsageError,
+  usageWarningsOf,
 } from '../kit.ts'
 import type { AnswerSink } from './answer.ts'
 import type { Hub } from './call-hub.ts'
@@ -168,7 +168,7 @@ export class Call implements CallReceiver {
 
     const { service, method } = this.#target
     const text = `a buffer was changed before the call of ${service}.${method} had ended, so its server may have got the wrong bytes: await the call first, or pass a copy, such as Buffer.from(bytes)`
-    mistakesOf(this.#hub.lyre).warnSoon('buffer-changed', text, this.#site)
+    usageWarningsOf(this.#hub.lyre).warnSoon('buffer-changed', text, this.#site)
   }
 
   /**

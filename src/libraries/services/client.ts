@@ -12,11 +12,11 @@ import {
   type List,
   type Lyre,
   listsOf,
-  mistakesOf,
   Scope,
   type Subscription,
   subscription,
   UsageError,
+  usageWarningsOf,
   warnOfUnknownOptions,
 } from '../kit.ts'
 import type { Server } from './announcements.ts'
@@ -100,7 +100,7 @@ export function use<Methods extends object>(
   }
   if (peer === undefined && 'peer' in options) {
     const text = `the option peer of use() is undefined, so calls of ${service?.name} run on any peer that serves it: pass the name or uuid of the peer, or leave the option out`
-    mistakesOf(lyre).warnOfCall('peer-undefined', text, use)
+    usageWarningsOf(lyre).warnOfCall('peer-undefined', text, use)
   }
 
   const remote = createRemote(

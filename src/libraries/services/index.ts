@@ -4,7 +4,13 @@
  */
 
 import { createAsyncStore } from '../../host/system/async-store.ts'
-import { copyOptions, type Lyre, mistakesOf, UsageError, warnOfUnknownOptions } from '../kit.ts'
+import {
+  copyOptions,
+  type Lyre,
+  UsageError,
+  usageWarningsOf,
+  warnOfUnknownOptions,
+} from '../kit.ts'
 import type { CallContext, ContextStore, ServeOptions } from './handlers.ts'
 import { isEmitter } from './handlers.ts'
 import {
@@ -105,7 +111,7 @@ export function serve(
   const serving = startServing(lyre, { service, handlers, onError, contexts })
   if (isEmitter(handlers)) {
     const text = `the service ${service.name} is an EventEmitter, so each peer can call its emit() and removeAllListeners(): serve an object with only the methods that peers need`
-    mistakesOf(lyre).warnOfCall('emitter-served', text, serve)
+    usageWarningsOf(lyre).warnOfCall('emitter-served', text, serve)
   }
   return serving
 }

@@ -5,10 +5,10 @@ import { isLoopback } from '../../../protocol/base/addresses.ts'
 import { hostOf } from '../../../protocol/peers/dialling/discovery-progress.ts'
 import type { CallSite } from '../../base/call-site.ts'
 import { requireInternals } from '../../base/internals.ts'
-import type { NodeAssembly } from '../assembly.ts'
 import type { Lyre } from '../lyre.ts'
-import { isOwnCall } from '../mistakes/mistakes.ts'
+import type { NodeAssembly } from '../node-assembly.ts'
 import { type Environment, readSwitch, readVariable } from '../options/flag-options.ts'
+import { isOwnCall } from '../usage-warnings/usage-warnings.ts'
 
 const IGNORED =
   'this node runs unencrypted and lets anybody in, because createLyre() ignores the key of this computer: pass networkKey: savedNetworkKey(), or networkKey: false for an open network'
@@ -23,10 +23,10 @@ export function hasKey(variables: Environment, hasUserKey: () => boolean): boole
 export function warnOfIgnoredKey(lyre: Lyre, site: CallSite, isKeyThere: () => boolean): void {
   const node = requireInternals<NodeAssembly>(lyre)
   node.checkStart = () => {
-    const hosts = node.driver.homes?.map(({ endpoint }) => hostOf(endpoint)) ?? []
+    const hosts = node.driver.ownEndpoints?.map(({ endpoint }) => hostOf(endpoint)) ?? []
     // A node without an interface joins the first network that comes up.
     const isLocal = hosts.length > 0 && hosts.every(isLoopback)
     if (!isLocal && isKeyThere() && !isOwnCall(site))
-      node.mistakes.warn('key-ignored', IGNORED, site)
+      node.usageWarnings.warn('key-ignored', IGNORED, site)
   }
 }

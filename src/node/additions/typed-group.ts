@@ -11,10 +11,10 @@ import { sanitize } from '../../base/wording.ts'
 import { UsageError } from '../../errors.ts'
 import { checkGroup } from '../commands.ts'
 import type { Lyre } from '../lyre.ts'
-import { warnOfDates } from '../mistakes/dates.ts'
 import type { LyreEvents } from '../reporting/events.ts'
 import { type WarningNode, Warnings } from '../reporting/warnings.ts'
-import { type Validated, validatorsOf } from '../values/key-schemas.ts'
+import { warnOfDates } from '../usage-warnings/dates.ts'
+import { type Validated, validatorsOf } from '../values/key-validators.ts'
 
 /** A shout that has passed its validator. */
 export interface TypedShout<Value> {

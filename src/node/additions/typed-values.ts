@@ -9,10 +9,10 @@ import { UsageError } from '../../errors.ts'
 import { describerOf } from '../descriptions/describer.ts'
 import type { FindOptions, Found } from '../lists/list-queries.ts'
 import type { Lyre } from '../lyre.ts'
-import { warnOfDates } from '../mistakes/dates.ts'
 import type { ValueEvent } from '../reporting/events.ts'
 import { listen } from '../reporting/library-listeners.ts'
 import { Warnings } from '../reporting/warnings.ts'
+import { warnOfDates } from '../usage-warnings/dates.ts'
 import {
   type InputAt,
   type KeyedValue,
@@ -24,7 +24,7 @@ import {
   type OutputAt,
   type PatternOf,
   type PatternsAt,
-} from '../values/key-schemas.ts'
+} from '../values/key-validators.ts'
 import { topicOf, ValidatedValues } from '../values/validated-values.ts'
 import type { ValueOptions } from '../values/values.ts'
 

@@ -19,5 +19,5 @@ export interface DeviceContext {
   /** Checks the current peers against the device list again. */
   reconsider(): void
   /** Notifies a simulation that a promise may have been settled. */
-  woke(): void
+  notify(): void
 }

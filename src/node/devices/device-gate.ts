@@ -176,7 +176,7 @@ export class DeviceGate implements Gate {
       inner,
       side,
       prover,
-      isContact: terms.isContact ?? false,
+      isContact: terms.isPeerSession ?? false,
       authorize: (claim) => {
         this.#handleMet(claim)
         if (!pass.issue(claim)) throw new Refusal(GATE_RULE, LIST_REFUSAL, LIST_REFUSAL)

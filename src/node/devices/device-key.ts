@@ -10,7 +10,7 @@ import {
 } from '../../../protocol/devices/signatures.ts'
 import { UsageError } from '../../errors.ts'
 import type { Ciphers, Storage } from '../../host/host.ts'
-import { placeOf } from '../security/key-file.ts'
+import { locationOf } from '../security/key-file.ts'
 
 /** The content of the file. */
 export interface DeviceKey extends SigningPair {
@@ -32,7 +32,7 @@ export function devicePathOf(networkKeyPath: string): string {
  */
 export function findDevicePath(storage: Storage, networkKeyPath: string): string {
   const beside = devicePathOf(networkKeyPath)
-  const { folder, name } = placeOf(storage, networkKeyPath)
+  const { folder, name } = locationOf(storage, networkKeyPath)
   const target = devicePathOf(folder.realPathOf?.(name) ?? networkKeyPath)
   return [beside, target].find((path) => readDeviceKey(storage, path) !== undefined) ?? beside
 }
@@ -42,7 +42,7 @@ export function findDevicePath(storage: Storage, networkKeyPath: string): string
  * @throws UsageError if it cannot be read, or has no key.
  */
 export function readDeviceKey(storage: Storage, path: string): DeviceKey | undefined {
-  const { folder, name } = placeOf(storage, path)
+  const { folder, name } = locationOf(storage, path)
   const text = folder.read(name)
   if (text === undefined) return undefined
   const { lyre, network, publicKey, secretKey } = fieldsOfJson(text)
@@ -68,8 +68,8 @@ export function writeDeviceKey(
   key: DeviceKey,
   networkKeyPath?: string,
 ): void {
-  const { folder, name } = placeOf(storage, path)
-  const model = networkKeyPath === undefined ? undefined : placeOf(storage, networkKeyPath)
+  const { folder, name } = locationOf(storage, path)
+  const model = networkKeyPath === undefined ? undefined : locationOf(storage, networkKeyPath)
   const like = model?.folder.realPathOf?.(model.name)
   const pair = { publicKey: toHex(key.publicKey), secretKey: toHex(key.secretKey) }
   const content = { lyre: 'device', warning: WARNING, network: key.network, ...pair }

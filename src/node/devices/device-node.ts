@@ -20,7 +20,7 @@ export interface DeviceNode {
   readonly saver: ListSaver
   readonly spreader: ListSpreader
   readonly problems: DeviceProblems
-  woke(): void
+  notify(): void
 }
 
 /** The internal interface of a node that deviceNodeOf() uses. */
@@ -34,7 +34,7 @@ export function deviceNodeOf(lyre: PublicNode): DeviceNode | undefined {
 }
 
 export function createDeviceNode(lyre: PublicNode, context: DeviceContext): DeviceNode {
-  const { gate, harmony, woke } = context
+  const { gate, harmony, notify } = context
   const saver = new ListSaver(lyre, context, () => spreader.handleSaved())
   const spreader: ListSpreader = new ListSpreader(lyre, context, saver)
   const problems = new DeviceProblems(lyre, context)
@@ -48,7 +48,7 @@ export function createDeviceNode(lyre: PublicNode, context: DeviceContext): Devi
     saver.handleChange()
     spreader.handleChange()
     problems.handleChange()
-    woke()
+    notify()
   }
 
   let unwatch = (): void => {}
@@ -61,5 +61,5 @@ export function createDeviceNode(lyre: PublicNode, context: DeviceContext): Devi
   }
 
   const parts = [follower, saver, spreader, problems]
-  return { parts, gate, harmony, saver, spreader, problems, woke }
+  return { parts, gate, harmony, saver, spreader, problems, notify }
 }

@@ -4,8 +4,8 @@ import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import { NEVER } from '../../../protocol/base/time.ts'
 import type { Claim } from '../../../protocol/devices/device.ts'
 import { SHORT_ID_DIGITS } from '../../../protocol/devices/effective-rights.ts'
-import type { ConnectionId } from '../../../protocol/peers/peer/link-state.ts'
-import type { ConnectionChange, NodePart, PeerChange } from '../lifecycle/node-part.ts'
+import type { ConnectionId } from '../../../protocol/peers/peer/connection-states.ts'
+import type { ConnectionNotice, NodePart, PeerChange } from '../lifecycle/node-part.ts'
 import type { PublicNode } from '../public-node.ts'
 import { Warnings } from '../reporting/warnings.ts'
 import { isRefusalOfList, REFUSED_MS } from '../security/gate.ts'
@@ -140,7 +140,7 @@ export class DeviceProblems implements NodePart {
     return cloned
   }
 
-  handleLink(_: ConnectionId, change: ConnectionChange): void {
+  handleConnection(_: ConnectionId, change: ConnectionNotice): void {
     if (change.type !== 'refused' || !isRefusalOfList(change.reason)) return
     this.#refusedAddress = change.address
   }

@@ -22,7 +22,7 @@ import type { ListSaver } from './list-saver.ts'
 /** How many peers are notified of a change each second. Each of them passes it on. */
 const PEERS_PER_SECOND = 10
 const SECOND_MS = 1_000
-const FORMER_HASHES_MAX = 64
+const PREVIOUS_HASHES_MAX = 64
 
 /** Keeps the device list of one node in sync with the lists of its peers. */
 export class ListSpreader implements NodePart {
@@ -40,7 +40,7 @@ export class ListSpreader implements NodePart {
   /**
    * The earlier hashes of our list. A peer that reports one of them has no entries that we lack.
    */
-  readonly #formerHashes = new RecentMap<string, true>(FORMER_HASHES_MAX)
+  readonly #previousHashes = new RecentMap<string, true>(PREVIOUS_HASHES_MAX)
   readonly #listeners = new Set<() => void>()
   readonly #timer: ResettableTimer
   /** How many more peers may be notified before `#secondEndsAt`. */
@@ -57,7 +57,7 @@ export class ListSpreader implements NodePart {
   }
 
   prepare(): void {
-    this.#formerHashes.set(this.#list.hash, true)
+    this.#previousHashes.set(this.#list.hash, true)
     if (this.#isOpen) return
     this.#isOpen = true
     this.#context.openChannel(DEVICES_CHANNEL).on('message', ({ peer, content: [message] }) => {
@@ -82,7 +82,7 @@ export class ListSpreader implements NodePart {
   }
 
   handleChange(): void {
-    this.#formerHashes.set(this.#list.hash, true)
+    this.#previousHashes.set(this.#list.hash, true)
     const peers = this.#lyre.peers().filter(({ uuid }) => this.#takesPart(uuid))
     // Shuffle, because if all nodes notified the same peers first, the others would have to wait.
     const drawn = peers.map(({ uuid }) => ({ uuid, place: this.#lyre.random() }))
@@ -93,7 +93,7 @@ export class ListSpreader implements NodePart {
 
   handleSaved(): void {
     for (const uuid of [...this.#askers]) this.#answer(uuid)
-    this.#context.woke()
+    this.#context.notify()
   }
 
   /** Sends our hash to a peer now, and asks for its own once it has saved its list. */
@@ -156,7 +156,7 @@ export class ListSpreader implements NodePart {
       if (news === undefined) exchange.handleMessage(message)
       else if (news.type === 'ask') this.#askers.add(uuid)
       else {
-        if (!this.#formerHashes.has(news.hash) && news.hash !== this.#list.hash) exchange.pull()
+        if (!this.#previousHashes.has(news.hash) && news.hash !== this.#list.hash) exchange.pull()
         this.reports.set(uuid, news)
         for (const listener of [...this.#listeners]) listener()
       }

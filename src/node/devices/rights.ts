@@ -65,7 +65,7 @@ export class Rights {
   readonly hasDevices: boolean
   readonly #node: WarningNode
   readonly #gate: DeviceGate | undefined
-  readonly #woke: () => void
+  readonly #notify: () => void
   #warnings: Warnings | undefined
   #complaints: RecentMap<string, Complaint> | undefined
 
@@ -74,12 +74,12 @@ export class Rights {
     return internalsOf<WithRights>(node)?.rights ?? new Rights(node, undefined, () => {})
   }
 
-  /** @param woke notifies a simulation that a promise may have been settled. */
-  constructor(node: WarningNode, gate: DeviceGate | undefined, woke: () => void) {
+  /** @param notify notifies a simulation that a promise may have been settled. */
+  constructor(node: WarningNode, gate: DeviceGate | undefined, notify: () => void) {
     this.hasDevices = gate !== undefined
     this.#node = node
     this.#gate = gate
-    this.#woke = woke
+    this.#notify = notify
   }
 
   /**
@@ -213,7 +213,7 @@ export class Rights {
   watch(listener: () => void): () => void {
     const unwatch = this.#gate?.watch(() => {
       listener()
-      this.#woke()
+      this.#notify()
     })
     return unwatch ?? (() => {})
   }

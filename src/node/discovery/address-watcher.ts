@@ -14,7 +14,7 @@ import { isAlmostDue } from '../../../protocol/base/time.ts'
 import { prefixOf } from '../../../protocol/discovery/subnets.ts'
 import { NetworkError, UsageError } from '../../errors.ts'
 import type { Host, NetworkInterface } from '../../host/host.ts'
-import type { Place, Whereabouts } from '../lifecycle/node-addresses.ts'
+import type { InboxAddress, NodeAddresses } from '../lifecycle/node-addresses.ts'
 import type { WarningEvent } from '../reporting/warning-event.ts'
 import type { PortRange } from '../transport/inbox-ports.ts'
 import { failureCodeOf } from './failure-codes.ts'
@@ -29,9 +29,9 @@ import {
 } from './interfaces.ts'
 
 /** The addresses that a node uses. */
-export interface AddressState extends Whereabouts {
+export interface AddressState extends NodeAddresses {
   readonly choice: InterfaceChoice
-  readonly homes: readonly OwnEndpoint[]
+  readonly ownEndpoints: readonly OwnEndpoint[]
 }
 
 /** The settings about addresses. */
@@ -97,8 +97,8 @@ const GRACE_MS = 10_000
  */
 const OFFLINE: AddressState = {
   choice: { chosen: [], skipped: [] },
-  places: [],
-  homes: [],
+  inboxAddresses: [],
+  ownEndpoints: [],
   endpoint: 'tcp://0.0.0.0:0',
 }
 
@@ -252,7 +252,7 @@ export class AddressWatcher {
       this.#gone.delete(address)
     }
 
-    for (const { chosen } of before.places) {
+    for (const { chosen } of before.inboxAddresses) {
       // A socket at a link-local address is tied to the interface index, so it has to be reopened
       // if that changes.
       const now = interfaces.find(({ address }) => address === chosen.address)
@@ -263,14 +263,17 @@ export class AddressWatcher {
 
     let failure = ''
     try {
-      this.#situation = await this.#listen(this.#choose(interfaces, before.places), interfaces)
+      this.#situation = await this.#listen(
+        this.#choose(interfaces, before.inboxAddresses),
+        interfaces,
+      )
     } catch (error) {
       if (!(error instanceof NetworkError || error instanceof UsageError)) throw error
       failure = error.message
       this.#isPartial = error instanceof NetworkError
     }
 
-    this.#leave(before.places, interfaces)
+    this.#leave(before.inboxAddresses, interfaces)
     return { isElsewhere: !isSamePlace(before, this.addressState), isBack, failure }
   }
 
@@ -309,9 +312,12 @@ export class AddressWatcher {
   }
 
   /** Prefers addresses that the node already uses. */
-  #choose(interfaces: readonly NetworkInterface[], places: readonly Place[]): InterfaceChoice {
+  #choose(
+    interfaces: readonly NetworkInterface[],
+    inboxAddresses: readonly InboxAddress[],
+  ): InterfaceChoice {
     const { interfaces: wanted, ipv6 } = this.#options
-    const held = places.map(({ chosen }) => chosen.address)
+    const held = inboxAddresses.map(({ chosen }) => chosen.address)
     return chooseInterfaces(interfaces, wanted, { ipv6, held, heard: this.#heard })
   }
 
@@ -320,8 +326,8 @@ export class AddressWatcher {
     interfaces: readonly NetworkInterface[],
   ): Promise<AddressState> {
     const { advertise, mailboxPorts } = this.#options
-    const places: Place[] = []
-    const homes: OwnEndpoint[] = []
+    const inboxAddresses: InboxAddress[] = []
+    const ownEndpoints: OwnEndpoint[] = []
     const failed: SkippedInterface[] = []
     let failure: unknown
 
@@ -330,8 +336,8 @@ export class AddressWatcher {
       try {
         const port = await this.#inboxes.listen(address, mailboxPorts)
         const endpoint = advertise ?? formatEndpoint(address, port)
-        places.push({ chosen: found, inboxPort: parseEndpoint(endpoint)?.port ?? port })
-        homes.push({ endpoint, bits: advertise === undefined ? prefixOf(found) : 0 })
+        inboxAddresses.push({ chosen: found, inboxPort: parseEndpoint(endpoint)?.port ?? port })
+        ownEndpoints.push({ endpoint, bits: advertise === undefined ? prefixOf(found) : 0 })
       } catch (error) {
         if (!(error instanceof NetworkError)) throw error
         failure ??= error
@@ -339,28 +345,37 @@ export class AddressWatcher {
       }
     }
 
-    const [home] = homes
-    if (home === undefined) throw failure
+    const [ownEndpoint] = ownEndpoints
+    if (ownEndpoint === undefined) throw failure
 
     // A new address may not be usable at once, so the next check tries again.
     this.#isPartial = failed.length > 0
-    const choice = { chosen: places.map((place) => place.chosen), skipped: [...skipped, ...failed] }
+    const choice = {
+      chosen: inboxAddresses.map((inboxAddress) => inboxAddress.chosen),
+      skipped: [...skipped, ...failed],
+    }
     const isUsed = (address: string) => choice.chosen.some((one) => one.address === address)
     const unused = interfaces.filter(({ address }) => !isUsed(address))
-    return { choice, places, homes, endpoint: publicEndpoint(home.endpoint), unused }
+    return {
+      choice,
+      inboxAddresses,
+      ownEndpoints,
+      endpoint: publicEndpoint(ownEndpoint.endpoint),
+      unused,
+    }
   }
 
   /** Closes inboxes at addresses that the machine has lost. */
-  #leave(before: readonly Place[], interfaces: readonly NetworkInterface[]): void {
+  #leave(before: readonly InboxAddress[], interfaces: readonly NetworkInterface[]): void {
     const now = this.#host.clock.now()
-    const { places } = this.addressState
+    const { inboxAddresses } = this.addressState
 
     for (const { chosen } of before) {
       const { address } = chosen
       if (interfaces.some((found) => found.address === address)) {
         // The machine still has the address, but the node chose a better one. Existing connections
         // still work.
-        if (!places.some((place) => place.chosen.address === address)) {
+        if (!inboxAddresses.some((inboxAddress) => inboxAddress.chosen.address === address)) {
           this.#inboxes.unlisten(address)
         }
       } else if (interfaces.some((found) => isInPlaceOf(found, chosen))) {
@@ -374,7 +389,7 @@ export class AddressWatcher {
     for (const [address, since] of [...this.#gone]) {
       if (now - since < GRACE_MS) continue
       // The node has no other address, so it keeps the lost address until a new one replaces it.
-      if (places.some((place) => place.chosen.address === address)) {
+      if (inboxAddresses.some((inboxAddress) => inboxAddress.chosen.address === address)) {
         this.#gone.set(address, now)
       } else {
         this.#inboxes.leave(address)
@@ -402,9 +417,10 @@ function isInPlaceOf(found: NetworkInterface, gone: NetworkInterface): boolean {
 }
 
 function isSamePlace(one: AddressState, other: AddressState): boolean {
-  if (one.endpoint !== other.endpoint || one.places.length !== other.places.length) return false
-  return one.places.every(({ chosen, inboxPort }, index) => {
-    const place = other.places[index] as Place
-    return isSame(chosen, place.chosen) && inboxPort === place.inboxPort
+  if (one.endpoint !== other.endpoint || one.inboxAddresses.length !== other.inboxAddresses.length)
+    return false
+  return one.inboxAddresses.every(({ chosen, inboxPort }, index) => {
+    const inboxAddress = other.inboxAddresses[index] as InboxAddress
+    return isSame(chosen, inboxAddress.chosen) && inboxPort === inboxAddress.inboxPort
   })
 }

@@ -11,7 +11,7 @@ import type {
   Host,
   NetworkInterface,
 } from '../../host/host.ts'
-import type { ChosenInterface, Place } from '../lifecycle/node-addresses.ts'
+import type { ChosenInterface, InboxAddress } from '../lifecycle/node-addresses.ts'
 import type { BeaconDiagnostics, SendFailure } from './beacon-diagnostics.ts'
 import { failureCodeOf } from './failure-codes.ts'
 import { isSame } from './interfaces.ts'
@@ -32,7 +32,7 @@ export interface BeaconSocketHandlers {
 type SentBeacons = Pick<BeaconDiagnostics, 'to' | 'sent' | 'sendErrors' | 'lastError' | 'failures'>
 
 /** Sends beacons on one interface. */
-interface Sender extends Place {
+interface Sender extends InboxAddress {
   readonly socket: DatagramSocket
   /** Only for IPv6. All IPv4 interfaces share one listener. */
   readonly listener: DatagramSocket | undefined
@@ -49,7 +49,7 @@ export class BeaconSockets {
   readonly #host: Host
   readonly #port: number
   readonly #handlers: BeaconSocketHandlers
-  #places: readonly Place[] = []
+  #inboxAddresses: readonly InboxAddress[] = []
   /** The listener for IPv4, and the multicast group that it has joined. */
   #listener: { readonly socket: DatagramSocket; readonly multicast: string | null } | undefined
   #senders: readonly Sender[] = []
@@ -80,20 +80,22 @@ export class BeaconSockets {
 
   /** Whether a socket is missing, or has stopped receiving. */
   get isPartial(): boolean {
-    const lacksListener = this.#listener === undefined && this.#places.some(isIpv4)
-    return lacksListener || this.#senders.length < this.#places.length || this.missesEchoes
+    const lacksListener = this.#listener === undefined && this.#inboxAddresses.some(isIpv4)
+    return lacksListener || this.#senders.length < this.#inboxAddresses.length || this.missesEchoes
   }
 
   /** Whether our own beacons have stopped looping back on an interface. */
   get missesEchoes(): boolean {
-    return this.#places.some(({ chosen }) => (this.#echoCredits.get(chosen.address) ?? 1) <= 0)
+    return this.#inboxAddresses.some(
+      ({ chosen }) => (this.#echoCredits.get(chosen.address) ?? 1) <= 0,
+    )
   }
 
   // Opening and closing.
 
   /** Sets the interfaces on which listen() and openSenders() open sockets. */
-  setPlaces(places: readonly Place[]): void {
-    this.#places = places
+  setInboxAddresses(inboxAddresses: readonly InboxAddress[]): void {
+    this.#inboxAddresses = inboxAddresses
   }
 
   /**
@@ -101,7 +103,7 @@ export class BeaconSockets {
    * @param unused further interfaces whose beacons it should receive.
    */
   async listen(unused: readonly NetworkInterface[]): Promise<void> {
-    const used = this.#places.filter(isIpv4).map(({ chosen }) => chosen)
+    const used = this.#inboxAddresses.filter(isIpv4).map(({ chosen }) => chosen)
     const canBroadcast = [...used, ...unused].every(({ broadcasts }) => broadcasts)
     const multicast = canBroadcast ? null : BEACON_MULTICAST
     const before = this.#listener
@@ -118,12 +120,14 @@ export class BeaconSockets {
    * @param reusable existing senders that may stay open.
    */
   async openSenders(reusable = this.#senders): Promise<void> {
-    const opened = await Promise.all(this.#places.map((place) => this.#openSender(place, reusable)))
+    const opened = await Promise.all(
+      this.#inboxAddresses.map((inboxAddress) => this.#openSender(inboxAddress, reusable)),
+    )
     const old = this.#senders.filter((sender) => !opened.includes(sender))
     this.#senders = opened.filter((sender) => sender !== undefined)
     this.#isRunning = true
 
-    const addresses = this.#places.map(({ chosen }) => chosen.address)
+    const addresses = this.#inboxAddresses.map(({ chosen }) => chosen.address)
     for (const byAddress of [this.#failures, this.#echoCredits]) {
       for (const address of byAddress.keys()) {
         if (!addresses.includes(address)) byAddress.delete(address)
@@ -142,7 +146,7 @@ export class BeaconSockets {
 
   /** Replaces all sockets. */
   async reopen(): Promise<void> {
-    if (this.#places.length === 0) return
+    if (this.#inboxAddresses.length === 0) return
     for (const address of this.#echoCredits.keys()) {
       this.#echoCredits.set(address, ECHOES_MISSED_AGAIN_MAX)
     }
@@ -158,7 +162,7 @@ export class BeaconSockets {
     const sockets = this.#senders.flatMap(({ socket, listener }) => [socket, listener])
     sockets.push(this.#listener?.socket)
     this.#senders = []
-    this.#places = []
+    this.#inboxAddresses = []
     this.#listener = undefined
     await Promise.all(sockets.map((socket) => socket?.close()))
   }
@@ -174,7 +178,7 @@ export class BeaconSockets {
       this.#listener = { socket, multicast }
     } catch (error) {
       // Only an unused interface needs the multicast group, so listen without it.
-      if (multicast !== null && this.#places.every(({ chosen }) => chosen.broadcasts)) {
+      if (multicast !== null && this.#inboxAddresses.every(({ chosen }) => chosen.broadcasts)) {
         await this.#openListener(null)
         return
       }
@@ -195,7 +199,7 @@ export class BeaconSockets {
   }
 
   async #openSender(
-    { chosen, inboxPort }: Place,
+    { chosen, inboxPort }: InboxAddress,
     reusable: readonly Sender[],
   ): Promise<Sender | undefined> {
     const isAtPlace = (sender: Sender) =>
@@ -296,6 +300,6 @@ export class BeaconSockets {
   }
 }
 
-function isIpv4({ chosen }: Place): boolean {
+function isIpv4({ chosen }: InboxAddress): boolean {
   return chosen.family === 'IPv4'
 }

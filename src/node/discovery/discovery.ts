@@ -2,12 +2,12 @@
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import type { ExitCause } from '../../../protocol/peers/peer/peer-record.ts'
-import type { Whereabouts } from '../lifecycle/node-addresses.ts'
+import type { NodeAddresses } from '../lifecycle/node-addresses.ts'
 
 /** A way to find other nodes, and to be found. */
 export interface Discovery {
   /** Announces the node at these addresses only. Call it again when they change. */
-  start(at: Whereabouts): Promise<void>
+  start(at: NodeAddresses): Promise<void>
   /**
    * Reopens the sockets and announces the node at once. Call it after a sleep or an outage, when
    * sockets may have stopped receiving.
@@ -30,5 +30,5 @@ export interface DiscoveryHandlers {
   /** A node announced that it leaves. */
   goodbye(uuid: Uuid): void
   /** Asks the node to reset its timer, because pollTimeout() may have moved earlier. */
-  sooner(): void
+  rearmTimer(): void
 }

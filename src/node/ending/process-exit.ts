@@ -5,8 +5,8 @@
 import type { Harmony } from '../../../protocol/peers/harmony.ts'
 import type { ProcessEnd } from '../../host/host.ts'
 import type { Exit } from '../lifecycle/stop-participant.ts'
-import type { Mistakes } from '../mistakes/mistakes.ts'
-import type { Links } from '../transport/simulation-hooks.ts'
+import type { MeshApi } from '../transport/simulation-hooks.ts'
+import type { UsageWarnings } from '../usage-warnings/usage-warnings.ts'
 import type { Shutdown } from './shutdown.ts'
 import type { Linger } from './stop-deadlines.ts'
 
@@ -14,9 +14,9 @@ import type { Linger } from './stop-deadlines.ts'
 interface ExitingNode {
   readonly harmony: Harmony
   readonly shutdown: Shutdown
-  readonly mistakes: Mistakes
+  readonly usageWarnings: UsageWarnings
   /** Undefined while the node still starts. */
-  readonly mesh: Links | undefined
+  readonly mesh: MeshApi | undefined
   /** The calls of stop() that have not finished. */
   readonly stops: ReadonlySet<Linger>
 }
@@ -30,21 +30,21 @@ export function endAtExit(
   node: ExitingNode,
   { code, print, afterHandlers = (step) => step(code) }: ProcessEnd & { readonly type: 'exit' },
 ): void {
-  node.mistakes.printAtExit = print
-  sendLastWork(node, code)
+  node.usageWarnings.printAtExit = print
+  sendLastMessages(node, code)
 
   afterHandlers((finalCode) => {
-    const exit = sendLastWork(node, finalCode)
+    const exit = sendLastMessages(node, finalCode)
     if (finalCode !== 0) return
     node.harmony.lastDeliveries.sayGoodbye(exit.callees)
     exit.write()
   })
 }
 
-function sendLastWork({ harmony, shutdown, mesh, stops }: ExitingNode, code: number): Exit {
+function sendLastMessages({ harmony, shutdown, mesh, stops }: ExitingNode, code: number): Exit {
   const exit: Exit = {
     unsent: [],
-    mistakes: [],
+    usageWarnings: [],
     callees: new Set(),
     write: () => mesh?.flush(),
     isFlushed: (connection, unreadBytes) => mesh?.isFlushed(connection, unreadBytes) === true,

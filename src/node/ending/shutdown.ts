@@ -12,7 +12,7 @@ import type {
   StopHook,
   StopParticipant,
 } from '../lifecycle/stop-participant.ts'
-import type { Mistakes } from '../mistakes/mistakes.ts'
+import type { UsageWarnings } from '../usage-warnings/usage-warnings.ts'
 import { handlersTimeoutMs, type Linger, StopDeadlines } from './stop-deadlines.ts'
 import { UnsentWarning } from './unsent-warning.ts'
 
@@ -27,7 +27,7 @@ export interface RunningHandlers {
 interface StoppingNode {
   readonly harmony: Harmony
   readonly waiters: Waiters
-  readonly mistakes: Mistakes
+  readonly usageWarnings: UsageWarnings
   now(): number
   /** Carries out what Harmony has decided. */
   run(): void
@@ -63,7 +63,7 @@ export class Shutdown {
 
   /** @param parts the permanent participants, which are never removed. */
   constructor(parts: readonly StopParticipant[], node: StoppingNode) {
-    this.unsentWarning = new UnsentWarning(node.mistakes)
+    this.unsentWarning = new UnsentWarning(node.usageWarnings)
     this.#node = node
     this.#participants = new Set(parts)
   }

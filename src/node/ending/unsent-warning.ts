@@ -4,14 +4,14 @@
 import { isSignalCode } from '../../base/signalled-stop.ts'
 import { userPlaceOf } from '../../base/stack-frames.ts'
 import { listNames } from '../../base/wording.ts'
-import type { EndMistake, Unsent } from '../lifecycle/stop-participant.ts'
-import type { Mistakes } from '../mistakes/mistakes.ts'
+import type { EndWarning, Unsent } from '../lifecycle/stop-participant.ts'
+import type { UsageWarnings } from '../usage-warnings/usage-warnings.ts'
 
 /** What the participants of an exit have reported. */
 export interface ExitReport {
   readonly code: number
   readonly unsent: readonly Unsent[]
-  readonly mistakes: readonly EndMistake[]
+  readonly usageWarnings: readonly EndWarning[]
   /** Whether a running stop() allows no time, so that its caller expects losses. */
   readonly isHurried: boolean
 }
@@ -19,10 +19,10 @@ export interface ExitReport {
 export class UnsentWarning {
   /** Whether a signal has asked for the end of this run. */
   isSignalled = false
-  readonly #mistakes: Mistakes
+  readonly #usageWarnings: UsageWarnings
 
-  constructor(mistakes: Mistakes) {
-    this.#mistakes = mistakes
+  constructor(usageWarnings: UsageWarnings) {
+    this.#usageWarnings = usageWarnings
   }
 
   /** One participant of a stop has given up on this work. */
@@ -32,13 +32,13 @@ export class UnsentWarning {
     if (first === undefined) return
 
     const alike = losses.filter(({ reason }) => reason === first.reason)
-    this.#mistakes.warn('work-unsent', describeStop(first.reason, alike), first.site)
+    this.#usageWarnings.warn('work-unsent', describeStop(first.reason, alike), first.site)
   }
 
-  handleExit({ code, unsent, mistakes, isHurried }: ExitReport): void {
+  handleExit({ code, unsent, usageWarnings, isHurried }: ExitReport): void {
     const isSignalled = this.isSignalled || isSignalCode(code)
-    for (const mistake of isSignalled ? [] : mistakes) {
-      this.#mistakes.warn(mistake.code, mistake.advice, mistake.site)
+    for (const warning of isSignalled ? [] : usageWarnings) {
+      this.#usageWarnings.warn(warning.code, warning.advice, warning.site)
     }
 
     // A library cannot tell whether the program or a command has called it, but its stack can.
@@ -47,7 +47,7 @@ export class UnsentWarning {
     )
     const [first] = losses
     if (first === undefined || isHurried) return
-    this.#mistakes.warn('work-unsent', describeExit(losses), first.site)
+    this.#usageWarnings.warn('work-unsent', describeExit(losses), first.site)
   }
 }
 

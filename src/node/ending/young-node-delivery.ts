@@ -27,7 +27,7 @@ export async function meetChannel(
     const leftMs = endAt - lyre.clock.now()
     if (leftMs > 0 && met.missing.length === 0)
       await listsOf(lyre).sync({ ...options, listens: 'never', timeoutMs: leftMs })
-    // Peers still list the former run of a program that has crashed.
+    // Peers still list the previous run of a program that has crashed.
     return { ...met, missing: met.missing.filter(({ name }) => name !== lyre.name) }
   } catch {
     return undefined

@@ -22,19 +22,19 @@ export interface ChosenInterface extends NetworkInterface {
 }
 
 /** An interface that the node uses, and the port of its inbox there as other nodes see it. */
-export interface Place {
+export interface InboxAddress {
   readonly chosen: ChosenInterface
   readonly inboxPort: number
 }
 
 /** The addresses of a node. */
-export interface Whereabouts {
-  /** The endpoint announced to nodes that share no network with `places`. */
+export interface NodeAddresses {
+  /** The endpoint announced to nodes that share no network with `inboxAddresses`. */
   readonly endpoint: string
   /** Empty until the first interface of the machine comes up. */
-  readonly places: readonly Place[]
+  readonly inboxAddresses: readonly InboxAddress[]
   /** Interfaces of this machine that the node does not use. It may receive beacons there. */
   readonly unused?: readonly NetworkInterface[]
   /** The node's own endpoint on each of its networks. */
-  readonly homes?: readonly OwnEndpoint[]
+  readonly ownEndpoints?: readonly OwnEndpoint[]
 }

@@ -3,19 +3,19 @@
 // feature, implement this interface in a new file and add it to that list.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
-import type { LinkChange, PeerEvent, Trace } from '../../../protocol/peers/effects.ts'
-import type { ConnectionId } from '../../../protocol/peers/peer/link-state.ts'
+import type { ConnectionChange, PeerEvent, Trace } from '../../../protocol/peers/effects.ts'
+import type { ConnectionId } from '../../../protocol/peers/peer/connection-states.ts'
 import type { Headers } from '../../../protocol/zre/zre.ts'
 import type { WarningEvent } from '../reporting/warning-event.ts'
-import type { Whereabouts } from './node-addresses.ts'
+import type { NodeAddresses } from './node-addresses.ts'
 import type { StopParticipant } from './stop-participant.ts'
 
 /** An event about a peer, except its messages. */
 export type PeerChange = Exclude<PeerEvent, { readonly type: 'whisper' | 'shout' }>
 
 /** A change of a connection to or from a peer. */
-export type ConnectionChange =
-  | LinkChange
+export type ConnectionNotice =
+  | ConnectionChange
   /** This node begins to dial. */
   | { readonly type: 'dial'; readonly endpoint: string }
   /** This node closes the connection. */
@@ -54,14 +54,14 @@ export interface NodePart<Fields = object> extends StopParticipant {
   /** The node starts, but has no address yet. If this throws or rejects, the start fails. */
   prepare?(): void | Promise<void>
   /** The node has its addresses and listens there. The start waits for the promise. */
-  start?(at: Whereabouts): void | Promise<void>
+  start?(at: NodeAddresses): void | Promise<void>
   /** The start failed. All parts have stopped. */
   handleFailure?(error: unknown): void
 
   // Changes of the machine.
 
   /** The addresses of the machine changed, the machine slept, or this part `isPartial`. */
-  follow?(at: Whereabouts, change: AddressChange): void | Promise<void>
+  follow?(at: NodeAddresses, change: AddressChange): void | Promise<void>
   /** Whether start() could not do everything. The node then calls follow() every two seconds. */
   readonly isPartial?: boolean
 
@@ -88,7 +88,11 @@ export interface NodePart<Fields = object> extends StopParticipant {
    * A connection changes. Harmony does not know it yet.
    * @param peer the peer at the other end, if it has entered.
    */
-  handleLink?(connection: ConnectionId, change: ConnectionChange, peer: Uuid | undefined): void
+  handleConnection?(
+    connection: ConnectionId,
+    change: ConnectionNotice,
+    peer: Uuid | undefined,
+  ): void
   /** Called for each peer event except messages, before the application gets it. */
   handlePeer?(event: PeerChange, now: number): void
   /** This node joined or left a group. */
@@ -108,5 +112,5 @@ export interface PartHandlers {
   /** Call this after each command to Harmony. */
   readonly run: () => void
   /** Tells the node to reset its timer, because pollTimeout() may have moved earlier. */
-  readonly sooner: () => void
+  readonly rearmTimer: () => void
 }

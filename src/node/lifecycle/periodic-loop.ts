@@ -168,7 +168,7 @@ function rankOf(node: LoopNode, loop: Loop): number {
 }
 
 /**
- * A word by which a deploy tells a new failure from a former one: `EIO` or `TypeError`, and
+ * A word by which a deploy tells a new failure from a previous one: `EIO` or `TypeError`, and
  * `TypeError#2` in the second loop of a subject.
  */
 function causeOf(error: unknown, rank: number): string {

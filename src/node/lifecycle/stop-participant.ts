@@ -43,7 +43,7 @@ export interface Unsent {
 export type ReportUnsent = (unsent: readonly Unsent[]) => void
 
 /** A trap that has its own warning, and that only an exit by a signal excuses. */
-export interface EndMistake {
+export interface EndWarning {
   readonly code: 'shout-early' | 'feed-unfetched'
   readonly advice: string
   readonly site: CallSite
@@ -60,7 +60,7 @@ export interface Exit {
   /** Takes the work that cannot leave, for the one warning. */
   readonly unsent: Unsent[]
   /** Takes the warnings that a stop would have given. */
-  readonly mistakes: EndMistake[]
+  readonly usageWarnings: EndWarning[]
   /** Takes the peers that may not have started a call of this node yet. */
   readonly callees: Set<Uuid>
   /** Writes all that is queued for peers. */

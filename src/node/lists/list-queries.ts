@@ -69,16 +69,16 @@ const POLL_MS = 5_000
 
 /** The node internals that listsOf() needs. */
 export interface WithLists {
-  openLists(): Lists
+  openLists(): ListQueries
 }
 
 /** The lists of a node, for libraries. */
-export function listsOf(node: { readonly clock: object }): Lists {
+export function listsOf(node: { readonly clock: object }): ListQueries {
   return requireInternals<WithLists>(node).openLists()
 }
 
 /** The lists of one node. */
-export class Lists {
+export class ListQueries {
   readonly #node: ListsNode
   /**
    * The lists that the program has asked for, each with a function that cancels the pending warning

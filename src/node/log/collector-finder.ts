@@ -6,9 +6,9 @@
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { LOG_HEADER } from '../../../protocol/log/log.ts'
 import { LOG_CHANNEL_HEADER } from '../../../protocol/log/log-batches.ts'
-import type { Whereabouts } from '../lifecycle/node-addresses.ts'
+import type { NodeAddresses } from '../lifecycle/node-addresses.ts'
 import type { PeerChange } from '../lifecycle/node-part.ts'
-import type { LogSender } from './pub-socket-sender.ts'
+import type { PubSocketSender } from './pub-socket-sender.ts'
 
 /** The node that looks for collectors. */
 export interface CollectorFinderOptions {
@@ -18,7 +18,7 @@ export interface CollectorFinderOptions {
   /** The addresses from which a peer is known to have connected. */
   addresses(uuid: Uuid): readonly string[]
   /** Undefined while the node does not run, or has never logged. */
-  sender(): LogSender | undefined
+  sender(): PubSocketSender | undefined
 }
 
 interface Collector {
@@ -44,10 +44,10 @@ export class CollectorFinder {
   }
 
   /** If this node collects logs itself, it also sends its own to itself (log.md 5.9). */
-  handleOwnAddresses({ places }: Whereabouts): void {
+  handleOwnAddresses({ inboxAddresses }: NodeAddresses): void {
     const { uuid, header } = this.#options
     if (header === undefined) return
-    this.#ownAddresses = places.map(({ chosen }) => chosen.address)
+    this.#ownAddresses = inboxAddresses.map(({ chosen }) => chosen.address)
     this.#add(uuid, header)
   }
 

@@ -9,7 +9,7 @@ import { LOG_LEVELS, type LogFields, type LogLevel } from '../../../protocol/log
 import type { Trace } from '../../../protocol/peers/effects.ts'
 import { onAbort } from '../../base/abort-signals.ts'
 import type { Host, ProcessEnd } from '../../host/host.ts'
-import type { Whereabouts } from '../lifecycle/node-addresses.ts'
+import type { NodeAddresses } from '../lifecycle/node-addresses.ts'
 import type { AddressChange, Delay, NodePart, PeerChange } from '../lifecycle/node-part.ts'
 import type { DeliveryLimits } from '../lifecycle/stop-participant.ts'
 import type { WarningEvent } from '../reporting/warning-event.ts'
@@ -17,7 +17,7 @@ import type { Membership } from '../security/membership.ts'
 import { CollectorFinder } from './collector-finder.ts'
 import { ExitLogger } from './exit-logger.ts'
 import { HealthLogger, type Status } from './health-logger.ts'
-import { LogOutlets, type OutletsNode } from './log-outputs.ts'
+import { LogOutputs, type OutletsNode } from './log-outputs.ts'
 import { LogSaver } from './log-saver.ts'
 import { PeerLogger } from './peer-logger.ts'
 import type { LogSenderDiagnostics } from './pub-socket-sender.ts'
@@ -86,7 +86,7 @@ export class EventLogger implements NodePart<{ readonly log: LogDiagnostics }> {
   /** Created when the process first has an exception, or exits. */
   #exit: ExitLogger | undefined
   /** Created when the level is first above `off`. Undefined without `publish`. */
-  #outlets: LogOutlets | undefined
+  #outlets: LogOutputs | undefined
   /** Slows down the lines that are piped into logStream(). Created with `#outlets`. */
   #backpressure: StreamBackpressure | undefined
   /** Created with `#outlets`. */
@@ -125,7 +125,7 @@ export class EventLogger implements NodePart<{ readonly log: LogDiagnostics }> {
 
   // Starting and stopping.
 
-  start(at: Whereabouts): void {
+  start(at: NodeAddresses): void {
     const { endpoint } = at
     this.#collectors.handleOwnAddresses(at)
     this.#endpoint = endpoint
@@ -166,7 +166,7 @@ export class EventLogger implements NodePart<{ readonly log: LogDiagnostics }> {
     this.#outlets?.save()
   }
 
-  follow(at: Whereabouts, { isElsewhere }: Pick<AddressChange, 'isElsewhere'>): void {
+  follow(at: NodeAddresses, { isElsewhere }: Pick<AddressChange, 'isElsewhere'>): void {
     if (!isElsewhere) return
     this.#endpoint = at.endpoint
     this.#outlets?.sender.move(at.endpoint)
@@ -303,7 +303,7 @@ export class EventLogger implements NodePart<{ readonly log: LogDiagnostics }> {
     const { level } = this.#recorder
     if (level === 'off' || !publish) return
     const options = { uuid, name, epoch, level, recordsMax, bytesMax, membership }
-    const outlets = new LogOutlets(this.#host, options, this.#handlers)
+    const outlets = new LogOutputs(this.#host, options, this.#handlers)
     this.#outlets = outlets
     this.#recorder.outlets = outlets
     this.#saver = new LogSaver(outlets, this.#recorder, (warning) => this.#handlers.warn(warning))

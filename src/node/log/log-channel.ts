@@ -62,13 +62,13 @@ export interface Reading {
 
 const NO_SUBSCRIPTION = { level: 0, keeps: false }
 
-/** The node internals that `LogExchange.of()` needs. */
+/** The node internals that `LogChannel.of()` needs. */
 export interface WithLogExchange {
-  readonly logExchange: LogExchange
+  readonly logExchange: LogChannel
 }
 
 /** Routes subscriptions and batches between the channel, the node's log and its collectors. */
-export class LogExchange {
+export class LogChannel {
   readonly #node: ExchangeNode
   readonly #readers = new Map<number, LogReader>()
   /** The session number (`contact`) of each peer that has sent a batch since it entered. */
@@ -78,7 +78,7 @@ export class LogExchange {
   #channel: Channel | undefined
 
   /** Undefined unless `node` is a node. */
-  static of(node: object): LogExchange | undefined {
+  static of(node: object): LogChannel | undefined {
     return internalsOf<WithLogExchange>(node)?.logExchange
   }
 

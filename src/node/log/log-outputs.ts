@@ -5,29 +5,29 @@
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { NEVER } from '../../../protocol/base/time.ts'
 import { LOG_EVENTS, LOG_LEVELS, type LogLevel } from '../../../protocol/log/log.ts'
-import { LogCourier, type PeerMessage } from '../../../protocol/log/log-batch-sender.ts'
+import { LogBatchSender, type PeerMessage } from '../../../protocol/log/log-batch-sender.ts'
 import type { LogEntry } from '../../../protocol/log/log-buffers.ts'
 import type { Host } from '../../host/host.ts'
 import type { Problems } from '../reporting/problems.ts'
-import type { LogExchange } from './log-channel.ts'
+import type { LogChannel } from './log-channel.ts'
 import {
-  LogSender,
   type LogSenderDiagnostics,
   type LogSenderOptions,
   type LogTargetDiagnostics,
+  PubSocketSender,
 } from './pub-socket-sender.ts'
 import { UnsentRecords, type UnsentRecordsFile } from './unsent-records.ts'
 
 /** What the outlets need of their node. */
 export interface OutletsNode {
-  readonly exchange: LogExchange
+  readonly exchange: LogChannel
   readonly problems: Problems
   /** Undefined without a state folder. */
   readonly file: UnsentRecordsFile | undefined
   bootId(): string
   endpointOf(uuid: Uuid): string | undefined
   /** Tells the node to reset its timer, because pollTimeout() may have moved earlier. */
-  sooner(): void
+  rearmTimer(): void
   /** Writes all that is queued for peers now, because the process may end. */
   write(): void
   /** `isFlushed` may have changed. */
@@ -44,11 +44,11 @@ const SOUGHT_MS = 1_500
 const UNREACHED_MS = 15_000
 
 /** The outputs of one node's log. Created when its level is first above `off`. */
-export class LogOutlets {
-  readonly sender: LogSender
+export class LogOutputs {
+  readonly sender: PubSocketSender
   readonly #host: Host
   readonly #node: OutletsNode
-  readonly #courier: LogCourier
+  readonly #batchSender: LogBatchSender
   readonly #unsentRecords: UnsentRecords | undefined
   #isOff = false
   /** Undefined unless the node is started. */
@@ -62,26 +62,27 @@ export class LogOutlets {
   constructor(host: Host, options: LogSenderOptions, node: OutletsNode) {
     this.#host = host
     this.#node = node
-    this.sender = new LogSender(host, options, node)
+    this.sender = new PubSocketSender(host, options, node)
     const own = this.sender.run
-    const courier = new LogCourier(own)
-    this.#courier = courier
+    const batchSender = new LogBatchSender(own)
+    this.#batchSender = batchSender
     this.#unsentRecords =
       node.file &&
       new UnsentRecords(node.file, {
         own,
-        courier,
+        batchSender,
         clock: host.clock,
         instant: () => this.sender.clock.read(),
         bootId: () => node.bootId(),
-        sooner: () => node.sooner(),
+        rearmTimer: () => node.rearmTimer(),
       })
   }
 
   /** Whether stop() need not wait any longer. */
   get isFlushed(): boolean {
-    const courier = this.#courier
-    const isDone = courier.isDone && (this.#unsentRecords === undefined || !courier.isSaving)
+    const batchSender = this.#batchSender
+    const isDone =
+      batchSender.isDone && (this.#unsentRecords === undefined || !batchSender.isSaving)
     return this.#isOff || (isDone && this.#host.clock.now() >= this.#discoveryEndAt)
   }
 
@@ -90,21 +91,21 @@ export class LogOutlets {
    * at its own port, which sends no acks.
    */
   get isSent(): boolean {
-    const isSent = this.#courier.isSent && this.#host.clock.now() >= this.#discoveryEndAt
+    const isSent = this.#batchSender.isSent && this.#host.clock.now() >= this.#discoveryEndAt
     return !this.sender.hasCollector && (this.#isOff || isSent)
   }
 
   /** Whether the node has searched long enough to know that no collector runs. */
   get lacksCollector(): boolean {
     const hasSearched = this.#host.clock.now() >= (this.#startedAt ?? NEVER) + SOUGHT_MS
-    return hasSearched && this.#courier.readerCount === 0
+    return hasSearched && this.#batchSender.readerCount === 0
   }
 
-  /** See `LogCourier.hasUnseen()`. */
+  /** See `LogBatchSender.hasUnseen()`. */
   hasUnsent({ isFlushed }: { readonly isFlushed: boolean }): boolean {
     if (this.#isOff || this.sender.hasCollector) return false
     const isServed = isFlushed && this.#startedAt !== undefined
-    return this.#courier.hasUnseen(isServed ? this.#host.clock.now() : undefined)
+    return this.#batchSender.hasUnseen(isServed ? this.#host.clock.now() : undefined)
   }
 
   setLevel(level: LogLevel | 'off'): void {
@@ -135,7 +136,7 @@ export class LogOutlets {
   handleTimeout(now: number): void {
     this.sender.handleTimeout(now)
     if (this.#startedAt === undefined) return
-    if (now >= this.#courier.pollTimeout() || this.#isFinishing) this.#send()
+    if (now >= this.#batchSender.pollTimeout() || this.#isFinishing) this.#send()
   }
 
   pollTimeout(): number {
@@ -146,7 +147,7 @@ export class LogOutlets {
         : NEVER
     return Math.min(
       this.sender.pollTimeout(),
-      this.#isOff ? NEVER : this.#courier.pollTimeout(),
+      this.#isOff ? NEVER : this.#batchSender.pollTimeout(),
       discoveryEndAt,
     )
   }
@@ -182,14 +183,14 @@ export class LogOutlets {
   /** The node is about to stop, and waits for `isFlushed`. */
   finish(): void {
     this.#isFinishing = true
-    this.#courier.setStopping(true)
+    this.#batchSender.setStopping(true)
     this.#send()
   }
 
   /** Sends the new records now, because the process may end before its next turn. */
   rush(): void {
     if (this.#startedAt === undefined || this.#isOff) return
-    const messages = this.#courier.rush(this.sender.clock.read())
+    const messages = this.#batchSender.rush(this.sender.clock.read())
     this.#post(messages)
     if (messages.length > 0) this.#node.write()
   }
@@ -198,8 +199,8 @@ export class LogOutlets {
   flush(): void {
     if (this.#startedAt === undefined || this.#isOff) return
     // A stop has searched for collectors, while a crash may have come before the first chance.
-    this.#isTooShort = !this.#courier.isSaving && !this.#isFinishing
-    this.#post(this.#courier.flush(this.sender.clock.read()))
+    this.#isTooShort = !this.#batchSender.isSaving && !this.#isFinishing
+    this.#post(this.#batchSender.flush(this.sender.clock.read()))
   }
 
   /**
@@ -216,14 +217,15 @@ export class LogOutlets {
   async stop(lingerMs: number): Promise<void> {
     this.#startedAt = undefined
     this.#isFinishing = false
-    this.#courier.setStopping(false)
+    this.#batchSender.setStopping(false)
     this.#node.problems.clear(this)
     await this.sender.stop(lingerMs)
   }
 
   diagnostics(): LogSenderDiagnostics {
     const all = this.sender.diagnostics()
-    const readers = this.#isOff || this.#startedAt === undefined ? [] : this.#courier.diagnostics()
+    const readers =
+      this.#isOff || this.#startedAt === undefined ? [] : this.#batchSender.diagnostics()
     const peers = readers.map(({ uuid, sent, dropped }): LogTargetDiagnostics => {
       const endpoint = this.#node.endpointOf(uuid) ?? ''
       return { endpoint, state: 'connected', lastError: null, sent, dropped }
@@ -236,11 +238,11 @@ export class LogOutlets {
    * or application records.
    */
   get #discoveryEndAt(): number {
-    const hasImportant = this.#courier.runs.some(({ levelBuffers }) =>
+    const hasImportant = this.#batchSender.runs.some(({ levelBuffers }) =>
       [...levelBuffers].some(([level, { lastText }]) => lastText > 0 || level === LOG_LEVELS.error),
     )
     if (this.#startedAt === undefined || !hasImportant) return -NEVER
-    const hasMet = this.#courier.readerCount > 0 || this.sender.hasCollector
+    const hasMet = this.#batchSender.readerCount > 0 || this.sender.hasCollector
     return this.#startedAt + (hasMet ? MET_MS : SOUGHT_MS)
   }
 
@@ -248,11 +250,11 @@ export class LogOutlets {
     this.#isServing = true
     this.#node.exchange.serve({
       handleSubscription: (uuid, subscription) => {
-        this.#courier.handleSubscription(uuid, subscription, this.sender.clock.read())
+        this.#batchSender.handleSubscription(uuid, subscription, this.sender.clock.read())
         this.#unsentRecords?.handleChange({ isSevere: false })
         this.#send()
       },
-      handleExit: (uuid) => this.#courier.handleExit(uuid),
+      handleExit: (uuid) => this.#batchSender.handleExit(uuid),
     })
   }
 
@@ -267,8 +269,8 @@ export class LogOutlets {
 
   #send(): void {
     if (this.#startedAt === undefined) return
-    if (!this.#isOff) this.#post(this.#courier.poll(this.sender.clock.read()))
-    this.#node.sooner()
+    if (!this.#isOff) this.#post(this.#batchSender.poll(this.sender.clock.read()))
+    this.#node.rearmTimer()
     if (this.#isFinishing) this.#node.settle()
   }
 

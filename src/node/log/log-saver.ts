@@ -3,7 +3,7 @@
 // Spec: log.md 8.
 
 import type { WarningEvent } from '../reporting/warning-event.ts'
-import type { LogOutlets } from './log-outputs.ts'
+import type { LogOutputs } from './log-outputs.ts'
 import type { Recorder } from './recorder.ts'
 
 const UNSENT = 'the node has ended, and records in its log have reached no collector'
@@ -13,7 +13,7 @@ const WAITING_RUNS_MAX = 2
 
 /** Saves the undelivered records of one node. */
 export class LogSaver {
-  readonly #outlets: LogOutlets
+  readonly #outlets: LogOutputs
   readonly #recorder: Recorder
   readonly #warn: (warning: WarningEvent) => void
   /** Set if records have reached no collector. `lacksCollector`: the node knows that none runs. */
@@ -21,7 +21,7 @@ export class LogSaver {
   /** Since the last start. A handler may log the warning, which leaves a further unsent record. */
   #hasWarned = false
 
-  constructor(outlets: LogOutlets, recorder: Recorder, warn: (warning: WarningEvent) => void) {
+  constructor(outlets: LogOutputs, recorder: Recorder, warn: (warning: WarningEvent) => void) {
     this.#outlets = outlets
     this.#recorder = recorder
     this.#warn = warn

@@ -16,7 +16,7 @@ const KEY = /^\s*("[^"]*")\s*:\s*/
 const ESCAPE_CHARS_MAX = 5
 
 /** The members of one object. */
-export class JsonMembers {
+export class PartialJsonParser {
   readonly #matters: (key: string) => boolean
   readonly #members: string[] = []
   #chars = 0

@@ -6,7 +6,7 @@ import type { LogEventName, LogLevel } from '../../../protocol/log/log.ts'
 import type { PeerEvent, Trace } from '../../../protocol/peers/effects.ts'
 import type { PeerChange } from '../lifecycle/node-part.ts'
 import type { Recorder } from './recorder.ts'
-import { Traces } from './trace-rate-limit.ts'
+import { TraceRateLimit } from './trace-rate-limit.ts'
 
 /** Causes of an exit that mean that the peer broke the protocol. */
 const REFUSALS: readonly string[] = ['refused', 'sequence']
@@ -28,7 +28,7 @@ const OTHER_TRACE: readonly [LogLevel, LogEventName] = ['debug', 'trace']
 /** Logs what happens to the peers of one node. */
 export class PeerLogger {
   readonly #recorder: Recorder
-  readonly #traces = new Traces((trace) => this.#recordTrace(trace))
+  readonly #traces = new TraceRateLimit((trace) => this.#recordTrace(trace))
   /** The last trace, if it says why a peer is about to exit. */
   #drop: Trace | undefined
 

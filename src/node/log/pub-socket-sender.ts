@@ -68,17 +68,17 @@ const LIMITS = { ...ZMTP_LIMITS, messageBytesMax: 1 + TOPIC_BYTES_MAX, messageFr
 const LINGER_MS = 1_000
 
 /** Sends the log of one node. Records between stop() and start() are kept and sent later. */
-export class LogSender {
+export class PubSocketSender {
   readonly clock: LogClock
   readonly #host: Host
   readonly #publisher: LogPublisher
   readonly #connections: ServiceConnections
-  readonly #handlers: { sooner(): void }
+  readonly #handlers: { rearmTimer(): void }
   #draining = false
   #isStarted = false
 
-  /** @param handlers `sooner`: pollTimeout() may be sooner than before. */
-  constructor(host: Host, options: LogSenderOptions, handlers: { sooner(): void }) {
+  /** @param handlers `rearmTimer`: pollTimeout() may be sooner than before. */
+  constructor(host: Host, options: LogSenderOptions, handlers: { rearmTimer(): void }) {
     const { uuid: node, name, level, recordsMax, bytesMax, membership } = options
     this.#host = host
     this.#handlers = handlers
@@ -266,7 +266,7 @@ export class LogSender {
   #settle(): void {
     if (!this.#isStarted) return
     this.#drain()
-    this.#handlers.sooner()
+    this.#handlers.rearmTimer()
   }
 
   #drain(): void {

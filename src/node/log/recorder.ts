@@ -11,7 +11,7 @@ import {
   type LogLevel,
 } from '../../../protocol/log/log.ts'
 import type { Host } from '../../host/host.ts'
-import type { LogOutlets } from './log-outputs.ts'
+import type { LogOutputs } from './log-outputs.ts'
 import { withoutSecrets } from './record-secrets.ts'
 
 /**
@@ -50,7 +50,7 @@ export class Recorder {
   /** The least severe level that the outlets get. Subscribers of a channel get all levels. */
   level: LogLevel | 'off'
   /** Undefined while no record can go to a collector. */
-  outlets: LogOutlets | undefined
+  outlets: LogOutputs | undefined
   /** Set by an error, and by any record of the application. Losing those is worth a warning. */
   hasImportant = false
   readonly #host: Host

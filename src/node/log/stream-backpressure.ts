@@ -4,7 +4,7 @@
 
 import { Queue } from '../../../protocol/base/queue.ts'
 import type { Clock } from '../../host/host.ts'
-import { LogExchange } from './log-channel.ts'
+import { LogChannel } from './log-channel.ts'
 import type { LogSenderDiagnostics } from './pub-socket-sender.ts'
 
 /** What the StreamBackpressure needs of the log of its node. */
@@ -53,7 +53,7 @@ interface Reader {
   readonly timeoutMs: number
 }
 
-const backpressures = new WeakMap<LogExchange, StreamBackpressure>()
+const backpressures = new WeakMap<LogChannel, StreamBackpressure>()
 
 /** Queues the lines of all streams of one node together, because they share its collectors. */
 export class StreamBackpressure {
@@ -70,14 +70,14 @@ export class StreamBackpressure {
   /**
    * @param exchange the node's log exchange, used as the key under which of() finds this object.
    */
-  constructor(exchange: LogExchange, log: PacedLog) {
+  constructor(exchange: LogChannel, log: PacedLog) {
     this.#log = log
     backpressures.set(exchange, this)
   }
 
   /** Undefined unless `node` is a node that publishes a log. */
   static of(node: object): StreamBackpressure | undefined {
-    const exchange = LogExchange.of(node)
+    const exchange = LogChannel.of(node)
     return exchange && backpressures.get(exchange)
   }
 
@@ -153,14 +153,14 @@ export class StreamBackpressure {
     // A slice may yield fewer records than lines, because the node drops lines below its log level.
     const due = Math.min(this.#slice?.lines ?? 0, records - (this.#slice?.records ?? 0))
 
-    const former = this.#readers
+    const previous = this.#readers
     const readers = new Map<string, Reader>()
     this.#readers = readers
     for (const [index, { endpoint, state, sent, dropped }] of collectors.entries()) {
       if (state !== 'connected') continue
       const key = `${index} ${endpoint}`
       const taken = sent + dropped
-      const known = former.get(key) ?? { before: 0, taken, movedAt: now, timeoutMs: TIMEOUT_MS }
+      const known = previous.get(key) ?? { before: 0, taken, movedAt: now, timeoutMs: TIMEOUT_MS }
       const movedAt = isFirstCheck || taken !== known.taken ? now : known.movedAt
       readers.set(key, { ...known, taken, movedAt })
     }

@@ -18,7 +18,7 @@ import {
   recordedLevelOf,
   withoutColours,
 } from './foreign-levels.ts'
-import { JsonMembers } from './partial-json-parser.ts'
+import { PartialJsonParser } from './partial-json-parser.ts'
 import { StreamBackpressure } from './stream-backpressure.ts'
 
 /**
@@ -70,7 +70,7 @@ const TOKEN = /\\.|"|NaN|-?Infinity/g
 interface Line {
   readonly text: string
   /** The members of the whole line, if `text` is only its beginning. */
-  readonly members?: JsonMembers
+  readonly members?: PartialJsonParser
 }
 
 /**
@@ -172,9 +172,9 @@ function extended(line: Line, part: string, messageKey: string | undefined): Lin
   return { text: text.slice(0, LINE_CHARS_MAX - ELLIPSIS.length) + ELLIPSIS, members }
 }
 
-function membersOf(text: string, messageKey: string | undefined): JsonMembers {
+function membersOf(text: string, messageKey: string | undefined): PartialJsonParser {
   const keys = [messageKey, 'msg', 'message', 'log']
-  return new JsonMembers((key) => keys.includes(key) || isLevelKey(key)).add(text)
+  return new PartialJsonParser((key) => keys.includes(key) || isLevelKey(key)).add(text)
 }
 
 /**

@@ -17,7 +17,7 @@ interface TraceCount {
  * Reports at most 50 traces of each type in a second. The next one after that is preceded by the
  * number of missing ones.
  */
-export class Traces implements NodePart {
+export class TraceRateLimit implements NodePart {
   readonly #report: (trace: Trace) => void
   readonly #counts = new Map<string, TraceCount>()
 

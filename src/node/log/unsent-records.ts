@@ -4,7 +4,7 @@
 import { NEVER } from '../../../protocol/base/time.ts'
 import { CLOCK_SET_MS_MIN } from '../../../protocol/log/clock-offset.ts'
 import { LOG_LEVELS } from '../../../protocol/log/log.ts'
-import type { LogCourier, LogInstant } from '../../../protocol/log/log-batch-sender.ts'
+import type { LogBatchSender, LogInstant } from '../../../protocol/log/log-batch-sender.ts'
 import {
   endsEarly,
   type LevelBuffer,
@@ -61,12 +61,12 @@ const UNWANTED_RUNS_MAX = 4
 /** What UnsentRecords needs of its node. */
 interface UnsentRecordsNode {
   readonly own: LogRun
-  readonly courier: LogCourier
+  readonly batchSender: LogBatchSender
   readonly clock: Pick<Clock, 'now' | 'timer'>
   instant(): LogInstant
   bootId(): string
   /** Wakes the node, because the file has a background write to start. */
-  sooner(): void
+  rearmTimer(): void
 }
 
 /** Exponential backoff between writes. */
@@ -89,7 +89,7 @@ class WriteBackoff {
 export class UnsentRecords {
   readonly #file: UnsentRecordsFile
   readonly #own: LogRun
-  readonly #courier: LogCourier
+  readonly #batchSender: LogBatchSender
   readonly #node: UnsentRecordsNode
   /** Schedules the next check for unsaved records. It also runs while the node is not started. */
   readonly #timer: Timer
@@ -109,10 +109,10 @@ export class UnsentRecords {
   readonly #severeBackoff = new WriteBackoff()
 
   constructor(file: UnsentRecordsFile, node: UnsentRecordsNode) {
-    const { own, courier, clock, instant } = node
+    const { own, batchSender, clock, instant } = node
     this.#file = file
     this.#own = own
-    this.#courier = courier
+    this.#batchSender = batchSender
     this.#node = node
     this.#timer = clock.timer(() => this.#check(instant()))
     this.#timer.unref?.()
@@ -142,7 +142,7 @@ export class UnsentRecords {
     if (fresh.length === 0) return
     this.#earlier = [...this.#earlier, ...fresh]
     this.#saved = fingerprintOf(runs)
-    this.#courier.setEarlierRuns(this.#earlier)
+    this.#batchSender.setEarlierRuns(this.#earlier)
   }
 
   /** Something was logged, or a collector has confirmed records. */
@@ -163,7 +163,7 @@ export class UnsentRecords {
     this.#setTimer(NEVER)
     const hasEndedEarly = isTooShort && endsEarly(this.#own, instant.at)
     if (this.#isPending || hasEndedEarly) this.#saved = undefined
-    const withOwn = this.#courier.hasUndelivered || urgentOf(this.#own).length > 0
+    const withOwn = this.#batchSender.hasUndelivered || urgentOf(this.#own).length > 0
     return this.#save(instant, { withOwn, isEnd: true, hasEndedEarly, canWait: false }) !== 'failed'
   }
 
@@ -177,7 +177,9 @@ export class UnsentRecords {
     const isSevere = this.#hasSevere
     this.#checkAt = NEVER
     this.#hasSevere = false
-    const level = this.#courier.hasSavingCollector(now) ? 0 : (this.#courier.keptLevel ?? NEVER)
+    const level = this.#batchSender.hasSavingCollector(now)
+      ? 0
+      : (this.#batchSender.keptLevel ?? NEVER)
     const urgent = urgentOf(this.#own)
     const undelivered = [...this.#own.levelBuffers].flatMap(([its, levelBuffer]) =>
       its <= level && levelBuffer.last > levelBuffer.given ? [levelBuffer] : [],
@@ -208,12 +210,12 @@ export class UnsentRecords {
       this.#saved = isWritten ? fingerprintOf(runs) : undefined
       this.#isPending = how.canWait
     })
-    if (how.canWait) this.#node.sooner()
+    if (how.canWait) this.#node.rearmTimer()
     return isWritten ? 'written' : 'failed'
   }
 
   #unsafe({ at, timeMs }: LogInstant, { withOwn, isEnd }: Saving): DatedRun[] {
-    const level = this.#courier.keptLevel ?? NEVER
+    const level = this.#batchSender.keptLevel ?? NEVER
     // At the end, count sent records as safe. A short job exits before routine records are
     // acknowledged, and would resend them each start.
     const positionOf = ({ safe, given }: LevelBuffer) => (isEnd ? Math.max(safe, given) : safe)
@@ -226,7 +228,7 @@ export class UnsentRecords {
     const surplus = unsafe.filter((run) => !hasUnsafe(run, level)).slice(0, -UNWANTED_RUNS_MAX)
     const earlier = unsafe.filter((run) => !surplus.includes(run))
     if (!withOwn) return earlier
-    const bootMs = [this.#courier.bootMs, timeMs - at].find((ms = 0) => ms > CLOCK_SET_MS_MIN)
+    const bootMs = [this.#batchSender.bootMs, timeMs - at].find((ms = 0) => ms > CLOCK_SET_MS_MIN)
     const { node, name, epoch, beganAt, levelBuffers } = this.#own
     const boot = { bootId: this.#node.bootId(), dates: { endedAt: at, timeMs: bootMs } }
     return [...earlier, { node, name, epoch, beganAt, levelBuffers, ...boot }]

@@ -8,7 +8,7 @@ import type { SharedTick } from '../lifecycle/shared-tick.ts'
 import type { Settings } from '../options/settings.ts'
 import type { Problems } from '../reporting/problems.ts'
 import type { Membership } from '../security/membership.ts'
-import type { State } from '../state/state-folder.ts'
+import type { StateFolder } from '../state/state-folder.ts'
 
 /** A node, as its parts see it. */
 export interface NodeContext {
@@ -17,7 +17,7 @@ export interface NodeContext {
   readonly uuid: Uuid
   readonly name: string
   /** The state folder. Undefined without the option `state`. */
-  readonly identity: State | undefined
+  readonly identity: StateFolder | undefined
   /** The sealed network of this node, if it is in one. */
   readonly membership: Membership
   /** Decides about peers and connections. */

@@ -10,14 +10,14 @@ import type { SeedOutcome } from '../../../protocol/peers/effects.ts'
 import { handshakeMs } from '../../../protocol/peers/peer/liveness.ts'
 import type { Source } from '../../../protocol/peers/peer/peer-record.ts'
 import type { SyncContacts } from '../../../protocol/peers/sync/member-sync.ts'
-import { BeaconDiscovery } from '../discovery/beacon.ts'
 import type { BeaconDiagnostics } from '../discovery/beacon-diagnostics.ts'
+import { BeaconDiscovery } from '../discovery/beacon-discovery.ts'
 import type { Discovery, DiscoveryHandlers } from '../discovery/discovery.ts'
-import { type GossipDiagnostics, GossipDiscovery } from '../discovery/gossip.ts'
-import { type MdnsDiagnostics, MdnsDiscovery } from '../discovery/mdns.ts'
-import { type ScanDiagnostics, ScanDiscovery } from '../discovery/scan.ts'
-import { SeedDiscovery } from '../discovery/seeds.ts'
-import type { Whereabouts } from '../lifecycle/node-addresses.ts'
+import { type GossipDiagnostics, GossipDiscovery } from '../discovery/gossip-discovery.ts'
+import { type MdnsDiagnostics, MdnsDiscovery } from '../discovery/mdns-discovery.ts'
+import { type ScanDiagnostics, ScanDiscovery } from '../discovery/scan-discovery.ts'
+import { SeedDiscovery } from '../discovery/seed-discovery.ts'
+import type { NodeAddresses } from '../lifecycle/node-addresses.ts'
 import type { AddressChange, NodePart, PartHandlers, PeerChange } from '../lifecycle/node-part.ts'
 import type { WarningEvent } from '../reporting/warning-event.ts'
 import { Warnings } from '../reporting/warnings.ts'
@@ -55,7 +55,7 @@ const WITHHELD_MAX = 4
 const SCAN_ROUND_MS = 15_000
 
 /** The discovery of one node. */
-export class Discoveries implements NodePart<DiscoveriesDiagnostics> {
+export class DiscoveryMethods implements NodePart<DiscoveriesDiagnostics> {
   readonly #node: NodeContext
   readonly #handlers: DiscoveriesHandlers
   readonly #warnings: Warnings
@@ -82,7 +82,7 @@ export class Discoveries implements NodePart<DiscoveriesDiagnostics> {
     )
   }
 
-  async start(at: Whereabouts): Promise<void> {
+  async start(at: NodeAddresses): Promise<void> {
     const { settings } = this.#node
     this.#beacon = settings.beacon ? this.#createBeacon() : undefined
     this.#scan = settings.scan && this.#beacon ? this.#createScan(this.#beacon) : undefined
@@ -137,7 +137,7 @@ export class Discoveries implements NodePart<DiscoveriesDiagnostics> {
     return this.#used.some((discovery) => discovery.isPartial)
   }
 
-  async follow(at: Whereabouts, { isElsewhere, isBack }: AddressChange): Promise<void> {
+  async follow(at: NodeAddresses, { isElsewhere, isBack }: AddressChange): Promise<void> {
     // Update the listeners on unused interfaces, such as container bridges, which may have changed
     // even if ours have not.
     if (!isElsewhere) await this.#beacon?.overhear(at.unused ?? [])
@@ -270,7 +270,7 @@ export class Discoveries implements NodePart<DiscoveriesDiagnostics> {
     const isGiven = ({ endpoint }: Seed) => settings.seeds.includes(endpoint)
     const seeds = [...given, ...remembered.filter((seed) => !isGiven(seed))]
     if (seeds.length === 0) return undefined
-    const { now, run, sooner } = this.#handlers
+    const { now, run, rearmTimer } = this.#handlers
     return new SeedDiscovery(
       host,
       { uuid, seeds },
@@ -279,8 +279,8 @@ export class Discoveries implements NodePart<DiscoveriesDiagnostics> {
           harmony.handleSeed(endpoint, now())
           run()
         },
-        placeOf: (uuid) => harmony.placeOf(uuid),
-        sooner,
+        locationOf: (uuid) => harmony.locationOf(uuid),
+        rearmTimer,
       },
     )
   }
@@ -296,7 +296,7 @@ export class Discoveries implements NodePart<DiscoveriesDiagnostics> {
 
   #handlersOf(source: Source): DiscoveryHandlers {
     const { harmony } = this.#node
-    const { now, run, sooner } = this.#handlers
+    const { now, run, rearmTimer } = this.#handlers
     return {
       alive: (uuid, endpoint) => {
         harmony.handleDiscovered({ uuid, endpoint, source }, now())
@@ -306,7 +306,7 @@ export class Discoveries implements NodePart<DiscoveriesDiagnostics> {
         harmony.handleGoodbyeHint(uuid, now())
         run()
       },
-      sooner,
+      rearmTimer,
     }
   }
 }

@@ -6,21 +6,21 @@ import type { NodeClock } from '../../base/node-clock.ts'
 import type { Host } from '../../host/host.ts'
 import type { NodePart } from '../lifecycle/node-part.ts'
 import { EventLogger, type EventLoggerHandlers } from '../log/event-logger.ts'
-import { Traces } from '../log/trace-rate-limit.ts'
+import { TraceRateLimit } from '../log/trace-rate-limit.ts'
 import { CloneWarning } from '../status/clone-warning.ts'
 import { DeliveryProblems } from '../status/delivery-problems.ts'
 import type { Diagnostics } from '../status/diagnostics.ts'
 import { ExpectedPeers } from '../status/expected-peers.ts'
 import { FindingProblems } from '../status/finding-problems.ts'
 import { createHeartbeat } from '../status/heartbeat.ts'
-import { OutsiderWarning } from '../status/key-mismatch-warning.ts'
+import { KeyMismatchWarning } from '../status/key-mismatch-warning.ts'
 import { Meter } from '../status/metrics.ts'
 import { MissingPeers } from '../status/missing-peers.ts'
-import { LonelyWarning } from '../status/no-peers-warning.ts'
+import { NoPeersWarning } from '../status/no-peers-warning.ts'
 import { Status, type StatusHandlers } from '../status/status.ts'
 import { WireReporter } from '../status/wire-reporter.ts'
 import type { NodeContext } from './context.ts'
-import { Discoveries, type DiscoveriesHandlers } from './discovery-methods.ts'
+import { type DiscoveriesHandlers, DiscoveryMethods } from './discovery-methods.ts'
 
 /** The callbacks from the parts to the driver. */
 export interface NodePartsHandlers
@@ -43,7 +43,7 @@ type PartFields = Pick<
  */
 export class NodeParts {
   readonly list: readonly NodePart<Partial<Diagnostics>>[]
-  readonly discoveries: Discoveries
+  readonly discoveries: DiscoveryMethods
   readonly log: EventLogger
   readonly meter = new Meter()
   readonly status: Status
@@ -54,8 +54,8 @@ export class NodeParts {
     const { host, uuid, identity, membership, harmony, settings, problems } = node
     const { trace, wire } = settings
 
-    const outsiders = new OutsiderWarning(node, handlers)
-    this.discoveries = new Discoveries(node, {
+    const outsiders = new KeyMismatchWarning(node, handlers)
+    this.discoveries = new DiscoveryMethods(node, {
       ...handlers,
       outsider: (kind, address) => outsiders.handleOutsider(kind, address),
     })
@@ -78,13 +78,13 @@ export class NodeParts {
       identity,
       this.meter,
       this.wire,
-      trace && new Traces(guarded(host, trace)),
-      new LonelyWarning(node, handlers),
+      trace && new TraceRateLimit(guarded(host, trace)),
+      new NoPeersWarning(node, handlers),
       outsiders,
       identity && new CloneWarning(identity, handlers),
       node.volatile,
       new FindingProblems(problems, handlers),
-      new DeliveryProblems(problems, () => harmony.jams(), handlers.warn),
+      new DeliveryProblems(problems, () => harmony.stalledSessions(), handlers.warn),
       missing,
       ...(node.deviceParts ?? []),
       // These follow the state folder (`identity`), because they use it from their start to their
@@ -114,7 +114,7 @@ export class NodeParts {
 
 function createLog(
   { host, uuid, name, settings, harmony, identity, membership, problems }: NodeContext,
-  { sooner, warn, exchange, settle, write, clock }: NodePartsHandlers,
+  { rearmTimer, warn, exchange, settle, write, clock }: NodePartsHandlers,
   meter: Meter,
 ): EventLogger {
   const { logRecordsMax: recordsMax, logBytesMax: bytesMax } = settings.limits
@@ -131,7 +131,7 @@ function createLog(
     host,
     { ...settings.log, ...node, recordsMax, bytesMax, membership },
     {
-      sooner,
+      rearmTimer,
       warn,
       exchange,
       settle,

@@ -16,15 +16,15 @@ export interface SocketNodeParts {
   readonly membership: Membership
   values(): Values
   /** Undefined unless the node is started. */
-  homes(): readonly OwnEndpoint[] | undefined
-  woke(): void
+  ownEndpoints(): readonly OwnEndpoint[] | undefined
+  notify(): void
 }
 
 export function createSocketNode(lyre: PublicNode, parts: SocketNodeParts): SocketNode {
-  const { membership, values, homes, woke } = parts
+  const { membership, values, ownEndpoints, notify } = parts
   const { uuid, host, isSealed, timeouts } = lyre
   const warnings = new Warnings(lyre)
-  const addresses = () => homes()?.flatMap(({ endpoint }) => hostOf(endpoint) ?? [])
+  const addresses = () => ownEndpoints()?.flatMap(({ endpoint }) => hostOf(endpoint) ?? [])
   const rights = Rights.of(lyre)
 
   // The handshake proves the device, not the uuid. Each side checks the rights of both, so that
@@ -42,7 +42,7 @@ export function createSocketNode(lyre: PublicNode, parts: SocketNodeParts): Sock
     host,
     isSealed,
     timeouts,
-    woke,
+    woke: notify,
     addresses,
     watch: (listener) => all([listen(lyre, 'start', listener), listen(lyre, 'stop', listener)]),
     addressOf: (other) =>

@@ -5,10 +5,10 @@
  * `status`: `lyre status`. `event`: the event `warning`. `doctor`: findingsOf(). `machine`: only
  * `lyre doctor`.
  */
-type Place = 'status' | 'event' | 'doctor' | 'machine'
+type Outlet = 'status' | 'event' | 'doctor' | 'machine'
 
 /** Where a code appears, and with which severities. */
-interface Code<Places extends Place, Severities = never> {
+interface Code<Places extends Outlet, Severities = never> {
   readonly places: Places
   readonly severities: Severities
 }
@@ -437,7 +437,7 @@ interface Codes {
    */
   'shout-invalid': Code<'event'>
 
-  // Mistakes of a program.
+  // UsageWarnings of a program.
 
   /**
    * A `beforeStop()` hook threw or timed out, or an `every()` callback timed out while the node

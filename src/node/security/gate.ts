@@ -57,7 +57,7 @@ export interface Terms {
    * Whether this is a connection between peers, in which the other side states the uuid of its
    * node.
    */
-  readonly isContact?: boolean
+  readonly isPeerSession?: boolean
   /**
    * Whether the other side has the rights for this connection. It is asked again after each change
    * of the list.

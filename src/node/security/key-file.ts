@@ -9,7 +9,7 @@ import { formatPublic, NetworkKey, secretsOf, withoutFormer } from './network-ke
 type Machine = Pick<Host, 'storage' | 'clock'>
 
 /** A file in its folder. */
-interface Place {
+interface FileLocation {
   readonly folder: Folder
   readonly name: string
 }
@@ -90,7 +90,7 @@ export function saveEnd({ storage }: Machine, key: NetworkKey): void {
  * keep reading the old key.
  */
 export function writeKeyFile(storage: Storage, path: string, key: NetworkKey): void {
-  const { folder, name } = placeOf(storage, path)
+  const { folder, name } = locationOf(storage, path)
   if (!(key instanceof NetworkKey)) throw new UsageError('key has to be a NetworkKey')
   const base = name.endsWith(SECRET) ? name.slice(0, -SECRET.length) : name
   const isPair = isCertificate(folder, base + SECRET) && isCertificate(folder, base)
@@ -104,7 +104,7 @@ export function writeKeyFile(storage: Storage, path: string, key: NetworkKey): v
  * Splits a path into its folder and file name.
  * @throws UsageError if it is not a valid path.
  */
-export function placeOf(storage: Storage, path: string): Place {
+export function locationOf(storage: Storage, path: string): FileLocation {
   if (typeof path !== 'string' || path === '')
     throw new UsageError('the path of the file has to be a string that is not empty')
   refuseKey('the name of the file', path)
@@ -116,7 +116,7 @@ function read(
   storage: Storage,
   path: string,
 ): { readonly key: NetworkKey; readonly writtenAt: number | undefined } | undefined {
-  const { folder, name } = placeOf(storage, path)
+  const { folder, name } = locationOf(storage, path)
   const own = folder.read(name)
   const partner = hasSecret(own) ? undefined : folder.read(name + SECRET)
   const text = partner ?? own

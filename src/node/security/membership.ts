@@ -8,7 +8,7 @@ import type { Via } from '../../../protocol/devices/device.ts'
 import { decodeZ85, encodeZ85 } from '../../../protocol/security/certificate.ts'
 import type { Ciphers, KeyPair } from '../../../protocol/security/ciphers.ts'
 import { CurveClient, CurveServer } from '../../../protocol/security/curve.ts'
-import { CONTACT_PROPERTY } from '../../../protocol/zmtp/session-mechanism.ts'
+import { SESSION_PROPERTY } from '../../../protocol/zmtp/session-mechanism.ts'
 import type { Mechanism } from '../../../protocol/zmtp/zmtp.ts'
 import { type Headers, PUBLIC_KEY_HEADER } from '../../../protocol/zre/zre.ts'
 import type { Host } from '../../host/host.ts'
@@ -260,7 +260,7 @@ export class Membership<OwnGate extends Gate = Gate>
    * was not changed on its way (curve.md 5.6).
    */
   #doubtSize({ peer }: Mechanism, bytes: number): boolean {
-    if (!peer?.has(CONTACT_PROPERTY.toLowerCase()) || this.#doubtedSizes.has(bytes)) return false
+    if (!peer?.has(SESSION_PROPERTY.toLowerCase()) || this.#doubtedSizes.has(bytes)) return false
     this.#doubtedSizes.set(bytes, true)
     return true
   }

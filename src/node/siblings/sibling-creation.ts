@@ -15,8 +15,8 @@ import {
   hooksOfSibling,
   optionsOfSibling,
   type SiblingNode,
+  SiblingNodes,
   type SiblingOptions,
-  Siblings,
   stableIdOf,
 } from './sibling-nodes.ts'
 
@@ -37,9 +37,9 @@ export interface WithFamily {
   readonly driver: { readonly phase: string }
   readonly commands: { dial(uuid: Uuid, endpoint: string): void }
   /** The siblings that this node has created. */
-  siblings: Siblings | undefined
+  siblings: SiblingNodes | undefined
   /** Set if this node is a sibling: the siblings of its parent, and its own entry among them. */
-  family: { readonly siblings: Siblings; readonly node: SiblingNode } | undefined
+  family: { readonly siblings: SiblingNodes; readonly node: SiblingNode } | undefined
 }
 
 /** @throws UsageError if an option is wrong. */
@@ -62,7 +62,7 @@ export function createSibling<Node extends Relative>(
   )
   const ofSibling = requireInternals<WithFamily>(sibling)
 
-  ofParent.siblings ??= new Siblings({
+  ofParent.siblings ??= new SiblingNodes({
     isStarted: () => ofParent.driver.phase === 'started',
     addresses: () => [parent, ...parent.peers()],
   })

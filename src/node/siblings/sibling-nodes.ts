@@ -80,7 +80,7 @@ const OPTIONS: OptionNames<SiblingOptions> = {
 }
 
 /** The running siblings of one node. */
-export class Siblings {
+export class SiblingNodes {
   readonly #parent: ParentNode
   /**
    * The running siblings. Each has a redial timer on its own clock, so that it dials nobody while

@@ -54,7 +54,7 @@ const REFUSALS: readonly unknown[] = [
 ]
 
 /** The state folder of one node. */
-export class State implements NodePart<{ readonly identity: StateDiagnostics }> {
+export class StateFolder implements NodePart<{ readonly identity: StateDiagnostics }> {
   readonly id: string
   /** The uuid of the first node that used this folder. Nodes with `keepUuid` reuse it. */
   readonly uuid: Uuid

@@ -4,10 +4,10 @@ import { codeOf } from '../../base/disk-helpers.ts'
 import { UsageError } from '../../errors.ts'
 import type { Disk } from '../../host/host.ts'
 import type { VolatileFolders } from '../status/volatile-folders.ts'
-import type { State } from './state-folder.ts'
+import type { StateFolder } from './state-folder.ts'
 
 interface NodeWithState {
-  readonly identity: State | undefined
+  readonly identity: StateFolder | undefined
   readonly volatile: VolatileFolders | undefined
 }
 

@@ -15,7 +15,7 @@ interface StateFolder {
 }
 
 interface CloneHandlers {
-  readonly sooner: () => void
+  readonly rearmTimer: () => void
   readonly warn: (warning: WarningEvent) => void
 }
 
@@ -40,7 +40,7 @@ export class CloneWarning implements NodePart {
   handlePeer({ type, peer }: PeerChange): void {
     if (type !== 'enter' || this.#hasWarned || peer.headers[ID_HEADER] !== this.#state.id) return
     this.#clones.push(peerName(peer))
-    this.#handlers.sooner()
+    this.#handlers.rearmTimer()
   }
 
   pollTimeout(): number {

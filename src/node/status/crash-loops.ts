@@ -31,7 +31,7 @@ export class CrashLoops {
 
   /** A peer has replaced one that vanished without a goodbye. */
   handleReturn(
-    former: {
+    previous: {
       readonly uuid: Uuid | undefined
       readonly id: string | undefined
       readonly device?: string | undefined
@@ -39,14 +39,14 @@ export class CrashLoops {
     { uuid, name, headers, device }: Peer,
     now: number,
   ): void {
-    if (uuid === former.uuid) return
+    if (uuid === previous.uuid) return
 
     const id = headers[ID_HEADER]
     const topic = id === undefined ? name : ownedId(id, device?.id)
     // A container may have a new state folder after each start.
-    const formerTopic = former.id === undefined ? name : ownedId(former.id, former.device)
+    const previousTopic = previous.id === undefined ? name : ownedId(previous.id, previous.device)
 
-    const before = this.#restartAts.get(formerTopic) ?? []
+    const before = this.#restartAts.get(previousTopic) ?? []
     const ats = [...before.filter((at) => now - at < RESTARTS_MS), now]
     this.#restartAts.set(topic, ats.slice(-RESTARTS_MAX))
     if (ats.length < RESTARTS_MAX) return

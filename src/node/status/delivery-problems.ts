@@ -4,14 +4,14 @@
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import type { Trace } from '../../../protocol/peers/effects.ts'
-import type { Jam } from '../../../protocol/peers/liveness/stalled-sessions.ts'
+import type { StalledSession } from '../../../protocol/peers/liveness/stalled-sessions.ts'
 import type { NodePart, PeerChange } from '../lifecycle/node-part.ts'
 import type { Problems } from '../reporting/problems.ts'
 import type { WarningEvent } from '../reporting/warning-event.ts'
 
 const NAMES_MAX = 1_024
 
-const CAUSES: Readonly<Record<Jam['cause'], string>> = {
+const CAUSES: Readonly<Record<StalledSession['cause'], string>> = {
   stalls:
     'new connections succeed and then stall, so large packets probably vanish: check the MTU of tunnels and switches on the way. If the link is overloaded or often pauses, raise evasiveTimeoutMs and the other timeouts',
   breaks:
@@ -21,7 +21,7 @@ const CAUSES: Readonly<Record<Jam['cause'], string>> = {
 /** The delivery problems of one node. */
 export class DeliveryProblems implements NodePart {
   readonly #problems: Problems
-  readonly #stalls: () => Jam[]
+  readonly #stalls: () => StalledSession[]
   readonly #warn: (warning: WarningEvent) => void
   #topics: readonly string[] = []
   /**
@@ -29,9 +29,13 @@ export class DeliveryProblems implements NodePart {
    */
   readonly #names = new RecentMap<Uuid, string>(NAMES_MAX)
 
-  constructor(problems: Problems, jams: () => Jam[], warn: (warning: WarningEvent) => void) {
+  constructor(
+    problems: Problems,
+    stalls: () => StalledSession[],
+    warn: (warning: WarningEvent) => void,
+  ) {
     this.#problems = problems
-    this.#stalls = jams
+    this.#stalls = stalls
     this.#warn = warn
   }
 
@@ -64,15 +68,15 @@ export class DeliveryProblems implements NodePart {
    * it has peers.
    */
   report(): void {
-    const jams = this.#stalls()
+    const stalls = this.#stalls()
     const before = this.#topics
-    if (jams.length + before.length === 0) return
-    this.#topics = jams.map(topicOf)
+    if (stalls.length + before.length === 0) return
+    this.#topics = stalls.map(topicOf)
     this.#problems.keep(this, 'contact-stuck', this.#topics)
-    for (const jam of jams) {
-      const { peer, direction, cause } = jam
+    for (const stall of stalls) {
+      const { peer, direction, cause } = stall
       const text = `messages ${direction === 'out' ? 'to' : 'from'} ${peer.name} do not arrive; ${CAUSES[cause]}`
-      const topic = topicOf(jam)
+      const topic = topicOf(stall)
       this.#problems.raise(this, 'contact-stuck', text, { subject: peer.name, topic })
       if (!before.includes(topic))
         this.#warn({ type: 'warning', code: 'contact-stuck', text, causes: [] })
@@ -80,6 +84,6 @@ export class DeliveryProblems implements NodePart {
   }
 }
 
-function topicOf({ peer, direction }: Jam): string {
+function topicOf({ peer, direction }: StalledSession): string {
   return `${direction} ${peer.uuid}`
 }

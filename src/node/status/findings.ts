@@ -2,7 +2,7 @@
 // event `warning`, `lyre doctor` and tests get the same findings. Those about interfaces, beacons
 // and peers are in findings/.
 
-import type { MdnsDiagnostics } from '../discovery/mdns.ts'
+import type { MdnsDiagnostics } from '../discovery/mdns-discovery.ts'
 import type { Finding, Severity } from '../reporting/finding.ts'
 import { ofBeacons, ofNoBeacons } from './findings/beacons.ts'
 import { ofClones } from './findings/cloned-state.ts'

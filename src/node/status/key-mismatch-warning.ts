@@ -3,8 +3,8 @@
 
 import { quotesKeyMismatch } from '../../../protocol/base/earlier-texts.ts'
 import { NEVER } from '../../../protocol/base/time.ts'
-import type { ConnectionId } from '../../../protocol/peers/peer/link-state.ts'
-import type { ConnectionChange, NodePart } from '../lifecycle/node-part.ts'
+import type { ConnectionId } from '../../../protocol/peers/peer/connection-states.ts'
+import type { ConnectionNotice, NodePart } from '../lifecycle/node-part.ts'
 import type { Problems } from '../reporting/problems.ts'
 import type { WarningEvent } from '../reporting/warning-event.ts'
 import { isRefusalOfList, REFUSED_MS } from '../security/gate.ts'
@@ -22,11 +22,11 @@ const WORDS: Readonly<Record<OutsiderKind, string>> = {
 }
 
 /** Warns of nodes that the network key keeps out, once for each address. */
-export class OutsiderWarning implements NodePart {
+export class KeyMismatchWarning implements NodePart {
   readonly #membership: Membership
   readonly #problems: Problems
   readonly #handlers: {
-    readonly sooner: () => void
+    readonly rearmTimer: () => void
     readonly warn: (warning: WarningEvent) => void
   }
   readonly #known = new Set<string>()
@@ -35,7 +35,7 @@ export class OutsiderWarning implements NodePart {
 
   constructor(
     { membership, problems }: { readonly membership: Membership; readonly problems: Problems },
-    handlers: { readonly sooner: () => void; readonly warn: (warning: WarningEvent) => void },
+    handlers: { readonly rearmTimer: () => void; readonly warn: (warning: WarningEvent) => void },
   ) {
     this.#membership = membership
     this.#problems = problems
@@ -58,10 +58,10 @@ export class OutsiderWarning implements NodePart {
     this.#problems.raise(this, 'outsider', `${text}; ${cause.remedy}`, options)
     if (!isNew) return
     this.#waiting.push({ type: 'warning', code: 'outsider', text, causes: [cause] })
-    this.#handlers.sooner()
+    this.#handlers.rearmTimer()
   }
 
-  handleLink(_: ConnectionId, change: ConnectionChange): void {
+  handleConnection(_: ConnectionId, change: ConnectionNotice): void {
     if (change.type !== 'refused' || change.address === undefined) return
     const { errorCode, reason, isKeyMismatch, address } = change
     if (isRefusalOfList(reason) && this.#membership.gate === undefined) this.#handleKeyOnly()
@@ -82,7 +82,7 @@ export class OutsiderWarning implements NodePart {
     if (this.#known.has('device')) return
     this.#known.add('device')
     this.#waiting.push({ type: 'warning', code: 'device-refused', text, causes: [] })
-    this.#handlers.sooner()
+    this.#handlers.rearmTimer()
   }
 
   pollTimeout(): number {

@@ -4,10 +4,10 @@
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { isAccepted } from '../../../protocol/peers/dialling/connection-table.ts'
-import type { ConnectionId } from '../../../protocol/peers/peer/link-state.ts'
+import type { ConnectionId } from '../../../protocol/peers/peer/connection-states.ts'
 import type { ExitCause, PeerState } from '../../../protocol/peers/peer/peer-record.ts'
 import type { MessageCounts } from '../../../protocol/peers/peer/queued-message.ts'
-import type { ConnectionChange, Delay, NodePart, PeerChange } from '../lifecycle/node-part.ts'
+import type { ConnectionNotice, Delay, NodePart, PeerChange } from '../lifecycle/node-part.ts'
 import type { Status } from '../log/health-logger.ts'
 import { COMMANDS, type Counts, createTraffic } from '../transport/traffic-counters.ts'
 import type { Diagnostics } from './diagnostics.ts'
@@ -327,7 +327,7 @@ export class Meter implements NodePart {
   #enterCount = 0
   readonly #exits = new Map<ExitCause, number>()
   /** By direction and outcome, such as `in up`. */
-  readonly #links = new Map<string, number>()
+  readonly #connectionChanges = new Map<string, number>()
   readonly #roundTrips = new Histogram(ROUND_TRIP_BOUNDS_MS)
   readonly #lags = new Histogram(LAG_BOUNDS_MS)
   /**
@@ -338,10 +338,14 @@ export class Meter implements NodePart {
   /** Totals at the last status(). */
   #reported = { sent: 0, received: 0, dropped: 0 }
 
-  handleLink(connection: ConnectionId, change: ConnectionChange, uuid: Uuid | undefined): void {
+  handleConnection(
+    connection: ConnectionId,
+    change: ConnectionNotice,
+    uuid: Uuid | undefined,
+  ): void {
     if (change.type !== 'measured') {
       const key = `${isAccepted(connection) ? 'in' : 'out'} ${change.type}`
-      this.#links.set(key, (this.#links.get(key) ?? 0) + 1)
+      this.#connectionChanges.set(key, (this.#connectionChanges.get(key) ?? 0) + 1)
       return
     }
     this.#roundTrips.add(change.roundTripMs)
@@ -411,10 +415,13 @@ export class Meter implements NodePart {
       lyre_event_loop_lag_seconds: [this.#lags.sample(NO_LABELS)],
       lyre_links_total: (['in', 'out'] as const).flatMap((direction) =>
         OUTCOMES.map((outcome) =>
-          sample({ direction, outcome }, this.#links.get(`${direction} ${outcome}`) ?? 0),
+          sample(
+            { direction, outcome },
+            this.#connectionChanges.get(`${direction} ${outcome}`) ?? 0,
+          ),
         ),
       ),
-      lyre_dials_total: one(this.#links.get('out dial') ?? 0),
+      lyre_dials_total: one(this.#connectionChanges.get('out dial') ?? 0),
     }
 
     const names = Object.keys(METRICS) as MetricName[]

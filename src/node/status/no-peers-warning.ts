@@ -16,7 +16,7 @@ interface LonelyNode {
 }
 
 /** Warns once for each period in which the node has no peers. */
-export class LonelyWarning implements NodePart {
+export class NoPeersWarning implements NodePart {
   readonly #node: LonelyNode
   readonly #handlers: {
     readonly now: () => number

@@ -37,7 +37,7 @@ interface StatusNode {
 
 /** The callbacks of the status. */
 export interface StatusHandlers {
-  readonly sooner: () => void
+  readonly rearmTimer: () => void
   /** Problems have begun, changed or ended, or the version has changed. */
   readonly changed: (events: readonly ProblemEvent[]) => void
 }
@@ -130,7 +130,7 @@ export class Status implements NodePart {
     this.#clock.defer(() => {
       this.#isDeferred = false
       this.#flush()
-      this.#handlers.sooner()
+      this.#handlers.rearmTimer()
     })
   }
 

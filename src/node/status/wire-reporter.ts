@@ -3,10 +3,10 @@
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import type { Harmony } from '../../../protocol/peers/harmony.ts'
-import type { ConnectionId } from '../../../protocol/peers/peer/link-state.ts'
+import type { ConnectionId } from '../../../protocol/peers/peer/connection-states.ts'
 import type { ZreMessage } from '../../../protocol/zre/zre.ts'
 import type { Clock } from '../../host/host.ts'
-import type { ConnectionChange, NodePart } from '../lifecycle/node-part.ts'
+import type { ConnectionNotice, NodePart } from '../lifecycle/node-part.ts'
 import type { Passage } from '../transport/traffic-counters.ts'
 
 /** The fields that all events of the option `wire` have. */
@@ -92,22 +92,22 @@ export class WireReporter implements NodePart {
     this.#report({ type: 'message', ...moment, direction, bytes, message: plain(message) })
   }
 
-  handleLink(connection: ConnectionId, change: ConnectionChange): void {
+  handleConnection(connection: ConnectionId, change: ConnectionNotice): void {
     const { type } = change
     switch (type) {
       case 'measured':
         return
       case 'dial':
-        this.#reportLink(connection, type, change.endpoint)
+        this.#reportConnection(connection, type, change.endpoint)
         break
       case 'up':
         this.#read.delete(connection)
         // On an accepted connection, the handshake carries the uuid of the node that dialled.
         if (change.uuid !== undefined) this.#peers.set(connection, change.uuid)
-        this.#reportLink(connection, type, null)
+        this.#reportConnection(connection, type, null)
         break
       default:
-        this.#reportLink(connection, type, change.reason)
+        this.#reportConnection(connection, type, change.reason)
         this.#read.delete(connection)
         this.#peers.delete(connection)
     }
@@ -130,7 +130,11 @@ export class WireReporter implements NodePart {
     return { time, node: this.#uuid, connection, peer }
   }
 
-  #reportLink(connection: ConnectionId, change: WireLink['change'], reason: string | null): void {
+  #reportConnection(
+    connection: ConnectionId,
+    change: WireLink['change'],
+    reason: string | null,
+  ): void {
     this.#report({ type: 'link', ...this.#moment(connection), change, reason })
   }
 }

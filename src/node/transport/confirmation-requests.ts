@@ -3,43 +3,46 @@
 
 import type { Mailbox } from '../../../protocol/peers/peer/mailbox.ts'
 import type { Host } from '../../host/host.ts'
-import type { Link } from './link.ts'
-import { PingNumbers } from './ping-nonces.ts'
+import type { MeshConnection } from './mesh-connection.ts'
+import { PingNonces } from './ping-nonces.ts'
 
 /**
- * A confirmation is requested after this many bytes, or after a quarter of `keptBytesMax` if that
+ * A confirmation is requested after this many bytes, or after a quarter of `resendBytesMax` if that
  * is less. Each request costs both sides a system call and an event loop turn: with one per 128
  * KiB, small messages take 5 % longer.
  */
-const LINK_BYTES = 1_048_576
-const KEPT_SHARE = 4
+const CONNECTION_BYTES = 1_048_576
+const RESEND_SHARE = 4
 /**
- * All links together may write this many bytes between two requests, because reusing memory soon is
- * faster than allocating more. A link's share is never below LINK_BYTES_MIN.
+ * All connections together may write this many bytes between two requests, because reusing memory
+ * soon is faster than allocating more. A connection's share is never below CONNECTION_BYTES_MIN.
  */
 const TOTAL_BYTES = 8_388_608
-const LINK_BYTES_MIN = 131_072
+const CONNECTION_BYTES_MIN = 131_072
 
 /** Decides when the peers of a node are asked. */
 export class ConfirmationRequests {
   readonly #clock: Host['clock']
-  readonly #numbers: PingNumbers
-  readonly #linkBytes: number
+  readonly #numbers: PingNonces
+  readonly #connectionBytes: number
 
-  constructor({ clock, random }: Host, keptBytesMax: number) {
+  constructor({ clock, random }: Host, resendBytesMax: number) {
     this.#clock = clock
-    this.#numbers = new PingNumbers((count) => random(count))
-    this.#linkBytes = Math.min(LINK_BYTES, keptBytesMax / KEPT_SHARE)
+    this.#numbers = new PingNonces((count) => random(count))
+    this.#connectionBytes = Math.min(CONNECTION_BYTES, resendBytesMax / RESEND_SHARE)
   }
 
-  /** Whether a link has written enough since the last request. */
-  isDue(link: Link, linkCount: number): boolean {
-    const shareBytes = Math.max(LINK_BYTES_MIN, TOTAL_BYTES / linkCount)
-    return link.resumable && link.unaskedBytes >= Math.min(this.#linkBytes, shareBytes)
+  /** Whether a connection has written enough since the last request. */
+  isDue(connection: MeshConnection, connectionCount: number): boolean {
+    const shareBytes = Math.max(CONNECTION_BYTES_MIN, TOTAL_BYTES / connectionCount)
+    return (
+      connection.resumable &&
+      connection.bytesSinceLastPing >= Math.min(this.#connectionBytes, shareBytes)
+    )
   }
 
   /** Queues a PING that asks the peer to confirm everything written so far. */
-  send(link: Link, mailbox: Mailbox | undefined): void {
-    link.ask(this.#numbers.next(), this.#clock.now(), mailbox)
+  send(connection: MeshConnection, mailbox: Mailbox | undefined): void {
+    connection.queuePing(this.#numbers.next(), this.#clock.now(), mailbox)
   }
 }

@@ -1,9 +1,9 @@
 // Timeouts for dials whose TCP connection is not established yet. TCP retransmits with exponential
 // backoff, so after an outage a new dial is faster.
 
-/** Links that are being connected, the oldest first. */
-export class PendingDials<Link> {
-  readonly #deadlines = new Map<Link, number>()
+/** Connections that are being connected, the oldest first. */
+export class PendingDials<MeshConnection> {
+  readonly #deadlines = new Map<MeshConnection, number>()
   readonly #timeoutMs: number
 
   /** @param timeoutMs how long a connection may take. */
@@ -11,13 +11,13 @@ export class PendingDials<Link> {
     this.#timeoutMs = timeoutMs
   }
 
-  add(link: Link, now: number): void {
-    this.#deadlines.set(link, now + this.#timeoutMs)
+  add(connection: MeshConnection, now: number): void {
+    this.#deadlines.set(connection, now + this.#timeoutMs)
   }
 
-  /** The link is connected or closed. */
-  remove(link: Link): void {
-    this.#deadlines.delete(link)
+  /** The connection is connected or closed. */
+  remove(connection: MeshConnection): void {
+    this.#deadlines.delete(connection)
   }
 
   /**
@@ -25,18 +25,18 @@ export class PendingDials<Link> {
    * connections.
    */
   restartDeadlines(now: number): void {
-    for (const link of this.#deadlines.keys()) this.add(link, now)
+    for (const connection of this.#deadlines.keys()) this.add(connection, now)
   }
 
-  /** The links that took too long. Links that are removed meanwhile are left out. */
-  *late(now: number): Generator<Link> {
-    for (const [link, at] of this.#deadlines) {
+  /** The connections that took too long. Connections that are removed meanwhile are left out. */
+  *late(now: number): Generator<MeshConnection> {
+    for (const [connection, at] of this.#deadlines) {
       if (now < at) return
-      yield link
+      yield connection
     }
   }
 
-  /** When late() returns the next link; Infinity if never. */
+  /** When late() returns the next connection; Infinity if never. */
   pollTimeout(): number {
     for (const at of this.#deadlines.values()) return at
     return Number.POSITIVE_INFINITY

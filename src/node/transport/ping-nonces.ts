@@ -11,7 +11,7 @@ const NUMBER_BYTES = 6
 const DRAWN_COUNT = 32
 
 /** Draws numbers of 48 bits. */
-export class PingNumbers {
+export class PingNonces {
   readonly #random: Host['random']
   #octets: Uint8Array = new Uint8Array(0)
   #at = 0

@@ -27,7 +27,7 @@ export interface CostedConnection {
   cost: number
   spentMs: number
   /** Whether it has used up its share and waits for the next turn. */
-  resting: boolean
+  isThrottled: boolean
   /** Until when it has no limit of time, on a clock that stops while messages are handled. */
   untimedUntil: number | undefined
 }
@@ -40,7 +40,7 @@ export class ReadFairness<Connection extends CostedConnection> {
   #cost = 0
   #spentMs = 0
   #isEndAwaited = false
-  #resting: Connection[] = []
+  #throttled: Connection[] = []
   #share = TURN_COST_MAX
   #shareMs = TURN_MS_MAX
   /** How long all messages have taken, over all turns. */
@@ -96,27 +96,27 @@ export class ReadFairness<Connection extends CostedConnection> {
    */
   liftTimeLimit(connection: Connection, now: number): void {
     connection.untimedUntil = now - this.#totalMs + LAST_MESSAGES_MS
-    if (!connection.resting || this.leftOf(connection, now) <= 0) return
+    if (!connection.isThrottled || this.leftOf(connection, now) <= 0) return
 
-    this.#resting = this.#resting.filter((other) => other !== connection)
-    connection.resting = false
+    this.#throttled = this.#throttled.filter((other) => other !== connection)
+    connection.isThrottled = false
     this.#next([connection])
   }
 
   /** A connection has used up its share. */
-  rest(connection: Connection): void {
+  throttle(connection: Connection): void {
     // Its `spentMs` may be about an earlier turn.
     this.spend(connection, 0, 0)
     connection.untimedUntil = undefined
-    connection.resting = true
-    this.#resting.push(connection)
+    connection.isThrottled = true
+    this.#throttled.push(connection)
   }
 
   /** Ends the turn. It is a field, because a closure inside spend() would allocate on each call. */
   readonly #end = (): void => {
     // The time may not suffice for all connections, so those that have had none come first.
-    const connections = this.#resting.sort((one, other) => one.spentMs - other.spentMs)
-    this.#resting = []
+    const connections = this.#throttled.sort((one, other) => one.spentMs - other.spentMs)
+    this.#throttled = []
     this.#turn++
     this.#cost = 0
     this.#spentMs = 0
@@ -126,7 +126,7 @@ export class ReadFairness<Connection extends CostedConnection> {
     this.#share = Math.max(TURN_COST_MIN, TURN_COST_MAX / count)
     this.#shareMs = TURN_MS_MAX / count
     if (connections.length === 0) return
-    for (const connection of connections) connection.resting = false
+    for (const connection of connections) connection.isThrottled = false
     this.#next(connections)
   }
 }

@@ -19,7 +19,7 @@ import type { Host, Stream, StreamHandlers, Timer } from '../../host/host.ts'
 import type { Membership } from '../security/membership.ts'
 import { HandshakeFailures } from './handshake-failures.ts'
 import { LATE_MS } from './mesh.ts'
-import { writeOutput } from './zmtp-link.ts'
+import { writeOutput } from './zmtp-mesh-connection.ts'
 
 /** The kind of connections, and their limits. */
 export interface ServiceConnectionOptions {
@@ -120,7 +120,7 @@ interface OwnConnection extends ServiceConnection {
   isOpen: boolean
   /** Whether the handshake has completed. */
   isProven: boolean
-  resting: boolean
+  isThrottled: boolean
   /** Set after drop(): closes the connection if its data does not leave in time. */
   lingerTimer: Timer | undefined
 }
@@ -383,7 +383,7 @@ export class ServiceConnections {
     const zmtp = new ZmtpConnection(options, this.#host.clock.now())
     const connection = ++this.#connectionCount
     const stream = undefined as unknown as Stream
-    const state = { counts: true, isOpen: false, isProven: false, resting: false }
+    const state = { counts: true, isOpen: false, isProven: false, isThrottled: false }
     const parts = { connection, target, zmtp, seal: mechanism.seal, stream }
     const line: OwnConnection = { ...parts, ...state, lingerTimer: undefined }
     this.#unwatch ??= membership.gate?.watch(() => this.#closeLapsed())
@@ -411,7 +411,7 @@ export class ServiceConnections {
 
         const now = clock.now()
         line.zmtp.handleBytes(bytes, now)
-        if (!line.resting) this.#read(line, now)
+        if (!line.isThrottled) this.#read(line, now)
         this.#handlers.settle(now)
       },
       drain: () => {
@@ -457,11 +457,11 @@ export class ServiceConnections {
 
   /** Pauses a connection until others have had their turn. */
   #rest(line: OwnConnection): void {
-    line.resting = true
+    line.isThrottled = true
     line.stream.pause()
     this.#write(line)
     this.#host.clock.defer(() => {
-      line.resting = false
+      line.isThrottled = false
       if (!line.counts) return
       line.stream.resume()
       const now = this.#host.clock.now()

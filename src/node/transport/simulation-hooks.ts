@@ -10,7 +10,7 @@ import type { Mesh, MeshHandlers, MeshOptions } from './mesh.ts'
  * The public members of a mesh. A simulation can have its own, which passes messages on without
  * encoding them.
  */
-export type Links = Pick<Mesh, keyof Mesh>
+export type MeshApi = Pick<Mesh, keyof Mesh>
 
 /**
  * A call of the application that had an effect. `start`: the node is started. `stop`: it is about
@@ -37,7 +37,7 @@ export type Action =
 /** The hooks that a simulation passes to each of its nodes. */
 export interface SimulationHooks {
   /** Called at each start. Undefined: the node uses the usual mesh. */
-  createMesh(options: MeshOptions, handlers: MeshHandlers): Links | undefined
+  createMesh(options: MeshOptions, handlers: MeshHandlers): MeshApi | undefined
   handleAction(action: Action): void
   /** Called before the application gets the event. */
   handleEvent(event: LyreEvent): void

@@ -5,7 +5,7 @@ import { isWanted } from '../../../protocol/values/subscriptions.ts'
 import { shown } from '../../base/argument-checks.ts'
 import { UsageError } from '../../errors.ts'
 import type { ValueEvent } from '../reporting/events.ts'
-import type { KeyValidators } from './key-schemas.ts'
+import type { KeyValidators } from './key-validators.ts'
 
 type Listener = (event: ValueEvent) => void
 

@@ -410,11 +410,11 @@ export class Values {
 
   #send(uuid: Uuid): void {
     const isKept = this.#keepsValues && this.#own.hasPending(uuid, isKeptByProgram)
-    const isWork = isKept || this.#own.hasPending(uuid, isOfProgram)
+    const isTracked = isKept || this.#own.hasPending(uuid, isOfProgram)
     for (const message of this.#own.take(uuid, this.#node.clock.now(), { withScopes: true })) {
       this.#channel.send(uuid, message)
     }
-    if (isWork) this.#node.trackSend(uuid, isKept)
+    if (isTracked) this.#node.trackSend(uuid, isKept)
   }
 
   /**

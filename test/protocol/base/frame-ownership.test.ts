@@ -79,7 +79,7 @@ t.test('a frame that is sent again survives a late confirmation', async (t) => {
   const lost = writerWith([frame])
   giveUpFrame(frame)
 
-  t.equal([...lost.keptMessages()][0]?.[0], frame)
+  t.equal([...lost.messagesToResend()][0]?.[0], frame)
   lost.confirm(lost.position)
   t.notOk(isFreed(frame))
 })

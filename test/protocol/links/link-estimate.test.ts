@@ -60,7 +60,7 @@ class Path {
     this.confirmed = position
     const { bytes: behindBytes, incomingBytes } = this
     const round = { roundTripMs: this.now - at, position, aheadBytes, behindBytes, incomingBytes }
-    if (!this.estimate.handleRound(round, this.now)) return
+    if (!this.estimate.handleSample(round, this.now)) return
     this.drainCount++
     this.send(0)
   }
@@ -161,7 +161,7 @@ t.test('bytes that an earlier connection has delivered are no sample (links.md 2
   const estimate = new LinkEstimate(2, 0)
   const before = estimate.boundBytes()
   const round = { roundTripMs: 4, position: 5e6, aheadBytes: 5e6, behindBytes: 0, incomingBytes: 0 }
-  estimate.handleRound({ ...round, isResumed: true }, 8_000)
+  estimate.handleSample({ ...round, isResumed: true }, 8_000)
   t.equal(estimate.boundBytes(), before)
 })
 

@@ -5,7 +5,7 @@
 import t from 'tap'
 import { WireError } from '../../../protocol/base/errors.ts'
 import { encodeLog, LOG_EVENTS } from '../../../protocol/log/log.ts'
-import { LogCourier } from '../../../protocol/log/log-batch-sender.ts'
+import { LogBatchSender } from '../../../protocol/log/log-batch-sender.ts'
 import { decodeLogMessage, encodeLogMessage } from '../../../protocol/log/log-batches.ts'
 import { endsEarly, OwnRun } from '../../../protocol/log/log-buffers.ts'
 import { LogCollector } from '../../../protocol/log/log-collector.ts'
@@ -40,7 +40,7 @@ function runOf(node = NODE, recordsMax = 100) {
  */
 function create(recordsMax = 100) {
   const run = runOf(NODE, recordsMax)
-  const courier = new LogCourier(run)
+  const courier = new LogBatchSender(run)
   const collector = new LogCollector({ level: 'info', holdMs: 0, heldMax: 1e4, nodesMax: 10 })
 
   const world = {

@@ -291,7 +291,7 @@ t.test('a node that stops says GOODBYE and keeps its groups (harmony.md 6.4)', a
   t.strictSame(machine.say(-1, GOODBYE), [])
   machine.harmony.start('tcp://10.0.0.0:49999')
   t.strictSame(machine.discover(1), ['dial 4 tcp://10.0.0.1:49152'])
-  machine.harmony.handleLink(4, UP, 0)
+  machine.harmony.handleConnection(4, UP, 0)
   t.match(
     machine.effects(),
     wholeList([

@@ -134,7 +134,7 @@ t.test('the headers of our HELLO can change at each start (harmony.md 9.1)', asy
   machine.harmony.stop()
   machine.harmony.start(endpointOf(0), [], headersOf(5))
   machine.discover(1)
-  machine.harmony.handleLink(
+  machine.harmony.handleConnection(
     1,
     { type: 'up', uuid: uuidOf(1), address: '', answers: true, sequence: undefined },
     machine.now,

@@ -78,7 +78,7 @@ t.test('a message sent during enter leaves in the same drain (harmony.md 3.2)', 
   const machine = new Machine()
   machine.discover(1)
   machine.up(1)
-  machine.harmony.handleLink(-1, { ...UP, uuid: uuidOf(1) }, 0)
+  machine.harmony.handleConnection(-1, { ...UP, uuid: uuidOf(1) }, 0)
   machine.harmony.handleMessage(-1, { ...helloOf(1), sequence: 1 }, 0)
   const seen: string[] = []
   for (let effect = machine.harmony.pollEffect(); effect; effect = machine.harmony.pollEffect()) {
@@ -132,7 +132,7 @@ t.test('no event of a peer follows its exit (harmony.md 3.4)', async (t) => {
   machine.enter(1)
   machine.harmony.handleMessage(-1, { type: 'goodbye', sequence: 2 }, 0)
   machine.harmony.handleMessage(-1, { type: 'goodbye', sequence: 3 }, 0)
-  machine.harmony.handleLink(1, { type: 'lost', reason: '' }, 0)
+  machine.harmony.handleConnection(1, { type: 'lost', reason: '' }, 0)
   machine.harmony.handleActivity(-1, 0)
   t.strictSame(machine.settle(), ['exit p1 goodbye', 'close 1', 'close -1'])
 })

@@ -244,7 +244,7 @@ t.test('a group can have its own overflow policy (harmony.md 7.8)', async (t) =>
   t.strictSame(shout('OLD', 2), [0, 0], 'none of its own to leave out')
 
   machine.stalled.clear()
-  machine.harmony.handleLink(1, { type: 'lost', reason: '' }, machine.now)
+  machine.harmony.handleConnection(1, { type: 'lost', reason: '' }, machine.now)
   machine.now += 1_000
 
   const other = new Machine({ overflow, limits: { queueMessagesMax: 8 } })

@@ -170,7 +170,11 @@ t.test('each peer gets our address on its own network (harmony.md 2.11)', async 
     machine.discover(peer, endpoint)
     machine.at(machine.now + 1_000)
     const up = { type: 'up', uuid: undefined, address: '', answers: true } as const
-    machine.harmony.handleLink(peer, { ...up, sequence: undefined, localAddress }, machine.now)
+    machine.harmony.handleConnection(
+      peer,
+      { ...up, sequence: undefined, localAddress },
+      machine.now,
+    )
     for (const deed of machine.effects()) {
       if (deed.type === 'send' && deed.command.type === 'hello') return deed.command.endpoint
     }

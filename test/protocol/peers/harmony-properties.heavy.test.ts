@@ -2,8 +2,8 @@
 
 import fc from 'fast-check'
 import t from 'tap'
-import type { ConnectionId } from '../../../protocol/peers/peer/link-state.ts'
-import type { ContactOffer } from '../../../protocol/peers/peer/session-resumption.ts'
+import type { ConnectionId } from '../../../protocol/peers/peer/connection-states.ts'
+import type { SessionOffer } from '../../../protocol/peers/peer/session-resumption.ts'
 import type { ZreCommand } from '../../../protocol/zre/zre.ts'
 import {
   content,
@@ -254,7 +254,7 @@ class Life {
     this.#meet({ peer, groups })
     this.wait(0)
     const met = this.harmony.diagnostics(this.#now).peers.find(({ uuid }) => uuid === uuidOf(peer))
-    const known = this.harmony.contactWith(uuidOf(peer))
+    const known = this.harmony.sessionWith(uuidOf(peer))
     if (met === undefined || known === undefined) return
     for (const connection of [met.connections.outbound, met.connections.inbound]) {
       if (this.witness.connections.has(connection)) this.#end(connection, 'lost')
@@ -268,13 +268,13 @@ class Life {
   }
 
   #measured(connection: ConnectionId): void {
-    this.harmony.handleLink(connection, { type: 'measured', roundTripMs: 1 }, this.#now)
+    this.harmony.handleConnection(connection, { type: 'measured', roundTripMs: 1 }, this.#now)
     this.wait(0)
   }
 
   #accept(
     peer: number | undefined,
-    from: { readonly contact?: ContactOffer; readonly address?: string } = {},
+    from: { readonly contact?: SessionOffer; readonly address?: string } = {},
   ): ConnectionId {
     const connection = -++this.#acceptedCount
     this.#up(connection, { peer, ...from })
@@ -289,7 +289,7 @@ class Life {
       address = '10.0.0.9',
     }: {
       readonly peer: number | undefined
-      readonly contact?: ContactOffer | undefined
+      readonly contact?: SessionOffer | undefined
       readonly address?: string
     },
   ): void {
@@ -298,7 +298,7 @@ class Life {
     const sequence = undefined
     const up = { type: 'up', uuid, address, answers: peer !== 3, sequence, contact } as const
     if (contact !== undefined) this.#tokens.set(connection, TOKEN)
-    this.harmony.handleLink(connection, up, this.#now)
+    this.harmony.handleConnection(connection, up, this.#now)
     this.wait(0)
   }
 
@@ -311,7 +311,7 @@ class Life {
 
   #end(connection: ConnectionId, type: 'lost' | 'refused'): void {
     this.witness.connections.delete(connection)
-    this.harmony.handleLink(connection, { type, reason: type }, this.#now)
+    this.harmony.handleConnection(connection, { type, reason: type }, this.#now)
     this.wait(0)
   }
 

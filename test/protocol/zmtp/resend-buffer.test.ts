@@ -16,7 +16,7 @@ function give(writer: FrameWriter): void {
 }
 
 function numbersOf(writer: FrameWriter): string[] {
-  return [...writer.keptMessages()].map(
+  return [...writer.messagesToResend()].map(
     ([head, body]) => `${head?.[0]}: ${body?.length} of ${body?.at(-1)}`,
   )
 }
@@ -42,7 +42,7 @@ t.test('a writer keeps messages of all sizes, but no commands (zmtp.md 8.5)', as
 
 t.test('confirmed messages are no longer kept (zmtp.md 8.6)', async (t) => {
   const writer = new FrameWriter()
-  writer.keep()
+  writer.startResendBuffer()
   const positions: number[] = []
   for (let number = 1; number <= 200; number++) {
     send(writer, number, number % 50 === 0 ? 5_000 : 100)
@@ -50,15 +50,15 @@ t.test('confirmed messages are no longer kept (zmtp.md 8.6)', async (t) => {
     if (number % 3 === 0) give(writer)
   }
   give(writer)
-  const { keptBytes } = writer
+  const { resendBytes: keptBytes } = writer
   writer.confirm(positions[149] as number)
-  t.equal(writer.keptBytes < keptBytes / 2, true)
+  t.equal(writer.resendBytes < keptBytes / 2, true)
   writer.confirm(positions[9] as number)
   t.strictSame(numbersOf(writer).length, 50, 'an earlier confirmation changes nothing')
   t.match(numbersOf(writer)[0], /^151/)
   writer.confirm(positions[199] as number)
   t.strictSame(numbersOf(writer), [])
-  t.equal(writer.keptBytes, 0)
+  t.equal(writer.resendBytes, 0)
 })
 
 t.test('a writer whose messages are confirmed can be freed, also behind commands', async (t) => {
@@ -82,7 +82,7 @@ t.test('a writer that keeps nothing ignores confirmations', async (t) => {
   send(writer, 1)
   give(writer)
   writer.confirm(100)
-  t.strictSame([numbersOf(writer), writer.position, writer.keptBytes], [[], 0, 0])
+  t.strictSame([numbersOf(writer), writer.position, writer.resendBytes], [[], 0, 0])
 })
 
 t.test(

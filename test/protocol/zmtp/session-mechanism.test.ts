@@ -7,7 +7,7 @@ import { type Command, type Mechanism, NullMechanism } from '../../../protocol/z
 import {
   AcceptingMechanism,
   DiallingMechanism,
-  type KnownContact,
+  type KnownSession,
   promisesOf,
   TOKEN_BYTES,
 } from '../../../protocol/zmtp/session-mechanism.ts'
@@ -26,7 +26,7 @@ function options(uuid: string) {
   }
 }
 
-function accepting(known?: KnownContact): AcceptingMechanism {
+function accepting(known?: KnownSession): AcceptingMechanism {
   return new AcceptingMechanism({
     ...options(ALICE),
     contactWith: (uuid) => (uuid === BOB ? known : undefined),

@@ -307,7 +307,7 @@ t.test(
       dealer.release(true)
     }
     write()
-    dealer.keep()
+    dealer.startResendBuffer()
     dealer.send([pattern(200)])
     dealer.ping(Uint8Array.of(1))
     write()
@@ -319,7 +319,7 @@ t.test(
     dealer.send([pattern(20)])
     write()
     dealer.confirm(position)
-    t.equal([...dealer.keptMessages()].length, 1)
+    t.equal([...dealer.messagesToResend()].length, 1)
   },
 )
 

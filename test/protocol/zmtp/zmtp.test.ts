@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 import t from 'tap'
-import { ROLL_IDS_MAX } from '../../../protocol/zmtp/indirect-heartbeat-commands.ts'
+import { HEARTBEAT_IDS_MAX } from '../../../protocol/zmtp/indirect-heartbeat-commands.ts'
 import { NullMechanism, ZMTP_LIMITS, type ZmtpConnection } from '../../../protocol/zmtp/zmtp.ts'
 import { feedThree } from '../../support/feed.ts'
 import { wholeList } from '../../support/list-patterns.ts'
@@ -551,16 +551,16 @@ t.test('calls and rolls arrive as they were sent (zmtp.md 9.1)', async (t) => {
     }) as const
   const sender = readyConnection()
   const receiver = readyConnection()
-  sender.sendRoll(call)
-  sender.sendRoll(rollOf(1))
+  sender.sendHeartbeatCommand(call)
+  sender.sendHeartbeatCommand(rollOf(1))
   const octets = outputOf(sender)
   t.equal(
     toHex(octets),
     '040d08524f4c4c43414c4cfffefdfc' + '041104524f4c4c0000000700000bb800000001',
   )
-  sender.sendRoll(rollOf(ROLL_IDS_MAX))
+  sender.sendHeartbeatCommand(rollOf(HEARTBEAT_IDS_MAX))
   receiver.handleBytes(concat(octets, outputOf(sender)), 0)
-  t.strictSame(eventsOf(receiver), [call, rollOf(1), rollOf(ROLL_IDS_MAX)])
+  t.strictSame(eventsOf(receiver), [call, rollOf(1), rollOf(HEARTBEAT_IDS_MAX)])
 })
 
 t.test('a call or a roll that is too short is ignored (zmtp.md 9.2)', async (t) => {

@@ -11,12 +11,12 @@ import {
   checkType,
   copyOptions,
   type Lyre,
-  mistakesOf,
   parseDate,
   refuseUnknownOptions,
   shown,
   TimeFormat,
   UsageError,
+  usageWarningsOf,
 } from '../../kit.ts'
 import { IncompleteExportError } from '../errors.ts'
 import type { ExportCoverage, ExportGap, SummaryRow } from '../types.ts'
@@ -122,7 +122,7 @@ export function openExport(lyre: Lyre, given: ExportFeedOptions): () => AsyncGen
   const {
     onGap,
     onCoverage,
-    onWarning = (text) => mistakesOf(lyre).warn('export-uncertain', text, site, text),
+    onWarning = (text) => usageWarningsOf(lyre).warn('export-uncertain', text, site, text),
   } = options
 
   return async function* parts(): AsyncGenerator<ExportPart> {

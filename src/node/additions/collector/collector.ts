@@ -25,8 +25,8 @@ import {
   withAdviceToWait,
 } from '../../discovery/interfaces.ts'
 import { type LogLine, lineOf } from '../../log/lines.ts'
-import { LogExchange } from '../../log/log-channel.ts'
-import { LogReceiver, type LogReceiverDiagnostics } from '../../log/receiver.ts'
+import { LogChannel } from '../../log/log-channel.ts'
+import { LogReceiver, type LogReceiverDiagnostics } from '../../log/log-receiver.ts'
 import type { Lyre } from '../../lyre.ts'
 import type { LyreOptions } from '../../options/options.ts'
 import { bindOf, copyNodeOptions, resolveOptions } from '../../options/settings.ts'
@@ -239,7 +239,7 @@ export class Collector extends EventEmitter<CollectorEvents> {
       {
         event: (collected) => this.#emit(lineOf(collected)),
         keep: () => this.#emitKeep(),
-        sooner: () => timer.set(receiver.pollTimeout()),
+        rearmTimer: () => timer.set(receiver.pollTimeout()),
       },
     )
 
@@ -252,7 +252,7 @@ export class Collector extends EventEmitter<CollectorEvents> {
     try {
       const lyre = this.#createLyre({ ...this.#node, headers, networkKey: membership.lendKey() })
       this.#session = { lyre, receiver, timer }
-      receiver.attach(LogExchange.of(lyre) as LogExchange, { keeps: this.#keeps })
+      receiver.attach(LogChannel.of(lyre) as LogChannel, { keeps: this.#keeps })
       lyre.beforeStop(() => receiver.finish())
       this.emit('starting', lyre)
       const started = lyre.start({ signal })

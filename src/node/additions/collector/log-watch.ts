@@ -6,8 +6,8 @@ import type { LogLevel } from '../../../../protocol/log/log.ts'
 import { UsageError } from '../../../errors.ts'
 import type { Timer } from '../../../host/host.ts'
 import { type LogLine, lineOf } from '../../log/lines.ts'
-import { LogExchange } from '../../log/log-channel.ts'
-import { LogReceiver } from '../../log/receiver.ts'
+import { LogChannel } from '../../log/log-channel.ts'
+import { LogReceiver } from '../../log/log-receiver.ts'
 import type { Lyre } from '../../lyre.ts'
 import { Membership } from '../../security/membership.ts'
 import { HOLD_MS } from './collector.ts'
@@ -26,7 +26,7 @@ export class LogWatch extends EventEmitter<LogWatchEvents> {
   /** Use watchLogs(). */
   constructor(lyre: Lyre, level: LogLevel) {
     super()
-    const exchange = LogExchange.of(lyre)
+    const exchange = LogChannel.of(lyre)
     if (exchange === undefined) throw new UsageError('watchLogs() takes a node')
 
     const { host } = lyre
@@ -43,7 +43,7 @@ export class LogWatch extends EventEmitter<LogWatchEvents> {
             host.surface(error)
           }
         },
-        sooner: () => timer.set(receiver.pollTimeout()),
+        rearmTimer: () => timer.set(receiver.pollTimeout()),
       },
     )
 

@@ -15,7 +15,7 @@ import {
   writeDeviceKey,
 } from '../../devices/device-key.ts'
 import { OwnDevice } from '../../devices/own-device.ts'
-import { placeOf, readKeyFile, writeKeyFile } from '../../security/key-file.ts'
+import { locationOf, readKeyFile, writeKeyFile } from '../../security/key-file.ts'
 import { copyOfKey, type NetworkKey, parseAsNewcomer } from '../../security/network-key.ts'
 import type { AdmissionConversation } from './admission-conversation.ts'
 import type { Admitted } from './admission-owner.ts'
@@ -100,7 +100,7 @@ export async function joinAsDevice(
   if (device.folder.damaged.size > 0) await device.folder.save()
   writeDeviceKey(host.storage, path, { ...device.pair(), network })
   writeKeyFile(host.storage, keyPath, copyOfKey(key, device.list.effectiveRights.isEnforced))
-  const { folder, name: next } = placeOf(host.storage, nextPathOf(path))
+  const { folder, name: next } = locationOf(host.storage, nextPathOf(path))
   await host.disk?.rm(`${folder.path}/${next}`, { force: true }).catch(() => {})
 
   conversation.send({ type: 'saved' })

@@ -56,7 +56,7 @@ export function ofBeacons(evidence: Evidence, beacon: BeaconDiagnostics): Findin
   const deaf = chosen.filter((each) => !hearing.includes(each) && !unsent.includes(each.address))
 
   const elsewhere = ofElsewhere(evidence, beacon)
-  const strangeCount = secure + open + foreign + otherVersion + impostor
+  const unexpectedCount = secure + open + foreign + otherVersion + impostor
   const isHeardElsewhere = elsewhere.length > 0 && relevant.last.elsewhere !== undefined
 
   const found = [
@@ -66,7 +66,7 @@ export function ofBeacons(evidence: Evidence, beacon: BeaconDiagnostics): Findin
   ]
   if (alive > 0) found.push(ofNeighbours(relevant, isCutOff(evidence)))
   // Any received beacon shows that the network carries broadcasts.
-  else if (isOpen && strangeCount === 0 && !isHeardElsewhere) {
+  else if (isOpen && unexpectedCount === 0 && !isHeardElsewhere) {
     found.push(ofOnlyOwnBeacons(evidence, beacon, hearing))
   }
   return [...found, ...ofUnusableBeacons(evidence, beacon)]

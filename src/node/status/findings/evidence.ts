@@ -2,10 +2,10 @@
 
 import type { PeerDiagnostics } from '../../../../protocol/peers/peer/peer-record.ts'
 import type { BeaconDiagnostics } from '../../discovery/beacon-diagnostics.ts'
-import type { GossipDiagnostics } from '../../discovery/gossip.ts'
+import type { GossipDiagnostics } from '../../discovery/gossip-discovery.ts'
 import type { InterfaceChoice } from '../../discovery/interfaces.ts'
-import type { MdnsDiagnostics } from '../../discovery/mdns.ts'
-import type { ScanDiagnostics } from '../../discovery/scan.ts'
+import type { MdnsDiagnostics } from '../../discovery/mdns-discovery.ts'
+import type { ScanDiagnostics } from '../../discovery/scan-discovery.ts'
 
 /** The diagnostics that findingsOf() needs. `lyre.diagnostics()` has all of them. */
 export interface Evidence {

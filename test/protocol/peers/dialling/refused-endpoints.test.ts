@@ -1,7 +1,7 @@
 // Endpoints that refuse our handshake, like a node that talks only to nodes with a key.
 
 import t from 'tap'
-import { Refusals } from '../../../../protocol/peers/dialling/refused-endpoints.ts'
+import { RefusedEndpoints } from '../../../../protocol/peers/dialling/refused-endpoints.ts'
 import { endpointOf, helloOf, Machine, uuidOf } from '../../../support/harmony.ts'
 import { wholeList } from '../../../support/list-patterns.ts'
 
@@ -80,7 +80,7 @@ t.test('after a long connection the waits begin again (harmony.md 2.16)', async 
 })
 
 t.test('the oldest refusals are forgotten first, and all at a stop', async (t) => {
-  const refusals = new Refusals(2)
+  const refusals = new RefusedEndpoints(2)
   for (const endpoint of ['a', 'b', 'a', 'c']) refusals.add(endpoint, '', 0)
   t.strictSame(
     ['a', 'b', 'c'].map((endpoint) => refusals.at(endpoint, 0)?.waitMs),

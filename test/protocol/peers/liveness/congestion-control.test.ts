@@ -13,7 +13,7 @@ class Rounds {
     const roundTrips = new RoundTripTimes()
     roundTrips.add(roundTripMs, 0)
     this.congestionControl = new CongestionControl(
-      { kind, roundTripCount: 2, patienceMs: 150 },
+      { kind, roundTripCount: 2, timeoutMs: 150 },
       { crowdCount, roundTrips },
     )
   }

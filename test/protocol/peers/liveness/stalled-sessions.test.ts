@@ -27,16 +27,16 @@ function blocked(): Machine {
  */
 function renew(machine: Machine, at: number, connection: number) {
   machine.at(at)
-  machine.harmony.handleLink(connection - 1, { type: 'lost', reason: 'reset' }, at)
+  machine.harmony.handleConnection(connection - 1, { type: 'lost', reason: 'reset' }, at)
   machine.harmony.handleTimeout(at)
   const dial = machine.effects().find(({ type }) => type === 'dial')
-  t.strictSame(machine.harmony.contactWith(uuidOf(1)).jam, dial.continues.jam)
+  t.strictSame(machine.harmony.sessionWith(uuidOf(1)).jam, dial.continues.jam)
   machine.continue(connection, 1)
   return dial.continues.jam
 }
 
 const jamsOf = ({ harmony }: Machine) =>
-  harmony.jams().map(({ direction, cause }) => `${direction} ${cause}`)
+  harmony.stalledSessions().map(({ direction, cause }) => `${direction} ${cause}`)
 
 t.test('a message that two links in a row do not deliver is a jam (harmony.md 5.18)', async (t) => {
   const machine = blocked()

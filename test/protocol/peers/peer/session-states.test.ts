@@ -2,18 +2,18 @@
 
 import { readFileSync } from 'node:fs'
 import t from 'tap'
-import { changeOf, contactDiagram } from '../../../../protocol/peers/peer/session-states.ts'
+import { changeOf, sessionDiagram } from '../../../../protocol/peers/peer/session-states.ts'
 
 t.test('a peer enters when both have greeted each other, in either order', async (t) => {
-  const heard = changeOf('strange', 'hello').to
-  const greeted = changeOf('strange', 'greet').to
-  t.strictSame(changeOf(heard, 'greet'), { to: 'entered', emit: 'enter' })
-  t.strictSame(changeOf(greeted, 'hello'), { to: 'entered', emit: 'enter' })
+  const heard = changeOf('none', 'receive-hello').to
+  const greeted = changeOf('none', 'send-hello').to
+  t.strictSame(changeOf(heard, 'send-hello'), { to: 'entered', emit: 'enter' })
+  t.strictSame(changeOf(greeted, 'receive-hello'), { to: 'entered', emit: 'enter' })
 })
 
 t.test('an event that is impossible in a state changes nothing', async (t) => {
-  t.strictSame(changeOf('strange', 'lose-ours'), { to: 'strange' })
-  t.strictSame(changeOf('entered', 'greet'), { to: 'entered' })
+  t.strictSame(changeOf('none', 'lose-ours'), { to: 'none' })
+  t.strictSame(changeOf('entered', 'send-hello'), { to: 'entered' })
 })
 
 t.test('harmony.md has the transitions of the code (harmony.md 3.1)', async (t) => {
@@ -22,5 +22,5 @@ t.test('harmony.md has the transitions of the code (harmony.md 3.1)', async (t) 
     'utf8',
   )
   const [, shown] = /```mermaid\n([\s\S]*?)\n```/.exec(page) ?? []
-  t.equal(shown, contactDiagram())
+  t.equal(shown, sessionDiagram())
 })

@@ -30,7 +30,11 @@ function sent(machine) {
 /** The peer confirms all that was written, and its answer is the only input. */
 function confirm(machine, connection = 1) {
   const mark = machine.harmony.mailbox(connection).mark()
-  machine.harmony.handleLink(connection, { type: 'measured', roundTripMs: 0, mark }, machine.now)
+  machine.harmony.handleConnection(
+    connection,
+    { type: 'measured', roundTripMs: 0, mark },
+    machine.now,
+  )
 }
 
 /** Two Lyre peers in all groups, whose links are idle. */
@@ -246,9 +250,13 @@ t.test('a group gets its turn in a queue that others keep long (links.md 6.1, 6.
   const mark = machine.harmony.mailbox(1).mark()
   whisper(machine, 500_000)
   sent(machine)
-  machine.harmony.handleLink(1, { type: 'measured', roundTripMs: 0, mark: { messages: 0 } }, 0)
+  machine.harmony.handleConnection(
+    1,
+    { type: 'measured', roundTripMs: 0, mark: { messages: 0 } },
+    0,
+  )
   t.strictSame(sent(machine), [], 'not before its former shout is confirmed')
-  machine.harmony.handleLink(1, { type: 'measured', roundTripMs: 0, mark }, 0)
+  machine.harmony.handleConnection(1, { type: 'measured', roundTripMs: 0, mark }, 0)
   t.strictSame(sent(machine), ['1:12', '1:1002'])
 })
 

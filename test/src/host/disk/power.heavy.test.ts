@@ -6,7 +6,7 @@ import { createFileSystem } from '../../../../sim/world/disk/file-system.ts'
 import { createStorage } from '../../../../src/host/disk/storage.ts'
 import { readKeyFile, writeKeyFile } from '../../../../src/node/security/key-file.ts'
 import { drawNetworkKey, succeed } from '../../../../src/node/security/network-key.ts'
-import { State } from '../../../../src/node/state/state-folder.ts'
+import { StateFolder } from '../../../../src/node/state/state-folder.ts'
 import { testCiphers } from '../../../support/ciphers.ts'
 
 /** A process on the machine `pi`, which loses power before the call with this number. */
@@ -56,7 +56,7 @@ t.test('a node keeps its identity, counts on, and gets its folder again', async 
       const host = boot(simulation, at)
       untilCut(host, () => {
         const id = String(index).repeat(32)
-        const state = new State(host.storage, {
+        const state = new StateFolder(host.storage, {
           path: '/var/lib/node',
           remember: false,
           fresh: { id, uuid: id },

@@ -132,7 +132,10 @@ t.test('an IPv6 interface has a global and a link-local address', async (t) => {
   const link = { ...interfaceOf('eth0', 'fe80::1%eth0'), ...V6 }
   const tested = await opened(LO, link)
   t.equal(tested.watcher.addressState.endpoint, 'tcp://[fe80::1]:7000', 'others are told no zone')
-  t.match(tested.watcher.addressState.homes, wholeList([{ endpoint: 'tcp://[fe80::1%eth0]:7000' }]))
+  t.match(
+    tested.watcher.addressState.ownEndpoints,
+    wholeList([{ endpoint: 'tcp://[fe80::1%eth0]:7000' }]),
+  )
 
   t.match(await tested.after(2_000, LO, link, global), {
     told: wholeList(['listen fd00:7::1']),

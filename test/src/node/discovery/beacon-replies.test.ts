@@ -1,7 +1,7 @@
 import t from 'tap'
 import { encodeBeacon } from '../../../../protocol/index.ts'
 import type { Address, DatagramHandlers, Datagrams } from '../../../../src/host/host.ts'
-import { BeaconDiscovery } from '../../../../src/node/discovery/beacon.ts'
+import { BeaconDiscovery } from '../../../../src/node/discovery/beacon-discovery.ts'
 import { OPEN } from '../../../support/open.ts'
 import { World, whereabouts } from '../../../support/world.ts'
 

@@ -5,7 +5,7 @@ import { type Place, Simulation } from '../../../../sim/index.ts'
 import { UsageError } from '../../../../src/errors.ts'
 import { EventLogger, type EventLoggerOptions } from '../../../../src/node/log/event-logger.ts'
 import type { Status } from '../../../../src/node/log/health-logger.ts'
-import { LogReceiver } from '../../../../src/node/log/receiver.ts'
+import { LogReceiver } from '../../../../src/node/log/log-receiver.ts'
 import type { Observation } from '../../../../src/node/log/recorder.ts'
 import { Lyre } from '../../../../src/node/lyre.ts'
 import type { LyreOptions } from '../../../../src/node/options/options.ts'
@@ -267,7 +267,7 @@ async function watched(fidelity: 'wire' | 'message') {
     { level: 'debug', holdMs: 100, connectionsMax: 10, ...OPEN },
     {
       event: (event) => events.push(event),
-      sooner: () => timer.set(receiver.pollTimeout()),
+      rearmTimer: () => timer.set(receiver.pollTimeout()),
     },
   )
   await receiver.listen({ address: '0.0.0.0', port: PORT })
@@ -393,7 +393,7 @@ t.test('the status has no timer if the level excludes it', async (t) => {
   const calls: number[] = []
   let now = 0
   const handlers = {
-    sooner() {},
+    rearmTimer() {},
     status() {
       calls.push(now)
       return statusOf()
@@ -416,7 +416,7 @@ t.test('the status has no timer if the level excludes it', async (t) => {
       logger.handleTimeout(ms)
     }
 
-    logger.start({ endpoint: 'tcp://127.0.0.1:1', places: [] })
+    logger.start({ endpoint: 'tcp://127.0.0.1:1', inboxAddresses: [] })
     handleTimeout(0)
     t.equal(logger.pollTimeout(), Number.POSITIVE_INFINITY, 'nothing leaves')
 
@@ -455,7 +455,7 @@ function observed(world: World, options: Partial<EventLoggerOptions> = {}) {
       problems: new Problems(() => world.now),
       settle: () => {},
       warn: () => {},
-      sooner: () => timer.set(logger.pollTimeout()),
+      rearmTimer: () => timer.set(logger.pollTimeout()),
       status: statusOf,
       addresses: () => ['127.0.0.1'],
     },
@@ -474,7 +474,7 @@ t.test('a collector that enters during start() is dialled at once', async (t) =>
   enter()
   await world.advance(1_000)
   t.strictSame(world.streams, [], 'not before we are there')
-  logger.start({ endpoint: 'tcp://127.0.0.1:1', places: [] })
+  logger.start({ endpoint: 'tcp://127.0.0.1:1', inboxAddresses: [] })
   await world.settle()
   t.equal(receiver.diagnostics().connections, 1)
   t.match(logger.diagnostics().log.collectors, wholeList([{ endpoint: AT, state: 'connected' }]))
@@ -485,7 +485,7 @@ t.test('after a sleep a missing collector is dialled at once (log.md 5.6)', asyn
   const world = new World()
   const { logger, enter } = observed(world)
   enter()
-  logger.start({ endpoint: 'tcp://127.0.0.1:1', places: [] })
+  logger.start({ endpoint: 'tcp://127.0.0.1:1', inboxAddresses: [] })
   await world.advance(60_000)
   logger.handleWake(world.now)
   t.match(logger.diagnostics().log.collectors, wholeList([{ state: 'dialling' }]))
@@ -500,7 +500,7 @@ t.test('a collector of a start that failed is forgotten', async (t) => {
   logger.handlePeer({ type: 'exit', peer, cause: 'stop', lost: 0 })
   await logger.stop(0)
   logger.handleFailure(new Error('the port is taken'))
-  logger.start({ endpoint: 'tcp://127.0.0.1:1', places: [] })
+  logger.start({ endpoint: 'tcp://127.0.0.1:1', inboxAddresses: [] })
   await world.advance(1_000)
   t.strictSame(logger.diagnostics().log.collectors, [])
   t.strictSame(world.streams, [])
@@ -520,10 +520,10 @@ t.test('a refused header is counted once', async (t) => {
   }
   enter('tcp://10.9.9.9:22')
   t.equal(refused(), undefined)
-  logger.start({ endpoint: 'tcp://127.0.0.1:1', places: [] })
+  logger.start({ endpoint: 'tcp://127.0.0.1:1', inboxAddresses: [] })
   t.equal(refused(), 2, 'its and ours')
-  logger.follow({ endpoint: 'tcp://127.0.0.1:2', places: [] }, { isElsewhere: true })
-  logger.follow({ endpoint: 'tcp://127.0.0.1:3', places: [] }, { isElsewhere: true })
+  logger.follow({ endpoint: 'tcp://127.0.0.1:2', inboxAddresses: [] }, { isElsewhere: true })
+  logger.follow({ endpoint: 'tcp://127.0.0.1:3', inboxAddresses: [] }, { isElsewhere: true })
   t.equal(refused(), 2)
   enter('tcp://10.9.9.9:23')
   enter('tcp://10.9.9.9:23')

@@ -1,6 +1,6 @@
 import t from 'tap'
 import { decodeLog, type LogRecord, topicOf } from '../../../../protocol/index.ts'
-import type { LogSender } from '../../../../src/node/log/pub-socket-sender.ts'
+import type { PubSocketSender } from '../../../../src/node/log/pub-socket-sender.ts'
 import { wholeList } from '../../../support/list-patterns.ts'
 import { entryOf, NODE } from '../../../support/log.ts'
 import { AT, announce, collectorAt, receiverOf, senderOf } from '../../../support/log-world.ts'
@@ -39,7 +39,7 @@ async function served() {
   return { world, raws, sender, raw: await subscribe(world, raws) }
 }
 
-async function stopped(world: World, sender: LogSender): Promise<void> {
+async function stopped(world: World, sender: PubSocketSender): Promise<void> {
   await Promise.all([world.settle(), sender.stop()])
 }
 

@@ -1,10 +1,10 @@
 import t from 'tap'
 import type { Trace } from '../../../../protocol/index.ts'
-import { Traces } from '../../../../src/node/log/trace-rate-limit.ts'
+import { TraceRateLimit } from '../../../../src/node/log/trace-rate-limit.ts'
 
 t.test('fifty traces of a type pass each second, others are counted', async (t) => {
   const told: Trace[] = []
-  const traces = new Traces((trace) => told.push(trace))
+  const traces = new TraceRateLimit((trace) => told.push(trace))
   for (let count = 0; count < 80; count++) traces.handleTrace({ type: 'dial' }, 10)
   traces.handleTrace({ type: 'drop' }, 10)
   t.equal(told.length, 51)

@@ -14,7 +14,7 @@ import {
 } from '../../../../src/index.ts'
 import { Membership } from '../../../../src/node/security/membership.ts'
 import { drawNetworkKey, formatPublic, succeed } from '../../../../src/node/security/network-key.ts'
-import { State } from '../../../../src/node/state/state-folder.ts'
+import { StateFolder } from '../../../../src/node/state/state-folder.ts'
 import { testCiphers } from '../../../support/ciphers.ts'
 import { World } from '../../../support/world.ts'
 
@@ -145,7 +145,7 @@ t.test('a clock that goes back does not revive a former key', async (t) => {
   for (const savedIn of ['the key file', 'the state folder']) {
     const { world, host, key, start } = machine()
     const fresh = { id: 'a'.repeat(32), uuid: 'b'.repeat(32) }
-    const state = () => new State(host.storage, { path: '/state', remember: false, fresh })
+    const state = () => new StateFolder(host.storage, { path: '/state', remember: false, fresh })
     const boot = () => (savedIn === 'the key file' ? start('key') : start(key.format(), state()))
     const running = await boot()
     t.ok(running.accepts(OLD.publicKey))

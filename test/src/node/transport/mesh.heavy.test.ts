@@ -67,7 +67,7 @@ class Tested {
       handshakesMax: 10,
       backlogBytesMax: 2 ** 20,
       unreadBytesMax: 2 ** 28,
-      keptBytesMax: 2 ** 26,
+      resendBytesMax: 2 ** 26,
       progressMs: 1_000,
     }
 
@@ -76,7 +76,7 @@ class Tested {
       this.host,
       { uuid, zmtp: ZMTP_LIMITS, ...OPEN, traffic: this.traffic, ...limits, ...options },
       {
-        link: (connection, change) => {
+        changed: (connection, change) => {
           this.changes.push(change)
           this.told.push(`${connection} ${plain(change)}`)
         },
@@ -89,11 +89,11 @@ class Tested {
           this.heardCount++
         },
         mailbox: (connection) => this.mailboxes.get(connection),
-        contactWith: () => this.contact,
+        sessionWith: () => this.contact,
         written: () => {
           this.writtenCount++
         },
-        sooner: () => {},
+        rearmTimer: () => {},
       },
     )
   }
@@ -685,7 +685,7 @@ t.test('a peer that may have left gets its answers a turn after its messages', a
   const runTurns = slowDown(world, alice, 200)
   for (let count = 0; count < 20; count++) bob.send(1)
   bob.mesh.flush()
-  bob.mesh.measure(1)
+  bob.mesh.requestZmtpPing(1)
   runTurns(3)
   for (let count = 0; count < 20; count++) bob.send(1)
   runTurns(3)
@@ -705,7 +705,7 @@ t.test('a peer that leaves during a slow handler gets no answer before the rest'
   await world.settle()
   const runTurns = slowDown(world, alice, 1_000)
   for (let count = 0; count < 20; count++) bob.send(1)
-  bob.mesh.measure(1)
+  bob.mesh.requestZmtpPing(1)
   runTurns(3)
 
   const inbox = world.streams[0].other
@@ -732,7 +732,7 @@ t.test('a PING is answered before the slow messages behind it are handled', asyn
   const runTurns = slowDown(world, alice, 20)
   for (let count = 0; count < 10; count++) bob.send(1)
   bob.mesh.flush()
-  bob.mesh.measure(1)
+  bob.mesh.requestZmtpPing(1)
   bob.mesh.flush()
   for (let count = 0; count < 100; count++) bob.send(1)
 
@@ -746,7 +746,7 @@ t.test(
   async (t) => {
     const { world, alice, bob } = await pair()
     const runTurns = slowDown(world, alice, 200)
-    bob.mesh.measure(1)
+    bob.mesh.requestZmtpPing(1)
     for (let count = 0; count < 100; count++) bob.send(1)
     runTurns(10)
 
@@ -778,7 +778,7 @@ t.test('a closed connection reports nothing more', async (t) => {
   bob.send(1)
   bob.mesh.hold(1)
   bob.mesh.resume(1)
-  bob.mesh.measure(1)
+  bob.mesh.requestZmtpPing(1)
   bob.mesh.close(1)
   bob.mesh.write(1)
   t.equal(bob.mesh.backlogBytes(1), 0)
@@ -786,7 +786,7 @@ t.test('a closed connection reports nothing more', async (t) => {
 
 t.test('a round trip is measured', async (t) => {
   const { world, bob, mailbox } = await pair()
-  bob.mesh.measure(1)
+  bob.mesh.requestZmtpPing(1)
   world.step()
   t.ok(mailbox.writeCount > 0)
   world.now += 7

@@ -1,0 +1,464 @@
+// Wires up the parts of a node. Plain Zyre needs only the peer state machine (Harmony), its driver,
+// the commands and the dispatcher.
+
+import { v4 } from 'uuid'
+import { bytesToUuid, type Uuid } from '../../protocol/base/bytes.ts'
+import { groupOfChannel, LOG_CHANNEL } from '../../protocol/channels/channels.ts'
+import { Harmony } from '../../protocol/peers/harmony.ts'
+import { channelOfAcknowledgement, STATUS_CHANNEL } from '../../protocol/status/status.ts'
+import { EVERY_KEY } from '../../protocol/values/subscriptions.ts'
+import { captureSite } from '../base/call-site.ts'
+import { setInternals } from '../base/internals.ts'
+import { framesOf } from '../base/message-content.ts'
+import type { SocketNode, WithSocketNode } from '../base/socket-node.ts'
+import type { WithTick } from '../base/tick-loops.ts'
+import { warnOfUnknownOptions } from '../base/unknown-options.ts'
+import { checkTimeout, Waiters } from '../base/waiters.ts'
+import { noteRead } from '../base/work-observer.ts'
+import type { Host } from '../host/host.ts'
+import { Channels } from './channels/channels.ts'
+import type { WithPeerGroups } from './channels/peer-channels.ts'
+import { createSendQueues } from './channels/send-queues.ts'
+import type { SendQueues } from './channels/slow-peers.ts'
+import { Commands } from './commands.ts'
+import type { Describer, WithDescriber } from './descriptions/describer.ts'
+import type { PeerDescriptions, WithDescriptions } from './descriptions/peer-descriptions.ts'
+import { type DeviceGate, membershipOf } from './devices/device-gate.ts'
+import type { WithDevice } from './devices/device-node.ts'
+import { createDeviceNode, type DeviceNode } from './devices/device-node.ts'
+import type { WithRights } from './devices/rights.ts'
+import { Rights } from './devices/rights.ts'
+import { Dispatcher, type EventObserver } from './dispatcher.ts'
+import { Driver } from './driver.ts'
+import type { Shutdown } from './ending/shutdown.ts'
+import { UnconfirmedSends } from './ending/unconfirmed-sends.ts'
+import { ValueDelivery } from './ending/value-delivery.ts'
+import { repeat } from './lifecycle/periodic-loop.ts'
+import { SharedTick } from './lifecycle/shared-tick.ts'
+import type { WithShutdown } from './lifecycle/stop-participant.ts'
+import type { WithLists } from './lists/list-queries.ts'
+import { ListQueries } from './lists/list-queries.ts'
+import { awaitStart, awaitSync } from './lists/sync-waits.ts'
+import type { WithLogExchange } from './log/log-channel.ts'
+import { LogChannel } from './log/log-channel.ts'
+import type { Settings } from './options/settings.ts'
+import type { NodeContext } from './parts/context.ts'
+import { createSocketNode } from './parts/socket-node.ts'
+import type { PublicNode } from './public-node.ts'
+import type { WithListeners } from './reporting/library-listeners.ts'
+import { LibraryListeners } from './reporting/library-listeners.ts'
+import type { WithProblems } from './reporting/problems.ts'
+import { Problems } from './reporting/problems.ts'
+import type { Membership } from './security/membership.ts'
+import { Sender } from './sender.ts'
+import type { WithFamily } from './siblings/sibling-creation.ts'
+import type { SiblingNodes } from './siblings/sibling-nodes.ts'
+import { StateFolder } from './state/state-folder.ts'
+import { HeardEvents } from './status/heard-events.ts'
+import type { MetricSource } from './status/library-metrics.ts'
+import { StatusReporter } from './status/status-reporter.ts'
+import { StatusWatches } from './status/status-watch.ts'
+import { VolatileFolders } from './status/volatile-folders.ts'
+import type { SimulationHooks } from './transport/simulation-hooks.ts'
+import { ChangedBuffers } from './usage-warnings/changed-buffers.ts'
+import { EarlyShouts } from './usage-warnings/early-shouts.ts'
+import { warnOfLongQueue } from './usage-warnings/long-queue.ts'
+import { UnreadValues } from './usage-warnings/unread-values.ts'
+import { UsageWarnings, type WithUsageWarnings } from './usage-warnings/usage-warnings.ts'
+import { VisitorShouts } from './usage-warnings/visitor-shouts.ts'
+import type { WithValues } from './values/hidden-subscriptions.ts'
+import { OWN_CHANGE } from './values/own-value-listeners.ts'
+import { LIBRARY_PREFIX, Values } from './values/values.ts'
+
+/**
+ * The internals of one node. Libraries and features reach them with internalsOf(), each through its
+ * own interface.
+ */
+export class NodeAssembly
+  implements
+    WithDescriber,
+    WithDescriptions,
+    WithDevice,
+    WithFamily,
+    WithListeners,
+    WithLists,
+    WithLogExchange,
+    WithUsageWarnings,
+    WithPeerGroups,
+    WithProblems,
+    WithRights,
+    WithShutdown,
+    WithSocketNode,
+    WithTick,
+    WithValues
+{
+  readonly host: Host
+  readonly hooks: SimulationHooks | undefined
+  readonly settings: Settings
+  readonly uuid: Uuid
+  /**
+   * The option `name`, or its default. Peers may see a different name if the device list renames
+   * the node.
+   */
+  readonly givenName: string
+  readonly harmony: Harmony
+  readonly driver: Driver
+  readonly shutdown: Shutdown
+  readonly commands: Commands
+  readonly sender: Sender
+  readonly events: Dispatcher
+  readonly listeners: LibraryListeners
+  readonly waiters: Waiters
+
+  // Features beyond Zyre that each node has.
+  readonly membership: Membership
+  readonly rights: Rights
+  readonly problems: Problems
+  readonly statusReporter: StatusReporter
+  readonly heardEvents: HeardEvents
+  readonly logExchange: LogChannel
+  readonly usageWarnings: UsageWarnings
+  readonly changedBuffers: ChangedBuffers
+  readonly earlyShouts: EarlyShouts
+  readonly unconfirmedSends: UnconfirmedSends
+  readonly valueDelivery: ValueDelivery
+  /** Undefined for a node without a state folder. */
+  deliverEarlierRun: ((signal: AbortSignal) => Promise<void>) | undefined
+  readonly metricSources = new Set<MetricSource>()
+
+  // Features that depend on options.
+  /** The state folder. */
+  readonly identity: StateFolder | undefined
+  /**
+   * Undefined without a state folder, with `allowVolatile`, or if the disk cannot detect volatile
+   * folders.
+   */
+  readonly volatile: VolatileFolders | undefined
+  readonly device: DeviceNode | undefined
+  /** Runs after each start. A listener of a library would slow down each message. */
+  checkStart: (() => void) | undefined
+  /** Undefined with the option `want`, and once the program has read a value. */
+  #unreadValues: UnreadValues | undefined
+
+  // Features that are created at their first use.
+  siblings: SiblingNodes | undefined
+  family: WithFamily['family']
+  channels: Channels | undefined
+  values: Values | undefined
+  watches: StatusWatches | undefined
+  describer: Describer | undefined
+  descriptions: PeerDescriptions | undefined
+  visitorShouts: VisitorShouts | undefined
+  #lists: ListQueries | undefined
+
+  readonly #lyre: PublicNode
+  readonly #tick: SharedTick
+  /** Tells a simulation that a promise may have been settled. */
+  readonly #notify: () => void
+
+  /**
+   * @param lyre is still under construction: only its clock is usable.
+   * @throws UsageError if a key or the state folder cannot be used.
+   */
+  constructor(
+    lyre: PublicNode,
+    settings: Settings,
+    host: Host,
+    hooks: SimulationHooks | undefined,
+  ) {
+    setInternals(lyre, this)
+    this.#lyre = lyre
+    this.#notify = () => hooks?.handleWake()
+    this.#tick = new SharedTick(lyre.clock)
+    this.host = host
+    this.hooks = hooks
+    this.settings = settings
+    this.waiters = new Waiters(host.clock, this.#notify)
+    this.problems = new Problems(() => host.clock.now())
+    this.events = new Dispatcher(lyre, this)
+    this.listeners = new LibraryListeners({
+      added: (type) => type === 'value' && this.openValues(),
+      surface: (error) => host.surface(error),
+    })
+
+    this.usageWarnings = new UsageWarnings(lyre, (error) => host.surface(error))
+    this.changedBuffers = new ChangedBuffers(this.usageWarnings)
+    this.earlyShouts = new EarlyShouts({
+      usageWarnings: this.usageWarnings,
+      now: () => host.clock.now(),
+      isSearching: () => lyre.isSearching(),
+      hasMember: (group) =>
+        this.harmony.peerCount(group) > 0 || this.harmony.peer(group) !== undefined,
+    })
+    if (settings.want === undefined) {
+      this.#unreadValues = new UnreadValues(this.usageWarnings, captureSite(lyre.constructor))
+    }
+
+    const drawUuid = (): Uuid => bytesToUuid(v4({ random: host.random(16) }, new Uint8Array(16)))
+    const drawn = drawUuid()
+    const { state: path, keepUuid, remember } = settings
+    if (path !== undefined) {
+      const fresh = { id: drawUuid(), uuid: drawn }
+      this.identity = new StateFolder(host.storage, { path, remember, keepUuid, fresh })
+    }
+    const { identity, problems } = this
+    const membership = membershipOf(host, settings, identity)
+    const { gate } = membership
+    const plainUuid = keepUuid ? (identity?.uuid ?? drawn) : drawn
+    const uuid = gate?.takeSalt(plainUuid) ?? plainUuid
+    const givenName = settings.name ?? uuid.slice(0, 6)
+    const harmony = new Harmony({ ...settings, uuid, name: givenName, identify: gate?.identify })
+    this.membership = membership
+    this.uuid = uuid
+    this.givenName = givenName
+    this.harmony = harmony
+
+    const name = gate?.ownName(givenName) ?? givenName
+    const tick = this.#tick
+    const context = { host, settings, uuid, name, identity, membership, harmony, problems, tick }
+    this.rights = new Rights(lyre, gate, this.#notify)
+    this.device = gate && this.#createDevice(gate)
+    this.volatile = identity && VolatileFolders.of(lyre, context)
+    this.heardEvents = new HeardEvents(
+      (uuid) => harmony.peer(uuid),
+      (event) => this.events.emitToHandlers(event),
+    )
+    this.logExchange = this.#createLogExchange()
+    this.driver = this.#createDriver({
+      ...context,
+      deviceParts: this.device?.parts,
+      volatile: this.volatile,
+    })
+    this.shutdown = this.driver.shutdown
+    this.shutdown.join(this.earlyShouts)
+    this.valueDelivery = new ValueDelivery(lyre, this)
+    this.shutdown.join(this.valueDelivery)
+    this.unconfirmedSends = new UnconfirmedSends(this)
+    this.shutdown.join(this.unconfirmedSends)
+    this.commands = new Commands(this)
+    this.sender = new Sender(lyre, this)
+    this.metricSources.add(this.driver.status.samples)
+    this.statusReporter = this.#createStatusReporter()
+  }
+
+  /** The features that follow the events of the node, in the order in which they get each. */
+  get observers(): readonly (EventObserver | undefined)[] {
+    return [
+      this.heardEvents,
+      this.siblings,
+      this.hooks,
+      this.channels,
+      this.values,
+      this.statusReporter,
+      this.describer,
+      this.watches,
+      this.earlyShouts,
+    ]
+  }
+
+  everyTick(ms: number, round: () => unknown, name: string): Promise<void> {
+    return repeat(this.#lyre, ms, round, { name }, { timers: this.#tick })
+  }
+
+  sendQueuesOf(sender: string): SendQueues {
+    return createSendQueues(this, sender)
+  }
+
+  openChannels(): Channels {
+    if (this.channels !== undefined) return this.channels
+    const { messageBytesMax, messageFramesMax } = this.settings.limits
+    // The prefix of a channel is one more frame of its messages.
+    const limits = { messageBytesMax, messageFramesMax: messageFramesMax - 1 }
+    this.channels = new Channels({
+      uuid: this.uuid,
+      handOver: (content, receiverCount) => this.events.handOver(content, receiverCount),
+      frames: (content) => framesOf(content, limits),
+      whisper: (uuid, frames, signal, method, sender) =>
+        this.commands.whisper(uuid, frames, signal, method, sender),
+      shout: (group, frames, method, sender) => this.commands.shout(group, frames, method, sender),
+      sendQueuesOf: (sender) => this.sendQueuesOf(sender),
+      earlyShouts: this.earlyShouts,
+      join: (group) => this.commands.join(group),
+      leave: (group) => this.commands.leave(group),
+      peer: (uuid) => this.harmony.peer(uuid),
+      members: (group) => this.harmony.peers(group),
+      surface: (error) => this.host.surface(error),
+    })
+    return this.channels
+  }
+
+  /**
+   * Returns the live values. The first call creates them, which makes the node exchange values with
+   * its peers.
+   */
+  openValues(): Values {
+    this.values ??= new Values({
+      clock: this.host.clock,
+      messageBytesMax: this.settings.limits.messageBytesMax,
+      subscriptions: this.settings.want ?? [EVERY_KEY],
+      rights: this.rights,
+      self: this.#lyre,
+      channel: (name) => this.#lyre.channel(name),
+      trackSend: (uuid, isKept) => this.valueDelivery.handleSent(uuid, isKept),
+      join: (group) => this.commands.join(group),
+      leave: (group) => this.commands.leave(group),
+      peerGroups: () => this.harmony.peerGroups(),
+      members: (group) => this.harmony.peers(group),
+      peer: (uuid) => this.harmony.peer(uuid),
+      emit: (event) => {
+        this.hooks?.handleEvent(event)
+        if (this.#unreadValues !== undefined) this.#countUnread(event.key)
+        this.events.emit(event)
+      },
+      emitOwn: (change) => this.listeners.emit(OWN_CHANGE, change),
+      warn: (warning) => this.#lyre.clock.defer(() => this.#lyre.emit('warning', warning)),
+      count: (reason) => this.harmony.count(reason),
+      beforeStop: (hook) => this.#lyre.beforeStop(hook),
+      addMetrics: (source) => this.#lyre.addMetrics(source),
+    })
+    return this.values
+  }
+
+  /** Values with this key or pattern are read or asked for. Those of libraries do not count. */
+  handleRead(key = EVERY_KEY): void {
+    if (key.startsWith(LIBRARY_PREFIX)) return
+    this.#unreadValues = undefined
+    noteRead('key', key)
+  }
+
+  #countUnread(key: string): void {
+    if (this.events.followsValues) this.handleRead()
+    else if (!key.startsWith(LIBRARY_PREFIX)) this.#unreadValues?.add(this.host.clock.now())
+  }
+
+  openLists(): ListQueries {
+    const { clock } = this.host
+    const harmony = this.harmony
+    const driver = this.driver
+    this.#lists ??= new ListQueries({
+      clock,
+      isStarted: () => this.#lyre.state === 'started',
+      stateOf: (channel) => {
+        const isSearching = harmony.isSearching(clock.now())
+        const isAwaited = channel !== undefined && this.channels?.awaitsOpening(channel)
+        const isAlone = isSearching && harmony.peerCount() === 0
+        if (isAwaited || isAlone || harmony.isMeeting) return 'short'
+        return isSearching ? 'early' : 'settled'
+      },
+      sync: async ({ signal, timeoutMs = Number.POSITIVE_INFINITY, ...options }, site) => {
+        const limits = { signal, timeoutMs: checkTimeout(timeoutMs), site }
+        if (driver.phase !== 'started') limits.timeoutMs = await awaitStart(this, limits)
+        return awaitSync({ clock, harmony, driver, waiters: this.waiters }, options, limits)
+      },
+      warnOfUnknownOptions: (call, options) =>
+        warnOfUnknownOptions(this.#lyre, call, options, { signal: true, timeoutMs: true }),
+      setMember: (group, isMember) =>
+        isMember ? this.commands.join(group) : this.commands.leave(group),
+      beforeStop: (hook) => this.#lyre.beforeStop(hook),
+      warn: (warning) => this.#lyre.emit('warning', warning),
+    })
+    return this.#lists
+  }
+
+  openVisitorShouts(): VisitorShouts {
+    if (this.visitorShouts !== undefined) return this.visitorShouts
+    this.visitorShouts = new VisitorShouts(this)
+    this.shutdown.join(this.visitorShouts)
+    return this.visitorShouts
+  }
+
+  openWatches(): StatusWatches {
+    this.watches ??= new StatusWatches({
+      now: () => this.#lyre.clock.now(),
+      peers: () => this.#lyre.peers(),
+      tellsStatus: (uuid) => this.harmony.tellsStatus(uuid),
+      wall: () => this.#lyre.clock.wall(),
+      openChannel: (name) => this.#lyre.channel(name),
+      count: (reason) => this.harmony.count(reason),
+      surface: (error) => this.host.surface(error),
+    })
+    return this.watches
+  }
+
+  openSocketNode(): SocketNode {
+    return createSocketNode(this.#lyre, {
+      membership: this.membership,
+      values: () => this.openValues(),
+      ownEndpoints: () => this.driver.ownEndpoints,
+      notify: this.#notify,
+    })
+  }
+
+  #createDriver(context: NodeContext): Driver {
+    const { hooks, waiters, events, logExchange } = this
+    return new Driver(context, {
+      hooks,
+      waiters,
+      logExchange,
+      clock: this.#lyre.clock,
+      emit: (event) => events.dispatch(event),
+      started: () => {
+        this.checkStart?.()
+        events.emitToHandlers({ type: 'start' })
+      },
+      checked: () => {
+        this.heardEvents.poll()
+        this.earlyShouts.poll()
+        this.visitorShouts?.poll()
+        warnOfLongQueue(this)
+      },
+      changedBuffers: this.changedBuffers,
+      usageWarnings: this.usageWarnings,
+      deliverEarlierRun: async (signal) => this.deliverEarlierRun?.(signal),
+      problemsChanged: (changes) => {
+        this.statusReporter.handleChange()
+        for (const change of changes) events.emitToHandlers(change)
+      },
+    })
+  }
+
+  #createLogExchange(): LogChannel {
+    const lyre = this.#lyre
+    return new LogChannel({
+      clock: lyre.clock,
+      messageBytesMax: this.settings.limits.messageBytesMax,
+      self: () => ({ uuid: this.uuid, endpoint: lyre.endpoint ?? '', headers: lyre.headers }),
+      random: (count) => this.host.random(count),
+      channel: (how) => this.openChannels().open(LOG_CHANNEL, how),
+      send: (to, message) => this.openChannels().answer(to, LOG_CHANNEL, message),
+    })
+  }
+
+  #createStatusReporter(): StatusReporter {
+    return new StatusReporter({
+      clock: this.#lyre.clock,
+      messageBytesMax: this.settings.limits.messageBytesMax,
+      statusFor: (uuid) => this.driver.status.of(uuid),
+      tellsStatus: (uuid) => this.harmony.tellsStatus(uuid),
+      send: (uuid, message) => this.openChannels().answer(uuid, STATUS_CHANNEL, message),
+      acknowledge: (peer, group) => {
+        const channel = channelOfAcknowledgement(this.uuid, this.problems.losses())
+        if (group !== groupOfChannel(channel) || !this.rights.mayOperate(peer)) return
+        this.problems.endLosses()
+      },
+      queues: this.sendQueuesOf(STATUS_CHANNEL),
+    })
+  }
+
+  #createDevice(gate: DeviceGate): DeviceNode {
+    return createDeviceNode(this.#lyre, {
+      host: this.host,
+      gate,
+      givenName: this.givenName,
+      harmony: this.harmony,
+      openChannel: (channel) => this.openChannels().open(channel, { joins: false }),
+      send: (to, channel, message) => this.openChannels().answer(to, channel, message),
+      reconsider: () => {
+        this.harmony.reconsider(this.driver.now())
+        this.driver.run()
+        this.values?.reconsider()
+      },
+      notify: this.#notify,
+    })
+  }
+}

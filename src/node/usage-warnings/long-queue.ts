@@ -1,0 +1,41 @@
+// Warns a program that keeps sending more than a link carries, because its messages still arrive,
+// and nothing else shows how late they are.
+// Spec: links.md 7.
+
+import type { LongQueue } from '../../../protocol/peers/delivery/long-queues.ts'
+import type { Harmony } from '../../../protocol/peers/harmony.ts'
+import type { UsageWarnings } from './usage-warnings.ts'
+
+interface SendingNode {
+  readonly harmony: Harmony
+  readonly usageWarnings: UsageWarnings
+  readonly unconfirmedSends: { readonly hasProgramSent: boolean }
+}
+
+/**
+ * Call it after each check of the peers. Advice about code is of no use to the user of a command.
+ */
+export function warnOfLongQueue({ harmony, usageWarnings, unconfirmedSends }: SendingNode): void {
+  const queue = harmony.longQueue
+  if (queue === undefined || !unconfirmedSends.hasProgramSent) return
+
+  // No single line of the program is to blame.
+  usageWarnings.warn('queue-long', adviceOn(queue), { stack: '' })
+}
+
+function adviceOn({ name, queueMs, messageBytes }: LongQueue): string {
+  const seconds = Math.round(queueMs / 1_000)
+  if (messageBytes !== undefined) {
+    const megabytes = Number((messageBytes / 1_000_000).toPrecision(2))
+    return (
+      `messages to ${name} wait about ${seconds} s behind one message of ${megabytes} MB. Split ` +
+      'it into small messages that you send over time, or share it with lyre/files'
+    )
+  }
+
+  return (
+    `messages to ${name} wait about ${seconds} s, because this program sends more than the ` +
+    'link or the peer can take. Await drained() or skip messages while congested() is true, or ' +
+    "give a group of pictures or positions the overflow policy 'keep-latest'"
+  )
+}

@@ -1,0 +1,225 @@
+/** The warnings of traps. Each names its line in this file, and a correct program gets none. */
+
+import { EventEmitter, on, once } from 'node:events'
+import t from 'tap'
+import { captureSite } from '../../../../src/base/call-site.ts'
+import { openFeed } from '../../../../src/libraries/feeds/index.ts'
+import { defineService, serve, use } from '../../../../src/libraries/services/index.ts'
+import { hasKey, warnOfIgnoredKey } from '../../../../src/node/additions/ignored-key.ts'
+import { wholeList } from '../../../support/list-patterns.ts'
+import { startNodes } from '../../../support/simulation.ts'
+
+/** Starts a node beside a member of DOOR, and collects its warnings. */
+async function begin(t, options = {}) {
+  const { simulation, nodes } = await startNodes(t, { name: 'bell', group: 'DOOR', want: [] })
+  await simulation.run(3_000)
+  const lyre = simulation.createLyre(options)
+  const codes = []
+  lyre.on('warning', ({ code, text }) => {
+    codes.push(/\(at .*usage-warnings\.test\.ts:\d+:\d+\)$/.test(text) ? code : text)
+  })
+  await lyre.start()
+  return { simulation, lyre, bell: nodes[0], codes }
+}
+
+const store = defineService('store')
+const SENDERS = {
+  whisper: (lyre, bytes) => lyre.whisper('bell', ['head', bytes]),
+  shout: (lyre, bytes) => lyre.shout('DOOR', bytes),
+  channel: (lyre, bytes) => lyre.channel('acme').shout(bytes),
+  call: (lyre, bytes) => use(lyre, store).put(bytes),
+}
+
+for (const [name, send] of Object.entries(SENDERS)) {
+  t.test(`the buffer of a ${name} may change only after it was sent`, async (t) => {
+    const { simulation, lyre, bell, codes } = await begin(t)
+    serve(bell, store, { put() {} })
+    for (const node of [lyre, bell]) node.channel('acme')
+    await simulation.run(3_000)
+
+    const block = Buffer.alloc(8_192)
+    for (const number of [1, 2, 3]) {
+      send(lyre, block.fill(number))
+      await simulation.run(100)
+    }
+    t.strictSame(codes, [])
+
+    for (const number of [4, 5, 6]) send(lyre, block.fill(number))
+    await simulation.run(100)
+    t.strictSame(codes, ['buffer-changed'])
+  })
+}
+
+t.test('a buffer that changes while the socket still has it causes the warning', async (t) => {
+  const { simulation, lyre, codes } = await begin(t)
+  await simulation.run(3_000)
+  const block = Buffer.alloc(1_000_000)
+  lyre.whisper('bell', block.fill(1))
+  await simulation.run(0.1)
+  lyre.whisper('bell', block.fill(2))
+  await simulation.run(100)
+  t.strictSame(codes, ['buffer-changed'])
+})
+
+t.test('a small buffer causes the warning only if it changes in a queue', async (t) => {
+  const { simulation, lyre, codes } = await begin(t, { limits: { queueBytesMax: 1_000_000 } })
+  await simulation.run(3_000)
+  const block = Buffer.alloc(4_096)
+  for (const [count, expected] of [
+    [5, []],
+    [100, ['buffer-changed']],
+  ]) {
+    for (let index = 0; index < count; index++) lyre.whisper('bell', block.fill(index))
+    await simulation.run(1_000)
+    t.strictSame(codes, expected)
+  }
+})
+
+for (const [name, options, act, expected] of [
+  ['only sets values', {}, (lyre) => lyre.set('own', 1), ['values-unread']],
+  [
+    'only opens a feed',
+    {},
+    (lyre) => void openFeed(lyre, 'log', { memory: true }),
+    ['values-unread'],
+  ],
+  ['has the option want', { want: '*' }, (lyre) => lyre.set('own', 1), []],
+  ['listens to values', {}, (lyre) => lyre.on('value', () => {}), []],
+  ['has asked for values', {}, (lyre) => void lyre.findValues('level'), []],
+]) {
+  t.test(`a node that ${name} gets ${expected[0] ?? 'no warning'}`, async (t) => {
+    const { simulation, lyre, bell, codes } = await begin(t, options)
+    act(lyre)
+    void bell.every(250, () => bell.set('level', simulation.now))
+    await simulation.run(40_000)
+    t.strictSame(codes, expected)
+  })
+}
+
+/** Sends two bursts of five whispers, with a pause after each. */
+async function whisperBursts(simulation, from, to) {
+  for (let burst = 0; burst < 2; burst++) {
+    for (let index = 0; index < 5; index++) from.whisper(to.uuid, 'picture')
+    await simulation.run(10_000)
+  }
+}
+
+for (const [name, eventsMax, handle, expected] of [
+  ['is too slow', 2, (simulation) => simulation.sleep(1_000), ['events-missed']],
+  ['hangs', 2, () => new Promise(() => {}), ['events-missed']],
+  ['is slow, but catches up', 5, (simulation) => simulation.sleep(1_000), []],
+  ['has ended', 5, () => 'break', []],
+  ['was aborted', 5, (_, reading) => reading.abort(), []],
+]) {
+  t.test(`a loop over events() that ${name} causes ${expected[0] ?? 'no warning'}`, async (t) => {
+    const { simulation, lyre, bell, codes } = await begin(t, { limits: { eventsMax } })
+    await simulation.run(3_000)
+    const reading = new AbortController()
+    void (async () => {
+      for await (const _ of lyre.events({ signal: reading.signal })) {
+        if ((await handle(simulation, reading)) === 'break') break
+      }
+    })()
+
+    await whisperBursts(simulation, bell, lyre)
+    t.strictSame(codes, expected)
+  })
+}
+
+t.test('missed events are printed without a handler, and their count stays true', async (t) => {
+  const printed = t.capture(console, 'warn', () => {}).args
+  const { simulation, lyre, bell } = await begin(t, { limits: { eventsMax: 1 } })
+  lyre.removeAllListeners('warning')
+  await simulation.run(3_000)
+  const events = lyre.events()
+  await whisperBursts(simulation, bell, lyre)
+
+  t.match(printed(), {
+    length: 1,
+    0: wholeList([/^lyre: a loop over events\(\).*eventsMax.*feed/]),
+  })
+  await events.next()
+  t.strictSame((await events.next()).value, { type: 'overrun', count: 9 })
+})
+
+const ring = (lyre, group = 'DOOR') => lyre.shout(group, 'ring')
+for (const [name, act, expected] of [
+  ['misses a member', ring, ['shout-early']],
+  ['is followed by the stop', (lyre) => ring(lyre, 'EMPTY') || lyre.stop(), ['shout-early']],
+  ['is repeated', (lyre) => lyre.every(10_000, () => ring(lyre)), []],
+  ['goes to an empty group', (lyre) => ring(lyre, 'EMPTY'), []],
+  ['follows synced()', (lyre) => lyre.synced().then(() => ring(lyre, 'EMPTY') || lyre.stop()), []],
+]) {
+  t.test(`an early shout that ${name} causes ${expected[0] ?? 'no warning'}`, async (t) => {
+    const { simulation, lyre, bell, codes } = await begin(t)
+    act(lyre)
+    await simulation.run(5_000)
+    bell.join('EMPTY')
+    await simulation.run(15_000)
+    t.strictSame(codes, expected)
+  })
+}
+
+t.test('an ignored key is printed without a listener, but not on loopback', async (t) => {
+  const printed = t.capture(console, 'warn', () => {}).args
+  const { simulation } = await startNodes(t)
+  for (const [options, count] of [
+    [{ interface: '127.0.0.1' }, 0],
+    [{}, 1],
+  ]) {
+    const lyre = simulation.createLyre(options)
+    warnOfIgnoredKey(lyre, captureSite(), () => true)
+    await lyre.start()
+    t.equal(
+      printed().filter(([line]) => /savedNetworkKey.*usage-warnings\.test/.test(line)).length,
+      count,
+    )
+  }
+})
+
+t.test('a computer has a key if it is saved or named, unless LYRE_OPEN is set', async (t) => {
+  t.ok(hasKey({}, () => true))
+  t.ok(hasKey({ LYRE_KEY_FILE: 'key' }, () => false))
+  t.notOk(hasKey({}, () => false))
+  t.notOk(hasKey({ LYRE_OPEN: '1' }, () => true))
+})
+
+t.test('only a program itself is warned that a node emits no error', async (t) => {
+  const { simulation, lyre, codes } = await begin(t, { networkKey: false })
+  void once(lyre, 'stop')
+  on(lyre, 'shout')
+  await simulation.run(1)
+  t.strictSame(codes, [])
+  lyre.on('error', () => {})
+  await simulation.run(1)
+  t.match(codes, wholeList([/never emits the event error/]))
+})
+
+for (const [code, wrong, right] of [
+  ['peer-undefined', (lyre) => use(lyre, store, { peer: undefined }), (lyre) => use(lyre, store)],
+  ['group-wildcard', (lyre) => lyre.join('rooms/+/door'), (lyre) => lyre.join('#general/c++')],
+  ['group-wildcard', (lyre) => lyre.shout('rooms/#', 'x'), (lyre) => lyre.shout('C#', 'x')],
+  ['group-wildcard', (lyre) => lyre.join('orders.*'), (lyre) => lyre.join('*')],
+  ['group-wildcard', (lyre) => lyre.join('orders.>'), (lyre) => lyre.join('a->b')],
+  ['group-wildcard', (lyre) => lyre.join('a/**'), (lyre) => lyre.join('a*b')],
+  ['level-unknown', (lyre) => lyre.log('loud', 'x'), (lyre) => lyre.log('warn', 'x')],
+  [
+    'emitter-served',
+    (lyre) => serve(lyre, store, new EventEmitter()).close(),
+    (lyre) => serve(lyre, store, { emit() {}, on() {} }).close(),
+  ],
+]) {
+  t.test(`${wrong} warns once of ${code}`, async (t) => {
+    const { simulation, lyre, codes } = await begin(t)
+    await simulation.run(3_000)
+    for (const [act, expected] of [
+      [right, []],
+      [wrong, [code]],
+      [wrong, [code]],
+    ]) {
+      act(lyre)
+      await simulation.run(100)
+      t.strictSame(codes, expected)
+    }
+  })
+}
