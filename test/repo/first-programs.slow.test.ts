@@ -1,4 +1,7 @@
-/** The first programs that a reader copies work together, each in its own process. */
+/**
+ * The first programs that a reader copies work together, each in its own process. The app of the
+ * numbered path runs in test/examples/doorbell.slow.test.ts.
+ */
 
 import { execFile } from 'node:child_process'
 import { readFileSync } from 'node:fs'
@@ -6,7 +9,6 @@ import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import t, { type Test } from 'tap'
 import { type Child, startProgram } from '../support/child.ts'
-import { startCommand } from '../support/command.ts'
 import { newFolder } from '../support/folders.ts'
 import { freePort } from '../support/nodes.ts'
 
@@ -34,7 +36,7 @@ async function follow(t: Test, path: string) {
       return start(own, [name, ...args])
     },
     simulated: (name: string): Child => start(sourceOf(name), []),
-    port,
+    sourceOf,
   }
 }
 
@@ -48,8 +50,8 @@ t.test('two nodes of the README see each other enter, shout and whisper', async 
   const bob = program('hello.mjs', 'bob')
   const printed = (node: Child): string[] => node.heard.items.map(({ text }) => text).toSorted()
   for (const { heard } of [ada, bob]) await heard.until('3 lines', () => heard.items.length >= 3)
-  t.same(printed(ada), ['bob entered', 'bob shouts hello', 'bob whispers welcome'])
-  t.same(printed(bob), ['ada entered', 'ada shouts hello', 'ada whispers welcome'])
+  t.same(printed(ada), ['bob connected', 'bob shouts to NEWS: hello', 'bob whispers: got it'])
+  t.same(printed(bob), ['ada connected', 'ada shouts to NEWS: hello', 'ada whispers: got it'])
 
   for (const node of [ada, bob]) {
     node.kill('SIGINT')
@@ -70,12 +72,10 @@ t.test('the first program of the guide prints what the page shows', async (t) =>
   t.same(ada.heard.items.map(({ text }) => text).toSorted(), shown.split('\n').toSorted())
 })
 
-t.test('the switch of the guide gets the reply of its lamp', async (t) => {
-  const { program } = await follow(t, 'docs/guide/services.md')
-  program('lamp.mjs')
-  const caller = program('switch.mjs')
-  await prints(caller, 'the lamp is on')
-  t.equal(await caller.exited, 0)
+t.test('the README and the guide show the same hello.mjs', async (t) => {
+  const readme = await follow(t, 'README.md')
+  const guide = await follow(t, 'docs/guide/getting-started.md')
+  t.equal(readme.sourceOf('hello.mjs'), guide.sourceOf('hello.mjs'))
 })
 
 t.test("with the variables of the guide's unit, a node keeps its identity", async (t) => {
@@ -94,23 +94,9 @@ t.test("with the variables of the guide's unit, a node keeps its identity", asyn
   t.equal(await run(), first)
 })
 
-for (const path of ['README.md', 'docs/guide/simulation.md']) {
-  t.test(`the test of a partition in ${path} passes`, async (t) => {
-    const { simulated } = await follow(t, path)
-    const test = simulated('partition.test.mjs')
-    await prints(test, 'pass 1')
-    t.equal(await test.exited, 0)
-  })
-}
-
-t.test('the pump of the guide waters for its sensor, and for a caller', async (t) => {
-  const { program, port } = await follow(t, 'docs/guide/values.md')
-  const sensor = program('sensor.mjs')
-  const pump = program('pump.mjs')
-  await prints(pump, 'watering')
-  sensor.kill('SIGINT')
-  t.equal(await sensor.exited, 0)
-
-  const call = ['call', 'pump.water', '--interface', '127.0.0.1', '--port', String(port)]
-  t.equal(await startCommand(t, call).exited, 0)
+t.test('the test of a partition in the README passes', async (t) => {
+  const { simulated } = await follow(t, 'README.md')
+  const test = simulated('partition.test.mjs')
+  await prints(test, 'pass 1')
+  t.equal(await test.exited, 0)
 })
