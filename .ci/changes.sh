@@ -12,6 +12,8 @@ affected_by=(
   'docs/*/networks.md docs/guide/getting-started.md : network'
   'docs/*/testing.md : simulator slow'
   'docs/guide/recipes.md : slow'
+  'docs/guide/getting-started.md docs/guide/services.md docs/guide/values.md : slow'
+  'docs/guide/maps.md docs/guide/feeds.md docs/guide/simulation.md : slow'
   'docs/guide/own-pages.md : browser'
   'docs/guide/mqtt.md : mqtt'
 

@@ -17,7 +17,7 @@ const ALLOWED = [
   /^(docs\/(guide|reference)|examples\/greenhouse)\/README\.md$/,
   /^docs\/monitoring\/[a-z]+\.(json|yml)$/,
   /^examples\/[a-z-]+\.(ts|html)$/,
-  /^examples\/(greenhouse|starter(\/src|\/test)?)\/[a-z.-]+\.(ts|jsonc?|yml)$/,
+  /^examples\/(greenhouse|doorbell(\/src)?|starter(\/src|\/test)?)\/[a-z.-]+\.(ts|jsonc?|yml)$/,
   /^dist\/(chunks|types|src|protocol|sim|web)\/([a-z]+\/|v5-compat\/){0,4}[a-z\d-]+\.(((bundler|browser)\.)?m?js|d\.m?ts)$/,
   /^dist\/(package\.json|licences\.txt|inlined\.cdx\.json)$/,
 ]
