@@ -194,7 +194,7 @@ interface Codes {
   'export-uncertain': Code<'event'>
   /**
    * A logger does not save a field, because its schema does not name it.
-   * @see docs/guide/feeds.md
+   * @see docs/guide/archives.md#titles-and-units
    */
   'feed-field-removed': Code<'event'>
   /** Loss: the disk was full before `bytesMax`, so a feed has deleted its oldest entries. */
