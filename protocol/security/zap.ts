@@ -8,9 +8,9 @@ import {
   decodeMetadata,
   type Mechanism,
   type Metadata,
-  Refusal,
   type Seal,
 } from '../zmtp/mechanism.ts'
+import { Refusal } from '../zmtp/refusal.ts'
 
 /** The name that a handler binds with `inproc`. */
 export const ZAP_NAME = 'zeromq.zap.01'

@@ -3,13 +3,8 @@
 // Spec: names.md 3.
 
 import { fromUtf8, Writer } from '../base/bytes.ts'
-import {
-  type Command,
-  decodeMetadata,
-  type Mechanism,
-  type Metadata,
-  Refusal,
-} from '../zmtp/mechanism.ts'
+import { type Command, decodeMetadata, type Mechanism, type Metadata } from '../zmtp/mechanism.ts'
+import { Refusal } from '../zmtp/refusal.ts'
 
 const PROPERTY = 'X-LYRE-NAME'
 

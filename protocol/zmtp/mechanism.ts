@@ -4,27 +4,13 @@
 
 import { assert } from '../base/assert.ts'
 import { fromUtf8, NO_BYTES, Reader, utf8, Writer } from '../base/bytes.ts'
-import { WireError, type WireErrorCode } from '../base/errors.ts'
+import { WireError } from '../base/errors.ts'
 
 /** The types of the sockets of nodes. */
 export type SocketType = 'ROUTER' | 'DEALER' | 'PUB' | 'SUB'
 
 /** All socket types of ZMTP. */
 export type AnySocketType = SocketType | 'REQ' | 'REP' | 'XPUB' | 'XSUB' | 'PUSH' | 'PULL' | 'PAIR'
-
-/**
- * An ERROR ends the handshake: one that has arrived, or one that a mechanism wants to send
- * (zmtp.md 4.6, 4.9).
- */
-export class Refusal extends WireError {
-  /** The text of the ERROR. If it is undefined, the connection closes without one. */
-  readonly reason: string | undefined
-
-  constructor(rule: string, message: string, reason: string | undefined, code?: WireErrorCode) {
-    super(rule, message, code)
-    this.reason = reason
-  }
-}
 
 /**
  * Properties that a side sends in its handshake. Keys are lower case; of duplicate keys, the last

@@ -28,9 +28,9 @@ import {
   type Mechanism,
   type Metadata,
   printable,
-  Refusal,
 } from './mechanism.ts'
 import { MemoryBudget } from './memory-budget.ts'
+import { Refusal } from './refusal.ts'
 import {
   encodeSubscription,
   type Subscription,

@@ -13,12 +13,8 @@ import type { Rights } from './devices/rights.ts'
 import type { Driver } from './driver.ts'
 import type { Settings } from './options/settings.ts'
 import type { PublicNode } from './public-node.ts'
-import {
-  EventStream,
-  type HandlerEvent,
-  type LyreEvent,
-  type ReceivedMessage,
-} from './reporting/events.ts'
+import { EventStream } from './reporting/event-stream.ts'
+import type { HandlerEvent, LyreEvent, ReceivedMessage } from './reporting/events.ts'
 import type { LibraryListeners } from './reporting/library-listeners.ts'
 import type { WarningEvent } from './reporting/warning-event.ts'
 import type { HeardEvents } from './status/heard-events.ts'

@@ -11,12 +11,12 @@ import type { Content } from '../../src/base/message-content.ts'
 import { type NamesFor, warnOfUnknownOptions } from '../../src/base/unknown-options.ts'
 import { NetworkError, TimeoutError, UsageError } from '../../src/errors.ts'
 import { CallError } from '../../src/libraries/services/errors.ts'
-import {
-  EventStream,
-  type HeardEvent,
-  type LyreEvent,
-  type LyreEvents,
-  type OverrunEvent,
+import { EventStream } from '../../src/node/reporting/event-stream.ts'
+import type {
+  HeardEvent,
+  LyreEvent,
+  LyreEvents,
+  OverrunEvent,
 } from '../../src/node/reporting/events.ts'
 import type { WarningNode } from '../../src/node/reporting/warnings.ts'
 import type { ValueOptions } from '../../src/node/values/values.ts'

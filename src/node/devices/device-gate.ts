@@ -18,7 +18,7 @@ import {
 } from '../../../protocol/devices/device-mechanism.ts'
 import type { EffectiveRights, KeyHolder } from '../../../protocol/devices/effective-rights.ts'
 import type { Ciphers } from '../../../protocol/security/ciphers.ts'
-import { Refusal } from '../../../protocol/zmtp/mechanism.ts'
+import { Refusal } from '../../../protocol/zmtp/refusal.ts'
 import { UsageError } from '../../errors.ts'
 import type { Host } from '../../host/host.ts'
 import { type Gate, type Guarded, LIST_REFUSAL, type Terms } from '../security/gate.ts'

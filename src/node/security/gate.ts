@@ -8,7 +8,7 @@ import type { Side } from '../../../protocol/devices/device-mechanism.ts'
 import type { KeyHolder } from '../../../protocol/devices/effective-rights.ts'
 import type { Ciphers } from '../../../protocol/security/ciphers.ts'
 import type { CurveOptions } from '../../../protocol/security/curve.ts'
-import type { Refusal } from '../../../protocol/zmtp/mechanism.ts'
+import type { Refusal } from '../../../protocol/zmtp/refusal.ts'
 import type { NetworkKey } from './network-key.ts'
 
 /** Decides who the other side of a connection is, and whether it may come in. */

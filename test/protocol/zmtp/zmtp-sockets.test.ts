@@ -1,6 +1,7 @@
 import t from 'tap'
 import { utf8 } from '../../../protocol/base/bytes.ts'
-import { type Command, type Metadata, Refusal } from '../../../protocol/zmtp/mechanism.ts'
+import type { Command, Metadata } from '../../../protocol/zmtp/mechanism.ts'
+import { Refusal } from '../../../protocol/zmtp/refusal.ts'
 import { type AnySocketType, NullMechanism, PARTNERS } from '../../../protocol/zmtp/zmtp.ts'
 import { wholeList } from '../../support/list-patterns.ts'
 import { connectionOf, exchange, plain } from '../../support/zmtp.ts'

@@ -4,7 +4,7 @@
 import type { WireError, WireErrorCode } from '../../../../protocol/base/errors.ts'
 import { ZapRefusal } from '../../../../protocol/security/zap.ts'
 import { isSocketErrorCode, SocketError } from '../../../../protocol/sockets/errors.ts'
-import { Refusal } from '../../../../protocol/zmtp/mechanism.ts'
+import { Refusal } from '../../../../protocol/zmtp/refusal.ts'
 import type { AuthError, Event, ProtoError } from './events.ts'
 
 /** The suffix of the `ERR_ZMTP_` error code for each kind of WireError that has its own. */

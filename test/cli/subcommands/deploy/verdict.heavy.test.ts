@@ -3,7 +3,7 @@
 import t from 'tap'
 import { LYRE_VERSION } from '../../../../src/base/version.ts'
 import { servePrograms } from '../../../../src/fleet/updater/program-server.ts'
-import { StatusWatch } from '../../../../src/node/status/status-watch.ts'
+import { StatusWatch } from '../../../../src/node/status/status-watches.ts'
 import { asVisitor } from '../../../../src/visitors/visitor-headers.ts'
 import { wholeList } from '../../../support/list-patterns.ts'
 import { begin, FAN, POSIX } from '../../../support/project-site.ts'

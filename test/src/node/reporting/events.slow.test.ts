@@ -1,7 +1,8 @@
 /** The memory that unread events take. */
 
 import t from 'tap'
-import { EventStream, type LyreEvent } from '../../../../src/node/reporting/events.ts'
+import { EventStream } from '../../../../src/node/reporting/event-stream.ts'
+import type { LyreEvent } from '../../../../src/node/reporting/events.ts'
 import { memory } from '../../../support/memory.ts'
 
 const MIB = 2 ** 20

@@ -1,10 +1,6 @@
 import t from 'tap'
-import {
-  EventStream,
-  type LyreEvent,
-  type OverrunEvent,
-  text,
-} from '../../../../src/node/reporting/events.ts'
+import { EventStream } from '../../../../src/node/reporting/event-stream.ts'
+import { type LyreEvent, type OverrunEvent, text } from '../../../../src/node/reporting/events.ts'
 
 const PEER = {
   uuid: 'a'.repeat(32),

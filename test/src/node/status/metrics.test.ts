@@ -9,10 +9,10 @@ import { whileLeader } from '../../../../src/libraries/leaders/index.ts'
 import { bridgeMqtt } from '../../../../src/libraries/mqtt/index.ts'
 import { defineService, serve, use } from '../../../../src/libraries/services/index.ts'
 import { Lyre } from '../../../../src/node/lyre.ts'
+import { Meter } from '../../../../src/node/status/meter.ts'
 import {
   type HistogramSample,
   METRICS,
-  Meter,
   type Metric,
   type MetricLabels,
   type Metrics,
