@@ -37,7 +37,10 @@ export default defineConfig({
   title: 'Lyre',
   description: JSON.parse(read('package.json')).description,
   base,
-  head: [['link', { rel: 'icon', href: `${base}icon.svg` }]],
+  head: [
+    ['link', { rel: 'icon', href: `${base}icon.svg` }],
+    ['style', {}, read('tools/site/.vitepress/layout.css')],
+  ],
   // The index of the search is one large file, which is loaded only for a search.
   vite: { build: { chunkSizeWarningLimit: 2_000 } },
   srcDir: 'dist-pages',
